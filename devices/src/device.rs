@@ -17,6 +17,7 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use crate::credentials::{Address, Credentials};
 use crate::face::log::Log;
+use crate::face::rules::Rules;
 use crate::face::{Context, Face, NeighbourCommand, Reply, RequestLog};
 use crate::fault::{Direction, Engine, Fault, Op};
 use crate::plant::{Cause, Plant};
@@ -34,6 +35,8 @@ pub struct Device {
     spec: Arc<DeviceSpec>,
     plant: Plant,
     faces: Vec<Box<dyn Face>>,
+    /// The state of the rules of each face.
+    rules: Vec<Rules>,
     faults: Engine,
     network: Network,
     /// What lies between a face and the world, where that is a serial line.
@@ -73,10 +76,12 @@ impl Device {
             .map(|face| Arc::clone(face).open(&spec, credentials, &mut |buffer| random.fill_bytes(buffer)))
             .collect();
         let wires = spec.faces.iter().map(Wire::of).collect();
+        let rules = spec.faces.iter().map(|_| Rules::default()).collect();
         Self {
             spec,
             plant,
             faces,
+            rules,
             faults: Engine::default(),
             network: Network::default(),
             wires,
@@ -169,6 +174,11 @@ impl Device {
         self.spec.faces.get(face).is_some_and(|face| face.transport().is_stream())
     }
 
+    /// Returns whether a face is silent after a reset. It then gets no datagrams and no new connections.
+    fn is_restarting(&self, now: Duration, face: usize) -> bool {
+        self.rules.get(face).is_some_and(|rules| rules.is_restarting(now))
+    }
+
     /// Lets a face act on all that it may.
     fn with_face<T>(
         &mut self,
@@ -180,6 +190,7 @@ impl Device {
             face,
             plant: &mut self.plant,
             faults: &mut self.faults,
+            rules: self.rules.get_mut(face)?,
             log: &mut self.log,
             neighbours: &mut self.neighbours,
             secrets: &mut self.secrets,
@@ -372,7 +383,11 @@ impl Device {
         let is_counted =
             self.tally.is_some() && self.faces.get(face).is_some_and(|face| face.is_request(peer, datagram));
         let op = is_counted.then(|| self.classify(now, face, peer, datagram));
-        let replies = self.with_face(face, |state, context| state.handle(now, peer, datagram, context));
+        let replies = if !self.is_stream(face) && self.is_restarting(now, face) {
+            None
+        } else {
+            self.with_face(face, |state, context| state.handle(now, peer, datagram, context))
+        };
         if let (Some(tally), Some(op)) = (&mut self.tally, op) {
             tally.requests += 1;
             tally.unanswered += u32::from(replies.as_ref().is_none_or(Vec::is_empty));

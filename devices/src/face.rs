@@ -2,6 +2,7 @@
 
 pub(crate) mod control;
 pub(crate) mod divergence;
+pub(crate) mod exchange;
 pub(crate) mod log;
 pub(crate) mod rules;
 pub(crate) mod tap;
@@ -11,10 +12,13 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::credentials::{Address, Credentials};
-use crate::fault::{Engine, Op};
+use crate::fault::{Engine, FaultKind, Op};
 use crate::plant::{Command, Plant, Power};
+use crate::rule::Reset;
 use divergence::Divergence;
+use exchange::Exchange;
 use log::Log;
+use rules::Rules;
 
 pub use log::RequestLog;
 pub use tap::Listener;
@@ -37,6 +41,8 @@ pub struct Context<'a> {
     pub(crate) face: usize,
     pub(crate) plant: &'a mut Plant,
     pub(crate) faults: &'a mut Engine,
+    /// The state of this endpoint's rules.
+    pub(crate) rules: &'a mut Rules,
     pub(crate) log: &'a mut Log,
     pub(crate) neighbours: &'a mut Vec<NeighbourCommand>,
     /// What was said and must not be written down.
@@ -53,8 +59,44 @@ impl Context<'_> {
 
     /// Carries out an order for the plug at this index, with what faults do to it on the way.
     pub fn order(&mut self, now: Duration, plug: usize, command: Command) {
-        let doing = control::Doing::default();
-        control::act(now, plug, command, doing, self, &mut Vec::new(), Op::Command(command));
+        Exchange::new(now, Op::Command(command)).switch(plug, command, control::Doing::default(), self);
+    }
+
+    /// Returns whether a fault refuses a new session. `is_in_use` says whether there is one already.
+    pub(crate) fn refuses_session(&mut self, now: Duration, is_in_use: bool) -> bool {
+        let refuses = |kind: &FaultKind| {
+            (*kind == FaultKind::Refuse || *kind == FaultKind::OneSession && is_in_use).then_some(())
+        };
+        !self.faults.acting(now, None, Op::Session, refuses).is_empty()
+    }
+
+    /// Begins the silence of a controller that restarts, and returns whether the endpoint has to forget its sessions.
+    pub(crate) fn reset(&mut self, now: Duration, reset: Option<Reset>) -> bool {
+        if let Some(Reset::Bmc(time)) = reset {
+            self.rules.reset(now.saturating_add(time));
+        }
+        reset.is_some()
+    }
+
+    /// Writes a request into the log. `answer` is `None` if there was none.
+    pub(crate) fn log_request(
+        &mut self,
+        at: Duration,
+        session: u32,
+        request: String,
+        answer: Option<String>,
+        effects: &[String],
+    ) {
+        self.log.push(RequestLog {
+            number: self.log.next_number(),
+            exchange: self.faults.exchange(),
+            at,
+            face: self.face,
+            session,
+            request,
+            answer: answer.unwrap_or_else(|| "nothing".to_owned()),
+            effect: (!effects.is_empty()).then(|| effects.join("; ")),
+        });
     }
 }
 

@@ -13,9 +13,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::credentials::Credentials;
-use crate::face::rules::Rules;
 use crate::face::{Context, Face, Listener, Random, Replies, Reply, to};
-use crate::fault::{FaultKind, Op};
+use crate::fault::Op;
 use crate::plant::Plant;
 use rules::Behaviour;
 pub(crate) use rules::WrittenRule;
@@ -40,8 +39,6 @@ pub(crate) trait Conversation: Send {
 struct Controller {
     behaviour: Arc<Behaviour>,
     credentials: Credentials,
-    rules: Rules,
-    silent_until: Duration,
 }
 
 struct Connection {
@@ -64,12 +61,7 @@ impl Endpoint {
         credentials: &Credentials,
         start: impl Conversation + Clone + 'static,
     ) -> Box<dyn Face> {
-        let controller = Controller {
-            behaviour: Arc::clone(behaviour),
-            credentials: credentials.clone(),
-            rules: Rules::default(),
-            silent_until: Duration::ZERO,
-        };
+        let controller = Controller { behaviour: Arc::clone(behaviour), credentials: credentials.clone() };
         Box::new(Self {
             controller,
             begin: Box::new(move || Box::new(start.clone())),
@@ -102,7 +94,7 @@ impl Face for Endpoint {
         };
         connection.last_heard = now;
         connection.input.extend(bytes);
-        let mut turn = Turn::new(now, &mut self.controller, context);
+        let mut turn = Turn::new(now, &self.controller, context);
         while !turn.hangs_up
             && let Some(size) = connection.conversation.serve(&connection.input, &mut turn)
         {
@@ -138,13 +130,7 @@ impl Face for Endpoint {
         _: Option<&str>,
         context: &mut Context<'_>,
     ) -> Replies {
-        let is_in_use = !self.connections.is_empty();
-        let refuses = |kind: &FaultKind| {
-            (*kind == FaultKind::Refuse || *kind == FaultKind::OneSession && is_in_use).then_some(())
-        };
-        if now < self.controller.silent_until
-            || !context.faults.acting(now, None, Op::Session, refuses).is_empty()
-        {
+        if context.refuses_session(now, !self.connections.is_empty()) {
             return vec![(peer, Reply::end(Op::Session))];
         }
         self.connections

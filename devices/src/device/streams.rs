@@ -6,6 +6,8 @@ use std::time::Duration;
 use fencelab_wire::serial;
 
 use crate::device::{Device, Output};
+use crate::face::Reply;
+use crate::fault::Op;
 use crate::interpreter::session::LINE;
 
 impl Device {
@@ -24,7 +26,11 @@ impl Device {
             }
             return;
         }
-        let stream = self.with_face(face, |face, context| face.connect(now, peer, user, context));
+        let stream = if self.is_restarting(now, face) {
+            Some(vec![(peer, Reply::end(Op::Session))])
+        } else {
+            self.with_face(face, |face, context| face.connect(now, peer, user, context))
+        };
         if let Some(recording) = &mut self.recording {
             recording.open(now, face, peer, user);
         }
@@ -49,7 +55,11 @@ impl Device {
     ) -> Option<u32> {
         self.advance(now);
         self.faults.begin_exchange();
-        let ran = self.with_face(face, |face, context| face.run(now, peer, Some(user), command, context));
+        let ran = if self.takes_commands(face) && self.is_restarting(now, face) {
+            Some((vec![(peer, Reply::end(Op::Session))], None))
+        } else {
+            self.with_face(face, |face, context| face.run(now, peer, Some(user), command, context))
+        };
         let (replies, status) = ran.unwrap_or_default();
         if let Some(recording) = &mut self.recording {
             recording.open(now, face, peer, Some(user));

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use crate::face::Context;
 use crate::face::NeighbourCommand;
-use crate::fault::{FaultKind, FaultSupport, Group, Op, Phase};
+use crate::fault::{FaultKind, Op};
 use crate::plant::{Cause, Command, Plant, Power};
-use crate::rule::{Reset, Rule};
+use crate::rule::Rule;
 
 /// What a rule says about the doing.
 #[derive(Clone, Copy, Debug)]
@@ -42,7 +42,7 @@ impl Doing {
 }
 
 /// Carries out `command` for the plug at this index.
-pub(crate) fn act(
+pub(super) fn act(
     now: Duration,
     plug: usize,
     command: Command,
@@ -147,24 +147,6 @@ pub(crate) enum Lie {
     Others,
 }
 
-/// The lies that the faults tell now.
-pub(crate) fn lies(now: Duration, op: Op, context: &mut Context<'_>, effect: &mut Vec<String>) -> Vec<Lie> {
-    if context.faults.is_empty() || !(op == Op::Status || Op::Control.covers(op)) {
-        return Vec::new();
-    }
-    let chosen = |kind: &FaultKind| match kind {
-        FaultKind::PlugAbsent => Some(Lie::Absent),
-        FaultKind::Stale(time) if op == Op::Status => Some(Lie::Stale(now.saturating_sub(*time))),
-        FaultKind::State(name) if op == Op::Status => Some(Lie::State(name.clone())),
-        FaultKind::StateUnknown if op == Op::Status => Some(Lie::Unknown),
-        FaultKind::Value(number) if op == Op::Status => Some(Lie::Number(*number)),
-        FaultKind::Empty if op == Op::Status => Some(Lie::Empty),
-        FaultKind::OthersState if op == Op::Status => Some(Lie::Others),
-        _ => None,
-    };
-    told(now, op, context, effect, chosen)
-}
-
 /// The power of the plug after this one; of the only one, the opposite.
 pub(crate) fn others_power(plant: &Plant, plug: usize) -> Option<Power> {
     let plugs = plant.plugs();
@@ -173,75 +155,4 @@ pub(crate) fn others_power(plant: &Plant, plug: usize) -> Option<Power> {
         1 => Some(own.opposite()),
         count => plugs.get((plug + 1) % count).map(crate::plant::Plug::power),
     }
-}
-
-/// The faults that change the answer to this request, of those that mean something for the protocol.
-pub(crate) fn answer_faults(
-    protocol: &FaultSupport,
-    now: Duration,
-    op: Op,
-    context: &mut Context<'_>,
-    effect: &mut Vec<String>,
-) -> Vec<FaultKind> {
-    if context.faults.is_empty() {
-        return Vec::new();
-    }
-    let chosen = |kind: &FaultKind| {
-        (kind.entry().group == Group::Answer && kind.is_supported_by(protocol)).then(|| kind.clone())
-    };
-    told(now, op, context, effect, chosen)
-}
-
-/// The faults that `choose` takes an interest in and that act on this, each told in `effect`.
-fn told<T>(
-    now: Duration,
-    op: Op,
-    context: &mut Context<'_>,
-    effect: &mut Vec<String>,
-    choose: impl FnMut(&FaultKind) -> Option<T>,
-) -> Vec<T> {
-    let acting = context.faults.acting(now, None, op, choose);
-    acting
-        .into_iter()
-        .map(|(chosen, text)| {
-            effect.push(format!("fault {text}"));
-            chosen
-        })
-        .collect()
-}
-
-/// How a request ends before its time.
-pub(crate) struct Ending {
-    /// The request is neither done nor answered.
-    pub(crate) at_once: bool,
-    /// It is done, but not answered.
-    pub(crate) unanswered: bool,
-    /// What is forgotten.
-    pub(crate) reset: Option<Reset>,
-}
-
-/// What `close` and `bmc-reset` do to a request.
-pub(crate) fn ending(now: Duration, op: Op, context: &mut Context<'_>, effect: &mut Vec<String>) -> Ending {
-    let mut ending = Ending { at_once: false, unanswered: false, reset: None };
-    if context.faults.is_empty() {
-        return ending;
-    }
-    let ends = |kind: &FaultKind| match kind {
-        FaultKind::Close => Some(None),
-        FaultKind::BmcReset(phase, time) => Some(Some((*phase, *time))),
-        _ => None,
-    };
-    for (kind, text) in context.faults.acting(now, None, op, ends) {
-        effect.push(format!("fault {text}"));
-        ending.reset = Some(kind.map_or(Reset::Sessions, |(_, time)| Reset::Bmc(time)));
-        match kind.map(|(phase, _)| phase) {
-            None | Some(Phase::Before) => {
-                ending.at_once = true;
-                return ending;
-            }
-            Some(Phase::During) => ending.unanswered = true,
-            Some(Phase::After) => {}
-        }
-    }
-    ending
 }

@@ -110,6 +110,11 @@ impl Rules {
         self.told.insert((event, plug), now);
     }
 
+    /// Returns whether the controller is silent because it restarts.
+    pub(crate) fn is_restarting(&self, now: Duration) -> bool {
+        self.reset.is_some_and(|back_at| now < back_at)
+    }
+
     /// The controller restarted and is back at `at`.
     pub(crate) fn reset(&mut self, at: Duration) {
         self.reset = Some(at);

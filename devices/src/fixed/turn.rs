@@ -1,13 +1,13 @@
 //! What a device does about the requests that arrive together, with all that rules and faults make of them.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use super::Controller;
 use super::rules::Asked;
 use crate::credentials::Credentials;
 use crate::face::control::{self, Doing, Lie};
-use crate::face::{Context, Reply, RequestLog, Told};
+use crate::face::exchange::Exchange;
+use crate::face::{Context, Reply, Told};
 use crate::fault::{Edge, FaultKind, Op};
 use crate::plant::{Command, Plant, Power};
 use crate::rule::{Answer, Reset};
@@ -48,7 +48,7 @@ pub(crate) struct Turn<'t, 'c> {
     pub(crate) hangs_up: bool,
     pub(crate) replies: Vec<Reply>,
     now: Duration,
-    controller: &'t mut Controller,
+    controller: &'t Controller,
     context: &'t mut Context<'c>,
     /// The delay of the next answer.
     delay: Duration,
@@ -66,8 +66,8 @@ struct Current {
 }
 
 impl<'t, 'c> Turn<'t, 'c> {
-    pub(super) fn new(now: Duration, controller: &'t mut Controller, context: &'t mut Context<'c>) -> Self {
-        let hangs_up = now < controller.silent_until;
+    pub(super) fn new(now: Duration, controller: &'t Controller, context: &'t mut Context<'c>) -> Self {
+        let hangs_up = context.rules.is_restarting(now);
         Self {
             hangs_up,
             replies: Vec::new(),
@@ -114,36 +114,31 @@ impl<'t, 'c> Turn<'t, 'c> {
         op: Op,
         checked: Result<Option<usize>, Refusal>,
     ) -> Result<(), Refusal> {
-        let mut effect = Vec::new();
-        let ending = control::ending(self.now, op, self.context, &mut effect);
-        self.current =
-            Current { op: Some(op), is_silent: ending.at_once || ending.unanswered, ..Current::default() };
-        let result = if ending.at_once {
-            Err(Refusal::Busy)
+        let mut exchange = Exchange::new(self.now, op);
+        let goes_on = exchange.begin(self.context);
+        // It is applied after that of a rule, so that its time of silence wins.
+        let reset_by_fault = exchange.reset.take();
+        self.current = Current { op: Some(op), ..Current::default() };
+        let result = if goes_on {
+            checked.and_then(|plug| self.carry_out(plug, &mut exchange))
         } else {
-            checked.and_then(|plug| self.carry_out(op, plug, &mut effect))
+            Err(Refusal::Busy)
         };
-        self.reset(ending.reset);
+        self.current.is_silent = !exchange.is_answered;
+        self.delay = self.delay.saturating_add(exchange.delay);
+        self.reset(exchange.reset);
+        self.reset(reset_by_fault);
         let refusal = Refusal::NAMES.iter().find(|(_, refusal)| result == Err(*refusal));
-        let answer = if self.current.is_silent { "nothing" } else { refusal.map_or("ok", |(name, _)| name) };
-        self.context.log.push(RequestLog {
-            exchange: self.context.faults.exchange(),
-            number: self.context.log.next_number(),
-            at: self.now,
-            face: self.context.face,
-            session: 0,
-            request: name.to_owned(),
-            answer: answer.to_owned(),
-            effect: (!effect.is_empty()).then(|| effect.join("; ")),
-        });
+        let answer = exchange.is_answered.then(|| refusal.map_or("ok", |(name, _)| name).to_owned());
+        exchange.log(0, name.to_owned(), answer, self.context);
         result
     }
 
-    fn carry_out(&mut self, op: Op, plug: Option<usize>, effect: &mut Vec<String>) -> Result<(), Refusal> {
-        let now = self.now;
-        let behaviour = Arc::clone(&self.controller.behaviour);
-        self.current.faults = control::answer_faults(behaviour.faults, now, op, self.context, effect);
-        self.current.lies = control::lies(now, op, self.context, effect);
+    fn carry_out(&mut self, plug: Option<usize>, exchange: &mut Exchange) -> Result<(), Refusal> {
+        let op = exchange.op;
+        let behaviour = &self.controller.behaviour;
+        self.current.faults = exchange.answer_faults(behaviour.faults, self.context);
+        self.current.lies = exchange.lies(self.context);
         let is_absent = self.current.lies.iter().any(|lie| matches!(lie, Lie::Absent));
         if let Some(refusal) =
             self.current.faults.iter().find_map(Refusal::of).or(is_absent.then_some(Refusal::NoSuchPlug))
@@ -154,34 +149,26 @@ impl<'t, 'c> Turn<'t, 'c> {
             asked.is_none_or(|asked| asked.covers(op))
                 && (plugs.is_empty() || plug.is_some_and(|plug| plugs.contains(&plug)))
         };
-        let rule = self.controller.rules.find(now, &behaviour.rules, plug, self.context.plant, fits);
-        let mut refusal = None;
-        if let Some(rule) = rule {
-            effect.push(format!("rule at line {}", rule.line));
-            self.reset(rule.resets);
-            match &rule.answer {
-                Answer::Silence => (self.current.is_silent, refusal) = (true, Some(Refusal::Busy)),
-                Answer::Say(say) => {
-                    (self.delay, refusal) = (self.delay.saturating_add(say.delay), say.fields);
-                    let shown = say.state.map(|state| Lie::State(behaviour.states[state].state.name.clone()));
-                    self.current.lies.splice(..0, shown);
-                }
+        let rule = exchange.find_rule(&behaviour.rules, plug, self.context, fits);
+        let refusal = match rule.map(|rule| &rule.answer) {
+            None => None,
+            Some(Answer::Silence) => Some(Refusal::Busy),
+            Some(Answer::Say(say)) => {
+                let shown = say.state.map(|state| Lie::State(behaviour.states[state].state.name.clone()));
+                self.current.lies.splice(..0, shown);
+                say.fields
             }
-        }
+        };
         let ordered = if let (Op::Command(command), None) = (op, refusal) { Some(command) } else { None };
         if let (Some(command), Some(plug)) = (rule.and_then(|rule| rule.moves).or(ordered), plug) {
-            self.controller.rules.acknowledged(now, op, plug);
-            control::act(now, plug, command, Doing::of(rule), self.context, effect, op);
+            self.context.rules.acknowledged(self.now, op, plug);
+            exchange.switch(plug, command, Doing::of(rule), self.context);
         }
         refusal.map_or(Ok(()), Err)
     }
 
     fn reset(&mut self, reset: Option<Reset>) {
-        self.hangs_up |= reset.is_some();
-        if let Some(Reset::Bmc(time)) = reset {
-            self.controller.silent_until = self.now.saturating_add(time);
-            self.controller.rules.reset(self.controller.silent_until);
-        }
+        self.hangs_up |= self.context.reset(self.now, reset);
     }
 
     /// Returns the power that the answer reports for a plug. `Err` is the text to show instead, which means neither on nor off.

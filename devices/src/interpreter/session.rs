@@ -16,9 +16,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::credentials::Credentials;
-use crate::face::rules::Rules;
-use crate::face::{Context, Face, Listener, Random, Replies, Reply, control};
-use crate::fault::{FaultKind, FaultSupport, Op};
+use crate::face::exchange::Exchange;
+use crate::face::{Context, Face, Listener, Random, Replies, Reply};
+use crate::fault::{FaultSupport, Op};
 use crate::interpreter::described::{Console as Spec, Text};
 use crate::plant::Plant;
 use crate::rule::Reset;
@@ -46,14 +46,11 @@ pub(crate) struct Console {
     credentials: Credentials,
     /// Vendor, model, firmware.
     device: BTreeMap<&'static str, String>,
-    rules: Rules,
     lines: BTreeMap<SocketAddr, Line>,
     next_number: u32,
     /// Wrong logins in a row.
     wrong: u32,
     locked_until: Duration,
-    /// Restarting: nobody is let in before this instant.
-    silent_until: Duration,
     /// At a serial line: when the next session begins, where none is.
     begins_at: Duration,
 }
@@ -81,12 +78,10 @@ impl Console {
             faults,
             credentials: credentials.clone(),
             device,
-            rules: Rules::default(),
             lines: BTreeMap::new(),
             next_number: 1,
             wrong: 0,
             locked_until: Duration::ZERO,
-            silent_until: Duration::ZERO,
             begins_at: Duration::ZERO,
         }
     }
@@ -129,7 +124,7 @@ impl Console {
         line.is_over &= !self.carrier.is_line();
         let replies = output.replies(&mut line, self.byte_time(), now);
         if is_over {
-            self.begins_at = line.free_at.max(now);
+            self.begins_at = self.begins_at.max(line.free_at).max(now);
         } else {
             self.lines.insert(peer, line);
         }
@@ -177,10 +172,16 @@ impl Console {
     }
 
     /// What is forgotten: everybody but `peer` is hung up; `peer` is the caller's.
-    fn forget(&mut self, now: Duration, reset: Option<Reset>, peer: SocketAddr) -> Vec<(SocketAddr, Reply)> {
+    fn forget(
+        &mut self,
+        now: Duration,
+        reset: Option<Reset>,
+        peer: SocketAddr,
+        context: &mut Context<'_>,
+    ) -> Vec<(SocketAddr, Reply)> {
         let Some(Reset::Bmc(time)) = reset else { return Vec::new() };
-        self.silent_until = now.saturating_add(time);
-        self.rules.reset(self.silent_until);
+        context.reset(now, reset);
+        self.begins_at = now.saturating_add(time);
         let lines = std::mem::take(&mut self.lines);
         lines
             .into_keys()
@@ -260,7 +261,7 @@ impl Face for Console {
 
     fn next_wake(&self) -> Option<Duration> {
         if self.carrier.is_line() && self.lines.is_empty() {
-            return Some(self.begins_at.max(self.silent_until));
+            return Some(self.begins_at);
         }
         self.lines.values().filter_map(|line| self.ends_at(line)).min()
     }
@@ -296,18 +297,11 @@ impl Face for Console {
         user: Option<&str>,
         context: &mut Context<'_>,
     ) -> Replies {
-        if now < self.silent_until {
-            return vec![(peer, Reply::end(Op::Session))];
-        }
-        let busy = !self.lines.is_empty();
-        let refused = |kind: &FaultKind| match kind {
-            FaultKind::OneSession => busy.then_some(()),
-            FaultKind::Refuse => Some(()),
-            _ => None,
-        };
-        let ending = control::ending(now, Op::Session, context, &mut Vec::new());
-        let mut replies = self.forget(now, ending.reset, peer);
-        if ending.at_once || login::is_met(now, context, refused) {
+        let is_in_use = !self.lines.is_empty();
+        let mut exchange = Exchange::new(now, Op::Session);
+        let goes_on = exchange.begin(context);
+        let mut replies = self.forget(now, exchange.reset, peer, context);
+        if !goes_on || context.refuses_session(now, is_in_use) {
             replies.push((peer, Reply::end(Op::Session)));
             return replies;
         }

@@ -7,8 +7,8 @@ use std::time::Duration;
 use fencelab_transcript::redact::PLACEHOLDER;
 
 use crate::face::Told;
-use crate::face::control;
 use crate::face::control::{Doing, Lie};
+use crate::face::exchange::Exchange;
 use crate::face::log::RequestLog;
 use crate::fault::{Edge, FaultKind, Op};
 use crate::interpreter::described::{Asked, Command, Console as Spec, Empty, Input, Mode, Text, Trigger};
@@ -37,11 +37,8 @@ struct Step {
     doing: Doing,
     /// So late.
     delay: Duration,
-    /// Whether there is an answer at all.
-    shows: bool,
     /// Whether the answer says that it was not done.
     fails: bool,
-    resets: Option<Reset>,
 }
 
 impl Step {
@@ -54,9 +51,7 @@ impl Step {
             orders: command.orders,
             doing: Doing::default(),
             delay: Duration::ZERO,
-            shows: true,
             fails: false,
-            resets: None,
         }
     }
 
@@ -156,7 +151,7 @@ impl Console {
             // In a mode of keys, other keys do nothing.
             (None, Typed::Key(_)) => {}
             (None, Typed::Line(_)) => {
-                self.log(said, RequestLog::UNKNOWN, Vec::new(), talk);
+                self.log(said, Some(RequestLog::UNKNOWN), &[], talk);
                 self.plain(Some(&mode.unknown), talk);
                 self.prompt(talk);
             }
@@ -181,42 +176,38 @@ impl Console {
         } else {
             said
         };
-        let mut effect = Vec::new();
-        let ending = control::ending(talk.now, op, talk.context, &mut effect);
-        let others = self.forget(talk.now, ending.reset, talk.peer);
-        talk.line.is_over |= ending.reset.is_some();
-        if ending.at_once {
+        let mut exchange = Exchange::new(talk.now, op);
+        let goes_on = exchange.begin(talk.context);
+        // The other sessions end before the command is answered. From here on, `exchange.reset` is only that of a rule.
+        let reset_by_fault = exchange.reset.take();
+        let others = self.forget(talk.now, reset_by_fault, talk.peer, talk.context);
+        talk.line.is_over |= reset_by_fault.is_some();
+        if !goes_on {
             talk.line.status = None;
-            self.log(said, "nothing", effect, talk);
+            self.log(said, None, &exchange.effects, talk);
             return others;
         }
         let trouble = Trouble {
-            faults: control::answer_faults(self.faults, talk.now, op, talk.context, &mut effect),
-            lies: control::lies(talk.now, op, talk.context, &mut effect),
+            faults: exchange.answer_faults(self.faults, talk.context),
+            lies: exchange.lies(talk.context),
         };
-        let step = self.step(spec, command, caught, &trouble, &mut effect, talk);
+        let step = self.step(spec, command, caught, &trouble, &mut exchange, talk);
         talk.output.answers(op, step.delay);
         if let Some(order) = step.orders {
             let all = 0..talk.context.plant.plugs().len();
             let plugs = if command.all { all.collect() } else { Vec::from_iter(chosen(talk)) };
             for plug in plugs {
-                self.rules.acknowledged(talk.now, op, plug);
-                control::act(talk.now, plug, order, step.doing, talk.context, &mut effect, op);
+                talk.context.rules.acknowledged(talk.now, op, plug);
+                exchange.switch(plug, order, step.doing, talk.context);
             }
         }
-        let resets = step.resets;
-        let is_silent = ending.unanswered || !step.shows;
-        talk.line.status = (!is_silent).then_some(u32::from(step.fails));
-        let answer = match (is_silent, command.ends) {
-            (true, _) => "nothing",
-            (false, true) => RequestLog::GOODBYE,
-            (false, false) => "ok",
-        };
-        if answer != "nothing" {
+        talk.line.status = exchange.is_answered.then_some(u32::from(step.fails));
+        if exchange.is_answered {
             self.show(spec, step, &trouble, talk);
         }
-        self.log(said, answer, effect, talk);
-        talk.line.is_over |= resets == Some(Reset::Sessions);
+        let answer = if command.ends { RequestLog::GOODBYE } else { "ok" };
+        self.log(said, exchange.is_answered.then_some(answer), &exchange.effects, talk);
+        talk.line.is_over |= exchange.reset == Some(Reset::Sessions);
         others
     }
 
@@ -227,7 +218,7 @@ impl Console {
         command: &Command,
         caught: Caught,
         trouble: &Trouble,
-        effect: &mut Vec<String>,
+        exchange: &mut Exchange,
         talk: &mut Talk<'_, '_>,
     ) -> Step {
         let named = caught.iter().find(|(name, _)| name == "plug").map(|(_, plug)| plug.clone());
@@ -252,7 +243,7 @@ impl Console {
         if let Some(name) = trouble.error(false) {
             return refused(spec.error(name), talk);
         }
-        self.compose(spec, command, plug, trouble, effect, talk)
+        self.compose(spec, command, plug, trouble, exchange, talk)
     }
 
     /// The answer that the rules and the plant give, and what faults make of it.
@@ -262,7 +253,7 @@ impl Console {
         command: &Command,
         plug: Option<usize>,
         trouble: &Trouble,
-        effect: &mut Vec<String>,
+        exchange: &mut Exchange,
         talk: &mut Talk<'_, '_>,
     ) -> Step {
         let mut step = Step { delay: command.delay, ..Step::of(command) };
@@ -272,15 +263,13 @@ impl Console {
         };
         let mut state = None;
         let mut text = command.say.as_ref();
-        if let Some(rule) = self.rules.find(talk.now, &spec.rules, plug, talk.context.plant, matches) {
-            effect.push(format!("rule at line {}", rule.line));
+        if let Some(rule) = exchange.find_rule(&spec.rules, plug, talk.context, matches) {
             step.doing = Doing::of(Some(rule));
-            step.resets = rule.resets;
+            step.delay = step.delay.saturating_add(exchange.delay);
             match &rule.answer {
-                Answer::Silence => (step.shows, step.orders) = (false, None),
+                Answer::Silence => step.orders = None,
                 Answer::Say(say) => {
                     state = say.state;
-                    step.delay = step.delay.saturating_add(say.delay);
                     text = say.fields.text.as_ref().or(text);
                     if let Some(name) = &say.fields.error {
                         text = spec.error(name);
@@ -373,21 +362,16 @@ impl Console {
         text.map_or_else(String::new, |text| self.make(text, line, plant))
     }
 
-    pub(super) fn log(&self, request: String, answer: &str, effect: Vec<String>, talk: &mut Talk<'_, '_>) {
+    pub(super) fn log(
+        &self,
+        request: String,
+        answer: Option<&str>,
+        effects: &[String],
+        talk: &mut Talk<'_, '_>,
+    ) {
         let password = &self.credentials.password;
         let request = if password.is_empty() { request } else { request.replace(password, PLACEHOLDER) };
-        let context = &mut *talk.context;
-        let number = context.log.next_number();
-        context.log.push(RequestLog {
-            exchange: context.faults.exchange(),
-            number,
-            at: talk.now,
-            face: context.face,
-            session: talk.line.number,
-            request,
-            answer: answer.to_owned(),
-            effect: if effect.is_empty() { None } else { Some(effect.join("; ")) },
-        });
+        talk.context.log_request(talk.now, talk.line.number, request, answer.map(str::to_owned), effects);
     }
 }
 

@@ -65,7 +65,7 @@ impl Console {
         let right = self.is_right(talk.now, user, password, talk.context);
         self.count(talk.now, right);
         let answer = if right { "welcome" } else { "refused" };
-        self.log(format!("login {user}"), answer, Vec::new(), talk);
+        self.log(format!("login {user}"), Some(answer), &[], talk);
         if right {
             talk.line.user = Some(user.to_owned());
             return self.enter(talk);
@@ -151,10 +151,6 @@ impl Line {
 }
 
 /// Whether a fault of the session that `choose` looks for acts now.
-pub(super) fn is_met(
-    now: Duration,
-    context: &mut Context<'_>,
-    choose: impl FnMut(&FaultKind) -> Option<()>,
-) -> bool {
+fn is_met(now: Duration, context: &mut Context<'_>, choose: impl FnMut(&FaultKind) -> Option<()>) -> bool {
     !context.faults.is_empty() && !context.faults.acting(now, None, Op::Session, choose).is_empty()
 }

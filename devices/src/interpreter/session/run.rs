@@ -65,11 +65,6 @@ impl Console {
         found.map_or(Op::Other, |(command, _)| self.spec.op_of(command))
     }
 
-    /// Whether the device is silent because it restarts.
-    pub(crate) fn is_silent(&self, now: Duration) -> bool {
-        now < self.silent_until
-    }
-
     /// Somebody connects with a command in place of a shell: only its answer is said, then the device hangs up. Also returned is
     /// the exit status; `None`: there is none, for the command was not carried out.
     pub(super) fn carry_out(

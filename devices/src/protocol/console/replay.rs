@@ -18,7 +18,6 @@ use fencelab_transcript::Transcript;
 use self::script::{Key, Script, Session};
 use self::talk::{Heard, Talk, quoted};
 use crate::credentials::Credentials;
-use crate::face::log::RequestLog;
 use crate::face::{Context, Face, Listener, Random, Replies, Reply, to};
 use crate::fault::Op;
 use crate::plant::{Cause, Plant};
@@ -253,16 +252,8 @@ impl Player {
 
     fn log_line(&self, now: Duration, talk: &Talk, session: &Session, context: &mut Context<'_>) {
         let answered = session.said.iter().any(|said| said.after == talk.at);
-        context.log.push(RequestLog {
-            exchange: context.faults.exchange(),
-            number: 0,
-            at: now,
-            face: context.face,
-            session: talk.number,
-            request: session.text(session.line_of(talk.at.saturating_sub(1))),
-            answer: if answered { "as recorded" } else { "nothing" }.to_owned(),
-            effect: None,
-        });
+        let request = session.text(session.line_of(talk.at.saturating_sub(1)));
+        context.log_request(now, talk.number, request, answered.then(|| "as recorded".to_owned()), &[]);
     }
 }
 

@@ -19,7 +19,6 @@ use fencelab_wire::http::{Request, Response};
 
 use self::script::{Exchange, Script};
 use crate::credentials::Credentials;
-use crate::face::log::RequestLog;
 use crate::face::{Context, Reply};
 use crate::fault::Op;
 use crate::plant::Cause;
@@ -109,16 +108,8 @@ impl Answers for Player {
             let steps: Vec<_> = powers.iter().map(|power| (now, *power)).collect();
             context.plant.schedule(now, plug, &steps, Cause::Request(context.log.next_number()));
         }
-        context.log.push(RequestLog {
-            exchange: context.faults.exchange(),
-            number: 0,
-            at: now,
-            face: context.face,
-            session: 1,
-            request: format!("{} {}", request.method, request.target),
-            answer: if exchange.answer.is_empty() { "nothing" } else { "as recorded" }.to_owned(),
-            effect: None,
-        });
+        let answer = (!exchange.answer.is_empty()).then(|| "as recorded".to_owned());
+        context.log_request(now, 1, format!("{} {}", request.method, request.target), answer, &[]);
         let op = if exchange.moves.is_some() { Op::Control } else { Op::Status };
         let delay = if self.timed { exchange.delay } else { Duration::ZERO };
         if !exchange.answer.is_empty() {

@@ -36,11 +36,6 @@ pub(crate) trait Answers: Debug + Send {
         Response::new(refused.status)
     }
 
-    /// Whether it hangs up on whoever connects.
-    fn is_silent(&self, _now: Duration) -> bool {
-        false
-    }
-
     /// How many are logged in; `None`: it knows no logins, and connections count.
     fn sessions(&self) -> Option<usize> {
         None
@@ -112,9 +107,6 @@ impl<T: Answers> Face for Server<T> {
         _user: Option<&str>,
         _context: &mut Context<'_>,
     ) -> Replies {
-        if self.behind.is_silent(now) {
-            return vec![(peer, Reply::end(Op::Session))];
-        }
         self.open.open(now, peer);
         Vec::new()
     }

@@ -14,8 +14,9 @@ use super::described::{HttpFace, Kind};
 use super::faults::FAULTS;
 use super::server::Answers;
 use crate::credentials::Credentials;
+use crate::face::exchange::Exchange;
 use crate::face::{Context, Reply};
-use crate::fault::{FaultKind, Op};
+use crate::fault::Op;
 use crate::interpreter::described::{Text, Trigger};
 use crate::interpreter::session::{Console, HEAD_END};
 
@@ -46,7 +47,7 @@ impl Answers for Service {
         context: &mut Context<'_>,
         replies: &mut Vec<Reply>,
     ) -> bool {
-        if self.console.is_silent(now) {
+        if context.rules.is_restarting(now) {
             return true;
         }
         let op = self.op(request);
@@ -54,10 +55,9 @@ impl Answers for Service {
             let response = if request.is_last() { response.with("Connection", "close") } else { response };
             replies.push(Reply { bytes: response.bytes(request.method == "HEAD"), ..reply });
         };
-        let refuses = |kind: &FaultKind| (*kind == FaultKind::Refuse).then_some(());
         let refused = match self.let_in(now, request, context) {
             Err(()) => Some("http-401"),
-            Ok(_) if !context.faults.acting(now, None, op, refuses).is_empty() => Some("http-503"),
+            Ok(_) if Exchange::new(now, op).is_refused(context) => Some("http-503"),
             Ok(given) => {
                 let mut line = without_secrets(&line(request));
                 if let Some((Kind::LogsIn, caught)) = self.kind(request)
@@ -91,10 +91,6 @@ impl Answers for Service {
             Some((Kind::LogsIn | Kind::LogsOut, _)) => Op::Session,
             _ => self.console.is_about(line(request)),
         }
-    }
-
-    fn is_silent(&self, now: Duration) -> bool {
-        self.console.is_silent(now)
     }
 
     fn sessions(&self) -> Option<usize> {

@@ -24,10 +24,8 @@ use fencelab_wire::ipmi::tap::{Credential, Tap};
 use fencelab_wire::ipmi::{AuthType, Body, Completion, LanMessage, NetFn, Privilege, Request, Response};
 
 use crate::credentials::Credentials;
-use crate::face::control;
 use crate::face::control::Doing;
-use crate::face::log::RequestLog;
-use crate::face::rules::Rules;
+use crate::face::exchange::Exchange;
 use crate::face::{Context, Face, Listener, Random, Replies, Reply, to};
 use crate::fault::{FaultKind, Op};
 use crate::plant::Plant;
@@ -54,12 +52,9 @@ struct Controller {
 pub(crate) struct Bmc {
     spec: Arc<IpmiFace>,
     server: Server,
-    rules: Rules,
     /// The BMC itself; while a node is asked, that node's.
     controller: Controller,
     nodes: Vec<Controller>,
-    /// Restarting: nothing is answered before this instant.
-    silent_until: Duration,
 }
 
 impl Face for Bmc {
@@ -113,13 +108,17 @@ struct Asker {
 }
 
 /// What a command leads to.
-#[derive(Default)]
 struct Outcome {
     /// `None`: no answer.
     response: Option<Response>,
-    delay: Duration,
-    reset: Option<Reset>,
-    effect: Vec<String>,
+    exchange: Exchange,
+}
+
+impl Outcome {
+    /// Keeps the response only if no rule or fault has swallowed it.
+    fn new(response: Response, exchange: Exchange) -> Self {
+        Self { response: exchange.is_answered.then_some(response), exchange }
+    }
 }
 
 impl Bmc {
@@ -148,8 +147,6 @@ impl Bmc {
             controller: controller(LanMessage::BMC, 0),
             nodes: nodes.collect(),
             spec: Arc::clone(spec),
-            rules: Rules::default(),
-            silent_until: Duration::ZERO,
         }
     }
 
@@ -160,12 +157,9 @@ impl Bmc {
         datagram: &[u8],
         context: &mut Context<'_>,
     ) -> Vec<Reply> {
-        if now < self.silent_until {
-            return Vec::new();
-        }
         let spec = Arc::clone(&self.spec);
-        if let Some(rule) = self.rule(now, &spec, Matched::Datagram, None, context) {
-            self.forget(now, rule.resets);
+        if let Some(rule) = self.rule(now, &spec, Matched::Datagram, context) {
+            self.forget(now, rule.resets, context);
             return Vec::new();
         }
         if let Some(opening) = opening::Opening::sniff(datagram)
@@ -191,28 +185,20 @@ impl Bmc {
                 };
                 let mut replies = Vec::new();
                 let mut answers = Vec::new();
-                let mut effect = Vec::new();
+                let mut effects = Vec::new();
                 for (ticket, outcome) in &said {
-                    effect.extend_from_slice(&outcome.effect);
+                    effects.extend_from_slice(&outcome.exchange.effects);
                     let Some(response) = &outcome.response else { continue };
                     answers.push(response_text(response));
                     let bytes = self.server.respond(ticket.clone(), response, context.random);
                     if !bytes.is_empty() {
-                        replies.push(Reply::new(bytes, outcome.delay, op));
+                        replies.push(Reply::new(bytes, outcome.exchange.delay, op));
                     }
                 }
-                context.log.push(RequestLog {
-                    exchange: context.faults.exchange(),
-                    number: context.log.next_number(),
-                    at: now,
-                    face: context.face,
-                    session,
-                    request: request_text(&request),
-                    answer: if answers.is_empty() { "nothing".to_owned() } else { answers.join(", then ") },
-                    effect: if effect.is_empty() { None } else { Some(effect.join("; ")) },
-                });
+                let answer = (!answers.is_empty()).then(|| answers.join(", then "));
+                context.log_request(now, session, request_text(&request), answer, &effects);
                 for (_, outcome) in said {
-                    self.forget(now, outcome.reset);
+                    self.forget(now, outcome.exchange.reset, context);
                 }
                 replies
             }
@@ -228,10 +214,10 @@ impl Bmc {
         context: &mut Context<'_>,
     ) -> Vec<Reply> {
         let asked = self.server.asked().map(|(netfn, cmd)| CommandId { netfn: netfn.0, cmd });
-        let rule = asked.and_then(|id| self.rule(now, spec, Matched::Command(id), None, context));
+        let rule = asked.and_then(|id| self.rule(now, spec, Matched::Command(id), context));
         let bytes = opening::with_oem(bytes, asked, spec.oem);
         let Some(rule) = rule else { return vec![Reply::new(bytes, Duration::ZERO, Op::Session)] };
-        self.forget(now, rule.resets);
+        self.forget(now, rule.resets, context);
         match &rule.answer {
             Answer::Silence => Vec::new(),
             Answer::Say(say) => vec![Reply::new(bytes, say.delay, Op::Session)],
@@ -246,18 +232,12 @@ impl Bmc {
         opening: opening::Opening,
         context: &mut Context<'_>,
     ) -> Option<Vec<Reply>> {
-        let busy = self.server.sessions() > 0;
-        let refused = |kind: &FaultKind| match kind {
-            FaultKind::Refuse => Some(()),
-            FaultKind::OneSession if busy => Some(()),
-            _ => None,
-        };
         let resets = |kind: &FaultKind| match kind {
             FaultKind::BmcReset(_, time) => Some(*time),
             _ => None,
         };
         if let Some((time, _)) = context.faults.acting(now, None, Op::Session, resets).into_iter().next() {
-            self.forget(now, Some(Reset::Bmc(time)));
+            self.forget(now, Some(Reset::Bmc(time)), context);
             return Some(Vec::new());
         }
         let say = |code: Option<u8>| {
@@ -267,11 +247,11 @@ impl Bmc {
                 .into_iter()
                 .collect()
         };
-        if !context.faults.acting(now, None, Op::Session, refused).is_empty() {
+        if context.refuses_session(now, self.server.sessions() > 0) {
             return Some(say(None));
         }
-        let rule = self.rule(now, spec, Matched::OpenSession, None, context)?;
-        self.forget(now, rule.resets);
+        let rule = self.rule(now, spec, Matched::OpenSession, context)?;
+        self.forget(now, rule.resets, context);
         Some(match &rule.answer {
             Answer::Silence => Vec::new(),
             Answer::Say(answer) => say(answer.fields.completion),
@@ -287,99 +267,91 @@ impl Bmc {
         asker: Asker,
         context: &mut Context<'_>,
     ) -> Outcome {
-        let mut outcome = Outcome::default();
+        let mut exchange = Exchange::new(now, op);
         let plug = self.controller.plug;
         let id = CommandId { netfn: request.netfn.0, cmd: request.command };
         if let Some(mut refused) = refusal(id, request, asker) {
             refused.data.clear();
-            outcome.response = Some(refused);
-            return outcome;
+            return Outcome::new(refused, exchange);
         }
-        let ending = control::ending(now, op, context, &mut outcome.effect);
-        outcome.reset = ending.reset;
-        if ending.at_once {
-            return outcome;
+        if !exchange.begin(context) {
+            return Outcome { response: None, exchange };
         }
-        let mut answered = !ending.unanswered;
-        let faults = control::answer_faults(&FAULTS, now, op, context, &mut outcome.effect);
+        let reset_by_fault = exchange.reset;
+        let faults = exchange.answer_faults(&FAULTS, context);
         let error = faults.iter().find_map(|fault| match fault {
             FaultKind::Error(name) => completion(name),
             _ => None,
         });
         if let Some(error) = error {
-            outcome.response = answered.then(|| request.answer(error, Vec::new()));
-            return outcome;
+            return Outcome::new(request.answer(error, Vec::new()), exchange);
         }
         let memory = self.controller.memory.clone();
-        let rule = self.rule(now, spec, Matched::Command(id), Some(request), context);
+        let rule = self.command_rule(spec, id, request, &mut exchange, context);
         // Cold and warm reset (IPMI 2.0 §20.2, §20.3) lose the sessions, which a node has none of; how long the controller is away is
         // a rule's matter.
         if matches!((request.netfn, id.cmd), (NetFn::APP, number::COLD_RESET | number::WARM_RESET))
             && self.controller.address == LanMessage::BMC
         {
-            outcome.reset = outcome.reset.or(Some(Reset::Sessions));
+            exchange.reset = exchange.reset.or(Some(Reset::Sessions));
         }
-        let (mut response, command) = self.builtin(now, spec, id, request, context);
-        let mut command = command;
+        let (mut response, mut command) = self.builtin(now, spec, id, request, context);
         if let Some(rule) = rule {
-            outcome.effect.push(format!("rule at line {}", rule.line));
-            outcome.reset = rule.resets.or(outcome.reset);
             match &rule.answer {
-                Answer::Silence => {
-                    answered = false;
-                    command = None;
-                }
-                Answer::Say(say) => {
-                    outcome.delay = say.delay;
-                    rules::apply(say, spec, id, &mut response);
-                }
+                Answer::Silence => command = None,
+                Answer::Say(say) => rules::apply(say, spec, id, &mut response),
             }
             if !response.completion.is_ok() {
                 command = None;
             }
             command = rule.moves.or(command);
         }
-        let lies = control::lies(now, op, context, &mut outcome.effect);
+        let lies = exchange.lies(context);
         rules::lie(&lies, spec, id, (context.plant, plug), &mut response, &mut command);
         rules::change(&faults, &mut response, &mut command);
         if faults.iter().any(|fault| matches!(fault, FaultKind::ErrorWithBody(_))) {
             // It looks as if it had been done, and it is not.
             self.controller.memory = memory;
-            outcome.reset = ending.reset;
+            exchange.reset = reset_by_fault;
         }
         if let Some(command) = command {
             if response.completion.is_ok() {
-                self.rules.acknowledged(now, op, plug);
+                context.rules.acknowledged(now, op, plug);
             }
-            control::act(now, plug, command, Doing::of(rule), context, &mut outcome.effect, op);
+            exchange.switch(plug, command, Doing::of(rule), context);
         }
-        outcome.response = answered.then_some(response);
-        outcome
+        Outcome::new(response, exchange)
     }
 
-    /// The rule that holds now.
+    /// Returns the rule that holds for a datagram or a step of the session layer, neither of which is logged.
     fn rule<'a>(
-        &mut self,
+        &self,
         now: Duration,
         spec: &'a IpmiFace,
         what: Matched,
-        request: Option<&Request>,
-        context: &Context<'_>,
+        context: &mut Context<'_>,
     ) -> Option<&'a Rule> {
-        let matches = |asked: &_| rules::is_about(asked, what, request);
-        self.rules.find(now, &spec.rules, Some(self.controller.plug), context.plant, matches)
+        let matches = |asked: &_| rules::is_about(asked, what, None);
+        context.rules.find(now, &spec.rules, Some(self.controller.plug), context.plant, matches)
     }
 
-    fn forget(&mut self, now: Duration, reset: Option<Reset>) {
-        match reset {
-            None => return,
-            Some(Reset::Sessions) => {}
-            Some(Reset::Bmc(time)) => {
-                self.silent_until = now.saturating_add(time);
-                self.rules.reset(self.silent_until);
-            }
+    /// Returns the rule that holds for a command.
+    fn command_rule<'a>(
+        &self,
+        spec: &'a IpmiFace,
+        id: CommandId,
+        request: &Request,
+        exchange: &mut Exchange,
+        context: &mut Context<'_>,
+    ) -> Option<&'a Rule> {
+        let matches = |asked: &_| rules::is_about(asked, Matched::Command(id), Some(request));
+        exchange.find_rule(&spec.rules, Some(self.controller.plug), context, matches)
+    }
+
+    fn forget(&mut self, now: Duration, reset: Option<Reset>, context: &mut Context<'_>) {
+        if context.reset(now, reset) {
+            self.server.forget_sessions();
         }
-        self.server.forget_sessions();
     }
 }
 

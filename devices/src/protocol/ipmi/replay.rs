@@ -21,7 +21,6 @@ use fencelab_wire::ipmi::{
 };
 
 use crate::credentials::Credentials;
-use crate::face::log::RequestLog;
 use crate::face::{Context, Face, Listener, Random, Replies, Reply, to};
 use crate::fault::Op;
 use crate::plant::{Cause, Plant, Power};
@@ -168,18 +167,8 @@ impl Player {
             Received::Reply(bytes) => vec![Reply::new(bytes, Duration::ZERO, Op::Session)],
             Received::Command { ticket, request, session, .. } => {
                 let answer = self.answer(now, session, &request, context);
-                context.log.push(RequestLog {
-                    exchange: context.faults.exchange(),
-                    number: 0,
-                    at: now,
-                    face: context.face,
-                    session,
-                    request: request_text(&request),
-                    answer: answer
-                        .first()
-                        .map_or_else(|| "nothing".to_owned(), |(response, _)| response_text(response)),
-                    effect: None,
-                });
+                let text = answer.first().map(|(response, _)| response_text(response));
+                context.log_request(now, session, request_text(&request), text, &[]);
                 // What a controller behind the BMC answers comes second.
                 let carried =
                     Carried::parse(&request.data).ok().map(|carried| ticket.of_carried(&carried.message));

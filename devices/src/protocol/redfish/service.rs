@@ -14,17 +14,17 @@ use fencelab_wire::http::{Refused, Request, Response};
 use serde_json::{Value, json};
 
 use crate::credentials::Credentials;
-use crate::face::control::{self, Doing};
-use crate::face::rules::Rules;
-use crate::face::{Context, Random, Reply, RequestLog, Told};
-use crate::fault::{FaultKind, Op};
+use crate::face::control::Doing;
+use crate::face::exchange::Exchange;
+use crate::face::{Context, Random, Reply, Told};
+use crate::fault::Op;
 use crate::plant::Plant;
 use crate::protocol::http::server::Answers;
 use crate::protocol::redfish::described::{Asked, Fields, RedfishFace};
 use crate::protocol::redfish::faults::FAULTS;
 use crate::protocol::redfish::messages;
 use crate::protocol::redfish::tree::{self, ACCOUNTS, ROOT, SESSIONS, SUBSCRIPTIONS, Tree};
-use crate::rule::{Answer, Reset, Rule, Say};
+use crate::rule::{Answer, Say};
 use crate::spec::DeviceSpec;
 
 pub(super) use logins::PASSWORD_LENGTH;
@@ -37,8 +37,6 @@ pub(crate) struct Service {
     tree: Tree,
     logins: Logins,
     tasks: tasks::Tasks,
-    rules: Rules,
-    silent_until: Duration,
 }
 
 /// What a request is about.
@@ -50,15 +48,13 @@ struct About {
 }
 
 /// What is said about a request, and what comes of it.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Outcome {
     /// `None`: nothing is said.
     response: Option<Response>,
     /// The connection ends, answered or not.
     hangs_up: bool,
-    delay: Duration,
-    reset: Option<Reset>,
-    effect: Vec<String>,
+    exchange: Exchange,
 }
 
 impl Answers for Service {
@@ -75,13 +71,13 @@ impl Answers for Service {
         let is_last = outcome.hangs_up || (request.is_last() && outcome.response.is_some());
         if let Some(response) = outcome.response {
             if self.face.unfinished.contains(&response.status) {
-                replies.push(Reply::new(response.chunks(usize::MAX), outcome.delay, about.op));
+                replies.push(Reply::new(response.chunks(usize::MAX), outcome.exchange.delay, about.op));
                 return true;
             }
             let tells = self.tells(about, request, &response, context.plant);
             let response = if is_last { response.with("Connection", "close") } else { response };
             let bytes = response.bytes(request.method == "HEAD");
-            replies.push(Reply { bytes, delay: outcome.delay, op: about.op, tells });
+            replies.push(Reply { bytes, delay: outcome.exchange.delay, op: about.op, tells });
         }
         is_last
     }
@@ -92,10 +88,6 @@ impl Answers for Service {
 
     fn refuse(refused: Refused) -> Response {
         answer::error(refused.status, answer::usual_message(refused.status))
-    }
-
-    fn is_silent(&self, now: Duration) -> bool {
-        now < self.silent_until
     }
 
     fn sessions(&self) -> Option<usize> {
@@ -121,8 +113,6 @@ impl Service {
             tree: tree::tree(face, device, &parts.join("-")),
             logins: Logins::new(credentials, face),
             tasks: tasks::Tasks::default(),
-            rules: Rules::default(),
-            silent_until: Duration::ZERO,
         }
     }
 
@@ -156,29 +146,12 @@ impl Service {
         context: &mut Context<'_>,
     ) -> Outcome {
         context.secrets.extend(logins::secrets(request));
-        let number = context.log.next_number();
-        let mut outcome = self.serve(now, request, about, context);
-        let effect = std::mem::take(&mut outcome.effect);
-        let said = |response: &Response| format!("status {}", response.status);
-        context.log.push(RequestLog {
-            exchange: context.faults.exchange(),
-            number,
-            at: now,
-            face: context.face,
-            session: 0,
-            request: format!("{} {}", request.method, request.target),
-            answer: outcome.response.as_ref().map_or_else(|| "nothing".to_owned(), said),
-            effect: if effect.is_empty() { None } else { Some(effect.join("; ")) },
-        });
-        match outcome.reset {
-            None => return outcome,
-            Some(Reset::Sessions) => {}
-            Some(Reset::Bmc(time)) => {
-                self.silent_until = now.saturating_add(time);
-                self.rules.reset(self.silent_until);
-            }
+        let outcome = self.serve(now, request, about, context);
+        let answer = outcome.response.as_ref().map(|response| format!("status {}", response.status));
+        outcome.exchange.log(0, format!("{} {}", request.method, request.target), answer, context);
+        if context.reset(now, outcome.exchange.reset) {
+            self.logins.forget_sessions();
         }
-        self.logins.forget_sessions();
         outcome
     }
 
@@ -190,33 +163,24 @@ impl Service {
         about: About,
         context: &mut Context<'_>,
     ) -> Outcome {
-        let mut outcome = Outcome::default();
-        if now < self.silent_until {
-            outcome.hangs_up = true;
-            return outcome;
+        let mut exchange = Exchange::new(now, about.op);
+        if context.rules.is_restarting(now) || !exchange.begin(context) {
+            return Outcome { response: None, hangs_up: true, exchange };
         }
-        let ending = control::ending(now, about.op, context, &mut outcome.effect);
-        outcome.reset = ending.reset;
-        outcome.hangs_up = ending.at_once || ending.unanswered;
-        if ending.at_once {
-            return outcome;
+        let mut hangs_up = !exchange.is_answered;
+        if exchange.is_refused(context) {
+            let response = Some(answer::error(503, "ServiceTemporarilyUnavailable"));
+            return Outcome { response, hangs_up, exchange };
         }
-        let refuses = |kind: &FaultKind| (*kind == FaultKind::Refuse).then_some(());
-        if let Some(((), text)) = context.faults.acting(now, None, about.op, refuses).into_iter().next() {
-            outcome.effect.push(format!("fault {text}"));
-            outcome.response = Some(answer::error(503, "ServiceTemporarilyUnavailable"));
-            return outcome;
-        }
-        let faults = control::answer_faults(&FAULTS, now, about.op, context, &mut outcome.effect);
+        let faults = exchange.answer_faults(&FAULTS, context);
         if let Some(status) = power::error(&faults) {
-            outcome.response = Some(answer::error(status, answer::usual_message(status)));
-            return outcome;
+            let response = Some(answer::error(status, answer::usual_message(status)));
+            return Outcome { response, hangs_up, exchange };
         }
         let face = Arc::clone(&self.face);
         let plug = self.plug(about);
-        let is_about = |asked: &Asked| is_about(asked, request, about, plug);
-        let rule: Option<&Rule<Asked, Fields>> =
-            self.rules.find(now, &face.rules, plug, context.plant, is_about);
+        let rule =
+            exchange.find_rule(&face.rules, plug, context, |asked| is_about(asked, request, about, plug));
         let (mut response, mut command) = match rule.map(|rule| &rule.answer) {
             // What a rule refuses or redirects must not open a session or change an account.
             Some(Answer::Say(Say { fields: Fields { status: Some(status @ 300..), .. }, .. })) => {
@@ -224,17 +188,13 @@ impl Service {
             }
             _ => self.usual(now, request, about, context),
         };
-        outcome.delay = self.logins.take_delay();
-        let mut is_answered = !ending.unanswered;
+        exchange.delay = exchange.delay.saturating_add(self.logins.take_delay());
         if let Some(rule) = rule {
-            outcome.effect.push(format!("rule at line {}", rule.line));
-            outcome.reset = rule.resets.or(outcome.reset);
             match &rule.answer {
-                Answer::Silence => (is_answered, command) = (false, None),
+                Answer::Silence => command = None,
                 Answer::Say(say) => {
-                    outcome.delay = outcome.delay.saturating_add(say.delay);
-                    outcome.hangs_up |= say.fields.hangs_up;
-                    is_answered &= !say.fields.hangs_up;
+                    hangs_up |= say.fields.hangs_up;
+                    exchange.is_answered &= !say.fields.hangs_up;
                     self.apply(say, &mut response);
                 }
             }
@@ -243,7 +203,7 @@ impl Service {
             }
             command = rule.moves.or(command);
         }
-        for lie in control::lies(now, about.op, context, &mut outcome.effect) {
+        for lie in exchange.lies(context) {
             self.lie(&lie, plug, context.plant, &mut response, &mut command);
         }
         for fault in &faults {
@@ -251,15 +211,14 @@ impl Service {
         }
         if let (Some(command), Some(plug)) = (command, plug) {
             if response.status < 400 {
-                self.rules.acknowledged(now, about.op, plug);
+                context.rules.acknowledged(now, about.op, plug);
             }
             if face.has_tasks && response.status == 204 {
                 response = self.tasks.start(plug);
             }
-            control::act(now, plug, command, Doing::of(rule), context, &mut outcome.effect, about.op);
+            exchange.switch(plug, command, Doing::of(rule), context);
         }
-        outcome.response = is_answered.then_some(response);
-        outcome
+        Outcome { response: exchange.is_answered.then_some(response), hangs_up, exchange }
     }
 
     /// What the service answers by itself, and what a plug is told.

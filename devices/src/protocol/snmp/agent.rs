@@ -16,9 +16,7 @@ use fencelab_wire::snmp::tap::{Credential, Tap};
 use fencelab_wire::snmp::{Distortion, ErrorStatus, Message, Pdu, PduKind, Value, Version};
 
 use crate::credentials::{Address, Credentials};
-use crate::face::control;
-use crate::face::log::RequestLog;
-use crate::face::rules::Rules;
+use crate::face::exchange::Exchange;
 use crate::face::{Context, Face, Listener, Random, Replies, Reply, to};
 use crate::fault::{Fault, FaultKind, Op};
 use crate::plant::Plant;
@@ -33,15 +31,12 @@ use read::Said;
 pub(crate) struct SnmpAgent {
     spec: Arc<SnmpFace>,
     agent: Agent,
-    rules: Rules,
     /// What was written, by row of the table.
     written: HashMap<usize, Value>,
     /// The only v3 context that it answers; empty: any.
     context: Vec<u8>,
     /// From when sysUpTime counts.
     started: Duration,
-    /// Restarting: nothing is answered before this instant.
-    silent_until: Duration,
 }
 
 impl Face for SnmpAgent {
@@ -103,10 +98,8 @@ pub(crate) fn listener(config: &Config) -> Listener {
 struct Outcome {
     /// `None`: no answer.
     response: Option<Pdu>,
-    delay: Duration,
-    reset: Option<Reset>,
     distortion: Option<Distortion>,
-    effect: Vec<String>,
+    exchange: Exchange,
 }
 
 /// Who asks, in which version.
@@ -124,11 +117,9 @@ impl SnmpAgent {
         Self {
             agent: Agent::new(Arc::new(engine::config(spec, credentials, engine_id, None))),
             spec: Arc::clone(spec),
-            rules: Rules::default(),
             written: HashMap::new(),
             context: spec.context.as_bytes().to_vec(),
             started: Duration::ZERO,
-            silent_until: Duration::ZERO,
         }
     }
 
@@ -155,14 +146,12 @@ impl SnmpAgent {
     }
 
     fn receive(&mut self, now: Duration, datagram: &[u8], context: &mut Context<'_>) -> Vec<Reply> {
-        if now < self.silent_until {
-            return Vec::new();
-        }
         let spec = Arc::clone(&self.spec);
         if !spec.rules.is_empty()
-            && let Some(rule) = self.rules.find(now, &spec.rules, None, context.plant, |asked| asked.datagram)
+            && let Some(rule) =
+                context.rules.find(now, &spec.rules, None, context.plant, |asked| asked.datagram)
         {
-            self.forget(now, rule.resets);
+            self.forget(now, rule.resets, context);
             return Vec::new();
         }
         match self.agent.receive(now, context.random, datagram) {
@@ -174,19 +163,16 @@ impl SnmpAgent {
 
     /// Discovery and other reports of the security layer.
     fn report(&mut self, now: Duration, bytes: Vec<u8>, context: &mut Context<'_>) -> Vec<Reply> {
-        let reply = vec![Reply::new(bytes, Duration::ZERO, Op::Session)];
-        if context.faults.is_empty() {
-            return reply;
-        }
-        let mut effect = Vec::new();
-        let ending = control::ending(now, Op::Session, context, &mut effect);
-        self.forget(now, ending.reset);
+        let mut exchange = Exchange::new(now, Op::Session);
+        exchange.begin(context);
+        self.forget(now, exchange.reset, context);
         // Who is refused learns the engine first, as with a real agent; only a fault of the session itself stops that.
         let is_of_session =
             |fault: &Fault| fault.kind == FaultKind::Refuse && fault.scope.on == Some(Op::Session);
-        let is_refused = context.faults.faults().any(is_of_session)
-            && !context.faults.acting(now, None, Op::Session, refusal).is_empty();
-        if ending.at_once || ending.unanswered || is_refused { Vec::new() } else { reply }
+        let is_refused = context.faults.faults().any(is_of_session) && exchange.is_refused(context);
+        Vec::from_iter(
+            (exchange.is_answered && !is_refused).then(|| Reply::new(bytes, Duration::ZERO, Op::Session)),
+        )
     }
 
     fn request(
@@ -203,93 +189,62 @@ impl SnmpAgent {
             return bytes.into_iter().map(|bytes| Reply::new(bytes, delay, Op::Session)).collect();
         }
         let op = self.op(&pdu, context.plant);
-        let mut outcome = match access(spec, principal) {
+        let mut outcome = Outcome { response: None, distortion: None, exchange: Exchange::new(now, op) };
+        match access(spec, principal) {
             Some(access) => {
-                let asker = Asker { access, version };
-                self.serve(now, spec, asker, op, &pdu, max_size, context)
+                self.serve(spec, Asker { access, version }, &pdu, max_size, context, &mut outcome)
             }
             // RFC 3413 §3.2: nobody may do this at so low a level.
-            None => Outcome {
-                response: Some(pdu.refusal(ErrorStatus::AUTHORIZATION_ERROR, 0)),
-                delay: Duration::ZERO,
-                reset: None,
-                distortion: None,
-                effect: Vec::new(),
-            },
-        };
-        let number = context.log.next_number();
+            None => outcome.response = Some(pdu.refusal(ErrorStatus::AUTHORIZATION_ERROR, 0)),
+        }
+        let Outcome { response, distortion, exchange } = outcome;
         let mut replies = Vec::new();
-        if let Some(response) = &outcome.response {
-            let bytes = self.agent.respond_with(now, &ticket, response, outcome.distortion, context.random);
+        if let Some(response) = &response {
+            let bytes = self.agent.respond_with(now, &ticket, response, distortion, context.random);
             if !bytes.is_empty() {
-                replies.push(Reply::new(bytes, outcome.delay, op));
+                replies.push(Reply::new(bytes, exchange.delay, op));
             }
         }
-        let effect = std::mem::take(&mut outcome.effect);
-        context.log.push(RequestLog {
-            exchange: context.faults.exchange(),
-            number,
-            at: now,
-            face: context.face,
-            session: 0,
-            request: text::request(spec, &pdu),
-            answer: outcome
-                .response
-                .as_ref()
-                .map_or_else(|| "nothing".to_owned(), |response| text::response(spec, response)),
-            effect: if effect.is_empty() { None } else { Some(effect.join("; ")) },
-        });
-        self.forget(now, outcome.reset);
+        let answer = response.map(|response| text::response(spec, &response));
+        exchange.log(0, text::request(spec, &pdu), answer, context);
+        self.forget(now, exchange.reset, context);
         replies
     }
 
-    /// The answer to a request, with all that rules and faults make of it.
-    #[expect(clippy::too_many_arguments, reason = "these are the parts of one request, used once")]
+    /// Puts the answer to a request into `outcome`, with all that rules and faults make of it.
     fn serve(
         &mut self,
-        now: Duration,
         spec: &SnmpFace,
         asker: Asker<'_>,
-        op: Op,
         pdu: &Pdu,
         max_size: usize,
         context: &mut Context<'_>,
-    ) -> Outcome {
-        let mut outcome = Outcome {
-            response: None,
-            delay: Duration::ZERO,
-            reset: None,
-            distortion: None,
-            effect: Vec::new(),
-        };
-        let ending = control::ending(now, op, context, &mut outcome.effect);
-        outcome.reset = ending.reset;
-        if ending.at_once {
-            return outcome;
+        outcome: &mut Outcome,
+    ) {
+        let exchange = &mut outcome.exchange;
+        let now = exchange.now;
+        if !exchange.begin(context) {
+            return;
         }
-        let mut faults = Vec::new();
-        if !context.faults.is_empty() {
-            if let Some(((), text)) = context.faults.acting(now, None, op, refusal).into_iter().next() {
-                outcome.effect.push(format!("fault {text}"));
-                outcome.response = alter::refused(asker.version, pdu);
-                return outcome;
-            }
-            faults = control::answer_faults(&FAULTS, now, op, context, &mut outcome.effect);
+        if exchange.is_refused(context) {
+            outcome.response = alter::refused(asker.version, pdu);
+            return;
         }
+        let faults = exchange.answer_faults(&FAULTS, context);
         // An agent takes no Inform (RFC 3416 §4.2.7 is for whoever receives notifications).
         if !matches!(pdu.kind, PduKind::Get | PduKind::GetNext | PduKind::GetBulk | PduKind::Set) {
-            return outcome;
+            return;
         }
         let with_body = alter::error(&faults, true);
         let said = match (alter::error(&faults, false), with_body) {
             (Some(failure), _) => Some(as_asked(pdu, |_| Err(failure))),
             // What would have been answered, and nothing is done.
             (None, Some(_)) if pdu.kind == PduKind::Set => Some(as_asked(pdu, |value| Ok(value.clone()))),
-            (None, _) => self.answer(now, spec, asker, op, pdu, max_size, context, &mut outcome),
+            (None, _) => self.answer_bindings(spec, asker, pdu, max_size, context, exchange),
         };
-        let Some(mut said) = said else { return outcome };
+        let Some(mut said) = said else { return };
         for fault in &faults {
-            self.change(fault, spec, now, context.plant, &mut said, &mut outcome);
+            self.change(fault, spec, now, context.plant, &mut said, outcome);
         }
         let mut response = alter::respond(asker.version, pdu, said);
         if let Some(failure) = with_body {
@@ -298,19 +253,17 @@ impl SnmpAgent {
         if faults.contains(&FaultKind::OtherId) {
             response.request_id = response.request_id.wrapping_add(1);
         }
-        outcome.response = (!ending.unanswered).then_some(response);
-        outcome
+        outcome.response = outcome.exchange.is_answered.then_some(response);
     }
 
-    fn forget(&mut self, now: Duration, reset: Option<Reset>) {
+    fn forget(&mut self, now: Duration, reset: Option<Reset>, context: &mut Context<'_>) {
+        context.reset(now, reset);
         match reset {
             None => {}
             Some(Reset::Sessions) => self.agent.reboot(now),
             Some(Reset::Bmc(time)) => {
-                self.silent_until = now.saturating_add(time);
-                self.started = self.silent_until;
-                self.agent.reboot(self.silent_until);
-                self.rules.reset(self.silent_until);
+                self.started = now.saturating_add(time);
+                self.agent.reboot(self.started);
             }
         }
     }
@@ -327,11 +280,6 @@ fn as_asked(pdu: &Pdu, value: impl Fn(&Value) -> Result<Value, Failure>) -> Vec<
     asked
         .map(|binding| Said { object: binding.object.clone(), row: None, value: value(&binding.value) })
         .collect()
-}
-
-/// Whether nobody is let in.
-fn refusal(kind: &FaultKind) -> Option<()> {
-    (*kind == FaultKind::Refuse).then_some(())
 }
 
 /// What this principal may; `None`: at this level nothing.

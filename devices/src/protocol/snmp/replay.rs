@@ -18,7 +18,6 @@ use fencelab_wire::snmp::usm::User;
 use fencelab_wire::snmp::{ErrorStatus, Pdu, PduKind, Version};
 
 use crate::credentials::Credentials;
-use crate::face::log::RequestLog;
 use crate::face::{Context, Face, Listener, Random, Replies, Reply, to};
 use crate::fault::Op;
 use crate::plant::{Cause, Plant};
@@ -138,17 +137,8 @@ impl Player {
         let op = op(&request.pdu);
         let asked = request.pdu.clone();
         let answer = self.answer(now, &asked, context);
-        context.log.push(RequestLog {
-            exchange: context.faults.exchange(),
-            number: 0,
-            at: now,
-            face: context.face,
-            // SNMP has no sessions; what is outside any is not counted.
-            session: 1,
-            request: text(&asked),
-            answer: answer.as_ref().map_or_else(|| "nothing".to_owned(), |(pdu, _)| text(pdu)),
-            effect: None,
-        });
+        // SNMP has no sessions; what is outside any is not counted.
+        context.log_request(now, 1, text(&asked), answer.as_ref().map(|(pdu, _)| text(pdu)), &[]);
         let Some((pdu, delay)) = answer else { return Vec::new() };
         let bytes = self.agent.respond(now, &request.ticket, &pdu, context.random);
         vec![Reply::new(bytes, delay, op)]

@@ -7,10 +7,10 @@ use fencelab_wire::ipmi::server::Ticket;
 use fencelab_wire::ipmi::{Body, Completion, Request};
 
 use crate::face::Context;
+use crate::face::exchange::Exchange;
 use crate::protocol::ipmi::bmc::{Asker, Bmc, Outcome, op, refusal, rules};
 use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::described::IpmiFace;
-use crate::protocol::ipmi::described::Matched;
 use crate::rule::Answer;
 
 /// Send Message: nobody is at this address (IPMI 2.0 §22.7).
@@ -62,34 +62,27 @@ impl Bmc {
         context: &mut Context<'_>,
     ) -> Vec<(Ticket, Outcome)> {
         let id = CommandId::SEND_MESSAGE;
-        let mut sent = Outcome::default();
+        let mut exchange = Exchange::new(now, op::of(request));
         if let Some(refused) = refusal(id, request, asker) {
-            sent.response = Some(refused);
-            return vec![(ticket, sent)];
+            return vec![(ticket, Outcome::new(refused, exchange))];
         }
         let mut response =
             request.answer(carried.as_ref().err().copied().unwrap_or(Completion::OK), Vec::new());
         let mut is_passed_on = true;
-        if let Some(rule) = self.rule(now, spec, Matched::Command(id), Some(request), context) {
-            sent.effect.push(format!("rule at line {}", rule.line));
-            sent.reset = rule.resets;
+        if let Some(rule) = self.command_rule(spec, id, request, &mut exchange, context) {
             is_passed_on = rule.done;
-            match &rule.answer {
-                Answer::Silence => return vec![(ticket, sent)],
-                Answer::Say(say) => {
-                    sent.delay = say.delay;
-                    rules::apply(say, spec, id, &mut response);
-                }
+            if let Answer::Say(say) = &rule.answer {
+                rules::apply(say, spec, id, &mut response);
             }
         }
-        is_passed_on &= response.completion.is_ok();
-        sent.response = Some(response);
+        is_passed_on &= exchange.is_answered && response.completion.is_ok();
+        let sent = Outcome::new(response, exchange);
         let Ok(Carried { message, is_tracked, .. }) = carried else { return vec![(ticket, sent)] };
         let (Body::Request(request), true) = (&message.body, is_passed_on) else {
             return vec![(ticket, sent)];
         };
         let mut answered = self.command(now, spec, op::of(request), request, asker, context);
-        answered.delay = answered.delay.saturating_add(sent.delay);
+        answered.exchange.delay = answered.exchange.delay.saturating_add(sent.exchange.delay);
         if !is_tracked {
             answered.response = None;
         }

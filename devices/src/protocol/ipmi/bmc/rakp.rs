@@ -64,8 +64,8 @@ impl Bmc {
         context: &mut Context<'_>,
     ) -> Option<Vec<Reply>> {
         let console = self.server.console_of(step.session)?;
-        let rule = self.rule(now, spec, step.what, None, context)?;
-        self.forget(now, rule.resets);
+        let rule = self.rule(now, spec, step.what, context)?;
+        self.forget(now, rule.resets, context);
         Some(match &rule.answer {
             Answer::Silence => Vec::new(),
             Answer::Say(say) => {

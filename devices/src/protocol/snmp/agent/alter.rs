@@ -6,9 +6,9 @@ use fencelab_wire::snmp::usm::Counter;
 use fencelab_wire::snmp::{Binding, Distortion, ErrorStatus, Oid, Pdu, PduKind, Value, Version};
 
 use crate::face::Context;
-use crate::face::control;
 use crate::face::control::{Doing, Lie, others_power};
-use crate::fault::{FaultKind, Op};
+use crate::face::exchange::Exchange;
+use crate::fault::FaultKind;
 use crate::plant::{Command, Plant, Plug};
 use crate::protocol::snmp::agent::read::{Said, number_in_place, value_if};
 use crate::protocol::snmp::agent::{Outcome, SnmpAgent};
@@ -26,25 +26,22 @@ pub(super) enum Verdict {
 
 impl SnmpAgent {
     /// Does what the rules say about what was read; `false`: nothing is answered.
-    #[expect(clippy::too_many_arguments, reason = "these are the parts of one request, used once")]
     pub(super) fn obey(
-        &mut self,
-        now: Duration,
+        &self,
         spec: &SnmpFace,
-        op: Op,
         pdu: &Pdu,
         said: &mut [Said],
         context: &mut Context<'_>,
-        outcome: &mut Outcome,
+        exchange: &mut Exchange,
     ) -> bool {
         let mut is_answered = true;
         for one in said {
             if let Verdict::Rule { doing, moves, is_silent } =
-                self.rule_for(now, spec, pdu, one, None, context, outcome)
+                self.rule_for(spec, pdu, one, None, context, exchange)
             {
                 is_answered &= !is_silent;
                 if let (Some(command), Some((_, [plug, ..]))) = (moves, described(spec, one.row)) {
-                    control::act(now, *plug, command, doing, context, &mut outcome.effect, op);
+                    exchange.switch(*plug, command, doing, context);
                 }
             }
         }
@@ -52,16 +49,14 @@ impl SnmpAgent {
     }
 
     /// The rule that holds for a binding, done to it.
-    #[expect(clippy::too_many_arguments, reason = "these are the parts of one request, used once")]
     pub(super) fn rule_for(
-        &mut self,
-        now: Duration,
+        &self,
         spec: &SnmpFace,
         pdu: &Pdu,
         said: &mut Said,
         written: Option<&Value>,
-        context: &Context<'_>,
-        outcome: &mut Outcome,
+        context: &mut Context<'_>,
+        exchange: &mut Exchange,
     ) -> Verdict {
         let about = described(spec, said.row);
         let plug = match about {
@@ -69,18 +64,12 @@ impl SnmpAgent {
             _ => None,
         };
         let matches = |asked: &Asked| is_about(asked, pdu.kind, about, &said.object, written);
-        let Some(rule) = self.rules.find(now, &spec.rules, plug, context.plant, matches) else {
+        let Some(rule) = exchange.find_rule(&spec.rules, plug, context, matches) else {
             return Verdict::None;
         };
-        let text = format!("rule at line {}", rule.line);
-        if outcome.effect.last() != Some(&text) {
-            outcome.effect.push(text);
-        }
-        outcome.reset = rule.resets.or(outcome.reset);
         let is_silent = match &rule.answer {
             Answer::Silence => true,
             Answer::Say(say) => {
-                outcome.delay = outcome.delay.max(say.delay);
                 if let Some(look) = say.state.and_then(|index| spec.states.get(index)) {
                     show(spec, look, about, said);
                 }

@@ -6,10 +6,10 @@ use std::time::Duration;
 use fencelab_wire::snmp::{Oid, Pdu, PduKind, Value, Version};
 
 use crate::face::Context;
-use crate::face::control;
+use crate::face::exchange::Exchange;
 use crate::fault::Op;
 use crate::plant::{Plant, Power};
-use crate::protocol::snmp::agent::{Asker, Outcome, SnmpAgent};
+use crate::protocol::snmp::agent::{Asker, SnmpAgent};
 use crate::protocol::snmp::described::SnmpFace;
 use crate::protocol::snmp::described::{Access, Cell, Content, Failure, Object, Shows, Table};
 
@@ -45,26 +45,23 @@ impl SnmpAgent {
     }
 
     /// The bindings of the answer; `None`: a rule swallows it.
-    #[expect(clippy::too_many_arguments, reason = "these are the parts of one request, used once")]
-    pub(super) fn answer(
+    pub(super) fn answer_bindings(
         &mut self,
-        now: Duration,
         spec: &SnmpFace,
         asker: Asker<'_>,
-        op: Op,
         pdu: &Pdu,
         max_size: usize,
         context: &mut Context<'_>,
-        outcome: &mut Outcome,
+        exchange: &mut Exchange,
     ) -> Option<Vec<Said>> {
         if pdu.kind == PduKind::Set {
-            return self.write(now, spec, asker, op, pdu, context, outcome);
+            return self.write(spec, asker, pdu, context, exchange);
         }
-        let mut said = self.read(now, spec, asker, pdu, max_size, context.plant);
-        if !spec.rules.is_empty() && !self.obey(now, spec, op, pdu, &mut said, context, outcome) {
+        let mut said = self.read(exchange.now, spec, asker, pdu, max_size, context.plant);
+        if !spec.rules.is_empty() && !self.obey(spec, pdu, &mut said, context, exchange) {
             return None;
         }
-        for lie in control::lies(now, op, context, &mut outcome.effect) {
+        for lie in exchange.lies(context) {
             self.tell(spec, &lie, context.plant, &mut said);
         }
         Some(said)

@@ -1,17 +1,15 @@
 //! Set (RFC 1157 §4.1.5, RFC 3416 §4.2.5): all of it or nothing.
 
-use std::time::Duration;
-
 use fencelab_wire::snmp::{Binding, ErrorStatus, Pdu, Value};
 
 use crate::face::Context;
-use crate::face::control;
 use crate::face::control::{Doing, Lie};
+use crate::face::exchange::Exchange;
 use crate::fault::Op;
 use crate::plant::{Command, Plant, Power};
 use crate::protocol::snmp::agent::alter::Verdict;
 use crate::protocol::snmp::agent::read::{Said, is_seen, missing, power};
-use crate::protocol::snmp::agent::{Asker, Outcome, SnmpAgent};
+use crate::protocol::snmp::agent::{Asker, SnmpAgent};
 use crate::protocol::snmp::described::SnmpFace;
 use crate::protocol::snmp::described::{Cell, Content, Each, Failure, Object};
 
@@ -31,25 +29,22 @@ struct Planned {
 
 impl SnmpAgent {
     /// The bindings of the answer, done or failed; `None`: a rule swallows it.
-    #[expect(clippy::too_many_arguments, reason = "these are the parts of one request, used once")]
     pub(super) fn write(
         &mut self,
-        now: Duration,
         spec: &SnmpFace,
         asker: Asker<'_>,
-        op: Op,
         pdu: &Pdu,
         context: &mut Context<'_>,
-        outcome: &mut Outcome,
+        exchange: &mut Exchange,
     ) -> Option<Vec<Said>> {
-        let lies = control::lies(now, op, context, &mut outcome.effect);
+        let lies = exchange.lies(context);
         let is_absent = lies.iter().any(|lie| matches!(lie, Lie::Absent));
         let mut said = Vec::new();
         let mut planned = Vec::new();
         let mut is_answered = true;
         for binding in &pdu.bindings {
             let row = spec.table.find(&binding.object).filter(|row| is_seen(&spec.table, *row, asker));
-            let checked = if is_absent && op != Op::Other {
+            let checked = if is_absent && exchange.op != Op::Other {
                 Err(Failure::NoSuchInstance)
             } else {
                 check(spec, asker, binding, row, context.plant)
@@ -61,7 +56,7 @@ impl SnmpAgent {
                 Err(failure) => one.value = Err(failure),
             }
             if !spec.rules.is_empty() {
-                match self.rule_for(now, spec, pdu, &mut one, Some(&binding.value), context, outcome) {
+                match self.rule_for(spec, pdu, &mut one, Some(&binding.value), context, exchange) {
                     Verdict::None => {}
                     Verdict::Rule { doing, moves, is_silent } => {
                         plan.doing = doing;
@@ -88,9 +83,9 @@ impl SnmpAgent {
             for (plug, command) in plan.deed.orders {
                 let order = Op::Command(command);
                 if !fails {
-                    self.rules.acknowledged(now, order, plug);
+                    context.rules.acknowledged(exchange.now, order, plug);
                 }
-                control::act(now, plug, command, plan.doing, context, &mut outcome.effect, order);
+                exchange.switch_as(order, plug, command, plan.doing, context);
             }
             if let (Some(row), Some(value), false) = (plan.row, plan.deed.keep, fails) {
                 self.written

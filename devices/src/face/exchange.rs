@@ -1,0 +1,161 @@
+//! The steps that rules and faults take for one request, whatever its protocol.
+//!
+//! A protocol calls them in this order, and only words the results in its own terms:
+//!
+//! 1. [`Exchange::begin`]: a fault may end the request before it is carried out.
+//! 2. [`Exchange::is_refused`] and [`Exchange::answer_faults`]: a fault may replace or change the answer.
+//! 3. [`Exchange::find_rule`] and [`Exchange::lies`]: a rule or a fault may change what is reported and done.
+//! 4. [`Exchange::switch`]: an order reaches the plug.
+//! 5. [`Exchange::log`], and [`Context::reset`] with [`Exchange::reset`].
+//!
+//! Each step counts towards the `nth` and `first` of the faults and rules that it looks at. Stored findings therefore depend on which
+//! steps a protocol skips after an error, and on whether it asks for lies before or after its rules.
+
+use std::time::Duration;
+
+use super::Context;
+use super::control::{self, Doing, Lie};
+use crate::fault::{FaultKind, FaultSupport, Group, Op, Phase};
+use crate::plant::Command;
+use crate::rule::{Answer, Reset, Rule};
+
+/// One request while it is answered, with what rules and faults have done to it so far.
+#[derive(Debug)]
+pub(crate) struct Exchange {
+    pub(crate) now: Duration,
+    pub(crate) op: Op,
+    /// Whether an answer is sent at all.
+    pub(crate) is_answered: bool,
+    /// The delay of the answer.
+    pub(crate) delay: Duration,
+    /// What the device forgets after the request.
+    pub(crate) reset: Option<Reset>,
+    /// The rules, faults and orders that took part, as the log shows them.
+    pub(crate) effects: Vec<String>,
+}
+
+impl Exchange {
+    pub(crate) fn new(now: Duration, op: Op) -> Self {
+        Self { now, op, is_answered: true, delay: Duration::ZERO, reset: None, effects: Vec::new() }
+    }
+
+    /// Applies the faults `close` and `bmc-reset`, and returns whether the request is carried out.
+    pub(crate) fn begin(&mut self, context: &mut Context<'_>) -> bool {
+        let ends = |kind: &FaultKind| match kind {
+            FaultKind::Close => Some((Phase::Before, Reset::Sessions)),
+            FaultKind::BmcReset(phase, time) => Some((*phase, Reset::Bmc(*time))),
+            _ => None,
+        };
+        for ((phase, reset), fault) in context.faults.acting(self.now, None, self.op, ends) {
+            self.note_fault(&fault);
+            self.reset = Some(reset);
+            self.is_answered &= phase == Phase::After;
+            if phase == Phase::Before {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Returns whether the fault `refuse` keeps the client out. This is for protocols in which each request is also a login.
+    pub(crate) fn is_refused(&mut self, context: &mut Context<'_>) -> bool {
+        let refuses = |kind: &FaultKind| (*kind == FaultKind::Refuse).then_some(());
+        let acting = context.faults.acting(self.now, None, self.op, refuses);
+        acting.first().inspect(|((), fault)| self.note_fault(fault)).is_some()
+    }
+
+    /// Returns the faults that replace or change the answer, among those that the protocol has.
+    pub(crate) fn answer_faults(
+        &mut self,
+        protocol: &FaultSupport,
+        context: &mut Context<'_>,
+    ) -> Vec<FaultKind> {
+        self.acting_faults(context, |kind| {
+            (kind.entry().group == Group::Answer && kind.is_supported_by(protocol)).then(|| kind.clone())
+        })
+    }
+
+    /// Returns the lies about power that faults put into the answer.
+    pub(crate) fn lies(&mut self, context: &mut Context<'_>) -> Vec<Lie> {
+        let now = self.now;
+        let is_status = self.op == Op::Status;
+        let is_about_power = is_status || Op::Control.covers(self.op);
+        self.acting_faults(context, |kind| match kind {
+            FaultKind::PlugAbsent if is_about_power => Some(Lie::Absent),
+            _ if !is_status => None,
+            FaultKind::Stale(time) => Some(Lie::Stale(now.saturating_sub(*time))),
+            FaultKind::State(name) => Some(Lie::State(name.clone())),
+            FaultKind::StateUnknown => Some(Lie::Unknown),
+            FaultKind::Value(number) => Some(Lie::Number(*number)),
+            FaultKind::Empty => Some(Lie::Empty),
+            FaultKind::OthersState => Some(Lie::Others),
+            _ => None,
+        })
+    }
+
+    /// Returns the first rule that holds for a plug, among those that `matches` accepts. The rule's silence, delay and reset are
+    /// applied here, and the caller applies the fields of its own protocol.
+    pub(crate) fn find_rule<'a, M, F>(
+        &mut self,
+        rules: &'a [Rule<M, F>],
+        plug: Option<usize>,
+        context: &mut Context<'_>,
+        matches: impl FnMut(&M) -> bool,
+    ) -> Option<&'a Rule<M, F>> {
+        let rule = context.rules.find(self.now, rules, plug, context.plant, matches)?;
+        // One request can name several objects, and the same rule can hold for each of them.
+        let effect = format!("rule at line {}", rule.line);
+        if self.effects.last() != Some(&effect) {
+            self.effects.push(effect);
+        }
+        self.reset = rule.resets.or(self.reset);
+        match &rule.answer {
+            Answer::Silence => self.is_answered = false,
+            Answer::Say(say) => self.delay = self.delay.max(say.delay),
+        }
+        Some(rule)
+    }
+
+    /// Gives an order to a plug, with what faults do to it on the way.
+    pub(crate) fn switch(&mut self, plug: usize, command: Command, doing: Doing, context: &mut Context<'_>) {
+        self.switch_as(self.op, plug, command, doing, context);
+    }
+
+    /// Gives one of several different orders in a request to a plug. `op` is what it counts as in the scope of faults.
+    pub(crate) fn switch_as(
+        &mut self,
+        op: Op,
+        plug: usize,
+        command: Command,
+        doing: Doing,
+        context: &mut Context<'_>,
+    ) {
+        control::act(self.now, plug, command, doing, context, &mut self.effects, op);
+    }
+
+    /// Writes the request into the log. `answer` is `None` if there was none.
+    pub(crate) fn log(
+        &self,
+        session: u32,
+        request: String,
+        answer: Option<String>,
+        context: &mut Context<'_>,
+    ) {
+        context.log_request(self.now, session, request, answer, &self.effects);
+    }
+
+    fn acting_faults<T>(
+        &mut self,
+        context: &mut Context<'_>,
+        choose: impl FnMut(&FaultKind) -> Option<T>,
+    ) -> Vec<T> {
+        let (chosen, faults): (Vec<T>, Vec<String>) =
+            context.faults.acting(self.now, None, self.op, choose).into_iter().unzip();
+        faults.iter().for_each(|fault| self.note_fault(fault));
+        chosen
+    }
+
+    fn note_fault(&mut self, fault: &str) {
+        self.effects.push(format!("fault {fault}"));
+    }
+}
