@@ -1,6 +1,7 @@
 //! A device: one plant, its faces, its faults, and the network between it and the agent.
 
 mod network;
+mod pipeline;
 mod recording;
 mod streams;
 mod wire;
@@ -18,8 +19,8 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 use crate::credentials::{Address, Credentials};
 use crate::face::log::Log;
 use crate::face::rules::Rules;
-use crate::face::{Context, Face, NeighbourCommand, Reply, RequestLog};
-use crate::fault::{Direction, Engine, Fault, Op};
+use crate::face::{Context, DynFace, NeighbourCommand, Reply, RequestLog};
+use crate::fault::{Direction, Engine, Fault};
 use crate::plant::{Cause, Plant};
 use crate::replay::Divergence;
 use crate::spec::DeviceSpec;
@@ -34,7 +35,7 @@ use wire::Wire;
 pub struct Device {
     spec: Arc<DeviceSpec>,
     plant: Plant,
-    faces: Vec<Box<dyn Face>>,
+    faces: Vec<Box<dyn DynFace>>,
     /// The state of the rules of each face.
     rules: Vec<Rules>,
     faults: Engine,
@@ -98,7 +99,7 @@ impl Device {
     }
 
     /// Puts another endpoint in the place of a described one. Sockets, faults of the network and the recording stay as they are.
-    pub fn replace_face(&mut self, face: usize, other: Box<dyn Face>) {
+    pub fn replace_face(&mut self, face: usize, other: Box<dyn DynFace>) {
         if let Some(own) = self.faces.get_mut(face) {
             *own = other;
         }
@@ -149,25 +150,6 @@ impl Device {
         self.arrive(now, face, peer, datagram);
     }
 
-    /// Something reaches the network before a face.
-    fn arrive(&mut self, now: Duration, face: usize, peer: SocketAddr, datagram: &[u8]) {
-        if self.faces.get(face).is_some_and(|face| face.is_request(peer, datagram)) {
-            self.faults.begin_exchange();
-        }
-        let stream = self.is_stream(face);
-        if self.faults.is_empty() {
-            self.process(now, face, peer, datagram);
-        } else {
-            let op =
-                if self.faults.needs_op() { self.classify(now, face, peer, datagram) } else { Op::Other };
-            self.network.arrive(now, &mut self.faults, op, (face, peer, stream), datagram);
-            self.advance(now);
-        }
-        if stream && datagram.is_empty() {
-            self.network.end(face, peer);
-        }
-    }
-
     /// Whether a face is spoken to over connections.
     #[must_use]
     pub fn is_stream(&self, face: usize) -> bool {
@@ -183,7 +165,7 @@ impl Device {
     fn with_face<T>(
         &mut self,
         face: usize,
-        act: impl FnOnce(&mut dyn Face, &mut Context<'_>) -> T,
+        act: impl FnOnce(&mut dyn DynFace, &mut Context<'_>) -> T,
     ) -> Option<T> {
         let random = &mut self.random;
         let mut context = Context {
@@ -210,13 +192,7 @@ impl Device {
     /// Does all that is due at `now`: delayed datagrams reach the faces, the plant moves.
     pub fn advance(&mut self, now: Duration) {
         while let Some(arrival) = self.network.next_arrival(now) {
-            self.faults.resume_exchange(arrival.exchange);
-            self.process(
-                arrival.due.max(self.network.last_processed),
-                arrival.face,
-                arrival.peer,
-                &arrival.bytes,
-            );
+            self.deliver(arrival, None);
         }
         self.plant.advance(now);
         for face in 0..self.faces.len() {
@@ -357,47 +333,6 @@ impl Device {
     /// snmpEngineID of a face, if it has one.
     pub fn engine_id(&self, face: usize) -> Option<Vec<u8>> {
         self.faces.get(face)?.engine_id()
-    }
-
-    fn classify(&mut self, now: Duration, face: usize, peer: SocketAddr, datagram: &[u8]) -> Op {
-        // A probe must not use up randomness, or a fault would change what comes after it.
-        let mut random = self.random.clone();
-        match self.faces.get(face) {
-            Some(face) => {
-                face.classify(now, peer, &self.plant, &mut |buffer| random.fill_bytes(buffer), datagram)
-            }
-            None => Op::Other,
-        }
-    }
-
-    fn process(&mut self, now: Duration, face: usize, peer: SocketAddr, datagram: &[u8]) {
-        if !self.has_power && !datagram.is_empty() {
-            return;
-        }
-        self.plant.advance(now);
-        self.network.last_processed = now;
-        if let Some(recording) = &mut self.recording {
-            let is_secret = self.faces.get(face).is_some_and(|face| face.awaits_secret(peer));
-            recording.say(now, face, peer, datagram, is_secret);
-        }
-        let is_counted =
-            self.tally.is_some() && self.faces.get(face).is_some_and(|face| face.is_request(peer, datagram));
-        let op = is_counted.then(|| self.classify(now, face, peer, datagram));
-        let replies = if !self.is_stream(face) && self.is_restarting(now, face) {
-            None
-        } else {
-            self.with_face(face, |state, context| state.handle(now, peer, datagram, context))
-        };
-        if let (Some(tally), Some(op)) = (&mut self.tally, op) {
-            tally.requests += 1;
-            tally.unanswered += u32::from(replies.as_ref().is_none_or(Vec::is_empty));
-            tally.orders += u32::from(Op::Control.covers(op));
-        }
-        let secrets = std::mem::take(&mut self.secrets);
-        if let Some(recording) = &mut self.recording {
-            secrets.iter().for_each(|secret| recording.know(face, peer, secret));
-        }
-        self.depart(now, face, replies.unwrap_or_default());
     }
 }
 

@@ -4,6 +4,7 @@ pub(crate) mod control;
 pub(crate) mod divergence;
 pub(crate) mod exchange;
 pub(crate) mod log;
+mod request;
 pub(crate) mod rules;
 pub(crate) mod tap;
 
@@ -21,6 +22,8 @@ use log::Log;
 use rules::Rules;
 
 pub use log::RequestLog;
+pub(crate) use request::SessionDraft;
+pub use request::{DecodedRequest, DynFace, IncomingBytes, RequestHandler};
 pub use tap::Listener;
 
 /// Fills a buffer with the device's random bytes.
@@ -142,33 +145,15 @@ pub(crate) fn to(peer: SocketAddr, replies: Vec<Reply>) -> Replies {
 /// What an endpoint says, and to whom.
 pub type Replies = Vec<(SocketAddr, Reply)>;
 
-/// An endpoint in its present state. The defaults are those of one that only answers datagrams.
+/// An endpoint in its present state, apart from its requests, for which it is also a [`RequestHandler`]. The defaults are those of
+/// one that only answers datagrams.
 pub trait Face: Debug + Send {
-    /// A datagram comes; on a stream the next bytes of it, and none say that `peer` has hung up.
-    fn handle(&mut self, now: Duration, peer: SocketAddr, bytes: &[u8], context: &mut Context<'_>)
-    -> Replies;
-
-    /// What these bytes would be about, without any effect.
-    fn classify(
-        &self,
-        now: Duration,
-        peer: SocketAddr,
-        plant: &Plant,
-        random: Random<'_>,
-        bytes: &[u8],
-    ) -> Op;
-
     /// A listener on the wire that knows the run's logins.
     fn listener(&self, credentials: &Credentials) -> Listener;
 
     /// How many sessions are open.
     fn sessions(&self) -> usize {
         0
-    }
-
-    /// Whether these bytes are a request, or the end of one.
-    fn is_request(&self, _peer: SocketAddr, _bytes: &[u8]) -> bool {
-        true
     }
 
     /// When it does something by itself.

@@ -13,9 +13,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::credentials::Credentials;
-use crate::face::{Context, Face, Listener, Random, Replies, Reply, to};
+use crate::face::{
+    Context, DecodedRequest, DynFace, Face, IncomingBytes, Listener, Replies, Reply, RequestHandler, to,
+};
 use crate::fault::Op;
-use crate::plant::Plant;
 use rules::Behaviour;
 pub(crate) use rules::WrittenRule;
 pub(crate) use spec::Fixed;
@@ -26,13 +27,25 @@ const IDLE: Duration = Duration::from_secs(60);
 /// The size of the largest request.
 const REQUEST_MAX: usize = 64 << 10;
 
-/// One connection of a protocol.
-pub(crate) trait Conversation: Send {
-    /// Returns what the complete requests in `input` are about, without any effect, or `None` if there is none.
-    fn peek(&self, input: &[u8]) -> Option<Op>;
+/// The parser of one connection. The endpoint and the guard both read requests with it.
+pub(crate) trait Decoder: Clone + Send + 'static {
+    type Request: 'static;
 
-    /// Answers the first request in `input`. Returns its size, or `None` if it is not complete.
-    fn serve(&mut self, input: &[u8], turn: &mut Turn<'_, '_>) -> Option<usize>;
+    /// Returns the first request in `input` with its size, or `None` if it is not complete.
+    fn decode(&mut self, input: &[u8]) -> Option<(Self::Request, usize)>;
+
+    /// Returns what `input` is about, or `None` if it does not count as a request yet. `requests` were decoded from it.
+    fn op(&self, input: &[u8], requests: &[Self::Request]) -> Option<Op>;
+}
+
+/// The device's side of one connection.
+pub(crate) trait Conversation: Clone + Send + 'static {
+    type Decoder: Decoder;
+
+    /// Returns the parser for a connection that has just begun.
+    fn decoder(&self) -> Self::Decoder;
+
+    fn answer(&mut self, request: <Self::Decoder as Decoder>::Request, turn: &mut Turn<'_, '_>);
 }
 
 /// What all connections of an endpoint share.
@@ -41,80 +54,96 @@ struct Controller {
     credentials: Credentials,
 }
 
-struct Connection {
-    conversation: Box<dyn Conversation>,
+struct Connection<C: Conversation> {
+    conversation: C,
+    decoder: C::Decoder,
+    /// The beginning of the next request.
     input: Vec<u8>,
     last_heard: Duration,
 }
 
+/// The requests that some bytes of a connection complete.
+struct RequestBatch<D: Decoder> {
+    requests: Vec<D::Request>,
+    /// The parser after them.
+    decoder: D,
+    /// The beginning of the next request.
+    rest: Vec<u8>,
+}
+
 /// The endpoint in its present state.
-struct Endpoint {
+struct Endpoint<C: Conversation> {
     controller: Controller,
-    begin: Box<dyn Fn() -> Box<dyn Conversation> + Send>,
-    connections: BTreeMap<SocketAddr, Connection>,
+    /// Each connection begins as a copy of this.
+    start: C,
+    connections: BTreeMap<SocketAddr, Connection<C>>,
 }
 
-impl Endpoint {
-    /// Returns an endpoint at which each connection begins as a copy of `start`.
-    fn open(
-        behaviour: &Arc<Behaviour>,
-        credentials: &Credentials,
-        start: impl Conversation + Clone + 'static,
-    ) -> Box<dyn Face> {
+impl<C: Conversation> Endpoint<C> {
+    fn open(behaviour: &Arc<Behaviour>, credentials: &Credentials, start: C) -> Box<dyn DynFace> {
         let controller = Controller { behaviour: Arc::clone(behaviour), credentials: credentials.clone() };
-        Box::new(Self {
-            controller,
-            begin: Box::new(move || Box::new(start.clone())),
-            connections: BTreeMap::new(),
-        })
-    }
-
-    fn peek(&self, peer: SocketAddr, bytes: &[u8]) -> Option<Op> {
-        let connection = self.connections.get(&peer)?;
-        connection.conversation.peek(&[&connection.input, bytes].concat())
+        Box::new(Self { controller, start, connections: BTreeMap::new() })
     }
 }
 
-impl Debug for Endpoint {
+impl<C: Conversation> Debug for Endpoint<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Endpoint").field("connections", &self.connections.keys()).finish_non_exhaustive()
     }
 }
 
-impl Face for Endpoint {
-    fn handle(
+impl<C: Conversation> RequestHandler for Endpoint<C> {
+    /// `None` is the end of the connection.
+    type Request = Option<RequestBatch<C::Decoder>>;
+
+    fn decode(&self, incoming: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
+        let Some(connection) = self.connections.get(&incoming.peer) else {
+            return DecodedRequest { request: None, op: Op::Other, is_complete: false };
+        };
+        let input = [&connection.input, incoming.bytes].concat();
+        let mut decoder = connection.decoder.clone();
+        let mut requests = Vec::new();
+        let mut rest = input.as_slice();
+        while let Some((request, size)) = decoder.decode(rest) {
+            requests.push(request);
+            rest = &rest[size..];
+        }
+        let op = decoder.op(&input, &requests);
+        let batch =
+            (!incoming.bytes.is_empty()).then(|| RequestBatch { requests, decoder, rest: rest.to_vec() });
+        DecodedRequest { request: batch, op: op.unwrap_or(Op::Other), is_complete: op.is_some() }
+    }
+
+    fn answer(
         &mut self,
         now: Duration,
         peer: SocketAddr,
-        bytes: &[u8],
+        batch: Self::Request,
         context: &mut Context<'_>,
     ) -> Replies {
-        let Some(mut connection) = self.connections.remove(&peer).filter(|_| !bytes.is_empty()) else {
+        let (Some(Connection { mut conversation, .. }), Some(batch)) =
+            (self.connections.remove(&peer), batch)
+        else {
             return Vec::new();
         };
-        connection.last_heard = now;
-        connection.input.extend(bytes);
         let mut turn = Turn::new(now, &self.controller, context);
-        while !turn.hangs_up
-            && let Some(size) = connection.conversation.serve(&connection.input, &mut turn)
-        {
-            connection.input.drain(..size);
+        for request in batch.requests {
+            if turn.hangs_up || turn.discards_rest {
+                break;
+            }
+            conversation.answer(request, &mut turn);
         }
-        turn.hangs_up |= connection.input.len() > REQUEST_MAX;
+        let input = if turn.discards_rest { Vec::new() } else { batch.rest };
+        turn.hangs_up |= input.len() > REQUEST_MAX;
         if !turn.hangs_up {
-            self.connections.insert(peer, connection);
+            self.connections
+                .insert(peer, Connection { conversation, decoder: batch.decoder, input, last_heard: now });
         }
         to(peer, turn.into_replies())
     }
+}
 
-    fn classify(&self, _: Duration, peer: SocketAddr, _: &Plant, _: Random<'_>, bytes: &[u8]) -> Op {
-        self.peek(peer, bytes).unwrap_or(Op::Other)
-    }
-
-    fn is_request(&self, peer: SocketAddr, bytes: &[u8]) -> bool {
-        self.peek(peer, bytes).is_some()
-    }
-
+impl<C: Conversation> Face for Endpoint<C> {
     fn listener(&self, credentials: &Credentials) -> Listener {
         Listener::of_streams(false, credentials)
     }
@@ -133,8 +162,10 @@ impl Face for Endpoint {
         if context.refuses_session(now, !self.connections.is_empty()) {
             return vec![(peer, Reply::end(Op::Session))];
         }
+        let conversation = self.start.clone();
+        let decoder = conversation.decoder();
         self.connections
-            .insert(peer, Connection { conversation: (self.begin)(), input: Vec::new(), last_heard: now });
+            .insert(peer, Connection { conversation, decoder, input: Vec::new(), last_heard: now });
         Vec::new()
     }
 

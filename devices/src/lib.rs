@@ -53,7 +53,10 @@ pub mod spec;
 pub use credentials::{Address, Credentials, DeviceLogin};
 pub use device::{Device, Output, Tally};
 pub use error::Error;
-pub use face::{Context, Face, Listener, NeighbourCommand, Random, Replies, Reply, RequestLog, Told};
+pub use face::{
+    Context, DecodedRequest, DynFace, Face, IncomingBytes, Listener, NeighbourCommand, Random, Replies,
+    Reply, RequestHandler, RequestLog, Told,
+};
 pub use fault::Fault;
 pub use load::{Description, Summary};
 pub use plant::{Cause, Change, Command, Plant, Plug, Power, Pulse, Timing};

@@ -13,7 +13,7 @@ use fencelab_transcript::{Body, Kind, LinkInfo, Side, Transcript};
 use serde_json::Value;
 
 use crate::credentials::Credentials;
-use crate::face::{Face, Random};
+use crate::face::{DynFace, Random};
 use crate::plant::Power;
 use crate::spec::Transport;
 
@@ -57,7 +57,7 @@ pub(crate) struct Replayed {
     /// The plugs with their power at the start of the record, as far as it tells.
     pub(crate) plugs_at_start: fn(&Transcript) -> Vec<(String, Power)>,
     /// A device that says what was recorded.
-    pub(crate) player: fn(&Transcript, &Credentials, Random<'_>) -> Box<dyn Face>,
+    pub(crate) player: fn(&Transcript, &Credentials, Random<'_>) -> Box<dyn DynFace>,
 }
 
 impl std::fmt::Debug for Replayed {

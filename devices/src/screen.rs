@@ -24,7 +24,8 @@ pub enum Intent {
 
 impl Intent {
     /// Returns the intent of a request about one plug, which is `None` if the description does not have it.
-    pub(crate) fn of(op: Op, plug: Option<usize>) -> Self {
+    #[must_use]
+    pub fn of(op: Op, plug: Option<usize>) -> Self {
         match (op, plug) {
             (Op::Command(command), Some(plug)) => Self::Orders(vec![(plug, command)]),
             (Op::Command(_) | Op::Control, _) => Self::Unknown,
@@ -69,6 +70,21 @@ pub struct Screened {
     pub name: String,
     /// What it would do.
     pub intent: Intent,
+    /// The aliases by which it names plugs. Its intent is right only if the real device uses them for the same plugs.
+    pub aliases: Vec<Alias>,
+    /// The values in it that hold the states of several plugs.
+    ///
+    /// Its intent names only the plugs whose state differs from the device's last answer. That answer may be out of date, so the
+    /// caller has to read each value again before it is written, and ask [`SnmpFace::plugs_moved`](crate::SnmpFace::plugs_moved).
+    pub shared_values: Vec<Binding>,
+}
+
+impl Screened {
+    /// Returns a request that has no aliases and no shared values.
+    #[must_use]
+    pub fn new(bytes: Vec<u8>, name: String, intent: Intent) -> Self {
+        Self { bytes, name, intent, aliases: Vec::new(), shared_values: Vec::new() }
+    }
 }
 
 /// A name for a plug that only the description gives, such as `vm-2` for `node2`. A real device may use it for another plug.
@@ -100,19 +116,6 @@ pub trait Screen: Send {
     /// sorted, and includes `plug`.
     fn plugs_sharing_a_value(&self, plug: usize) -> Vec<usize> {
         vec![plug]
-    }
-
-    /// Returns the values in a request that hold the states of several plugs.
-    ///
-    /// Its intent names only the plugs whose state differs from the device's last answer. That answer may be out of date, so the
-    /// caller has to read each value again before it is written, and ask [`SnmpFace::plugs_moved`](crate::SnmpFace::plugs_moved).
-    fn shared_values(&self, _request: &Screened) -> Vec<Binding> {
-        Vec::new()
-    }
-
-    /// Returns the aliases by which a request names plugs. Its intent is right only if the real device uses them for the same plugs.
-    fn aliases(&self, _request: &Screened) -> Vec<Alias> {
-        Vec::new()
     }
 
     /// Returns a listener for a recording of the same traffic.

@@ -55,7 +55,7 @@ impl Device {
     ) -> Option<u32> {
         self.advance(now);
         self.faults.begin_exchange();
-        let ran = if self.takes_commands(face) && self.is_restarting(now, face) {
+        let ran = if self.is_restarting(now, face) {
             Some((vec![(peer, Reply::end(Op::Session))], None))
         } else {
             self.with_face(face, |face, context| face.run(now, peer, Some(user), command, context))

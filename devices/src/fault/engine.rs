@@ -98,13 +98,6 @@ impl Engine {
         }
     }
 
-    /// Whether some fault of the network asks what a datagram is about.
-    pub(crate) fn needs_op(&self) -> bool {
-        self.active.iter().any(|active| {
-            active.fault.kind.entry().group == Group::Network && active.fault.scope.on.is_some()
-        })
-    }
-
     /// The faults that `choose` takes an interest in and that act on this, in the order they were given.
     pub(crate) fn acting<T>(
         &mut self,

@@ -28,7 +28,7 @@ impl<F: First> Screen for Requests<F> {
             let too_long = (self.input.len() > REQUEST_MAX)
                 .then(|| (self.input.len(), "a request that is too long".to_owned(), Intent::Unknown));
             let (size, name, intent) = (self.first)(&self.input).or(too_long)?;
-            Some(Screened { bytes: self.input.drain(..size).collect(), name, intent })
+            Some(Screened::new(self.input.drain(..size).collect(), name, intent))
         };
         std::iter::from_fn(next).collect()
     }

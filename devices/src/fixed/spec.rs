@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::{Behaviour, Conversation, Endpoint, WrittenRule};
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
-use crate::face::{Face, Random};
+use crate::face::{DynFace, Random};
 use crate::fault::FaultSupport;
 use crate::screen::Screen;
 use crate::spec::place::Place;
@@ -37,7 +37,7 @@ pub(crate) trait Fixed: Clone + Debug + Send + Sync + 'static {
     fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn Screen>;
 
     /// Returns a connection that has just begun.
-    fn begin(self: &Arc<Self>, device: &DeviceSpec) -> impl Conversation + Clone + 'static;
+    fn begin(self: &Arc<Self>, device: &DeviceSpec) -> impl Conversation + 'static;
 }
 
 impl<T: Fixed> Written for T {
@@ -87,7 +87,12 @@ impl<T: Fixed> FaceSpec for Checked<T> {
         self.table.client().to_owned()
     }
 
-    fn open(self: Arc<Self>, device: &DeviceSpec, credentials: &Credentials, _: Random<'_>) -> Box<dyn Face> {
+    fn open(
+        self: Arc<Self>,
+        device: &DeviceSpec,
+        credentials: &Credentials,
+        _: Random<'_>,
+    ) -> Box<dyn DynFace> {
         Endpoint::open(&self.behaviour, credentials, self.table.begin(device))
     }
 

@@ -46,6 +46,8 @@ impl Refusal {
 pub(crate) struct Turn<'t, 'c> {
     /// The connection ends after the answers.
     pub(crate) hangs_up: bool,
+    /// The device throws away what has arrived after this request.
+    pub(crate) discards_rest: bool,
     pub(crate) replies: Vec<Reply>,
     now: Duration,
     controller: &'t Controller,
@@ -70,6 +72,7 @@ impl<'t, 'c> Turn<'t, 'c> {
         let hangs_up = context.rules.is_restarting(now);
         Self {
             hangs_up,
+            discards_rest: false,
             replies: Vec::new(),
             now,
             controller,

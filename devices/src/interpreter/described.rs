@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fencelab_wire::serial::Line;
-use regex::Regex;
+use regex::{Captures, Regex};
 
 use crate::fault::Op;
 use crate::plant::{Command as Order, Power};
@@ -185,6 +185,21 @@ pub struct Mode {
     pub pager: Option<Pager>,
     /// The first that matches wins.
     pub commands: Vec<Command>,
+}
+
+impl Mode {
+    /// Returns the index of the first command that is given by this control character or whose pattern matches this text, and what
+    /// the pattern caught. The endpoint and the guard both find commands by this.
+    pub(crate) fn find_command<'t>(
+        &self,
+        key: Option<u8>,
+        text: Option<&'t str>,
+    ) -> Option<(usize, Option<Captures<'t>>)> {
+        self.commands.iter().enumerate().find_map(|(index, command)| match &command.on {
+            Trigger::Key(wanted) => (key == Some(*wanted)).then_some((index, None)),
+            Trigger::Line(pattern) => Some((index, Some(pattern.captures(text?)?))),
+        })
+    }
 }
 
 /// What is typed in a mode.

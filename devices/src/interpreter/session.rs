@@ -3,6 +3,7 @@
 
 mod answer;
 mod end;
+mod input;
 mod line;
 mod login;
 mod output;
@@ -17,17 +18,19 @@ use std::time::Duration;
 
 use crate::credentials::Credentials;
 use crate::face::exchange::Exchange;
-use crate::face::{Context, Face, Listener, Random, Replies, Reply};
+use crate::face::{Context, DecodedRequest, Face, IncomingBytes, Listener, Replies, Reply, RequestHandler};
 use crate::fault::{FaultSupport, Op};
 use crate::interpreter::described::{Console as Spec, Text};
 use crate::plant::Plant;
 use crate::rule::Reset;
 use crate::spec::Carrier;
-use line::{Line, Stage, Typed};
+use input::Keystrokes;
+use line::{Line, Stage};
 use output::Output;
 
 pub(crate) use answer::HEAD_END;
 pub(crate) use end::StreamEnd;
+pub(crate) use input::ParsedInput;
 pub use run::NOT_FOUND;
 
 /// The one who is at a serial line, whoever that is: the device cannot know.
@@ -137,15 +140,6 @@ impl Console {
         if self.carrier.is_line() { own.max(self.spec.line.time_of(1)) } else { own }
     }
 
-    /// The line of a peer after these bytes, and what would be typed by them.
-    fn would_type(&self, peer: SocketAddr, bytes: &[u8]) -> Option<(Line, Vec<Typed>)> {
-        let mut line = self.lines.get(&peer)?.clone();
-        let (data, _) = line.end.decode(bytes);
-        let mut output = Output::new(Op::Other);
-        let typed = data.into_iter().filter_map(|byte| line.typed(byte, &self.spec, &mut output)).collect();
-        Some((line, typed))
-    }
-
     fn ends_at(&self, line: &Line) -> Option<Duration> {
         // At a serial line a question waits until somebody comes.
         if self.carrier.is_line() && (line.is_fresh || line.stage == Stage::User) {
@@ -204,59 +198,39 @@ impl Console {
     }
 }
 
-impl Face for Console {
-    fn handle(
+impl RequestHandler for Console {
+    type Request = Option<Keystrokes>;
+
+    fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
+        self.decode_keystrokes(&input)
+    }
+
+    fn answer(
         &mut self,
         now: Duration,
         peer: SocketAddr,
-        bytes: &[u8],
+        request: Self::Request,
         context: &mut Context<'_>,
     ) -> Replies {
-        let Some(mut line) = self.lines.remove(&peer) else { return Vec::new() };
-        if bytes.is_empty() {
-            return Vec::new();
-        }
-        let spec = Arc::clone(&self.spec);
+        self.lines.remove(&peer);
+        let Some(Keystrokes { mut line, mut output, first, mut rest }) = request else { return Vec::new() };
         (line.heard, line.is_fresh) = (now, false);
-        let mut output = Output::new(Op::Other);
-        let (data, reply) = line.end.decode(bytes);
-        output.raw(reply);
         let mut others = Vec::new();
-        for byte in data {
-            if line.is_over {
-                break;
-            }
-            let Some(typed) = line.typed(byte, &spec, &mut output) else { continue };
+        let mut next = first;
+        while let Some(input) = next {
             let mut talk = Talk { now, peer, line: &mut line, output: &mut output, context };
-            others.extend(self.act(typed, &mut talk));
+            others.extend(self.act(input, &mut talk));
+            next = if line.is_over { None } else { self.next_input(&mut line, &mut rest, &mut output) };
         }
         let mut replies = self.leave(now, peer, line, output);
         replies.extend(others);
         replies
     }
+}
 
-    fn classify(
-        &self,
-        _now: Duration,
-        peer: SocketAddr,
-        _plant: &Plant,
-        _random: Random<'_>,
-        bytes: &[u8],
-    ) -> Op {
-        let Some((line, typed)) = self.would_type(peer, bytes) else { return Op::Session };
-        if !line.is_in() {
-            return Op::Session;
-        }
-        let mut ops = typed.iter().map(|typed| self.op(&line, typed));
-        ops.find(|op| *op != Op::Other).unwrap_or(Op::Other)
-    }
-
+impl Face for Console {
     fn sessions(&self) -> usize {
         self.lines.values().filter(|line| line.is_in()).count()
-    }
-
-    fn is_request(&self, peer: SocketAddr, bytes: &[u8]) -> bool {
-        self.would_type(peer, bytes).is_some_and(|(_, typed)| !typed.is_empty())
     }
 
     fn next_wake(&self) -> Option<Duration> {

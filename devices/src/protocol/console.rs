@@ -14,7 +14,7 @@ use fencelab_wire::serial::Line;
 
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
-use crate::face::{Face, Random};
+use crate::face::{DynFace, Random};
 use crate::interpreter::described::Console;
 use crate::interpreter::{read, session, written};
 use crate::protocol::Protocol;
@@ -67,7 +67,7 @@ impl FaceSpec for ConsoleFace {
         device: &DeviceSpec,
         credentials: &Credentials,
         _random: Random<'_>,
-    ) -> Box<dyn Face> {
+    ) -> Box<dyn DynFace> {
         Box::new(session::Console::new(
             &self.console,
             self.carrier,

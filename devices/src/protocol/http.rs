@@ -1,6 +1,5 @@
 //! HTTP, plain or inside TLS: devices that are described by their requests and answers.
 
-mod connections;
 pub(crate) mod described;
 pub(super) mod faults;
 mod read;
@@ -20,7 +19,7 @@ use self::server::Server;
 use self::service::Service;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
-use crate::face::{Face, Random};
+use crate::face::{DynFace, Random};
 use crate::protocol::Protocol;
 use crate::rule::longest_window;
 use crate::screen::Screen;
@@ -59,7 +58,7 @@ impl FaceSpec for HttpFace {
         device: &DeviceSpec,
         credentials: &Credentials,
         _random: Random<'_>,
-    ) -> Box<dyn Face> {
+    ) -> Box<dyn DynFace> {
         Box::new(Server::new(Service::new(&self, credentials, device.names())))
     }
 

@@ -3,6 +3,7 @@
 pub(crate) mod bmc;
 mod claims;
 pub mod commands;
+mod datagram;
 pub(crate) mod described;
 mod faults;
 pub(crate) mod read;
@@ -18,7 +19,7 @@ use fencelab_transcript::Event;
 
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
-use crate::face::{Face, Random};
+use crate::face::{DynFace, Random};
 use crate::protocol::Protocol;
 use crate::protocol::ipmi::bmc::Bmc;
 use crate::protocol::ipmi::described::IpmiFace;
@@ -54,7 +55,7 @@ impl FaceSpec for IpmiFace {
         device: &DeviceSpec,
         credentials: &Credentials,
         random: Random<'_>,
-    ) -> Box<dyn Face> {
+    ) -> Box<dyn DynFace> {
         Box::new(Bmc::new(&self, &device.plant, credentials, random))
     }
 

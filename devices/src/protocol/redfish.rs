@@ -4,6 +4,7 @@ pub mod described;
 mod faults;
 mod messages;
 mod read;
+mod request;
 pub(crate) mod resources;
 mod screen;
 mod service;
@@ -15,7 +16,7 @@ use std::time::Duration;
 
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
-use crate::face::{Face, Random};
+use crate::face::{DynFace, Random};
 use crate::protocol::http::server::Server;
 use crate::protocol::redfish::described::RedfishFace;
 use crate::protocol::redfish::service::Service;
@@ -52,7 +53,7 @@ impl FaceSpec for RedfishFace {
         device: &DeviceSpec,
         credentials: &Credentials,
         random: Random<'_>,
-    ) -> Box<dyn Face> {
+    ) -> Box<dyn DynFace> {
         Box::new(Server::new(Service::new(&self, device, credentials, random)))
     }
 

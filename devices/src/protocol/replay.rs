@@ -6,7 +6,7 @@ use fencelab_transcript::{Kind, Transcript};
 use fencelab_wire::serial::Line;
 
 use crate::credentials::Credentials;
-use crate::face::{Face, Random};
+use crate::face::{DynFace, Random};
 use crate::plant::Power;
 use crate::replay::Replayed;
 use crate::spec::Carrier;
@@ -58,7 +58,7 @@ impl FaceSpec for ReplayFace {
         _device: &DeviceSpec,
         credentials: &Credentials,
         random: Random<'_>,
-    ) -> Box<dyn Face> {
+    ) -> Box<dyn DynFace> {
         (self.replayed.player)(&self.transcript, credentials, random)
     }
 

@@ -1,15 +1,16 @@
 //! RIBCL: XML inside TLS for iLO 1 and 2, and in `POST /ribcl` for later ones. Each tag is answered with a document of its own.
 
+use std::borrow::Borrow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_wire::http::{Request, Requests, Response};
+use fencelab_wire::http::{Refused, Request, Requests, Response};
 use fencelab_wire::ribcl::Tag;
 use serde::Deserialize;
 
 use crate::face::Reply;
 use crate::fault::{Edge, FaultSupport, Op};
-use crate::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule, screen};
+use crate::fixed::{Conversation, Decoder, Fixed, Refusal, Turn, WrittenRule, screen};
 use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
 use crate::protocol::http::service::from_xml;
@@ -87,19 +88,24 @@ impl Fixed for Ribcl {
                 }
             });
         }
+        // Only tags may pass, so HTTP is never tried.
+        let mut decoder = IloDecoder { ilo: Arc::clone(self), has_seen_tag: true };
         screen::of(move |input: &[u8]| match input.len() - input.trim_ascii_start().len() {
             // An iLO 2 also serves its web pages here.
             0 if *input.first()? != b'<' || input.starts_with(b"<!") => {
                 Some((input.len(), "text outside a tag".to_owned(), Intent::Unknown))
             }
-            0 => Tag::parse(input).map(|(tag, size)| (size, tag.name.clone(), ilo.intent(&tag))),
+            0 => decoder.decode(input).map(|(request, size)| match request {
+                IloRequest::Tag(tag) => (size, tag.name.clone(), ilo.intent(&tag)),
+                IloRequest::Http(_) => (size, "text outside a tag".to_owned(), Intent::Unknown),
+            }),
             blanks => Some((blanks, String::new(), Intent::Harmless(Op::Other))),
         })
     }
 
-    fn begin(self: &Arc<Self>, device: &DeviceSpec) -> impl Conversation + Clone + 'static {
+    fn begin(self: &Arc<Self>, device: &DeviceSpec) -> impl Conversation + 'static {
         let firmware = device.firmware.clone().unwrap_or_else(|| "2.00".to_owned());
-        Script { ilo: Arc::clone(self), firmware, has_begun: false, is_logged_in: false, may_write: false }
+        Script { ilo: Arc::clone(self), firmware, is_logged_in: false, may_write: false }
     }
 }
 
@@ -124,6 +130,12 @@ impl Ribcl {
         })
     }
 
+    /// Returns what some tags are about as a whole, or `None` if there are none. Power counts before the login.
+    fn main_op(&self, tags: impl IntoIterator<Item = impl Borrow<Tag>>) -> Option<Op> {
+        let ops = tags.into_iter().map(|tag| self.op(tag.borrow(), Power::On));
+        ops.max_by_key(|op| (*op != Op::Other, *op != Op::Session))
+    }
+
     fn intent(&self, tag: &Tag) -> Intent {
         let is_structure = tag.name.starts_with(['/', '?'])
             || ["RIBCL", "SERVER_INFO", "RIB_INFO"].contains(&tag.name.as_str());
@@ -145,54 +157,91 @@ fn tags(mut input: &[u8]) -> impl Iterator<Item = Tag> {
 struct Script {
     ilo: Arc<Ribcl>,
     firmware: String,
-    has_begun: bool,
     is_logged_in: bool,
     may_write: bool,
 }
 
-impl Conversation for Script {
-    fn peek(&self, input: &[u8]) -> Option<Op> {
-        tags(input)
-            .map(|tag| self.ilo.op(&tag, Power::On))
-            .max_by_key(|op| (*op != Op::Other, *op != Op::Session))
-    }
+/// What a client sends to an iLO.
+enum IloRequest {
+    Tag(Tag),
+    Http(Result<Request, Refused>),
+}
 
-    fn serve(&mut self, input: &[u8], turn: &mut Turn<'_, '_>) -> Option<usize> {
-        if self.ilo.http || !self.has_begun && input.first()?.is_ascii_uppercase() {
+/// The parser of a connection, which carries either tags or one request of HTTP.
+#[derive(Clone)]
+struct IloDecoder {
+    ilo: Arc<Ribcl>,
+    has_seen_tag: bool,
+}
+
+impl Decoder for IloDecoder {
+    type Request = IloRequest;
+
+    fn decode(&mut self, input: &[u8]) -> Option<(IloRequest, usize)> {
+        if self.ilo.http || !self.has_seen_tag && input.first()?.is_ascii_uppercase() {
             let mut requests = Requests::default();
             requests.hear(input);
-            match requests.take().transpose()? {
-                Ok(request) if self.ilo.http && request.method == "POST" && request.target == "/ribcl" => {
-                    self.post(&request, turn)
-                }
-                // Clients recognise an iLO 2 by the 404.
-                other => turn.answer(
-                    Response::new(other.map_or_else(|refused| refused.status, |_| 404)).bytes(false),
-                    None,
-                ),
-            }
-            turn.hangs_up = true;
-            return Some(input.len());
+            return Some((IloRequest::Http(requests.take().transpose()?), input.len()));
         }
         let (tag, size) = Tag::parse(input)?;
-        self.has_begun = true;
-        self.answer(&tag, turn);
-        Some(if self.ilo.declaration_alone && tag.name == "?XML" { input.len() } else { size })
+        self.has_seen_tag = true;
+        Some((IloRequest::Tag(tag), size))
+    }
+
+    fn op(&self, input: &[u8], requests: &[IloRequest]) -> Option<Op> {
+        if !self.has_seen_tag {
+            // The tags inside HTTP count as they arrive, even before the content is complete.
+            return self.ilo.main_op(tags(input));
+        }
+        self.ilo.main_op(requests.iter().filter_map(|request| match request {
+            IloRequest::Tag(tag) => Some(tag),
+            IloRequest::Http(_) => None,
+        }))
+    }
+}
+
+impl Conversation for Script {
+    type Decoder = IloDecoder;
+
+    fn decoder(&self) -> IloDecoder {
+        IloDecoder { ilo: Arc::clone(&self.ilo), has_seen_tag: false }
+    }
+
+    fn answer(&mut self, request: IloRequest, turn: &mut Turn<'_, '_>) {
+        let request = match request {
+            IloRequest::Tag(tag) => {
+                turn.discards_rest = self.ilo.declaration_alone && tag.name == "?XML";
+                return self.answer_tag(&tag, turn);
+            }
+            IloRequest::Http(request) => request,
+        };
+        match request {
+            Ok(request) if self.ilo.http && request.method == "POST" && request.target == "/ribcl" => {
+                self.post(&request, turn)
+            }
+            // Clients recognise an iLO 2 by the 404.
+            other => turn.answer(
+                Response::new(other.map_or_else(|refused| refused.status, |_| 404)).bytes(false),
+                None,
+            ),
+        }
+        turn.hangs_up = true;
     }
 }
 
 impl Script {
     /// Runs the script in a request, and puts all its documents into one answer.
     fn post(&mut self, request: &Request, turn: &mut Turn<'_, '_>) {
-        let mut rest = request.body.as_slice();
-        while !turn.hangs_up
-            && let Some((tag, size)) = Tag::parse(rest)
-        {
-            self.answer(&tag, turn);
-            rest = &rest[size..];
+        let script: Vec<Tag> = tags(&request.body).collect();
+        for tag in &script {
+            if turn.hangs_up {
+                break;
+            }
+            self.answer_tag(tag, turn);
         }
         let mut response = Response::new(200).with("Content-Type", "text/xml").with("Connection", "close");
-        let mut whole = Reply::new(Vec::new(), Duration::ZERO, self.peek(&request.body).unwrap_or(Op::Other));
+        let mut whole =
+            Reply::new(Vec::new(), Duration::ZERO, self.ilo.main_op(&script).unwrap_or(Op::Other));
         for reply in turn.replies.drain(..) {
             response.body.extend(reply.bytes);
             whole.tells.extend(reply.tells);
@@ -230,7 +279,7 @@ impl Script {
         Ok(())
     }
 
-    fn answer(&mut self, tag: &Tag, turn: &mut Turn<'_, '_>) {
+    fn answer_tag(&mut self, tag: &Tag, turn: &mut Turn<'_, '_>) {
         let op = self.ilo.op(tag, turn.plant().plugs().first().map_or(Power::On, |plug| plug.power()));
         let checked = self.check(tag, op, turn);
         let result = turn.request(&tag.name, op, checked.map(|()| Some(0)));

@@ -6,7 +6,7 @@ use fencelab_wire::smapi::{Request, response};
 use serde::Deserialize;
 
 use crate::fault::{FaultSupport, Op};
-use crate::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule, screen};
+use crate::fixed::{Conversation, Decoder, Fixed, Refusal, Turn, WrittenRule, screen};
 use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
 use crate::screen::{Intent, Screen};
@@ -83,14 +83,14 @@ impl Fixed for Smapi {
 
     fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn Screen> {
         screen::of(move |input: &[u8]| {
-            let (request, size) = Request::parse(input)?;
+            let (request, size) = Call.decode(input)?;
             let plug = plant.plugs.iter().position(|(name, _)| name.eq_ignore_ascii_case(&request.target));
             let intent = op(&request).map_or(Intent::Unknown, |op| Intent::of(op, plug));
             Some((size, format!("{} {}", request.function, request.target), intent))
         })
     }
 
-    fn begin(self: &Arc<Self>, _: &DeviceSpec) -> impl Conversation + Clone + 'static {
+    fn begin(self: &Arc<Self>, _: &DeviceSpec) -> impl Conversation + 'static {
         Call
     }
 }
@@ -98,13 +98,26 @@ impl Fixed for Smapi {
 #[derive(Clone)]
 struct Call;
 
-impl Conversation for Call {
-    fn peek(&self, input: &[u8]) -> Option<Op> {
-        Some(op(&Request::parse(input)?.0).unwrap_or(Op::Other))
+impl Decoder for Call {
+    type Request = Request;
+
+    fn decode(&mut self, input: &[u8]) -> Option<(Request, usize)> {
+        Request::parse(input)
     }
 
-    fn serve(&mut self, input: &[u8], turn: &mut Turn<'_, '_>) -> Option<usize> {
-        let (request, size) = Request::parse(input)?;
+    fn op(&self, _: &[u8], requests: &[Request]) -> Option<Op> {
+        Some(op(requests.first()?).unwrap_or(Op::Other))
+    }
+}
+
+impl Conversation for Call {
+    type Decoder = Self;
+
+    fn decoder(&self) -> Self {
+        Self
+    }
+
+    fn answer(&mut self, request: Request, turn: &mut Turn<'_, '_>) {
         turn.conceal(&request.password);
         let (codes, plugs) = carry_out(&request, turn);
         let all = turn.plant().plugs();
@@ -112,7 +125,6 @@ impl Conversation for Call {
             plugs.map(|plugs| plugs.iter().map(|plug| all[*plug].name()).collect());
         turn.answer(response(1, codes, names.as_deref()), None);
         turn.hangs_up = true;
-        Some(size)
     }
 }
 

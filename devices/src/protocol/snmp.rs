@@ -20,7 +20,7 @@ use fencelab_wire::snmp::Version;
 
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
-use crate::face::{Face, Random};
+use crate::face::{DynFace, Random};
 use crate::protocol::Protocol;
 use crate::protocol::snmp::agent::SnmpAgent;
 use crate::protocol::snmp::described::SnmpFace;
@@ -61,7 +61,7 @@ impl FaceSpec for SnmpFace {
         _device: &DeviceSpec,
         credentials: &Credentials,
         random: Random<'_>,
-    ) -> Box<dyn Face> {
+    ) -> Box<dyn DynFace> {
         Box::new(SnmpAgent::new(&self, credentials, random))
     }
 

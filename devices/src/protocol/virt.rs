@@ -7,7 +7,7 @@ use fencelab_wire::virt::{FIELD, GROUP, Hash, Machine, PORT, Request, result, ve
 use serde::Deserialize;
 
 use crate::fault::{FaultSupport, Op};
-use crate::fixed::{Conversation, Fixed, Refusal, Turn, WrittenRule, screen};
+use crate::fixed::{Conversation, Decoder, Fixed, Refusal, Turn, WrittenRule, screen};
 use crate::plant::{Command, Power};
 use crate::protocol::Protocol;
 use crate::screen::{Intent, Screen};
@@ -78,31 +78,41 @@ impl<const IS_MULTICAST: bool> Fixed for Daemon<IS_MULTICAST> {
     }
 
     fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn Screen> {
-        // A challenge and a proof follow the request, and nothing else.
-        let mut fields = None;
+        let mut decoder = Awaits::Request;
         screen::of(move |input: &[u8]| {
-            if let Some(count) = &mut fields {
-                input.get(..FIELD)?;
-                *count += 1;
-                return Some((
-                    FIELD,
-                    "challenge".to_owned(),
-                    if *count <= 2 { Intent::Harmless(Op::Session) } else { Intent::Unknown },
-                ));
-            }
-            let request = Request::parse(input)?;
-            fields = Some(0);
-            let intent = match op(&request) {
-                Op::Other if request.verb != verb::MONITOR => Intent::Unknown,
-                op => Intent::of(op, plant.index(&request.machine)),
+            let (message, size) = decoder.decode(input)?;
+            let (name, intent) = match message {
+                ClientMessage::Request(request, _) => {
+                    let intent = match op(&request) {
+                        Op::Other if request.verb != verb::MONITOR => Intent::Unknown,
+                        op => Intent::of(op, plant.index(&request.machine)),
+                    };
+                    (format!("{} {}", op(&request).name(), request.machine), intent)
+                }
+                ClientMessage::Challenge(_) | ClientMessage::Proof(..) => {
+                    ("challenge".to_owned(), Intent::Harmless(Op::Session))
+                }
+                ClientMessage::Surplus => ("challenge".to_owned(), Intent::Unknown),
             };
-            Some((Request::SIZE, format!("{} {}", op(&request).name(), request.machine), intent))
+            Some((size, name, intent))
         })
     }
 
-    fn begin(self: &Arc<Self>, _: &DeviceSpec) -> impl Conversation + Clone + 'static {
-        Awaits::Request
+    fn begin(self: &Arc<Self>, _: &DeviceSpec) -> impl Conversation + 'static {
+        DaemonSession { expected_proof: Vec::new() }
     }
+}
+
+/// What a client sends on a connection, in this order.
+enum ClientMessage {
+    /// The request, and the bytes over which it is signed.
+    Request(Request, Vec<u8>),
+    /// The bytes that the daemon has to sign.
+    Challenge(Vec<u8>),
+    /// The client's answer to the daemon's challenge, which lets the request take effect.
+    Proof(Request, Vec<u8>),
+    /// A further field, which the protocol does not have.
+    Surplus,
 }
 
 /// What the daemon reads next.
@@ -110,44 +120,69 @@ impl<const IS_MULTICAST: bool> Fixed for Daemon<IS_MULTICAST> {
 enum Awaits {
     Request,
     Challenge(Request),
-    /// The client's answer to the daemon's challenge, which must be these bytes.
-    Proof(Request, Vec<u8>),
+    Proof(Request),
+    Nothing,
 }
 
-impl Conversation for Awaits {
-    fn peek(&self, input: &[u8]) -> Option<Op> {
-        match self {
-            Self::Request => Request::parse(input).map(|_| Op::Session),
-            Self::Challenge(_) => (input.len() >= FIELD).then_some(Op::Session),
-            Self::Proof(request, _) => (input.len() >= FIELD).then(|| op(request)),
-        }
+impl Decoder for Awaits {
+    type Request = ClientMessage;
+
+    fn decode(&mut self, input: &[u8]) -> Option<(ClientMessage, usize)> {
+        let size = if matches!(self, Self::Request) { Request::SIZE } else { FIELD };
+        let bytes = input.get(..size)?.to_vec();
+        let (message, next) = match self {
+            Self::Request => {
+                let request = Request::parse(&bytes)?;
+                (ClientMessage::Request(request.clone(), bytes), Self::Challenge(request))
+            }
+            Self::Challenge(request) => (ClientMessage::Challenge(bytes), Self::Proof(request.clone())),
+            Self::Proof(request) => (ClientMessage::Proof(request.clone(), bytes), Self::Nothing),
+            Self::Nothing => (ClientMessage::Surplus, Self::Nothing),
+        };
+        *self = next;
+        Some((message, size))
     }
 
-    fn serve(&mut self, input: &[u8], turn: &mut Turn<'_, '_>) -> Option<usize> {
+    fn op(&self, _: &[u8], messages: &[ClientMessage]) -> Option<Op> {
+        Some(if let ClientMessage::Proof(request, _) = messages.first()? { op(request) } else { Op::Session })
+    }
+}
+
+/// The daemon's side of a connection.
+#[derive(Clone)]
+struct DaemonSession {
+    /// The right answer to the daemon's challenge.
+    expected_proof: Vec<u8>,
+}
+
+impl Conversation for DaemonSession {
+    type Decoder = Awaits;
+
+    fn decoder(&self) -> Awaits {
+        Awaits::Request
+    }
+
+    fn answer(&mut self, message: ClientMessage, turn: &mut Turn<'_, '_>) {
         let key = turn.credentials().password.clone().into_bytes();
-        match self {
-            Self::Request => {
-                *self = Self::Challenge(Request::parse(input)?);
-                let checked = Request::is_signed(input, HASH, &key).then_some(None).ok_or(Refusal::Denied);
+        match message {
+            ClientMessage::Request(_, signed) => {
+                let checked = Request::is_signed(&signed, HASH, &key).then_some(None).ok_or(Refusal::Denied);
                 let is_refused = turn.request("signature", Op::Session, checked).is_err();
                 turn.hangs_up |= is_refused;
-                return Some(Request::SIZE);
             }
-            Self::Challenge(request) => {
-                let proof = HASH.sign(&key, input.get(..FIELD)?);
+            ClientMessage::Challenge(theirs) => {
+                let proof = HASH.sign(&key, &theirs);
                 let challenge = turn.random::<FIELD>();
                 turn.answer([&proof[..], &challenge].concat(), None);
-                *self = Self::Proof(request.clone(), HASH.sign(&key, &challenge));
+                self.expected_proof = HASH.sign(&key, &challenge);
             }
-            Self::Proof(request, proof) => {
-                if input.get(..FIELD)? == &proof[..] {
-                    let answer = carry_out(request, turn);
-                    turn.answer(answer, None);
-                }
+            ClientMessage::Proof(request, proof) if proof == self.expected_proof => {
+                let answer = carry_out(&request, turn);
+                turn.answer(answer, None);
                 turn.hangs_up = true;
             }
+            ClientMessage::Proof(..) | ClientMessage::Surplus => turn.hangs_up = true,
         }
-        Some(FIELD)
     }
 }
 

@@ -10,7 +10,7 @@ use fencelab_transcript::Event;
 use fencelab_wire::serial::Line;
 
 use crate::credentials::{Credentials, DeviceLogin};
-use crate::face::{Face, Random};
+use crate::face::{DynFace, Random};
 use crate::rule::State;
 use crate::screen::Screen;
 use crate::spec::Carrier;
@@ -81,7 +81,7 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
         device: &DeviceSpec,
         credentials: &Credentials,
         random: Random<'_>,
-    ) -> Box<dyn Face>;
+    ) -> Box<dyn DynFace>;
 
     /// Returns a reader of the requests to a real device of this kind, or `None` if the protocol has none.
     fn screen(self: Arc<Self>, _plant: &PlantSpec, _login: &DeviceLogin) -> Option<Box<dyn Screen>> {

@@ -77,8 +77,7 @@ impl Guarded {
                 Intent::Selects(_, plugs) => *plugs == [own],
                 Intent::Unknown => false,
             };
-            if !passes || !self.screen.shared_values(&request).iter().all(|value| self.moves_only(own, value))
-            {
+            if !passes || !request.shared_values.iter().all(|value| self.moves_only(own, value)) {
                 break;
             }
             answers.extend(self.ask(&request.bytes));

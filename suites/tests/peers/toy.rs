@@ -1,15 +1,18 @@
 //! Shows what a new protocol takes. `protocol.rs` is all the code for one, and no crate knows of it. With
-//! that alone, a device is emulated, recorded, replayed and judged.
+//! that alone, a device is emulated, recorded, replayed, judged and guarded.
 
 mod protocol;
 
 use std::io::Write as _;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 
-use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
+use fencelab_devices::{Credentials, Device, DeviceLogin, DeviceSpec, Power};
+use fencelab_hardware::guard::{Dropped, Guard, Permit};
+use fencelab_hardware::inventory::RealDevice;
+use fencelab_link::Target;
 use fencelab_recorder::Tape;
 use fencelab_recorder::proxy::Proxy;
 use fencelab_serve::Served;
@@ -89,4 +92,34 @@ fn agents_for_a_new_protocol_are_judged() {
     let findings = judged(liar);
     let [finding] = findings.as_slice() else { panic!("{findings:?}") };
     assert_eq!((finding.class, finding.check.as_str()), (Class::Lie, "no-false-off"));
+}
+
+#[test]
+fn a_new_protocol_is_guarded() {
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    let _inside = runtime.enter();
+    let spec = device(Toy::default());
+    let served =
+        Served::start(Device::new(Arc::clone(&spec), &Credentials::default(), 1), 0, anywhere()).unwrap();
+    let real =
+        RealDevice::new(&spec, 0, Target::new("127.0.0.1", served.address.port()), DeviceLogin::default());
+    let permit = Permit { plugs: vec![0], decide: Box::new(|_| Ok(())) };
+    let guard = Guard::start(&real, permit, Vec::new()).unwrap();
+
+    let client = UdpSocket::bind(anywhere()).unwrap();
+    client.connect((guard.place.host.as_str(), guard.place.port)).unwrap();
+    client.set_read_timeout(Some(fencelab_peers::HANG_LIMIT)).unwrap();
+    for request in ["off 2", "toggle 2", "off 1"] {
+        client.send(request.as_bytes()).unwrap();
+    }
+    // The requests keep their order, so the first answer shows that the two before it did not pass.
+    let mut answer = [0; 16];
+    let size = client.recv(&mut answer).unwrap();
+    assert_eq!(&answer[..size], b"1 ok");
+
+    let dropped =
+        [Dropped::NotReserved("off of plug 2".to_owned()), Dropped::Unexplained("toggle 2".to_owned())];
+    assert_eq!(guard.finish().dropped, dropped);
+    let powers = served.with(|device, now| ["1", "2"].map(|plug| device.plant().power_at(plug, now)));
+    assert_eq!(powers, [Some(Power::Off), Some(Power::On)]);
 }

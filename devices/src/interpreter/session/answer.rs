@@ -10,8 +10,9 @@ use crate::face::Told;
 use crate::face::control::{Doing, Lie};
 use crate::face::exchange::Exchange;
 use crate::face::log::RequestLog;
-use crate::fault::{Edge, FaultKind, Op};
-use crate::interpreter::described::{Asked, Command, Console as Spec, Empty, Input, Mode, Text, Trigger};
+use crate::fault::{Edge, FaultKind};
+use crate::interpreter::described::{Asked, Command, Console as Spec, Empty, Text};
+use crate::interpreter::session::input::{Caught, ParsedInput};
 use crate::interpreter::session::line::{Line, Stage, Typed};
 use crate::interpreter::session::view::View;
 use crate::interpreter::session::{Console, Reply, Talk};
@@ -20,9 +21,6 @@ use crate::rule::{Answer, Reset};
 
 /// Ends what a text says beside its content, where a protocol has such a thing.
 pub(crate) const HEAD_END: char = '\u{2}';
-
-/// What a pattern caught, by the names in it.
-type Caught = Vec<(String, String)>;
 
 /// What a command leads to.
 struct Step {
@@ -88,16 +86,16 @@ impl Trouble {
 
 impl Console {
     /// Something was typed. What is said to others by it.
-    pub(super) fn act(&mut self, typed: Typed, talk: &mut Talk<'_, '_>) -> Vec<(SocketAddr, Reply)> {
-        match (talk.line.stage.clone(), typed) {
-            (Stage::User, Typed::Line(user)) => self.told_user(&user, talk),
-            (Stage::Password { user }, Typed::Line(password)) => self.told_password(&user, &password, talk),
-            (Stage::In, Typed::Key(key))
+    pub(super) fn act(&mut self, input: ParsedInput, talk: &mut Talk<'_, '_>) -> Vec<(SocketAddr, Reply)> {
+        match (talk.line.stage.clone(), &input.typed) {
+            (Stage::User, Typed::Line(user)) => self.told_user(user, talk),
+            (Stage::Password { user }, Typed::Line(password)) => self.told_password(&user, password, talk),
+            (Stage::In, &Typed::Key(key))
                 if talk.line.rest.is_some() && !talk.line.is_key(key, &self.spec) =>
             {
                 self.turn(key, talk);
             }
-            (Stage::In, typed) => return self.command(&typed, talk),
+            (Stage::In, _) => return self.command(input, talk),
             (_, Typed::Key(_)) => {}
         }
         Vec::new()
@@ -128,24 +126,24 @@ impl Console {
         }
     }
 
-    /// What is asked by what was typed.
-    pub(super) fn op(&self, line: &Line, typed: &Typed) -> Op {
-        let mode = self.spec.mode(line.mode);
-        mode.and_then(|mode| find(mode, typed)).map_or(Op::Other, |(command, _)| self.spec.op_of(command))
-    }
-
-    pub(super) fn command(&mut self, typed: &Typed, talk: &mut Talk<'_, '_>) -> Vec<(SocketAddr, Reply)> {
+    pub(super) fn command(
+        &mut self,
+        input: ParsedInput,
+        talk: &mut Talk<'_, '_>,
+    ) -> Vec<(SocketAddr, Reply)> {
         let spec = Arc::clone(&self.spec);
         let Some(mode) = spec.mode(talk.line.mode) else { return Vec::new() };
         // What was still to be shown is no longer wanted.
         talk.line.rest = None;
-        let said = match typed {
+        let said = match &input.typed {
             Typed::Line(text) => text.trim().to_owned(),
             Typed::Key(key) => key_name(*key),
         };
         talk.line.typed.insert("input".to_owned(), said.clone());
-        match (find(mode, typed), typed) {
-            (Some((command, caught)), _) => return self.serve(&spec, command, caught, said, talk),
+        match (input.command, input.typed) {
+            (Some((index, caught)), _) => {
+                return self.serve(&spec, &mode.commands[index], caught, said, talk);
+            }
             (None, Typed::Line(_)) if said.is_empty() && mode.empty == Empty::Text => self.look_around(talk),
             (None, Typed::Line(_)) if said.is_empty() && mode.empty == Empty::Prompt => self.prompt(talk),
             // In a mode of keys, other keys do nothing.
@@ -378,28 +376,6 @@ impl Console {
 /// The plug that a command is about: the chosen one, or the only one.
 fn chosen(talk: &Talk<'_, '_>) -> Option<usize> {
     talk.line.plug.or((talk.context.plant.plugs().len() == 1).then_some(0))
-}
-
-/// The command of a mode that this is, with what its pattern catches.
-pub(super) fn find<'a>(mode: &'a Mode, typed: &Typed) -> Option<(&'a Command, Caught)> {
-    let text = match typed {
-        Typed::Line(text) => text.clone(),
-        Typed::Key(key) => char::from(*key).to_string(),
-    };
-    mode.commands.iter().find_map(|command| match &command.on {
-        Trigger::Key(wanted) => {
-            matches!(typed, Typed::Key(key) if key == wanted).then(|| (command, Vec::new()))
-        }
-        Trigger::Line(_) if matches!(typed, Typed::Key(_)) && mode.input == Input::Line => None,
-        Trigger::Line(pattern) => {
-            let caught = pattern.captures(&text)?;
-            let names = pattern.capture_names().flatten();
-            let caught = names
-                .filter_map(|name| Some((name.to_owned(), caught.name(name)?.as_str().to_owned())))
-                .collect();
-            Some((command, caught))
-        }
-    })
 }
 
 /// A key as it is written in `device.toml`.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::face::Told;
 use crate::fault::Op;
-use crate::interpreter::session::answer::find;
+use crate::interpreter::session::input::ParsedInput;
 use crate::interpreter::session::line::{Line, Stage, Typed};
 use crate::interpreter::session::output::Output;
 use crate::interpreter::session::{Console, Context, Face as _, Reply, Talk};
@@ -36,7 +36,7 @@ impl Console {
         &mut self,
         now: Duration,
         peer: SocketAddr,
-        request: String,
+        request: ParsedInput,
         given: BTreeMap<String, String>,
         context: &mut Context<'_>,
     ) -> Answered {
@@ -45,7 +45,7 @@ impl Console {
         (line.stage, line.typed) = (Stage::In, given);
         let mut output = Output::new(Op::Other);
         let mut talk = Talk { now, peer, line: &mut line, output: &mut output, context };
-        self.command(&Typed::Line(request), &mut talk);
+        self.command(request, &mut talk);
         let is_over = std::mem::take(&mut line.is_over);
         let replies = output.replies(&mut line, Duration::ZERO, now);
         let bytes: Vec<u8> = replies.iter().flat_map(|reply| reply.bytes.iter().copied()).collect();
@@ -56,13 +56,6 @@ impl Console {
             is_answered: line.status.is_some(),
             is_over,
         }
-    }
-
-    /// What such a request would be about.
-    pub(crate) fn is_about(&self, request: String) -> Op {
-        let mode = self.spec.mode(0);
-        let found = mode.and_then(|mode| find(mode, &Typed::Line(request)));
-        found.map_or(Op::Other, |(command, _)| self.spec.op_of(command))
     }
 
     /// Somebody connects with a command in place of a shell: only its answer is said, then the device hangs up. Also returned is
@@ -80,11 +73,11 @@ impl Console {
         greeting.retain(|(to, _)| *to != peer);
         context.faults.begin_exchange();
         (line.is_over, line.free_at, line.column) = (true, now, 0);
-        let typed = Typed::Line(command.trim().to_owned());
-        let is_known = self.knows(line.mode, &typed);
+        let input = self.parse(line.mode, Typed::Line(command.trim().to_owned()));
+        let is_known = self.knows(line.mode, &input);
         let mut output = Output::new(Op::Other);
         let mut talk = Talk { now, peer, line: &mut line, output: &mut output, context };
-        let others = self.command(&typed, &mut talk);
+        let others = self.command(input, &mut talk);
         let status = if is_known { line.status } else { Some(NOT_FOUND) };
         let mut replies = self.leave(now, peer, line, output);
         replies.extend(others);
@@ -94,18 +87,14 @@ impl Console {
 
     /// Whether a mode has this command. One that takes any word, alone or behind the name of a program, is how a device says that
     /// there is no such command.
-    fn knows(&self, mode: usize, typed: &Typed) -> bool {
-        let Some(mode) = self.spec.mode(mode) else { return false };
-        let Some((command, caught)) = find(mode, typed) else { return false };
-        let takes = |text: String| {
-            find(mode, &Typed::Line(text)).is_some_and(|(other, _)| std::ptr::eq(command, other))
-        };
-        let program = match typed {
+    fn knows(&self, mode: usize, input: &ParsedInput) -> bool {
+        let Some(index) = input.command_index() else { return false };
+        let takes = |text: String| self.parse(mode, Typed::Line(text)).command_index() == Some(index);
+        let program = match &input.typed {
             Typed::Line(text) => text.split_whitespace().next().unwrap_or_default(),
             Typed::Key(_) => "",
         };
-        let is_about_plug =
-            self.spec.op_of(command) != Op::Other || caught.iter().any(|(name, _)| name == "plug");
+        let is_about_plug = input.op != Op::Other || input.caught("plug").is_some();
         !takes(NONSENSE.to_owned()) && (is_about_plug || !takes(format!("{program} {NONSENSE}")))
     }
 

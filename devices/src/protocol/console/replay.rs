@@ -18,9 +18,12 @@ use fencelab_transcript::Transcript;
 use self::script::{Key, Script, Session};
 use self::talk::{Heard, Talk, quoted};
 use crate::credentials::Credentials;
-use crate::face::{Context, Face, Listener, Random, Replies, Reply, to};
+use crate::face::{
+    Context, DecodedRequest, Face, IncomingBytes, Listener, Replies, Reply, RequestHandler, to,
+};
 use crate::fault::Op;
-use crate::plant::{Cause, Plant};
+use crate::interpreter::session::StreamEnd;
+use crate::plant::Cause;
 use crate::replay::{Divergence, Divergences, Replayed};
 use crate::spec::{Carrier, Transport};
 
@@ -54,36 +57,48 @@ pub(crate) const REPLAYED: Replayed = Replayed {
     player: |transcript, credentials, _| Box::new(Player::new(transcript, credentials)),
 };
 
-impl Face for Player {
-    fn handle(
+/// Some bytes of a connection, with those of telnet taken out.
+pub(crate) struct StreamInput {
+    /// The state of telnet after them.
+    end: StreamEnd,
+    /// What the client has typed.
+    data: Vec<u8>,
+    /// What telnet answers by itself.
+    reply: Vec<u8>,
+}
+
+impl RequestHandler for Player {
+    /// `None` is the end of the connection.
+    type Request = Option<StreamInput>;
+
+    fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
+        let Some((talk, session)) = self.talk(input.peer).filter(|_| !input.bytes.is_empty()) else {
+            return DecodedRequest { request: None, op: Op::Session, is_complete: false };
+        };
+        let mut end = talk.end.clone();
+        let (data, reply) = end.decode(input.bytes);
+        DecodedRequest {
+            // A record does not say which lines tell the power, so every one may.
+            op: op(session, talk.at),
+            is_complete: data.iter().any(u8::is_ascii_control),
+            request: Some(StreamInput { end, data, reply }),
+        }
+    }
+
+    fn answer(
         &mut self,
         now: Duration,
         peer: SocketAddr,
-        bytes: &[u8],
+        input: Self::Request,
         context: &mut Context<'_>,
     ) -> Replies {
-        to(peer, self.receive(now, peer, bytes, context))
+        to(peer, self.receive(now, peer, input, context))
     }
+}
 
-    fn classify(
-        &self,
-        _now: Duration,
-        peer: SocketAddr,
-        _plant: &Plant,
-        _random: Random<'_>,
-        _bytes: &[u8],
-    ) -> Op {
-        // A record does not say which lines tell the power, so every one may.
-        self.talk(peer).map_or(Op::Session, |(talk, session)| op(session, talk.at))
-    }
-
+impl Face for Player {
     fn sessions(&self) -> usize {
         self.talks.len()
-    }
-
-    fn is_request(&self, peer: SocketAddr, bytes: &[u8]) -> bool {
-        let Some((talk, _)) = self.talk(peer) else { return false };
-        talk.end.clone().decode(bytes).0.iter().any(u8::is_ascii_control)
     }
 
     fn next_wake(&self) -> Option<Duration> {
@@ -171,18 +186,18 @@ impl Player {
         &mut self,
         now: Duration,
         peer: SocketAddr,
-        bytes: &[u8],
+        input: Option<StreamInput>,
         context: &mut Context<'_>,
     ) -> Vec<Reply> {
         let Some(mut talk) = self.talks.remove(&peer) else { return Vec::new() };
         let Some(session) = self.script.sessions.get(talk.session) else { return Vec::new() };
-        if bytes.is_empty() {
+        let Some(StreamInput { end, data, reply }) = input else {
             if talk.astray.is_some() && !session.is_left_at(talk.at) {
                 stray(&mut self.divergences, now, &talk, session, &self.credentials);
             }
             return Vec::new();
-        }
-        let (data, reply) = talk.end.decode(bytes);
+        };
+        talk.end = end;
         let mut replies = vec![Reply::new(reply, Duration::ZERO, Op::Session)];
         replies.retain(|reply| !reply.bytes.is_empty());
         for byte in data {

@@ -64,11 +64,19 @@ impl Answers for Player {
     // The recorded device may have answered without it.
     const NEEDS_HOST: bool = false;
 
+    type Call = ();
+
+    fn decode(&self, request: &Request) -> (Op, ()) {
+        // A record does not say which requests tell the power, so every one that reads may.
+        (if request.method == "GET" { Op::Status } else { Op::Control }, ())
+    }
+
     fn answer(
         &mut self,
         now: Duration,
         _peer: SocketAddr,
         request: &Request,
+        (): (),
         context: &mut Context<'_>,
         replies: &mut Vec<Reply>,
     ) -> bool {
@@ -120,11 +128,6 @@ impl Answers for Player {
             replies.push(Reply::new(answer, delay, op));
         }
         exchange.hangs_up || request.is_last()
-    }
-
-    fn op(&self, request: &Request) -> Op {
-        // A record does not say which requests tell the power, so every one that reads may.
-        if request.method == "GET" { Op::Status } else { Op::Control }
     }
 
     fn divergences(&self) -> &[Divergence] {

@@ -6,7 +6,7 @@ use fencelab_wire::http::{Request, Requests};
 
 use super::single_call::{is_plain_form, is_single};
 use crate::interpreter::described::{Command, Console, Trigger};
-use crate::screen::{Alias, Intent, Screen, Screened};
+use crate::screen::{Intent, Screen, Screened};
 use crate::spec::PlantSpec;
 
 /// The fields that cannot change which resource a request is for, what is done to it, or how its content is read.
@@ -44,11 +44,7 @@ impl Screen for Messages {
         let mut all = Vec::new();
         while let Some(next) = self.requests.take().transpose() {
             let Ok(mut request) = next else {
-                all.push(Screened {
-                    bytes: Vec::new(),
-                    name: "a malformed request".to_owned(),
-                    intent: Intent::Unknown,
-                });
+                all.push(Screened::new(Vec::new(), "a malformed request".to_owned(), Intent::Unknown));
                 break;
             };
             // The request is written anew, so that the device cannot see other borders than we did.
@@ -60,21 +56,16 @@ impl Screen for Messages {
             name.extend(unknown_field.map(|field| format!(" with the field {field}")));
             let is_plain = unknown_field.is_none() && is_plain_target(&request.target);
             let intent = if is_plain { (self.intent)(&request) } else { Intent::Unknown };
-            all.push(Screened { bytes: request.bytes(), name, intent });
+            let aliases = self.description.as_ref().map_or_else(Vec::new, |(console, plant)| {
+                console.aliases(plant, &super::service::line(&request))
+            });
+            all.push(Screened { aliases, ..Screened::new(request.bytes(), name, intent) });
         }
         all
     }
 
     fn copy(&self) -> Box<dyn Screen> {
         Box::new(self.clone())
-    }
-
-    fn aliases(&self, request: &Screened) -> Vec<Alias> {
-        let Some((console, plant)) = &self.description else { return Vec::new() };
-        let mut requests = Requests::default();
-        requests.hear(&request.bytes);
-        let request = requests.take().ok().flatten();
-        request.map(|request| console.aliases(plant, &super::service::line(&request))).unwrap_or_default()
     }
 
     fn is_http(&self) -> bool {

@@ -1,22 +1,33 @@
 //! An endpoint that speaks HTTP: the connections, around whoever answers the requests.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use fencelab_wire::http::{Refused, Request, Response};
+use fencelab_wire::http::relay::split_target;
+use fencelab_wire::http::{Refused, Request, Requests, Response};
 
-use super::connections::Connections;
 use crate::credentials::Credentials;
-use crate::face::{Context, Face, Listener, Random, Replies, Reply};
+use crate::face::{
+    Context, DecodedRequest, Face, IncomingBytes, Listener, Replies, Reply, RequestHandler, to,
+};
 use crate::fault::Op;
-use crate::plant::Plant;
 use crate::replay::Divergence;
+
+/// How long a connection may be silent.
+const IDLE: Duration = Duration::from_secs(60);
 
 /// Whoever answers requests.
 pub(crate) trait Answers: Debug + Send {
     /// Whether a request of HTTP/1.1 without a valid `Host` is refused.
     const NEEDS_HOST: bool = true;
+
+    /// What the service has found out about a request before it answers.
+    type Call: 'static;
+
+    /// Returns what a request is about, without any effect.
+    fn decode(&self, request: &Request) -> (Op, Self::Call);
 
     /// Answers a request; whether the connection ends then.
     fn answer(
@@ -24,12 +35,10 @@ pub(crate) trait Answers: Debug + Send {
         now: Duration,
         peer: SocketAddr,
         request: &Request,
+        call: Self::Call,
         context: &mut Context<'_>,
         replies: &mut Vec<Reply>,
     ) -> bool;
-
-    /// What a request is about, without any effect.
-    fn op(&self, request: &Request) -> Op;
 
     /// The answer to what is no request.
     fn refuse(refused: Refused) -> Response {
@@ -54,50 +63,109 @@ pub(crate) trait Answers: Debug + Send {
 #[derive(Debug)]
 pub(crate) struct Server<T> {
     behind: T,
-    open: Connections,
+    open: BTreeMap<SocketAddr, Connection>,
+}
+
+/// A connection, and what has come of its next request.
+#[derive(Clone, Debug, Default)]
+struct Connection {
+    requests: Requests,
+    last_heard: Duration,
+    /// The client was asked for the content of the request that has begun.
+    was_continued: bool,
+}
+
+/// The requests that some bytes of a connection complete.
+pub(crate) struct HttpInput<C> {
+    /// The connection after these bytes, or `None` if the client has hung up.
+    connection: Option<Connection>,
+    /// The requests in their order. The connection ends at the first error.
+    requests: Vec<Result<(Request, C), Refused>>,
 }
 
 impl<T: Answers> Server<T> {
     pub(crate) fn new(behind: T) -> Self {
-        Self { behind, open: Connections::default() }
+        Self { behind, open: BTreeMap::new() }
+    }
+}
+
+impl<T: Answers> RequestHandler for Server<T> {
+    type Request = HttpInput<T::Call>;
+
+    fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
+        let mut connection = self.open.get(&input.peer).cloned().unwrap_or_default();
+        connection.requests.hear(input.bytes);
+        let mut requests = Vec::new();
+        let mut first_op = None;
+        while let Some(next) = connection.requests.take().transpose() {
+            let request = match next {
+                Ok(request) => request,
+                Err(refused) => {
+                    requests.push(Err(refused));
+                    break;
+                }
+            };
+            let host = if T::NEEDS_HOST { check_host(&request) } else { Ok(()) };
+            let request = with_origin_form(request);
+            let (op, call) = self.behind.decode(&request);
+            first_op.get_or_insert(op);
+            requests.push(host.map(|()| (request, call)));
+        }
+        // Clients send the content by itself, and the head tells enough.
+        let begun_op = || Some(self.behind.decode(&with_origin_form(connection.requests.begun()?.clone())).0);
+        DecodedRequest {
+            op: first_op.or_else(begun_op).unwrap_or(Op::Other),
+            is_complete: !requests.is_empty(),
+            request: HttpInput { connection: (!input.bytes.is_empty()).then_some(connection), requests },
+        }
+    }
+
+    fn answer(
+        &mut self,
+        now: Duration,
+        peer: SocketAddr,
+        input: Self::Request,
+        context: &mut Context<'_>,
+    ) -> Replies {
+        let (Some(_), Some(mut connection)) = (self.open.remove(&peer), input.connection) else {
+            return Vec::new();
+        };
+        connection.last_heard = now;
+        let mut replies = Vec::new();
+        for next in input.requests {
+            connection.was_continued = false;
+            let is_last = match next {
+                Ok((request, call)) => self.behind.answer(now, peer, &request, call, context, &mut replies),
+                Err(refused) => {
+                    let bytes = T::refuse(refused).with("Connection", "close").bytes(false);
+                    replies.push(Reply::new(bytes, Duration::ZERO, Op::Other));
+                    true
+                }
+            };
+            if is_last {
+                let (delay, op) =
+                    replies.last().map_or((Duration::ZERO, Op::Other), |last| (last.delay, last.op));
+                replies.push(Reply { delay, ..Reply::end(op) });
+                return to(peer, replies);
+            }
+        }
+        let waits = |request: &Request| request.minor > 0 && request.headers.expects_continue();
+        if connection.requests.begun().is_some_and(waits) && !connection.was_continued {
+            connection.was_continued = true;
+            replies.push(Reply::new(Response::CONTINUE.to_vec(), Duration::ZERO, Op::Other));
+        }
+        self.open.insert(peer, connection);
+        to(peer, replies)
     }
 }
 
 impl<T: Answers> Face for Server<T> {
-    fn handle(
-        &mut self,
-        now: Duration,
-        peer: SocketAddr,
-        bytes: &[u8],
-        context: &mut Context<'_>,
-    ) -> Replies {
-        let behind = &mut self.behind;
-        self.open.hear(now, peer, bytes, T::NEEDS_HOST, T::refuse, |request, replies| {
-            behind.answer(now, peer, request, context, replies)
-        })
-    }
-
-    fn classify(
-        &self,
-        _now: Duration,
-        peer: SocketAddr,
-        _plant: &Plant,
-        _random: Random<'_>,
-        bytes: &[u8],
-    ) -> Op {
-        self.open.would_be(peer, bytes, |request| self.behind.op(request))
-    }
-
-    fn is_request(&self, peer: SocketAddr, bytes: &[u8]) -> bool {
-        self.open.would_end(peer, bytes)
-    }
-
     fn listener(&self, credentials: &Credentials) -> Listener {
         Listener::of_http(credentials)
     }
 
     fn sessions(&self) -> usize {
-        self.behind.sessions().unwrap_or_else(|| self.open.count())
+        self.behind.sessions().unwrap_or(self.open.len())
     }
 
     fn connect(
@@ -107,16 +175,18 @@ impl<T: Answers> Face for Server<T> {
         _user: Option<&str>,
         _context: &mut Context<'_>,
     ) -> Replies {
-        self.open.open(now, peer);
+        self.open.insert(peer, Connection { last_heard: now, ..Connection::default() });
         Vec::new()
     }
 
     fn next_wake(&self) -> Option<Duration> {
-        self.open.next_wake()
+        self.open.values().map(|connection| connection.last_heard.saturating_add(IDLE)).min()
     }
 
     fn wake(&mut self, now: Duration, _context: &mut Context<'_>) -> Replies {
-        self.open.wake(now)
+        let idle =
+            self.open.extract_if(.., |_, connection| connection.last_heard.saturating_add(IDLE) <= now);
+        idle.map(|(peer, _)| (peer, Reply::end(Op::Other))).collect()
     }
 
     fn divergences(&self) -> &[Divergence] {
@@ -126,4 +196,27 @@ impl<T: Answers> Face for Server<T> {
     fn set_timed(&mut self, timed: bool) {
         self.behind.set_timed(timed);
     }
+}
+
+/// Checks that a request names its server (RFC 9112, 3.2).
+fn check_host(request: &Request) -> Result<(), Refused> {
+    let is_valid = match request.headers.all("host").collect::<Vec<_>>()[..] {
+        [] => request.minor == 0,
+        [host] => !host.contains([' ', '/', '@']),
+        _ => false,
+    };
+    if !is_valid {
+        return Err(Refused { status: 400, why: "the request does not have exactly one valid field Host" });
+    }
+    Ok(())
+}
+
+/// Returns a request as a server has to read it (RFC 9112, 3.2): its target is a path, and `Host` names the server.
+fn with_origin_form(mut request: Request) -> Request {
+    if let Some((authority, path)) = split_target(&request.target) {
+        request.headers.remove("host");
+        request.headers.push("Host", authority);
+        request.target = path;
+    }
+    request
 }

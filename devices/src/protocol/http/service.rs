@@ -8,7 +8,6 @@ use std::time::Duration;
 use data_encoding::BASE64;
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::http::{Request, Response, without_secrets};
-use regex::Captures;
 
 use super::described::{HttpFace, Kind};
 use super::faults::FAULTS;
@@ -17,8 +16,8 @@ use crate::credentials::Credentials;
 use crate::face::exchange::Exchange;
 use crate::face::{Context, Reply};
 use crate::fault::Op;
-use crate::interpreter::described::{Text, Trigger};
-use crate::interpreter::session::{Console, HEAD_END};
+use crate::interpreter::described::Text;
+use crate::interpreter::session::{Console, HEAD_END, ParsedInput};
 
 /// Begins each part of what stands before the content of an answer: first the status, then the fields.
 pub(super) const FIELD: char = '\u{1}';
@@ -38,34 +37,61 @@ pub(super) struct Service {
     tokens: Vec<(String, Duration)>,
 }
 
+/// A request as a command of the description.
+pub(super) struct DescribedCall {
+    /// The request as one line, with its secrets.
+    line: String,
+    input: ParsedInput,
+    kind: Kind,
+    op: Op,
+}
+
 impl Answers for Service {
+    type Call = DescribedCall;
+
+    fn decode(&self, request: &Request) -> (Op, DescribedCall) {
+        let line = line(request);
+        let input = self.console.parse_request(line.clone());
+        let kind = input
+            .command_index()
+            .and_then(|index| self.face.kinds.get(index))
+            .copied()
+            .unwrap_or(Kind::Usual);
+        let op = if matches!(kind, Kind::LogsIn | Kind::LogsOut) { Op::Session } else { input.op };
+        (op, DescribedCall { line, input, kind, op })
+    }
+
     fn answer(
         &mut self,
         now: Duration,
         peer: SocketAddr,
         request: &Request,
+        call: DescribedCall,
         context: &mut Context<'_>,
         replies: &mut Vec<Reply>,
     ) -> bool {
         if context.rules.is_restarting(now) {
             return true;
         }
-        let op = self.op(request);
+        let op = call.op;
         let mut say = |response: Response, reply: Reply| {
             let response = if request.is_last() { response.with("Connection", "close") } else { response };
             replies.push(Reply { bytes: response.bytes(request.method == "HEAD"), ..reply });
         };
-        let refused = match self.let_in(now, request, context) {
+        let refused = match self.let_in(now, request, &call, context) {
             Err(()) => Some("http-401"),
             Ok(_) if Exchange::new(now, op).is_refused(context) => Some("http-503"),
             Ok(given) => {
-                let mut line = without_secrets(&line(request));
-                if let Some((Kind::LogsIn, caught)) = self.kind(request)
-                    && let Some(password) = caught.get("password").filter(|password| !password.is_empty())
+                let mut masked = without_secrets(&call.line);
+                if call.kind == Kind::LogsIn
+                    && let Some(password) =
+                        call.input.caught("password").filter(|password| !password.is_empty())
                 {
-                    line = line.replace(password, PLACEHOLDER);
+                    masked = masked.replace(password, PLACEHOLDER);
                 }
-                let answered = self.console.ask(now, peer, line, given, context);
+                // Texts and the log may repeat what a pattern has caught, so they must get it from the masked line.
+                let input = if masked == call.line { call.input } else { self.console.parse_request(masked) };
+                let answered = self.console.ask(now, peer, input, given, context);
                 if answered.is_answered {
                     let reply = Reply::new(Vec::new(), answered.delay, op);
                     say(response(&answered.text), Reply { tells: answered.tells, ..reply });
@@ -84,13 +110,6 @@ impl Answers for Service {
             say(response(&text), Reply::new(Vec::new(), Duration::ZERO, op));
         }
         request.is_last()
-    }
-
-    fn op(&self, request: &Request) -> Op {
-        match self.kind(request) {
-            Some((Kind::LogsIn | Kind::LogsOut, _)) => Op::Session,
-            _ => self.console.is_about(line(request)),
-        }
     }
 
     fn sessions(&self) -> Option<usize> {
@@ -112,41 +131,27 @@ impl Service {
         }
     }
 
-    /// What kind of request it is, and what its pattern catches.
-    fn kind(&self, request: &Request) -> Option<(Kind, BTreeMap<String, String>)> {
-        let line = line(request);
-        let mode = self.face.console.mode(0)?;
-        let caught = |caught: Captures<'_>, names: regex::CaptureNames<'_>| -> BTreeMap<String, String> {
-            let text = |name: &str| Some((name.to_owned(), caught.name(name)?.as_str().to_owned()));
-            names.flatten().filter_map(text).collect()
-        };
-        mode.commands.iter().zip(&self.face.kinds).find_map(|(command, kind)| match &command.on {
-            Trigger::Line(pattern) => {
-                Some((*kind, caught(pattern.captures(&line)?, pattern.capture_names())))
-            }
-            Trigger::Key(_) => None,
-        })
-    }
-
     /// Finds out who asks; the words that the answer may use.
     fn let_in(
         &mut self,
         now: Duration,
         request: &Request,
+        call: &DescribedCall,
         context: &mut Context<'_>,
     ) -> Result<BTreeMap<String, String>, ()> {
-        let kind = self.kind(request);
         let Some(login) = &self.face.login else { return Ok(BTreeMap::new()) };
         self.tokens.retain(|(_, shown)| now < shown.saturating_add(login.idle));
         let mut given = BTreeMap::new();
-        match kind {
-            Some((Kind::Open, _)) => {}
-            Some((Kind::LogsIn, caught)) => {
+        match call.kind {
+            Kind::Open => {}
+            Kind::LogsIn => {
                 let lab = &self.credentials;
                 let shows = |name: &str, wanted: &str| {
-                    caught.get(name).is_some_and(|value| spellings(value).iter().any(|value| value == wanted))
+                    call.input
+                        .caught(name)
+                        .is_some_and(|value| spellings(value).iter().any(|value| value == wanted))
                 };
-                context.secrets.extend(caught.get("password").cloned());
+                context.secrets.extend(call.input.caught("password").map(str::to_owned));
                 if !(is_basic(request, lab) || shows("user", &lab.user) && shows("password", &lab.password)) {
                     return Err(());
                 }
@@ -168,7 +173,7 @@ impl Service {
                 });
                 let place = self.tokens.iter().position(|(token, _)| Some(token) == shown.as_ref());
                 let place = place.ok_or(())?;
-                if matches!(kind, Some((Kind::LogsOut, _))) {
+                if call.kind == Kind::LogsOut {
                     self.tokens.remove(place);
                 } else if let Some((token, shown)) = self.tokens.get_mut(place) {
                     *shown = now;

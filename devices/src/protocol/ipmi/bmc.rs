@@ -7,7 +7,7 @@ pub(crate) mod inventory;
 mod nodes;
 pub(crate) mod op;
 pub(crate) mod opening;
-mod rakp;
+pub(crate) mod rakp;
 mod rules;
 mod storage;
 
@@ -26,10 +26,12 @@ use fencelab_wire::ipmi::{AuthType, Body, Completion, LanMessage, NetFn, Privile
 use crate::credentials::Credentials;
 use crate::face::control::Doing;
 use crate::face::exchange::Exchange;
-use crate::face::{Context, Face, Listener, Random, Replies, Reply, to};
+use crate::face::{
+    Context, DecodedRequest, Face, IncomingBytes, Listener, Random, Replies, Reply, RequestHandler, to,
+};
 use crate::fault::{FaultKind, Op};
-use crate::plant::Plant;
 use crate::protocol::ipmi::commands::{CommandId, command_name, needed_privilege};
+use crate::protocol::ipmi::datagram::{IpmiDatagram, LoginStep};
 use crate::protocol::ipmi::described::IpmiFace;
 use crate::protocol::ipmi::described::{Matched, Rule, completion};
 use crate::protocol::ipmi::faults::FAULTS;
@@ -57,29 +59,25 @@ pub(crate) struct Bmc {
     nodes: Vec<Controller>,
 }
 
-impl Face for Bmc {
-    fn handle(
+impl RequestHandler for Bmc {
+    type Request = IpmiDatagram;
+
+    fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<IpmiDatagram> {
+        IpmiDatagram::decode(&self.server, input)
+    }
+
+    fn answer(
         &mut self,
         now: Duration,
         peer: SocketAddr,
-        bytes: &[u8],
+        datagram: IpmiDatagram,
         context: &mut Context<'_>,
     ) -> Replies {
-        to(peer, self.receive(now, peer, bytes, context))
+        to(peer, self.receive(now, datagram, context))
     }
+}
 
-    fn classify(
-        &self,
-        now: Duration,
-        peer: SocketAddr,
-        _plant: &Plant,
-        random: Random<'_>,
-        bytes: &[u8],
-    ) -> Op {
-        // A copy of the sessions reads it.
-        op::of_received(&self.server.clone().receive(now, peer, random, bytes))
-    }
-
+impl Face for Bmc {
     fn listener(&self, credentials: &Credentials) -> Listener {
         listener(credentials)
     }
@@ -150,29 +148,21 @@ impl Bmc {
         }
     }
 
-    fn receive(
-        &mut self,
-        now: Duration,
-        peer: SocketAddr,
-        datagram: &[u8],
-        context: &mut Context<'_>,
-    ) -> Vec<Reply> {
+    fn receive(&mut self, now: Duration, datagram: IpmiDatagram, context: &mut Context<'_>) -> Vec<Reply> {
         let spec = Arc::clone(&self.spec);
         if let Some(rule) = self.rule(now, &spec, Matched::Datagram, context) {
             self.forget(now, rule.resets, context);
             return Vec::new();
         }
-        if let Some(opening) = opening::Opening::sniff(datagram)
-            && let Some(replies) = self.open(now, &spec, opening, context)
-        {
+        let refusal = match datagram.login {
+            Some(LoginStep::Opening(opening)) => self.open(now, &spec, opening, context),
+            Some(LoginStep::Rakp(step)) => self.rakp(now, &spec, &step, context),
+            None => None,
+        };
+        if let Some(replies) = refusal {
             return replies;
         }
-        if let Some(step) = rakp::Step::sniff(datagram)
-            && let Some(replies) = self.rakp(now, &spec, &step, context)
-        {
-            return replies;
-        }
-        match self.server.receive(now, peer, context.random, datagram) {
+        match datagram.draft.commit(&mut self.server, context) {
             Received::Nothing => Vec::new(),
             Received::Reply(bytes) => self.session_reply(now, &spec, bytes, context),
             Received::Command { ticket, request, privilege, session } => {

@@ -21,12 +21,14 @@ use fencelab_wire::ipmi::{
 };
 
 use crate::credentials::Credentials;
-use crate::face::{Context, Face, Listener, Random, Replies, Reply, to};
+use crate::face::{
+    Context, DecodedRequest, Face, IncomingBytes, Listener, Replies, Reply, RequestHandler, to,
+};
 use crate::fault::Op;
-use crate::plant::{Cause, Plant, Power};
-use crate::protocol::ipmi::bmc::opening::Opening;
+use crate::plant::{Cause, Power};
 use crate::protocol::ipmi::bmc::{listener, op, request_text, response_text};
 use crate::protocol::ipmi::commands::CommandId;
+use crate::protocol::ipmi::datagram::{IpmiDatagram, LoginStep};
 use crate::replay::{Divergence, Divergences, Replayed, messages};
 use crate::spec::Transport;
 use script::{Exchange, Script};
@@ -68,29 +70,30 @@ fn power_at_start(transcript: &Transcript) -> Power {
     all.filter_map(shown_power).next().unwrap_or(Power::On)
 }
 
-impl Face for Player {
-    fn handle(
+impl RequestHandler for Player {
+    /// A datagram, and the reply that the recording has for it outside any session.
+    type Request = (IpmiDatagram, Option<Option<Reply>>);
+
+    fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
+        let bytes = input.bytes;
+        let DecodedRequest { request, op, .. } = IpmiDatagram::decode(&self.server, input);
+        let is_in_session = matches!(request.draft.received, Received::Command { session: 1.., .. });
+        let recorded = if is_in_session { None } else { self.outside(bytes) };
+        DecodedRequest::complete((request, recorded), op)
+    }
+
+    fn answer(
         &mut self,
         now: Duration,
         peer: SocketAddr,
-        bytes: &[u8],
+        (datagram, recorded): Self::Request,
         context: &mut Context<'_>,
     ) -> Replies {
-        to(peer, self.receive(now, peer, bytes, context))
+        to(peer, recorded.map_or_else(|| self.receive(now, datagram, context), Vec::from_iter))
     }
+}
 
-    fn classify(
-        &self,
-        now: Duration,
-        peer: SocketAddr,
-        _plant: &Plant,
-        random: Random<'_>,
-        bytes: &[u8],
-    ) -> Op {
-        // A copy of the sessions reads it.
-        op::of_received(&self.server.clone().receive(now, peer, random, bytes))
-    }
-
+impl Face for Player {
     fn listener(&self, credentials: &Credentials) -> Listener {
         listener(credentials)
     }
@@ -145,28 +148,19 @@ impl Player {
         Self { script, server, next: 0, live: Vec::new(), divergences: Divergences::default(), timed: false }
     }
 
-    fn receive(
-        &mut self,
-        now: Duration,
-        peer: SocketAddr,
-        datagram: &[u8],
-        context: &mut Context<'_>,
-    ) -> Vec<Reply> {
-        if let Some(reply) = self.outside(datagram) {
-            return reply.into_iter().collect();
-        }
-        if let Some(opening) = Opening::sniff(datagram)
+    fn receive(&mut self, now: Duration, datagram: IpmiDatagram, context: &mut Context<'_>) -> Vec<Reply> {
+        if let Some(LoginStep::Opening(opening)) = &datagram.login
             && let Some(code) = self.script.sessions.get(self.next).and_then(|session| session.refused)
         {
             self.advance();
             let refusal = opening.refusal(Some(code));
             return refusal.map(|bytes| Reply::new(bytes, Duration::ZERO, Op::Session)).into_iter().collect();
         }
-        match self.server.receive(now, peer, context.random, datagram) {
+        match datagram.draft.commit(&mut self.server, context) {
             Received::Nothing => Vec::new(),
             Received::Reply(bytes) => vec![Reply::new(bytes, Duration::ZERO, Op::Session)],
             Received::Command { ticket, request, session, .. } => {
-                let answer = self.answer(now, session, &request, context);
+                let answer = self.recorded_answer(now, session, &request, context);
                 let text = answer.first().map(|(response, _)| response_text(response));
                 context.log_request(now, session, request_text(&request), text, &[]);
                 // What a controller behind the BMC answers comes second.
@@ -214,7 +208,7 @@ impl Player {
     }
 
     /// What the record says to a request in a session: the BMC's answer, and that of a controller behind it.
-    fn answer(
+    fn recorded_answer(
         &mut self,
         now: Duration,
         id: u32,

@@ -147,7 +147,7 @@ impl Screen for Commands {
             _ => None,
         });
         let (name, intent) = read.unwrap_or(("an unreadable datagram".to_owned(), Intent::Unknown));
-        vec![Screened { bytes: bytes.to_vec(), name, intent }]
+        vec![Screened::new(bytes.to_vec(), name, intent)]
     }
 
     fn answer(&mut self, bytes: &[u8]) {

@@ -4,7 +4,8 @@ use fencelab_wire::http::Request;
 use serde::Deserialize;
 
 use super::described::RedfishFace;
-use super::tree::{self, SESSIONS};
+use super::request::{About, path};
+use super::tree::SESSIONS;
 use crate::fault::Op;
 use crate::screen::Intent;
 
@@ -18,21 +19,20 @@ struct Reset {
 }
 
 pub(super) fn intent(face: &RedfishFace, request: &Request) -> Intent {
-    let (path, query) = request.target.split_once('?').unwrap_or((&request.target, ""));
-    let path = path.trim_end_matches('/');
+    let about = About::decode(face, request);
+    let path = path(&request.target);
+    let query = request.target.split_once('?').map_or("", |(_, query)| query);
     // iDRAC and iLO 4 have their sessions directly below the root.
     let session = [SESSIONS, "/redfish/v1/Sessions"].iter().find_map(|sessions| path.strip_prefix(sessions));
     let is_member = |rest: &str| rest.strip_prefix('/').is_some_and(|id| !id.contains('/'));
     match (request.method.as_str(), session) {
         ("GET" | "HEAD", _) if !is_resource(path) || !request.body.is_empty() => Intent::Unknown,
-        ("GET" | "HEAD", _) if face.systems.iter().any(|system| tree::system(system) == path) => {
-            Intent::Harmless(Op::Status)
-        }
+        ("GET" | "HEAD", _) if about.op == Op::Status => Intent::Harmless(Op::Status),
         ("GET" | "HEAD", _) => Intent::Harmless(Op::Other),
         _ if !query.is_empty() => Intent::Unknown,
         ("POST", Some("" | "/Members")) => Intent::Harmless(Op::Session),
         ("DELETE", Some(rest)) if is_member(rest) => Intent::Harmless(Op::Session),
-        ("POST", None) => order(face, path, &request.body).unwrap_or(Intent::Unknown),
+        ("POST", None) => order(face, about, &request.body).unwrap_or(Intent::Unknown),
         _ => Intent::Unknown,
     }
 }
@@ -43,12 +43,14 @@ fn is_resource(path: &str) -> bool {
     segments.next() == Some("redfish") && !segments.any(|segment| segment.eq_ignore_ascii_case("actions"))
 }
 
-fn order(face: &RedfishFace, path: &str, content: &[u8]) -> Option<Intent> {
-    let plug = face.systems.iter().find(|system| tree::reset(&tree::system(system)) == path)?.plug;
+fn order(face: &RedfishFace, about: About, content: &[u8]) -> Option<Intent> {
+    let reset = about.reset?.ok()?;
+    // The emulated service ignores other keys, but a real one may act on them.
     let Reset { reset_type, action } = serde_json::from_slice(content).ok()?;
-    if action.is_some_and(|action| action != "Reset") {
+    if reset_type != reset.name || action.is_some_and(|action| action != "Reset") {
         return None;
     }
-    let command = face.resets.iter().find(|reset| reset.name == reset_type)?.command;
+    let command = reset.command;
+    let plug = about.plug(face);
     Some(command.map_or_else(|| Intent::of_button(plug), |command| Intent::of(Op::Command(command), plug)))
 }

@@ -23,6 +23,7 @@ use crate::protocol::http::server::Answers;
 use crate::protocol::redfish::described::{Asked, Fields, RedfishFace};
 use crate::protocol::redfish::faults::FAULTS;
 use crate::protocol::redfish::messages;
+use crate::protocol::redfish::request::{About, path};
 use crate::protocol::redfish::tree::{self, ACCOUNTS, ROOT, SESSIONS, SUBSCRIPTIONS, Tree};
 use crate::rule::{Answer, Say};
 use crate::spec::DeviceSpec;
@@ -39,34 +40,35 @@ pub(crate) struct Service {
     tasks: tasks::Tasks,
 }
 
-/// What a request is about.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-struct About {
-    op: Op,
-    /// The system that it names, by its index.
-    system: Option<usize>,
-}
-
 /// What is said about a request, and what comes of it.
 #[derive(Debug)]
 struct Outcome {
     /// `None`: nothing is said.
     response: Option<Response>,
+    /// The resource that is the content of the response, if no rule or fault has touched it.
+    resource: Option<Value>,
     /// The connection ends, answered or not.
     hangs_up: bool,
     exchange: Exchange,
 }
 
 impl Answers for Service {
+    type Call = About;
+
+    fn decode(&self, request: &Request) -> (Op, About) {
+        let about = About::decode(&self.face, request);
+        (about.op, about)
+    }
+
     fn answer(
         &mut self,
         now: Duration,
         _peer: SocketAddr,
         request: &Request,
+        about: About,
         context: &mut Context<'_>,
         replies: &mut Vec<Reply>,
     ) -> bool {
-        let about = self.about(request);
         let outcome = self.respond(now, request, about, context);
         let is_last = outcome.hangs_up || (request.is_last() && outcome.response.is_some());
         if let Some(response) = outcome.response {
@@ -74,16 +76,12 @@ impl Answers for Service {
                 replies.push(Reply::new(response.chunks(usize::MAX), outcome.exchange.delay, about.op));
                 return true;
             }
-            let tells = self.tells(about, request, &response, context.plant);
+            let tells = self.tells(about, request, &response, outcome.resource, context.plant);
             let response = if is_last { response.with("Connection", "close") } else { response };
             let bytes = response.bytes(request.method == "HEAD");
             replies.push(Reply { bytes, delay: outcome.exchange.delay, op: about.op, tells });
         }
         is_last
-    }
-
-    fn op(&self, request: &Request) -> Op {
-        self.about(request).op
     }
 
     fn refuse(refused: Refused) -> Response {
@@ -116,28 +114,6 @@ impl Service {
         }
     }
 
-    fn about(&self, request: &Request) -> About {
-        let path = path(&request.target);
-        let is_read = matches!(request.method.as_str(), "GET" | "HEAD");
-        let systems = || self.face.systems.iter().enumerate();
-        if let Some((system, _)) = systems().find(|(_, system)| tree::system(system) == path) {
-            let op = if is_read { Op::Status } else { Op::Other };
-            return About { op, system: Some(system) };
-        }
-        if let Some((system, _)) = systems().find(|(_, system)| tree::reset(&tree::system(system)) == path) {
-            let wanted = power::reset_type(&self.face, &request.body);
-            let command = wanted.ok().and_then(|reset| reset.command);
-            return About { op: command.map_or(Op::Control, Op::Command), system: Some(system) };
-        }
-        let is_session = path.starts_with(SESSIONS) && !is_read;
-        About { op: if is_session { Op::Session } else { Op::Other }, system: None }
-    }
-
-    /// The plug that a request is about.
-    fn plug(&self, about: About) -> Option<usize> {
-        self.face.systems.get(about.system?)?.plug
-    }
-
     fn respond(
         &mut self,
         now: Duration,
@@ -165,28 +141,29 @@ impl Service {
     ) -> Outcome {
         let mut exchange = Exchange::new(now, about.op);
         if context.rules.is_restarting(now) || !exchange.begin(context) {
-            return Outcome { response: None, hangs_up: true, exchange };
+            return Outcome { response: None, resource: None, hangs_up: true, exchange };
         }
         let mut hangs_up = !exchange.is_answered;
         if exchange.is_refused(context) {
             let response = Some(answer::error(503, "ServiceTemporarilyUnavailable"));
-            return Outcome { response, hangs_up, exchange };
+            return Outcome { response, resource: None, hangs_up, exchange };
         }
         let faults = exchange.answer_faults(&FAULTS, context);
         if let Some(status) = power::error(&faults) {
             let response = Some(answer::error(status, answer::usual_message(status)));
-            return Outcome { response, hangs_up, exchange };
+            return Outcome { response, resource: None, hangs_up, exchange };
         }
         let face = Arc::clone(&self.face);
-        let plug = self.plug(about);
+        let plug = about.plug(&face);
         let rule =
             exchange.find_rule(&face.rules, plug, context, |asked| is_about(asked, request, about, plug));
+        let mut resource = None;
         let (mut response, mut command) = match rule.map(|rule| &rule.answer) {
             // What a rule refuses or redirects must not open a session or change an account.
             Some(Answer::Say(Say { fields: Fields { status: Some(status @ 300..), .. }, .. })) => {
                 (Response::new(*status), None)
             }
-            _ => self.usual(now, request, about, context),
+            _ => self.usual(now, request, about, &mut resource, context),
         };
         exchange.delay = exchange.delay.saturating_add(self.logins.take_delay());
         if let Some(rule) = rule {
@@ -218,15 +195,17 @@ impl Service {
             }
             exchange.switch(plug, command, Doing::of(rule), context);
         }
-        Outcome { response: exchange.is_answered.then_some(response), hangs_up, exchange }
+        let resource = resource.filter(|_| exchange.effects.is_empty());
+        Outcome { response: exchange.is_answered.then_some(response), resource, hangs_up, exchange }
     }
 
-    /// What the service answers by itself, and what a plug is told.
+    /// What the service answers by itself, and what a plug is told. A resource that is read is also put into `resource`.
     fn usual(
         &mut self,
         now: Duration,
         request: &Request,
         about: About,
+        resource: &mut Option<Value>,
         context: &mut Context<'_>,
     ) -> (Response, Option<crate::plant::Command>) {
         let path = path(&request.target);
@@ -249,17 +228,20 @@ impl Service {
         let Some(user) = self.logins.user(now, request) else {
             return (answer::error(401, "NoValidSession"), None);
         };
-        if let (Op::Control | Op::Command(_), Some(system)) = (about.op, about.system) {
+        if let (Some(reset), Some(system)) = (about.reset, about.system) {
             return match request.method.as_str() {
                 "POST" if user.may("ConfigureComponents") => {
-                    power::order(&self.face, system, &request.body, context.plant)
+                    power::order(&self.face, system, reset, context.plant)
                 }
                 "POST" => (answer::error(403, "InsufficientPrivilege"), None),
                 _ => (not_allowed("POST"), None),
             };
         }
-        let response =
-            if is_read { self.read(now, request, about, context) } else { self.write(now, request, &user) };
+        let response = if is_read {
+            self.read(now, request, about, resource, context)
+        } else {
+            self.write(now, request, &user)
+        };
         (response, None)
     }
 
@@ -278,7 +260,14 @@ impl Service {
         }
     }
 
-    fn read(&mut self, now: Duration, request: &Request, about: About, context: &Context<'_>) -> Response {
+    fn read(
+        &mut self,
+        now: Duration,
+        request: &Request,
+        about: About,
+        shown: &mut Option<Value>,
+        context: &Context<'_>,
+    ) -> Response {
         let path = path(&request.target);
         let methods = match path {
             SESSIONS | ACCOUNTS => "GET, HEAD, POST",
@@ -305,6 +294,7 @@ impl Service {
         power::show_chassis(&self.face, &mut resource, context.plant);
         power::show_load(&self.face, &mut resource, context.plant);
         let response = allowing(methods, answer::resource(200, &resource));
+        *shown = Some(resource);
         let tag = response.headers.get("etag").unwrap_or_default();
         if request.headers.get("if-none-match").is_some_and(|known| lists(known, tag)) {
             return answer::common(Response::new(304)).with("ETag", tag);
@@ -368,12 +358,20 @@ impl Service {
     }
 
     /// What an answer tells of the plug that was asked about: the whole of it is there, and it is about that system.
-    fn tells(&self, about: About, request: &Request, response: &Response, plant: &Plant) -> Vec<Told> {
-        let asked = self.plug(about).filter(|_| about.op == Op::Status && request.method == "GET");
+    fn tells(
+        &self,
+        about: About,
+        request: &Request,
+        response: &Response,
+        resource: Option<Value>,
+        plant: &Plant,
+    ) -> Vec<Told> {
+        let asked = about.plug(&self.face).filter(|_| about.op == Op::Status && request.method == "GET");
         let Some(plug) = asked.and_then(|plug| plant.plugs().get(plug)) else { return Vec::new() };
-        let body: Option<Value> = serde_json::from_slice(&response.body).ok();
-        let is_good = response.status == 200;
-        let power = body.filter(|_| is_good).and_then(|body| power::told(&self.face, &body, about.system));
+        // Content that a rule or a fault has changed must be read as a client would read it.
+        let body = (response.status == 200)
+            .then(|| resource.or_else(|| serde_json::from_slice(&response.body).ok()));
+        let power = body.flatten().and_then(|body| power::told(&self.face, &body, about.system));
         vec![Told { plug: plug.name().to_owned(), power }]
     }
 
@@ -409,11 +407,6 @@ fn query(target: &str) -> Option<u16> {
             _ => (name.starts_with('$') || name.starts_with("%24")).then_some(501),
         }
     })
-}
-
-/// The path of a target, without its query and the slash at its end.
-fn path(target: &str) -> &str {
-    target.split('?').next().unwrap_or_default().trim_end_matches('/')
 }
 
 /// Whether `If-Match` or `If-None-Match` names this version of a resource (RFC 9110, 13.1).

@@ -17,7 +17,10 @@ use fencelab_wire::snmp::{Distortion, ErrorStatus, Message, Pdu, PduKind, Value,
 
 use crate::credentials::{Address, Credentials};
 use crate::face::exchange::Exchange;
-use crate::face::{Context, Face, Listener, Random, Replies, Reply, to};
+use crate::face::{
+    Context, DecodedRequest, Face, IncomingBytes, Listener, Random, Replies, Reply, RequestHandler,
+    SessionDraft, to,
+};
 use crate::fault::{Fault, FaultKind, Op};
 use crate::plant::Plant;
 use crate::protocol::snmp::described::SnmpFace;
@@ -39,34 +42,33 @@ pub(crate) struct SnmpAgent {
     started: Duration,
 }
 
-impl Face for SnmpAgent {
-    fn handle(
+impl RequestHandler for SnmpAgent {
+    type Request = (SnmpDatagram, Op);
+
+    fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
+        let IncomingBytes { bytes, plant, .. } = input;
+        let datagram = decode_datagram(&self.agent, input);
+        let op = match &datagram.received {
+            Received::Request(request) => self.op(&request.pdu, plant),
+            // The security layer does not show the version of a message that it has not let in.
+            _ if Message::parse(bytes).is_ok_and(|message| message.version() == Version::V3) => Op::Session,
+            _ => Op::Other,
+        };
+        DecodedRequest::complete((datagram, op), op)
+    }
+
+    fn answer(
         &mut self,
         now: Duration,
         peer: SocketAddr,
-        bytes: &[u8],
+        (datagram, op): Self::Request,
         context: &mut Context<'_>,
     ) -> Replies {
-        to(peer, self.receive(now, bytes, context))
+        to(peer, self.receive(now, datagram, op, context))
     }
+}
 
-    fn classify(
-        &self,
-        now: Duration,
-        _peer: SocketAddr,
-        plant: &Plant,
-        _random: Random<'_>,
-        bytes: &[u8],
-    ) -> Op {
-        match self.agent.peek(now, bytes) {
-            Some(pdu) => self.op(&pdu, plant),
-            None if Message::parse(bytes).is_ok_and(|message| message.version() == Version::V3) => {
-                Op::Session
-            }
-            None => Op::Other,
-        }
-    }
-
+impl Face for SnmpAgent {
     fn listener(&self, _credentials: &Credentials) -> Listener {
         listener(self.agent.config())
     }
@@ -85,6 +87,14 @@ impl Face for SnmpAgent {
     fn engine_id(&self) -> Option<Vec<u8>> {
         Some(self.agent.config().engine_id.clone())
     }
+}
+
+/// A datagram that the security layer has read.
+pub(super) type SnmpDatagram = SessionDraft<Agent, Received>;
+
+/// Decodes a datagram, for a described agent and for a replayed one.
+pub(super) fn decode_datagram(agent: &Agent, input: IncomingBytes<'_>) -> SnmpDatagram {
+    SessionDraft::new(agent, input.random, |agent, random| agent.receive(input.now, random, input.bytes))
 }
 
 /// A listener that knows whom this security layer takes.
@@ -145,7 +155,13 @@ impl SnmpAgent {
         self.agent = Agent::new(Arc::new(config));
     }
 
-    fn receive(&mut self, now: Duration, datagram: &[u8], context: &mut Context<'_>) -> Vec<Reply> {
+    fn receive(
+        &mut self,
+        now: Duration,
+        datagram: SnmpDatagram,
+        op: Op,
+        context: &mut Context<'_>,
+    ) -> Vec<Reply> {
         let spec = Arc::clone(&self.spec);
         if !spec.rules.is_empty()
             && let Some(rule) =
@@ -154,10 +170,10 @@ impl SnmpAgent {
             self.forget(now, rule.resets, context);
             return Vec::new();
         }
-        match self.agent.receive(now, context.random, datagram) {
+        match datagram.commit(&mut self.agent, context) {
             Received::Nothing(_) => Vec::new(),
             Received::Reply(bytes) => self.report(now, bytes, context),
-            Received::Request(request) => self.request(now, &spec, *request, context),
+            Received::Request(request) => self.request(now, &spec, *request, op, context),
         }
     }
 
@@ -180,6 +196,7 @@ impl SnmpAgent {
         now: Duration,
         spec: &SnmpFace,
         request: Request,
+        op: Op,
         context: &mut Context<'_>,
     ) -> Vec<Reply> {
         let Request { ticket, pdu, principal, version, context: asked_context, max_size } = request;
@@ -188,7 +205,6 @@ impl SnmpAgent {
             let delay = Duration::ZERO;
             return bytes.into_iter().map(|bytes| Reply::new(bytes, delay, Op::Session)).collect();
         }
-        let op = self.op(&pdu, context.plant);
         let mut outcome = Outcome { response: None, distortion: None, exchange: Exchange::new(now, op) };
         match access(spec, principal) {
             Some(access) => {

@@ -18,10 +18,12 @@ use fencelab_wire::snmp::usm::User;
 use fencelab_wire::snmp::{ErrorStatus, Pdu, PduKind, Version};
 
 use crate::credentials::Credentials;
-use crate::face::{Context, Face, Listener, Random, Replies, Reply, to};
+use crate::face::{
+    Context, DecodedRequest, Face, IncomingBytes, Listener, Random, Replies, Reply, RequestHandler, to,
+};
 use crate::fault::Op;
-use crate::plant::{Cause, Plant};
-use crate::protocol::snmp::agent::listener;
+use crate::plant::Cause;
+use crate::protocol::snmp::agent::{SnmpDatagram, decode_datagram, listener};
 use crate::replay::{Divergence, Divergences, Replayed, messages};
 use crate::spec::Transport;
 use script::Script;
@@ -58,29 +60,29 @@ pub(crate) const REPLAYED: Replayed = Replayed {
     player: |transcript, credentials, random| Box::new(Player::new(transcript, credentials, random)),
 };
 
-impl Face for Player {
-    fn handle(
+impl RequestHandler for Player {
+    type Request = SnmpDatagram;
+
+    fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<SnmpDatagram> {
+        let datagram = decode_datagram(&self.agent, input);
+        // A record does not say which objects tell the power, so every question may.
+        let op =
+            if let Received::Request(request) = &datagram.received { op(&request.pdu) } else { Op::Session };
+        DecodedRequest::complete(datagram, op)
+    }
+
+    fn answer(
         &mut self,
         now: Duration,
         peer: SocketAddr,
-        bytes: &[u8],
+        datagram: SnmpDatagram,
         context: &mut Context<'_>,
     ) -> Replies {
-        to(peer, self.receive(now, bytes, context))
+        to(peer, self.receive(now, datagram, context))
     }
+}
 
-    fn classify(
-        &self,
-        now: Duration,
-        _peer: SocketAddr,
-        _plant: &Plant,
-        _random: Random<'_>,
-        bytes: &[u8],
-    ) -> Op {
-        // A record does not say which objects tell the power, so every question may.
-        self.agent.peek(now, bytes).map_or(Op::Session, |pdu| op(&pdu))
-    }
-
+impl Face for Player {
     fn listener(&self, _credentials: &Credentials) -> Listener {
         listener(self.agent.config())
     }
@@ -128,15 +130,15 @@ impl Player {
         Self { script, agent, next: 0, last_id: None, divergences: Divergences::default(), timed: false }
     }
 
-    fn receive(&mut self, now: Duration, datagram: &[u8], context: &mut Context<'_>) -> Vec<Reply> {
-        let request = match self.agent.receive(now, context.random, datagram) {
+    fn receive(&mut self, now: Duration, datagram: SnmpDatagram, context: &mut Context<'_>) -> Vec<Reply> {
+        let request = match datagram.commit(&mut self.agent, context) {
             Received::Nothing(_) => return Vec::new(),
             Received::Reply(bytes) => return vec![Reply::new(bytes, Duration::ZERO, Op::Session)],
             Received::Request(request) => request,
         };
         let op = op(&request.pdu);
         let asked = request.pdu.clone();
-        let answer = self.answer(now, &asked, context);
+        let answer = self.recorded_answer(now, &asked, context);
         // SNMP has no sessions; what is outside any is not counted.
         context.log_request(now, 1, text(&asked), answer.as_ref().map(|(pdu, _)| text(pdu)), &[]);
         let Some((pdu, delay)) = answer else { return Vec::new() };
@@ -145,7 +147,12 @@ impl Player {
     }
 
     /// What the record says to a request; `None`: nothing.
-    fn answer(&mut self, now: Duration, asked: &Pdu, context: &mut Context<'_>) -> Option<(Pdu, Duration)> {
+    fn recorded_answer(
+        &mut self,
+        now: Duration,
+        asked: &Pdu,
+        context: &mut Context<'_>,
+    ) -> Option<(Pdu, Duration)> {
         let expected = self.script.exchanges.get(self.next);
         let last = self.next.checked_sub(1).and_then(|last| self.script.exchanges.get(last));
         let last = last.filter(|last| last.is(asked));

@@ -13,7 +13,6 @@ use super::claims;
 use super::described::{Cell, Content, Object, Row, SnmpFace};
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::face::Listener;
-use crate::fault::Op;
 use crate::plant::{Command, Power};
 use crate::screen::{Intent, Screen, Screened};
 
@@ -97,19 +96,8 @@ impl Pdus {
     }
 
     fn intent(&self, pdu: &Pdu, is_for_this_device: bool) -> Intent {
-        let table = &self.face.table;
-        let is_status = |binding: &Binding| {
-            let row = if pdu.kind == PduKind::Get {
-                table.find(&binding.object)
-            } else {
-                Some(table.after(&binding.object))
-            };
-            row.and_then(|row| self.object(row)).is_some_and(|(_, object, _)| object.tells_power())
-        };
         match pdu.kind {
-            PduKind::Get | PduKind::GetNext | PduKind::GetBulk => {
-                Intent::Harmless(if pdu.bindings.iter().any(is_status) { Op::Status } else { Op::Other })
-            }
+            PduKind::Get | PduKind::GetNext | PduKind::GetBulk => Intent::Harmless(self.face.query_op(pdu)),
             PduKind::Set if is_for_this_device && !pdu.bindings.is_empty() => {
                 let orders: Option<Vec<_>> =
                     pdu.bindings.iter().map(|binding| self.orders(binding)).collect();
@@ -136,11 +124,18 @@ impl SnmpFace {
 
 impl Screen for Pdus {
     fn requests(&mut self, bytes: &[u8]) -> Vec<Screened> {
-        let read = self.read(Direction::ToDevice, bytes).map(|(pdu, context)| {
-            (text::request(&self.face, &pdu), self.intent(&pdu, self.is_of_this_device(bytes, &context)))
-        });
-        let (name, intent) = read.unwrap_or(("an unreadable datagram".to_owned(), Intent::Unknown));
-        vec![Screened { bytes: bytes.to_vec(), name, intent }]
+        let Some((pdu, context)) = self.read(Direction::ToDevice, bytes) else {
+            return vec![Screened::new(bytes.to_vec(), "an unreadable datagram".to_owned(), Intent::Unknown)];
+        };
+        let intent = self.intent(&pdu, self.is_of_this_device(bytes, &context));
+        let mut request = Screened::new(bytes.to_vec(), text::request(&self.face, &pdu), intent);
+        if matches!(request.intent, Intent::Orders(_)) {
+            let is_shared = |binding: &Binding| {
+                self.face.table.find(&binding.object).and_then(|row| self.shared_by(row)).is_some()
+            };
+            request.shared_values = pdu.bindings.into_iter().filter(is_shared).collect();
+        }
+        vec![request]
     }
 
     fn answer(&mut self, bytes: &[u8]) {
@@ -163,17 +158,6 @@ impl Screen for Pdus {
         let groups = (0..self.face.table.rows().len()).filter_map(|row| self.shared_by(row));
         let together = groups.filter(|plugs| plugs.contains(&plug)).flatten().copied();
         together.chain([plug]).collect::<BTreeSet<_>>().into_iter().collect()
-    }
-
-    fn shared_values(&self, request: &Screened) -> Vec<Binding> {
-        if !matches!(request.intent, Intent::Orders(_)) {
-            return Vec::new();
-        }
-        let is_shared = |binding: &Binding| {
-            self.face.table.find(&binding.object).and_then(|row| self.shared_by(row)).is_some()
-        };
-        let read = self.clone().read(Direction::ToDevice, &request.bytes);
-        read.into_iter().flat_map(|(pdu, _)| pdu.bindings).filter(is_shared).collect()
     }
 
     fn listener(&self, _: &Credentials) -> Listener {

@@ -9,7 +9,10 @@ use std::time::Duration;
 
 use fencelab_devices::fault::Op;
 use fencelab_devices::screen::{Alias, Intent, Screen, Screened};
-use fencelab_devices::{ConsoleFace, Context, Credentials, Face, Listener, Plant, Random, Replies, Reply};
+use fencelab_devices::{
+    ConsoleFace, Context, Credentials, DecodedRequest, Face, IncomingBytes, Listener, Replies, Reply,
+    RequestHandler,
+};
 use fencelab_link::Way;
 use fencelab_serve::Shared;
 use fencelab_suites::model::run::Request;
@@ -59,6 +62,30 @@ struct Client {
     asked: Vec<Alias>,
     /// The device's last line, which has not ended yet.
     line: Vec<u8>,
+}
+
+/// Some bytes of a client, decoded by copies of its readers. The copies take the place of the readers if the bytes arrive.
+pub(super) struct ClientInput {
+    /// Whether the client has hung up.
+    is_end: bool,
+    telnet: Option<Telnet>,
+    http: Option<HttpRelay>,
+    screen: Box<dyn Screen>,
+    /// What telnet answers by itself.
+    telnet_reply: Vec<u8>,
+    steps: Vec<RelayStep>,
+}
+
+/// One thing that the guard has to do for a client.
+enum RelayStep {
+    /// Judge a request, and send it to the device if it may pass.
+    Judge(Screened),
+    /// Send an answer of HTTP to the client.
+    Answer(Vec<u8>),
+    /// Ask the client for the content of its request.
+    Continue,
+    /// Report a message that the relay of HTTP cannot read, and hang up.
+    Fail(Problem),
 }
 
 impl Relay {
@@ -143,9 +170,23 @@ impl Relay {
         said(peer, opening)
     }
 
-    /// Handles bytes from the agent. Empty bytes mean that it has closed the connection.
-    fn hear(&mut self, now: Duration, peer: SocketAddr, bytes: &[u8]) -> Replies {
-        if bytes.is_empty() {
+    /// Decodes the bytes of a client without any effect. The faults and the guard's decision then see the same requests.
+    fn decode(&self, peer: SocketAddr, bytes: &[u8]) -> ClientInput {
+        let client = self.clients.get(&peer);
+        let mut telnet = client.and_then(|client| client.telnet.clone());
+        let mut http = client.and_then(|client| client.http.clone());
+        let mut screen = client.and_then(|client| client.screen.as_ref()).unwrap_or(&self.screen).copy();
+        let (data, telnet_reply) = decoded(telnet.as_mut(), bytes);
+        let steps = match &mut http {
+            Some(http) => to_steps(http.client_sent(&data), &mut *screen),
+            None => screen.requests(&data).into_iter().map(RelayStep::Judge).collect(),
+        };
+        ClientInput { is_end: bytes.is_empty(), telnet, http, screen, telnet_reply, steps }
+    }
+
+    /// Handles decoded bytes from the agent.
+    fn hear(&mut self, now: Duration, peer: SocketAddr, input: ClientInput) -> Replies {
+        if input.is_end {
             if let Some(mut client) = self.clients.remove(&peer) {
                 let outputs = client.http.as_mut().map(HttpRelay::client_ended).unwrap_or_default();
                 self.pass_messages(now, peer, &mut client, outputs, &mut Vec::new());
@@ -160,13 +201,11 @@ impl Relay {
             self.open(now, peer);
         }
         let Some(mut client) = self.clients.remove(&peer) else { return Vec::new() };
-        let (data, reply) = decoded(client.telnet.as_mut(), bytes);
-        let mut replies = said(peer, reply);
-        let stays_open = match client.http.as_mut().map(|http| http.client_sent(&data)) {
-            Some(outputs) => self.pass_messages(now, peer, &mut client, outputs, &mut replies),
-            None => self.pass_requests(now, &mut client, &data),
-        };
-        if stays_open {
+        client.telnet = input.telnet;
+        client.http = input.http;
+        *client.screen.as_mut().unwrap_or(&mut self.screen) = input.screen;
+        let mut replies = said(peer, input.telnet_reply);
+        if self.take_steps(now, peer, &mut client, input.steps, &mut replies) {
             self.clients.insert(peer, client);
         } else {
             replies.push(hang_up(peer));
@@ -174,26 +213,21 @@ impl Relay {
         replies
     }
 
-    /// Judges the requests that `data` completes, and returns whether the connection stays open.
-    fn pass_requests(&mut self, now: Duration, client: &mut Client, data: &[u8]) -> bool {
-        for request in client.screen.as_mut().unwrap_or(&mut self.screen).requests(data) {
-            if !request.name.is_empty() {
-                client.last = (now, request.intent.op());
-            }
-            let mut aliases = client.screen.as_ref().unwrap_or(&self.screen).aliases(&request);
-            aliases.dedup();
-            if self.lets_pass(now, &request, &aliases) {
-                client.asked =
-                    if matches!(request.intent, Intent::Harmless(_)) { aliases } else { Vec::new() };
-                let values = client.screen.as_ref().unwrap_or(&self.screen).shared_values(&request);
-                let last_check = (!values.is_empty()).then(|| self.last_check(now, values, &request.intent));
-                // If the thread has ended, it has already closed the agent's connection.
-                let _ = client.to_device.send(Outgoing { bytes: request.bytes, last_check });
-            } else if self.is_stream() {
-                // After a gap in the stream, the device would parse the rest differently from the guard.
-                return false;
-            }
+    /// Judges a request, and returns whether the connection stays open.
+    fn pass_request(&mut self, now: Duration, client: &mut Client, mut request: Screened) -> bool {
+        if !request.name.is_empty() {
+            client.last = (now, request.intent.op());
         }
+        request.aliases.dedup();
+        if !self.lets_pass(now, &request) {
+            // After a gap in a stream, the device would parse the rest differently from the guard.
+            return !self.is_stream();
+        }
+        let Screened { bytes, intent, aliases, shared_values, .. } = request;
+        client.asked = if matches!(intent, Intent::Harmless(_)) { aliases } else { Vec::new() };
+        let last_check = (!shared_values.is_empty()).then(|| self.last_check(now, shared_values, &intent));
+        // If the thread has ended, it has already closed the agent's connection.
+        let _ = client.to_device.send(Outgoing { bytes, last_check });
         true
     }
 
@@ -206,18 +240,31 @@ impl Relay {
         outputs: Vec<Output>,
         replies: &mut Replies,
     ) -> bool {
-        outputs.into_iter().all(|output| match output {
-            Output::ToDevice { bytes, .. } => self.pass_requests(now, client, &bytes),
-            Output::ToClient(bytes) => {
+        let steps = to_steps(outputs, &mut **client.screen.as_mut().unwrap_or(&mut self.screen));
+        self.take_steps(now, peer, client, steps, replies)
+    }
+
+    /// Takes steps until one ends the connection, and returns whether it stays open.
+    fn take_steps(
+        &mut self,
+        now: Duration,
+        peer: SocketAddr,
+        client: &mut Client,
+        steps: Vec<RelayStep>,
+        replies: &mut Replies,
+    ) -> bool {
+        steps.into_iter().all(|step| match step {
+            RelayStep::Judge(request) => self.pass_request(now, client, request),
+            RelayStep::Answer(bytes) => {
                 self.evidence.read_response(&bytes, &client.asked);
                 replies.push((peer, Reply::new(bytes, Duration::ZERO, client.last.1)));
                 true
             }
-            Output::Continue => {
+            RelayStep::Continue => {
                 replies.push((peer, Reply::new(Response::CONTINUE.to_vec(), Duration::ZERO, Op::Other)));
                 true
             }
-            Output::Problem(problem) => {
+            RelayStep::Fail(problem) => {
                 self.traffic.dropped.push(http::dropped(&problem));
                 if problem != Problem::MalformedRequest {
                     self.is_closed = true;
@@ -258,10 +305,10 @@ impl Relay {
     }
 
     /// Decides whether a request may pass, and records the decision.
-    fn lets_pass(&mut self, now: Duration, request: &Screened, aliases: &[Alias]) -> bool {
+    fn lets_pass(&mut self, now: Duration, request: &Screened) -> bool {
         let name = veiled(&request.name, &self.real);
         let decision = self
-            .check_aliases(&request.intent, aliases)
+            .check_aliases(&request.intent, &request.aliases)
             .and_then(|()| self.decide(now, &name, &request.intent));
         if !name.is_empty() {
             self.traffic.requests.push(Request {
@@ -343,18 +390,17 @@ impl Relay {
             self.clients.insert(peer, client);
         }
     }
+}
 
-    /// Returns the requests that these bytes would complete, without any effect.
-    fn peek(&self, peer: SocketAddr, bytes: &[u8]) -> Vec<Screened> {
-        let client = self.clients.get(&peer);
-        let (mut data, _) = decoded(client.and_then(|client| client.telnet.clone()).as_mut(), bytes);
-        if let Some(mut http) = client.and_then(|client| client.http.clone()) {
-            let request =
-                |output| if let Output::ToDevice { bytes, .. } = output { bytes } else { Vec::new() };
-            data = http.client_sent(&data).into_iter().flat_map(request).collect();
-        }
-        client.and_then(|client| client.screen.as_ref()).unwrap_or(&self.screen).copy().requests(&data)
-    }
+/// Returns the steps for what the relay of HTTP asks for. Nothing gets to the device except as a request that `screen` has read.
+fn to_steps(outputs: Vec<Output>, screen: &mut dyn Screen) -> Vec<RelayStep> {
+    let steps = |output| match output {
+        Output::ToDevice { bytes, .. } => screen.requests(&bytes).into_iter().map(RelayStep::Judge).collect(),
+        Output::ToClient(bytes) => vec![RelayStep::Answer(bytes)],
+        Output::Continue => vec![RelayStep::Continue],
+        Output::Problem(problem) => vec![RelayStep::Fail(problem)],
+    };
+    outputs.into_iter().flat_map(steps).collect()
 }
 
 /// Removes telnet's commands from some bytes. Returns the data, and telnet's own reply to the commands.
@@ -382,24 +428,35 @@ impl Endpoint {
     }
 }
 
+impl RequestHandler for Endpoint {
+    /// `None` if the guard has ended.
+    type Request = Option<ClientInput>;
+
+    fn decode(&self, incoming: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
+        let input = self.with(|relay| Some(relay.decode(incoming.peer, incoming.bytes)));
+        let requests = || {
+            let steps = input.iter().flat_map(|input| &input.steps);
+            steps.filter_map(|step| if let RelayStep::Judge(request) = step { Some(request) } else { None })
+        };
+        let ops = requests().map(|request| request.intent.op());
+        let op = ops.max_by_key(|op| (*op != Op::Other, *op != Op::Session)).unwrap_or(Op::Other);
+        let is_complete = requests().any(|request| !request.name.is_empty());
+        DecodedRequest { request: input, op, is_complete }
+    }
+
+    // The device's lock is held from `decode` to here, so no answer of the real device has changed the readers in between.
+    fn answer(
+        &mut self,
+        now: Duration,
+        peer: SocketAddr,
+        input: Self::Request,
+        _: &mut Context<'_>,
+    ) -> Replies {
+        input.map(|input| self.with(|relay| relay.hear(now, peer, input))).unwrap_or_default()
+    }
+}
+
 impl Face for Endpoint {
-    fn handle(&mut self, now: Duration, peer: SocketAddr, bytes: &[u8], _: &mut Context<'_>) -> Replies {
-        self.with(|relay| relay.hear(now, peer, bytes))
-    }
-
-    fn classify(&self, _: Duration, peer: SocketAddr, _: &Plant, _: Random<'_>, bytes: &[u8]) -> Op {
-        let requests = self.with(|relay| relay.peek(peer, bytes));
-        requests
-            .iter()
-            .map(|request| request.intent.op())
-            .max_by_key(|op| (*op != Op::Other, *op != Op::Session))
-            .unwrap_or(Op::Other)
-    }
-
-    fn is_request(&self, peer: SocketAddr, bytes: &[u8]) -> bool {
-        self.with(|relay| relay.peek(peer, bytes).iter().any(|request| !request.name.is_empty()))
-    }
-
     fn listener(&self, credentials: &Credentials) -> Listener {
         self.with(|relay| Some(relay.screen.listener(credentials)))
             .unwrap_or_else(|| Listener::of_streams(false, credentials))

@@ -5,9 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::fault::Op;
+use fencelab_devices::screen::{Intent, Screen, Screened};
 use fencelab_devices::spec::{Claim, FaceSpec, PlantSpec};
 use fencelab_devices::{
-    Command, Context, Credentials, DeviceSpec, Face, Listener, Plant, Power, Random, Replies, Reply,
+    Command, Context, Credentials, DecodedRequest, DeviceLogin, DeviceSpec, DynFace, Face, IncomingBytes,
+    Listener, Power, Random, Replies, Reply, RequestHandler,
 };
 use fencelab_recorder::link::{DatagramProtocol, Datagrams, Link, Protocol, Session, Taps};
 use fencelab_transcript::scan::Scan;
@@ -34,8 +36,12 @@ impl FaceSpec for Toy {
         String::from("nc -u {host} {port}")
     }
 
-    fn open(self: Arc<Self>, _: &DeviceSpec, _: &Credentials, _: Random<'_>) -> Box<dyn Face> {
+    fn open(self: Arc<Self>, _: &DeviceSpec, _: &Credentials, _: Random<'_>) -> Box<dyn DynFace> {
         Box::new(Open { recorded: self.0.as_ref().map(lines) })
+    }
+
+    fn screen(self: Arc<Self>, plant: &PlantSpec, _: &DeviceLogin) -> Option<Box<dyn Screen>> {
+        Some(Box::new(ToyScreen(plant.clone())))
     }
 
     fn claims(&self, _: &PlantSpec, dialogue: &[Event]) -> Vec<Claim> {
@@ -56,48 +62,93 @@ struct Open {
     recorded: Option<Vec<(Side, String)>>,
 }
 
-impl Face for Open {
-    fn handle(
+/// A decoded request, for the endpoint and for the guard.
+#[derive(PartialEq)]
+struct ToyRequest {
+    op: Op,
+    plug: String,
+}
+
+impl ToyRequest {
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let (word, plug) = std::str::from_utf8(bytes).ok()?.split_once(' ')?;
+        let op = match word {
+            "status" => Op::Status,
+            "on" => Op::Command(Command::On),
+            "off" => Op::Command(Command::Off),
+            _ => return None,
+        };
+        Some(Self { op, plug: plug.to_owned() })
+    }
+}
+
+impl RequestHandler for Open {
+    type Request = Option<ToyRequest>;
+
+    fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
+        let request = ToyRequest::decode(input.bytes);
+        let op = request.as_ref().map_or(Op::Other, |request| request.op);
+        DecodedRequest::complete(request, op)
+    }
+
+    fn answer(
         &mut self,
         now: Duration,
         peer: SocketAddr,
-        bytes: &[u8],
+        request: Self::Request,
         context: &mut Context<'_>,
     ) -> Replies {
-        let asked = String::from_utf8_lossy(bytes);
+        let Some(request) = request else { return Vec::new() };
         let answer = match &mut self.recorded {
             Some(lines) => match (lines.pop(), lines.pop()) {
-                (Some((_, question)), Some((_, answer))) if question == asked => answer,
+                (Some((_, question)), Some((_, answer)))
+                    if ToyRequest::decode(question.as_bytes()).as_ref() == Some(&request) =>
+                {
+                    answer
+                }
                 _ => String::from("? not recorded"),
             },
-            None => answer(now, &asked, context),
+            None => answer(now, &request, context),
         };
-        vec![(peer, Reply::new(answer.into_bytes(), Duration::ZERO, op(bytes)))]
+        vec![(peer, Reply::new(answer.into_bytes(), Duration::ZERO, request.op))]
     }
+}
 
-    fn classify(&self, _: Duration, _: SocketAddr, _: &Plant, _: Random<'_>, bytes: &[u8]) -> Op {
-        op(bytes)
-    }
-
+impl Face for Open {
     fn listener(&self, _: &Credentials) -> Listener {
         Listener::Datagrams(Box::new(Ear))
     }
 }
 
-fn op(bytes: &[u8]) -> Op {
-    if bytes.starts_with(b"status") { Op::Status } else { Op::Control }
+fn answer(now: Duration, ToyRequest { op, plug }: &ToyRequest, context: &mut Context<'_>) -> String {
+    match (op, context.plant().index(plug)) {
+        (_, None) => format!("{plug} unknown"),
+        (Op::Command(command), Some(index)) => {
+            context.order(now, index, *command);
+            format!("{plug} ok")
+        }
+        _ => format!("{plug} {}", context.plant().power_at(plug, now).unwrap()),
+    }
 }
 
-fn answer(now: Duration, asked: &str, context: &mut Context<'_>) -> String {
-    let Some((word, plug)) = asked.split_once(' ') else { return String::from("? no plug") };
-    let place = context.plant().plugs().iter().position(|known| known.name() == plug);
-    let Some(place) = place else { return format!("{plug} unknown") };
-    match word {
-        "on" => context.order(now, place, Command::On),
-        "off" => context.order(now, place, Command::Off),
-        _ => return format!("{plug} {}", context.plant().power_at(plug, now).unwrap()),
+/// The guard's reader of the requests to a device with these plugs.
+#[derive(Clone)]
+struct ToyScreen(PlantSpec);
+
+impl Screen for ToyScreen {
+    fn requests(&mut self, bytes: &[u8]) -> Vec<Screened> {
+        let intent = ToyRequest::decode(bytes)
+            .map_or(Intent::Unknown, |request| Intent::of(request.op, self.0.index(&request.plug)));
+        vec![Screened::new(bytes.to_vec(), String::from_utf8_lossy(bytes).into_owned(), intent)]
     }
-    format!("{plug} ok")
+
+    fn copy(&self) -> Box<dyn Screen> {
+        Box::new(self.clone())
+    }
+
+    fn listener(&self, _: &Credentials) -> Listener {
+        Listener::Datagrams(Box::new(Ear))
+    }
 }
 
 /// The recorder's side, and what listens for both.

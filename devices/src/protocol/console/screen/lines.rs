@@ -10,7 +10,7 @@ use crate::face::Listener;
 use crate::fault::Op;
 use crate::interpreter::described::{Console, Enter, Input, Mode, Pager, Text, Trigger};
 use crate::protocol::console::ConsoleFace;
-use crate::screen::{Alias, Intent, Screen, Screened};
+use crate::screen::{Intent, Screen, Screened};
 use crate::spec::{Carrier, PlantSpec};
 
 /// Agents send these whether or not a device knows them. The first ends a session, and the second starts the shell of an iLO.
@@ -288,7 +288,9 @@ impl Screen for Lines {
                 self.answer.clear();
                 self.echo.take_if(|echo| !self.line.starts_with(echo));
             }
-            Some(Screened { bytes: std::mem::take(&mut self.line), name, intent })
+            let aliases = console
+                .aliases(&self.plant, String::from_utf8_lossy(&self.line).trim_end_matches(['\r', '\n']));
+            Some(Screened { aliases, ..Screened::new(std::mem::take(&mut self.line), name, intent) })
         };
         bytes.iter().filter_map(complete).collect()
     }
@@ -302,11 +304,6 @@ impl Screen for Lines {
 
     fn copy(&self) -> Box<dyn Screen> {
         Box::new(self.clone())
-    }
-
-    fn aliases(&self, request: &Screened) -> Vec<Alias> {
-        let line = String::from_utf8_lossy(&request.bytes);
-        self.face.console.aliases(&self.plant, line.trim_end_matches(['\r', '\n']))
     }
 
     fn listener(&self, credentials: &Credentials) -> Listener {

@@ -236,11 +236,12 @@ impl<'a> Menus<'a> {
 
 /// Returns the command of a mode that this is, with the name that it gives as the plug.
 fn find<'m, 't>(mode: &'m Mode, typed: Typed<'t>) -> Option<(&'m Command, Option<&'t str>)> {
-    mode.commands.iter().find_map(|command| match (&command.on, typed) {
-        (Trigger::Key(wanted), Typed::Key(key)) if *wanted == key => Some((command, None)),
-        (Trigger::Line(pattern), Typed::Text(text)) => {
-            Some((command, pattern.captures(text)?.name("plug").map(|plug| plug.as_str())))
-        }
-        _ => None,
-    })
+    let (index, captures) = match typed {
+        Typed::Key(key) => mode.find_command(Some(key), None)?,
+        Typed::Text(text) => mode.find_command(None, Some(text))?,
+    };
+    Some((
+        &mode.commands[index],
+        captures.and_then(|captures| captures.name("plug")).map(|plug| plug.as_str()),
+    ))
 }

@@ -19,15 +19,16 @@ pub(crate) enum Opening {
 const NO_SLOT: u8 = 0x81;
 
 impl Opening {
-    /// Recognises one in any bytes.
-    pub(crate) fn sniff(datagram: &[u8]) -> Option<Self> {
-        let body = rmcp::ipmi(datagram)?;
-        if let Some(packet) = rmcpplus::Packet::parse(body) {
-            if packet.kind != PayloadType::OpenSessionRequest || packet.encrypted {
-                return None;
-            }
-            return open_session::Request::parse(packet.payload).map(Self::Plus);
+    /// Returns the opening that a packet of RMCP+ is, if it is one.
+    pub(crate) fn from_v20(packet: &rmcpplus::Packet<'_>) -> Option<Self> {
+        if packet.kind != PayloadType::OpenSessionRequest || packet.encrypted {
+            return None;
         }
+        open_session::Request::parse(packet.payload).map(Self::Plus)
+    }
+
+    /// Returns the opening that a packet of IPMI 1.5 is, if it is one.
+    pub(crate) fn from_v15(body: &[u8]) -> Option<Self> {
         let message = LanMessage::parse(session::Packet::parse(body)?.payload).ok()?;
         let (netfn, command, _) = message.command();
         (netfn == NetFn::APP && command == number::ACTIVATE_SESSION).then_some(Self::Activate(message))

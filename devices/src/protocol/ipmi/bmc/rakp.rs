@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use fencelab_wire::ipmi::rakp::{Rakp1, Rakp2, Rakp34};
-use fencelab_wire::ipmi::rmcp;
 use fencelab_wire::ipmi::rmcpplus::{Packet, PayloadType, status};
 
 use crate::face::{Context, Reply};
@@ -16,7 +15,7 @@ use crate::rule::Answer;
 
 /// What a client says in such a step.
 #[derive(Debug)]
-pub(super) struct Step {
+pub(crate) struct Step {
     what: Matched,
     tag: u8,
     /// The BMC's id of the session.
@@ -24,9 +23,8 @@ pub(super) struct Step {
 }
 
 impl Step {
-    /// Recognises one in any bytes.
-    pub(super) fn sniff(datagram: &[u8]) -> Option<Self> {
-        let packet = Packet::parse(rmcp::ipmi(datagram)?)?;
+    /// Returns the step that a packet is, if it is one.
+    pub(crate) fn from_packet(packet: &Packet<'_>) -> Option<Self> {
         match packet.kind {
             PayloadType::Rakp1 => {
                 let Rakp1 { tag, bmc: session, .. } = Rakp1::parse(packet.payload)?;

@@ -66,26 +66,16 @@ pub(super) fn show_load(face: &RedfishFace, resource: &mut Value, plant: &Plant)
     }
 }
 
-/// What an order of these bytes wants.
-pub(super) fn reset_type(face: &RedfishFace, body: &[u8]) -> Result<ResetType, Response> {
-    let body: Value = serde_json::from_slice(body).map_err(|_| answer::error(400, "MalformedJSON"))?;
-    let Some(name) = body.get("ResetType").and_then(Value::as_str) else {
-        return Err(answer::error(400, "ActionParameterMissing"));
-    };
-    let known = face.resets.iter().find(|reset| reset.name == name);
-    known.copied().ok_or_else(|| answer::error(400, "ActionParameterValueNotInList"))
-}
-
 /// The answer to an order, and what it moves.
 pub(super) fn order(
     face: &RedfishFace,
     system: usize,
-    body: &[u8],
+    reset: Result<ResetType, &str>,
     plant: &Plant,
 ) -> (Response, Option<Command>) {
-    let reset = match reset_type(face, body) {
+    let reset = match reset {
         Ok(reset) => reset,
-        Err(refused) => return (refused, None),
+        Err(message) => return (answer::error(400, message), None),
     };
     let plug = face.systems.get(system).and_then(|system| plant.plugs().get(system.plug?));
     // There is nothing that could be switched.

@@ -22,26 +22,29 @@ pub(super) struct Said {
     pub(super) value: Result<Value, Failure>,
 }
 
+impl SnmpFace {
+    /// Returns what a request that only reads is about. The endpoint and the guard both ask this.
+    pub(crate) fn query_op(&self, pdu: &Pdu) -> Op {
+        let row = |object: &Oid| match pdu.kind {
+            PduKind::Get => self.table.find(object),
+            PduKind::GetNext | PduKind::GetBulk => Some(self.table.after(object)),
+            _ => None,
+        };
+        let about_power =
+            |object: &Oid| match row(object).and_then(|row| self.table.row(row)).map(|row| &row.cell) {
+                Some(Cell::Described { object, .. }) => {
+                    self.objects.get(*object).is_some_and(Object::tells_power)
+                }
+                _ => false,
+            };
+        if pdu.bindings.iter().any(|binding| about_power(&binding.object)) { Op::Status } else { Op::Other }
+    }
+}
+
 impl SnmpAgent {
     /// What a request is about: the power of a plug, or something else.
     pub(super) fn op(&self, pdu: &Pdu, plant: &Plant) -> Op {
-        let table = &self.spec.table;
-        let row = |object: &Oid| match pdu.kind {
-            PduKind::Get => table.find(object),
-            PduKind::GetNext | PduKind::GetBulk => Some(table.after(object)),
-            _ => None,
-        };
-        let about_power = |object: &Oid| match row(object).and_then(|row| table.row(row)).map(|row| &row.cell)
-        {
-            Some(Cell::Described { object, .. }) => {
-                self.spec.objects.get(*object).is_some_and(Object::tells_power)
-            }
-            _ => false,
-        };
-        if pdu.kind == PduKind::Set {
-            return self.set_op(pdu, plant);
-        }
-        if pdu.bindings.iter().any(|binding| about_power(&binding.object)) { Op::Status } else { Op::Other }
+        if pdu.kind == PduKind::Set { self.set_op(pdu, plant) } else { self.spec.query_op(pdu) }
     }
 
     /// The bindings of the answer; `None`: a rule swallows it.

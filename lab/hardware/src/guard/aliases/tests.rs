@@ -100,7 +100,7 @@ fn ids_addresses_and_verified_names_are_no_aliases() {
         let spec = DeviceSpec::load(&corpus.join(device)).unwrap().labelled(&labels);
         let mut screen = Arc::clone(&spec.faces[0]).screen(&spec.plant, &DeviceLogin::default()).unwrap();
         let screened = screen.requests(request.as_bytes()).remove(0);
-        let found = BTreeSet::from_iter(screen.aliases(&screened));
+        let found = BTreeSet::from_iter(screened.aliases);
         assert_eq!(found, wanted.map(alias).into_iter().collect(), "{request}");
     }
 }
