@@ -1,6 +1,5 @@
-//! The protocols by which devices are spoken to. All that is special about one stands in its folder here: how it is described
-//! and read (`described`, `written`, `read`), the endpoint at work, and how it is replayed. `PROTOCOLS` has a line for
-//! each; nothing else in this crate names them.
+//! The protocols over which devices are reached. All that is special about one is in its folder here: its part of `device.toml`, its
+//! decoder and endpoint, its faults, its reader for the guard, and its replay. A new one adds its `mod` and a row to `PROTOCOLS`.
 //!
 //! The public modules are for the crates `fencelab-learn` and `fencelab-serve`.
 

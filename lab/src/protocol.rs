@@ -17,8 +17,8 @@ pub(crate) use snmp::shared_port::{SharePort, shared_face};
 pub(crate) use snmp::walk::WalkArgs;
 
 /// The protocols, by the key that their messages have in a transcript.
-const TABLE: [(&str, &dyn Messages); 4] =
-    [("asf", &ipmi::Setup), ("ipmi", &ipmi::Commands), ("rmcp+", &ipmi::Setup), ("snmp", &snmp::Pdus)];
+const TABLE: &[(&str, &dyn Messages)] =
+    &[("asf", &ipmi::Setup), ("ipmi", &ipmi::Commands), ("rmcp+", &ipmi::Setup), ("snmp", &snmp::Pdus)];
 
 /// The knowledge that reports need about the decoded messages of one protocol.
 pub(crate) trait Messages {

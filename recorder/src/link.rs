@@ -37,6 +37,11 @@ pub trait Protocol: fmt::Debug + Send + Sync {
     /// written before any event, so it lists what *would* be masked. It never needs rewriting, and the file
     /// stays valid if the program is killed.
     fn redacted(&self) -> &'static [&'static str];
+
+    /// Returns itself if it carries datagrams that can be exported.
+    fn as_datagrams(&self) -> Option<&dyn DatagramProtocol> {
+        None
+    }
 }
 
 /// A protocol with the credentials that may occur in it. A recording needs nothing else.

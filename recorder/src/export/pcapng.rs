@@ -52,8 +52,7 @@ pub enum ExportError {
 }
 
 fn known() -> String {
-    let names: Vec<_> =
-        datagrams::protocols().iter().map(|protocol| format!("`{}`", protocol.name())).collect();
+    let names: Vec<_> = datagrams::protocols().map(|protocol| format!("`{}`", protocol.name())).collect();
     names.join(" and ")
 }
 

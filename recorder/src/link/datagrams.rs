@@ -9,7 +9,7 @@ use fencelab_transcript::scan::Secret;
 use fencelab_wire::tap::{Direction, Tap};
 use serde_json::Value;
 
-use super::{Protocol, ipmi, snmp};
+use super::Protocol;
 
 /// A datagram protocol that the recorder can recognise, mask and export, independent of any device.
 pub trait DatagramProtocol: Protocol {
@@ -109,11 +109,11 @@ impl fmt::Debug for Datagrams {
 }
 
 /// Returns the supported datagram protocols, sorted by name.
-pub fn protocols() -> &'static [&'static dyn DatagramProtocol] {
-    &[&ipmi::Ipmi, &snmp::Snmp]
+pub fn protocols() -> impl Iterator<Item = &'static dyn DatagramProtocol> {
+    super::protocols().iter().filter_map(|protocol| protocol.as_datagrams())
 }
 
 /// Returns the datagram protocol with this name in a header.
 pub fn protocol(name: &str) -> Option<&'static dyn DatagramProtocol> {
-    protocols().iter().copied().find(|protocol| protocol.name() == name)
+    protocols().find(|protocol| protocol.name() == name)
 }

@@ -47,6 +47,10 @@ impl Protocol for Ipmi {
     fn redacted(&self) -> &'static [&'static str] {
         &["password", "kg", "rakp.code", "user.password", "channel.key", "snmp.community"]
     }
+
+    fn as_datagrams(&self) -> Option<&dyn DatagramProtocol> {
+        Some(self)
+    }
 }
 
 impl DatagramProtocol for Ipmi {

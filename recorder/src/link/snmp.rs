@@ -156,6 +156,10 @@ impl Protocol for Snmp {
     fn redacted(&self) -> &'static [&'static str] {
         &[COMMUNITY, PASSPHRASE, AUTHENTICATION]
     }
+
+    fn as_datagrams(&self) -> Option<&dyn DatagramProtocol> {
+        Some(self)
+    }
 }
 
 impl DatagramProtocol for Snmp {

@@ -42,7 +42,7 @@ pub(crate) const PASSWORD_SCRIPT: &[&str] = &["password_script", "passwd_script"
 type Find = fn(&DeviceSpec) -> Option<Link>;
 
 /// The protocols that need more than the defaults of [`Protocol`].
-const PROTOCOLS: [Find; 6] = [console::of, http::of, ipmi::of, redfish::of, snmp::of, virt::of];
+const PROTOCOLS: &[Find] = &[console::of, http::of, ipmi::of, redfish::of, snmp::of, virt::of];
 
 /// Variables that point the tools of a protocol at the agent's own folder.
 pub(crate) const FOLDER_VARIABLES: [&str; 1] = [snmp::STATE_FOLDER];
