@@ -12,6 +12,7 @@ mod http;
 mod learn;
 mod learn_any;
 mod learn_ipmi;
+mod pipeline;
 mod redfish;
 mod replay;
 mod replay_console;
