@@ -14,11 +14,9 @@ use crate::console::{
 /// The pauses at a cut. The longer one exceeds every settling time of the agents, and is shorter than their timeouts.
 const PAUSES: [Duration; 2] = [Duration::from_millis(30), Duration::from_millis(1_200)];
 
-/// Returns the positions at which output of this length is cut. That is every third byte of the end, which has the state.
-/// The banners and menus before it are cut less often, except in a campaign.
+/// Returns the positions at which output of this length is cut.
 fn cut_positions(length: usize) -> impl Iterator<Item = usize> {
-    let dense_from = if fencelab_peers::is_campaign() { 0 } else { length.saturating_sub(500) };
-    (1..length).step_by(3).filter(move |at| *at >= dense_from || at % 13 == 0)
+    (1..length).step_by(3)
 }
 
 fn status(bench: &mut ConsoleBench) -> (i32, String) {
