@@ -4,6 +4,7 @@ mod atomic_files;
 mod build;
 mod dependency_direction;
 mod habits;
+mod import_circles;
 mod imports;
 mod limits;
 mod suites_layers;
