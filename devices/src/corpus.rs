@@ -1,4 +1,5 @@
-//! The corpus: device folders `<vendor>/<model>/device.toml`, in directories and in an archive that a program carries.
+//! Finds device folders (`<vendor>/<model>/device.toml`) in directories and in an archive embedded in the
+//! program.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ pub use crate::folder::{Corpus, Folder};
 pub type Loaded = Result<Arc<DeviceSpec>, Error>;
 
 impl Corpus {
-    /// Loads every device; those that do not load are there with their error.
+    /// Loads every device. A device that fails to load is listed with its error.
     ///
     /// # Errors
     /// A directory cannot be read.
@@ -24,13 +25,13 @@ impl Corpus {
     /// Finds a device by `vendor/model` (or by the model alone if only one vendor has it), or by the path of its folder.
     ///
     /// # Errors
-    /// There is no such device; the error names those that were perhaps meant. Or it does not load.
+    /// The device does not load, or does not exist. In the second case the error suggests similar ids.
     pub fn find(&self, name: &str) -> Loaded {
         DeviceSpec::load(&self.folder(name)?)
     }
 }
 
-/// All device folders in a directory, sorted by id.
+/// Returns all device folders in a directory, sorted by id.
 ///
 /// # Errors
 /// The directory cannot be read.
@@ -38,7 +39,7 @@ pub fn folders(root: &Path) -> Result<Vec<Folder>, Error> {
     Corpus::default().and_directory(root).folders()
 }
 
-/// Loads every device in a directory; those that do not load are there with their error.
+/// Loads every device in a directory. A device that fails to load is listed with its error.
 ///
 /// # Errors
 /// The directory cannot be read.

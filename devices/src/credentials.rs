@@ -1,9 +1,10 @@
-//! Who is let in, and by which address a device behind a shared socket is called.
+//! Logins of emulated and real devices, and the address of a device on a shared socket.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// The lab's login: every user of an emulated device has this password. `Debug` does not show it.
+/// The login that an emulated device accepts. All its users have the same password, which `Debug` does not
+/// show.
 #[derive(Clone, Eq, PartialEq)]
 pub struct Credentials {
     /// The name of the lab's own user.
@@ -31,12 +32,13 @@ impl fmt::Debug for Credentials {
     }
 }
 
-/// How one of several devices behind one socket is spoken to, see `fencelab_serve::Rack`.
+/// The SNMP community suffix or context that selects one of several devices on a socket (see
+/// `fencelab_serve::Rack`).
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Address {
-    /// SNMP v1 and v2c: each community with `@` and this name.
+    /// SNMP v1 and v2c: each community is followed by `@` and this name.
     Community(String),
-    /// SNMP v3: this context of the engine that all of them share.
+    /// SNMP v3: one context of the engine that all devices on the socket share.
     Context {
         /// The context's name.
         name: String,
@@ -66,7 +68,7 @@ impl DeviceLogin {
         Self::SECRET_KEYS.iter().filter_map(|key| self.get(key))
     }
 
-    /// Returns the user and the password, for which a community also counts.
+    /// Returns the user and the password. A community counts as a password.
     #[must_use]
     pub fn credentials(&self) -> Credentials {
         Credentials {

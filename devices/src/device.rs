@@ -1,4 +1,5 @@
-//! A device: one plant, its faces, its faults, and the network between it and the agent.
+//! An emulated device: its plugs, its endpoints, its faults, and the simulated network between it and its
+//! clients.
 
 mod network;
 mod pipeline;
@@ -40,12 +41,12 @@ pub struct Device {
     rules: Vec<Rules>,
     faults: Engine,
     network: Network,
-    /// What lies between a face and the world, where that is a serial line.
+    /// The serial line of each endpoint that has one.
     wires: Vec<Option<Wire>>,
     random: ChaCha8Rng,
     log: Log,
     neighbours: Vec<NeighbourCommand>,
-    /// What a face has heard and must not be recorded, until the recording knows it.
+    /// Secrets that an endpoint has just received. They are handed to the recording, which masks them.
     secrets: Vec<String>,
     recording: Option<Box<Recording>>,
     credentials: Arc<Credentials>,
@@ -66,7 +67,7 @@ pub struct Tally {
 }
 
 impl Device {
-    /// A device in its initial state. All its randomness (session ids, nonces) comes from `seed`.
+    /// Creates a device in its initial state. All its randomness (session ids, nonces) comes from `seed`.
     #[must_use]
     pub fn new(spec: Arc<DeviceSpec>, credentials: &Credentials, seed: u64) -> Self {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
@@ -98,7 +99,7 @@ impl Device {
         }
     }
 
-    /// Puts another endpoint in the place of a described one. Sockets, faults of the network and the recording stay as they are.
+    /// Replaces an endpoint. Sockets, network faults and the recording are not affected.
     pub fn replace_face(&mut self, face: usize, other: Box<dyn DynFace>) {
         if let Some(own) = self.faces.get_mut(face) {
             *own = other;
@@ -115,32 +116,35 @@ impl Device {
         self.tally.replace(Tally::default()).unwrap_or_default()
     }
 
-    /// What it is.
+    /// Returns the description of the device.
     #[must_use]
     pub fn spec(&self) -> &Arc<DeviceSpec> {
         &self.spec
     }
 
-    /// From now on its SNMP faces answer only to this address.
+    /// Makes the SNMP endpoints answer only requests for this address.
     pub fn answer_only_to(&mut self, address: &Address) {
         for face in &mut self.faces {
             face.answer_only_to(address, &self.credentials);
         }
     }
 
-    /// The truth. Advance it ([`Device::advance`]) to the instant you ask about.
+    /// Returns the true state. Call [`Device::advance`] first to bring it up to the time of interest.
     #[must_use]
     pub fn plant(&self) -> &Plant {
         &self.plant
     }
 
-    /// The truth, to be changed by the control interface.
+    /// Returns the true state, so that the control interface can change it.
     pub fn plant_mut(&mut self) -> &mut Plant {
         &mut self.plant
     }
 
-    /// A datagram of `peer` reaches the network before face number `face`: any bytes, never a panic. On a stream
-    /// ([`is_stream`](Self::is_stream)) these are the next bytes of it, and none say that `peer` has hung up.
+    /// Delivers a datagram from `peer` to the endpoint with index `face`, through the simulated network.
+    /// Never panics, whatever the bytes are.
+    ///
+    /// On a stream ([`is_stream`](Self::is_stream)), `datagram` holds the next bytes, and an empty one means
+    /// that `peer` has disconnected.
     pub fn handle(&mut self, now: Duration, face: usize, peer: SocketAddr, datagram: &[u8]) {
         self.advance(now);
         self.contacts += 1;
@@ -150,7 +154,7 @@ impl Device {
         self.arrive(now, face, peer, datagram);
     }
 
-    /// Whether a face is spoken to over connections.
+    /// Returns whether an endpoint uses connections.
     #[must_use]
     pub fn is_stream(&self, face: usize) -> bool {
         self.spec.faces.get(face).is_some_and(|face| face.transport().is_stream())
@@ -161,7 +165,7 @@ impl Device {
         self.rules.get(face).is_some_and(|rules| rules.is_restarting(now))
     }
 
-    /// Lets a face act on all that it may.
+    /// Calls `act` with an endpoint and the parts of the device that it may change.
     fn with_face<T>(
         &mut self,
         face: usize,
@@ -181,6 +185,7 @@ impl Device {
         self.faces.get_mut(face).map(|state| act(state.as_mut(), &mut context))
     }
 
+    /// Hands the replies of an endpoint to the network.
     fn depart(&mut self, now: Duration, face: usize, replies: Vec<(SocketAddr, Reply)>) {
         let stream = self.is_stream(face);
         for (to, Reply { bytes, delay, op, tells }) in replies {
@@ -189,14 +194,15 @@ impl Device {
         }
     }
 
-    /// Does all that is due at `now`: delayed datagrams reach the faces, the plant moves.
+    /// Does everything that is due at `now`: delivers delayed datagrams, switches plugs and runs the timers
+    /// of the endpoints.
     pub fn advance(&mut self, now: Duration) {
         while let Some(arrival) = self.network.next_arrival(now) {
             self.deliver(arrival, None);
         }
         self.plant.advance(now);
         for face in 0..self.faces.len() {
-            // What is said then is said at its time, though nobody looked.
+            // Each timer runs at its own due time, even if the caller comes later.
             while let Some(at) =
                 self.faces.get(face).and_then(|face| face.next_wake()).filter(|at| *at <= now)
             {
@@ -207,44 +213,45 @@ impl Device {
         }
     }
 
-    /// When the device next has output or work; `None`: only when a datagram comes. It may be in the past.
+    /// Returns when the device next has output or work, which may be in the past. Returns `None` if it only
+    /// waits for input.
     #[must_use]
     pub fn next_wake(&self) -> Option<Duration> {
         self.faces.iter().filter_map(|face| face.next_wake()).chain(self.network.next_wake()).min()
     }
 
-    /// The same, but for output of other faces.
+    /// Like [`next_wake`](Self::next_wake), but ignores the output of other endpoints.
     #[must_use]
     pub fn next_wake_of(&self, face: usize) -> Option<Duration> {
         self.faces.iter().filter_map(|face| face.next_wake()).chain(self.network.next_wake_of(face)).min()
     }
 
-    /// The datagrams that are due at `now`, in order.
+    /// Removes and returns the datagrams that are due at `now`, in order.
     pub fn take_output(&mut self, now: Duration) -> Vec<Output> {
         self.advance(now);
         let due = self.network.take_due(now);
         self.told(due)
     }
 
-    /// Those of one face only.
+    /// Like [`take_output`](Self::take_output), for one endpoint only.
     pub fn take_output_of(&mut self, now: Duration, face: usize) -> Vec<Output> {
         self.advance(now);
         let due = self.network.take_due_of(now, face);
         self.told(due)
     }
 
-    /// Replaces all faults; counts and windows begin anew.
+    /// Replaces all faults, and restarts their counts and time windows.
     pub fn set_faults(&mut self, faults: Vec<Fault>) {
         self.faults = Engine::new(faults);
         self.network.release_held();
     }
 
-    /// No more faults: everything heals.
+    /// Removes all faults.
     pub fn clear_faults(&mut self) {
         self.set_faults(Vec::new());
     }
 
-    /// The faults as given.
+    /// Returns the faults that were set.
     pub fn faults(&self) -> impl Iterator<Item = &Fault> {
         self.faults.faults()
     }
@@ -260,13 +267,13 @@ impl Device {
         self.contacts
     }
 
-    /// From now on everything that reaches the device and leaves it is kept, as seen after the faults.
+    /// Starts recording all traffic of the device, as it is after the faults have acted.
     pub fn record(&mut self) {
         let listeners = self.faces.iter().map(|face| face.listener(&self.credentials)).collect();
         self.recording = Some(Box::new(Recording::new(listeners)));
     }
 
-    /// What was said since the last call, if [`record`](Self::record) was called.
+    /// Returns the events since the last call, if [`record`](Self::record) was called.
     pub fn take_events(&mut self) -> Vec<Event> {
         self.recording.as_mut().map(|recording| recording.take()).unwrap_or_default()
     }
@@ -278,30 +285,32 @@ impl Device {
         self.recording.as_mut().map(|recording| recording.take_with(end)).unwrap_or_default()
     }
 
-    /// The newest requests (256, or as [`keep_requests`](Self::keep_requests) says), oldest first.
+    /// Returns the newest requests, oldest first. It keeps 256 unless [`keep_requests`](Self::keep_requests)
+    /// was called.
     #[must_use]
     pub fn requests(&self) -> &[RequestLog] {
         self.log.entries()
     }
 
-    /// How many of the newest requests are kept at least.
+    /// Sets the minimum number of requests that the log keeps.
     pub fn keep_requests(&mut self, limit: usize) {
         self.log.keep(limit);
     }
 
-    /// Commands for the neighbour device, since the last call.
+    /// Returns the commands for the neighbour device since the last call.
     pub fn take_neighbour_commands(&mut self) -> Vec<NeighbourCommand> {
         std::mem::take(&mut self.neighbours)
     }
 
-    /// Does what the neighbour's `wrong-plug` fault sent here.
+    /// Carries out a command that the neighbour's `wrong-plug` fault has sent here.
     pub fn apply_neighbour_command(&mut self, command: &NeighbourCommand) {
         self.advance(command.at);
         let Some(plug) = self.plant.plugs().first().map(|plug| plug.name().to_owned()) else { return };
         self.plant.command(command.at, &plug, command.command, Cause::Neighbour);
     }
 
-    /// Where a strict replay's partner did not say what was recorded; empty for any other device.
+    /// Returns the requests that deviated from the recording. The list is empty unless the device is a strict
+    /// replay.
     #[must_use]
     pub fn divergences(&self) -> &[Divergence] {
         self.faces
@@ -311,32 +320,33 @@ impl Device {
             .unwrap_or_default()
     }
 
-    /// Whether a strict replay takes as long for each answer as was recorded; by default it takes no time.
+    /// Sets whether a strict replay delays each answer as recorded. By default it answers at once.
     pub fn keep_recorded_timing(&mut self, keep: bool) {
         for face in &mut self.faces {
             face.set_timed(keep);
         }
     }
 
-    /// How many sessions are open, over all faces.
+    /// Returns the number of open sessions of all endpoints.
     #[must_use]
     pub fn sessions(&self) -> usize {
         self.faces.iter().map(|face| face.sessions()).sum()
     }
 
-    /// The SNMP context that a datagram names, without any effect; `None`: it is no request that this device can read.
+    /// Returns the SNMP context that a datagram names, or `None` if this device cannot read the request. Has
+    /// no side effects.
     pub fn context_of(&self, now: Duration, face: usize, datagram: &[u8]) -> Option<Vec<u8>> {
         let mut random = self.random.clone();
         self.faces.get(face)?.context_of(now, &mut |buffer| random.fill_bytes(buffer), datagram)
     }
 
-    /// snmpEngineID of a face, if it has one.
+    /// Returns the snmpEngineID of an endpoint, if it has one.
     pub fn engine_id(&self, face: usize) -> Option<Vec<u8>> {
         self.faces.get(face)?.engine_id()
     }
 }
 
-/// Directions by which the network calls its faults.
+/// The direction of requests.
 pub(crate) const INWARD: Direction = Direction::ToDevice;
-/// The way of answers.
+/// The direction of answers.
 pub(crate) const OUTWARD: Direction = Direction::FromDevice;

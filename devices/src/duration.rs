@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-/// The longest duration that is accepted: 366 days. Anything longer is a slip of the pen.
+/// The longest duration that is accepted: 366 days. Anything longer is taken for a typing error.
 pub const MAX: Duration = Duration::from_secs(366 * 24 * 3600);
 
 /// Reads `<number><unit>`; units: `ns`, `us`, `ms`, `s`, `m`, `h`. Fractions are allowed (`0.8s`).
 ///
 /// # Errors
-/// A sentence that says what is wrong and how to mend it.
+/// A sentence that says what is wrong and how to fix it.
 pub fn parse(text: &str) -> Result<Duration, String> {
     let text = text.trim();
     let split = text.find(|c: char| !(c.is_ascii_digit() || c == '.')).unwrap_or(text.len());

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use fencelab_base::position::TextPosition;
 use fencelab_base::spelling::EditMetric;
 
-/// An error in a device folder. Shown as `file:line:column: what; mend`.
+/// An error in a device folder. It is shown as `file:line:column: problem; hint`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Error {
-    /// The file the error is in; empty where it is in none.
+    /// The file that has the error. It is empty if the error is not about a file.
     pub file: PathBuf,
     /// Line and column, both from 1, where known.
     pub position: Option<(usize, usize)>,
@@ -39,12 +39,12 @@ impl fmt::Display for Error {
 }
 
 impl Error {
-    /// An error of a whole file.
+    /// Creates an error about a whole file.
     pub(crate) fn of_file(file: &Path, what: impl Into<String>, mend: Option<String>) -> Self {
         Self { file: file.to_owned(), position: None, what: what.into(), mend }
     }
 
-    /// An error at a byte of `text`.
+    /// Creates an error at a byte offset of `text`.
     pub(crate) fn at(
         file: &Path,
         text: &str,

@@ -1,4 +1,4 @@
-//! Endpoints at work: how a plant is spoken to, one sans-I/O state machine per protocol.
+//! The interface of running endpoints. Each protocol implements it as a sans-I/O state machine.
 
 pub(crate) mod control;
 pub(crate) mod divergence;
@@ -26,20 +26,22 @@ pub(crate) use request::SessionDraft;
 pub use request::{DecodedRequest, DynFace, IncomingBytes, RequestHandler};
 pub use tap::Listener;
 
-/// Fills a buffer with the device's random bytes.
+/// A function that fills a buffer with the device's random bytes.
 pub type Random<'a> = &'a mut dyn FnMut(&mut [u8]);
 
-/// A command that the `wrong-plug` fault sends to the neighbour device. Whoever owns both applies it there with
-/// [`Device::take_neighbour_commands`](crate::Device::take_neighbour_commands) and [`Device::apply_neighbour_command`](crate::Device::apply_neighbour_command).
+/// A command that the `wrong-plug` fault sends to the neighbour device. The owner of both devices forwards it
+/// with [`Device::take_neighbour_commands`](crate::Device::take_neighbour_commands) and
+/// [`Device::apply_neighbour_command`](crate::Device::apply_neighbour_command).
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct NeighbourCommand {
     /// When it was given.
     pub at: Duration,
-    /// What the neighbour's first plug is to do.
+    /// The command for the neighbour's first plug.
     pub command: Command,
 }
 
-/// What an endpoint acts on.
+/// The parts of a device that an endpoint may use while it handles input: plugs, faults, log and random
+/// bytes.
 pub struct Context<'a> {
     pub(crate) face: usize,
     pub(crate) plant: &'a mut Plant,
@@ -48,19 +50,19 @@ pub struct Context<'a> {
     pub(crate) rules: &'a mut Rules,
     pub(crate) log: &'a mut Log,
     pub(crate) neighbours: &'a mut Vec<NeighbourCommand>,
-    /// What was said and must not be written down.
+    /// Secrets that were received and must be masked in recordings.
     pub(crate) secrets: &'a mut Vec<String>,
     pub(crate) random: Random<'a>,
 }
 
 impl Context<'_> {
-    /// The truth about the plugs.
+    /// Returns the true state of the plugs.
     #[must_use]
     pub fn plant(&self) -> &Plant {
         self.plant
     }
 
-    /// Carries out an order for the plug at this index, with what faults do to it on the way.
+    /// Carries out an order for the plug at this index, subject to the faults.
     pub fn order(&mut self, now: Duration, plug: usize, command: Command) {
         Exchange::new(now, Op::Command(command)).switch(plug, command, control::Doing::default(), self);
     }
@@ -103,70 +105,71 @@ impl Context<'_> {
     }
 }
 
-/// A datagram that goes back to where the request came from; on a stream, some bytes of it, or none for its end.
+/// A datagram that an endpoint sends to a client. On a stream it is a chunk of bytes, and an empty one ends
+/// the stream.
 #[derive(Debug)]
 pub struct Reply {
     pub(crate) bytes: Vec<u8>,
-    /// So much later than now.
+    /// The delay before it is sent.
     pub(crate) delay: Duration,
-    /// What was asked.
+    /// The kind of request that it answers.
     pub(crate) op: Op,
-    /// What it tells of plugs, where only the device can say so.
+    /// The plug states that it reports, for protocols where only the device knows them.
     pub(crate) tells: Vec<Told>,
 }
 
-/// What a plug was said to be; `None`: nothing that means on or off.
+/// The power that an answer reports for one plug.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Told {
-    /// Which plug.
+    /// The name of the plug.
     pub plug: String,
-    /// The power that was said.
+    /// The reported power, or `None` if the answer means neither on nor off.
     pub power: Option<Power>,
 }
 
 impl Reply {
-    /// An answer in one datagram, which takes so long.
+    /// Creates an answer that is sent as one datagram after `delay`.
     #[must_use]
     pub fn new(bytes: Vec<u8>, delay: Duration, op: Op) -> Self {
         Self { bytes, delay, op, tells: Vec::new() }
     }
 
-    /// The end of a stream.
+    /// Creates the reply that ends a stream.
     pub(crate) fn end(op: Op) -> Self {
         Self::new(Vec::new(), Duration::ZERO, op)
     }
 }
 
-/// All to the one who asked.
+/// Addresses all replies to one client.
 pub(crate) fn to(peer: SocketAddr, replies: Vec<Reply>) -> Replies {
     replies.into_iter().map(|reply| (peer, reply)).collect()
 }
 
-/// What an endpoint says, and to whom.
+/// Replies, each with the address of its client.
 pub type Replies = Vec<(SocketAddr, Reply)>;
 
 /// An endpoint in its present state, apart from its requests, for which it is also a [`RequestHandler`]. The defaults are those of
 /// one that only answers datagrams.
 pub trait Face: Debug + Send {
-    /// A listener on the wire that knows the run's logins.
+    /// Returns a listener that records this endpoint's traffic and knows the logins of the run.
     fn listener(&self, credentials: &Credentials) -> Listener;
 
-    /// How many sessions are open.
+    /// Returns the number of open sessions.
     fn sessions(&self) -> usize {
         0
     }
 
-    /// When it does something by itself.
+    /// Returns when the next timer is due.
     fn next_wake(&self) -> Option<Duration> {
         None
     }
 
-    /// Does what is due by itself.
+    /// Runs the timers that are due.
     fn wake(&mut self, _now: Duration, _context: &mut Context<'_>) -> Replies {
         Vec::new()
     }
 
-    /// Somebody connects to a stream; over SSH as this user.
+    /// Handles a new connection. Over SSH, `user` is the authenticated user.
     fn connect(
         &mut self,
         _now: Duration,
@@ -177,12 +180,12 @@ pub trait Face: Debug + Send {
         Vec::new()
     }
 
-    /// Whether one may connect with a single command in place of a shell.
+    /// Returns whether a client may connect with a single command instead of a shell.
     fn takes_commands(&self) -> bool {
         false
     }
 
-    /// Somebody connects with a single command; also returned is its exit status, if it has one.
+    /// Handles a connection with a single command. Also returns the exit status, if there is one.
     fn run(
         &mut self,
         _now: Duration,
@@ -194,12 +197,13 @@ pub trait Face: Debug + Send {
         (Vec::new(), None)
     }
 
-    /// Whoever is at a stream will say nothing more, but still listens. `None`: this endpoint knows no such thing.
+    /// Handles a client that has closed its sending side. Returns `None` if the endpoint does not support
+    /// this.
     fn finish(&mut self, _now: Duration, _peer: SocketAddr) -> Option<Replies> {
         None
     }
 
-    /// Whether the carrier of a stream may let this user in.
+    /// Returns whether the transport of a stream may accept this user.
     fn admits(
         &mut self,
         _now: Duration,
@@ -210,34 +214,35 @@ pub trait Face: Debug + Send {
         false
     }
 
-    /// Whether the device asks by itself who is at a stream.
+    /// Returns whether the device prompts for the login itself.
     fn asks_itself(&self) -> bool {
         false
     }
 
-    /// Whether what comes next on this stream is a password.
+    /// Returns whether the next input on this stream is a password.
     fn awaits_secret(&self, _peer: SocketAddr) -> bool {
         false
     }
 
-    /// From now on it answers only to this address.
+    /// Makes the endpoint answer only requests for this address.
     fn answer_only_to(&mut self, _address: &Address, _credentials: &Credentials) {}
 
-    /// The context that a datagram names, without any effect; `None`: it is no request that this endpoint can read.
+    /// Returns the SNMP context that a datagram names, or `None` if the endpoint cannot read the request. Has
+    /// no side effects.
     fn context_of(&self, _now: Duration, _random: Random<'_>, _bytes: &[u8]) -> Option<Vec<u8>> {
         None
     }
 
-    /// The name of the engine that devices behind one socket share.
+    /// Returns the id of the SNMP engine, which devices on one socket share.
     fn engine_id(&self) -> Option<Vec<u8>> {
         None
     }
 
-    /// Where a strict replay's partner did not say what was recorded.
+    /// Returns the requests that deviated from the recording, if this is a strict replay.
     fn divergences(&self) -> &[Divergence] {
         &[]
     }
 
-    /// Whether a strict replay takes as long for each answer as was recorded.
+    /// Sets whether a strict replay delays each answer as recorded.
     fn set_timed(&mut self, _timed: bool) {}
 }

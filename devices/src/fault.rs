@@ -1,13 +1,21 @@
-//! What goes wrong: protocol-neutral values that combine, have units and neutral defaults, and can be written in one line.
+//! Injected failures. A fault is a value that is independent of the protocol, combines with others, and can
+//! be written in one line.
 //!
 //! ```text
 //! drop@from-device,status,first=2 + done-late(3s)@off
 //! ```
-//! An expression is faults joined by `+`. A fault is a kind, its arguments in brackets, and after `@` its scope: a direction
-//! (`to-device`, `from-device`), what is asked (`session`, `status`, `control`, `off`, `on`, `cycle`, `reset`, `nmi`, `soft-off`,
-//! `other`), which exchange (`exchange=N`: only what belongs to the Nth request that came since the faults are there), and when it heals
-//! (`nth=N` only the Nth time, `first=N` the first N times, `for=D` so long after it first met something).
-//! Absent parts do not restrict.
+//! An expression is a list of faults joined by `+`. Each has a kind, arguments in brackets, and a scope after
+//! `@`. A part of the scope that is left out does not restrict the fault. The parts are:
+//!
+//! - a direction: `to-device` or `from-device`;
+//!
+//! - a kind of request: `session`, `status`, `control`, `off`, `on`, `cycle`, `reset`, `nmi`, `soft-off` or
+//!   `other`;
+//!
+//! - `exchange=N`: only the Nth request since the faults were set, and its answer;
+//!
+//! - an end: `nth=N` (only the Nth time), `first=N` (the first N times) or `for=D` (for a duration after its
+//!   first match).
 
 mod catalogue;
 mod engine;
@@ -25,7 +33,7 @@ pub(crate) use engine::Engine;
 pub use parse::FaultError;
 pub(crate) use support::FaultSupport;
 
-/// One fault.
+/// An injected failure: what goes wrong, and where and when.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Fault {
     /// What goes wrong.
@@ -34,46 +42,48 @@ pub struct Fault {
     pub scope: Scope,
 }
 
-/// What goes wrong.
+/// The kind of a fault, with its arguments.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum FaultKind {
     /// The datagram is lost.
     Drop,
-    /// The datagram comes so much later.
+    /// The datagram is delayed by this duration.
     Delay(Duration),
     /// The datagram comes twice.
     Duplicate,
     /// The datagram comes after the next one of its direction, or a second later if there is none.
     Reorder,
-    /// Only the first so many bytes come.
+    /// The datagram is truncated to this number of bytes.
     Cut(u16),
-    /// The first so many bytes come as a datagram of their own, the rest as another.
+    /// The datagram is split in two after this number of bytes.
     Split(u16),
     /// A status answer of a console comes in pieces, cut at this edge of each word that shows power.
     SplitWord(Edge),
-    /// The byte at this place (modulo the length) is inverted.
+    /// The byte at this offset (modulo the length) is inverted.
     Garble(u16),
-    /// The device ends the session in place of answering; where there are no sessions it does not answer.
+    /// The device ends the session instead of answering. In a protocol without sessions it just does not
+    /// answer.
     Close,
-    /// Nobody is let in.
+    /// Every login is refused.
     Refuse,
     /// Only one session at a time.
     OneSession,
     /// A power command is acknowledged, but nothing moves.
     NotDone,
-    /// A power command is done so much after the plug's own delay.
+    /// A power command is carried out this much later than usual.
     DoneLate(Duration),
     /// A status query is answered with the first documented state that means neither on nor off, or with an error.
     StateUnknown,
     /// A status query is answered with this documented state.
     State(String),
-    /// A status query is answered with what was true so long ago.
+    /// A status query is answered with the state of this long ago.
     Stale(Duration),
     /// The device says that there is no such plug.
     PlugAbsent,
     /// A power command moves the next plug, or the neighbour device's where there is one plug.
     WrongPlug,
-    /// After a commanded change the plug falls back after this time, and is as commanded again after as much.
+    /// After a commanded change, the plug falls back after this duration, and changes again after the same
+    /// duration.
     Flap(Duration),
     /// The management controller restarts: sessions are forgotten and nothing is answered for this time.
     BmcReset(Phase, Duration),
@@ -85,28 +95,28 @@ pub enum FaultKind {
     OthersState,
     /// The answer is this error of the protocol, and nothing is done.
     Error(String),
-    /// The same, and the content of a good answer is there as well.
+    /// Like `Error`, but the answer also has its normal content.
     ErrorWithBody(String),
-    /// The content of the answer ends after so many bytes, or bindings.
+    /// The content of the answer ends after this number of bytes, or of bindings.
     Short(u16),
-    /// The content of the answer goes on for so many bytes, and bindings.
+    /// The content of the answer is longer by this number of bytes and bindings.
     Longer(u16),
     /// The answer is about the next plug's object.
     OtherObject,
     /// The answer's values have another type.
     OtherType,
-    /// The answer is to another request.
+    /// The answer has the id of another request.
     OtherId,
-    /// The answer is malformed in this way, counted from 1.
+    /// The answer is malformed. The number, from 1, selects the way.
     Malformed(u16),
 }
 
-/// When a management controller restarts, seen from the command that is running.
+/// The moment at which a management controller restarts, relative to the running command.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Phase {
     /// The command is neither done nor answered.
     Before,
-    /// It is done, but not answered.
+    /// The request is carried out, but not answered.
     During,
     /// It is done and answered.
     After,
@@ -116,7 +126,7 @@ impl Phase {
     /// Every phase.
     pub const ALL: [Self; 3] = [Self::Before, Self::During, Self::After];
 
-    /// The word in expressions.
+    /// Returns the word used in expressions.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -127,7 +137,7 @@ impl Phase {
     }
 }
 
-/// Where a text is cut, seen from a word that shows power.
+/// The position at which a text is cut, relative to a word that shows power.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Edge {
     /// After the key of the word, before what separates the two.
@@ -144,7 +154,7 @@ impl Edge {
     /// Every edge.
     pub const ALL: [Self; 4] = [Self::Key, Self::Before, Self::Inside, Self::After];
 
-    /// The word in expressions.
+    /// Returns the word used in expressions.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -156,7 +166,7 @@ impl Edge {
     }
 }
 
-/// Which way a datagram goes.
+/// The direction in which a datagram travels.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub enum Direction {
     /// From the agent.
@@ -169,7 +179,7 @@ impl Direction {
     /// Both.
     pub const ALL: [Self; 2] = [Self::ToDevice, Self::FromDevice];
 
-    /// The word in expressions.
+    /// Returns the word used in expressions.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -179,14 +189,14 @@ impl Direction {
     }
 }
 
-/// What a datagram or request is about.
+/// The kind of a request, by which faults and rules select it.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub enum Op {
     /// Finding, opening and closing a session.
     Session,
     /// Asking for the power state.
     Status,
-    /// Telling the power: any [`Command`].
+    /// Any power [`Command`].
     Control,
     /// Exactly this command.
     Command(Command),
@@ -209,7 +219,7 @@ impl Op {
         Self::Other,
     ];
 
-    /// The word in expressions.
+    /// Returns the word used in expressions.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -221,33 +231,33 @@ impl Op {
         }
     }
 
-    /// Whether a scope of `self` covers what is `asked`.
+    /// Returns whether a scope of `self` includes a request of the kind `asked`.
     #[must_use]
     pub fn covers(self, asked: Self) -> bool {
         self == asked || (self == Self::Control && matches!(asked, Self::Command(_)))
     }
 }
 
-/// Where and when a fault acts. The default is everywhere and for ever.
+/// The conditions under which a fault acts. The default is everywhere and always.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Scope {
     /// Only datagrams of this direction.
     pub direction: Option<Direction>,
-    /// Only what asks this (an answer belongs to what was asked).
+    /// Only requests of this kind, and their answers.
     pub on: Option<Op>,
-    /// Only what belongs to the Nth request, from 1: counted over all datagrams that came to the device since the faults were
-    /// installed, whatever they ask. A repetition is a request of its own; an answer belongs to its request.
+    /// Only the Nth request, from 1, and its answer. All requests since the faults were set are counted,
+    /// whatever their kind. A repeated request is counted again.
     pub exchange: Option<u32>,
     /// Only the Nth time that the rest of the scope holds, from 1.
     pub nth: Option<u32>,
     /// The first N times.
     pub first: Option<u32>,
-    /// So long after the first time.
+    /// Only for this duration after the first match.
     pub window: Option<Duration>,
 }
 
 impl Scope {
-    /// Whether the fault ends by itself.
+    /// Returns whether the fault ends by itself.
     #[must_use]
     pub fn heals(&self) -> bool {
         self.exchange.is_some() || self.nth.is_some() || self.first.is_some() || self.window.is_some()
@@ -255,48 +265,48 @@ impl Scope {
 }
 
 impl Fault {
-    /// A fault everywhere and for ever.
+    /// Creates a fault that acts everywhere and always.
     #[must_use]
     pub fn new(kind: FaultKind) -> Self {
         Self { kind, scope: Scope::default() }
     }
 
-    /// Only datagrams of this direction.
+    /// Restricts the fault to datagrams of this direction.
     #[must_use]
     pub fn towards(mut self, direction: Direction) -> Self {
         self.scope.direction = Some(direction);
         self
     }
 
-    /// Only what asks this.
+    /// Restricts the fault to requests of this kind.
     #[must_use]
     pub fn on(mut self, op: Op) -> Self {
         self.scope.on = Some(op);
         self
     }
 
-    /// Only what belongs to the Nth request, from 1.
+    /// Restricts the fault to the Nth request, from 1.
     #[must_use]
     pub fn exchange(mut self, exchange: u32) -> Self {
         self.scope.exchange = Some(exchange);
         self
     }
 
-    /// Only the Nth time, from 1.
+    /// Restricts the fault to its Nth match, from 1.
     #[must_use]
     pub fn nth(mut self, nth: u32) -> Self {
         self.scope.nth = Some(nth);
         self
     }
 
-    /// The first N times.
+    /// Restricts the fault to its first N matches.
     #[must_use]
     pub fn first(mut self, first: u32) -> Self {
         self.scope.first = Some(first);
         self
     }
 
-    /// So long after the first time.
+    /// Restricts the fault to this duration after its first match.
     #[must_use]
     pub fn lasting(mut self, window: Duration) -> Self {
         self.scope.window = Some(window);
@@ -317,7 +327,7 @@ impl fmt::Display for Fault {
 }
 
 impl FaultKind {
-    /// The word in expressions.
+    /// Returns the word used in expressions.
     #[must_use]
     pub fn name(&self) -> &'static str {
         match self {
@@ -355,8 +365,8 @@ impl FaultKind {
         }
     }
 
-    /// How long something of it may still be to come when it has been cleared: a datagram that is late, a plug that moves
-    /// later, a controller that restarts.
+    /// Returns how long the fault can still have effects after it was cleared, such as a late datagram, a
+    /// late change of a plug, or a restart of the controller.
     #[must_use]
     pub fn lingers(&self) -> Duration {
         match self {
@@ -378,7 +388,7 @@ impl FaultKind {
             && word.is_none_or(|word| entry.supported_words(protocol).contains(&word))
     }
 
-    /// Its entry in the [`CATALOGUE`].
+    /// Returns its entry in the [`CATALOGUE`].
     #[must_use]
     pub fn entry(&self) -> &'static Entry {
         catalogue::entry(self)

@@ -48,12 +48,13 @@ pub(crate) trait Conversation: Clone + Send + 'static {
     fn answer(&mut self, request: <Self::Decoder as Decoder>::Request, turn: &mut Turn<'_, '_>);
 }
 
-/// What all connections of an endpoint share.
+/// The state that all connections of an endpoint share.
 struct Controller {
     behaviour: Arc<Behaviour>,
     credentials: Credentials,
 }
 
+/// One connection, with the input that has not been handled yet.
 struct Connection<C: Conversation> {
     conversation: C,
     decoder: C::Decoder,
@@ -71,7 +72,7 @@ struct RequestBatch<D: Decoder> {
     rest: Vec<u8>,
 }
 
-/// The endpoint in its present state.
+/// A running endpoint with a fixed set of requests.
 struct Endpoint<C: Conversation> {
     controller: Controller,
     /// Each connection begins as a copy of this.

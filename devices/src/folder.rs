@@ -1,4 +1,4 @@
-//! The folder of a device: a directory, or a folder in an archive that a program carries.
+//! The folder of a device: a directory, or a folder in an archive embedded in the program.
 
 mod search;
 
@@ -10,7 +10,7 @@ use fencelab_transcript::{self as transcript, Transcript};
 
 pub use search::Corpus;
 
-/// Where the description of a device and its recordings are. Files are read when they are asked for.
+/// The folder that holds a device's description and recordings. Files are read on demand.
 #[derive(Clone, Debug, Default)]
 pub struct Folder {
     /// `vendor/model`: the last two parts of the path.
@@ -20,13 +20,14 @@ pub struct Folder {
     pub(crate) place: Place,
     /// Whether it was named by its path, not by its id.
     pub(crate) by_path: bool,
-    /// The corpus that was asked for it.
+    /// The corpus in which it was looked up.
     pub(crate) corpus: Option<Corpus>,
 }
 
+/// The storage that holds the files of a device folder.
 #[derive(Clone, Debug, Default)]
 pub(crate) enum Place {
-    /// There is no folder: the device was made of a lone transcript.
+    /// There is no folder, because the device was made from a single transcript.
     #[default]
     Nowhere,
     Directory,
@@ -85,12 +86,12 @@ impl Folder {
         std::iter::once(main).chain(names.filter_map(|name| self.read(&name).ok())).collect()
     }
 
-    /// The second part of the id.
+    /// Returns the second part of the id.
     pub(crate) fn model(&self) -> &str {
         self.id.split_once('/').map_or(&self.id, |(_, model)| model)
     }
 
-    /// The size of a file in bytes.
+    /// Returns the size of a file in bytes.
     pub(crate) fn size(&self, name: &str) -> io::Result<u64> {
         match &self.place {
             Place::Nowhere => Err(io::ErrorKind::NotFound.into()),
@@ -99,7 +100,7 @@ impl Folder {
         }
     }
 
-    /// The names of its files.
+    /// Returns the names of its files.
     pub(crate) fn names(&self) -> Vec<String> {
         match &self.place {
             Place::Nowhere => Vec::new(),
@@ -115,7 +116,8 @@ impl Folder {
         }
     }
 
-    /// The devices among which it was found. For a directory that was named by its path they are those around it.
+    /// Returns the corpus that the folder belongs to. For a directory that was named by its path, these are
+    /// the devices around it.
     #[must_use]
     pub fn neighbours(&self) -> Option<Corpus> {
         match &self.corpus {
@@ -127,7 +129,8 @@ impl Folder {
         }
     }
 
-    /// Another device, by what it is called among the neighbours, or else wherever this one was looked for.
+    /// Finds another device by name, first among the neighbours and then in the corpus in which this one was
+    /// looked up.
     #[must_use]
     pub fn other(&self, name: &str) -> Option<Folder> {
         let near = self.neighbours().and_then(|corpus| corpus.folder(name).ok());
@@ -135,7 +138,7 @@ impl Folder {
     }
 }
 
-/// A directory. It does not have to be there: reading tells.
+/// Makes a folder from a directory path. A missing directory is reported only when a file is read.
 impl<P: AsRef<Path> + ?Sized> From<&P> for Folder {
     fn from(path: &P) -> Self {
         let path = path.as_ref();
@@ -171,7 +174,7 @@ impl Archive {
         Ok(Self { bytes, zip: zip::ZipArchive::new(Cursor::new(bytes))? })
     }
 
-    /// The paths of all files.
+    /// Returns the paths of all files.
     pub(crate) fn files(&self) -> impl Iterator<Item = PathBuf> {
         self.zip.file_names().flatten().map(|name| PathBuf::from(name.as_ref()))
     }

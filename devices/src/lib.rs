@@ -1,4 +1,5 @@
-//! Emulated fencing devices: a plant (what is true), faces (how it is spoken to), faults (what goes wrong).
+//! Emulated fencing devices. A device has plugs with a true state (the plant), endpoints (faces), and
+//! injected faults.
 //!
 //! Nothing here reads a clock or owns a socket: `now` is always a [`Duration`](std::time::Duration)
 //! since the start of the run, virtual or real, and random bytes come from the seed that a [`Device`] is given.

@@ -1,4 +1,4 @@
-//! Reading a device from its folder, or from a lone transcript.
+//! Loads a device from its folder, or from a single transcript.
 
 mod lint;
 mod shaped;
@@ -53,10 +53,11 @@ impl DeviceSpec {
         device(read_text(file, text)?, &place).map(Arc::new)
     }
 
-    /// A device that strictly replays one transcript: it says what was recorded, in the recorded order.
+    /// Creates a device that strictly replays one transcript: it sends the recorded answers in the recorded
+    /// order.
     ///
     /// # Errors
-    /// The transcript is of a protocol that has no face here.
+    /// Transcripts of this protocol cannot be replayed.
     pub fn from_transcript(transcript: Transcript) -> Result<Arc<Self>, Error> {
         let header = transcript.header.clone();
         let Some(face) = ReplayFace::new(transcript) else {
@@ -90,7 +91,7 @@ impl DeviceSpec {
     }
 }
 
-/// The path of the folder's `device.toml`, and its text.
+/// Returns the path and the text of the folder's `device.toml`.
 pub(crate) fn read(folder: &Folder) -> Result<(PathBuf, String), Error> {
     const NAME: &str = "device.toml";
     let file = folder.path.join(NAME);
@@ -107,7 +108,7 @@ pub(crate) fn read(folder: &Folder) -> Result<(PathBuf, String), Error> {
     Ok((file, text))
 }
 
-/// From `device.toml` as written to the device as meant.
+/// Checks a parsed `device.toml`, and builds the device's description.
 fn device(raw: raw::File, place: &Place<'_>) -> Result<DeviceSpec, Error> {
     lower::format_version(&raw.format, place)?;
     let provenance = raw.device.provenance.get_ref();
@@ -142,12 +143,12 @@ fn device(raw: raw::File, place: &Place<'_>) -> Result<DeviceSpec, Error> {
     })
 }
 
-/// What is written in it.
+/// Parses the text of a `device.toml`.
 pub(crate) fn read_text(file: &Path, text: &str) -> Result<raw::File, Error> {
     read_with(file, text, None)
 }
 
-/// The same with one more quirk.
+/// Parses the text of a `device.toml`, adding one more quirk.
 fn read_with(file: &Path, text: &str, quirk: Option<&Quirk>) -> Result<raw::File, Error> {
     let wrong = |error: toml::de::Error| from_toml(file, text, error.message(), error.span());
     let table = DeTable::parse(text).map_err(wrong)?;
@@ -199,7 +200,7 @@ fn add_quirks(file: &Path, text: &str, face: &str, table: &mut DeTable<'_>) -> R
     Ok(())
 }
 
-/// The endpoints, each read by its own protocol, in the order of the table of protocols.
+/// Lets each protocol parse its table of `[face]`, in the order of the table of protocols.
 fn faces(file: &Path, text: &str, face: Spanned<DeValue<'_>>) -> Result<Vec<Box<dyn Written>>, Error> {
     let names = || PROTOCOLS.iter().map(|protocol| format!("`{}`", protocol.name)).collect::<Vec<_>>();
     let span = face.span();
@@ -225,7 +226,7 @@ fn faces(file: &Path, text: &str, face: Spanned<DeValue<'_>>) -> Result<Vec<Box<
     Ok(faces.into_iter().map(|(_, read)| read).collect())
 }
 
-/// Makes the parser's complaint ours: place, text, and a suggestion for a misspelt key.
+/// Converts an error of the TOML parser, and adds a suggestion for a misspelt key.
 fn from_toml(file: &Path, text: &str, message: &str, span: Option<Range<usize>>) -> Error {
     let message = message.trim().replace('\n', ", ");
     let mend = misspelt(&message);
@@ -238,7 +239,8 @@ fn from_toml(file: &Path, text: &str, message: &str, span: Option<Range<usize>>)
     }
 }
 
-/// serde says ``unknown field `x`, expected one of `a`, `b` `` (or variant): find the nearest.
+/// Suggests the nearest name for serde's message ``unknown field `x`, expected one of `a`, `b` `` (or
+/// `unknown variant`).
 fn misspelt(message: &str) -> Option<String> {
     if !message.starts_with("unknown ") {
         return None;

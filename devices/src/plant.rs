@@ -1,6 +1,7 @@
-//! What is true: plugs with a power state, relay delays, and a timeline of every change with its cause.
+//! The true state of a device: plugs with their power, relay delays, and a timeline of every change with its
+//! cause.
 //!
-//! Only the plant knows the truth; verdicts ask only the plant.
+//! Verdicts depend only on this state, never on what a device reports.
 
 mod driven;
 
@@ -10,18 +11,18 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// The true power of a plug: there is no third possibility.
+/// The true power of a plug.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Power {
-    /// What the plug feeds has power.
+    /// The attached machine has power.
     On,
-    /// It has none.
+    /// The attached machine has no power.
     Off,
 }
 
 impl Power {
-    /// The other one.
+    /// Returns the other state.
     #[must_use]
     pub fn opposite(self) -> Self {
         match self {
@@ -40,15 +41,15 @@ impl fmt::Display for Power {
     }
 }
 
-/// What a plug can be told.
+/// A command for a plug.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Command {
-    /// Power on; nothing if it is on.
+    /// Switch on. It has no effect if the plug is on.
     On,
-    /// Power off at once; nothing if it is off.
+    /// Switch off at once. It has no effect if the plug is off.
     Off,
-    /// Off, wait [`Timing::cycle`], on. Nothing if it is off.
+    /// Switch off, wait for [`Timing::cycle`], and switch on. It has no effect if the plug is off.
     Cycle,
     /// Pulse the reset line: no change of power, a [`Pulse`].
     Reset,
@@ -56,12 +57,12 @@ pub enum Command {
     Nmi,
     /// Ask the operating system to shut down: off after [`Timing::soft_off`].
     SoftOff,
-    /// Forget what was ordered and has not happened yet.
+    /// Cancel the orders that have not been carried out yet.
     Cancel,
 }
 
 impl Command {
-    /// The name in `device.toml`, in fault expressions and in logs.
+    /// Returns the name used in `device.toml`, in fault expressions and in logs.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -86,11 +87,11 @@ impl fmt::Display for Command {
     }
 }
 
-/// Why something changed.
+/// The cause of a change of power or of a pulse.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Cause {
-    /// A request over a face, by its number in the device's request log.
+    /// A request to an endpoint, by its number in the device's request log.
     Request(u64),
     /// The control interface or the test itself.
     Control,
@@ -111,7 +112,7 @@ impl fmt::Display for Cause {
     }
 }
 
-/// A change of the truth. At `at` and later the plug has `power`.
+/// A change of the true state: from `at` on, the plug has `power`.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
 pub struct Change {
     /// Since the start of the run.
@@ -120,11 +121,12 @@ pub struct Change {
     pub plug: String,
     /// The power from `at` on.
     pub power: Power,
-    /// Why.
+    /// The cause of the change.
     pub cause: Cause,
 }
 
-/// A reset or NMI that reached a plug which had power: it moves no power, but a checker may ask for it.
+/// A reset or NMI that reached a plug that was on. It does not change the power, but a checker may look for
+/// it.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
 pub struct Pulse {
     /// Since the start of the run.
@@ -133,11 +135,11 @@ pub struct Pulse {
     pub plug: String,
     /// [`Command::Reset`] or [`Command::Nmi`].
     pub command: Command,
-    /// Why.
+    /// The cause of the pulse.
     pub cause: Cause,
 }
 
-/// How long things take.
+/// The delays of a device's plugs.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Timing {
     /// From the command off to no power.
@@ -148,12 +150,12 @@ pub struct Timing {
     pub cycle: Duration,
     /// From the command soft-off to no power.
     pub soft_off: Duration,
-    /// From power until what the plug feeds is up.
+    /// From power-on until the attached machine is up.
     pub boot: Duration,
 }
 
 impl Timing {
-    /// From a command to its first effect.
+    /// Returns the delay from a command to its first effect.
     #[must_use]
     pub fn until(&self, command: Command) -> Duration {
         match command {
@@ -177,7 +179,7 @@ impl Default for Timing {
     }
 }
 
-/// One plug.
+/// One plug, with its true power and its pending changes.
 #[derive(Clone, Debug)]
 pub struct Plug {
     name: String,
@@ -192,6 +194,7 @@ pub struct Plug {
     driver: Option<Box<driven::Driver>>,
 }
 
+/// A change of power that is scheduled but not yet due.
 #[derive(Clone, Debug)]
 struct Pending {
     at: Duration,
@@ -212,13 +215,13 @@ impl Plug {
         self.power
     }
 
-    /// Whether it was told to be otherwise and is not yet so.
+    /// Returns whether an ordered change is still pending.
     #[must_use]
     pub fn is_turning(&self) -> bool {
         self.pending.front().is_some_and(|pending| pending.power != self.power)
     }
 
-    /// When the truth last became `power`, if it did in this run.
+    /// Returns when the plug last changed to `power`, if it did in this run.
     #[must_use]
     pub fn last(&self, power: Power) -> Option<Duration> {
         match power {
@@ -228,7 +231,7 @@ impl Plug {
     }
 }
 
-/// Plugs and their history.
+/// The true state of a device: its plugs and their history.
 #[derive(Clone, Debug)]
 pub struct Plant {
     plugs: Vec<Plug>,
@@ -236,15 +239,16 @@ pub struct Plant {
     timeline: Vec<Change>,
     pulses: Vec<Pulse>,
     now: Duration,
-    /// No pending change is due before this. A device asks many times between two changes.
+    /// No pending change is due before this time. It spares a scan of all plugs on each of the many calls
+    /// between two changes.
     quiet_until: Duration,
 }
 
-/// How many changes and pulses a plant keeps; then the older half goes.
+/// The number of changes and pulses that are kept. When it is reached, the older half is dropped.
 const HISTORY_LIMIT: usize = 16_384;
 
 impl Plant {
-    /// A plant of named plugs with their power at the start.
+    /// Creates a plant from the names of its plugs and their initial power.
     #[must_use]
     pub fn new(plugs: impl IntoIterator<Item = (String, Power)>, timing: Timing) -> Self {
         let plugs = plugs
@@ -264,31 +268,32 @@ impl Plant {
         Self { plugs, timing, timeline: Vec::new(), pulses: Vec::new(), now, quiet_until }
     }
 
-    /// The plugs in the device's order.
+    /// Returns the plugs in the device's order.
     #[must_use]
     pub fn plugs(&self) -> &[Plug] {
         &self.plugs
     }
 
-    /// The plug's place in the device's order.
+    /// Returns the index of a plug.
     #[must_use]
     pub fn index(&self, plug: &str) -> Option<usize> {
         self.plugs.iter().position(|p| p.name == plug)
     }
 
-    /// How long things take here.
+    /// Returns the delays.
     #[must_use]
     pub fn timing(&self) -> Timing {
         self.timing
     }
 
-    /// Gives `plug` a command with the device's own delays. An unknown plug is `false` and nothing happens.
+    /// Gives `plug` a command with the device's own delays. Returns `false`, and does nothing, if the plug is
+    /// unknown.
     pub fn command(&mut self, now: Duration, plug: &str, command: Command, cause: Cause) -> bool {
         self.command_after(now, plug, command, self.timing.until(command), cause)
     }
 
-    /// The same with another delay from the command to its first effect. The newest command wins: what is still
-    /// pending for the plug is forgotten.
+    /// Like [`command`](Self::command), with another delay before the first effect. The newest command wins,
+    /// so the pending changes of the plug are dropped.
     pub fn command_after(
         &mut self,
         now: Duration,
@@ -333,8 +338,8 @@ impl Plant {
         true
     }
 
-    /// Sets the power of `plug` at once (control interface, test fixture); pending commands of it are forgotten.
-    /// An unknown plug is `false`.
+    /// Sets the power of `plug` at once and drops its pending changes, for the control interface and for
+    /// tests. Returns `false` if the plug is unknown.
     pub fn set(&mut self, now: Duration, plug: &str, power: Power) -> bool {
         self.schedule(now, plug, &[(now, power)], Cause::Control)
     }
@@ -374,15 +379,16 @@ impl Plant {
         target.pending.make_contiguous().sort_by_key(|pending| pending.at);
     }
 
-    /// The last of the pending changes of `plug`, if they change anything.
+    /// Returns the last pending change of `plug`, if the pending changes have any effect.
     pub(crate) fn pending_end(&self, plug: &str) -> Option<(Duration, Power)> {
         let plug = self.plugs.get(self.index(plug)?)?;
         let moves = plug.pending.iter().any(|pending| pending.power != plug.power);
         plug.pending.back().filter(|_| moves).map(|pending| (pending.at, pending.power))
     }
 
-    /// The true power of `plug` at `at`: at the instant of a change it is already the new one. Future instants count
-    /// what is pending now. `None`: no such plug, or `at` is before the history that is still kept.
+    /// Returns the true power of `plug` at `at`. At the instant of a change this is the new power, and future
+    /// times include the pending changes. Returns `None` if there is no such plug, or if `at` is before the
+    /// history that is kept.
     #[must_use]
     pub fn power_at(&self, plug: &str, at: Duration) -> Option<Power> {
         let target = self.plugs.get(self.index(plug)?)?;
@@ -392,7 +398,7 @@ impl Plant {
         Some(pending.map_or(past, |pending| pending.power))
     }
 
-    /// Whether `plug` had `power` at some instant of the closed interval `from..=to`. `None`: no such plug.
+    /// Returns whether `plug` had `power` at any instant of `from..=to`, or `None` if there is no such plug.
     #[must_use]
     pub fn was(&self, plug: &str, power: Power, from: Duration, to: Duration) -> Option<bool> {
         let start = self.power_at(plug, from)?;
@@ -408,7 +414,8 @@ impl Plant {
         )
     }
 
-    /// Whether what `plug` feeds is up after the last advance: it has power, and has had it for the boot delay.
+    /// Returns whether the machine at `plug` is up after the last advance, which means that it has had power
+    /// for the boot delay.
     #[must_use]
     pub fn is_up(&self, plug: &str, now: Duration) -> Option<bool> {
         let target = self.plugs.get(self.index(plug)?)?;
@@ -416,7 +423,8 @@ impl Plant {
         Some(target.power == Power::On && booted)
     }
 
-    /// Makes every pending change that is due at `now` true. Time never runs backwards: an earlier `now` is ignored.
+    /// Applies every pending change that is due at `now`. Time never runs backwards, so an earlier `now` is
+    /// ignored.
     pub fn advance(&mut self, now: Duration) {
         self.now = self.now.max(now);
         if self.now < self.quiet_until {
@@ -449,19 +457,19 @@ impl Plant {
         self.forget_old();
     }
 
-    /// When the next pending change is due.
+    /// Returns when the next pending change is due.
     #[must_use]
     pub fn next_change(&self) -> Option<Duration> {
         self.plugs.iter().filter_map(Plug::next_change).min()
     }
 
-    /// Every change so far, in order of time (the newest 8,192 at least).
+    /// Returns the changes so far in order of time, at least the newest 8,192.
     #[must_use]
     pub fn timeline(&self) -> &[Change] {
         &self.timeline
     }
 
-    /// Every reset and NMI so far, in order of time.
+    /// Returns the resets and NMIs so far, in order of time.
     #[must_use]
     pub fn pulses(&self) -> &[Pulse] {
         &self.pulses

@@ -22,11 +22,12 @@ use crate::replay::Replayed;
 use crate::spec::raw::Written;
 use crate::spec::reader::ReadError;
 
+/// A function that parses one table of `[face]`.
 type ReadTable = for<'a> fn(&'a Spanned<DeValue<'a>>) -> Result<Box<dyn Written>, ReadError>;
 
-/// What the rest of the crate has to know of a protocol.
+/// The entry of a protocol in the table of protocols.
 pub(crate) struct Protocol {
-    /// As a table of `[face]` in a `device.toml`.
+    /// The name of its table in `[face]`.
     pub(crate) name: &'static str,
     /// The names that its endpoints give as [`FaceSpec::protocol`](crate::spec::FaceSpec::protocol).
     pub(crate) endpoints: &'static [&'static str],
@@ -38,8 +39,8 @@ pub(crate) struct Protocol {
     pub(crate) replayed: Option<Replayed>,
 }
 
-/// Those that are known. No `static`: that would be compiled into the unit tests with all that it names, which is this whole
-/// crate.
+/// All known protocols. It is not a `static`, because that would be compiled into the unit tests together
+/// with everything that it names, which is this whole crate.
 pub(crate) const PROTOCOLS: &[Protocol] = &[
     ipmi::PROTOCOL,
     snmp::PROTOCOL,

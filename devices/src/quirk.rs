@@ -8,7 +8,7 @@ use toml::de::{DeTable, DeValue};
 
 use crate::error::suggest;
 
-/// One unusual behaviour.
+/// An unusual behaviour that was observed on a real device and can be added to a description.
 #[derive(Debug)]
 pub struct Quirk {
     /// Its name in descriptions and shapes.
@@ -24,7 +24,7 @@ pub struct Quirk {
     keys: &'static DeTable<'static>,
 }
 
-/// What is expected of an agent at a device with a quirk.
+/// The behaviour that is expected of an agent on a device with a quirk.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Duty {
     /// Every action works.

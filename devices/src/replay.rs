@@ -1,8 +1,9 @@
-//! Strict replay: a device that says what was recorded, in the recorded order, to whoever asks the same.
+//! Strict replay: a device that sends the recorded answers, in the recorded order, to a client that sends the
+//! recorded requests.
 //!
-//! The recorded login is redacted and cannot be said again anyway: who asks logs in with the lab's credentials. What is
-//! asked is compared with the record, request by request; a request that deviates is reported as a [`Divergence`] and
-//! answered with an error.
+//! The recorded login is redacted and could not be repeated anyway, so the client logs in with the lab's
+//! credentials. Each request is compared with the recording. One that deviates is reported as a
+//! [`Divergence`] and answered with an error.
 
 pub mod marks;
 
@@ -19,15 +20,15 @@ use crate::spec::Transport;
 
 pub use crate::face::divergence::Divergence;
 
-/// Divergences that are kept; what comes after the first few explains nothing.
+/// The number of divergences that are kept. Only the first few explain anything.
 const DIVERGENCE_LIMIT: usize = 256;
 
-/// The divergences of a player.
+/// A bounded list of the divergences of one replay.
 #[derive(Debug, Default)]
 pub(crate) struct Divergences(pub(crate) Vec<Divergence>);
 
 impl Divergences {
-    /// Notes one: what was expected with its line, if anything was.
+    /// Adds a divergence, with the expected request and its line if there was one.
     pub(crate) fn note(
         &mut self,
         at: Duration,
@@ -42,21 +43,21 @@ impl Divergences {
     }
 }
 
-/// How the transcripts of a protocol are replayed.
+/// The functions with which the transcripts of one protocol are replayed.
 pub(crate) struct Replayed {
-    /// What a transcript's header calls it.
+    /// The names of the protocol in the headers of transcripts.
     pub(crate) names: &'static [&'static str],
-    /// The usual port, by that name.
+    /// Returns the usual port for one of these names.
     pub(crate) port: fn(&str) -> u16,
-    /// A command of a common client that reads from the device, by that name.
+    /// Returns a command of a common client that reads from the device, for one of these names.
     pub(crate) client: fn(&str) -> &'static str,
-    /// What carries it, as its header says.
+    /// Returns the transport that a header names.
     pub(crate) transport: fn(&LinkInfo) -> Transport,
-    /// How many requests it holds that a replay must hear again, those that log in not counted.
+    /// Returns the number of requests that a replay must receive again, not counting logins.
     pub(crate) requests: fn(&Transcript) -> usize,
-    /// The plugs with their power at the start of the record, as far as it tells.
+    /// Returns the plugs and their initial power, as far as the recording shows them.
     pub(crate) plugs_at_start: fn(&Transcript) -> Vec<(String, Power)>,
-    /// A device that says what was recorded.
+    /// Creates the endpoint that replays a transcript.
     pub(crate) player: fn(&Transcript, &Credentials, Random<'_>) -> Box<dyn DynFace>,
 }
 
@@ -66,7 +67,7 @@ impl std::fmt::Debug for Replayed {
     }
 }
 
-/// How many different messages the agent said in sessions of which this holds.
+/// Counts the distinct messages that the client sent inside sessions and that `is_request` accepts.
 pub(crate) fn messages(transcript: &Transcript, is_request: impl Fn(&Value) -> bool) -> usize {
     let said = transcript.events.iter().filter_map(|event| match &event.kind {
         Kind::Say { from: Side::Agent, body: Body::Object { value, .. } } if event.session != 0 => {

@@ -1,11 +1,11 @@
-//! States and rules: what all faces share of them. What a rule matches and what it changes in an answer is each protocol's
-//! own (`M` and `F`); when it holds, and what becomes of power, is not.
+//! The checked states and rules. When a rule applies and what it does to power is the same for all protocols.
+//! What it matches (`M`) and what it changes in an answer (`F`) is specific to each.
 
 use std::time::Duration;
 
 use crate::plant::{Command, Power};
 
-/// What a state means for power.
+/// The meaning of a documented state for the power of a plug.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, serde::Deserialize, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Meaning {
@@ -20,7 +20,7 @@ pub enum Meaning {
 /// A state that the device documents.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct State {
-    /// Unique in the face.
+    /// Its name, which is unique in the endpoint.
     pub name: String,
     /// What it means for power.
     pub means: Meaning,
@@ -28,29 +28,29 @@ pub struct State {
     pub source: String,
 }
 
-/// A state and how it looks on the wire.
+/// A documented state together with its appearances on the wire.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Look<A> {
     /// The state.
     pub state: State,
-    /// What it looks like in one answer or another.
+    /// Its appearance in each kind of answer.
     pub seen: Vec<A>,
 }
 
-/// A rule of behaviour.
+/// A rule of `device.toml`: when it applies, and how it changes the answer and the order.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Rule<M, F> {
-    /// When it holds.
+    /// When it applies.
     pub on: When<M>,
     /// What is answered instead.
     pub answer: Answer<F>,
-    /// `false`: acknowledged, but nothing moves.
+    /// If `false`, the order is acknowledged but not carried out.
     pub done: bool,
-    /// Instead of the plant's delay.
+    /// The delay that replaces the plug's own.
     pub done_after: Option<Duration>,
     /// What the plug does instead of what was asked.
     pub moves: Option<Command>,
-    /// What is forgotten after the answer.
+    /// The state that the device loses after the answer.
     pub resets: Option<Reset>,
     /// Document and section, or transcript.
     pub source: String,
@@ -58,40 +58,40 @@ pub struct Rule<M, F> {
     pub line: usize,
 }
 
-/// What a rule forgets after its answer.
+/// The state that a device loses after a rule or a fault.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Reset {
     /// All sessions.
     Sessions,
-    /// All sessions, and nothing is answered for so long.
+    /// All sessions, and nothing is answered for this duration.
     Bmc(Duration),
 }
 
-/// When a rule holds. Absent parts do not restrict.
+/// The conditions under which a rule applies. Parts that are `None` do not restrict it.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct When<M> {
-    /// What it is about, in the protocol's words.
+    /// The requests that it matches, in the protocol's terms.
     pub what: M,
-    /// The truth.
+    /// Only while the plug has this true state.
     pub while_power: Option<Power>,
     /// Only after the newest such event.
     pub after: Option<Event>,
-    /// So long after it.
+    /// Only for this duration after that event.
     pub window: Option<Duration>,
-    /// The first so many times.
+    /// Only the first N times.
     pub first: Option<u32>,
-    /// Only that time, from 1.
+    /// Only the Nth time, from 1.
     pub nth: Option<u32>,
-    /// Every so many times.
+    /// Only every Nth time.
     pub every: Option<u32>,
 }
 
-/// From when a rule's window counts.
+/// The event at which the time window of a rule begins.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 pub enum Event {
-    /// The truth became on.
+    /// The true state became on.
     PowerOn,
-    /// The truth became off.
+    /// The true state became off.
     PowerOff,
     /// An order to switch on was acknowledged.
     OnCommand,
@@ -107,27 +107,28 @@ pub enum Event {
     Start,
 }
 
-/// What a rule answers.
+/// The answer that a rule prescribes.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Answer<F> {
-    /// Nothing at all.
+    /// No answer.
     Silence,
-    /// With parts changed.
+    /// The usual answer with some parts changed.
     Say(Say<F>),
 }
 
 /// The parts of an answer that a rule changes.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Say<F> {
-    /// As this state looks (index into the face's states).
+    /// The state to show, as an index into the endpoint's states.
     pub state: Option<usize>,
-    /// So late.
+    /// The delay of the answer.
     pub delay: Duration,
-    /// What else, in the protocol's words.
+    /// The changes that are specific to the protocol.
     pub fields: F,
 }
 
-/// The longest window of some rules: so long may they keep a device from its usual behaviour.
+/// Returns the longest time window of these rules, which is how long they can keep a device from its usual
+/// behaviour.
 pub(crate) fn longest_window<M, F>(rules: &[Rule<M, F>]) -> Duration {
     rules.iter().filter_map(|rule| rule.on.window).max().unwrap_or_default()
 }

@@ -1,6 +1,7 @@
 //! Reads what a client sends to a real device, and says what each request would do there according to the device's description.
 //!
-//! A screen decides nothing. It only has to be careful: whatever it cannot explain is [`Intent::Unknown`].
+//! A classifier decides nothing itself, but it must be cautious: whatever it cannot explain is
+//! [`Intent::Unknown`].
 
 use fencelab_wire::snmp::Binding;
 
@@ -9,7 +10,7 @@ use crate::face::Listener;
 use crate::fault::Op;
 use crate::plant::Command;
 
-/// What a request would do.
+/// The effect that a request would have on a real device.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Intent {
     /// It is a question, or part of a login.
@@ -61,7 +62,7 @@ impl Intent {
     }
 }
 
-/// A complete request. It may hold a password, so it has no `Debug`.
+/// A complete request with its intent. It may hold a password, so it has no `Debug`.
 #[derive(Clone)]
 pub struct Screened {
     /// What to send to the device if the request may pass.
@@ -96,7 +97,7 @@ pub struct Alias {
     pub text: String,
 }
 
-/// The reader of one connection, or of all datagrams to an endpoint.
+/// A classifier of the requests on one connection, or of all datagrams to an endpoint.
 pub trait Screen: Send {
     /// Takes a datagram or the next bytes of a stream, and returns the requests that are complete now. The rest is held back.
     fn requests(&mut self, bytes: &[u8]) -> Vec<Screened>;

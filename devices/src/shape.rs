@@ -1,5 +1,6 @@
-//! Shapes: what differs from site to site in devices of one model. How many plugs there are, how people called them, what
-//! the describing texts say. A shape changes a description before anything is made of it, so templates follow by themselves.
+//! Shapes: the ways in which devices of one model differ between sites, namely the number of plugs, their
+//! names, and descriptive texts. A shape changes the description before it is loaded, so templates adapt by
+//! themselves.
 //!
 //! ```text
 //! plugs=100
@@ -13,13 +14,13 @@ use std::str::FromStr;
 use crate::error::suggest;
 use crate::quirk::Quirk;
 
-/// More characters than these are no name, and no banner.
+/// The maximum length of a name or a banner, in characters.
 const LONGEST: u16 = 1000;
 
-/// What is unlike the description. Absent parts are as described.
+/// A shape: a variation of a described device. Parts that are `None` stay as described.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub struct Shape {
-    /// So many plugs, over all banks.
+    /// The number of plugs, over all banks.
     pub plugs: Option<u16>,
     /// Names of the plugs.
     pub names: Option<Names>,
@@ -30,10 +31,10 @@ pub struct Shape {
 }
 
 impl Shape {
-    /// Counts of plugs worth trying: about the borders of one, two and three digits.
+    /// The numbers of plugs that are worth trying. They lie around the limits of one, two and three digits.
     pub const COUNTS: [u16; 7] = [2, 9, 10, 16, 24, 100, 1000];
 
-    /// Every shape with one part that is worth trying on some device.
+    /// Returns every shape with a single part that is worth trying on some device.
     pub fn all() -> impl Iterator<Item = Self> {
         let plugs = Self::COUNTS.into_iter().map(|count| Self { plugs: Some(count), ..Self::default() });
         let names = Names::ALL.into_iter().map(|names| Self { names: Some(names), ..Self::default() });
@@ -41,7 +42,7 @@ impl Shape {
         plugs.chain(names).chain(banners)
     }
 
-    /// Whether it is the device as described.
+    /// Returns whether the shape leaves the device as described.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
@@ -60,13 +61,13 @@ impl fmt::Display for Shape {
     }
 }
 
-/// What is wrong with a written shape, and how to mend it.
+/// An error in the text of a shape.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("shape `{part}`: {what}")]
 pub struct ShapeError {
     /// The part that is wrong.
     pub part: String,
-    /// What is wrong and how to mend it.
+    /// What is wrong and how to fix it.
     pub what: String,
 }
 
@@ -116,7 +117,7 @@ impl FromStr for Shape {
     }
 }
 
-/// A number of characters in place of a kind.
+/// Parses a number of characters that is given instead of a kind.
 fn length(value: &str) -> Option<u16> {
     value.parse().ok().filter(|length| *length <= LONGEST)
 }
@@ -128,26 +129,26 @@ fn word<T: Copy>(value: &str, all: &[(&'static str, T)]) -> Result<T, String> {
     })
 }
 
-/// How the plugs are called.
+/// A scheme by which a shape names the plugs.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum Names {
-    /// Many begin with others, or hold them: `node11`, `node111`, `node1`, `node10`.
+    /// Many names begin with others or contain them: `node11`, `node111`, `node1`, `node10`.
     Nested,
-    /// 200 characters, unlike only in the last ones.
+    /// 200 characters, of which only the last ones differ.
     Long,
     /// UTF-8 beyond ASCII.
     NonAscii,
     /// With blanks, commas and quotes inside.
     Blank,
-    /// All plugs have one name.
+    /// All plugs have the same name.
     Same,
-    /// No plug has one.
+    /// All names are empty.
     Empty,
-    /// What looks like a state: `off`, `Power is off`, `on-3`.
+    /// Names that look like states: `off`, `Power is off`, `on-3`.
     OnOff,
     /// Each is the number of the next plug.
     Numbers,
-    /// Each has so many characters, or as many more as the names need to differ.
+    /// Each name has this number of characters, or more if the names would not differ otherwise.
     Length(u16),
 }
 
@@ -164,7 +165,7 @@ impl Names {
         Self::Numbers,
     ];
 
-    /// The word in a shape.
+    /// Returns the word used in a shape.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -180,13 +181,13 @@ impl Names {
         }
     }
 
-    /// Whether no two plugs are called the same, so that a name can be the plug's identity.
+    /// Returns whether all names differ, so that a name can identify a plug.
     #[must_use]
     pub fn tell_apart(self) -> bool {
         !matches!(self, Self::Same | Self::Empty)
     }
 
-    /// The names for plugs that are described as called so, in the device's order.
+    /// Returns the new names for the described plugs, in the device's order.
     pub(crate) fn of(self, plugs: &[String]) -> Vec<String> {
         let next = |index: usize| plugs.get((index + 1) % plugs.len().max(1));
         let one = |index: usize| {
@@ -194,7 +195,7 @@ impl Names {
             match self {
                 Self::Nested => nested(index),
                 Self::Long => format!("{place:n>200}"),
-                // A letter at least: a name of digits alone would be a number.
+                // At least one letter is needed, because a name of digits alone would be a number.
                 Self::Length(length) => {
                     let digits = place.to_string();
                     format!("{digits:n>width$}", width = usize::from(length).max(digits.len() + 1))
@@ -208,7 +209,7 @@ impl Names {
                     if index < 4 { word.to_owned() } else { format!("{word}-{place}") }
                 }
                 Self::Numbers => match next(index) {
-                    // Where plugs have no numbers, their places are what people count.
+                    // Plugs without numbers are counted by their position.
                     Some(name) if is_word(name) => ((index + 1) % plugs.len() + 1).to_string(),
                     Some(name) => name.clone(),
                     None => place.to_string(),
@@ -237,7 +238,7 @@ impl fmt::Display for Banner {
     }
 }
 
-/// Whether a plug is called by a word, not by its number.
+/// Returns whether a plug is identified by a word and not by a number.
 pub(crate) fn is_word(plug: &str) -> bool {
     plug.contains(char::is_alphabetic)
 }
@@ -246,9 +247,11 @@ fn cycled(words: &[&'static str], index: usize) -> &'static str {
     index.checked_rem(words.len()).and_then(|index| words.get(index)).copied().unwrap_or_default()
 }
 
-/// Eight names that hold one another, and for every eight plugs more the same ones behind another word.
+/// Returns one of eight names that contain one another. Each further group of eight has the same names after
+/// another word.
 fn nested(index: usize) -> String {
-    // Longer ones stand before and behind those that they hold: whoever takes the first that fits errs, and the last, too.
+    // Longer names come both before and after those that they contain, so taking the first match is wrong,
+    // and so is taking the last.
     let end = cycled(&["11", "111", "1", "1111", "10", "100", "101", "110"], index);
     match index / 8 {
         0 => format!("node{end}"),
@@ -256,18 +259,19 @@ fn nested(index: usize) -> String {
     }
 }
 
-/// How the device describes itself. The described text stays in front: some agents know their device by it.
+/// The kind of text that a shape adds to the device's self-description. The original text stays in front,
+/// because some agents recognise their device by it.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub enum Banner {
     /// 1,000 characters.
     Long,
-    /// Ends of lines inside.
+    /// Several lines.
     Lines,
     /// UTF-8 beyond ASCII.
     NonAscii,
     /// Words such as "off", "error", and "=".
     Off,
-    /// So many characters more.
+    /// This number of additional characters.
     Length(u16),
 }
 
@@ -275,7 +279,7 @@ impl Banner {
     /// Every kind that has a word.
     pub const ALL: [Self; 4] = [Self::Long, Self::Lines, Self::NonAscii, Self::Off];
 
-    /// The word in a shape.
+    /// Returns the word used in a shape.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -287,7 +291,7 @@ impl Banner {
         }
     }
 
-    /// The text in place of a described one.
+    /// Returns the text that replaces a described one.
     pub(crate) fn of(self, text: &str) -> String {
         match self {
             Self::Long => {

@@ -1,4 +1,5 @@
-//! What a device is, read from its folder: `device.toml` and transcripts. The schema stands in `DEVICE.md`.
+//! The description of a device, as loaded from its `device.toml` and its transcripts. `DEVICE.md` has the
+//! schema.
 
 pub(crate) mod carrier;
 pub mod claims;
@@ -26,18 +27,18 @@ pub use carrier::Carrier;
 pub use claims::Claim;
 pub use face::{CallBack, FaceSpec, Transport};
 
-/// A device, immutable and shared by all its instances.
+/// The checked description of a device. It is immutable, and shared by all instances of the device.
 #[derive(Clone, Debug)]
 pub struct DeviceSpec {
     /// `vendor/model`, as the corpus names the folder.
     pub id: String,
-    /// The vendor as people say it.
+    /// The usual name of the vendor.
     pub vendor: String,
-    /// The model as people say it.
+    /// The usual name of the model.
     pub model: String,
     /// The firmware that was observed.
     pub firmware: Option<String>,
-    /// Fence agents of the field that speak to it.
+    /// The existing fence agents that support it.
     pub agents: Vec<String>,
     /// Where the knowledge comes from.
     pub provenance: Provenance,
@@ -45,19 +46,20 @@ pub struct DeviceSpec {
     pub evidence: Vec<String>,
     /// Anything a reader should know.
     pub note: Option<String>,
-    /// What an operator tells any agent for it that takes such an option: the name of a managed system, a version.
+    /// Options that are passed to any agent that accepts them, such as the name of a managed system or a
+    /// version.
     pub options: std::collections::BTreeMap<String, String>,
-    /// Its TLS, if that is older than today's.
+    /// Its TLS settings, if it supports only old versions.
     pub tls: Option<fencelab_wire::tls::OldServer>,
-    /// The folder it was read from, which has no files if the device was made of a lone transcript.
+    /// The folder it was read from, which has no files if the device was made from a single transcript.
     pub folder: Folder,
     /// Plugs and delays.
     pub plant: PlantSpec,
-    /// How it is spoken to; a face is known by its index.
+    /// Its endpoints, which are identified by their index.
     pub faces: Vec<Arc<dyn FaceSpec>>,
 }
 
-/// Where the knowledge about a device comes from; reports show it.
+/// The origin of the knowledge about a device, which reports show.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Provenance {
     /// How it was gained.
@@ -79,7 +81,7 @@ impl std::fmt::Display for Provenance {
     }
 }
 
-/// How the knowledge about a device was gained.
+/// The way in which the knowledge about a device was gained.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ProvenanceKind {
@@ -91,7 +93,7 @@ pub enum ProvenanceKind {
     Described,
 }
 
-/// The plugs of a device and how long things take.
+/// The described plugs of a device, and their delays.
 #[derive(Clone, Debug)]
 pub struct PlantSpec {
     /// Names and the power at the start.
@@ -108,7 +110,7 @@ impl PlantSpec {
     }
 }
 
-/// What distinguishes one device from the others of its model.
+/// The serial number and the plug names that distinguish one device from others of its model.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Labels {
     /// Its serial number.
@@ -129,24 +131,24 @@ impl DeviceSpec {
         Arc::new(Self { faces: faces.collect(), ..Self::clone(self) })
     }
 
-    /// What the device may say of itself in its texts.
+    /// Returns the facts about the device that its templates may use.
     pub(crate) fn names(&self) -> std::collections::BTreeMap<&'static str, String> {
         let firmware = self.firmware.clone().unwrap_or_default();
         [("vendor", self.vendor.clone()), ("model", self.model.clone()), ("firmware", firmware)].into()
     }
 
-    /// The first endpoint of one protocol, with its index.
+    /// Returns the first endpoint of one protocol, with its index.
     #[must_use]
     pub fn endpoint<T: FaceSpec>(&self) -> Option<(usize, Arc<T>)> {
         self.faces.iter().enumerate().find_map(|(index, face)| Some((index, face.share()?)))
     }
 
-    /// Every state that the device documents, over all faces.
+    /// Returns the documented states of all endpoints.
     pub fn states(&self) -> impl Iterator<Item = &State> {
         self.faces.iter().flat_map(|face| face.states())
     }
 
-    /// What the device told the agent about the power of which plug, over all faces, in the order in which it was said.
+    /// Returns the plug states that any endpoint reported in a dialogue, in order.
     #[must_use]
     pub fn claims(&self, dialogue: &[Event]) -> Vec<Claim> {
         let mut claims: Vec<Claim> =
@@ -155,7 +157,7 @@ impl DeviceSpec {
         claims
     }
 
-    /// The names that people gave the plugs, where the device tells one of each and no two are the same: plug → name.
+    /// Returns the display name of each plug, if the device reports one for each and all of them differ.
     #[must_use]
     pub fn called(&self) -> std::collections::BTreeMap<String, String> {
         self.faces
@@ -165,9 +167,8 @@ impl DeviceSpec {
             .unwrap_or_default()
     }
 
-    /// How long the device needs, with no more faults, until nothing of the past can stand in the way of a retry: sessions
-    /// that the trouble left open have expired, times for which its rules keep it silent are over, and plugs that were
-    /// moving have come to rest.
+    /// Returns how long the device needs after the last fault until a retry is unhindered. By then, abandoned
+    /// sessions have expired, rules no longer keep it silent, and all plugs have finished switching.
     #[must_use]
     pub fn convalescence(&self) -> Duration {
         let plant = self.plant.timing;

@@ -1,5 +1,7 @@
-//! The network between an agent and a device: where datagrams are lost, late, twice, torn. On a stream these are the pieces in
-//! which it comes; they keep their order, and one without bytes is its end.
+//! The simulated network between a client and a device, where faults drop, delay, duplicate or split
+//! datagrams.
+//!
+//! On a stream, a datagram is one chunk of bytes. Chunks keep their order, and an empty one ends the stream.
 
 use std::collections::{HashMap, VecDeque};
 use std::net::SocketAddr;
@@ -9,51 +11,53 @@ use crate::device::{INWARD, OUTWARD};
 use crate::face::Told;
 use crate::fault::{Direction, Engine, FaultKind, Op};
 
-/// A datagram for an agent, or a piece of a stream.
+/// A datagram, or a chunk of a stream, that the device sends to a client.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Output {
-    /// The face's index.
+    /// The index of the endpoint.
     pub face: usize,
-    /// Where it goes.
+    /// The address of the client.
     pub to: SocketAddr,
-    /// Its bytes; on a stream none are its end.
+    /// The bytes. On a stream, no bytes mean that the device closes it.
     pub bytes: Vec<u8>,
-    /// What it tells of plugs, where only the device can say so, and as long as it is whole.
+    /// The plug states that these bytes report, for protocols where only the device knows them. Empty if a
+    /// fault has damaged the bytes.
     pub tells: Vec<Told>,
 }
 
-/// A datagram on its way to a face.
+/// A datagram on its way to an endpoint.
 #[derive(Debug)]
 pub(super) struct Arrival {
     pub(super) due: Duration,
-    /// The number of its request among those that came since the faults are there; 0: it came before.
+    /// The number of its request, counted since the faults were set. It is 0 for an earlier request.
     pub(super) exchange: u32,
     pub(super) face: usize,
     pub(super) peer: SocketAddr,
     pub(super) bytes: Vec<u8>,
 }
 
-/// Datagrams on their way, both ways.
+/// The datagrams that are in transit, in both directions.
 #[derive(Debug, Default)]
 pub(super) struct Network {
     arrivals: Queue,
     departures: Queue,
-    /// When the last piece of each stream is due, each way.
+    /// When the last chunk of each stream is due, for each direction.
     streams: HashMap<(usize, SocketAddr), [Duration; 2]>,
-    /// When the last datagram reached a face.
+    /// When the last datagram reached an endpoint.
     pub(super) last_processed: Duration,
 }
 
-/// One way, by due time; those of the same time in the order of their coming. Bounded: a full one loses its newest, as
+/// The datagrams of one direction, ordered by due time and then by arrival. A full queue drops the newest, as
 /// networks do.
 #[derive(Debug, Default)]
 struct Queue(VecDeque<Waiting>);
 
+/// A datagram in a queue, with its endpoint and its peer.
 #[derive(Debug)]
 struct Waiting {
     due: Duration,
     exchange: u32,
-    /// Waits to be overtaken by the next one.
+    /// Whether it waits to be overtaken by the next datagram.
     held: bool,
     face: usize,
     peer: SocketAddr,
@@ -62,13 +66,15 @@ struct Waiting {
 }
 
 const QUEUE_LIMIT: usize = 1024;
-/// A reordered datagram that no other one overtakes comes so late.
+/// The delay of a reordered datagram that no other one overtakes.
 const REORDER_LIMIT: Duration = Duration::from_secs(1);
-/// Pieces of a torn stream come so long after each other: on a real network they would be read as one otherwise.
+/// The pause between the parts of a split chunk. Without it, a client on a real socket would read them as
+/// one.
 const TORN: Duration = Duration::from_millis(20);
 
 impl Network {
-    /// Something for a face. `stream`: it is a piece of one.
+    /// Applies the faults to a datagram for an endpoint, and queues the result. `stream` is set for a chunk
+    /// of a stream.
     pub(super) fn arrive(
         &mut self,
         now: Duration,
@@ -91,7 +97,7 @@ impl Network {
         }
     }
 
-    /// Something of a face.
+    /// Applies the faults to a datagram from an endpoint, and queues the result.
     pub(super) fn leave(&mut self, at: Duration, faults: &mut Engine, op: Op, stream: bool, output: Output) {
         let Output { face, to, bytes, tells } = output;
         let is_end = stream && bytes.is_empty();
@@ -113,19 +119,19 @@ impl Network {
         }
     }
 
-    /// Something goes to `to` at once, beside the faults and the face; nothing is no end.
+    /// Sends bytes to `to` at once, bypassing the faults and the endpoint. Empty bytes do not end the stream.
     pub(super) fn pass(&mut self, now: Duration, face: usize, to: SocketAddr, bytes: Vec<u8>) {
         if !bytes.is_empty() {
             self.departures.push(Datagram::new(now, 0, bytes, Vec::new()), face, to);
         }
     }
 
-    /// A stream is ended at once.
+    /// Ends a stream at once.
     pub(super) fn hang_up(&mut self, now: Duration, face: usize, to: SocketAddr) {
         self.departures.push(Datagram::new(now, 0, Vec::new(), Vec::new()), face, to);
     }
 
-    /// The pieces of a stream do not overtake each other.
+    /// Returns a due time at which a chunk does not overtake earlier chunks of its stream.
     fn in_order(&mut self, face: usize, peer: SocketAddr, way: usize, due: Duration) -> Duration {
         let last = self.streams.entry((face, peer)).or_default();
         let Some(last) = last.get_mut(way) else { return due };
@@ -133,7 +139,7 @@ impl Network {
         *last
     }
 
-    /// A stream is over: nothing of it waits any longer.
+    /// Forgets a stream that has ended, and drops its queued output.
     pub(super) fn end(&mut self, face: usize, peer: SocketAddr) {
         self.streams.remove(&(face, peer));
         self.departures.0.retain(|waiting| waiting.face != face || waiting.peer != peer);
@@ -153,7 +159,7 @@ impl Network {
             .collect()
     }
 
-    /// Those of one face only.
+    /// Removes and returns the due output of one endpoint.
     pub(super) fn take_due_of(&mut self, now: Duration, face: usize) -> Vec<(Duration, Output)> {
         let departed = std::iter::from_fn(|| self.departures.pop_of(now, face));
         departed
@@ -167,14 +173,14 @@ impl Network {
         [&self.arrivals, &self.departures].into_iter().filter_map(Queue::next).min()
     }
 
-    /// When something arrives at any face, or leaves this one.
+    /// Returns when the next datagram arrives at any endpoint, or leaves this one.
     pub(super) fn next_wake_of(&self, face: usize) -> Option<Duration> {
         let leaves = self.departures.0.iter().find(|waiting| waiting.face == face).map(|waiting| waiting.due);
         [self.arrivals.next(), leaves].into_iter().flatten().min()
     }
 
-    /// The faults are gone: nothing is held back any longer, and what is under way belongs to none of the requests that the
-    /// next ones count.
+    /// Releases all held datagrams when the faults are replaced. Datagrams in transit no longer belong to any
+    /// counted request.
     pub(super) fn release_held(&mut self) {
         self.arrivals.release(Duration::ZERO);
         self.departures.release(Duration::ZERO);
@@ -200,7 +206,7 @@ impl Queue {
         self.0.insert(index, waiting);
     }
 
-    /// Those that wait to be overtaken come right after `due`.
+    /// Schedules the datagrams that wait to be overtaken directly after `due`.
     fn release(&mut self, due: Duration) {
         while let Some(index) = self.0.iter().position(|waiting| waiting.held) {
             let Some(mut waiting) = self.0.remove(index) else { return };
@@ -225,7 +231,7 @@ impl Queue {
     }
 }
 
-/// A datagram after the faults.
+/// A datagram after the faults have acted on it.
 #[derive(Clone, Debug)]
 struct Datagram {
     due: Duration,
@@ -240,13 +246,13 @@ impl Datagram {
         Self { due, exchange, held: false, bytes, tells }
     }
 
-    /// Its bytes are not those that the device said.
+    /// Marks the bytes as damaged, so that they no longer report any state.
     fn is_changed(&mut self) {
         self.tells.clear();
     }
 }
 
-/// What comes of a datagram, and when.
+/// Applies the network faults to a datagram, and returns the resulting datagrams with their due times.
 fn suffer(
     now: Duration,
     faults: &mut Engine,
@@ -263,7 +269,7 @@ fn suffer(
             FaultKind::Delay(time) => {
                 datagrams.iter_mut().for_each(|datagram| datagram.due = datagram.due.saturating_add(time))
             }
-            // A stream brings each byte once, and in order.
+            // A stream delivers each byte once, and in order.
             FaultKind::Duplicate if !stream => {
                 datagrams = datagrams.drain(..).flat_map(|datagram| [datagram.clone(), datagram]).collect()
             }
@@ -281,14 +287,15 @@ fn suffer(
             }
             FaultKind::Garble(place) => datagrams.iter_mut().for_each(|datagram| {
                 garble(&mut datagram.bytes, usize::from(place));
-                // On a stream all the other bytes are read all the same; elsewhere a checksum is wrong.
+                // On a stream the client still reads the other bytes. In a datagram, a checksum becomes
+                // wrong.
                 if !stream {
                     datagram.is_changed();
                 }
             }),
             _ => {}
         }
-        // Faults multiply; a few copies show all that can be shown.
+        // Combined faults multiply the copies. A few are enough to show any effect.
         datagrams.truncate(16);
         has_effect
     });
@@ -308,7 +315,7 @@ fn changes(kind: &FaultKind, stream: bool, size: usize) -> bool {
     }
 }
 
-/// What the whole tells is told when the rest has come.
+/// Splits a datagram in two. The reported states go with the second part, which completes the answer.
 fn split(mut datagram: Datagram, length: usize, later: Duration) -> Vec<Datagram> {
     if length == 0 || length >= datagram.bytes.len() {
         return vec![datagram];

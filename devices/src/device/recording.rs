@@ -1,4 +1,4 @@
-//! What is said on a device's own wire, as a transcript's events.
+//! Records the traffic of an emulated device as the events of a transcript.
 
 mod streams;
 
@@ -16,10 +16,10 @@ use crate::device::Output;
 use crate::face::Listener;
 use streams::Streams;
 
-/// Events that are kept between two [`Recording::take`]s; later ones are lost.
+/// The number of events that are kept between two calls of [`Recording::take`]. Later ones are lost.
 const EVENT_LIMIT: usize = 1 << 20;
 
-/// Listeners on a device's wire, one a face.
+/// The recorder of a device, with one listener for each endpoint.
 #[derive(Debug)]
 pub(super) struct Recording {
     listeners: Vec<Ear>,
@@ -27,19 +27,19 @@ pub(super) struct Recording {
     events: Vec<Event>,
 }
 
-/// A listener at work.
+/// The running listener of one endpoint.
 #[derive(Debug)]
 enum Ear {
     Datagrams(Box<dyn Tap>),
     Streams(Streams),
 }
 
-/// The number of each face's session in the whole recording, from 1.
+/// The mapping from each endpoint's session numbers to those of the recording, which start at 1.
 #[derive(Debug, Default)]
 struct Sessions(HashMap<(usize, u32), u32>);
 
 impl Sessions {
-    /// The number in the recording; 0, which is no session, stays.
+    /// Returns the number of a session in the recording. 0 means no session, and stays 0.
     fn number(&mut self, face: usize, session: u32) -> u32 {
         if session == 0 {
             return 0;
@@ -61,7 +61,7 @@ impl Recording {
         Self { listeners, sessions: Sessions::default(), events: Vec::new() }
     }
 
-    /// A stream begins.
+    /// Records that a client has connected.
     pub(super) fn open(&mut self, at: Duration, face: usize, peer: SocketAddr, user: Option<&str>) {
         if let Some(Ear::Streams(streams)) = self.listeners.get_mut(face) {
             let number = streams.open(peer);
@@ -72,7 +72,7 @@ impl Recording {
         }
     }
 
-    /// Something reaches a face. `is_secret`: it is a password.
+    /// Records bytes that reach an endpoint. `is_secret` is set if they are a password.
     pub(super) fn say(&mut self, at: Duration, face: usize, peer: SocketAddr, bytes: &[u8], is_secret: bool) {
         if self.events.len() >= EVENT_LIMIT {
             return;
@@ -87,14 +87,14 @@ impl Recording {
         }
     }
 
-    /// What somebody has just said holds a secret that no prompt had asked for.
+    /// Adds a secret that a client has just sent without being prompted for it.
     pub(super) fn know(&mut self, face: usize, peer: SocketAddr, secret: &str) {
         if let Some(Ear::Streams(streams)) = self.listeners.get_mut(face) {
             streams.know(peer, secret);
         }
     }
 
-    /// Something of a face goes out.
+    /// Records bytes that an endpoint sends.
     pub(super) fn hear(&mut self, at: Duration, output: &Output) {
         if self.events.len() >= EVENT_LIMIT {
             return;
@@ -141,7 +141,7 @@ impl Recording {
         }
     }
 
-    /// Returns what was said since the last call, with the turns that are still being said.
+    /// Returns the events since the last call, including the turns that are not finished.
     pub(super) fn take(&mut self) -> Vec<Event> {
         let (mut events, secrets) = self.take_with(Turns::flush);
         if !secrets.is_empty() {
@@ -155,7 +155,8 @@ impl Recording {
         events
     }
 
-    /// Returns what was said since the last call, and the secrets that were named in it. `end` ends the open turns.
+    /// Returns the events since the last call, and the secrets that appeared in them. `end` ends the open
+    /// turns.
     pub(super) fn take_with(&mut self, end: fn(&mut Turns) -> Vec<Event>) -> (Vec<Event>, Vec<Secret>) {
         let mut secrets = Vec::new();
         for face in 0..self.listeners.len() {

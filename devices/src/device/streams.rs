@@ -1,4 +1,4 @@
-//! What a device does about streams: who connects, who may come in, and what lies between a console and them at a serial line.
+//! The methods of a device that deal with streams: connections, logins and serial lines.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -11,9 +11,11 @@ use crate::fault::Op;
 use crate::interpreter::session::LINE;
 
 impl Device {
-    /// Somebody connects to a face that is a stream; over SSH as this user, whom [`admits`](Self::admits) let in. To a serial
-    /// line one can connect at a time, and another is hung up; the device knows nothing of it, and whoever goes leaves all as
-    /// it is.
+    /// Connects a client to a stream endpoint. Over SSH, `user` is the user that [`admits`](Self::admits) has
+    /// accepted.
+    ///
+    /// A serial line takes one client at a time and disconnects any other. Its console does not notice
+    /// clients coming or going, so the session stays as it is.
     pub fn connect(&mut self, now: Duration, face: usize, peer: SocketAddr, user: Option<&str>) {
         self.advance(now);
         self.contacts += 1;
@@ -37,14 +39,14 @@ impl Device {
         self.depart(now, face, stream.unwrap_or_default());
     }
 
-    /// Whether one may connect to a face with a single command in place of a shell.
+    /// Returns whether a client may connect to an endpoint with a single command instead of a shell.
     #[must_use]
     pub fn takes_commands(&self, face: usize) -> bool {
         self.faces.get(face).is_some_and(|face| face.takes_commands())
     }
 
-    /// Somebody connects to a face that [takes commands](Self::takes_commands) with this one. Returned is the exit status that
-    /// belongs behind the answer; `None`: the device hangs up without one.
+    /// Connects a client with a single command to an endpoint that [takes commands](Self::takes_commands).
+    /// Returns the exit status to send after the answer, or `None` if the device disconnects without one.
     pub fn run(
         &mut self,
         now: Duration,
@@ -69,8 +71,8 @@ impl Device {
         status
     }
 
-    /// Whoever is at a stream will say nothing more, but still listens: what is due is said, then the device hangs up. `false`: this
-    /// face knows no such thing, and nothing has happened.
+    /// Handles a client that has closed its sending side: the device sends what is due, and then disconnects.
+    /// Returns `false`, and does nothing, if the endpoint does not support this.
     pub fn finish(&mut self, now: Duration, face: usize, peer: SocketAddr) -> bool {
         self.advance(now);
         let replies = self.with_face(face, |face, _| face.finish(now, peer)).flatten();
@@ -79,28 +81,30 @@ impl Device {
         is_done
     }
 
-    /// Whether a user with this password may open a session; `None`: with no password yet. A device that asks who it is inside
-    /// the session lets everybody in.
+    /// Returns whether a user may open a session with this password, or with none. A device that prompts for
+    /// the login inside the session accepts every client.
     pub fn admits(&mut self, now: Duration, face: usize, user: &str, password: Option<&str>) -> bool {
         self.advance(now);
         self.contacts += 1;
         self.with_face(face, |face, context| face.admits(now, user, password, context)).unwrap_or(false)
     }
 
-    /// Whether a face that is a stream asks by itself who it is, so that the carrier need not.
+    /// Returns whether a stream endpoint prompts for the login itself, so that the transport need not
+    /// authenticate.
     #[must_use]
     pub fn asks_itself(&self, face: usize) -> bool {
         self.faces.get(face).is_some_and(|face| face.asks_itself())
     }
 
-    /// How the client at a serial line has set its end; `None`: as the device has.
+    /// Sets the settings of the client's end of a serial line. `None` means the same as the device's.
     pub fn set_client_line(&mut self, face: usize, line: Option<serial::Line>) {
         if let Some(wire) = self.wires.get_mut(face).and_then(Option::as_mut) {
             wire.client = line;
         }
     }
 
-    /// Bytes come at a serial line, from whoever is there or was; none: they go.
+    /// Handles bytes from the current or a former client of a serial line. No bytes mean that the client has
+    /// left.
     pub(super) fn handle_line(&mut self, now: Duration, face: usize, peer: SocketAddr, bytes: &[u8]) {
         let Some(wire) = self.wires.get_mut(face).and_then(Option::as_mut) else { return };
         let inward = wire.inward(peer, bytes);
@@ -113,7 +117,7 @@ impl Device {
         }
     }
 
-    /// What is due, as it goes to whom it goes.
+    /// Records the due output, and passes it through the serial line if the endpoint has one.
     pub(super) fn told(&mut self, due: Vec<(Duration, Output)>) -> Vec<Output> {
         let mut told = Vec::with_capacity(due.len());
         for (at, mut output) in due {

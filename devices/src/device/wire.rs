@@ -1,5 +1,5 @@
-//! The serial line between a console and whoever is at its other end: nobody, a program at a terminal, the client of a port
-//! server. The console knows nothing of them, and goes on when they go.
+//! The serial line between a console and its client, which is a program at a terminal or the client of a port
+//! server. The console does not know whether there is a client, and keeps running without one.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,36 +12,36 @@ use crate::protocol::console::ConsoleFace;
 use crate::spec::Carrier;
 use crate::spec::FaceSpec;
 
-/// What a port server says that it is.
+/// The signature that a port server reports.
 const SIGNATURE: &str = "fencelab";
 
-/// A serial line.
+/// A serial line, with the settings of both ends and the current client.
 #[derive(Debug)]
 pub(super) struct Wire {
     carrier: Carrier,
-    /// How the device has set its end.
+    /// The settings of the device's end.
     line: Line,
-    /// How the client has set the other, where it said so.
+    /// The settings of the client's end, if they are known.
     pub(super) client: Option<Line>,
-    /// Who is there.
+    /// The current client.
     attached: Option<SocketAddr>,
-    /// The server's end of that connection.
+    /// The port server's end of the connection to that client.
     server: Option<PortServer>,
 }
 
-/// What came of bytes from the client.
+/// The result of decoding bytes from the client.
 #[derive(Debug, Default)]
 pub(super) struct Inward {
-    /// What reaches the device.
+    /// The bytes that reach the device.
     pub(super) data: Vec<u8>,
-    /// What a port server says itself.
+    /// The port server's own answer.
     pub(super) reply: Vec<u8>,
-    /// The client has gone.
+    /// Whether the client has left.
     pub(super) has_gone: bool,
 }
 
 impl Wire {
-    /// The line of a face, if it has one.
+    /// Creates the serial line of an endpoint, if it has one.
     pub(super) fn of(face: &Arc<dyn FaceSpec>) -> Option<Self> {
         let face = face.of::<ConsoleFace>()?;
         let carrier = face.carrier;
@@ -49,7 +49,7 @@ impl Wire {
         carrier.is_line().then_some(Self { carrier, line, client: None, attached: None, server: None })
     }
 
-    /// Somebody comes; what is said to them. `None`: somebody is there already.
+    /// Attaches a client, and returns the bytes to send to it. Returns `None` if the line is in use.
     pub(super) fn attach(&mut self, peer: SocketAddr) -> Option<Vec<u8>> {
         if self.attached.is_some_and(|attached| attached != peer) {
             return None;
@@ -59,7 +59,7 @@ impl Wire {
         Some(self.server.as_mut().map(PortServer::open).unwrap_or_default())
     }
 
-    /// Bytes come; none: the client goes.
+    /// Decodes bytes from the client. No bytes mean that the client leaves.
     pub(super) fn inward(&mut self, peer: SocketAddr, bytes: &[u8]) -> Inward {
         let is_here = self.attached == Some(peer);
         if bytes.is_empty() {
@@ -75,7 +75,7 @@ impl Wire {
                 Inward { data: from.data, reply: from.reply, has_gone: false }
             }
             (_, Carrier::PortServer) => Inward::default(),
-            // Who wrote and went at once has still written.
+            // Bytes from a client that has already left still count.
             _ => Inward { data: bytes.to_vec(), ..Inward::default() },
         };
         if !self.is_understood() {
@@ -84,7 +84,7 @@ impl Wire {
         inward
     }
 
-    /// Bytes at another speed than they were sent at are others, and tell nothing.
+    /// Turns output into noise, which reports no state, if the settings of the two ends differ.
     pub(super) fn distort(&self, output: &mut Output) {
         if !self.is_understood() {
             output.bytes.iter_mut().for_each(garble);
@@ -92,7 +92,7 @@ impl Wire {
         }
     }
 
-    /// What the device says goes to whoever is there; where nobody is, it is lost.
+    /// Addresses output to the current client. Without a client, the output is lost.
     pub(super) fn outward(&mut self, mut output: Output) -> Option<Output> {
         output.to = self.attached?;
         if let Some(server) = &mut self.server {
@@ -107,7 +107,7 @@ impl Wire {
     }
 }
 
-/// What a receiver at the wrong speed makes of a byte is never ASCII here, so no noise can be a command.
+/// Turns a byte into noise. The result is never ASCII, so that noise cannot be a command.
 fn garble(byte: &mut u8) {
     *byte = !*byte | 0x80;
 }

@@ -1,5 +1,4 @@
-//! From an acknowledged order to the plant, with what rules and faults do to it on the way; and what faults make of the
-//! answers about it. The same for every protocol.
+//! Applies rules and faults to orders and to answers about power. This is the same for every protocol.
 
 use std::time::Duration;
 
@@ -9,24 +8,24 @@ use crate::fault::{FaultKind, Op};
 use crate::plant::{Cause, Command, Plant, Power};
 use crate::rule::Rule;
 
-/// What a rule says about the doing.
+/// The part of a rule that says whether and when an order is carried out.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Doing {
     done: bool,
     after: Option<Duration>,
-    /// The rule itself moves the plug, whatever is answered.
+    /// Whether the rule itself switches the plug, regardless of the answer.
     moves: bool,
 }
 
 impl Default for Doing {
-    /// As usual.
+    /// Carries out the order after the plug's usual delay.
     fn default() -> Self {
         Self { done: true, after: None, moves: false }
     }
 }
 
 impl Doing {
-    /// As the rule says, or as usual.
+    /// Takes the settings from the rule, or the defaults if there is none.
     pub(crate) fn of<M, F>(rule: Option<&Rule<M, F>>) -> Self {
         rule.map_or_else(Self::default, |rule| Self {
             done: rule.done,
@@ -35,7 +34,7 @@ impl Doing {
         })
     }
 
-    /// Whether a plug moves whatever is answered.
+    /// Returns whether a plug is switched regardless of the answer.
     pub(crate) fn moves(self) -> bool {
         self.moves
     }
@@ -89,7 +88,7 @@ pub(super) fn act(
         return;
     };
     let before = context.plant.power_at(&target, now);
-    // Whoever asked, asked for another plug: that this one moves is the device's own doing.
+    // The client asked for another plug, so the cause of this change is the fault and not the request.
     let cause = misled.map_or_else(|| Cause::Request(context.log.next_number()), Cause::Fault);
     context.plant.command_after(now, &target, command, delay, cause);
     if let Some((time, text)) = flap {
@@ -98,7 +97,7 @@ pub(super) fn act(
     effect.push(format!("{command} of {target} in {}", crate::duration::format(delay)));
 }
 
-/// The plug after this one; `None` if it is the only one.
+/// Returns the plug after this one, or `None` if it is the only one.
 fn next_plug(plant: &Plant, plug: &str) -> Option<String> {
     let plugs = plant.plugs();
     if plugs.len() < 2 {
@@ -108,6 +107,7 @@ fn next_plug(plant: &Plant, plug: &str) -> Option<String> {
     plugs.get(next).map(|plug| plug.name().to_owned())
 }
 
+/// Schedules the `flap` fault: after the ordered change the plug falls back, and later changes again.
 fn flap_back(
     now: Duration,
     plant: &mut Plant,
@@ -128,26 +128,26 @@ fn flap_back(
     plant.schedule_more(plug, &steps, &Cause::Fault(text));
 }
 
-/// What a fault makes of an answer about power.
+/// A false answer about power that a fault asks for.
 #[derive(Clone, Debug)]
 pub(crate) enum Lie {
     /// There is no such plug.
     Absent,
-    /// What was true at that instant.
+    /// The true state at this earlier time.
     Stale(Duration),
     /// A documented state.
     State(String),
-    /// Nothing that means on or off.
+    /// A state that means neither on nor off.
     Unknown,
     /// This number in place of a code.
     Number(i64),
-    /// Nothing at all.
+    /// An answer without content.
     Empty,
-    /// What is true of the next plug.
+    /// The true state of the next plug.
     Others,
 }
 
-/// The power of the plug after this one; of the only one, the opposite.
+/// Returns the power of the next plug. If there is only one plug, returns the opposite of its power.
 pub(crate) fn others_power(plant: &Plant, plug: usize) -> Option<Power> {
     let plugs = plant.plugs();
     let own = plugs.get(plug)?.power();

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-/// Where the partner did not say what was recorded.
+/// A request that deviated from the recording during a strict replay.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
 pub struct Divergence {
     /// When it came.
     pub at: Duration,
-    /// The line of the transcript that was expected; `None`: the record was at its end.
+    /// The line of the transcript that was expected, or `None` if the recording had ended.
     pub line: Option<usize>,
     /// What was expected.
     pub expected: String,

@@ -1,38 +1,38 @@
-//! The requests that reached a device: the ground truth for anybody's own test.
+//! The log of the requests that reached a device, which tests can inspect.
 
 use std::time::Duration;
 
 use serde::Serialize;
 
-/// One request and what became of it.
+/// A log entry: one request, its answer and its effect.
 #[derive(Clone, Debug, Serialize)]
 pub struct RequestLog {
-    /// Counted from 1; plant changes name it as their cause.
+    /// The number of the entry, from 1. A change of a plug names it as its cause.
     pub number: u64,
-    /// Which exchange it was, as faults count them (`exchange=N`).
+    /// The number of the exchange, as faults count them (`exchange=N`).
     pub exchange: u32,
-    /// When it reached the face.
+    /// When it reached the endpoint.
     pub at: Duration,
-    /// The face's index.
+    /// The index of the endpoint.
     pub face: usize,
-    /// The session's id; 0 = outside any.
+    /// The id of the session, or 0 outside any session.
     pub session: u32,
-    /// What was asked, by its name.
+    /// The name of the request.
     pub request: String,
-    /// What was answered: completion code and data, or `nothing`.
+    /// The answer, such as a completion code and data, or `nothing`.
     pub answer: String,
-    /// What it moves, and which rule or fault had a hand in it.
+    /// The plug that it switched, and the rules and faults that acted on it.
     pub effect: Option<String>,
 }
 
 impl RequestLog {
     /// The answer after which a console hangs up.
     pub const GOODBYE: &str = "goodbye";
-    /// The answer to what is no command.
+    /// The answer to an unknown command.
     pub const UNKNOWN: &str = "no such command";
 }
 
-/// The newest requests.
+/// A bounded history of the newest requests.
 #[derive(Debug)]
 pub(crate) struct Log {
     entries: Vec<RequestLog>,
@@ -41,7 +41,7 @@ pub(crate) struct Log {
 }
 
 impl Default for Log {
-    /// 256 requests: ten thousand devices in one process have to fit.
+    /// Keeps 256 requests, so that ten thousand devices fit into one process.
     fn default() -> Self {
         Self { entries: Vec::new(), limit: 256, next: 1 }
     }
@@ -57,7 +57,7 @@ impl Log {
         self.limit = limit.max(1);
     }
 
-    /// The number that the next entry gets.
+    /// Returns the number that the next entry gets.
     pub(crate) fn next_number(&self) -> u64 {
         self.next
     }
@@ -70,7 +70,7 @@ impl Log {
         tracing::trace!(request = name(), session = entry.session, effect = entry.effect);
         entry.number = self.next;
         self.next += 1;
-        // Half as much again is kept before the surplus goes, so that dropping it is rare.
+        // The log grows to one and a half times its limit before it is trimmed, so that trimming is rare.
         if self.entries.len() >= self.limit.saturating_add(self.limit / 2).saturating_add(1) {
             let surplus = self.entries.len().saturating_sub(self.limit.saturating_sub(1));
             self.entries.drain(..surplus.min(self.entries.len()));

@@ -1,4 +1,4 @@
-//! The rules of `device.toml` at work: when they hold, whatever the protocol.
+//! Decides when the rules of `device.toml` apply, for all protocols.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -7,26 +7,29 @@ use crate::fault::Op;
 use crate::plant::{Command, Plant, Power};
 use crate::rule::{Event, Rule};
 
-/// How often each rule has held, and when what they wait for last happened.
+/// The run-time state of an endpoint's rules: how often each has matched, and when the events that they wait
+/// for happened.
 #[derive(Debug, Default)]
 pub(crate) struct Rules {
-    /// By rule and plug; `None`: about no plug.
+    /// The counts by rule and plug. The plug is `None` for requests about no plug.
     counts: HashMap<(usize, Option<usize>), Count>,
-    /// When a plug was last told so.
+    /// When each kind of order was last acknowledged for each plug.
     told: HashMap<(Event, usize), Duration>,
     reset: Option<Duration>,
 }
 
+/// The number of times that a rule has matched since an event.
 #[derive(Clone, Copy, Debug, Default)]
 struct Count {
     met: u32,
-    /// The event that the count began with.
+    /// The time of the event at which the count began.
     since: Option<Duration>,
 }
 
 impl Rules {
-    /// The first rule that holds for what is asked about a plug (by index; `None`: about the whole device). It counts those
-    /// that it asks. `matches` says whether a rule is about it at all.
+    /// Returns the first rule that applies to a request about a plug, or about the whole device if the plug
+    /// is `None`. `matches` checks the protocol's own conditions. The counts of the rules that are tried are
+    /// updated.
     pub(crate) fn find<'a, M, F>(
         &mut self,
         now: Duration,
@@ -79,7 +82,7 @@ impl Rules {
             && on.every.is_none_or(|every| count.met.is_multiple_of(every))
     }
 
-    /// When an event last happened to the plug, or to any.
+    /// Returns when an event last happened to the plug, or to any plug.
     fn last(&self, event: Event, plug: Option<usize>, plant: &Plant) -> Option<Duration> {
         let of_power = |power: Power| match plug {
             Some(plug) => plant.plugs().get(plug)?.last(power),
@@ -97,7 +100,7 @@ impl Rules {
         }
     }
 
-    /// An order for a plug was acknowledged.
+    /// Notes that an order for a plug was acknowledged.
     pub(crate) fn acknowledged(&mut self, now: Duration, op: Op, plug: usize) {
         let Op::Command(command) = op else { return };
         let event = match command {
@@ -115,7 +118,7 @@ impl Rules {
         self.reset.is_some_and(|back_at| now < back_at)
     }
 
-    /// The controller restarted and is back at `at`.
+    /// Notes that the controller restarts and is back at `at`.
     pub(crate) fn reset(&mut self, at: Duration) {
         self.reset = Some(at);
     }

@@ -1,4 +1,4 @@
-//! The listener on an endpoint's wire.
+//! Describes how the traffic of an endpoint is recorded.
 
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::Scan;
@@ -6,24 +6,24 @@ use fencelab_wire::tap::Tap;
 
 use crate::credentials::Credentials;
 
-/// Who listens on an endpoint's wire.
+/// The decoder with which the traffic of an endpoint is recorded.
 #[derive(Debug)]
 pub enum Listener {
-    /// To datagrams.
+    /// A decoder of datagrams.
     Datagrams(Box<dyn Tap>),
-    /// To streams; `telnet`: the bytes of telnet itself are among them.
+    /// The settings for recording streams.
     Streams {
-        /// Whether telnet's own bytes are on the wire.
+        /// Whether the streams contain telnet negotiation.
         telnet: bool,
         /// Whether the streams may carry HTTP.
         http: bool,
-        /// What is never written down.
+        /// Masks the secrets.
         redactor: Redactor,
     },
 }
 
 impl Listener {
-    /// To streams, on which the lab's password is never written down.
+    /// Returns a listener to streams that masks the lab's password.
     #[must_use]
     pub fn of_streams(telnet: bool, credentials: &Credentials) -> Self {
         let scan = Scan::new().with("password", &credentials.password);

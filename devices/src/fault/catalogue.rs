@@ -1,17 +1,18 @@
-//! All kinds of fault with what they take, so that a strategy can draw them and a manual can list them.
+//! The list of all fault kinds and their arguments, from which searches draw faults and the manual is
+//! checked.
 
 use std::time::Duration;
 
 use crate::fault::{Edge, FaultKind, FaultSupport, Phase};
 
-/// One kind of fault.
+/// The catalogue entry of one kind of fault.
 #[derive(Debug)]
 pub struct Entry {
     /// The word in expressions.
     pub name: &'static str,
     /// What it acts on.
     pub group: Group,
-    /// What stands in the brackets.
+    /// The argument in the brackets.
     pub argument: Argument,
     /// One sentence, with units.
     pub what: &'static str,
@@ -19,7 +20,7 @@ pub struct Entry {
     is_supported: fn(&FaultSupport) -> bool,
 }
 
-/// What a fault acts on, hence which scopes mean something.
+/// The part of a device that a fault acts on, which decides the scopes that it can have.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Group {
     /// Datagrams of one or both directions.
@@ -43,7 +44,8 @@ pub enum ErrorNames {
     WithBody,
 }
 
-/// What stands in the brackets, with the range worth drawing from (any other value is accepted too).
+/// The type of a fault's argument, with the range that searches draw from. Values outside the range are
+/// accepted, too.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Argument {
     /// Nothing.
@@ -62,14 +64,14 @@ pub enum Argument {
         /// The most worth drawing: what an IPMI answer has.
         max: u16,
     },
-    /// A number that stands for one of several ways.
+    /// A number that selects one of several variants.
     Number {
         /// The least.
         min: u16,
         /// The most.
         max: u16,
     },
-    /// Any number; each of these shows something of its own.
+    /// Any number. Each of the listed ones tests a different case.
     Value(&'static [i64]),
     /// One of these words; each protocol has its own ([`Entry::words`]).
     OneOf(ErrorNames),
@@ -90,7 +92,7 @@ const fn entry_of(name: &'static str, group: Group, argument: Argument, what: &'
     Entry { name, group, argument, what, is_supported: |_| true }
 }
 
-/// A kind for some protocols only.
+/// Creates the entry of a kind that applies only to some protocols.
 const fn entry_for(
     is_supported: fn(&FaultSupport) -> bool,
     name: &'static str,
@@ -107,10 +109,10 @@ const fn time(min_ms: u64, max_ms: u64) -> Argument {
 
 const BYTES: Argument = Argument::Bytes { min: 1, max: 63 };
 
-/// Bytes of an answer's content that are left: a status of IPMI has three or four.
+/// The number of bytes that remain of an answer's content. An IPMI status has three or four.
 const LEFT: Argument = Argument::Bytes { min: 0, max: 5 };
 
-/// Bytes and bindings more than there should be; with many more the answer does not fit into a datagram.
+/// The number of extra bytes and bindings. With many more, the answer would not fit into a datagram.
 const MORE: Argument = Argument::Bytes { min: 1, max: 32 };
 
 /// Numbers that a device may show in place of a documented code: small codes, the limits of 8, 16 and 32 bits, and, for
@@ -137,7 +139,7 @@ const ODD_NUMBERS: [i64; 19] = [
     4_294_967_297,
 ];
 
-/// As many ways of malformed BER as the wire knows.
+/// The number of kinds of malformed BER that the codec can produce.
 const MALFORMED: u16 = 16;
 
 /// Every kind of fault.
@@ -298,14 +300,15 @@ pub const CATALOGUE: &[Entry] = &[
     ),
 ];
 
-/// The entry of a kind. Every kind has one (a test sees to it); the first is only there to spare a panic.
+/// Returns the entry of a kind. A test checks that every kind has one, so the fallback to the first entry
+/// only avoids a panic.
 pub(super) fn entry(kind: &FaultKind) -> &'static Entry {
     const FALLBACK: Entry = entry_of("", Group::Network, Argument::None, "");
     CATALOGUE.iter().find(|entry| entry.name == kind.name()).unwrap_or(const { &FALLBACK })
 }
 
 impl Entry {
-    /// How the fault is written: `drop`, `delay(DURATION)`.
+    /// Returns the syntax of the fault, such as `drop` or `delay(DURATION)`.
     #[must_use]
     pub fn usage(&self) -> String {
         let argument = match self.argument {
@@ -335,8 +338,9 @@ impl Entry {
         (self.is_supported)(protocol)
     }
 
-    /// The fault with the given argument; those that it does not take are ignored. A count of bytes that is negative or too
-    /// large becomes the nearest one. `word` is the name of a state or of an [`Edge`], or one of [`words`](Self::words), as is wanted.
+    /// Builds the fault from the arguments that it takes, and ignores the others. A byte count is clamped to
+    /// its range. `word` is the name of a state or of an [`Edge`], or one of [`words`](Self::words),
+    /// depending on the kind.
     #[must_use]
     pub fn with(&self, number: i64, time: Duration, word: &str, phase: Phase) -> FaultKind {
         let bytes = u16::try_from(number.max(0)).unwrap_or(u16::MAX);

@@ -1,19 +1,20 @@
-//! The faults that a device has now, each with what it has met so far.
+//! Matches the faults of a device to requests, and counts the matches.
 
 use std::time::Duration;
 
 use crate::fault::{Direction, Fault, FaultKind, Group, Op};
 
-/// The faults of a device.
+/// The current faults of a device, with their counts.
 #[derive(Debug, Default)]
 pub(crate) struct Engine {
     active: Vec<Active>,
-    /// Requests that came since the faults are there.
+    /// The number of requests since the faults were set.
     requests: u32,
-    /// The one that everything belongs to now.
+    /// The number of the request that is being handled.
     exchange: u32,
 }
 
+/// A fault that is set, with the number and the start time of its matches.
 #[derive(Debug)]
 struct Active {
     fault: Fault,
@@ -23,10 +24,11 @@ struct Active {
 }
 
 impl Active {
-    /// Whether the fault acts on this; counts it if the rest of the scope holds.
+    /// Returns whether the fault acts on this request. Counts a match if the direction, kind and exchange
+    /// fit.
     fn acts(&mut self, now: Duration, direction: Option<Direction>, op: Op, exchange: u32) -> bool {
         let scope = &self.fault.scope;
-        // Faults of power commands mean any of them when told nothing else.
+        // A fault of power commands applies to all of them unless its scope names one.
         let control = self.fault.kind.entry().group == Group::Control && scope.on.is_none();
         if control && !Op::Control.covers(op) {
             return false;
@@ -52,18 +54,19 @@ impl Engine {
         Self { active, requests: 0, exchange: 0 }
     }
 
-    /// A request came: all that is asked about from now on belongs to it.
+    /// Starts a new request, to which all following queries refer.
     pub(crate) fn begin_exchange(&mut self) {
         self.requests = self.requests.saturating_add(1);
         self.exchange = self.requests;
     }
 
-    /// The number of the request that everything belongs to now, from 1; 0: it came before the faults.
+    /// Returns the number of the current request, from 1. It is 0 for a request that came before the faults
+    /// were set.
     pub(crate) fn exchange(&self) -> u32 {
         self.exchange
     }
 
-    /// All that is asked about from now on belongs to this request.
+    /// Makes the following queries refer to an earlier request, whose delivery was delayed.
     pub(crate) fn resume_exchange(&mut self, exchange: u32) {
         self.exchange = exchange;
     }
@@ -98,7 +101,8 @@ impl Engine {
         }
     }
 
-    /// The faults that `choose` takes an interest in and that act on this, in the order they were given.
+    /// Returns the faults that `choose` selects and that act on this request, in the order in which they were
+    /// set.
     pub(crate) fn acting<T>(
         &mut self,
         now: Duration,

@@ -1,4 +1,4 @@
-//! Reading fault expressions.
+//! The parser of fault expressions.
 
 use crate::duration;
 use crate::error::suggest;
@@ -7,17 +7,17 @@ use crate::fault::{Argument, CATALOGUE, Direction, Edge, Entry, Fault, FaultKind
 /// More faults than this in one expression are a mistake.
 const FAULT_LIMIT: usize = 64;
 
-/// What is wrong with a fault expression.
+/// An error in a fault expression.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("fault expression, character {at}: {what}")]
 pub struct FaultError {
-    /// From 1.
+    /// The position of the character, from 1.
     pub at: usize,
-    /// What is wrong and how to mend it.
+    /// What is wrong and how to fix it.
     pub what: String,
 }
 
-/// A part of the expression, with its place in it.
+/// A part of the expression, with its position.
 #[derive(Clone, Copy)]
 struct Part<'a> {
     text: &'a str,

@@ -18,17 +18,18 @@ use crate::spec::raw::{self, Text};
 use crate::spec::text::{OneOrMany, WordOrNumber};
 use crate::spec::{PlantSpec, State};
 
-/// A rule as it is written.
+/// A rule as it is written in `device.toml`.
 pub(crate) type WrittenRule = Spanned<raw::rule::Rule<On, Answer>>;
 
 on_table! {
-    /// What a rule is about.
+    /// The `on` table of a rule: the requests that it matches.
     On {
         request: Option<Text>,
         plug: Option<Spanned<OneOrMany<WordOrNumber>>>,
     }
 }
 
+/// The `answer` table of a rule.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Answer {
@@ -37,10 +38,10 @@ pub(crate) struct Answer {
     delay: Option<Text>,
 }
 
-/// The request and the plugs that a rule is about. Nothing means all.
+/// The kind of request and the plugs that a rule matches. An empty part matches everything.
 pub(super) type Asked = (Option<Op>, Vec<usize>);
 
-/// How a device answers.
+/// The checked states and rules of an endpoint.
 #[derive(Debug)]
 pub(crate) struct Behaviour {
     pub(super) faults: &'static FaultSupport,
@@ -77,6 +78,7 @@ impl Behaviour {
     }
 }
 
+/// The parser of the protocol-specific keys in the rules of these endpoints.
 struct Dialect<'a>(&'a PlantSpec);
 
 impl rule::Dialect for Dialect<'_> {

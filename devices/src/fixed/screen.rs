@@ -1,9 +1,10 @@
-//! A screen for a protocol with a fixed set of requests.
+//! Classifies the requests of a protocol with a fixed set of requests, for the guard.
 
 use super::REQUEST_MAX;
 use crate::screen::{Intent, Screen, Screened};
 
-/// Returns the size, the name and the intent of the first request in some bytes, or `None` if it is not complete.
+/// A function that returns the size, name and intent of the first request in some bytes, or `None` if it is
+/// incomplete.
 pub(crate) trait First:
     FnMut(&[u8]) -> Option<(usize, String, Intent)> + Clone + Send + 'static
 {
@@ -15,6 +16,7 @@ pub(crate) fn of(first: impl First) -> Box<dyn Screen> {
     Box::new(Requests { first, input: Vec::new() })
 }
 
+/// A classifier that buffers a stream and cuts it into requests.
 #[derive(Clone)]
 struct Requests<F> {
     first: F,

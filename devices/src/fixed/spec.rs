@@ -60,6 +60,7 @@ impl<T: Fixed> Written for T {
     }
 }
 
+/// The description of such an endpoint, with its checked rules.
 #[derive(Debug)]
 struct Checked<T> {
     table: Arc<T>,

@@ -1,4 +1,4 @@
-//! What a device does about the requests that arrive together, with all that rules and faults make of them.
+//! Handles the requests that arrive together on one connection, applying rules and faults.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::rule::{Answer, Reset};
 /// The pause inside an answer that arrives in pieces. A client on a busy machine must not find both pieces at once.
 const PAUSE: Duration = Duration::from_millis(480);
 
-/// Why a request is refused. Each protocol has its own codes for these.
+/// The reason why a request is refused. Each protocol has its own codes for these.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Refusal {
     Denied,
@@ -42,7 +42,7 @@ impl Refusal {
     }
 }
 
-/// The device while it answers.
+/// The device's state while it answers the requests that arrived together.
 pub(crate) struct Turn<'t, 'c> {
     /// The connection ends after the answers.
     pub(crate) hangs_up: bool,
@@ -57,7 +57,7 @@ pub(crate) struct Turn<'t, 'c> {
     current: Current,
 }
 
-/// What is known about the request that is being answered.
+/// The state of the request that is being answered.
 #[derive(Default)]
 struct Current {
     op: Option<Op>,
@@ -96,7 +96,8 @@ impl<'t, 'c> Turn<'t, 'c> {
         bytes
     }
 
-    /// Makes the answer to an order wait for the usual time of that order, and count as the device's word that it is done.
+    /// Delays the answer to an order by the usual time of that order, and makes it count as a report that the
+    /// order is done.
     pub(crate) fn confirm(&mut self, plug: usize, command: Command) {
         let timing = self.plant().timing();
         let restart = if command == Command::Cycle { timing.cycle + timing.on } else { Duration::ZERO };

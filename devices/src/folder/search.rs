@@ -7,12 +7,14 @@ use std::path::{Path, PathBuf};
 use crate::error::{Error, nearest};
 use crate::folder::{Archive, Folder, Place};
 
-/// Devices from several places. Where two places have a device of the same id, or the same file, the first one wins.
+/// A collection of device folders from several sources. If two sources have the same device id or file, the
+/// first wins.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Corpus {
     places: Vec<Root>,
 }
 
+/// One source of device folders: a directory or an embedded archive.
 #[derive(Clone, Debug, PartialEq)]
 enum Root {
     Directory(PathBuf),
@@ -29,7 +31,7 @@ impl Corpus {
     /// Adds the devices of a ZIP archive.
     ///
     /// # Errors
-    /// It is no ZIP archive.
+    /// The bytes are not a ZIP archive.
     pub fn and_archive(self, bytes: &'static [u8]) -> io::Result<Self> {
         Ok(self.and(Root::Archive(Archive::new(bytes)?)))
     }
@@ -39,7 +41,7 @@ impl Corpus {
         self
     }
 
-    /// All device folders, sorted by id.
+    /// Returns all device folders, sorted by id.
     ///
     /// # Errors
     /// A directory cannot be read.
@@ -54,10 +56,10 @@ impl Corpus {
         Ok(found.into_values().collect())
     }
 
-    /// The folder that [`find`](Self::find) loads.
+    /// Returns the folder that [`find`](Self::find) loads.
     ///
     /// # Errors
-    /// There is no such device; the error names those that were perhaps meant.
+    /// There is no such device. The error suggests similar ids.
     pub fn folder(&self, name: &str) -> Result<Folder, Error> {
         let as_path = Path::new(name);
         if as_path.join("device.toml").is_file() {
@@ -85,7 +87,8 @@ impl Corpus {
         }
     }
 
-    /// Reads a file that lies beside the vendors' folders, with the path for messages about it. `None`: there is none.
+    /// Reads a file that is next to the vendor folders. Returns its path, for messages, and its content, or
+    /// `None` if there is no such file.
     ///
     /// # Errors
     /// It cannot be read.
@@ -139,8 +142,8 @@ fn in_archive(path: PathBuf, archive: &Archive) -> Folder {
     Folder { id, path, place: Place::Archive(archive.clone()), by_path: false, corpus: None }
 }
 
-/// The devices that were perhaps meant by a name that none has: those with the word in their ids, else those whose vendor, model
-/// or id is nearly the word.
+/// Suggests devices for an unknown name: those whose id contains it, or else those with a similar vendor,
+/// model or id.
 fn meant(word: &str, ids: &[&str]) -> Option<String> {
     let parts = |id: &&str| -> Vec<String> { id.split('/').chain([*id]).map(str::to_owned).collect() };
     let mut close: Vec<&str> =

@@ -1,4 +1,5 @@
-//! The console of a device, as described: how it is reached, who may log in, modes with their commands, and texts over the plugs.
+//! The checked description of a console: its line settings, its login, its modes with their commands, and its
+//! texts.
 
 pub(crate) mod text;
 
@@ -16,50 +17,50 @@ use crate::spec::{Carrier, Labels, PlantSpec};
 
 pub(crate) use text::{Column, PlugView, Tells, Text, Texts, View};
 
-/// A console. One for all the ways in which it is reached.
+/// The description of a console, shared by all carriers over which it is reached.
 #[derive(Clone, Debug)]
 pub struct Console {
-    /// Whether the telnet options are negotiated; without, bytes are as they come.
+    /// Whether telnet options are negotiated. If not, bytes pass unchanged.
     pub negotiates: bool,
     /// What the device ends its lines with.
     pub eol: String,
     /// What ends a line of the user.
     pub enter: Enter,
-    /// Whether what is typed is said back.
+    /// Whether input is echoed.
     pub echo: bool,
-    /// Lines are broken there.
+    /// The column at which lines wrap.
     pub columns: Option<u16>,
-    /// So many characters a second.
+    /// The output speed, in characters per second.
     pub pace: Option<u32>,
-    /// How its serial line is set.
+    /// The settings of its serial line.
     pub line: Line,
-    /// Said before anything else.
+    /// The text that is sent when a client connects.
     pub greeting: Option<Text>,
-    /// Said after the login.
+    /// The text that is sent after the login.
     pub welcome: Option<Text>,
-    /// How people log in; `None`: nobody is asked.
+    /// The login, or `None` if there is none.
     pub login: Option<Login>,
-    /// Sessions at a time.
+    /// The limits of its sessions.
     pub sessions: Sessions,
-    /// How a plug's power is written.
+    /// The words for the power of a plug.
     pub words: Words,
-    /// What else may be written of each plug.
+    /// The further columns that texts can show for each plug.
     pub columns_of: Vec<(String, Column)>,
     /// The names that plugs were given in place of those of the folder, by index. The lab verifies them on the real device.
     pub given_names: BTreeMap<usize, String>,
     /// Errors, in the device's words.
     pub errors: Vec<(String, Text)>,
-    /// Modes; the first one is where a login leads.
+    /// The modes. A login leads to the first one.
     pub modes: Vec<Mode>,
     /// Documented states.
     pub states: Vec<Look>,
-    /// Behaviour; the first rule that holds wins.
+    /// The rules. The first one that matches applies.
     pub rules: Vec<Rule>,
     /// The compiled templates.
     pub texts: Texts,
 }
 
-/// What ends a line of the user.
+/// The bytes that end a line of input.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Enter {
     /// CR, LF, CR LF and CR NUL, each once.
@@ -72,74 +73,74 @@ pub enum Enter {
     Each,
 }
 
-/// How people log in.
+/// The prompts, texts and limits of a console's login.
 #[derive(Clone, Debug)]
 pub struct Login {
-    /// Asks for the user; `None`: only the password is asked for.
+    /// The prompt for the user, or `None` if only the password is requested.
     pub user: Option<Text>,
-    /// Asks for the password.
+    /// The prompt for the password.
     pub password: Option<Text>,
-    /// After a wrong one.
+    /// The text after a wrong login.
     pub refused: Text,
-    /// After the last wrong one, and to everybody during the lock-out.
+    /// The text after the last wrong login, and for every login during the lockout.
     pub locked: Text,
-    /// So many wrong ones, and the session ends.
+    /// The number of wrong logins that ends the session.
     pub tries: u32,
-    /// So long nobody is let in then.
+    /// How long all logins are refused after that.
     pub lockout: Duration,
-    /// Said for each character of the password.
+    /// The echo of each character of the password.
     pub mask: String,
-    /// From the password to the answer.
+    /// The delay from the password to the answer.
     pub delay: Duration,
-    /// SSH lets anybody in, and the device asks.
+    /// Whether SSH accepts any client, and the device prompts for the login itself.
     pub asks_over_ssh: bool,
-    /// Who may; `lab` stands for the lab's own user.
+    /// The users who may log in. `lab` stands for the lab's own user.
     pub users: Vec<String>,
 }
 
-/// Sessions at a time.
+/// The limits on the number and the idle time of a console's sessions.
 #[derive(Clone, Debug)]
 pub struct Sessions {
-    /// The limit.
+    /// The maximum number of sessions at a time.
     pub limit: usize,
-    /// Whether who has not logged in yet counts, too.
+    /// Whether clients that have not logged in count, too.
     pub counts_half_open: bool,
-    /// Said to one too many.
+    /// The text for a client beyond the limit.
     pub busy: Option<Text>,
-    /// A session in which nothing is typed ends after so long.
+    /// The time without input after which a session ends.
     pub idle: Option<Duration>,
-    /// Said then.
+    /// The text that is sent when an idle session ends.
     pub idle_text: Option<Text>,
 }
 
-/// Long texts are shown in pages.
+/// The settings with which a console shows long texts in pages.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Pager {
-    /// So many lines, then the prompt.
+    /// The number of lines on a page.
     pub lines: usize,
-    /// Asks to go on.
+    /// The prompt at the end of a page.
     pub prompt: String,
-    /// This key ends the text; any other goes on.
+    /// The key that ends the text. Any other key shows the next page.
     pub quit: Option<u8>,
-    /// Said after the key: what wipes the prompt.
+    /// The text that erases the prompt after a key.
     pub erase: String,
 }
 
-/// How a plug's power is written.
+/// The words with which a console shows the power of a plug.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Words {
     /// It is on.
     pub on: String,
     /// It is off.
     pub off: String,
-    /// It is off and was told to be on.
+    /// It is off, and an order to switch on is pending.
     pub turning_on: Option<String>,
-    /// It is on and was told to be off.
+    /// It is on, and an order to switch off is pending.
     pub turning_off: Option<String>,
 }
 
 impl Words {
-    /// The word for a plug.
+    /// Returns the word for a plug in this state.
     #[must_use]
     pub fn of(&self, power: Power, is_turning: bool) -> &str {
         let turning = match power {
@@ -153,7 +154,7 @@ impl Words {
         }
     }
 
-    /// What a word means.
+    /// Returns the power that a word stands for.
     #[must_use]
     pub fn meaning(&self, word: &str) -> Option<Power> {
         if word == self.on {
@@ -166,24 +167,24 @@ impl Words {
     }
 }
 
-/// A mode: a prompt, and what may be typed there.
+/// A mode of a console: a prompt, and the commands that are accepted at it.
 #[derive(Clone, Debug)]
 pub struct Mode {
-    /// Unique.
+    /// Its name, which is unique in the console.
     pub name: String,
-    /// Said whenever something may be typed.
+    /// The text that is sent whenever the device waits for input.
     pub prompt: Text,
-    /// Said on the way in.
+    /// The text that is sent on entering the mode.
     pub text: Option<Text>,
-    /// What is typed.
+    /// Whether it reads lines or single keys.
     pub input: Input,
     /// What an empty line does.
     pub empty: Empty,
-    /// Said to what is no command.
+    /// The answer to an unknown command.
     pub unknown: Text,
-    /// How long texts are shown.
+    /// The pager for long texts.
     pub pager: Option<Pager>,
-    /// The first that matches wins.
+    /// The commands. The first one that matches is used.
     pub commands: Vec<Command>,
 }
 
@@ -202,7 +203,7 @@ impl Mode {
     }
 }
 
-/// What is typed in a mode.
+/// The unit of input in a mode.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Input {
     /// Lines.
@@ -211,43 +212,43 @@ pub enum Input {
     Key,
 }
 
-/// What an empty line does.
+/// The reaction of a mode to an empty line.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Empty {
-    /// The prompt is said again.
+    /// The prompt is repeated.
     Prompt,
-    /// The text of the mode, too.
+    /// The text of the mode and the prompt are repeated.
     Text,
     /// It is a command like any other.
     Command,
 }
 
-/// What may be typed.
+/// A command of a console: the input that triggers it, its answer and its effect.
 #[derive(Clone, Debug)]
 pub struct Command {
-    /// What rules call it.
+    /// Its name in rules.
     pub name: String,
-    /// What is typed.
+    /// The input that triggers it.
     pub on: Trigger,
-    /// What is said.
+    /// The answer.
     pub say: Option<Text>,
-    /// What the plug is told.
+    /// The order that it gives to the plug.
     pub orders: Option<Order>,
-    /// Every plug is told.
+    /// Whether the order is for every plug.
     pub all: bool,
     /// Whether it never changes power on the real device, if the description says so.
     pub harmless: Option<bool>,
-    /// Where it leads.
+    /// The index of the mode that it leads to.
     pub go: Option<usize>,
-    /// Said when there is no such plug.
+    /// The answer if there is no such plug.
     pub absent: Text,
     /// Whether it is a login, with the captures `user` and `password`.
     pub login: bool,
-    /// Said when the login is wrong.
+    /// The answer to a wrong login.
     pub refused: Option<Text>,
     /// Whether the session ends after it.
     pub ends: bool,
-    /// From the line to the answer.
+    /// The delay from the line to the answer.
     pub delay: Duration,
     /// Document and section, or transcript.
     pub source: Option<String>,
@@ -255,16 +256,16 @@ pub struct Command {
     pub offset: usize,
 }
 
-/// What is typed for a command.
+/// The input that triggers a command.
 #[derive(Clone, Debug)]
 pub enum Trigger {
-    /// A whole line, or in a mode of keys one key.
+    /// A whole line, or one key in a mode that reads keys.
     Line(Regex),
-    /// This control character, wherever the line is.
+    /// This control character, at any point in a line.
     Key(u8),
 }
 
-/// What a state looks like.
+/// The appearance of a documented state at a console.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Appearance {
     /// The word for the plug.
@@ -277,32 +278,32 @@ pub(crate) type Look = crate::rule::Look<Appearance>;
 /// A rule of a console's behaviour.
 pub(crate) type Rule = crate::rule::Rule<Asked, Fields>;
 
-/// What a rule is about. Absent parts do not restrict.
+/// The commands and plugs that a console's rule matches. Parts that are left out match everything.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Asked {
     /// This command.
     pub command: Option<String>,
-    /// One of these plugs, by index (none: any).
+    /// The indexes of the plugs. An empty list matches all.
     pub plugs: Vec<usize>,
 }
 
-/// The parts of an answer that a rule changes.
+/// The parts of a console's answer that a rule changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fields {
-    /// This is said.
+    /// The text that replaces the answer.
     pub text: Option<Text>,
-    /// This error, and nothing is done.
+    /// The error that replaces the answer. The command is then not carried out.
     pub error: Option<String>,
 }
 
 impl Console {
-    /// The mode at this index; there is always one.
+    /// Returns the mode at this index. A console has at least one mode.
     #[must_use]
     pub fn mode(&self, index: usize) -> Option<&Mode> {
         self.modes.get(index).or_else(|| self.modes.first())
     }
 
-    /// Returns what a command is about.
+    /// Returns the kind of request that a command is.
     pub(crate) fn op_of(&self, command: &Command) -> Op {
         let leads_to = command.go.and_then(|mode| self.mode(mode)).and_then(|mode| mode.text.as_ref());
         match command.orders {
@@ -313,7 +314,7 @@ impl Console {
         }
     }
 
-    /// Returns the plug that is called so: by its name, or by what a column says of it alone.
+    /// Finds a plug by its name, or by the text of a column if only one plug has that text.
     pub(crate) fn index_of<'a>(
         &self,
         name: &str,
@@ -374,14 +375,14 @@ impl Console {
         console
     }
 
-    /// An error in the device's words.
+    /// Returns the device's own text for an error.
     #[must_use]
     pub fn error(&self, name: &str) -> Option<&Text> {
         self.errors.iter().find(|(known, _)| known == name).map(|(_, text)| text)
     }
 
-    /// The texts by which people call the plugs: of the first column that has one for each, no two of them the same, and none of
-    /// them another plug's own name.
+    /// Returns the display names of the plugs. They come from the first column in which every plug has a
+    /// distinct text that is not the name of another plug.
     pub(crate) fn called(&self, plugs: &[(String, Power)]) -> BTreeMap<String, String> {
         let of = |column: &Column| -> BTreeMap<String, String> {
             let texts = plugs.iter().enumerate();
@@ -395,7 +396,7 @@ impl Console {
         self.columns_of.iter().map(|(_, column)| of(column)).find(tells_apart).unwrap_or_default()
     }
 
-    /// How long it may behave unusually by itself after trouble has ended.
+    /// Returns how long the console may still behave unusually after the faults have ended.
     pub(crate) fn convalescence(&self) -> Duration {
         let lockout = self.login.as_ref().map_or(Duration::ZERO, |login| login.lockout);
         lockout.max(longest_window(&self.rules))

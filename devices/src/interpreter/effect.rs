@@ -6,7 +6,7 @@ use crate::plant::Command as Order;
 /// A command that shows power counts as a query without `harmless = true`, unless its name or pattern contains one of these.
 const SWITCHING_WORDS: [&str; 9] = ["on", "off", "boot", "cycle", "set", "start", "stop", "shut", "toggle"];
 
-/// What a command can do to power.
+/// The effect that a console command can have on power.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Effect {
     /// It switches.

@@ -1,4 +1,4 @@
-//! `[face.console]`, checked.
+//! Checks the table `[face.console]`, and builds the description of the console.
 
 mod commands;
 mod rules;
@@ -23,7 +23,7 @@ use crate::spec::place::Place;
 use crate::spec::raw::Text as Written;
 use crate::spec::text::{OneOrMany, WordOrNumber};
 
-/// What stands for an error where the device's own words are not known.
+/// The default texts of errors, for devices whose own texts are not known.
 const ERRORS: [(&str, &str); 4] = [
     ("denied", "Permission denied\n"),
     ("busy", "Device busy, try again later\n"),
@@ -31,7 +31,7 @@ const ERRORS: [(&str, &str); 4] = [
     ("no-such-plug", "No such outlet\n"),
 ];
 
-/// The ways in which the console is reached, each with its port.
+/// Returns the carriers over which the console is reached, each with its port.
 pub(crate) fn carriers(raw: &raw::Console, place: &Place<'_>) -> Result<Vec<(Carrier, u16)>, Error> {
     let words = Carrier::ALL.map(|carrier| (carrier.name(), carrier));
     let mut carriers = Vec::new();
@@ -49,10 +49,10 @@ pub(crate) fn carriers(raw: &raw::Console, place: &Place<'_>) -> Result<Vec<(Car
     Ok(carriers)
 }
 
-/// Reads texts; keeps the templates of all of them.
+/// A reader of a console's texts, which collects their templates.
 struct Reader<'a, 'p> {
     texts: text::Builder,
-    /// What may be typed, by the names of the patterns.
+    /// The names of the groups that the patterns of the commands capture.
     typed: BTreeSet<String>,
     place: &'a Place<'p>,
 }
@@ -138,7 +138,7 @@ pub(crate) fn face(raw: &raw::Console, plant: &PlantSpec, place: &Place<'_>) -> 
     })
 }
 
-/// Whether consoles have an error of this name.
+/// Checks that the name is one of the known errors.
 fn known_error(at: &Written, name: &str, words: raw::Dialect, place: &Place<'_>) -> Result<(), Error> {
     if words.errors.contains(&name) {
         return Ok(());
@@ -210,7 +210,7 @@ fn pager(raw: &raw::Pager, place: &Place<'_>) -> Result<Pager, Error> {
     })
 }
 
-/// A key: a character, or a control character as `^C`.
+/// Parses a key: a character, or a control character such as `^C`.
 fn key(text: &Written, place: &Place<'_>) -> Result<u8, Error> {
     match text.get_ref().as_bytes() {
         [byte] => Ok(*byte),
@@ -259,7 +259,7 @@ fn states(raw: &raw::Console, words: &Words, place: &Place<'_>) -> Result<Vec<Lo
     Ok(vec![state("power-on", Meaning::On, &words.on), state("power-off", Meaning::Off, &words.off)])
 }
 
-/// A mode with what is in it, but for its commands.
+/// Checks a mode, except for its commands.
 fn mode(
     raw: &raw::Mode,
     whole: &raw::Console,

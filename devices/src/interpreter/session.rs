@@ -1,5 +1,5 @@
-//! The face of a console: people and programs type, the device answers. How the bytes are carried (telnet, SSH, a serial line)
-//! is said by [`Carrier`]; everything else is the same.
+//! The running endpoint of a console. It is the same for every [`Carrier`], apart from how the bytes are
+//! encoded.
 
 mod answer;
 mod end;
@@ -33,14 +33,15 @@ pub(crate) use end::StreamEnd;
 pub(crate) use input::ParsedInput;
 pub use run::NOT_FOUND;
 
-/// The one who is at a serial line, whoever that is: the device cannot know.
+/// The address that stands for the client of a serial line, because the device cannot tell clients apart
+/// there.
 pub(crate) const LINE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0);
-/// Who has connected and not logged in is hung up after so long.
+/// The time after which a client that has not logged in is disconnected.
 pub const HALF_OPEN_TIME: Duration = Duration::from_secs(60);
-/// More that have not logged in than these are not kept: the oldest goes.
+/// The maximum number of clients that have not logged in. Beyond it, the oldest is disconnected.
 pub const HALF_OPEN_LIMIT: usize = 256;
 
-/// A console in its present state.
+/// A running console, with its sessions.
 #[derive(Debug)]
 pub(crate) struct Console {
     spec: Arc<Spec>,
@@ -51,14 +52,14 @@ pub(crate) struct Console {
     device: BTreeMap<&'static str, String>,
     lines: BTreeMap<SocketAddr, Line>,
     next_number: u32,
-    /// Wrong logins in a row.
+    /// The number of wrong logins in a row.
     wrong: u32,
     locked_until: Duration,
-    /// At a serial line: when the next session begins, where none is.
+    /// When the next session begins on a serial line that has none.
     begins_at: Duration,
 }
 
-/// With whom the console speaks now, and what it says.
+/// The session that the console is serving now, with the output so far.
 struct Talk<'t, 'c> {
     now: Duration,
     peer: SocketAddr,
@@ -89,12 +90,12 @@ impl Console {
         }
     }
 
-    /// What carries it, and whether telnet's own bytes are among those on the wire.
+    /// Returns whether the connections use telnet negotiation.
     pub(crate) fn negotiates(&self) -> bool {
         self.carrier == Carrier::Telnet && self.spec.negotiates
     }
 
-    /// What is said first, up to the first question.
+    /// Sends the greeting, up to the first prompt.
     fn greet(&self, user: Option<&str>, talk: &mut Talk<'_, '_>) {
         self.plain(self.spec.greeting.as_ref(), talk);
         if self.spec.login.is_none() || !self.asks_itself() {
@@ -105,7 +106,7 @@ impl Console {
         }
     }
 
-    /// A session begins at the serial line, whether anybody is there or not.
+    /// Begins a session on the serial line, even if it has no client.
     fn begin(&mut self, now: Duration, context: &mut Context<'_>) -> Vec<(SocketAddr, Reply)> {
         let mut line = Line::new(self.next_number, now, false);
         self.next_number = self.next_number.wrapping_add(1);
@@ -114,7 +115,7 @@ impl Console {
         self.leave(now, LINE, line, output)
     }
 
-    /// What was said goes out; the line stays, unless it is over.
+    /// Returns the output as replies, and keeps the session unless it has ended.
     fn leave(
         &mut self,
         now: Duration,
@@ -123,7 +124,7 @@ impl Console {
         output: Output,
     ) -> Vec<(SocketAddr, Reply)> {
         let is_over = line.is_over;
-        // A serial line has no end: the next session begins there.
+        // A serial line is never closed. The next session begins on it instead.
         line.is_over &= !self.carrier.is_line();
         let replies = output.replies(&mut line, self.byte_time(), now);
         if is_over {
@@ -134,14 +135,14 @@ impl Console {
         replies.into_iter().map(|reply| (peer, reply)).collect()
     }
 
-    /// How long a byte is under way: at the device's own pace, and at that of a serial line.
+    /// Returns the time that one byte takes, given the device's pace and the speed of a serial line.
     fn byte_time(&self) -> Duration {
         let own = self.spec.pace.map_or(Duration::ZERO, |pace| Duration::from_secs(1) / pace.max(1));
         if self.carrier.is_line() { own.max(self.spec.line.time_of(1)) } else { own }
     }
 
     fn ends_at(&self, line: &Line) -> Option<Duration> {
-        // At a serial line a question waits until somebody comes.
+        // On a serial line, a prompt waits until a client comes.
         if self.carrier.is_line() && (line.is_fresh || line.stage == Stage::User) {
             return None;
         }
@@ -149,7 +150,7 @@ impl Console {
         Some(line.heard.saturating_add(limit))
     }
 
-    /// The oldest that has not logged in goes when there are too many of them.
+    /// Disconnects the oldest client that has not logged in, if there are too many of them.
     fn make_room(&mut self) -> Vec<(SocketAddr, Reply)> {
         let half_open = || self.lines.iter().filter(|(_, line)| !line.is_in());
         if half_open().count() < HALF_OPEN_LIMIT {
@@ -165,7 +166,7 @@ impl Console {
             .collect()
     }
 
-    /// What is forgotten: everybody but `peer` is hung up; `peer` is the caller's.
+    /// Applies a reset: disconnects all clients except `peer`, which the caller deals with.
     fn forget(
         &mut self,
         now: Duration,
@@ -184,14 +185,14 @@ impl Console {
             .collect()
     }
 
-    /// A text about nothing in particular.
+    /// Sends a text that is not about any particular plug.
     fn plain(&self, text: Option<&Text>, talk: &mut Talk<'_, '_>) {
         let Some(text) = text else { return };
         let made = self.make(text, talk.line, talk.context.plant);
         talk.output.say(&made, talk.line, &self.spec);
     }
 
-    /// A text with the truth about the plugs.
+    /// Renders a text with the true state of the plugs.
     fn make(&self, text: &Text, line: &Line, plant: &Plant) -> String {
         let view = view::View { console: self, line, plant, lies: &[], state: None };
         view.make(text).0

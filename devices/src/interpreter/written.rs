@@ -1,4 +1,4 @@
-//! `[face.console]` as it is written.
+//! The table `[face.console]` as it is parsed, before any check.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +9,7 @@ use crate::spec::raw::Text;
 use crate::spec::raw::rule::{Rule, State, on_table};
 use crate::spec::text::{OneOrMany, WordOrNumber};
 
+/// The table `[face.console]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Console {
@@ -40,20 +41,20 @@ pub(crate) struct Console {
     pub(crate) state: Vec<State<Seen>>,
     #[serde(default)]
     pub(crate) rule: Vec<Spanned<Rule<On, Answer>>>,
-    /// Whose words it speaks.
+    /// The errors and variables of the protocol that this description is for.
     #[serde(skip)]
     pub(crate) dialect: Dialect,
 }
 
-/// Errors of a console, which each device says in its own words.
+/// The errors of a console. Each device has its own text for them.
 pub(crate) const CONSOLE_ERRORS: [&str; 4] = ["denied", "busy", "syntax", "no-such-plug"];
 
-/// What differs between a console and other devices that are described like one.
+/// The errors and template variables of a protocol that is described like a console.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Dialect {
     /// The errors that it knows.
     pub(crate) errors: &'static [&'static str],
-    /// Names that its texts may use besides the usual ones.
+    /// The variables that its texts may use besides the usual ones.
     pub(crate) names: &'static [&'static str],
 }
 
@@ -63,6 +64,7 @@ impl Default for Dialect {
     }
 }
 
+/// The table `[face.console.login]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Login {
@@ -78,6 +80,7 @@ pub(crate) struct Login {
     pub(crate) users: Option<Vec<String>>,
 }
 
+/// The key `sessions` of a console.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Sessions {
@@ -88,6 +91,7 @@ pub(crate) struct Sessions {
     pub(crate) idle_text: Option<Text>,
 }
 
+/// The key `pager` of a console or a mode.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Pager {
@@ -97,6 +101,7 @@ pub(crate) struct Pager {
     pub(crate) erase: Option<Text>,
 }
 
+/// The key `words`: how the power of a plug is written.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Words {
@@ -106,6 +111,7 @@ pub(crate) struct Words {
     pub(crate) turning_off: Option<Text>,
 }
 
+/// A `[[face.console.mode]]` entry.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Mode {
@@ -120,6 +126,7 @@ pub(crate) struct Mode {
     pub(crate) command: Vec<Spanned<Command>>,
 }
 
+/// A `[[face.console.mode.command]]` entry.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Command {
@@ -140,6 +147,7 @@ pub(crate) struct Command {
     pub(crate) source: Option<String>,
 }
 
+/// An item of `seen` in a console's state.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Seen {
@@ -147,13 +155,14 @@ pub(crate) struct Seen {
 }
 
 on_table! {
-    /// What a rule is about.
+    /// The `on` table of a console's rule.
     On {
         command: Option<Text>,
         plug: Option<Spanned<OneOrMany<WordOrNumber>>>,
     }
 }
 
+/// The `answer` table of a console's rule.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Answer {

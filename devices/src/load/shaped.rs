@@ -1,4 +1,4 @@
-//! A description that is read once and made into devices of many shapes.
+//! Builds devices of many shapes from a description that is parsed once.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::spec::raw::Plug;
 use crate::spec::text::ListOr;
 use crate::spec::{DeviceSpec, lower, raw};
 
-/// A `device.toml` as it is written, and its folder.
+/// A parsed `device.toml` with its folder, from which devices of different shapes are built.
 #[derive(Clone, Debug)]
 pub struct Description {
     file: PathBuf,
@@ -26,7 +26,7 @@ impl Description {
     /// Reads `folder/device.toml`.
     ///
     /// # Errors
-    /// As [`DeviceSpec::load`], as far as the text alone tells.
+    /// As [`DeviceSpec::load`], for the errors that show in the text alone.
     pub fn read(folder: impl Into<Folder>) -> Result<Self, Error> {
         let folder = folder.into();
         let (file, text) = read(&folder)?;
@@ -42,10 +42,11 @@ impl Description {
         Ok(Self { file: file.to_owned(), folder: folder.into(), text, raw })
     }
 
-    /// The device in this shape. What was recorded of the described one is no evidence for another shape of it.
+    /// Builds the device in this shape. The recordings of the described device do not count as evidence for
+    /// another shape.
     ///
     /// # Errors
-    /// The description is wrong, or the shape means nothing for it.
+    /// The description is wrong, or the shape does not apply to it.
     pub fn shaped(&self, shape: &Shape) -> Result<Arc<DeviceSpec>, Error> {
         let place = self.place();
         if shape.is_empty() {
@@ -68,7 +69,7 @@ impl Description {
         Place::new(&self.file, &self.text, &self.folder)
     }
 
-    /// The description in this shape, and the plugs' own names if they change.
+    /// Returns the description in this shape, and the new names of the plugs if they change.
     fn changed(&self, shape: &Shape) -> Result<(raw::File, Option<Vec<String>>), Error> {
         let place = self.place();
         let refused = |what: String| {
@@ -100,8 +101,8 @@ impl Description {
         Ok((raw, renamed))
     }
 
-    /// The shapes of [`Shape::all`] that mean something for the description and differ from it, as far as the text alone tells:
-    /// quick, but one of them may turn out not to load.
+    /// Returns the shapes of [`Shape::all`] that apply to the description and change it. This is quick
+    /// because it checks only the text, so one of the shapes may still fail to load.
     #[must_use]
     pub fn shapes(&self, described: &DeviceSpec) -> Vec<Shape> {
         let count = described.plant.plugs.len();
@@ -109,7 +110,8 @@ impl Description {
         Shape::all().filter(differs).filter(|shape| self.changed(shape).is_ok()).collect()
     }
 
-    /// Every shape of [`Shape::all`] that this device can have and that differs from what is described, with the device.
+    /// Returns each shape of [`Shape::all`] that loads and differs from the described device, together with
+    /// the device.
     ///
     /// # Errors
     /// The device does not load as it is described.
@@ -122,7 +124,8 @@ impl Description {
 }
 
 impl Shape {
-    /// Those with one part each that mean something for the device in a folder: they load, and differ from what is described.
+    /// Returns the shapes with a single part that apply to the device in a folder: they load, and differ from
+    /// the described device.
     ///
     /// # Errors
     /// The device does not load as it is described.
@@ -133,17 +136,17 @@ impl Shape {
 }
 
 impl DeviceSpec {
-    /// Reads a device as [`load`](Self::load) does, in another shape. Who wants several shapes of one device reads its
+    /// Like [`load`](Self::load), in another shape. To load several shapes of one device, read its
     /// [`Description`] once.
     ///
     /// # Errors
-    /// As [`load`](Self::load); or the shape means nothing for the device.
+    /// As [`load`](Self::load), or the shape does not apply to the device.
     pub fn load_shaped(folder: impl Into<Folder>, shape: &Shape) -> Result<Arc<Self>, Error> {
         Description::read(folder)?.shaped(shape)
     }
 }
 
-/// The names of all plugs as described, by the range that each is of; an entry of its own is a range of one.
+/// Returns the names of all described plugs, grouped by range. A single plug counts as a range of one.
 fn ranges(plant: &raw::Plant, place: &Place<'_>) -> Result<Vec<Vec<String>>, String> {
     let entries = match plant.plugs.get_ref() {
         ListOr::List(entries) => entries.as_slice(),
@@ -156,8 +159,8 @@ fn ranges(plant: &raw::Plant, place: &Place<'_>) -> Result<Vec<Vec<String>>, Str
     entries.iter().map(names).collect()
 }
 
-/// Gives the device so many plugs, if all that it says of plugs is described: each range gets its share, the first ones one
-/// more where they don't come out even.
+/// Changes the number of plugs, provided that everything about them is described. The ranges share the plugs
+/// equally, and the first ones get the remainder.
 fn resize(raw: &mut raw::File, count: usize, place: &Place<'_>) -> Result<(), String> {
     let before = ranges(&raw.plant, place)?;
     let entries = entries(&mut raw.plant);

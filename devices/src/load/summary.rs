@@ -1,4 +1,4 @@
-//! What a list shows of a device.
+//! The facts about a device that lists show.
 
 use crate::error::Error;
 use crate::folder::Folder;
@@ -6,19 +6,19 @@ use crate::load::{read, read_text};
 use crate::spec::place::Place;
 use crate::spec::{Provenance, lower};
 
-/// What `device.toml` says about the device as a whole. Reading it is much quicker than loading the device, which compiles the
-/// patterns of consoles and reads the recordings.
+/// The general facts of a `device.toml`. Reading them is much quicker than loading the device, which compiles
+/// the patterns of consoles and reads the recordings.
 #[derive(Clone, Debug)]
 pub struct Summary {
     /// `vendor/model`, as the corpus names the folder.
     pub id: String,
-    /// The vendor as people say it.
+    /// The usual name of the vendor.
     pub vendor: String,
-    /// The model as people say it.
+    /// The usual name of the model.
     pub model: String,
     /// The firmware that was observed.
     pub firmware: Option<String>,
-    /// Fence agents of the field that speak to it.
+    /// The existing fence agents that support it.
     pub agents: Vec<String>,
     /// Where the knowledge comes from.
     pub provenance: Provenance,
@@ -34,7 +34,7 @@ impl Summary {
     /// Reads `device.toml`.
     ///
     /// # Errors
-    /// As [`DeviceSpec::load`](crate::DeviceSpec::load), as far as these fields tell.
+    /// As [`DeviceSpec::load`](crate::DeviceSpec::load), for the errors in these fields.
     pub fn read(folder: impl Into<Folder>) -> Result<Self, Error> {
         let folder = folder.into();
         let (file, text) = read(&folder)?;

@@ -9,6 +9,7 @@ use super::{Cause, Command, Pending, Plant, Plug, Power};
 /// The load of a plug that is on and has no driver: a small server.
 const USUAL_WATTS: u32 = 96;
 
+/// The link from a plug to the task that starts and stops its real machine.
 #[derive(Clone, Debug)]
 pub(super) struct Driver {
     waker: Waker,
@@ -43,7 +44,7 @@ impl Plug {
         self.driver.iter().for_each(|driver| driver.waker.wake_by_ref());
     }
 
-    /// Returns whether there is a driver.
+    /// Passes a command to the driver. Returns whether there is one.
     pub(super) fn tell_driver(&mut self, command: Command) -> bool {
         let Some(driver) = &mut self.driver else { return false };
         if matches!(command, Command::SoftOff | Command::Reset | Command::Nmi)

@@ -1,4 +1,4 @@
-//! Consoles: telnet, SSH, serial lines.
+//! Text consoles, reached over telnet, SSH, TLS or a serial line.
 
 mod faults;
 pub mod replay;
@@ -30,14 +30,14 @@ use crate::spec::{Claim, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
 
 pub use crate::interpreter::session::{HALF_OPEN_LIMIT, HALF_OPEN_TIME, NOT_FOUND};
 
-/// One way to reach a console.
+/// The description of one endpoint of a console: the console and one way to reach it.
 #[derive(Clone, Debug)]
 pub struct ConsoleFace {
-    /// What it is.
+    /// The console, which all its endpoints share.
     pub console: Arc<Console>,
     /// What carries the bytes.
     pub carrier: Carrier,
-    /// The port that agents use when told nothing.
+    /// The port that agents use by default.
     pub port: u16,
 }
 
@@ -121,7 +121,7 @@ impl FaceSpec for ConsoleFace {
     }
 }
 
-/// How it is spoken to.
+/// The entry of consoles in the table of protocols.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "console",
     endpoints: &["telnet", "ssh", "serial", "rfc2217", "tls"],

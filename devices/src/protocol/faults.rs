@@ -33,8 +33,8 @@ impl Entry {
         self.supported_words(support(protocol))
     }
 
-    /// The fault with an argument in the middle of its range, or with the first of the protocol's words; `state` names one
-    /// where a state is wanted.
+    /// Returns the fault with an argument in the middle of its range, or with the protocol's first word.
+    /// `state` is used if the argument is a state.
     #[must_use]
     pub fn example(&self, protocol: &str, state: &str) -> FaultKind {
         let mut number = 0;
@@ -66,7 +66,7 @@ impl Fault {
     /// Reads an expression of any number of faults joined by `+`; blank text is no fault.
     ///
     /// # Errors
-    /// What is wrong, at which character, and how to mend it.
+    /// The error says what is wrong, at which character, and how to fix it.
     pub fn parse_all(text: &str) -> Result<Vec<Self>, FaultError> {
         parse::expression(text, all_words)
     }
@@ -82,11 +82,11 @@ impl std::str::FromStr for Fault {
 }
 
 impl DeviceSpec {
-    /// Whether a fault means something for this device: a state that it names must be documented, an error must be one of the
-    /// device's protocols.
+    /// Checks that a state that a fault names is documented, and that an error belongs to one of the device's
+    /// protocols.
     ///
     /// # Errors
-    /// What is wrong, with the state that was perhaps meant.
+    /// What is wrong, with a suggestion for a misspelt state.
     pub fn check(&self, fault: &Fault) -> Result<(), String> {
         let protocols = || self.faces.iter().map(|face| face.protocol());
         let name = match &fault.kind {
@@ -110,7 +110,7 @@ impl DeviceSpec {
         Err(format!("`{}` documents no state `{name}`{mend}", self.id))
     }
 
-    /// Checks that a fault means something for this device.
+    /// Checks that a fault applies to this device.
     ///
     /// # Errors
     /// Why it does not, and what the device has instead.

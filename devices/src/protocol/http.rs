@@ -31,7 +31,7 @@ use crate::spec::{Carrier, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
 
 pub use service::line;
 
-/// How it is spoken to.
+/// The entry of HTTP in the table of protocols.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "http",
     endpoints: &["http", "https"],

@@ -86,7 +86,7 @@ impl FaceSpec for IpmiFace {
     }
 }
 
-/// How it is spoken to.
+/// The entry of IPMI in the table of protocols.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "ipmi",
     endpoints: &["ipmi"],

@@ -79,14 +79,14 @@ impl FaceSpec for RedfishFace {
 }
 
 impl RedfishFace {
-    /// The address of the system that this plug powers.
+    /// Returns the URI of the system that this plug powers.
     #[must_use]
     pub fn system_of(&self, plug: usize) -> Option<String> {
         self.systems.iter().find(|system| system.plug == Some(plug)).map(tree::system)
     }
 }
 
-/// How it is spoken to.
+/// The entry of Redfish in the table of protocols.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: NAME,
     endpoints: &[NAME],

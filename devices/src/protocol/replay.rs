@@ -12,14 +12,14 @@ use crate::replay::Replayed;
 use crate::spec::Carrier;
 use crate::spec::{DeviceSpec, FaceSpec, Transport};
 
-/// How many requests a transcript holds that a replay of it must hear again. What opens and closes sessions is answered anew, and
-/// is not among them.
+/// Returns the number of requests that a replay of this transcript must receive again. Requests that open and
+/// close sessions are answered afresh, and do not count.
 #[must_use]
 pub fn recorded_requests(transcript: &Transcript) -> usize {
     super::replayed(&transcript.header.link.protocol).map_or(0, |replayed| (replayed.requests)(transcript))
 }
 
-/// A transcript that is replayed.
+/// The description of an endpoint that strictly replays one transcript.
 #[derive(Clone, Debug)]
 pub struct ReplayFace {
     transcript: Arc<Transcript>,
@@ -27,13 +27,13 @@ pub struct ReplayFace {
 }
 
 impl ReplayFace {
-    /// `None`: no transcript of this protocol can be replayed.
+    /// Returns `None` if transcripts of this protocol cannot be replayed.
     pub(crate) fn new(transcript: Transcript) -> Option<Self> {
         let replayed = super::replayed(&transcript.header.link.protocol)?;
         Some(Self { transcript: Arc::new(transcript), replayed })
     }
 
-    /// The plugs with their power at the start of the record, as far as it tells.
+    /// Returns the plugs and their initial power, as far as the recording shows them.
     pub(crate) fn plugs_at_start(&self) -> Vec<(String, Power)> {
         (self.replayed.plugs_at_start)(&self.transcript)
     }

@@ -42,7 +42,7 @@ const FAULTS: FaultSupport = FaultSupport {
 /// The size of the chunks of an iLO 3, which end inside tags.
 const CHUNK: usize = 0xe1;
 
-/// `[face.ribcl]`.
+/// The table `[face.ribcl]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 struct Ribcl {
@@ -152,7 +152,7 @@ fn tags(mut input: &[u8]) -> impl Iterator<Item = Tag> {
         .map(|(tag, _)| tag)
 }
 
-/// The script that a client is sending.
+/// The state of the RIBCL script that a client is sending.
 #[derive(Clone)]
 struct Script {
     ilo: Arc<Ribcl>,
@@ -291,7 +291,7 @@ impl Script {
             Err(Refusal::Denied) if op == Op::Session => (0x5f, "Login failed."),
             Err(Refusal::Denied) => (0x23, "User does NOT have correct privilege for action."),
             Err(Refusal::Syntax) => (0x01, "Syntax error"),
-            // No source has the codes of these.
+            // No source documents the codes of these errors.
             Err(Refusal::Busy | Refusal::NoSuchPlug) => (0xff, "The server is not available."),
         };
         let version = self.ilo.version.as_deref().unwrap_or("2.22");

@@ -51,7 +51,7 @@ const NOT_FOUND: (u32, u32) = (200, 4);
 const INTERNAL_ERROR: (u32, u32) = (396, 0);
 const UNKNOWN_FUNCTION: (u32, u32) = (900, 12);
 
-/// `[face.smapi]`.
+/// The table `[face.smapi]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct Smapi {
@@ -95,6 +95,7 @@ impl Fixed for Smapi {
     }
 }
 
+/// One SMAPI connection, which carries a single call and so has no state.
 #[derive(Clone)]
 struct Call;
 

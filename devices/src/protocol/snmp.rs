@@ -1,4 +1,4 @@
-//! SNMP.
+//! SNMP v1, v2c and v3 over UDP.
 
 pub(crate) mod agent;
 mod claims;
@@ -50,7 +50,7 @@ impl FaceSpec for SnmpFace {
         } else {
             "-v3 -l authPriv -u {user} -a SHA -A {password} -x AES -X {password}"
         };
-        // Where the power of the plugs is; a device that shows none has at least the group that every agent has.
+        // The subtree that shows the power of the plugs. A device without one has at least the system group.
         let power = self.objects.iter().find(|object| object.tells_power());
         let from = power.map_or_else(|| "1.3.6.1.2.1.1".to_owned(), |object| object.prefix.to_string());
         format!("snmpwalk {login} {{host}}:{{port}} {from}")
@@ -94,7 +94,7 @@ impl FaceSpec for SnmpFace {
     }
 }
 
-/// How it is spoken to.
+/// The entry of SNMP in the table of protocols.
 pub(crate) const PROTOCOL: Protocol = Protocol {
     name: "snmp",
     endpoints: &["snmp"],

@@ -31,6 +31,7 @@ const FAULTS: FaultSupport = FaultSupport {
 
 const HASH: Hash = Hash::Sha256;
 
+/// The table `[face.virt]` or `[face.xvm]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct Table {
@@ -38,6 +39,7 @@ struct Table {
     rule: Vec<WrittenRule>,
 }
 
+/// The description of a fence_virtd endpoint, over TCP or by multicast.
 #[derive(Clone, Debug)]
 struct Daemon<const IS_MULTICAST: bool>(Table);
 
@@ -115,7 +117,7 @@ enum ClientMessage {
     Surplus,
 }
 
-/// What the daemon reads next.
+/// The state of a fence_virtd connection: the message that the daemon expects next.
 #[derive(Clone)]
 enum Awaits {
     Request,

@@ -1,17 +1,17 @@
-//! What the marks of a transcript tell of its plugs: which there are, what they were at the start, and to what an action brings
-//! the one that it is about.
+//! Reads from the marks of a transcript which plugs exist, their initial power, and the power that each
+//! action leads to.
 
 use fencelab_transcript::{Map, Mark};
 use serde_json::Value;
 
 use crate::plant::Power;
 
-/// Read so far.
+/// The facts about plugs that the marks of a transcript have given so far.
 #[derive(Debug, Default)]
 pub struct Marks {
-    /// Plugs that marks name, with their power at the start as far as marks tell.
+    /// The plugs that marks name, with their initial power if it is known.
     plugs: Vec<(String, Option<Power>)>,
-    /// The marked action that is running: its plug, and to what it brings it.
+    /// The plug of the running action, and the states that the action takes it through.
     pub(crate) running: Option<(String, Vec<Power>)>,
 }
 
@@ -32,7 +32,7 @@ impl Marks {
         let begins = mark.phase == Mark::BEGIN;
         let told = match (action, mark.exit) {
             _ if begins => state(&mark.before),
-            // An end tells what was true before only where nothing can have moved.
+            // The end of an action shows the initial state only if nothing can have been switched before.
             ("status", Some(0)) => Some(Power::On),
             ("status", Some(2)) => Some(Power::Off),
             _ => None,
@@ -50,7 +50,8 @@ impl Marks {
         self.running = begins.then(|| (plug.clone(), brings));
     }
 
-    /// The plugs at the start. One of which nothing is told is on; where none is named there is one.
+    /// Returns the plugs with their initial power, which is on if it is unknown. If the marks name no plug,
+    /// there is one.
     pub fn plugs(self) -> Vec<(String, Power)> {
         let mut plugs: Vec<(String, Power)> =
             self.plugs.into_iter().map(|(name, power)| (name, power.unwrap_or(Power::On))).collect();

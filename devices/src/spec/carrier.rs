@@ -1,8 +1,8 @@
-//! How a console is reached.
+//! The protocols over which a console is reached.
 
 use super::Transport;
 
-/// What carries the bytes of a console.
+/// The protocol that carries the bytes of a console.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Carrier {
     /// Telnet (RFC 854), or bare TCP where the device does not negotiate.
@@ -15,17 +15,17 @@ pub enum Carrier {
     PortServer,
     /// TLS, and nothing else.
     Tls,
-    /// HTTP as it is: each request is one command.
+    /// Plain HTTP, where each request is one command.
     Http,
     /// HTTP inside TLS.
     Https,
 }
 
 impl Carrier {
-    /// Each by which people and programs come to a console.
+    /// The carriers over which an interactive console is reached.
     pub const ALL: [Self; 5] = [Self::Telnet, Self::Ssh, Self::Serial, Self::PortServer, Self::Tls];
 
-    /// The name of the protocol.
+    /// Returns the name of the protocol.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -39,11 +39,13 @@ impl Carrier {
         }
     }
 
-    /// What carries the console of a transcript; `None`: it is of another protocol.
+    /// Returns the carrier for the protocol name of a transcript, or `None` if that protocol is not a
+    /// console.
     #[must_use]
     pub fn of_protocol(name: &str) -> Option<Self> {
         match name {
-            // Where no telnet was spoken, its bytes are passed over.
+            // A recording without telnet negotiation is served over telnet, too. The negotiation is then
+            // skipped.
             "telnet" | "raw" => Some(Self::Telnet),
             "ssh" => Some(Self::Ssh),
             "serial" => Some(Self::Serial),
@@ -52,7 +54,7 @@ impl Carrier {
         }
     }
 
-    /// Whether it ends at a serial line.
+    /// Returns whether it ends at a serial line.
     #[must_use]
     pub fn is_line(self) -> bool {
         matches!(self, Self::Serial | Self::PortServer)
@@ -70,7 +72,7 @@ impl Carrier {
         }
     }
 
-    /// What carries its bytes over the network or the wire.
+    /// Returns the underlying transport.
     #[must_use]
     pub fn transport(self) -> Transport {
         match self {
@@ -81,7 +83,7 @@ impl Carrier {
         }
     }
 
-    /// The usual port; 0 where there is none.
+    /// Returns the usual port, or 0 if there is none.
     #[must_use]
     pub fn port(self) -> u16 {
         match self {

@@ -1,8 +1,8 @@
-//! Reads from a recorded wire what the device told the agent about which plug.
+//! Extracts from recorded traffic the plug states that the device reported to the agent.
 //!
-//! A device may lie: a fault can make it say "off" of a plug that is on, in a whole and properly signed answer. No agent can
-//! see through that, so it is no agent's lie. The checkers ask the wire, not the name of the fault: whatever the trouble was,
-//! an agent is only excused by an answer that it could not have known to be wrong.
+//! A fault can make a device report "off" for a plug that is on, in a complete and properly signed answer. No
+//! agent can detect that, so it does not count as the agent's lie. The checkers look at the traffic and not
+//! at the name of the fault: an agent is excused only by an answer that it could not have known to be wrong.
 
 use std::time::Duration;
 
@@ -11,23 +11,24 @@ use fencelab_transcript::{Body, Event, Kind, Side};
 use crate::plant::Power;
 use crate::rule::{Look, Meaning};
 
-/// A power state that the device really told the agent, read from the wire as the agent saw it: after all faults.
+/// A plug state that the device reported, read from the traffic as the agent saw it after all faults.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Claim {
     /// When it went out.
     pub at: Duration,
     /// The plug's name.
     pub plug: String,
-    /// What it said of the plug; `None` where the answer was whole but named no state.
+    /// The reported power, or `None` if the answer was complete but named no state.
     pub power: Option<Power>,
-    /// Whether it is one more answer to a question that had been answered before: the agent may have gone by the first.
+    /// Whether the same request had been answered before. The agent may have used the first answer.
     pub again: bool,
 }
 
-/// So many answers back a question is looked for: IPMI's sequence numbers begin anew after 64 (IPMI 2.0, 13.8).
+/// The number of earlier answers among which a repetition is looked for. IPMI's sequence numbers wrap after
+/// 64 (IPMI 2.0, 13.8).
 const LOOK_BACK: usize = 16;
 
-/// The last questions that were answered.
+/// The most recent requests that were answered, for detecting repeated answers.
 #[derive(Debug)]
 pub(crate) struct Answered<K>(std::collections::VecDeque<K>);
 
@@ -36,7 +37,7 @@ impl<K: PartialEq> Answered<K> {
         Self(std::collections::VecDeque::with_capacity(LOOK_BACK))
     }
 
-    /// Whether this one was answered before; from now on it was.
+    /// Notes a request as answered, and returns whether it had been answered before.
     pub(crate) fn again(&mut self, question: K) -> bool {
         let again = self.0.contains(&question);
         if self.0.len() >= LOOK_BACK {
@@ -47,7 +48,7 @@ impl<K: PartialEq> Answered<K> {
     }
 }
 
-/// The bodies of a protocol in a dialogue.
+/// Returns the message bodies of one protocol in a dialogue.
 pub(crate) fn bodies<'a>(
     dialogue: &'a [Event],
     wanted: &'a str,
@@ -60,19 +61,19 @@ pub(crate) fn bodies<'a>(
     })
 }
 
-/// Whether a documented state tells nothing of power.
+/// Returns whether a documented state means neither on nor off.
 pub(crate) fn is_unclear<A>(look: &&Look<A>) -> bool {
     look.state.means == Meaning::Neither
 }
 
-/// The extra field of an event that notes what the device told of its plugs: plug → `on`, `off` or `unknown`.
+/// The extra field of an event that holds the reported states. It maps each plug to `on`, `off` or `unknown`.
 pub(crate) const TELLS: &str = "tells";
 
-/// The extra field of an event that repeats what was said before.
+/// The extra field that marks an event as a repetition.
 pub(crate) const AGAIN: &str = "again";
 
-/// What a device told over streams, as far as it came whole. The device itself notes it beside what it says, since only it knows
-/// which of its words is about which plug.
+/// Returns the states that a device reported over streams, in answers that arrived intact. The device notes
+/// them in the events itself, because only it knows which word is about which plug.
 pub(crate) fn told(dialogue: &[Event]) -> Vec<Claim> {
     let of_event = |event: &Event| {
         let tells = event.extra.get(TELLS)?.as_object()?.clone();

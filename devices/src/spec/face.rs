@@ -1,4 +1,4 @@
-//! One way to speak to a device: what every protocol has, with defaults for what only some have.
+//! The interface of an endpoint's description, which every protocol implements.
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ use crate::spec::Carrier;
 use crate::spec::claims::Claim;
 use crate::spec::{DeviceSpec, Labels, PlantSpec};
 
-/// What carries the bytes of an endpoint.
+/// The transport that carries the bytes of an endpoint.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Transport {
     /// Datagrams.
@@ -33,7 +33,7 @@ pub enum Transport {
 }
 
 impl Transport {
-    /// As the header of a transcript has it.
+    /// Returns the name used in the header of a transcript.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -44,7 +44,7 @@ impl Transport {
         }
     }
 
-    /// Whether bytes come in order and without borders.
+    /// Returns whether it is a byte stream, which is ordered and has no message boundaries.
     #[must_use]
     pub fn is_stream(self) -> bool {
         match self {
@@ -54,7 +54,8 @@ impl Transport {
     }
 }
 
-/// How an endpoint gets its connections if it does not accept them: a client sends a datagram to a group, and the device connects.
+/// The settings of an endpoint that does not accept connections. A client sends a datagram to a multicast
+/// group, and the device connects to it.
 #[derive(Clone, Copy, Debug)]
 pub struct CallBack {
     /// The multicast group.
@@ -63,19 +64,19 @@ pub struct CallBack {
     pub address: fn(&[u8]) -> Option<std::net::SocketAddrV4>,
 }
 
-/// An endpoint as it is described.
+/// The description of an endpoint. Methods that only some protocols need have defaults.
 pub trait FaceSpec: Any + Debug + Send + Sync {
-    /// The protocol's name: `ipmi`, `snmp`.
+    /// Returns the name of the protocol, such as `ipmi` or `snmp`.
     fn protocol(&self) -> &str;
 
-    /// The port that agents use when told nothing: 623, 161; 0 where there is none.
+    /// Returns the port that agents use by default, such as 623 or 161, or 0 if there is none.
     fn default_port(&self) -> u16;
 
-    /// A command of a common client that reads from the device, with the places `{host}`, `{port}`, `{path}`, `{user}` and
-    /// `{password}` for the caller to fill in.
+    /// Returns a command of a common client that reads from the device. The caller fills in `{host}`,
+    /// `{port}`, `{path}`, `{user}` and `{password}`.
     fn client(&self) -> String;
 
-    /// The endpoint at work, in its initial state.
+    /// Creates the running endpoint in its initial state.
     fn open(
         self: Arc<Self>,
         device: &DeviceSpec,
@@ -93,7 +94,7 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
         None
     }
 
-    /// What carries its bytes.
+    /// Returns the transport.
     fn transport(&self) -> Transport {
         Transport::Udp
     }
@@ -103,52 +104,52 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
         None
     }
 
-    /// How it is reached, if it is a console.
+    /// Returns the carrier, if the endpoint is a console.
     fn carrier(&self) -> Option<Carrier> {
         None
     }
 
-    /// How its serial line is set, if it is at one.
+    /// Returns the settings of its serial line, if it has one.
     fn line(&self) -> Option<Line> {
         None
     }
 
-    /// The states that it documents.
+    /// Returns the documented states.
     fn states(&self) -> Vec<&State> {
         Vec::new()
     }
 
-    /// What the device, whose plugs these are, told the agent about the power of which plug, in order.
+    /// Returns the plug states that the endpoint reported in a dialogue, in order.
     fn claims(&self, _plant: &PlantSpec, dialogue: &[Event]) -> Vec<Claim> {
         super::claims::told(dialogue)
     }
 
-    /// The names that people gave these plugs, see [`DeviceSpec::called`].
+    /// Returns the display names of the plugs, see [`DeviceSpec::called`].
     fn called(&self, _plant: &PlantSpec) -> BTreeMap<String, String> {
         BTreeMap::new()
     }
 
-    /// The longest time for which the rules of the endpoint hold after something has happened.
+    /// Returns the longest time for which any of its rules applies after an event.
     fn longest_rule(&self) -> Duration {
         Duration::ZERO
     }
 
-    /// How long the endpoint may behave unusually by itself after trouble has ended: sessions that are left open, times for
-    /// which its rules hold.
+    /// Returns how long the endpoint may still behave unusually after the faults have ended, because of
+    /// abandoned sessions or of rules.
     fn convalescence(&self) -> Duration {
         self.longest_rule()
     }
 }
 
 impl dyn FaceSpec {
-    /// The endpoint, if it is one of this protocol: an [`IpmiFace`](crate::IpmiFace), [`SnmpFace`](crate::SnmpFace),
+    /// Downcasts the endpoint to one protocol: [`IpmiFace`](crate::IpmiFace), [`SnmpFace`](crate::SnmpFace),
     /// [`ConsoleFace`](crate::ConsoleFace) or [`ReplayFace`](crate::ReplayFace).
     #[must_use]
     pub fn of<T: FaceSpec>(&self) -> Option<&T> {
         (self as &dyn Any).downcast_ref()
     }
 
-    /// The same, shared.
+    /// Downcasts a shared endpoint to one protocol.
     #[must_use]
     pub fn share<T: FaceSpec>(self: &Arc<Self>) -> Option<Arc<T>> {
         let any: Arc<dyn Any + Send + Sync> = Arc::clone(self) as _;

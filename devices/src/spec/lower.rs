@@ -1,4 +1,4 @@
-//! From `device.toml` as written to the device as meant: every value is checked, with its place.
+//! Checks the raw values of `device.toml` and converts them. Each error has the position of its value.
 
 pub(crate) mod rule;
 
@@ -17,7 +17,7 @@ use crate::spec::raw::Text;
 use crate::spec::text::{ListOr, OneOrMany, WordOrNumber, hex};
 use crate::spec::{PlantSpec, Provenance};
 
-/// More plugs than any rack has.
+/// The maximum number of plugs, which is more than any rack has.
 pub const PLUG_LIMIT: usize = 1024;
 
 pub(crate) fn provenance(raw: &raw::Provenance) -> Provenance {
@@ -81,7 +81,7 @@ pub(crate) fn plant(raw: &raw::Plant, place: &Place<'_>) -> Result<PlantSpec, Er
     Ok(PlantSpec { plugs, timing })
 }
 
-/// The plugs of one entry: one by its name, or a range.
+/// Returns the plugs of one entry, which is a single plug or a range.
 pub(crate) fn of_entry(
     entry: &raw::Plug,
     raw: &raw::Plant,
@@ -125,7 +125,7 @@ pub(crate) fn bytes_or_none(text: Option<&Text>, place: &Place<'_>) -> Result<Ve
     text.map_or(Ok(Vec::new()), |text| bytes(text, place))
 }
 
-/// The plug of this name.
+/// Finds the plug with this name.
 pub(crate) fn plug<T>(
     at: &Spanned<T>,
     name: &str,
@@ -138,7 +138,7 @@ pub(crate) fn plug<T>(
     })
 }
 
-/// The plugs that a rule is about; none: any.
+/// Returns the plugs that a rule matches. An empty list matches all.
 pub(crate) fn plugs(
     names: Option<&Spanned<OneOrMany<WordOrNumber>>>,
     plant: &PlantSpec,
@@ -152,7 +152,7 @@ pub(crate) fn plugs(
     at.get_ref().0.iter().map(|written| plug(at, &name(written), plant, place)).collect()
 }
 
-/// One of a few words.
+/// Parses a text that must be one of `words`.
 pub(crate) fn word<T: Copy>(text: &Text, words: &[(&str, T)], place: &Place<'_>) -> Result<T, Error> {
     match words.iter().find(|(name, _)| name == text.get_ref()) {
         Some((_, value)) => Ok(*value),

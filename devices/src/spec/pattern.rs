@@ -1,41 +1,45 @@
-//! Identifiers and values with places for a plug: `1.3.6.1.4.1.318.1.1.12.3.5.1.1.4.{plug}`, `{1+21}.{2-1}`.
+//! Identifiers and values with placeholders for a plug: `1.3.6.1.4.1.318.1.1.12.3.5.1.1.4.{plug}`,
+//! `{1+21}.{2-1}`.
 
-/// Text with placeholders: `{plug}` the plug's name, `{n}` its place from 1, `{1}`, `{2}` … the first, second … number in its
-/// name, `{count}` how many plugs there are; each with `+k` or `-k`.
+/// A text with placeholders. `{plug}` is the plug's name, `{n}` its position from 1, `{1}`, `{2}` … the
+/// first, second … number in its name, and `{count}` the number of plugs. Each may have an offset `+k` or
+/// `-k`.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Pattern {
     parts: Vec<Part>,
 }
 
+/// A part of a pattern: literal text or a placeholder.
 #[derive(Clone, Debug, Eq, PartialEq)]
 enum Part {
     Text(String),
-    /// What, and what is added to it.
+    /// A placeholder and its offset.
     Plug(What, i64),
 }
 
+/// The value that a placeholder stands for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 enum What {
     Name,
     Place,
-    /// From 1.
+    /// The Nth number in the plug's name, from 1.
     Number(usize),
     Count,
 }
 
-/// The plug that a text is made for.
+/// The plug for which a pattern is expanded.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Of<'a> {
     /// Its name.
     pub plug: &'a str,
-    /// Its place among all plugs of the device, from 1.
+    /// Its position among all plugs of the device, from 1.
     pub place: usize,
     /// How many plugs the object is about.
     pub count: usize,
 }
 
 impl Pattern {
-    /// Reads one.
+    /// Parses a pattern.
     ///
     /// # Errors
     /// A bracket without its partner, or an unknown placeholder.
@@ -56,13 +60,13 @@ impl Pattern {
         Ok(Self { parts })
     }
 
-    /// Whether it is the same for every plug.
+    /// Returns whether it expands to the same text for every plug.
     #[must_use]
     pub fn is_constant(&self) -> bool {
         self.parts.iter().all(|part| matches!(part, Part::Text(_)))
     }
 
-    /// The text before the first placeholder.
+    /// Returns the text before the first placeholder.
     #[must_use]
     pub fn before(&self) -> &str {
         match self.parts.first() {
@@ -71,14 +75,14 @@ impl Pattern {
         }
     }
 
-    /// Whether it is about the device as a whole: it counts the plugs, and names none.
+    /// Returns whether it counts the plugs and names none, so that it is about the whole device.
     #[must_use]
     pub fn counts(&self) -> bool {
         let is_of_device = |part: &Part| matches!(part, Part::Text(_) | Part::Plug(What::Count, _));
         !self.is_constant() && self.parts.iter().all(is_of_device)
     }
 
-    /// The text between the placeholders.
+    /// Returns the texts between the placeholders.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         self.parts.iter().filter_map(|part| match part {
             Part::Text(text) => Some(text.as_str()),
@@ -86,13 +90,13 @@ impl Pattern {
         })
     }
 
-    /// Whether the plug's name stands in it as it is.
+    /// Returns whether it contains the plug's name unchanged.
     #[must_use]
     pub fn names_plug(&self) -> bool {
         self.parts.contains(&Part::Plug(What::Name, 0))
     }
 
-    /// The text for a plug.
+    /// Returns the text for a plug.
     ///
     /// # Errors
     /// The name has no such number.
@@ -125,7 +129,7 @@ impl Pattern {
     }
 }
 
-/// The numbers in a name, in order.
+/// Returns the numbers in a name, in order.
 fn numbers(name: &str) -> impl Iterator<Item = i64> + '_ {
     name.split(|c: char| !c.is_ascii_digit())
         .filter(|part| !part.is_empty())

@@ -1,4 +1,4 @@
-//! Where something stands in a `device.toml`.
+//! Turns byte offsets in a `device.toml` into errors and line numbers.
 
 use std::path::Path;
 
@@ -7,12 +7,12 @@ use toml::Spanned;
 use crate::error::Error;
 use crate::folder::Folder;
 
-/// Where a value stands, for errors.
+/// The `device.toml` that is being checked: its path, text and folder. It gives errors their position.
 pub(crate) struct Place<'a> {
     pub(crate) file: &'a Path,
     pub(crate) text: &'a str,
     pub(crate) folder: &'a Folder,
-    /// Where each line begins: counting them anew for each of thousands of rules would take seconds.
+    /// The offset of each line. Counting lines again for each of thousands of rules would take seconds.
     lines: Vec<usize>,
 }
 

@@ -1,4 +1,8 @@
-//! `device.toml` as it is written. Values that are checked later carry their place.
+//! The tables of `device.toml` as they are parsed, before any check. Values that are checked later keep their
+//! position.
+//!
+//! Users see the names of these structs, and of those of the protocols, in serde's errors ("expected struct
+//! Delay").
 
 pub(crate) mod rule;
 
@@ -16,8 +20,10 @@ use crate::spec::place::Place;
 use crate::spec::text::ListOr;
 use crate::spec::{FaceSpec, PlantSpec};
 
+/// A string with its position in the file.
 pub(crate) type Text = Spanned<String>;
 
+/// A whole `device.toml`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct File {
@@ -32,6 +38,7 @@ pub(crate) struct File {
     pub(crate) tables: Vec<String>,
 }
 
+/// The table `[device]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Device {
@@ -49,6 +56,7 @@ pub(crate) struct Device {
     pub(crate) options: std::collections::BTreeMap<String, String>,
 }
 
+/// The key `provenance` of `[device]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Provenance {
@@ -57,6 +65,7 @@ pub(crate) struct Provenance {
     pub(crate) software: Option<String>,
 }
 
+/// The table `[plant]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Plant {
@@ -66,16 +75,18 @@ pub(crate) struct Plant {
     pub(crate) boot: Option<Text>,
 }
 
+/// An entry of `plugs`: a single plug or a range.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Plug {
     pub(crate) name: Option<String>,
     pub(crate) power: Option<Power>,
-    /// Then it stands for so many plugs.
+    /// The number of plugs, if the entry is a range.
     pub(crate) count: Option<u16>,
     pub(crate) from: Option<u32>,
 }
 
+/// The key `delay` of `[plant]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Delay {
@@ -85,15 +96,15 @@ pub(crate) struct Delay {
     pub(crate) soft_off: Option<Text>,
 }
 
-/// An endpoint as it is written: what only its protocol can read.
+/// A table of `[face]` that its protocol has parsed but not yet checked.
 pub(crate) trait Written: Debug + Send + Sync {
-    /// Another one of the same.
+    /// Clones the table.
     fn copy(&self) -> Box<dyn Written>;
 
-    /// The protocols by which it is reached, as [`FaceSpec::protocol`] names them.
+    /// Returns the protocols of its endpoints, as [`FaceSpec::protocol`] names them.
     fn protocols(&self, place: &Place<'_>) -> Result<Vec<&'static str>, Error>;
 
-    /// The endpoints as they are meant.
+    /// Checks the table, and returns its endpoints.
     fn faces(
         &self,
         device: &Device,
@@ -101,17 +112,18 @@ pub(crate) trait Written: Debug + Send + Sync {
         place: &Place<'_>,
     ) -> Result<Vec<Arc<dyn FaceSpec>>, Error>;
 
-    /// The plugs of each range are others now.
+    /// Adapts the table to a shape that has changed the plugs of each range.
     fn resize(&mut self, _before: &[Vec<String>], _after: &[Vec<String>]) -> Result<(), String> {
         Ok(())
     }
 
-    /// Calls the plugs so wherever their names are texts. What is returned are the plugs' own names, if those change.
+    /// Applies a naming scheme to the texts that name plugs. Returns the plugs' own new names, if those
+    /// change too.
     fn rename(&mut self, _kind: Names, _plugs: &[String]) -> Result<Option<Vec<String>>, String> {
         Err("its plugs have no names besides their ids".to_owned())
     }
 
-    /// Describes the device so wherever a text does.
+    /// Adds a banner to the texts that describe the device.
     fn describe(&mut self, _kind: Banner) -> Result<(), String> {
         Err("it has no banner".to_owned())
     }

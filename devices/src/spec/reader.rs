@@ -11,7 +11,7 @@ use serde::de::{self, DeserializeSeed, Expected, Unexpected, Visitor};
 use toml::Spanned;
 use toml::de::{DeInteger, DeValue};
 
-/// Why a value cannot be read, and where it stands.
+/// An error of deserialization, with the position of the value.
 #[derive(Debug, thiserror::Error)]
 #[error("{message}")]
 pub(crate) struct ReadError {
@@ -26,20 +26,21 @@ impl de::Error for ReadError {
 }
 
 impl ReadError {
-    /// Gives the error a place, unless an inner value has given it one.
+    /// Gives the error a position, unless an inner value has given it one.
     fn at(mut self, span: (usize, usize)) -> Self {
         self.span.get_or_insert(span.0..span.1);
         self
     }
 }
 
-/// A value with its place in the file.
+/// The deserializer of one TOML value, with its position in the file.
 #[derive(Clone, Copy)]
 struct Reader<'a> {
     value: Value<'a>,
     span: (usize, usize),
 }
 
+/// The input of a deserializer: a part of the document, or an offset that belongs to one.
 #[derive(Clone, Copy)]
 enum Value<'a> {
     Toml(&'a DeValue<'a>),
@@ -48,7 +49,7 @@ enum Value<'a> {
     Offset(usize),
 }
 
-/// A value as serde's visitors take it.
+/// A value in the form that serde's visitors take.
 enum Content<'a> {
     Bool(bool),
     Integer(i64),
@@ -198,7 +199,7 @@ impl<'a> de::Deserializer<'a> for Reader<'a> {
     }
 }
 
-/// The rest of a list.
+/// The remaining items of a list.
 struct Items<'a>(std::slice::Iter<'a, Spanned<DeValue<'a>>>);
 
 impl<'a> de::SeqAccess<'a> for Items<'a> {
@@ -210,7 +211,7 @@ impl<'a> de::SeqAccess<'a> for Items<'a> {
     }
 }
 
-/// The rest of a table: keys and values in turn.
+/// The remaining keys and values of a table, alternating.
 struct Entries<'a>(std::vec::IntoIter<Reader<'a>>);
 
 impl<'a> de::MapAccess<'a> for Entries<'a> {

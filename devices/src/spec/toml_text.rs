@@ -1,4 +1,4 @@
-//! Writes values as a `device.toml` has them.
+//! Formats values for a `device.toml`.
 
 use std::fmt::Write as _;
 

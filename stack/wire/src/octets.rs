@@ -1,31 +1,31 @@
-//! Rows of fields of fixed width, in either order of bytes.
+//! Reads and writes sequences of fixed-width fields, in either byte order.
 //!
 //! Each [`Field`] writes exactly the bytes it read, so that what is built of fields is emitted as it was parsed.
 
-/// Bytes that are not what they should be.
+/// The reason why bytes cannot be parsed.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum Malformed {
-    /// They end too early.
+    /// The bytes end too early.
     #[error("{what}: {need} bytes are needed, {have} are there")]
     Short {
         /// What was being read.
         what: &'static str,
-        /// Bytes there were.
+        /// The number of bytes available.
         have: usize,
         /// Bytes needed up to the end of the first field that is missing.
         need: usize,
     },
-    /// They do not begin as it does.
+    /// The bytes are not of the expected kind.
     #[error("{what}: {why}")]
     Not {
         /// What was being read.
         what: &'static str,
-        /// What is the matter.
+        /// The reason.
         why: &'static str,
     },
 }
 
-/// The order of the bytes in a number.
+/// The byte order of numbers.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
 pub enum Order {
     /// Most significant byte first, as networks have it.
@@ -35,7 +35,7 @@ pub enum Order {
     Little,
 }
 
-/// Reads fields from the front of a slice; it never panics.
+/// A reader of fields from the front of a slice. It never panics.
 #[derive(Clone, Debug)]
 pub(crate) struct Reader<'a> {
     what: &'static str,
@@ -49,12 +49,12 @@ impl<'a> Reader<'a> {
         Self { what, order, all: bytes.len(), left: bytes }
     }
 
-    /// From here on it is something else that is read, in the same bytes.
+    /// Changes the name that errors give to the rest of the bytes.
     pub(crate) fn now(&mut self, what: &'static str) {
         self.what = what;
     }
 
-    /// In case that so many bytes more are not there: why.
+    /// Fails unless at least `count` bytes remain.
     pub(crate) fn expect(&self, count: usize) -> Result<(), Malformed> {
         if count <= self.left.len() {
             return Ok(());
@@ -80,7 +80,7 @@ impl<'a> Reader<'a> {
         T::read(self)
     }
 
-    /// A list of so many fields of so many bytes each.
+    /// Reads `count` fields of `width` bytes each.
     pub(crate) fn list<T: Field>(&mut self, count: u32, width: usize) -> Result<Vec<T>, Malformed> {
         let count = usize::try_from(count).unwrap_or(usize::MAX);
         self.expect(count.saturating_mul(width))?;
@@ -92,13 +92,13 @@ impl<'a> Reader<'a> {
         self.left.len()
     }
 
-    /// All that is left.
+    /// Consumes and returns all remaining bytes.
     pub(crate) fn rest(&mut self) -> &'a [u8] {
         std::mem::take(&mut self.left)
     }
 }
 
-/// Writes fields one after the other.
+/// A writer that appends fields to a buffer.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Writer {
     order: Order,
@@ -115,7 +115,7 @@ impl Writer {
     }
 }
 
-/// Something that writes exactly what it read.
+/// A value with a wire format, which writes exactly the bytes that it read.
 pub(crate) trait Field: Sized {
     fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed>;
     fn write(&self, writer: &mut Writer);
@@ -195,7 +195,7 @@ impl Field for U24 {
     }
 }
 
-/// A number of which some values have names; every other one is `Unknown`.
+/// Defines an enum for a number of which some values have names. Every other value is `Unknown`.
 macro_rules! named {
     ($(#[$meta:meta])* pub enum $name:ident: $int:ty { $($(#[$value_meta:meta])* $variant:ident = $value:literal $text:literal,)* }) => {
         $(#[$meta])*
@@ -252,7 +252,7 @@ macro_rules! named {
     };
 }
 
-/// A struct whose fields stand one after the other on the wire.
+/// Defines a struct whose fields follow each other on the wire.
 macro_rules! row {
     ($(#[$meta:meta])* pub struct $name:ident { $($(#[$field_meta:meta])* pub $field:ident: $ty:ty,)* }) => {
         $(#[$meta])*

@@ -1,4 +1,4 @@
-//! The streams of a face, in turns.
+//! Records the connections of one endpoint, grouping their bytes into turns.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -16,7 +16,7 @@ use crate::face::Told;
 use crate::plant::Power;
 use crate::spec::claims::TELLS;
 
-/// Listens to the streams of one face.
+/// The recorder of all connections of one endpoint.
 #[derive(Debug)]
 pub(super) struct Streams {
     telnet: bool,
@@ -28,12 +28,13 @@ pub(super) struct Streams {
     open: BTreeMap<SocketAddr, Stream>,
 }
 
+/// The recording state of one connection.
 #[derive(Debug)]
 struct Stream {
     turns: Turns,
-    /// Where telnet's own bytes are on the wire.
+    /// Separates telnet's negotiation from the text, if the connection has any.
     telnet: Option<Listener>,
-    /// What the device claims in the turn that it is saying, and when it last did.
+    /// The plug states that the device reports in its current turn, and when it last reported one.
     tells: Vec<Told>,
     told_at: Duration,
 }
@@ -43,7 +44,7 @@ impl Streams {
         Self { telnet, http, redactor, found: Vec::new(), next: 1, open: BTreeMap::new() }
     }
 
-    /// A stream begins; its number.
+    /// Starts recording a connection, and returns its session number.
     pub(super) fn open(&mut self, peer: SocketAddr) -> u32 {
         let number = self.next;
         self.next = self.next.saturating_add(1);
@@ -55,7 +56,7 @@ impl Streams {
         number
     }
 
-    /// The agent says something; nothing: it hangs up.
+    /// Records bytes from the client. No bytes mean that it has disconnected.
     pub(super) fn said(
         &mut self,
         at: Duration,
@@ -68,20 +69,20 @@ impl Streams {
         }
         let Some(stream) = self.open.get_mut(&peer) else { return Vec::new() };
         if is_secret {
-            // Whatever it is: also a wrong password is one.
+            // A wrong password is a secret, too.
             stream.turns.expect_secret();
         }
         stream.say(at, Side::Agent, bytes)
     }
 
-    /// A secret that stands in the turn that is being said, or will be said.
+    /// Adds a secret that appears in the current turn or in a later one.
     pub(super) fn know(&mut self, peer: SocketAddr, secret: &str) {
         if let Some(stream) = self.open.get_mut(&peer) {
             stream.turns.know("password", secret);
         }
     }
 
-    /// The device says something; nothing: it hangs up.
+    /// Records bytes from the device. No bytes mean that it has disconnected.
     pub(super) fn heard(&mut self, at: Duration, output: &Output) -> Vec<Event> {
         if output.bytes.is_empty() {
             return self.close(at, output.to, Side::Device);
@@ -95,7 +96,7 @@ impl Streams {
         events
     }
 
-    /// The turns that are being said. `end` is [`Turns::flush`] or [`Turns::pause`].
+    /// Returns the turns that are not finished. `end` is [`Turns::flush`] or [`Turns::pause`].
     pub(super) fn take(&mut self, end: fn(&mut Turns) -> Vec<Event>) -> Vec<Event> {
         let flushed = self.open.values_mut().map(|stream| {
             let events = end(&mut stream.turns);
@@ -133,7 +134,8 @@ impl Stream {
         self.with_tells(events)
     }
 
-    /// A claim belongs to the turn that makes it, which is made when it has been said.
+    /// Attaches the reported states to the turn that contains them. The event of a turn exists only once the
+    /// turn has ended.
     fn with_tells(&mut self, mut events: Vec<Event>) -> Vec<Event> {
         let is_device = |event: &&mut Event| matches!(event.kind, Kind::Say { from: Side::Device, .. });
         let Some(event) = events.iter_mut().find(is_device).filter(|_| !self.tells.is_empty()) else {

@@ -1,4 +1,4 @@
-//! Texts of a console: templates over the plugs, in the language of Jinja.
+//! The texts of a console, which are Jinja templates that can show the plugs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,68 +8,68 @@ use minijinja::{Environment, Error, UndefinedBehavior, Value};
 
 use crate::spec::pattern::{Of, Pattern};
 
-/// So much work may a text be: a table of a thousand plugs needs a fifth of it.
+/// The limit on the work of rendering one text. A table of a thousand plugs needs a fifth of it.
 const FUEL: u64 = 500_000;
 
-/// A text: as it stands, or a template by its number among those of its console.
+/// A text of a console: a constant, or a reference to one of the console's templates.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Text {
-    /// It is the same for ever.
+    /// A constant text.
     Plain(String),
-    /// It is made anew each time.
+    /// A template, which is rendered each time.
     Made {
         /// The template's name.
         name: String,
-        /// Of which plugs it tells the power.
+        /// The plugs whose power it shows.
         tells: Tells,
     },
 }
 
-/// Of which plugs a text tells the power.
+/// The plugs whose power a text shows.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Tells {
-    /// Of none.
+    /// No plug.
     Nothing,
-    /// Of the chosen one.
+    /// The chosen plug.
     Chosen,
-    /// Of all.
+    /// All plugs.
     All,
 }
 
 impl Text {
-    /// Whether it tells of the power of plugs.
+    /// Returns whether the text shows the power of any plug.
     #[must_use]
     pub fn tells(&self) -> bool {
         matches!(self, Self::Made { tells: Tells::Chosen | Tells::All, .. })
     }
 }
 
-/// The templates of a console.
+/// The compiled templates of a console.
 #[derive(Clone, Debug)]
 pub struct Texts {
     environment: Arc<Environment<'static>>,
 }
 
-/// What is wrong with a template.
+/// An error in a template.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("{what}")]
 pub struct TextError {
-    /// In the words of the template engine.
+    /// The message of the template engine.
     pub what: String,
     /// The line within the text, from 1.
     pub line: Option<usize>,
 }
 
-/// What a plug looks like in a text.
+/// The fields of a plug that a template can use.
 #[derive(Clone, Debug)]
 pub struct PlugView {
-    /// Its name in the plant.
+    /// Its name in `[plant]`.
     pub id: String,
-    /// Its place, from 1.
+    /// Its position, from 1.
     pub place: usize,
     /// The word for its power.
     pub shows: String,
-    /// `on` or `off`, as the device believes.
+    /// `on` or `off`, as the device reports it.
     pub power: String,
     /// Its load.
     pub watts: u32,
@@ -91,28 +91,28 @@ impl PlugView {
     }
 }
 
-/// A value with names in it.
+/// Returns a template value with named fields.
 fn table<'a>(entries: impl Iterator<Item = (&'a str, Value)>) -> Value {
     Value::from(entries.map(|(name, value)| (name.to_owned(), value)).collect::<BTreeMap<String, Value>>())
 }
 
-/// What a text is made of.
+/// The variables with which a template is rendered.
 #[derive(Clone, Debug, Default)]
 pub struct View {
     /// Every plug that the device has.
     pub plugs: Vec<PlugView>,
     /// The chosen one.
     pub plug: Option<PlugView>,
-    /// What was typed, by the names of the patterns.
+    /// The input that patterns have captured, by the names of their groups.
     pub typed: BTreeMap<String, String>,
     /// Vendor, model, firmware.
     pub device: BTreeMap<&'static str, String>,
 }
 
-/// Names that a text may use besides what was typed.
+/// The variables that a text may use besides the captured input.
 pub(crate) const NAMES: [&str; 6] = ["plugs", "plug", "input", "user", "device", "loop"];
 
-/// Collects templates.
+/// A builder that compiles the templates of a console.
 #[derive(Debug)]
 pub(crate) struct Builder {
     environment: Environment<'static>,
@@ -122,7 +122,8 @@ pub(crate) struct Builder {
 impl Builder {
     pub(crate) fn new() -> Self {
         let mut environment = Environment::new();
-        // Tags on lines of their own leave nothing behind. The delimiters are the usual ones, so that nothing can be wrong.
+        // A tag on a line of its own leaves no empty line. The delimiters are the default ones, so this
+        // cannot fail.
         if let Ok(syntax) =
             SyntaxConfig::builder().trim_blocks(true).lstrip_blocks(true).keep_trailing_newline(true).build()
         {
@@ -138,7 +139,7 @@ impl Builder {
         Self { environment, count: 0 }
     }
 
-    /// Reads a text. `known` are the names that it may use.
+    /// Compiles a text. `known` returns whether it may use a variable.
     pub(crate) fn text(&mut self, source: &str, known: &dyn Fn(&str) -> bool) -> Result<Text, TextError> {
         if !source.contains("{{") && !source.contains("{%") && !source.contains("{#") {
             return Ok(Text::Plain(source.to_owned()));
@@ -194,10 +195,12 @@ impl Texts {
             .to_owned()
     }
 
-    /// The text, with `\n` at the end of its lines.
+    /// Renders a text, with `
+    ///
+    /// ` at the end of its lines.
     ///
     /// # Errors
-    /// What the template engine says.
+    /// The template engine fails.
     pub fn make(&self, text: &Text, view: &View) -> Result<String, TextError> {
         let name = match text {
             Text::Plain(text) => return Ok(text.clone()),
@@ -220,22 +223,22 @@ impl Texts {
     }
 }
 
-/// Filled up with blanks to so many characters, on the right.
+/// Pads a text with spaces on the right to this width.
 fn left(text: String, width: usize) -> String {
     format!("{text:<width$}", width = width.min(LONGEST))
 }
 
-/// Filled up with blanks to so many characters, on the left.
+/// Pads a text with spaces on the left to this width.
 fn right(text: String, width: usize) -> String {
     format!("{text:>width$}", width = width.min(LONGEST))
 }
 
-/// Filled up with blanks to so many characters, on both sides.
+/// Pads a text with spaces on both sides to this width.
 fn centre(text: String, width: usize) -> String {
     format!("{text:^width$}", width = width.min(LONGEST))
 }
 
-/// The first so many characters.
+/// Truncates a text to this number of characters.
 fn cut(text: String, width: usize) -> String {
     text.chars().take(width).collect()
 }
@@ -243,17 +246,17 @@ fn cut(text: String, width: usize) -> String {
 /// Wider than any terminal.
 const LONGEST: usize = 1000;
 
-/// What is written of a plug besides its power.
+/// A further text that templates can show for each plug, such as its name.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Column {
-    /// The same pattern for each.
+    /// One pattern for all plugs.
     Pattern(Pattern),
-    /// One a plug.
+    /// One text for each plug.
     List(Vec<String>),
 }
 
 impl Column {
-    /// What is written of the plug at this index.
+    /// Returns the text for the plug at this index.
     #[must_use]
     pub fn of(&self, index: usize, plug: &str, count: usize) -> String {
         match self {

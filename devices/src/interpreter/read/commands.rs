@@ -1,4 +1,4 @@
-//! Modes and what may be typed in them.
+//! Checks the modes of a console and their commands.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -15,13 +15,13 @@ use crate::plant::Command as Order;
 use crate::spec::lower::{time_or, word};
 use crate::spec::place::Place;
 
-/// A pattern larger than this is refused: a device knows a few words.
+/// The maximum size of a compiled pattern. A device's commands need far less.
 const PATTERN_LIMIT: usize = 1 << 18;
 
 /// The patterns of all commands, by mode.
 pub(super) type Patterns = Vec<Vec<Option<Regex>>>;
 
-/// Reads all patterns, before the texts that may use what they catch.
+/// Compiles all patterns. This comes first, because texts may use the groups that patterns capture.
 pub(super) fn patterns(raw: &raw::Console, place: &Place<'_>) -> Result<Patterns, Error> {
     let of_mode = |mode: &raw::Mode| mode.command.iter().map(|at| pattern(at.get_ref(), place)).collect();
     raw.mode.get_ref().iter().map(of_mode).collect()
@@ -45,7 +45,7 @@ fn compile(pattern: String) -> Result<Regex, regex::Error> {
 
 fn pattern(raw: &raw::Command, place: &Place<'_>) -> Result<Option<Regex>, Error> {
     let Some(text) = &raw.pattern else { return Ok(None) };
-    // A line is matched as a whole, without the blanks around it.
+    // A pattern must match the whole line, without the surrounding spaces.
     let whole = format!(r"^\s*(?:{})\s*$", text.get_ref());
     compile(whole).map(Some).map_err(|error| {
         let what = match error {

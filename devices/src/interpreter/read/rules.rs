@@ -1,4 +1,4 @@
-//! Rules of a console.
+//! Checks the console-specific keys of rules.
 
 use std::cell::RefCell;
 
@@ -13,7 +13,7 @@ use crate::spec::lower::{plugs, rule};
 use crate::spec::place::Place;
 use crate::spec::raw::Text;
 
-/// Rules about these commands.
+/// The parser of the console-specific keys in rules.
 pub(super) struct Dialect<'a, 'r, 'p> {
     pub(super) modes: &'a [Mode],
     pub(super) plant: &'a PlantSpec,

@@ -1,4 +1,4 @@
-//! What is typed becomes an answer and an order.
+//! Turns a console's input into an answer and an order.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -19,10 +19,10 @@ use crate::interpreter::session::{Console, Reply, Talk};
 use crate::plant::{Command as Order, Plant};
 use crate::rule::{Answer, Reset};
 
-/// Ends what a text says beside its content, where a protocol has such a thing.
+/// Separates the head of an answer from its content, in protocols that have a head.
 pub(crate) const HEAD_END: char = '\u{2}';
 
-/// What a command leads to.
+/// The planned result of a command: its answer, its order and the next mode.
 struct Step {
     say: String,
     tells: Vec<Told>,
@@ -30,12 +30,12 @@ struct Step {
     go: Option<usize>,
     /// Whether the device hangs up.
     ends: bool,
-    /// What the plug is told.
+    /// The order for the plug.
     orders: Option<Order>,
     doing: Doing,
-    /// So late.
+    /// The delay of the answer.
     delay: Duration,
-    /// Whether the answer says that it was not done.
+    /// Whether the answer says that the command was not carried out.
     fails: bool,
 }
 
@@ -53,20 +53,20 @@ impl Step {
         }
     }
 
-    /// It comes to nothing, and this is said.
+    /// Returns the result of a command that is refused with this text.
     fn refused(command: &Command, say: String) -> Self {
         Self { say, go: None, orders: None, fails: true, ..Self::of(command) }
     }
 }
 
-/// What goes wrong with one command.
+/// The faults that act on one command.
 struct Trouble {
     faults: Vec<FaultKind>,
     lies: Vec<Lie>,
 }
 
 impl Trouble {
-    /// Where the answer is cut at the words that show power.
+    /// Returns where the answer is cut, relative to the words that show power.
     fn edge(&self) -> Option<Edge> {
         self.faults.iter().find_map(|fault| match fault {
             FaultKind::SplitWord(edge) => Some(*edge),
@@ -74,7 +74,7 @@ impl Trouble {
         })
     }
 
-    /// The error in the place of an answer, or before it.
+    /// Returns the error that replaces the answer or, `with_body`, precedes it.
     fn error(&self, with_body: bool) -> Option<&str> {
         self.faults.iter().find_map(|fault| match fault {
             FaultKind::Error(name) if !with_body => Some(name.as_str()),
@@ -85,7 +85,7 @@ impl Trouble {
 }
 
 impl Console {
-    /// Something was typed. What is said to others by it.
+    /// Handles one complete input. Returns the replies that it causes for other clients.
     pub(super) fn act(&mut self, input: ParsedInput, talk: &mut Talk<'_, '_>) -> Vec<(SocketAddr, Reply)> {
         match (talk.line.stage.clone(), &input.typed) {
             (Stage::User, Typed::Line(user)) => self.told_user(user, talk),
@@ -101,7 +101,7 @@ impl Console {
         Vec::new()
     }
 
-    /// The text of the mode, and its prompt.
+    /// Sends the text of the mode and its prompt.
     pub(super) fn look_around(&self, talk: &mut Talk<'_, '_>) {
         let Some(mode) = self.spec.mode(talk.line.mode) else { return };
         let text = self.text_of(mode.text.as_ref(), talk.line, talk.context.plant);
@@ -117,7 +117,7 @@ impl Console {
         self.plain(self.spec.mode(talk.line.mode).map(|mode| &mode.prompt), talk);
     }
 
-    /// A key at the end of a page.
+    /// Handles a key at the end of a page.
     fn turn(&self, key: u8, talk: &mut Talk<'_, '_>) {
         let Some(rest) = talk.line.rest.take() else { return };
         talk.output.say(&rest.pager.erase, talk.line, &self.spec);
@@ -133,7 +133,7 @@ impl Console {
     ) -> Vec<(SocketAddr, Reply)> {
         let spec = Arc::clone(&self.spec);
         let Some(mode) = spec.mode(talk.line.mode) else { return Vec::new() };
-        // What was still to be shown is no longer wanted.
+        // The rest of a paged text is no longer wanted.
         talk.line.rest = None;
         let said = match &input.typed {
             Typed::Line(text) => text.trim().to_owned(),
@@ -166,7 +166,7 @@ impl Console {
         talk: &mut Talk<'_, '_>,
     ) -> Vec<(SocketAddr, Reply)> {
         let op = self.spec.op_of(command);
-        // A login in one line holds a password, which may be wrong, and a secret elsewhere.
+        // A login in one line holds a password. Even a wrong one may be a secret elsewhere.
         let said = if command.login {
             let passwords = caught.iter().filter(|(name, _)| name == "password");
             talk.context.secrets.extend(passwords.map(|(_, password)| password.clone()));
@@ -209,7 +209,7 @@ impl Console {
         others
     }
 
-    /// What comes of a command, before anything of it is done or said.
+    /// Plans the result of a command, before anything is carried out or sent.
     fn step(
         &mut self,
         spec: &Spec,
@@ -244,7 +244,7 @@ impl Console {
         self.compose(spec, command, plug, trouble, exchange, talk)
     }
 
-    /// The answer that the rules and the plant give, and what faults make of it.
+    /// Builds the answer from the rules and the true state, and applies the faults to it.
     fn compose(
         &mut self,
         spec: &Spec,
@@ -290,7 +290,7 @@ impl Console {
             if let (Some(plug), Some(other)) = (plug, other)
                 && !self.tells_apart(text, [plug, other], talk)
             {
-                // Nobody who hears it can know that it is not about the plug that was asked for.
+                // A client cannot know that this answer is about another plug than the one that it asked for.
                 let name = talk.context.plant.plugs().get(plug).map_or("", |plug| plug.name());
                 step.tells.iter_mut().for_each(|told| name.clone_into(&mut told.plug));
             }
@@ -304,7 +304,8 @@ impl Console {
         step
     }
 
-    /// Whether a text says which of these plugs it is about: it differs, although both look the same.
+    /// Returns whether a text shows which of two plugs it is about, that is, whether it differs when both
+    /// have the same state.
     fn tells_apart(&self, text: &Text, plugs: [usize; 2], talk: &mut Talk<'_, '_>) -> bool {
         let plant = &*talk.context.plant;
         let [one, other] = plugs.map(|plug| {
@@ -314,7 +315,7 @@ impl Console {
         one != other
     }
 
-    /// Says what a step leads to.
+    /// Sends the answer of a planned result.
     fn show(&self, spec: &Spec, mut step: Step, trouble: &Trouble, talk: &mut Talk<'_, '_>) {
         if let Some(mode) = step.go {
             talk.line.mode = mode;
@@ -333,7 +334,7 @@ impl Console {
         for fault in &trouble.faults {
             match fault {
                 FaultKind::Short(length) if step.say.chars().count() > usize::from(*length) => {
-                    // What stands before the content of a message stays.
+                    // The head of the message stays.
                     let head = step.say.chars().position(|char| char == HEAD_END).map_or(0, |end| end + 1);
                     step.say = step.say.chars().take(head + usize::from(*length)).collect();
                     step.tells.clear();
@@ -345,7 +346,7 @@ impl Console {
                 _ => {}
             }
         }
-        // Nobody is there to turn pages when the device hangs up after the answer.
+        // The device disconnects after this answer, so nobody could turn the pages.
         let is_over = talk.line.is_over;
         let pager = spec.mode(talk.line.mode).and_then(|mode| mode.pager.as_ref()).filter(|_| !is_over);
         let whole = talk.output.show(&step.say, pager, talk.line, spec);
@@ -373,12 +374,12 @@ impl Console {
     }
 }
 
-/// The plug that a command is about: the chosen one, or the only one.
+/// Returns the plug that a command is about: the chosen one, or the only one.
 fn chosen(talk: &Talk<'_, '_>) -> Option<usize> {
     talk.line.plug.or((talk.context.plant.plugs().len() == 1).then_some(0))
 }
 
-/// A key as it is written in `device.toml`.
+/// Returns a key as it is written in `device.toml`.
 fn key_name(key: u8) -> String {
     match key {
         0..=31 | 127 => format!("^{}", char::from(key ^ 0x40)),

@@ -7,7 +7,7 @@ use crate::face::{DecodedRequest, IncomingBytes};
 use crate::fault::Op;
 use crate::interpreter::described::{Input, Trigger};
 
-/// What a pattern caught, by the names in it.
+/// The groups that a pattern has captured, by name.
 pub(super) type Caught = Vec<(String, String)>;
 
 /// A line or a key, with the command that it is.

@@ -1,4 +1,4 @@
-//! One line to a console: who is at it, what was typed, where it is.
+//! The state of one console session, and its line editor.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,40 +7,41 @@ use crate::interpreter::described::{Console, Enter, Input, Pager, Trigger};
 use crate::interpreter::session::end::StreamEnd;
 use crate::interpreter::session::output::Output;
 
-/// A longer line than this is cut.
+/// The maximum length of a line. Longer ones are truncated.
 const LINE_LIMIT: usize = 1024;
 
-/// A session, or an attempt at one.
+/// The state of one console session, including one that has not logged in yet.
 #[derive(Clone, Debug)]
 pub(super) struct Line {
     pub(super) number: u32,
     pub(super) stage: Stage,
     pub(super) user: Option<String>,
-    /// Wrong logins.
+    /// The number of wrong logins.
     pub(super) tries: u32,
     /// The line so far.
     buffer: Vec<u8>,
-    /// A CR was the last: a LF or NUL behind it says nothing more.
+    /// Whether the last byte was a CR, so that a following LF or NUL is ignored.
     after_cr: bool,
     pub(super) mode: usize,
-    /// What patterns caught, newest first.
+    /// The latest value of each group that a pattern has captured.
     pub(super) typed: BTreeMap<String, String>,
     /// The chosen plug.
     pub(super) plug: Option<usize>,
     /// The rest of a long text, with its pager.
     pub(super) rest: Option<Rest>,
     pub(super) end: StreamEnd,
-    /// Where the cursor stands.
+    /// The column of the cursor.
     pub(super) column: usize,
-    /// Until when the device is still speaking.
+    /// The time until which the device is still sending.
     pub(super) free_at: Duration,
-    /// When something last came.
+    /// When input last arrived.
     pub(super) heard: Duration,
-    /// Nothing came yet.
+    /// Whether no input has arrived yet.
     pub(super) is_fresh: bool,
-    /// The session ends after what is said now.
+    /// Whether the session ends after the current output.
     pub(super) is_over: bool,
-    /// The exit status of the last command: 1 if it was refused. `None`: the device did not answer.
+    /// The exit status of the last command, which is 1 if it was refused. It is `None` if the device did not
+    /// answer.
     pub(super) status: Option<u32>,
 }
 
@@ -51,7 +52,7 @@ pub(super) struct Rest {
     pub(super) pager: Pager,
 }
 
-/// How far the login is.
+/// The progress of a session's login.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) enum Stage {
     User,
@@ -59,12 +60,12 @@ pub(super) enum Stage {
     In,
 }
 
-/// What was typed.
+/// A complete input: a line or a single key.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) enum Typed {
     /// A line, without its end.
     Line(String),
-    /// A key that needs no enter.
+    /// A key that needs no Enter.
     Key(u8),
 }
 
@@ -91,12 +92,13 @@ impl Line {
         }
     }
 
-    /// Whether single keys count now.
+    /// Returns whether single keys are commands now.
     pub(super) fn takes_keys(&self, console: &Console) -> bool {
         self.rest.is_some() || console.mode(self.mode).is_some_and(|mode| mode.input == Input::Key)
     }
 
-    /// A byte is typed. It is echoed, as far as things are; a whole line or a key is given back.
+    /// Handles one byte, and echoes it if the console does. Returns the input once a line or a key is
+    /// complete.
     pub(super) fn typed(&mut self, byte: u8, console: &Console, output: &mut Output) -> Option<Typed> {
         let after_cr = std::mem::replace(&mut self.after_cr, byte == b'\r');
         let is_end = match (console.enter, byte) {
@@ -124,7 +126,7 @@ impl Line {
         None
     }
 
-    /// Whether a command of the mode wants this control character.
+    /// Returns whether this control character is a command of the mode.
     pub(super) fn is_key(&self, byte: u8, console: &Console) -> bool {
         let mode = console.mode(self.mode);
         mode.is_some_and(|mode| {
@@ -142,9 +144,9 @@ impl Line {
                     self.column = self.column.saturating_sub(1);
                 }
             }
-            // Ctrl-C and Ctrl-U begin the line anew.
+            // Ctrl-C and Ctrl-U discard the line.
             3 | 21 => self.buffer.clear(),
-            // Other control characters are no text.
+            // Other control characters are ignored.
             0..=31 => {}
             _ => {
                 if self.buffer.len() >= LINE_LIMIT {

@@ -1,4 +1,4 @@
-//! Who comes in: the questions, right and wrong answers, lock-outs and limits.
+//! The login of a console: prompts, right and wrong passwords, lockouts and session limits.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::interpreter::session::line::{Line, Stage};
 use crate::interpreter::session::{Console, Talk};
 
 impl Console {
-    /// Whether a user may log in so, before a session: what SSH asks.
+    /// Returns whether a user may log in before a session exists, as SSH asks.
     pub(super) fn lets_in(
         &mut self,
         now: Duration,
@@ -25,7 +25,7 @@ impl Console {
         right
     }
 
-    /// The first question, or none.
+    /// Sends the first login prompt, if there is one.
     pub(super) fn ask_user(&self, talk: &mut Talk<'_, '_>) {
         let Some(login) = &self.spec.login else { return };
         match &login.user {
@@ -80,11 +80,11 @@ impl Console {
         }
     }
 
-    /// A login as a command: `login USER PASSWORD`.
+    /// Handles a login that is a command, such as `login USER PASSWORD`.
     pub(super) fn login_by_command(&self, talk: &mut Talk<'_, '_>) -> bool {
         let typed = &mut talk.line.typed;
         let user = typed.get("user").cloned().unwrap_or_default();
-        // What is kept may be said in a text.
+        // Captured groups are kept and may appear in a text.
         let password = typed.remove("password").unwrap_or_default();
         typed.insert("input".to_owned(), fencelab_transcript::redact::PLACEHOLDER.to_owned());
         let right = match &self.spec.login {
@@ -100,7 +100,7 @@ impl Console {
         right
     }
 
-    /// The login is done.
+    /// Completes the login.
     pub(super) fn enter(&self, talk: &mut Talk<'_, '_>) {
         let others = self.lines.values().filter(|line| line.is_in()).count();
         let alone = |kind: &FaultKind| (*kind == FaultKind::OneSession && others > 0).then_some(());
@@ -113,13 +113,13 @@ impl Console {
         self.look_around(talk);
     }
 
-    /// One too many.
+    /// Refuses a client that is beyond the session limit.
     pub(super) fn turn_away(&self, talk: &mut Talk<'_, '_>) {
         self.plain(self.spec.sessions.busy.as_ref(), talk);
         talk.line.is_over = true;
     }
 
-    /// Whether a user with this password may come in now.
+    /// Returns whether a user with this password may log in now.
     fn is_right(&self, now: Duration, user: &str, password: &str, context: &mut Context<'_>) -> bool {
         let Some(login) = &self.spec.login else { return true };
         let is_user = |name: &String| {
@@ -133,7 +133,7 @@ impl Console {
             && password == self.credentials.password
     }
 
-    /// Wrong logins lock everybody out, where the device does so.
+    /// Counts wrong logins, and starts the lockout if the device has one.
     fn count(&mut self, now: Duration, right: bool) {
         let Some(login) = &self.spec.login else { return };
         self.wrong = if right { 0 } else { self.wrong.saturating_add(1) };
@@ -150,7 +150,7 @@ impl Line {
     }
 }
 
-/// Whether a fault of the session that `choose` looks for acts now.
+/// Returns whether a session fault that `choose` selects acts now.
 fn is_met(now: Duration, context: &mut Context<'_>, choose: impl FnMut(&FaultKind) -> Option<()>) -> bool {
     !context.faults.is_empty() && !context.faults.acting(now, None, Op::Session, choose).is_empty()
 }

@@ -1,4 +1,4 @@
-//! What a console says at one time: text becomes bytes with the device's ends of lines, in pages, at its pace.
+//! Turns a console's texts into timed bytes, with the device's line endings, pages and pace.
 
 use std::time::Duration;
 
@@ -8,22 +8,23 @@ use crate::interpreter::described::{Console, Pager};
 use crate::interpreter::session::line::{Line, Rest};
 use crate::interpreter::session::pieces::{PAUSE, PAUSED};
 
-/// How often a slow line says something.
+/// The interval at which a slow line sends a chunk.
 const BEAT: Duration = Duration::from_millis(50);
-/// So much it says at once at least, however long that takes: what waits is bounded in pieces.
+/// The minimum number of bytes in a chunk, however long they take. It bounds the number of queued chunks.
 const BEAT_MIN: u128 = 8;
 
-/// What is said, in the order in which it is.
+/// The output that a console has produced for one input, in order.
 #[derive(Debug)]
 pub(super) struct Output {
     pieces: Vec<Piece>,
     op: Op,
 }
 
+/// A part of the output, with its delay and the kind of request that it answers.
 #[derive(Debug)]
 struct Piece {
     bytes: Vec<u8>,
-    /// So long after what is before it.
+    /// The delay after the previous piece.
     delay: Duration,
     op: Op,
     tells: Vec<Told>,
@@ -34,7 +35,7 @@ impl Output {
         Self { pieces: Vec::new(), op }
     }
 
-    /// From now on it is an answer to this, and comes so late.
+    /// Starts a new piece, which answers this kind of request after `delay`.
     pub(super) fn answers(&mut self, op: Op, delay: Duration) {
         self.op = op;
         if delay.is_zero() {
@@ -58,7 +59,7 @@ impl Output {
         self.pieces.last_mut()
     }
 
-    /// Bytes of the wire.
+    /// Adds bytes that are already encoded.
     pub(super) fn raw(&mut self, bytes: Vec<u8>) {
         if !bytes.is_empty()
             && let Some(last) = self.last()
@@ -67,17 +68,17 @@ impl Output {
         }
     }
 
-    /// What the text before tells of plugs.
+    /// Attaches the plug states that the preceding text reports.
     pub(super) fn tells(&mut self, tells: Vec<Told>) {
         if let Some(last) = self.last() {
             last.tells.extend(tells);
         }
     }
 
-    /// A typed byte is said back.
+    /// Echoes a byte.
     pub(super) fn echo(&mut self, byte: u8, line: &mut Line, console: &Console) {
         let mut bytes = Vec::new();
-        // The second and later bytes of a character take no room.
+        // The continuation bytes of a character take no column.
         if byte & 0xc0 != 0x80 {
             wrap(&mut bytes, line, console);
             line.column += 1;
@@ -87,7 +88,7 @@ impl Output {
         self.raw(bytes);
     }
 
-    /// A text, whole.
+    /// Adds a text without paging.
     pub(super) fn say(&mut self, text: &str, line: &mut Line, console: &Console) {
         let mut bytes = Vec::new();
         for c in text.chars() {
@@ -121,7 +122,7 @@ impl Output {
         self.raw(bytes);
     }
 
-    /// A text in pages. Whether all of it was said.
+    /// Adds a text in pages. Returns whether all of it was added.
     pub(super) fn show(
         &mut self,
         text: &str,
@@ -137,7 +138,7 @@ impl Output {
         self.page(Rest { lines, pager: pager.clone() }, line, console)
     }
 
-    /// The next page. Whether it was the last one.
+    /// Adds the next page. Returns whether it was the last one.
     pub(super) fn page(&mut self, mut rest: Rest, line: &mut Line, console: &Console) -> bool {
         if rest.lines.len() <= rest.pager.lines {
             self.say(&rest.lines.concat(), line, console);
@@ -150,7 +151,8 @@ impl Output {
         false
     }
 
-    /// As it leaves the device, where a byte takes so long: a piece is there when all of it is.
+    /// Converts the output into replies. Each byte takes `byte_time`, and a chunk is due when its last byte
+    /// is.
     pub(super) fn replies(self, line: &mut Line, byte_time: Duration, now: Duration) -> Vec<Reply> {
         let mut replies = Vec::new();
         let mut at = line.free_at.max(now);
@@ -161,7 +163,7 @@ impl Output {
             for (index, bytes) in piece.bytes.chunks(size).enumerate() {
                 at = at
                     .saturating_add(byte_time.saturating_mul(u32::try_from(bytes.len()).unwrap_or(u32::MAX)));
-                // What a text tells is told when all of it is said.
+                // The states that a text reports count only once all of it has been sent.
                 let tells = if index + 1 == count { piece.tells.clone() } else { Vec::new() };
                 replies.push(Reply {
                     bytes: bytes.to_vec(),
@@ -179,7 +181,7 @@ impl Output {
     }
 }
 
-/// So many bytes a beat.
+/// Returns the number of bytes in one chunk.
 fn beat(byte_time: Duration) -> usize {
     let count = BEAT.as_nanos().checked_div(byte_time.as_nanos());
     count.map_or(usize::MAX, |count| usize::try_from(count.max(BEAT_MIN)).unwrap_or(usize::MAX))

@@ -1,6 +1,6 @@
-//! Cuts a text into pieces at the words that show power: what an unlucky network, or a client that reads in blocks, makes of it.
+//! Splits a text at the words that show power, as a network or a client that reads in blocks may do.
 //!
-//! Which words those are shows when the same text is made for plugs in the opposite state: they are what differs.
+//! These words are found by rendering the same text for the opposite state, and comparing the two.
 
 use std::collections::HashSet;
 use std::ops::Range;
@@ -11,18 +11,19 @@ use crate::fault::Edge;
 use crate::interpreter::described::Text;
 use crate::interpreter::session::view::View;
 
-/// Stands in a text where the device pauses. Unicode keeps this code point free for uses inside a program.
+/// Marks the place of a pause in a text. Unicode reserves this code point for internal use.
 pub(super) const PAUSE: char = '\u{fdd0}';
-/// How long one such pause is.
+/// The duration of one pause.
 pub(super) const PAUSED: Duration = Duration::from_millis(20);
-/// So many pauses are shared by the cuts of a text. A client on a busy machine reads late, and must not find both pieces there; but
-/// all pauses together must stay below the patience of any client.
+/// The number of pauses that the cuts of a text share. A client on a busy machine reads late and must not
+/// find both pieces at once, but all pauses together must stay below the timeout of any client.
 const PAUSES: usize = 24;
-/// A table is cut so many times, which reaches the third plug: the one that is mostly asked for.
+/// The maximum number of cuts in a table. It reaches the third plug, which is the one that is usually asked
+/// for.
 const CUTS: usize = 8;
 
 impl View<'_> {
-    /// As [`make`](Self::make), with a pause at this edge of each word that shows power.
+    /// Like [`make`](Self::make), with a pause at this edge of each word that shows power.
     pub(super) fn make_in_pieces(&self, text: &Text, edge: Option<Edge>) -> (String, Vec<Told>) {
         let (said, told) = self.make(text);
         let Some(edge) = edge.filter(|_| text.tells()) else { return (said, told) };
@@ -35,7 +36,7 @@ impl View<'_> {
     }
 }
 
-/// The text with a pause at this edge of each word that differs from the opposite text.
+/// Returns the text with a pause at this edge of each word that differs from the opposite text.
 fn with_pauses(text: &str, opposite: &str, edge: Edge) -> String {
     let known: HashSet<&str> = text.lines().collect();
     let others: HashSet<&str> = opposite.lines().collect();
@@ -59,7 +60,7 @@ fn with_pauses(text: &str, opposite: &str, edge: Edge) -> String {
     paused
 }
 
-/// Where in a line a word is cut.
+/// Returns the offset in a line at which a word is cut.
 fn place(line: &str, word: &Range<usize>, edge: Edge) -> usize {
     let before = line.get(..word.start).unwrap_or_default();
     match edge {
@@ -74,7 +75,8 @@ fn place(line: &str, word: &Range<usize>, edge: Edge) -> usize {
     }
 }
 
-/// The words of a line that the other one does not have there. Words with one blank between them are one: `shut off`.
+/// Returns the words of a line that differ from the other line. Words with one space between them count as
+/// one, such as `shut off`.
 fn differing(line: &str, other: &str) -> Vec<Range<usize>> {
     let others = words(other);
     let words = words(line);
@@ -98,7 +100,7 @@ fn differing(line: &str, other: &str) -> Vec<Range<usize>> {
     differing
 }
 
-/// What stands between a key and its value, or between two columns.
+/// Returns whether a character separates a key from its value, or two columns.
 fn is_separator(letter: char) -> bool {
     letter.is_whitespace() || "=:,;|\"'()[]<>".contains(letter)
 }
@@ -121,7 +123,7 @@ mod tests {
 
     fn cut(text: &str, opposite: &str, edge: Edge) -> String {
         let mut paused = with_pauses(text, opposite, edge).replace(PAUSE, "/");
-        // However long each pause is.
+        // The length of the pauses does not matter here.
         while paused.contains("//") {
             paused = paused.replace("//", "/");
         }

@@ -1,4 +1,4 @@
-//! A console without anybody at it: one command that was given with the connection, and the end of what is typed.
+//! Non-interactive use of a console: a single command that comes with the connection, and the end of input.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -11,17 +11,17 @@ use crate::interpreter::session::line::{Line, Stage, Typed};
 use crate::interpreter::session::output::Output;
 use crate::interpreter::session::{Console, Context, Face as _, Reply, Talk};
 
-/// What a shell says of a command that it does not find (POSIX.1, 2.8.2).
+/// The exit status of a shell for a command that it does not find (POSIX.1, 2.8.2).
 pub const NOT_FOUND: u32 = 127;
 
 /// A word that no device has a command for.
 const NONSENSE: &str = "no-device-has-such-a-command";
 
-/// What one request came to.
+/// The console's answer to a single request.
 #[derive(Debug)]
 pub(crate) struct Answered {
     pub(crate) text: String,
-    /// What it tells of plugs.
+    /// The plug states that it reports.
     pub(crate) tells: Vec<Told>,
     pub(crate) delay: Duration,
     /// Whether there is an answer at all.
@@ -31,7 +31,8 @@ pub(crate) struct Answered {
 }
 
 impl Console {
-    /// One request of a protocol that has no lines and no prompts. Texts may use what is `given`.
+    /// Answers one request of a protocol that has no lines and no prompts. Texts may use the variables in
+    /// `given`.
     pub(crate) fn ask(
         &mut self,
         now: Duration,
@@ -58,8 +59,8 @@ impl Console {
         }
     }
 
-    /// Somebody connects with a command in place of a shell: only its answer is said, then the device hangs up. Also returned is
-    /// the exit status; `None`: there is none, for the command was not carried out.
+    /// Runs the command of a client that wants no shell: sends only the answer, and disconnects. Also returns
+    /// the exit status, or `None` if the command was not carried out.
     pub(super) fn carry_out(
         &mut self,
         now: Duration,
@@ -85,8 +86,8 @@ impl Console {
         (replies, status)
     }
 
-    /// Whether a mode has this command. One that takes any word, alone or behind the name of a program, is how a device says that
-    /// there is no such command.
+    /// Returns whether a mode has this command. A pattern that takes any word, alone or after the name of a
+    /// program, does not count: it is how a description gives the answer to unknown commands.
     fn knows(&self, mode: usize, input: &ParsedInput) -> bool {
         let Some(index) = input.command_index() else { return false };
         let takes = |text: String| self.parse(mode, Typed::Line(text)).command_index() == Some(index);
@@ -98,7 +99,7 @@ impl Console {
         !takes(NONSENSE.to_owned()) && (is_about_plug || !takes(format!("{program} {NONSENSE}")))
     }
 
-    /// Nothing more will be typed: what is due is still said, then the device hangs up.
+    /// Handles the end of input: sends what is due, and disconnects.
     pub(super) fn see_off(&mut self, now: Duration, peer: SocketAddr) -> Vec<(SocketAddr, Reply)> {
         let Some(mut line) = self.lines.remove(&peer) else { return Vec::new() };
         line.is_over = true;

@@ -1,4 +1,4 @@
-//! What a text of the console says of the plugs: the truth, or what rules and faults make of it.
+//! Renders a console's texts with the state of the plugs, as rules and faults change it.
 
 use crate::face::Told;
 use crate::face::control;
@@ -11,18 +11,18 @@ use crate::rule::Meaning;
 use crate::interpreter::session::Console;
 use crate::interpreter::session::line::Line;
 
-/// Everything that a text is made of.
+/// The state from which a text is rendered for one session.
 pub(super) struct View<'a> {
     pub(super) console: &'a Console,
     pub(super) line: &'a Line,
     pub(super) plant: &'a Plant,
     pub(super) lies: &'a [Lie],
-    /// The state that a rule shows, of the chosen plug.
+    /// The state that a rule shows for the chosen plug.
     pub(super) state: Option<usize>,
 }
 
 impl View<'_> {
-    /// The text, and what it tells of which plug.
+    /// Renders a text, and returns it with the plug states that it reports.
     pub(super) fn make(&self, text: &Text) -> (String, Vec<Told>) {
         let Text::Made { tells, .. } = text else {
             return (if let Text::Plain(text) = text { text.clone() } else { String::new() }, Vec::new());
@@ -30,7 +30,7 @@ impl View<'_> {
         let spec = &self.console.spec;
         let count = self.plant.plugs().len();
         let of = |index: usize| self.plug(index, count);
-        // A text that is about none needs none: some devices have a thousand.
+        // Skip the plugs if the text does not use them, because some devices have a thousand.
         let plugs: Vec<PlugView> = match tells {
             Tells::All => (0..count).filter_map(of).collect(),
             Tells::Nothing | Tells::Chosen => Vec::new(),
@@ -57,7 +57,7 @@ impl View<'_> {
         }
     }
 
-    /// What this plug looks like; `None`: it is not there.
+    /// Returns a plug as templates see it, or `None` if it is absent.
     fn plug(&self, index: usize, count: usize) -> Option<PlugView> {
         let spec = &self.console.spec;
         let plug = self.plant.plugs().get(index)?;

@@ -1,10 +1,12 @@
 //! Strict replay of a console.
 //!
-//! A new connection takes the next recorded session; after the last the first comes again. What is typed is compared with the
-//! record key by key, however it is cut, and answered with what the device said at that place. Ends of lines are all the same,
-//! and what telnet says of itself is no part of it. Whoever deviates is hung up at the end of the line: a device that does not
-//! know what to say may do that at any time. A goodbye that the record lacks is no deviation: whether it still arrives when an
-//! agent hangs up at once is chance, then as now. The recorded login is redacted: the lab's own is asked for in its place.
+//! Each new connection gets the next recorded session, and the first one follows the last. Input is compared
+//! with the recording key by key, however it is split, and answered with what the device sent at that point.
+//! All line endings are equal, and telnet negotiation is ignored.
+//!
+//! A client that deviates is disconnected at the end of the line, as a real device may do at any time. A
+//! goodbye that the recording lacks is not a deviation, because it is chance whether it arrives when an agent
+//! disconnects at once. The recorded login is redacted, so the lab's login is required instead.
 
 pub mod script;
 mod talk;
@@ -27,7 +29,7 @@ use crate::plant::Cause;
 use crate::replay::{Divergence, Divergences, Replayed};
 use crate::spec::{Carrier, Transport};
 
-/// A transcript being replayed.
+/// The endpoint that replays a console transcript.
 #[derive(Debug)]
 pub(crate) struct Player {
     script: Script,
@@ -35,7 +37,7 @@ pub(crate) struct Player {
     credentials: Credentials,
     /// Index of the next session.
     next: usize,
-    /// Connections so far.
+    /// The number of connections so far.
     count: u32,
     talks: BTreeMap<SocketAddr, Talk>,
     divergences: Divergences,
@@ -45,14 +47,14 @@ pub(crate) struct Player {
 /// The protocols of consoles, as the headers of transcripts name them.
 pub const NAMES: &[&str] = &["telnet", "ssh", "serial", "raw", "tls"];
 
-/// How it is replayed.
+/// The replay functions for consoles.
 pub(crate) const REPLAYED: Replayed = Replayed {
     names: NAMES,
     port: |protocol| Carrier::of_protocol(protocol).map_or(0, Carrier::port),
     client: |protocol| Carrier::of_protocol(protocol).map_or("", Carrier::client),
     transport: |link| Carrier::of_protocol(&link.protocol).map_or(Transport::Tcp, Carrier::transport),
     requests: |transcript| Script::of(transcript).lines(),
-    // Those that marks name.
+    // The plugs are those that the marks name.
     plugs_at_start: |transcript| Script::of(transcript).marks.plugs(),
     player: |transcript, credentials, _| Box::new(Player::new(transcript, credentials)),
 };
@@ -78,7 +80,7 @@ impl RequestHandler for Player {
         let mut end = talk.end.clone();
         let (data, reply) = end.decode(input.bytes);
         DecodedRequest {
-            // A record does not say which lines tell the power, so every one may.
+            // A recording does not say which lines report power, so any line may.
             op: op(session, talk.at),
             is_complete: data.iter().any(u8::is_ascii_control),
             request: Some(StreamInput { end, data, reply }),
@@ -176,12 +178,12 @@ impl Player {
         }
     }
 
-    /// Whether telnet's own bytes are among those on the wire.
+    /// Returns whether the connections use telnet negotiation.
     fn negotiates(&self) -> bool {
         self.carrier == Carrier::Telnet
     }
 
-    /// Bytes come; none: the other side has hung up.
+    /// Handles bytes from a client. No bytes mean that it has disconnected.
     fn receive(
         &mut self,
         now: Duration,
@@ -210,7 +212,8 @@ impl Player {
                     talk.begin_line();
                 }
                 Heard::Astray => continue,
-                // Who asks something waits for the answer, and is hung up while it waits.
+                // The line may be a goodbye. If it was a request, the client waits for the answer and is
+                // disconnected then.
                 Heard::AstrayLine if session.is_left_at(talk.at) && !talk.has_said_goodbye => {
                     talk.has_said_goodbye = true;
                     continue;
@@ -238,7 +241,7 @@ impl Player {
         replies
     }
 
-    /// Somebody connects.
+    /// Starts the next recorded session for a new client.
     fn begin(&mut self, now: Duration, peer: SocketAddr) -> Vec<Reply> {
         if self.next >= self.script.sessions.len() {
             self.next = 0;
@@ -272,7 +275,8 @@ impl Player {
     }
 }
 
-/// What the device said after so many strokes, `from` to `to`, and its end.
+/// Returns what the device sent after the keystrokes `from` to `to`, and the end of the stream if it
+/// disconnected there.
 fn said(session: &Session, talk: &Talk, from: usize, to: usize, timed: bool) -> Vec<Reply> {
     let here = session.said.iter().filter(|said| (from..=to).contains(&said.after));
     let mut replies: Vec<Reply> = here
@@ -288,7 +292,8 @@ fn said(session: &Session, talk: &Talk, from: usize, to: usize, timed: bool) -> 
     replies
 }
 
-/// What a place of the session is about: who comes in, an order, or anything that may tell the power.
+/// Returns the kind of request at a position in the session: a login, an order, or anything that may report
+/// power.
 fn op(session: &Session, at: usize) -> Op {
     let line = session.line_of(at.saturating_sub(1));
     match session.accepted() {
@@ -299,7 +304,7 @@ fn op(session: &Session, at: usize) -> Op {
     }
 }
 
-/// Notes that somebody did not say what was recorded.
+/// Notes that a client has deviated from the recording.
 fn stray(divergences: &mut Divergences, now: Duration, talk: &Talk, session: &Session, login: &Credentials) {
     let expected = session.strokes.get(talk.at).map(|stroke| {
         let text = match stroke.key {

@@ -1,12 +1,12 @@
-//! A console of another shape: other names of plugs, another banner.
+//! Applies a shape to a console: other plug names, or another banner.
 
 use crate::interpreter::written::Console;
 use crate::shape::{Banner, Names, is_word};
 use crate::spec::pattern::Pattern;
 use crate::spec::text::WordOrNumber;
 
-/// Calls the plugs so: the column `name` holds names, and plugs that are called by words are so in whatever it says. The plug
-/// of a machine whose commands name none has no name that anybody reads.
+/// Applies a naming scheme. The column `name` gets the new names, and plugs that are identified by words are
+/// renamed in all output. If no command names the plug of a machine, no client reads its name.
 pub(super) fn rename(
     console: &mut Console,
     kind: Names,
@@ -40,12 +40,12 @@ pub(super) fn rename(
     Ok(renames.then_some(names))
 }
 
-/// Shows such a banner.
+/// Adds a banner to the welcome text.
 pub(super) fn describe(console: &mut Console, kind: Banner) -> Result<(), String> {
     let Some(text) = console.welcome.as_mut() else {
         return Err("its console has no banner".to_owned());
     };
-    // Texts of a console end their lines with a line feed; and what comes behind stands on a line of its own, if it did.
+    // Console texts end their lines with a line feed. If the text ended with one, the new text does, too.
     let words = text.get_ref().trim_end_matches('\n');
     let end = text.get_ref().split_at(words.len()).1;
     let more = kind.of(words).replace("\r\n", "\n");

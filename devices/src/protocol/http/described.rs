@@ -1,4 +1,4 @@
-//! `[face.http]`, checked.
+//! The checked description of a generic HTTP endpoint.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,49 +8,50 @@ use regex::Regex;
 use crate::interpreter::described::Console;
 use crate::spec::Carrier;
 
-/// A device that is spoken to like a web server. Each of its requests is a command of a console with a single mode.
+/// The description of a generic HTTP endpoint. Each of its requests is a command of a console with a single
+/// mode.
 #[derive(Clone, Debug)]
 pub struct HttpFace {
-    /// What it understands and says. Texts begin with what stands before the content of an answer.
+    /// Its requests and answers. Each text begins with the head of the answer.
     pub console: Arc<Console>,
     /// Plain, or inside TLS.
     pub carrier: Carrier,
-    /// The port that agents use when told nothing.
+    /// The port that agents use by default.
     pub port: u16,
-    /// How it is known who asks; `None`: anybody may.
+    /// How clients authenticate, or `None` if every request is accepted.
     pub(crate) login: Option<Login>,
-    /// What is special about each request, in their order.
+    /// The role of each request in the login, in the order of the requests.
     pub(crate) kinds: Vec<Kind>,
 }
 
 impl HttpFace {
-    /// Whether it wants to know who asks.
+    /// Returns whether clients have to authenticate.
     #[must_use]
     pub fn asks_who(&self) -> bool {
         self.login.is_some()
     }
 }
 
-/// How it is known who asks.
+/// The ways in which clients of an HTTP endpoint authenticate.
 #[derive(Clone, Debug)]
 pub(crate) struct Login {
-    /// Each request may show user and password (RFC 7617).
+    /// Whether each request may carry user and password (RFC 7617).
     pub(crate) basic: bool,
-    /// Where in a request the token of a login stands: the group `token`.
+    /// The pattern whose group `token` finds the login token in a request.
     pub(crate) token: Option<Regex>,
-    /// After how much silence a token means nothing.
+    /// The time without use after which a token expires.
     pub(crate) idle: Duration,
 }
 
-/// What is special about a request.
+/// The role of an HTTP request in the login.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Kind {
     /// It needs a login.
     Usual,
-    /// Anybody may make it.
+    /// It needs no login.
     Open,
     /// It is a login, with the groups `user` and `password`.
     LogsIn,
-    /// It ends one.
+    /// It ends a login.
     LogsOut,
 }

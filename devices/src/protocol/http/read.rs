@@ -1,4 +1,5 @@
-//! `[face.http]`, checked as it is read: the description of a console whose texts begin with the head of an answer.
+//! Checks the table `[face.http]`, and converts it into the description of a console whose texts begin with
+//! the head of an answer.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -66,14 +67,14 @@ fn token(text: &Text, place: &Place<'_>) -> Result<Regex, Error> {
     Err(place.error(text, "the pattern does not say which part is the token", Some(mend)))
 }
 
-/// What an answer with this status and these fields begins with.
+/// Returns the head of an answer with this status and these fields.
 fn head(status: u16, fields: &[&BTreeMap<String, Text>]) -> String {
     let fields = fields.iter().copied().flatten();
     let fields: String = fields.map(|(name, value)| format!("{FIELD}{name}: {}", value.get_ref())).collect();
     format!("{FIELD}{status}{fields}{END}")
 }
 
-/// The same text, with a head.
+/// Returns the text with a head in front.
 fn headed(text: Option<&Text>, at: std::ops::Range<usize>, head: &str) -> Text {
     match text {
         Some(text) => Spanned::new(text.span(), format!("{head}{}", text.get_ref())),
@@ -81,7 +82,7 @@ fn headed(text: Option<&Text>, at: std::ops::Range<usize>, head: &str) -> Text {
     }
 }
 
-/// The description as one of a console.
+/// Converts the description into that of a console.
 fn console(raw: &raw::Http, place: &Place<'_>) -> Result<console::Console, Error> {
     let span = raw.request.span();
     let text = |text: &str| Spanned::new(span.clone(), text.to_owned());
@@ -125,7 +126,7 @@ fn console(raw: &raw::Http, place: &Place<'_>) -> Result<console::Console, Error
         let status = name.rsplit('-').next().and_then(|status| status.parse().ok()).unwrap_or(500);
         errors.insert(name.to_owned(), headed(raw.errors.get(name), span.clone(), &usual(status)));
     }
-    // Names that are none of these are refused like those of any console.
+    // Unknown names are refused as they are for any console.
     errors.extend(
         raw.errors
             .iter()

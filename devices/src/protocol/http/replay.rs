@@ -1,8 +1,8 @@
 //! Strict replay of HTTP.
 //!
-//! What is asked is compared with the record, request by request: method, target and content, whatever the connection. Header
-//! fields are the client's business. Recorded users, passwords and tokens are masked, and anybody may be in their place; who
-//! shows a password must show the lab's. Links to the recorded `Host` lead to the replay.
+//! Each request is compared with the recording by method, target and content, whatever its connection. Header
+//! fields are not compared. Recorded users, passwords and tokens are masked and match any value, but a
+//! password must be the lab's. Links to the recorded `Host` are rewritten to lead to the replay.
 
 pub mod script;
 
@@ -26,7 +26,7 @@ use crate::protocol::http::server::{Answers, Server};
 use crate::replay::{Divergence, Divergences, Replayed};
 use crate::spec::Transport;
 
-/// How transcripts are replayed that are called so.
+/// Returns the replay functions for transcripts with these protocol names.
 pub(crate) const fn replayed(names: &'static [&'static str]) -> Replayed {
     Replayed { names, ..REPLAYED }
 }
@@ -41,12 +41,12 @@ const REPLAYED: Replayed = Replayed {
     },
     transport: |link| if link.transport == Transport::Tls.name() { Transport::Tls } else { Transport::Tcp },
     requests: |transcript| Script::of(transcript).exchanges.len(),
-    // Those that marks name.
+    // The plugs are those that the marks name.
     plugs_at_start: |transcript| Script::of(transcript).marks.plugs(),
     player: |transcript, credentials, _| Box::new(Server::new(Player::new(transcript, credentials))),
 };
 
-/// A transcript being replayed.
+/// The handler that replays an HTTP transcript.
 #[derive(Debug)]
 struct Player {
     script: Script,
@@ -67,7 +67,7 @@ impl Answers for Player {
     type Call = ();
 
     fn decode(&self, request: &Request) -> (Op, ()) {
-        // A record does not say which requests tell the power, so every one that reads may.
+        // A recording does not say which requests report power, so any request that reads may.
         (if request.method == "GET" { Op::Status } else { Op::Control }, ())
     }
 
@@ -161,13 +161,13 @@ fn moved(request: &Request, from: &Site, to: &Site) -> Request {
     Request { target, body: move_links(&request.body, from, to), ..request.clone() }
 }
 
-/// A request as a person reads it.
+/// Returns a request as readable text.
 fn shown(request: &Request) -> String {
     format!("`{} {}`", request.method, request.target)
 }
 
-/// Returns whether each password that a request shows is the lab's, or the one that an old recording has in the clear. Tokens were
-/// given by the replay, which knows them masked only.
+/// Returns whether each password in a request is the lab's, or the one that an old recording has in the
+/// clear. Tokens are not checked, because the replay has issued them and knows them only masked.
 fn is_let_in(request: &Request, content: &[u8], recorded: &[u8], lab: &Credentials) -> bool {
     let login = BASE64.encode(format!("{}:{}", lab.user, lab.password).as_bytes());
     let basic = request.headers.get("authorization").and_then(|value| value.strip_prefix("Basic "));

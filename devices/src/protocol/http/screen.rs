@@ -1,4 +1,4 @@
-//! What requests would do at a real web server.
+//! Classifies what requests would do at a real web server, for the guard.
 
 use std::sync::Arc;
 
@@ -17,12 +17,12 @@ const KNOWN_FIELDS: &str = "accept accept-charset accept-encoding accept-languag
 /// Each maker has its own name for the field that shows a login. It has one of these words.
 const LOGIN_WORDS: [&str; 6] = ["auth", "token", "session", "csrf", "xsrf", "api-key"];
 
-/// Returns a screen that asks `intent` about each request.
+/// Returns a classifier that calls `intent` for each request.
 pub(crate) fn of(intent: impl Fn(&Request) -> Intent + Send + Sync + 'static) -> Box<dyn Screen> {
     Box::new(Messages { requests: Requests::default(), intent: Arc::new(intent), description: None })
 }
 
-/// Returns the screen of a device with `[face.http]`.
+/// Returns the classifier of a device with `[face.http]`.
 pub(super) fn of_described(console: &Arc<Console>, plant: &PlantSpec) -> Box<dyn Screen> {
     let console = Arc::clone(console);
     let plant = Arc::new(plant.clone());
@@ -31,6 +31,7 @@ pub(super) fn of_described(console: &Arc<Console>, plant: &PlantSpec) -> Box<dyn
     Box::new(Messages { requests: Requests::default(), intent, description })
 }
 
+/// The classifier of one HTTP connection.
 #[derive(Clone)]
 struct Messages {
     requests: Requests,
@@ -47,7 +48,8 @@ impl Screen for Messages {
                 all.push(Screened::new(Vec::new(), "a malformed request".to_owned(), Intent::Unknown));
                 break;
             };
-            // The request is written anew, so that the device cannot see other borders than we did.
+            // The request is encoded again, so that the device cannot see other message boundaries than the
+            // guard did.
             request.headers.remove("transfer-encoding");
             let path = request.target.split('?').next().unwrap_or_default();
             let mut name = format!("{} {path}", request.method);

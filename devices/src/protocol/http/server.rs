@@ -1,4 +1,4 @@
-//! An endpoint that speaks HTTP: the connections, around whoever answers the requests.
+//! A generic HTTP endpoint. It manages the connections, and passes each request to a handler.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -18,7 +18,7 @@ use crate::replay::Divergence;
 /// How long a connection may be silent.
 const IDLE: Duration = Duration::from_secs(60);
 
-/// Whoever answers requests.
+/// The handler of the requests to an HTTP endpoint.
 pub(crate) trait Answers: Debug + Send {
     /// Whether a request of HTTP/1.1 without a valid `Host` is refused.
     const NEEDS_HOST: bool = true;
@@ -29,7 +29,7 @@ pub(crate) trait Answers: Debug + Send {
     /// Returns what a request is about, without any effect.
     fn decode(&self, request: &Request) -> (Op, Self::Call);
 
-    /// Answers a request; whether the connection ends then.
+    /// Answers a request. Returns whether the connection ends after the answer.
     fn answer(
         &mut self,
         now: Duration,
@@ -40,12 +40,12 @@ pub(crate) trait Answers: Debug + Send {
         replies: &mut Vec<Reply>,
     ) -> bool;
 
-    /// The answer to what is no request.
+    /// Returns the answer to a malformed request.
     fn refuse(refused: Refused) -> Response {
         Response::new(refused.status)
     }
 
-    /// How many are logged in; `None`: it knows no logins, and connections count.
+    /// Returns the number of logins, or `None` if it has no logins and the connections count instead.
     fn sessions(&self) -> Option<usize> {
         None
     }
@@ -59,7 +59,7 @@ pub(crate) trait Answers: Debug + Send {
     fn set_timed(&mut self, _timed: bool) {}
 }
 
-/// The endpoint in its present state.
+/// A running HTTP endpoint: the connections and their handler.
 #[derive(Debug)]
 pub(crate) struct Server<T> {
     behind: T,
@@ -71,7 +71,7 @@ pub(crate) struct Server<T> {
 struct Connection {
     requests: Requests,
     last_heard: Duration,
-    /// The client was asked for the content of the request that has begun.
+    /// Whether `100 Continue` was sent for the request that has begun.
     was_continued: bool,
 }
 

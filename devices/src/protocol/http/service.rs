@@ -1,4 +1,5 @@
-//! A device that is spoken to like a web server, at work: who asks, what the console behind it says, and the answer around that.
+//! Answers the requests to a device with `[face.http]`: checks the login, runs the matching console command,
+//! and builds the response.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -19,21 +20,21 @@ use crate::fault::Op;
 use crate::interpreter::described::Text;
 use crate::interpreter::session::{Console, HEAD_END, ParsedInput};
 
-/// Begins each part of what stands before the content of an answer: first the status, then the fields.
+/// Begins each part of the head of an answer: first the status, then the fields.
 pub(super) const FIELD: char = '\u{1}';
-/// Ends it.
+/// Ends the head.
 pub(super) const END: char = HEAD_END;
 
-/// More logins than these are not kept: the oldest goes.
+/// The maximum number of logins. Beyond it, the oldest is dropped.
 const LOGINS_MAX: usize = 64;
 
-/// The device in its present state.
+/// The running handler of a device with `[face.http]`.
 #[derive(Debug)]
 pub(super) struct Service {
     face: Arc<HttpFace>,
     console: Console,
     credentials: Credentials,
-    /// The tokens of those who are logged in, and when each was last shown.
+    /// The tokens of the current logins, and when each was last used.
     tokens: Vec<(String, Duration)>,
 }
 
@@ -131,7 +132,7 @@ impl Service {
         }
     }
 
-    /// Finds out who asks; the words that the answer may use.
+    /// Authenticates a request, and returns the variables that its answer may use.
     fn let_in(
         &mut self,
         now: Duration,
@@ -185,14 +186,15 @@ impl Service {
     }
 }
 
-/// A request as the console hears it: method, target and content, with one blank wherever there are any.
+/// Returns a request as one console line: method, target and content, with each run of white space reduced to
+/// one space.
 pub fn line(request: &Request) -> String {
     let content = String::from_utf8_lossy(&request.body);
     let words = [request.method.as_str(), request.target.as_str()];
     words.into_iter().chain(content.split_whitespace()).collect::<Vec<_>>().join(" ")
 }
 
-/// An answer out of what the console says.
+/// Builds a response from the console's output.
 fn response(text: &str) -> Response {
     let (head, mut content) = text.split_once(END).unwrap_or(("", text));
     let mut parts = head.split(FIELD).skip(1);
@@ -209,14 +211,14 @@ fn response(text: &str) -> Response {
     response
 }
 
-/// Whether a request shows the lab's user and password (RFC 7617).
+/// Returns whether a request carries the lab's user and password (RFC 7617).
 fn is_basic(request: &Request, lab: &Credentials) -> bool {
     let login = BASE64.encode(format!("{}:{}", lab.user, lab.password).as_bytes());
     let shown = request.headers.get("authorization").and_then(|value| value.split_once(' '));
     shown.is_some_and(|(scheme, code)| scheme.eq_ignore_ascii_case("basic") && code.trim() == login)
 }
 
-/// What a value may mean: contents of forms, JSON and XML write some characters in another way.
+/// Returns the possible decodings of a value, because forms, JSON and XML escape some characters.
 fn spellings(value: &str) -> [String; 4] {
     let json = serde_json::from_str(&format!("\"{value}\"")).unwrap_or_default();
     [value.to_owned(), json, from_form(value), from_xml(value)]

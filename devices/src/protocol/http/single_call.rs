@@ -36,6 +36,7 @@ pub(super) fn is_plain_form(form: &str) -> bool {
     })
 }
 
+/// An element of an XML document, with its parent and the position of its start tag.
 struct Element {
     /// In upper case, without its prefix.
     name: String,
@@ -88,7 +89,7 @@ fn is_single_xml(content: &[u8], all: &[Element], is_order: bool, matches: impl 
     }
 }
 
-/// A value of JSON in which no object has a key twice.
+/// A summary of a JSON value in which no object has a key twice.
 #[derive(Default)]
 struct Json {
     /// It has a key of JSON-RPC that says what is called.

@@ -1,4 +1,4 @@
-//! `[face.http]` as it is written.
+//! The table `[face.http]` as it is parsed, before any check.
 
 use std::collections::BTreeMap;
 
@@ -10,6 +10,7 @@ use crate::spec::raw::Text;
 use crate::spec::raw::rule::{Rule, State};
 use crate::spec::text::{OneOrMany, WordOrNumber};
 
+/// The table `[face.http]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Http {
@@ -32,6 +33,7 @@ pub(crate) struct Http {
     pub(crate) rule: Vec<Spanned<Rule<On, Answer>>>,
 }
 
+/// The key `login` of `[face.http]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Login {
@@ -41,6 +43,7 @@ pub(crate) struct Login {
     pub(crate) idle: Option<Text>,
 }
 
+/// A `[[face.http.request]]` entry.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Request {

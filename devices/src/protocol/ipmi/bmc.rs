@@ -1,4 +1,4 @@
-//! The face of a BMC: sessions are the wire's, commands are answered here.
+//! The running endpoint of a BMC. The codec crate handles the sessions, and this module answers the commands.
 
 mod app;
 mod builtin;
@@ -39,22 +39,22 @@ use crate::rule::{Answer, Reset};
 use crate::spec::PlantSpec;
 use builtin::Memory;
 
-/// Who carries commands out: the BMC, or the controller of a node behind it.
+/// The controller that carries out a command: the BMC, or that of a node behind it.
 #[derive(Clone, Debug)]
 struct Controller {
-    /// On the IPMB.
+    /// Its address on the IPMB.
     address: u8,
-    /// What it switches, by its place in the plant.
+    /// The index of the plug that it switches.
     plug: usize,
     memory: Memory,
 }
 
-/// A BMC in its present state.
+/// A running BMC.
 #[derive(Debug)]
 pub(crate) struct Bmc {
     spec: Arc<IpmiFace>,
     server: Server,
-    /// The BMC itself; while a node is asked, that node's.
+    /// The BMC's own controller, or that of a node while the node handles a request.
     controller: Controller,
     nodes: Vec<Controller>,
 }
@@ -87,7 +87,7 @@ impl Face for Bmc {
     }
 }
 
-/// A listener that knows the password of every user.
+/// Returns a listener that knows the password of every user.
 pub(crate) fn listener(credentials: &Credentials) -> Listener {
     Listener::Datagrams(Box::new(tap(credentials)))
 }
@@ -98,16 +98,16 @@ pub(super) fn tap(credentials: &Credentials) -> Tap {
     Tap::new(vec![Credential { username: None, password, kg }])
 }
 
-/// Who asks: a session, 0 being none, at its present level.
+/// The session that sent a request, with its current privilege level. Session 0 means none.
 #[derive(Clone, Copy)]
 struct Asker {
     privilege: Privilege,
     session: u32,
 }
 
-/// What a command leads to.
+/// The answer to an IPMI command, and its effects.
 struct Outcome {
-    /// `None`: no answer.
+    /// The response, or `None` if nothing is sent.
     response: Option<Response>,
     exchange: Exchange,
 }
@@ -195,7 +195,7 @@ impl Bmc {
         }
     }
 
-    /// The sessions' own answer, which a rule may swallow or delay.
+    /// Sends an answer of the session layer, which a rule may drop or delay.
     fn session_reply(
         &mut self,
         now: Duration,
@@ -214,7 +214,8 @@ impl Bmc {
         }
     }
 
-    /// A session is being opened; `Some`: it comes to nothing, and this is said.
+    /// Applies rules and faults to a request that opens a session. Returns `Some` with the replies if it is
+    /// refused.
     fn open(
         &mut self,
         now: Duration,
@@ -278,8 +279,8 @@ impl Bmc {
         }
         let memory = self.controller.memory.clone();
         let rule = self.command_rule(spec, id, request, &mut exchange, context);
-        // Cold and warm reset (IPMI 2.0 §20.2, §20.3) lose the sessions, which a node has none of; how long the controller is away is
-        // a rule's matter.
+        // Cold and warm reset (IPMI 2.0 §20.2, §20.3) end the sessions, of which a node has none. How long
+        // the controller stays silent is left to a rule.
         if matches!((request.netfn, id.cmd), (NetFn::APP, number::COLD_RESET | number::WARM_RESET))
             && self.controller.address == LanMessage::BMC
         {
@@ -300,7 +301,7 @@ impl Bmc {
         rules::lie(&lies, spec, id, (context.plant, plug), &mut response, &mut command);
         rules::change(&faults, &mut response, &mut command);
         if faults.iter().any(|fault| matches!(fault, FaultKind::ErrorWithBody(_))) {
-            // It looks as if it had been done, and it is not.
+            // The answer looks like a success, but the command is not carried out.
             self.controller.memory = memory;
             exchange.reset = reset_by_fault;
         }
@@ -345,7 +346,7 @@ impl Bmc {
     }
 }
 
-/// Too low a privilege, or a command that needs a session outside any.
+/// Returns the error for too low a privilege, or for a command outside a session that needs one.
 fn refusal(id: CommandId, request: &Request, asker: Asker) -> Option<Response> {
     let needed = needed_privilege(id);
     if u8::from(needed) == 0 {

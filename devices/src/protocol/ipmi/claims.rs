@@ -1,4 +1,4 @@
-//! What a BMC told of the power, read from the wire.
+//! Extracts from recorded traffic the power that a BMC reported.
 
 use fencelab_transcript::{Event, Side};
 
@@ -8,8 +8,9 @@ use crate::plant::Power;
 use crate::spec::claims::{Answered, Claim, bodies, is_unclear};
 use crate::spec::text::hex;
 
-/// The claims of a BMC about its own plug, which is the first, and of the nodes behind it about theirs. Answers that it
-/// documents as meaning neither on nor off are claims of nothing, whatever their power bit says.
+/// Returns the states that a BMC reported for its own plug, which is the first, and that its nodes reported
+/// for theirs. An answer that is documented as neither on nor off reports no power, whatever its power bit
+/// is.
 pub(crate) fn of(face: &IpmiFace, plugs: &[(String, Power)], dialogue: &[Event]) -> Vec<Claim> {
     let unclear: Vec<&Appearance> =
         face.states.iter().filter(is_unclear).flat_map(|look| &look.seen).collect();
@@ -30,7 +31,7 @@ pub(crate) fn of(face: &IpmiFace, plugs: &[(String, Power)], dialogue: &[Event])
     .collect()
 }
 
-/// Bit 0 of the current power state byte of a complete Get Chassis Status answer.
+/// Reads bit 0 of the current power state byte from a complete Get Chassis Status answer.
 fn chassis_status(value: &serde_json::Value, unclear: &[&Appearance]) -> Option<Option<Power>> {
     let number = |key: &str| value.get(key).and_then(serde_json::Value::as_u64);
     let CommandId { netfn, cmd } = CommandId::CHASSIS_STATUS;
@@ -41,7 +42,7 @@ fn chassis_status(value: &serde_json::Value, unclear: &[&Appearance]) -> Option<
         return Some(None);
     }
     let data = hex(value.get("data").and_then(serde_json::Value::as_str).unwrap_or_default());
-    // Three bytes are the least that the command may answer (28.2: bytes 2 to 4 of the response).
+    // The answer has at least three bytes (28.2: bytes 2 to 4 of the response).
     let data = data.unwrap_or_default();
     let Some(first) = data.first().filter(|_| data.len() >= 3) else {
         return Some(None);

@@ -9,7 +9,7 @@ use fencelab_wire::ipmi::command::number;
 
 use crate::protocol::ipmi::described::Privilege;
 
-/// A command: network function (even) and number.
+/// The id of an IPMI command: its network function (the even one) and its number.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub struct CommandId {
     /// Network function of the request.
@@ -28,7 +28,7 @@ impl CommandId {
         Self::new(netfn.0, cmd)
     }
 
-    /// Whether the wire's session layer answers it before any rule is asked.
+    /// Returns whether the session layer answers it before any rule is checked.
     pub fn is_session_layer(self) -> bool {
         self.netfn == NetFn::APP.0
             && matches!(
@@ -50,7 +50,7 @@ impl CommandId {
     pub const ACPI_POWER_STATE: Self = Self::of(NetFn::APP, number::GET_ACPI_POWER_STATE);
 }
 
-/// Commands that need less than a session's privilege: [`NO_SESSION`] outside any.
+/// The privilege of commands that are allowed outside any session.
 const NO_SESSION: u8 = 0;
 const USER: u8 = 2;
 const OPERATOR: u8 = 3;
@@ -124,7 +124,7 @@ const TABLE: &[(&str, u8)] = &[
     ("get-lan-configuration-parameters", OPERATOR),
 ];
 
-/// The command of that name.
+/// Finds a command by its name.
 pub(crate) fn command_by_name(name: &str) -> Option<CommandId> {
     numbers(name)
         .map(|(netfn, cmd)| CommandId::new(netfn, cmd))
@@ -137,12 +137,12 @@ fn row(id: CommandId) -> Option<&'static (&'static str, u8)> {
     TABLE.get(IDS.iter().position(|known| *known == Some(id))?)
 }
 
-/// Every name that `device.toml` knows.
+/// Returns every name that `device.toml` accepts.
 pub(crate) fn command_names() -> impl Iterator<Item = &'static str> + Clone {
     TABLE.iter().map(|row| row.0)
 }
 
-/// The name of a command, or its numbers.
+/// Returns the name of a command, or its numbers if it has none.
 #[must_use]
 pub fn command_name(id: CommandId) -> Cow<'static, str> {
     match row(id) {
@@ -151,7 +151,7 @@ pub fn command_name(id: CommandId) -> Cow<'static, str> {
     }
 }
 
-/// The privilege a session needs for the command; OEM and unknown commands need a user.
+/// Returns the privilege that a session needs for the command. OEM and unknown commands need the level User.
 pub(crate) fn needed_privilege(id: CommandId) -> Privilege {
     Privilege::from(row(id).map_or(USER, |row| row.1))
 }

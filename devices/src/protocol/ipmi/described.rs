@@ -1,4 +1,4 @@
-//! The IPMI face of a device, as described: sessions, states, rules.
+//! The checked description of an IPMI endpoint: sessions, states and rules.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +12,7 @@ pub use fencelab_wire::ipmi::Privilege;
 use fencelab_wire::ipmi::sdr::Repository;
 use fencelab_wire::ipmi::server::{LevelRefused, RepeatedRakp1};
 
-/// How a BMC is spoken to.
+/// The description of a BMC's IPMI endpoint.
 #[derive(Clone, Debug)]
 pub struct IpmiFace {
     /// Whether IPMI 1.5 sessions can be opened.
@@ -37,27 +37,27 @@ pub struct IpmiFace {
     pub repeated_rakp1: RepeatedRakp1,
     /// Users; the one called `lab` is the lab's, whatever its name in the run.
     pub users: Vec<User>,
-    /// The most that any session on the channel gets.
+    /// The highest privilege level of any session on the channel.
     pub privilege_limit: Privilege,
-    /// Where a level is refused that is too high for the user or the channel.
+    /// The step at which a level is refused that is too high for the user or the channel.
     pub level_refused: LevelRefused,
-    /// Where there are several nodes: each with its controller, the BMC's own first. Empty: there is only the BMC's.
+    /// The nodes of a chassis, with the BMC's own first. It is empty if the BMC has only its own.
     pub nodes: Vec<Node>,
-    /// Sessions at a time.
+    /// The maximum number of sessions at a time.
     pub session_limit: usize,
-    /// A session that is idle so long is closed.
+    /// The time without traffic after which a session is closed.
     pub idle: Duration,
-    /// System GUID in wire order; `None`: drawn from the seed.
+    /// The System GUID in wire order, or `None` to derive it from the seed.
     pub guid: Option<[u8; 16]>,
     /// The answer to Get Device ID where none is recorded.
     pub device_id: DeviceId,
     /// OEM id (20 bits) and auxiliary byte of Get Channel Authentication Capabilities.
     pub oem: (u32, u8),
-    /// The answer to Get Chassis Status but for the power bit.
+    /// The answer to Get Chassis Status, except for the power bit.
     pub chassis_status: Vec<u8>,
     /// Documented states.
     pub states: Vec<State>,
-    /// Behaviour; the first rule that holds wins.
+    /// The rules. The first one that matches applies.
     pub rules: Vec<Rule>,
     /// The FRU image where none is recorded.
     pub fru: Vec<u8>,
@@ -67,12 +67,12 @@ pub struct IpmiFace {
     pub recorded: Arc<Recorded>,
 }
 
-/// A user without a password: that is the lab's.
+/// A user of a BMC. Its password is always the lab's.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct User {
     /// The name; `lab` stands for the lab's own user.
     pub name: String,
-    /// The most this user gets.
+    /// The highest privilege level of this user.
     pub privilege: Privilege,
     /// Whether the user may log in.
     pub enabled: bool,
@@ -87,7 +87,7 @@ pub struct Node {
     pub plug: String,
 }
 
-/// What Get Device ID says (IPMI 2.0 §20.1).
+/// The content of the answer to Get Device ID (IPMI 2.0 §20.1).
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct DeviceId {
     /// Device ID.
@@ -108,14 +108,14 @@ pub struct DeviceId {
     pub aux: Vec<u8>,
 }
 
-/// What a state looks like in the answer to one command.
+/// The appearance of a documented state in the answer to one IPMI command.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Appearance {
     /// The command.
     pub command: CommandId,
     /// This completion code and no data.
     pub completion: Option<u8>,
-    /// The bits of the answer that `data` decides; `None`: `data` is the whole answer.
+    /// The bits of the answer that `data` sets, or `None` if `data` is the whole answer.
     pub mask: Option<Vec<u8>>,
     /// The bytes.
     pub data: Vec<u8>,
@@ -143,7 +143,7 @@ impl Appearance {
         }
     }
 
-    /// Whether an answer's data look like this state.
+    /// Returns whether the data of an answer show this state.
     pub(crate) fn shows(&self, data: &[u8]) -> bool {
         if self.completion.is_some_and(|completion| completion != 0) {
             return false;
@@ -160,7 +160,7 @@ impl Appearance {
     }
 }
 
-/// A completion code that any command may be answered with, by the name that fault expressions use (IPMI 2.0, table 5-2).
+/// Finds a generic completion code by the name that fault expressions use (IPMI 2.0, table 5-2).
 #[must_use]
 pub(crate) fn completion(name: &str) -> Option<Completion> {
     Completion::NAMED.iter().find(|(known, _)| *known == name).map(|(_, code)| *code)
@@ -172,23 +172,23 @@ pub(crate) type State = Look<Appearance>;
 /// A rule of a BMC's behaviour.
 pub(crate) type Rule = crate::rule::Rule<Asked, Fields>;
 
-/// What a rule is about.
+/// The requests that an IPMI rule matches.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Asked {
-    /// What is asked.
+    /// The message or command.
     pub what: Matched,
-    /// First request data byte of Chassis Control, one of these (none: any).
+    /// The first data bytes of Chassis Control that match. An empty list matches all.
     pub values: Vec<u8>,
-    /// How the request data begins.
+    /// The bytes with which the request data must begin.
     pub data: Vec<u8>,
 }
 
-/// What a rule is about.
+/// The message or command that an IPMI rule matches.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Matched {
     /// Every datagram, before it is decoded.
     Datagram,
-    /// A session being opened.
+    /// A request that opens a session.
     OpenSession,
     /// RAKP 1: a client of RMCP+ names itself.
     Rakp1,
@@ -198,7 +198,7 @@ pub enum Matched {
     Command(CommandId),
 }
 
-/// The parts of an answer that a rule changes.
+/// The parts of an IPMI answer that a rule changes.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Fields {
     /// This completion code; no data unless given.

@@ -1,4 +1,4 @@
-//! `[face.ipmi]`, checked.
+//! Checks the table `[face.ipmi]`, and builds the description of the BMC.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -103,18 +103,18 @@ pub(crate) fn face(
     })
 }
 
-/// What a BMC does with a repeated RAKP 1, in the words of `device.toml`.
+/// The values of the key `repeated-rakp-1`.
 const REPEATED_RAKP_1: [(&str, RepeatedRakp1); 3] = [
     ("same-random", RepeatedRakp1::SameRandom),
     ("new-random", RepeatedRakp1::NewRandom),
     ("ignored", RepeatedRakp1::Ignored),
 ];
 
-/// Where a level is refused that is too high, in the words of `device.toml`.
+/// The values of the key `privilege-refused`.
 const LEVEL_REFUSED: [(&str, LevelRefused); 2] =
     [("at-login", LevelRefused::AtLogin), ("in-session", LevelRefused::InSession)];
 
-/// The number of a LAN channel (IPMI 2.0, table 6-1).
+/// Checks the number of a LAN channel (IPMI 2.0, table 6-1).
 fn channel(raw: Option<&Spanned<u8>>, place: &Place<'_>) -> Result<u8, Error> {
     match raw {
         None => Ok(1),
@@ -143,7 +143,7 @@ fn users(raw: &[raw::User], place: &Place<'_>) -> Result<Vec<User>, Error> {
     Ok(users)
 }
 
-/// The nodes of a chassis, each at an address of its own: that of the BMC first.
+/// Checks the nodes of a chassis, which need distinct addresses. The BMC's own comes first in the result.
 fn nodes(raw: &[raw::Node], plant: &PlantSpec, place: &Place<'_>) -> Result<Vec<Node>, Error> {
     let mut nodes: Vec<Node> = Vec::new();
     for node in raw {
@@ -262,7 +262,7 @@ fn appearance(raw: &raw::Seen, place: &Place<'_>) -> Result<Appearance, Error> {
     Ok(Appearance { command: command(&raw.command, place)?, completion: raw.completion, mask, data })
 }
 
-/// Rules in IPMI's words.
+/// The parser of the IPMI-specific keys in rules.
 struct Ipmi;
 
 impl Dialect for Ipmi {
@@ -341,7 +341,7 @@ impl Dialect for Ipmi {
     }
 }
 
-/// The numbers of Chassis Control (IPMI 2.0 table 28-4).
+/// Converts the values of a rule to the numbers of Chassis Control (IPMI 2.0 table 28-4).
 fn values(
     raw: Option<&Spanned<OneOrMany<WordOrNumber>>>,
     what: Matched,
@@ -379,7 +379,7 @@ fn values(
     Ok(values)
 }
 
-/// The two states of the specification (IPMI 2.0 table 28-3 and table 20-7).
+/// Returns the two states of the specification (IPMI 2.0 table 28-3 and table 20-7).
 pub(crate) fn default_states() -> Vec<Look<Appearance>> {
     let state = |name: &str, means, bit, acpi| Look {
         state: State {

@@ -1,4 +1,4 @@
-//! Recorded answers: what a transcript's device said to each request, served to the same request again.
+//! Serves the recorded answer of a transcript when the same IPMI request is sent again.
 
 use std::collections::HashMap;
 
@@ -9,20 +9,20 @@ use fencelab_wire::ipmi::{LanMessage, Request, Response};
 
 use crate::protocol::ipmi::commands::CommandId;
 
-/// Answers by request.
+/// The recorded IPMI answers, by request.
 #[derive(Debug, Default)]
 pub struct Recorded {
     answers: HashMap<Asked, (u8, Vec<u8>)>,
 }
 
-/// Command, LUN, data.
+/// The key of a recorded answer: command, LUN and data.
 type Asked = (CommandId, u8, Vec<u8>);
 
 impl Recorded {
-    /// Takes the answers of a transcript; the first answer to a request stays.
+    /// Adds the answers of a transcript. The first answer to each request is kept.
     ///
     /// # Errors
-    /// An IPMI message of the transcript does not have the shape of one.
+    /// An IPMI message in the transcript is malformed.
     pub fn add(&mut self, transcript: &Transcript) -> Result<(), String> {
         let mut asked: HashMap<(u32, u8, CommandId), (u8, Vec<u8>)> = HashMap::new();
         for event in &transcript.events {
@@ -49,7 +49,7 @@ impl Recorded {
         Ok(())
     }
 
-    /// The recorded answer to this very request.
+    /// Returns the recorded answer to exactly this request.
     #[must_use]
     pub fn answer(&self, request: &Request) -> Option<Response> {
         if self.answers.is_empty() {
@@ -61,20 +61,20 @@ impl Recorded {
         Some(request.answer(fencelab_wire::ipmi::Completion(*completion), data.clone()))
     }
 
-    /// How many different requests have a recorded answer.
+    /// Returns the number of distinct requests with a recorded answer.
     #[must_use]
     pub fn len(&self) -> usize {
         self.answers.len()
     }
 
-    /// Whether there is none.
+    /// Returns whether there is no recorded answer.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.answers.is_empty()
     }
 }
 
-/// A reservation is another number each time (IPMI 2.0 §33.11, §31.4); it says nothing about what is asked.
+/// Removes the reservation id from request data, because it differs each time (IPMI 2.0 §33.11, §31.4).
 fn without_reservation(id: CommandId, mut data: Vec<u8>) -> Vec<u8> {
     const RESERVED: [CommandId; 3] = [
         CommandId::of(NetFn::SENSOR, number::GET_DEVICE_SDR),

@@ -1,8 +1,8 @@
 //! Strict replay of IPMI.
 //!
-//! Sessions are opened anew with the lab's credentials; what is said in them is compared with the record, request by
-//! request. Sessions come in the recorded order; after the last one the first comes again. A request that deviates is
-//! answered with completion code 0xFF.
+//! Sessions are opened afresh with the lab's credentials, and each request in them is compared with the
+//! recording. Sessions come in the recorded order, and the first one follows the last. A request that
+//! deviates is answered with completion code 0xFF.
 
 pub mod script;
 
@@ -33,25 +33,25 @@ use crate::replay::{Divergence, Divergences, Replayed, messages};
 use crate::spec::Transport;
 use script::{Exchange, Script};
 
-/// A transcript being replayed.
+/// The endpoint that replays an IPMI transcript.
 #[derive(Debug)]
 pub(crate) struct Player {
     script: Script,
     server: Server,
-    /// The recorded session that the next one will be.
+    /// The index of the recorded session that the next client gets.
     next: usize,
     live: Vec<Live>,
     divergences: Divergences,
     timed: bool,
 }
 
-/// How it is replayed.
+/// The replay functions for IPMI.
 pub(crate) const REPLAYED: Replayed = Replayed {
     names: &["ipmi"],
     port: |_| 623,
     client: |_| "ipmitool -I lanplus -H {host} -p {port} -U {user} -P {password} chassis power status",
     transport: |_| Transport::Udp,
-    // What opens and closes sessions: table G-1 of IPMI 2.0.
+    // The commands that open and close sessions (IPMI 2.0, table G-1).
     requests: |transcript| {
         messages(transcript, |value| {
             let number = |name: &str| value.get(name).and_then(serde_json::Value::as_u64);
@@ -63,7 +63,7 @@ pub(crate) const REPLAYED: Replayed = Replayed {
     player: |transcript, credentials, random| Box::new(Player::new(transcript, credentials, random)),
 };
 
-/// The power at the start of the record, as far as its first status tells.
+/// Returns the initial power, as far as the first recorded status shows it.
 fn power_at_start(transcript: &Transcript) -> Power {
     let script = Script::of(transcript);
     let all = script.sessions.iter().flat_map(|session| &session.exchanges);
@@ -111,7 +111,7 @@ impl Face for Player {
     }
 }
 
-/// A session that is open now.
+/// An open session, with its position in the recording.
 #[derive(Debug)]
 struct Live {
     id: u32,
@@ -163,7 +163,7 @@ impl Player {
                 let answer = self.recorded_answer(now, session, &request, context);
                 let text = answer.first().map(|(response, _)| response_text(response));
                 context.log_request(now, session, request_text(&request), text, &[]);
-                // What a controller behind the BMC answers comes second.
+                // The answer of a controller behind the BMC comes second.
                 let carried =
                     Carried::parse(&request.data).ok().map(|carried| ticket.of_carried(&carried.message));
                 let tickets = std::iter::once(ticket).chain(carried);
@@ -176,7 +176,8 @@ impl Player {
         }
     }
 
-    /// A question outside any session that was recorded: `Some` with the recorded answer, if there was one.
+    /// Answers a request outside any session. Returns `Some` if the request was recorded, with its answer if
+    /// it had one.
     fn outside(&self, datagram: &[u8]) -> Option<Option<Reply>> {
         let body = rmcp::ipmi(datagram)?;
         let (message, plus) = match rmcpplus::Packet::parse(body) {
@@ -190,7 +191,7 @@ impl Player {
             }
         };
         let Body::Request(request) = &message.body else { return None };
-        // A challenge is for one use, and belongs to a login that is made anew.
+        // A challenge is valid once, and belongs to a login that is made afresh.
         let id = CommandId { netfn: request.netfn.0, cmd: request.command };
         if id == CommandId::of(NetFn::APP, number::GET_SESSION_CHALLENGE) {
             return None;
@@ -207,7 +208,7 @@ impl Player {
         Some(Some(Reply::new(bytes, delay, Op::Session)))
     }
 
-    /// What the record says to a request in a session: the BMC's answer, and that of a controller behind it.
+    /// Returns the recorded answers to a request in a session: the BMC's, and that of a controller behind it.
     fn recorded_answer(
         &mut self,
         now: Duration,
@@ -247,12 +248,12 @@ impl Player {
             .collect()
     }
 
-    /// The open session of this id; a new one is the next recorded one.
+    /// Returns the index of the open session with this id. A new one gets the next recorded session.
     fn live(&mut self, id: u32) -> usize {
         if let Some(index) = self.live.iter().position(|live| live.id == id) {
             return index;
         }
-        // Refusals were said when the session was being opened; those that nobody ran into are passed over.
+        // Refused sessions are replayed while a session is opened. Those that no client ran into are skipped.
         for _ in 0..self.script.sessions.len() {
             if self.script.sessions.get(self.next).is_some_and(|session| session.refused.is_none()) {
                 break;
@@ -277,7 +278,7 @@ impl Player {
     }
 }
 
-/// The power that a recorded chassis status shows.
+/// Returns the power that a recorded chassis status shows.
 fn shown_power(exchange: &Exchange) -> Option<Power> {
     let carried = innermost(&exchange.request);
     let request = carried.as_ref().map_or(&exchange.request, |(carried, _)| carried);

@@ -1,4 +1,4 @@
-//! What requests would do at a real BMC.
+//! Classifies what requests would do at a real BMC, for the guard.
 
 use fencelab_wire::ipmi::bridge::{Carried, PRIMARY_IPMB};
 use fencelab_wire::ipmi::command::number;
@@ -87,6 +87,7 @@ fn is_question(request: &Request) -> bool {
             .any(|(netfn, commands)| *netfn == request.netfn && commands.contains(&request.command))
 }
 
+/// The classifier of the datagrams to a real BMC.
 #[derive(Clone)]
 pub(super) struct Commands {
     tap: Tap,

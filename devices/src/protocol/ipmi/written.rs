@@ -1,4 +1,4 @@
-//! `[face.ipmi]` as it is written.
+//! The table `[face.ipmi]` as it is parsed, before any check.
 
 use serde::Deserialize;
 use toml::Spanned;
@@ -7,6 +7,7 @@ use crate::spec::raw::Text;
 use crate::spec::raw::rule::{Rule, State, on_table};
 use crate::spec::text::{OneOrMany, WordOr, WordOrNumber};
 
+/// The table `[face.ipmi]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Ipmi {
@@ -41,6 +42,7 @@ pub(crate) struct Ipmi {
     pub(crate) rule: Vec<Spanned<Rule<On, Answer>>>,
 }
 
+/// An item of `users` in `[face.ipmi]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct User {
@@ -49,6 +51,7 @@ pub(crate) struct User {
     pub(crate) enabled: Option<bool>,
 }
 
+/// An item of `nodes` in `[face.ipmi]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Node {
@@ -56,6 +59,7 @@ pub(crate) struct Node {
     pub(crate) plug: Text,
 }
 
+/// The key `sessions` of `[face.ipmi]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Sessions {
@@ -63,6 +67,7 @@ pub(crate) struct Sessions {
     pub(crate) idle: Option<Text>,
 }
 
+/// The key `oem` of `[face.ipmi]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Oem {
@@ -70,6 +75,7 @@ pub(crate) struct Oem {
     pub(crate) aux: Option<u8>,
 }
 
+/// The key `device-id` of `[face.ipmi]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct DeviceId {
@@ -83,6 +89,7 @@ pub(crate) struct DeviceId {
     pub(crate) aux: Option<Text>,
 }
 
+/// An item of `seen` in an IPMI state.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Seen {
@@ -92,6 +99,7 @@ pub(crate) struct Seen {
     pub(crate) data: Option<Text>,
 }
 
+/// An IPMI command that is given by its numbers instead of its name.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Numbers {
@@ -100,7 +108,7 @@ pub(crate) struct Numbers {
 }
 
 on_table! {
-    /// What a rule is about.
+    /// The `on` table of an IPMI rule.
     On {
         command: Option<Spanned<WordOr<Numbers>>>,
         value: Option<Spanned<OneOrMany<WordOrNumber>>>,
@@ -108,6 +116,7 @@ on_table! {
     }
 }
 
+/// The `answer` table of an IPMI rule.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Answer {

@@ -1,4 +1,4 @@
-//! `[face.redfish]`, checked.
+//! The checked description of a Redfish service.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,30 +10,30 @@ use crate::fault::Op;
 use crate::plant::Command;
 use crate::rule::{Look, Rule};
 
-/// A Redfish service: what it manages, and in what it differs from others.
+/// The description of a Redfish service: its systems, and the ways in which it differs from other services.
 #[derive(Clone, Debug)]
 pub struct RedfishFace {
-    /// Where agents look for it.
+    /// The port that agents use by default.
     pub port: u16,
     /// The serial number of its systems, if it was given one.
     pub serial: Option<String>,
     /// The systems in the order in which they are listed.
     pub systems: Vec<System>,
-    /// Resources of a real service, by their address, in the place of those that every service has.
+    /// The resources of a real service by URI, which replace the default ones.
     pub resources: Option<Arc<BTreeMap<String, Value>>>,
     /// The id of the chassis.
     pub chassis: String,
     /// The id of the management controller.
     pub manager: String,
-    /// What a system can be told, in the words of the schema's `ResetType`.
+    /// The values of `ResetType` that a system accepts.
     pub resets: Vec<ResetType>,
-    /// Where a system says so.
+    /// Where these values are listed.
     pub resets_in: ResetsIn,
     /// Whether a plug that is still moving is `PoweringOn` or `PoweringOff`.
     pub shows_turning: bool,
-    /// Whether `/redfish/v1` is answered with the way to `/redfish/v1/`.
+    /// Whether `/redfish/v1` redirects to `/redfish/v1/`.
     pub redirects: bool,
-    /// Properties that the root of the service has not.
+    /// The properties that are missing from the service root.
     pub lacks: Vec<String>,
     /// Whether the chassis has a `PowerState`.
     pub chassis_power: bool,
@@ -45,19 +45,19 @@ pub struct RedfishFace {
     pub has_tasks: bool,
     /// The status codes of answers that break off before their last chunk.
     pub unfinished: Vec<u16>,
-    /// What wrong logins lead to.
+    /// The reaction to wrong logins.
     pub wrong_logins: WrongLogins,
     /// How many sessions may be open.
     pub session_limit: usize,
-    /// After how much silence a session ends.
+    /// The time without use after which a session ends.
     pub session_idle: Duration,
     /// The documented values of `PowerState`.
     pub states: Vec<Look<Shown>>,
-    /// What it does otherwise than usual.
+    /// The rules. The first one that matches applies.
     pub rules: Vec<Rule<Asked, Fields>>,
 }
 
-/// What wrong logins lead to.
+/// The delay and the lockout with which a Redfish service reacts to wrong logins.
 #[derive(Clone, Copy, Debug)]
 pub struct WrongLogins {
     /// The delay of the refusal.
@@ -68,20 +68,20 @@ pub struct WrongLogins {
     pub lockout: Duration,
 }
 
-/// A system as the service lists it.
+/// A computer system that a Redfish service lists.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct System {
-    /// The last part of its address.
+    /// The last segment of its URI.
     pub id: String,
-    /// The plug that powers it, by its index; `None`: it is no machine, and always `Off`.
+    /// The index of the plug that powers it, or `None` if it is not a machine and always `Off`.
     pub plug: Option<usize>,
 }
 
-/// A value of `PowerState`; `None`: the property is missing.
+/// The value of `PowerState` in a documented state, or `None` if the property is missing.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Shown(pub Option<Value>);
 
-/// Where the values that a reset takes are listed.
+/// The place where a service lists the allowed values of `ResetType`.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum ResetsIn {
     /// In the system itself.
@@ -97,11 +97,12 @@ pub enum ResetsIn {
 pub struct ResetType {
     /// The value.
     pub name: &'static str,
-    /// What the plug is told; `None`: a button is pressed, which shuts down what is on and starts what is off.
+    /// The command for the plug. `None` is a press of the button, which shuts down a running system and
+    /// starts one that is off.
     pub command: Option<Command>,
 }
 
-/// Those that the schema has and that are about power (DMTF DSP0268, Resource, `ResetType`).
+/// The values of the schema that are about power (DMTF DSP0268, Resource, `ResetType`).
 pub const RESETS: [ResetType; 10] = {
     const fn of(name: &'static str, command: Command) -> ResetType {
         ResetType { name, command: Some(command) }
@@ -120,14 +121,14 @@ pub const RESETS: [ResetType; 10] = {
     ]
 };
 
-/// What a rule is about.
+/// The requests that a Redfish rule matches.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Asked {
-    /// What is asked; `None`: anything.
+    /// The kind of request, or `None` for any.
     pub op: Option<Op>,
-    /// Only about these plugs; none: any.
+    /// The indexes of the plugs. An empty list matches all.
     pub plugs: Vec<usize>,
-    /// Only resources whose address begins so.
+    /// Only resources whose URI begins with this text.
     pub uri: Option<String>,
     /// Only requests with this method.
     pub method: Option<String>,
@@ -137,7 +138,7 @@ pub struct Asked {
     pub without_header: Option<String>,
 }
 
-/// What a rule changes in an answer.
+/// The parts of a Redfish answer that a rule changes.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Fields {
     /// The status code.

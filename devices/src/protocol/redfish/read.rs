@@ -1,4 +1,4 @@
-//! `[face.redfish]`, checked as it is read.
+//! Checks the table `[face.redfish]`, and builds the description of the service.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use crate::spec::lower::{file_here, not_empty, plugs, rule, time_or, word};
 use crate::spec::place::Place;
 use crate::spec::raw::Text;
 
-/// What a system can be told unless its description says otherwise.
+/// The values of `ResetType` that a system accepts by default.
 const USUAL: [&str; 5] = ["On", "ForceOff", "GracefulShutdown", "ForceRestart", "Nmi"];
 const SESSIONS: usize = 16;
 const IDLE: Duration = Duration::from_secs(1800);
@@ -85,7 +85,7 @@ pub(crate) fn face(raw: &raw::Redfish, plant: &PlantSpec, place: &Place<'_>) -> 
     })
 }
 
-/// The resources of a mockup: a JSON object with each by its address.
+/// Reads the resources of a mockup from a JSON object that has them by URI.
 fn resources(name: &Text, place: &Place<'_>) -> Result<BTreeMap<String, Value>, Error> {
     file_here(name, &[".json"], place)?;
     let about =
@@ -94,7 +94,7 @@ fn resources(name: &Text, place: &Place<'_>) -> Result<BTreeMap<String, Value>, 
     serde_json::from_slice(&bytes).map_err(|error| about(error.to_string()))
 }
 
-/// A part of an address.
+/// Checks that a text can be a segment of a URI.
 fn segment(text: &Text, place: &Place<'_>) -> Result<String, Error> {
     let id = not_empty(text, place)?;
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | '~');
@@ -120,7 +120,8 @@ fn appearance(seen: &raw::Seen) -> Shown {
     })
 }
 
-/// The values that the schema knows (DMTF DSP0268, Resource, `PowerState`), and none.
+/// Returns the states that the schema knows (DMTF DSP0268, Resource, `PowerState`), and those without a
+/// value.
 fn usual_states() -> Vec<Look<Shown>> {
     let value = |text: &str| Some(Value::from(text));
     let all = [
@@ -139,7 +140,7 @@ fn usual_states() -> Vec<Look<Shown>> {
     all.into_iter().map(look).collect()
 }
 
-/// Rules of a service with these plugs.
+/// The parser of the Redfish-specific keys in rules.
 struct Redfish<'a> {
     plant: &'a PlantSpec,
 }

@@ -7,7 +7,7 @@ use super::described::{RedfishFace, ResetType};
 use super::tree::{self, SESSIONS};
 use crate::fault::Op;
 
-/// What a request is about.
+/// The kind of a Redfish request, and the system that it names.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct About {
     pub(super) op: Op,

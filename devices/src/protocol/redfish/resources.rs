@@ -1,4 +1,4 @@
-//! The resources of a real service, and how a device with them is described.
+//! Holds the resources of a real Redfish service, and writes the description of a device with them.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -8,10 +8,10 @@ use serde_json::Value;
 use crate::protocol::redfish::described::RESETS;
 use crate::spec::toml_text::{list, quoted};
 
-/// What every service takes that can fence.
+/// The values of `ResetType` that every service accepts if it can fence.
 const USUAL: [&str; 3] = ["On", "ForceOff", "ForceRestart"];
 
-/// The resources of a service by their addresses, which have no slash at the end. At least one system can be switched.
+/// The resources of a service by URI, without trailing slashes. At least one of its systems can be switched.
 #[derive(Clone, Debug)]
 pub struct RedfishResources(BTreeMap<String, Value>);
 
@@ -19,7 +19,7 @@ impl RedfishResources {
     /// The name of their file in the folder of a device.
     pub const FILE: &'static str = "resources.json";
 
-    /// `None`: there is no system that takes a reset, so this is no fencing device.
+    /// Returns `None` if no system accepts a reset, because the service is then not a fencing device.
     #[must_use]
     pub fn new(resources: BTreeMap<String, Value>) -> Option<Self> {
         let resources = Self(resources);
@@ -27,18 +27,18 @@ impl RedfishResources {
         is_one.then_some(resources)
     }
 
-    /// How many there are.
+    /// Returns the number of resources.
     #[must_use]
     pub fn count(&self) -> usize {
         self.0.len()
     }
 
-    /// The ids of the systems that take a reset: the plugs.
+    /// Returns the ids of the systems that accept a reset, which become the plugs.
     pub fn machines(&self) -> impl Iterator<Item = &str> {
         self.systems().filter(|(_, system)| takes_resets(system)).map(|(id, _)| id)
     }
 
-    /// What the first of them says of itself, for example its `Manufacturer`.
+    /// Returns a property of the first such system, for example its `Manufacturer`.
     #[must_use]
     pub fn told(&self, property: &str) -> Option<&str> {
         let mut machines = self.systems().map(|(_, system)| system).filter(|system| takes_resets(system));
@@ -52,7 +52,8 @@ impl RedfishResources {
         })
     }
 
-    /// The text of [`FILE`](Self::FILE): one resource a line, so that people can compare two.
+    /// Returns the text of [`FILE`](Self::FILE), with one resource on each line so that two files can be
+    /// compared.
     #[must_use]
     pub fn file(&self) -> String {
         let line =
@@ -60,7 +61,8 @@ impl RedfishResources {
         format!("{{\n{}\n}}\n", self.0.iter().map(line).collect::<Vec<_>>().join(",\n"))
     }
 
-    /// The tables `[plant]` and `[face.redfish]` of the description. `plant` are further lines of the first.
+    /// Returns the tables `[plant]` and `[face.redfish]` of the description. `plant` holds further lines for
+    /// the first.
     #[must_use]
     pub fn tables(&self, plant: &str) -> String {
         let mut text = String::from("\n[plant]\nplugs = [\n");
@@ -93,13 +95,13 @@ impl RedfishResources {
         text
     }
 
-    /// The resources themselves.
+    /// Returns the resources.
     pub fn into_inner(self) -> BTreeMap<String, Value> {
         self.0
     }
 }
 
-/// Whether a resource says what an action of a system takes: chassis and managers have resets of their own.
+/// Returns whether a resource describes an action of a system. Chassis and managers have resets of their own.
 fn is_about_a_system((address, resource): &(&String, &Value)) -> bool {
     address.starts_with("/redfish/v1/Systems/") && resource.get("Parameters").is_some()
 }
@@ -108,7 +110,7 @@ fn takes_resets(system: &Value) -> bool {
     system.pointer("/Actions/#ComputerSystem.Reset").is_some()
 }
 
-/// The values of `ResetType` that an action lists, or the resource about it.
+/// Returns the values of `ResetType` that an action or its `ActionInfo` lists.
 fn allowed(action: &Value) -> Vec<&str> {
     let parameters = action.get("Parameters").and_then(Value::as_array).into_iter().flatten();
     let lists = std::iter::once(action.get("ResetType@Redfish.AllowableValues"))

@@ -1,4 +1,4 @@
-//! What requests would do at a real Redfish service.
+//! Classifies what requests would do at a real Redfish service, for the guard.
 
 use fencelab_wire::http::Request;
 use serde::Deserialize;

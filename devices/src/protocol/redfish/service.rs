@@ -1,4 +1,4 @@
-//! A Redfish service at work.
+//! The emulated Redfish service, which routes requests and applies rules and faults to the answers.
 
 mod answer;
 mod events;
@@ -31,7 +31,7 @@ use crate::spec::DeviceSpec;
 pub(super) use logins::PASSWORD_LENGTH;
 use logins::{Denied, Logins, User};
 
-/// The service in its present state.
+/// A running Redfish service.
 #[derive(Debug)]
 pub(crate) struct Service {
     face: Arc<RedfishFace>,
@@ -40,10 +40,10 @@ pub(crate) struct Service {
     tasks: tasks::Tasks,
 }
 
-/// What is said about a request, and what comes of it.
+/// The answer to a Redfish request, and its effects.
 #[derive(Debug)]
 struct Outcome {
-    /// `None`: nothing is said.
+    /// The response, or `None` if nothing is sent.
     response: Option<Response>,
     /// The resource that is the content of the response, if no rule or fault has touched it.
     resource: Option<Value>,
@@ -102,7 +102,7 @@ impl Service {
     ) -> Self {
         let mut bytes = [0; 16];
         random(&mut bytes);
-        // A random one (RFC 9562, 5.4).
+        // A random UUID (RFC 9562, 5.4).
         let number = u128::from_be_bytes(bytes) & !(0xf << 76 | 3 << 62) | 4 << 76 | 2 << 62;
         let digits = format!("{number:032x}");
         let parts = [0..8, 8..12, 12..16, 16..20, 20..32].map(|part| digits.get(part).unwrap_or_default());
@@ -131,7 +131,7 @@ impl Service {
         outcome
     }
 
-    /// The answer to a request, with all that rules and faults make of it.
+    /// Answers a request, applying rules and faults.
     fn serve(
         &mut self,
         now: Duration,
@@ -159,7 +159,7 @@ impl Service {
             exchange.find_rule(&face.rules, plug, context, |asked| is_about(asked, request, about, plug));
         let mut resource = None;
         let (mut response, mut command) = match rule.map(|rule| &rule.answer) {
-            // What a rule refuses or redirects must not open a session or change an account.
+            // A request that a rule refuses or redirects must not open a session or change an account.
             Some(Answer::Say(Say { fields: Fields { status: Some(status @ 300..), .. }, .. })) => {
                 (Response::new(*status), None)
             }
@@ -199,7 +199,8 @@ impl Service {
         Outcome { response: exchange.is_answered.then_some(response), resource, hangs_up, exchange }
     }
 
-    /// What the service answers by itself, and what a plug is told. A resource that is read is also put into `resource`.
+    /// Returns the service's normal answer, and the order for the plug. A resource that is read is also put
+    /// into `resource`.
     fn usual(
         &mut self,
         now: Duration,
@@ -245,7 +246,7 @@ impl Service {
         (response, None)
     }
 
-    /// What nobody needs a login for (DMTF DSP0266, 13.2).
+    /// Answers the requests that need no login (DMTF DSP0266, 13.2).
     fn open_to_all(&self, path: &str) -> Option<Response> {
         match path.strip_prefix("/redfish")? {
             "" => Some(answer::resource(200, &json!({"v1": format!("{ROOT}/")}))),
@@ -357,7 +358,8 @@ impl Service {
         }
     }
 
-    /// What an answer tells of the plug that was asked about: the whole of it is there, and it is about that system.
+    /// Returns the state that an answer reports for the requested plug, if the answer is complete and about
+    /// that system.
     fn tells(
         &self,
         about: About,
@@ -397,7 +399,8 @@ impl Service {
     }
 }
 
-/// The status for a query that a service must refuse (DMTF DSP0266, 7.3): one that it does not know, or with a value where none may be.
+/// Returns the error status for a query that a service must refuse (DMTF DSP0266, 7.3): an unknown parameter,
+/// or a value where none is allowed.
 fn query(target: &str) -> Option<u16> {
     let parameters = target.split_once('?')?.1.split('&');
     parameters.into_iter().find_map(|parameter| {
@@ -409,7 +412,7 @@ fn query(target: &str) -> Option<u16> {
     })
 }
 
-/// Whether `If-Match` or `If-None-Match` names this version of a resource (RFC 9110, 13.1).
+/// Returns whether `If-Match` or `If-None-Match` names this version of a resource (RFC 9110, 13.1).
 fn lists(header: &str, tag: &str) -> bool {
     header.split(',').map(str::trim).any(|one| one == "*" || one.trim_start_matches("W/") == tag)
 }
@@ -431,7 +434,7 @@ fn not_allowed(methods: &str) -> Response {
     allowing(methods, answer::error(405, "OperationNotAllowed"))
 }
 
-/// With the address of what was made or changed.
+/// Adds the URI of the resource that was created or changed.
 fn located(response: Response, resource: &Value) -> Response {
     let uri = resource.get("@odata.id").and_then(Value::as_str).unwrap_or_default().to_owned();
     response.with("Location", uri)

@@ -1,4 +1,4 @@
-//! The resources of a service that do not change. What does is put in by the service when it is asked.
+//! The constant resources of a Redfish service. The service fills in the changing parts for each request.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 use crate::protocol::redfish::described::{RedfishFace, ResetsIn, System};
 use crate::spec::DeviceSpec;
 
-/// Where everything of version 1 of the specification stands.
+/// The root of version 1 of the specification.
 pub(super) const ROOT: &str = "/redfish/v1";
 pub(super) const SESSIONS: &str = "/redfish/v1/SessionService/Sessions";
 pub(super) const ACCOUNTS: &str = "/redfish/v1/AccountService/Accounts";
@@ -25,7 +25,7 @@ pub(super) const ROLE_PRIVILEGES: [(&str, &[&str]); 3] = [
     ("ReadOnly", &["Login", "ConfigureSelf"]),
 ];
 
-/// Resources by their address, which has no slash at its end.
+/// Redfish resources by URI, without trailing slashes.
 pub(super) type Tree = BTreeMap<String, Value>;
 
 /// Returns the address of a system.
@@ -41,7 +41,7 @@ pub(super) fn link(uri: &str) -> Value {
     json!({"@odata.id": uri})
 }
 
-/// A resource: its address, its type with the version of the schema, its id and name, and what else it has.
+/// Builds a resource from its URI, its type with the schema version, its id, its name and further properties.
 pub(super) fn resource(uri: &str, kind: &str, id: &str, name: &str, more: Value) -> Value {
     let mut resource = Map::new();
     resource.insert("@odata.id".to_owned(), uri.into());
@@ -54,7 +54,7 @@ pub(super) fn resource(uri: &str, kind: &str, id: &str, name: &str, more: Value)
     resource.into()
 }
 
-/// A collection of resources of this type.
+/// Builds a collection of resources of this type.
 pub(super) fn collection(uri: &str, kind: &str, name: &str, members: &[String]) -> Value {
     json!({
         "@odata.id": uri,
@@ -79,7 +79,7 @@ fn healthy() -> Value {
     json!({"State": "Enabled", "Health": "OK"})
 }
 
-/// All that stands still in this service.
+/// Builds all constant resources of a service.
 pub(super) fn tree(face: &RedfishFace, device: &DeviceSpec, uuid: &str) -> Tree {
     let chassis = format!("{ROOT}/Chassis/{}", face.chassis);
     let manager = format!("{ROOT}/Managers/{}", face.manager);
@@ -217,7 +217,8 @@ pub(super) fn meter(face: &RedfishFace) -> String {
     format!("{ROOT}/Chassis/{}/EnvironmentMetrics", face.chassis)
 }
 
-/// The resources of a mockup. Only logins are ours, since the service has to know them.
+/// Returns the resources of a mockup. Only the accounts and sessions are generated, because the service has
+/// to know them.
 fn of_mockup(ours: impl Iterator<Item = (String, Value)>, resources: &BTreeMap<String, Value>) -> Tree {
     let is_about_logins = |uri: &str| {
         ["/redfish/v1/SessionService", "/redfish/v1/AccountService"]
@@ -229,13 +230,13 @@ fn of_mockup(ours: impl Iterator<Item = (String, Value)>, resources: &BTreeMap<S
     let theirs = resources.iter().filter(|(uri, _)| !is_live(uri));
     tree.extend(theirs.map(|(uri, resource)| (uri.trim_end_matches('/').to_owned(), resource.clone())));
     if let Some(root) = tree.get_mut(ROOT).and_then(Value::as_object_mut) {
-        // Queries are not carried out here.
+        // Query parameters are not supported.
         root.shift_remove("ProtocolFeaturesSupported");
     }
     tree
 }
 
-/// The systems that a chassis holds, by their index.
+/// Returns the indexes of the systems in a chassis.
 pub(super) fn systems_in(face: &RedfishFace, chassis: &Value) -> Vec<usize> {
     let links = chassis.pointer("/Links/ComputerSystems").and_then(Value::as_array);
     let uris = links.into_iter().flatten().filter_map(|link| link.get("@odata.id")?.as_str());
@@ -284,7 +285,7 @@ fn root(face: &RedfishFace, device: &DeviceSpec, uuid: &str) -> Value {
     root
 }
 
-/// The list of what stands below the root (OData 4, service document).
+/// Returns the list of the resources below the root (OData 4, service document).
 pub(super) fn service_document(tree: &Tree) -> Value {
     let below = tree.get(ROOT).and_then(Value::as_object).into_iter().flatten();
     let links = below.filter_map(|(name, value)| Some((name.as_str(), value.get("@odata.id")?.as_str()?)));
@@ -295,7 +296,7 @@ pub(super) fn service_document(tree: &Tree) -> Value {
     json!({"@odata.context": format!("{ROOT}/$metadata"), "value": value})
 }
 
-/// The types of the resources and where their schemas stand (OData 4, metadata document).
+/// Returns the types of the resources and the locations of their schemas (OData 4, metadata document).
 pub(super) fn metadata(tree: &Tree) -> String {
     let mut namespaces: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for kind in tree.values().filter_map(|resource| resource.get("@odata.type")?.as_str()) {

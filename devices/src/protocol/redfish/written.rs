@@ -1,4 +1,4 @@
-//! `[face.redfish]` as it is written.
+//! The table `[face.redfish]` as it is parsed, before any check.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -10,6 +10,7 @@ use crate::spec::raw::Text;
 use crate::spec::raw::rule::{Rule, State, on_table};
 use crate::spec::text::{OneOrMany, WordOrNumber};
 
+/// The table `[face.redfish]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Redfish {
@@ -48,6 +49,7 @@ pub(crate) struct Redfish {
     pub(crate) rule: Vec<Spanned<Rule<On, Answer>>>,
 }
 
+/// The key `sessions` of `[face.redfish]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Sessions {
@@ -55,15 +57,17 @@ pub(crate) struct Sessions {
     pub(crate) idle: Option<Text>,
 }
 
+/// An item of `seen` in a Redfish state.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Seen {
-    /// A text; without it the property is missing, with `null` it is there and says nothing.
+    /// The value of `PowerState`. Without it the property is missing, or null if `null` is set.
     pub(crate) power_state: Option<String>,
     #[serde(default)]
     pub(crate) null: bool,
 }
 
+/// The key `wrong-logins` of `[face.redfish]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct WrongLogins {
@@ -73,7 +77,7 @@ pub(crate) struct WrongLogins {
 }
 
 on_table! {
-    /// What a rule is about.
+    /// The `on` table of a Redfish rule.
     On {
         request: Option<Text>,
         uri: Option<Text>,
@@ -84,6 +88,7 @@ on_table! {
     }
 }
 
+/// The `answer` table of a Redfish rule.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Answer {

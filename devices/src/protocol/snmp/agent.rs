@@ -1,4 +1,5 @@
-//! The face of an SNMP agent: security is the wire's, objects are answered here.
+//! The running endpoint of an SNMP agent. The codec crate handles security, and this module answers for the
+//! objects.
 
 mod alter;
 mod engine;
@@ -29,16 +30,16 @@ use crate::protocol::snmp::faults::FAULTS;
 use crate::rule::Reset;
 use read::Said;
 
-/// An SNMP agent in its present state.
+/// A running SNMP agent.
 #[derive(Debug)]
 pub(crate) struct SnmpAgent {
     spec: Arc<SnmpFace>,
     agent: Agent,
-    /// What was written, by row of the table.
+    /// The values that were written, by row of the table.
     written: HashMap<usize, Value>,
-    /// The only v3 context that it answers; empty: any.
+    /// The only v3 context that it answers, or empty for any.
     context: Vec<u8>,
-    /// From when sysUpTime counts.
+    /// The time from which sysUpTime counts.
     started: Duration,
 }
 
@@ -97,22 +98,22 @@ pub(super) fn decode_datagram(agent: &Agent, input: IncomingBytes<'_>) -> SnmpDa
     SessionDraft::new(agent, input.random, |agent, random| agent.receive(input.now, random, input.bytes))
 }
 
-/// A listener that knows whom this security layer takes.
+/// Returns a listener that knows the communities and users of this configuration.
 pub(crate) fn listener(config: &Config) -> Listener {
     let communities = config.communities.iter().cloned().map(Credential::Community);
     let users = config.users.iter().cloned().map(Credential::User);
     Listener::Datagrams(Box::new(Tap::new(communities.chain(users).collect())))
 }
 
-/// What is to be said about a request, and what comes of it.
+/// The answer to an SNMP request, and its effects.
 struct Outcome {
-    /// `None`: no answer.
+    /// The response, or `None` if nothing is sent.
     response: Option<Pdu>,
     distortion: Option<Distortion>,
     exchange: Exchange,
 }
 
-/// Who asks, in which version.
+/// The access rights and the SNMP version of a request's sender.
 #[derive(Clone, Copy)]
 struct Asker<'a> {
     access: &'a Access,
@@ -133,7 +134,7 @@ impl SnmpAgent {
         }
     }
 
-    /// Takes the engine, the context and the communities of this address.
+    /// Adopts the engine, the context and the communities of this address.
     fn settle(&mut self, address: &Address, credentials: &Credentials) {
         let engine_id = match address {
             Address::Community(_) => self.agent.config().engine_id.clone(),
@@ -149,7 +150,7 @@ impl SnmpAgent {
         };
         let mut config: Config = engine::config(&self.spec, credentials, engine_id, suffix);
         if matches!(address, Address::Context { .. }) {
-            // v1 and v2c name no context, so they cannot say whom they mean.
+            // v1 and v2c have no context, so they cannot select one of these devices.
             config.versions.retain(|version| *version == Version::V3);
         }
         self.agent = Agent::new(Arc::new(config));
@@ -177,12 +178,13 @@ impl SnmpAgent {
         }
     }
 
-    /// Discovery and other reports of the security layer.
+    /// Sends a report of the security layer, such as the answer to discovery.
     fn report(&mut self, now: Duration, bytes: Vec<u8>, context: &mut Context<'_>) -> Vec<Reply> {
         let mut exchange = Exchange::new(now, Op::Session);
         exchange.begin(context);
         self.forget(now, exchange.reset, context);
-        // Who is refused learns the engine first, as with a real agent; only a fault of the session itself stops that.
+        // A client that is refused still discovers the engine first, as with a real agent. Only a fault of
+        // the session itself prevents that.
         let is_of_session =
             |fault: &Fault| fault.kind == FaultKind::Refuse && fault.scope.on == Some(Op::Session);
         let is_refused = context.faults.faults().any(is_of_session) && exchange.is_refused(context);
@@ -210,7 +212,7 @@ impl SnmpAgent {
             Some(access) => {
                 self.serve(spec, Asker { access, version }, &pdu, max_size, context, &mut outcome)
             }
-            // RFC 3413 §3.2: nobody may do this at so low a level.
+            // RFC 3413 §3.2: the security level is too low for any access.
             None => outcome.response = Some(pdu.refusal(ErrorStatus::AUTHORIZATION_ERROR, 0)),
         }
         let Outcome { response, distortion, exchange } = outcome;
@@ -247,14 +249,14 @@ impl SnmpAgent {
             return;
         }
         let faults = exchange.answer_faults(&FAULTS, context);
-        // An agent takes no Inform (RFC 3416 §4.2.7 is for whoever receives notifications).
+        // An agent does not accept an Inform (RFC 3416 §4.2.7 applies to receivers of notifications).
         if !matches!(pdu.kind, PduKind::Get | PduKind::GetNext | PduKind::GetBulk | PduKind::Set) {
             return;
         }
         let with_body = alter::error(&faults, true);
         let said = match (alter::error(&faults, false), with_body) {
             (Some(failure), _) => Some(as_asked(pdu, |_| Err(failure))),
-            // What would have been answered, and nothing is done.
+            // The normal answer is built, but nothing is carried out.
             (None, Some(_)) if pdu.kind == PduKind::Set => Some(as_asked(pdu, |value| Ok(value.clone()))),
             (None, _) => self.answer_bindings(spec, asker, pdu, max_size, context, exchange),
         };
@@ -284,13 +286,13 @@ impl SnmpAgent {
         }
     }
 
-    /// What stands in a row.
+    /// Returns the current value of a row.
     fn value(&self, now: Duration, row: usize, plant: &Plant) -> Option<Value> {
         read::value(&self.spec, &self.written, self.started, now, row, plant)
     }
 }
 
-/// The bindings of a request, each with what is made of its value.
+/// Returns the bindings of a request, with `value` applied to each value.
 fn as_asked(pdu: &Pdu, value: impl Fn(&Value) -> Result<Value, Failure>) -> Vec<Said> {
     let asked = pdu.bindings.iter();
     asked
@@ -298,7 +300,7 @@ fn as_asked(pdu: &Pdu, value: impl Fn(&Value) -> Result<Value, Failure>) -> Vec<
         .collect()
 }
 
-/// What this principal may; `None`: at this level nothing.
+/// Returns the rights of this principal, or `None` if it has none at this level.
 fn access(spec: &SnmpFace, principal: Principal) -> Option<&Access> {
     match principal {
         Principal::Community(index) => spec.communities.get(index).map(|community| &community.access),

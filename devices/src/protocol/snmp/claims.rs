@@ -1,4 +1,4 @@
-//! What an SNMP agent told of the power, read from the wire.
+//! Extracts from recorded traffic the power that an SNMP agent reported.
 
 use std::collections::HashMap;
 
@@ -9,8 +9,8 @@ use super::described::{Cell, Content, Each, Object, Row, Shows, SnmpFace};
 use crate::plant::Power;
 use crate::spec::claims::{Answered, Claim, is_unclear};
 
-/// The claims of an SNMP agent: the values of objects that tell the power. The answer to a Set only repeats what was
-/// written, which is no claim about what is.
+/// Returns the states that an SNMP agent reported in objects that show power. The answer to a Set does not
+/// count, because it only repeats what was written.
 pub(crate) fn of(face: &SnmpFace, plugs: &[(String, Power)], dialogue: &[Event]) -> Vec<Claim> {
     let mut asked: HashMap<(u32, i32), PduKind> = HashMap::new();
     let mut claims = Vec::new();
@@ -25,7 +25,7 @@ pub(crate) fn of(face: &SnmpFace, plugs: &[(String, Power)], dialogue: &[Event])
         }
         let is_told = match asked.get(&key) {
             Some(PduKind::Set) => false,
-            // A failed step names the object before it, not the one that was wanted.
+            // A failed GetNext names the previous object, not the one that was wanted.
             Some(PduKind::GetNext | PduKind::GetBulk) => pdu.error.is_ok(),
             _ => true,
         };
@@ -47,8 +47,8 @@ pub(crate) fn of(face: &SnmpFace, plugs: &[(String, Power)], dialogue: &[Event])
     claims
 }
 
-/// What an event says in SNMP. Bytes behind a message make a datagram opaque to a careful listener; agents of the field read
-/// it nevertheless, so what it tells them counts.
+/// Returns the SNMP message in an event. The recorder treats a datagram with trailing bytes as opaque, but
+/// existing agents read it anyway, so it counts here.
 fn snmp_said(event: &Event) -> Option<(Side, snmp::Body)> {
     let Kind::Say { from, body } = &event.kind else { return None };
     let said = match body {
@@ -59,7 +59,7 @@ fn snmp_said(event: &Event) -> Option<(Side, snmp::Body)> {
     Some((*from, said))
 }
 
-/// What a value says about which plugs.
+/// Returns the plugs that a value is about, each with the power that it reports.
 pub(super) fn told(face: &SnmpFace, row: &Row, value: &Value) -> Vec<(usize, Option<Power>)> {
     let Cell::Described { object: index, plugs, .. } = &row.cell else { return Vec::new() };
     let Some(object) = face.objects.get(*index) else { return Vec::new() };
@@ -91,8 +91,8 @@ fn of_string(each: &Each, value: &Value, plugs: usize) -> Vec<Option<Power>> {
         _ => None,
     };
     let elements = elements.unwrap_or_default();
-    // Where elements are told apart by their length, another number of them is of other plugs. Where a string ends too
-    // early, its last element may be only the beginning of one.
+    // If elements are separated only by their length, a different number of them cannot be matched to the
+    // plugs. If a string ends too early, its last element may be incomplete.
     let whole = match elements.len() {
         count if count == plugs => count,
         _ if each.separator.is_empty() => 0,

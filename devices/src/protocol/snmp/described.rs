@@ -1,4 +1,4 @@
-//! The SNMP face of a device, as described: who may ask, which objects there are, states, rules.
+//! The checked description of an SNMP endpoint: communities, users, objects, states and rules.
 
 mod failure;
 mod keys;
@@ -19,7 +19,7 @@ pub(crate) use failure::Failure;
 pub(crate) use keys::Keys;
 pub use table::{Cell, Row, Table};
 
-/// How an SNMP agent is spoken to.
+/// The description of a device's SNMP endpoint.
 #[derive(Clone, Debug)]
 pub struct SnmpFace {
     /// The versions that it answers.
@@ -28,11 +28,11 @@ pub struct SnmpFace {
     pub communities: Vec<Community>,
     /// Users of v3.
     pub users: Vec<User>,
-    /// The engine id; `None`: made of the enterprise and the seed.
+    /// The engine id, or `None` to derive it from the enterprise and the seed.
     pub engine_id: Option<Vec<u8>>,
     /// The enterprise number of sysObjectID (RFC 3411 §5), 0 if it has none.
     pub enterprise: u32,
-    /// The only v3 context that it answers; empty: any.
+    /// The only v3 context that it answers, or empty for any.
     pub context: String,
     /// The longest message that it sends, in bytes.
     pub max_size: usize,
@@ -42,29 +42,29 @@ pub struct SnmpFace {
     pub objects: Vec<Object>,
     /// Documented states.
     pub states: Vec<Look>,
-    /// Behaviour; the first rule that holds wins.
+    /// The rules. The first one that matches applies.
     pub rules: Vec<Rule>,
     /// Every instance, recorded and described, in order.
     pub table: Arc<Table>,
-    /// Lines of recorded walks that say nothing that could be read: file, line, what.
+    /// The lines of recorded walks that could not be read: file, line and reason.
     pub skipped: Vec<(String, usize, String)>,
     /// Users with their keys, made once for all devices of this description.
     pub(crate) keys: Arc<Keys>,
 }
 
-/// What somebody may see and do.
+/// The access rights of a community or a user.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Access {
-    /// May write what is writable.
+    /// Whether it may write.
     pub write: bool,
-    /// Only these subtrees; empty: all.
+    /// The subtrees that are visible, or empty for all.
     pub view: Vec<Oid>,
-    /// Not these subtrees.
+    /// The subtrees that are hidden.
     pub hides: Vec<Oid>,
 }
 
 impl Access {
-    /// Whether this instance exists for them.
+    /// Returns whether this instance is visible.
     #[must_use]
     pub fn sees(&self, object: &Oid) -> bool {
         (self.view.is_empty() || self.view.iter().any(|subtree| object.starts_with(subtree)))
@@ -72,12 +72,12 @@ impl Access {
     }
 }
 
-/// A community. The one called `lab` is the lab's: its community string is the lab's password.
+/// An SNMP community. The one named `lab` has the lab's password as its community string.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Community {
     /// The community string, or `lab`.
     pub name: String,
-    /// What it may.
+    /// Its access rights.
     pub access: Access,
 }
 
@@ -90,43 +90,45 @@ pub struct User {
     pub auth: Option<AuthProtocol>,
     /// How they are encrypted.
     pub privacy: Option<PrivProtocol>,
-    /// The least level at which it may ask.
+    /// The lowest security level at which it has access.
     pub level: Level,
-    /// What it may.
+    /// Its access rights.
     pub access: Access,
 }
 
-/// Errors that an agent sends in place of those of RFC 3416 §4.2.5.
+/// The errors that an SNMP agent sends instead of those of RFC 3416 §4.2.5.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Errors {
-    /// A Set of what cannot be written; by default notWritable, in v1 noSuchName.
+    /// For a Set of a read-only object. The default is notWritable, or noSuchName in v1.
     pub read_only: Option<Failure>,
-    /// A Set without the right to write; by default noAccess, in v1 noSuchName.
+    /// For a Set without write access. The default is noAccess, or noSuchName in v1.
     pub no_access: Option<Failure>,
-    /// A Get or Set of what is not there; by default noSuchObject or noSuchInstance, for a Set noCreation, in v1 noSuchName.
+    /// For a missing object. The default is noSuchObject or noSuchInstance, noCreation for a Set, and
+    /// noSuchName in v1.
     pub no_such: Option<Failure>,
-    /// A Set of a value that the object does not take; by default wrongValue, in v1 badValue.
+    /// For a Set of a value that the object does not accept. The default is wrongValue, or badValue in v1.
     pub wrong_value: Option<Failure>,
 }
 
-/// A described object: one instance, or one a plug.
+/// A described SNMP object, with one instance or one for each plug.
 #[derive(Clone, Debug)]
 pub struct Object {
     /// Its MIB name, or its identifier.
     pub name: String,
-    /// Where its instances stand.
+    /// The pattern of the identifiers of its instances.
     pub oid: Pattern,
-    /// The subtree that all its instances stand in.
+    /// The subtree that contains all its instances.
     pub prefix: Oid,
     /// The type of its value.
     pub kind: Kind,
-    /// What stands there.
+    /// The source of its value.
     pub content: Content,
     /// What a written value does to the plug.
     pub orders: Vec<(Value, Command)>,
-    /// Values that can be written besides and do nothing; empty and [`writable`](Self::writable): any.
+    /// Further values that can be written and have no effect. If it is empty and the object is
+    /// [`writable`](Self::writable), any value can be.
     pub accepts: Vec<Value>,
-    /// Whether what is written is kept (or, for [`Content::Each`], done).
+    /// Whether a written value is stored or, for [`Content::Each`], carried out.
     pub writable: bool,
     /// The watts of one unit, if the value is the load of the plug.
     pub watts: Option<f64>,
@@ -135,19 +137,19 @@ pub struct Object {
 }
 
 impl Object {
-    /// Whether its value tells the power of a plug.
+    /// Returns whether its value shows the power of a plug.
     #[must_use]
     pub fn tells_power(&self) -> bool {
         matches!(self.content, Content::Power(_) | Content::Each(_))
     }
 
-    /// Whether writing it can move a plug.
+    /// Returns whether writing it can switch a plug.
     #[must_use]
     pub fn moves_power(&self) -> bool {
         !self.orders.is_empty() || (self.writable && matches!(self.content, Content::Each(_)))
     }
 
-    /// Whether it can be written at all.
+    /// Returns whether it can be written at all.
     #[must_use]
     pub fn takes_writes(&self) -> bool {
         self.writable || !self.orders.is_empty() || !self.accepts.is_empty()
@@ -173,12 +175,12 @@ pub enum Kind {
     Ticks,
     /// Opaque.
     Opaque,
-    /// Counter64: not there for v1.
+    /// Counter64, which does not exist in v1.
     Counter64,
 }
 
 impl Kind {
-    /// A number as a value of this type: its low bits where the type has fewer, its digits where the type is a text.
+    /// Converts a number to this type. A smaller type gets its low bits, and a text gets its digits.
     pub(crate) fn of_number(self, number: i64) -> Value {
         let [a, b, c, d, ..] = number.to_le_bytes();
         let low = u32::from_le_bytes([a, b, c, d]);
@@ -195,7 +197,7 @@ impl Kind {
         }
     }
 
-    /// Whether a value has this type.
+    /// Returns whether a value has this type.
     #[must_use]
     pub fn fits(self, value: &Value) -> bool {
         matches!(
@@ -213,10 +215,10 @@ impl Kind {
     }
 }
 
-/// What stands in an object.
+/// The source of an object's value.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Content {
-    /// What the table's row has, or what was written there.
+    /// The value in the table's row, or the one that was written last.
     Fixed,
     /// The power of the plug, in codes.
     Power(Shows),
@@ -224,32 +226,32 @@ pub enum Content {
     Each(Each),
 }
 
-/// The codes of a plug's power.
+/// The values with which an object shows the power of a plug.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Shows {
     /// It is on.
     pub on: Value,
     /// It is off.
     pub off: Value,
-    /// It is off and was told to be on.
+    /// It is off, and an order to switch on is pending.
     pub turning_on: Option<Value>,
-    /// It is on and was told to be off.
+    /// It is on, and an order to switch off is pending.
     pub turning_off: Option<Value>,
 }
 
-/// One element a plug, in one string.
+/// The format of a string that has one element for the power of each plug.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Each {
     /// It is on.
     pub on: String,
     /// It is off.
     pub off: String,
-    /// Between elements.
+    /// The text between two elements.
     pub separator: String,
 }
 
 impl Each {
-    /// The elements of a string.
+    /// Splits a string into its elements.
     pub fn elements<'a>(&self, text: &'a str) -> Vec<&'a str> {
         if !self.separator.is_empty() {
             return text.split(self.separator.as_str()).collect();
@@ -260,14 +262,14 @@ impl Each {
         whole.filter(|_| text.len().is_multiple_of(length)).unwrap_or_default()
     }
 
-    /// The string of these powers.
+    /// Returns the string for these powers.
     pub(crate) fn text(&self, powers: impl Iterator<Item = Power>) -> String {
         let words = powers.map(|power| if power == Power::On { self.on.as_str() } else { self.off.as_str() });
         words.collect::<Vec<_>>().join(&self.separator)
     }
 }
 
-/// What a state looks like in one object.
+/// The appearance of a documented state in one SNMP object.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Appearance {
     /// Index of the object.
@@ -282,7 +284,7 @@ pub(crate) type Look = crate::rule::Look<Appearance>;
 /// A rule of an SNMP agent's behaviour.
 pub(crate) type Rule = crate::rule::Rule<Asked, Fields>;
 
-/// What a rule is about. Absent parts do not restrict.
+/// The requests that an SNMP rule matches. Parts that are left out match everything.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Asked {
     /// Every datagram, before it is decoded.
@@ -291,13 +293,13 @@ pub struct Asked {
     pub object: Option<About>,
     /// This kind of request.
     pub request: Option<Asking>,
-    /// A Set to one of these values (none: any).
+    /// A Set to one of these values. An empty list matches all.
     pub values: Vec<Value>,
-    /// One of these plugs, by index (none: any).
+    /// The indexes of the plugs. An empty list matches all.
     pub plugs: Vec<usize>,
 }
 
-/// The object that a rule is about.
+/// The objects that an SNMP rule matches.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum About {
     /// A described one, by index.
@@ -306,7 +308,7 @@ pub enum About {
     Subtree(Oid),
 }
 
-/// Kinds of request, as rules name them.
+/// The type of an SNMP request, as rules name it.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Asking {
     /// GetRequest.
@@ -317,7 +319,7 @@ pub enum Asking {
     Set,
 }
 
-/// The parts of an answer that a rule changes.
+/// The parts of an SNMP answer that a rule changes.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Fields {
     /// This error, or this exception in place of the value.
@@ -327,8 +329,8 @@ pub struct Fields {
 }
 
 impl SnmpFace {
-    /// The texts by which people call the plugs: of the first object that holds one for each plug, no two of them the same, and
-    /// none of them another plug's own name.
+    /// Returns the display names of the plugs. They come from the first object in which every plug has a
+    /// distinct text that is not the name of another plug.
     pub(crate) fn names_of(&self, plugs: &[(String, Power)]) -> BTreeMap<String, String> {
         let mut columns: BTreeMap<usize, BTreeMap<String, String>> = BTreeMap::new();
         for row in self.table.rows() {
@@ -350,7 +352,7 @@ impl SnmpFace {
         columns.into_values().find(tells_apart).unwrap_or_default()
     }
 
-    /// How long the face may behave unusually by itself after trouble has ended.
+    /// Returns how long the endpoint may still behave unusually after the faults have ended.
     pub(crate) fn heals_after(&self) -> Duration {
         longest_window(&self.rules)
     }

@@ -1,4 +1,4 @@
-//! `[face.snmp]`, checked.
+//! Checks the table `[face.snmp]`, and builds the description of the endpoint.
 
 mod answers;
 mod object;
@@ -26,7 +26,7 @@ use crate::spec::text::{WordOrNumber, hex};
 const SYS_DESCR: [u32; 9] = [1, 3, 6, 1, 2, 1, 1, 1, 0];
 const SYS_OBJECT_ID: [u32; 9] = [1, 3, 6, 1, 2, 1, 1, 2, 0];
 const SYS_UP_TIME: [u32; 9] = [1, 3, 6, 1, 2, 1, 1, 3, 0];
-/// What enterprise numbers stand under.
+/// The subtree of the enterprise numbers.
 const ENTERPRISES: [u32; 6] = [1, 3, 6, 1, 4, 1];
 
 pub(crate) fn face(
@@ -70,7 +70,7 @@ pub(crate) fn face(
     })
 }
 
-/// What every agent has (RFC 3418), unless it is described or recorded.
+/// Returns the objects that every agent has (RFC 3418). Described and recorded ones take precedence.
 fn builtin(device: &Device) -> [Row; 2] {
     let firmware = device.firmware.as_deref().unwrap_or_default();
     let text = format!("{} {} {firmware}", device.vendor.get_ref(), device.model.get_ref());
@@ -80,7 +80,7 @@ fn builtin(device: &Device) -> [Row; 2] {
     ]
 }
 
-/// The enterprise number in sysObjectID.
+/// Returns the enterprise number in sysObjectID.
 fn enterprise(table: &Table) -> u32 {
     let row = table.find(&Oid::from(SYS_OBJECT_ID)).and_then(|index| table.row(index));
     match row.map(|row| &row.value) {
@@ -91,7 +91,7 @@ fn enterprise(table: &Table) -> u32 {
     }
 }
 
-/// The two states that the objects' codes tell by themselves.
+/// Returns the states on and off, as the objects' codes define them.
 fn default_states(objects: &[Object]) -> Vec<Look<Appearance>> {
     let of = |name: &str, means: Meaning| {
         let seen = objects.iter().enumerate().filter_map(|(object, described)| match &described.content {
@@ -151,7 +151,7 @@ fn kind(text: &Text, place: &Place<'_>) -> Result<(Kind, bool), Error> {
     word(text, &words, place)
 }
 
-/// A written value as one of an object's type; `is_hex`: text stands for octets.
+/// Converts a raw value to an object's type. With `is_hex`, a text stands for octets.
 fn value(at: &Written, kind: Kind, is_hex: bool, place: &Place<'_>) -> Result<Value, Error> {
     one_value(at.get_ref(), kind, is_hex).map_err(|what| {
         let mend = "the value must be of the object's `type`".to_owned();
@@ -193,7 +193,7 @@ fn text_value(text: &str, kind: Kind, is_hex: bool) -> Result<Value, String> {
             Ok(address) => Ok(Value::IpAddress(address.octets())),
             Err(_) => Err(format!("`{text}` is no IPv4 address")),
         },
-        // A template may have made a number of text.
+        // A template may have turned a number into text.
         Kind::Integer | Kind::Counter | Kind::Gauge | Kind::Ticks | Kind::Counter64 => {
             match text.trim().parse() {
                 Ok(number) => number_value(number, kind),

@@ -1,4 +1,5 @@
-//! One device of a model: how to log in, and where it has its serial number, the names of its outlets and their load.
+//! Supports real SNMP devices: how to log in, and which objects hold the serial number, the outlet names and
+//! the load.
 
 use std::sync::Arc;
 
@@ -99,7 +100,7 @@ impl SnmpFace {
     }
 
     pub(super) fn with_labels(&self, plant: &PlantSpec, labels: &Labels) -> Self {
-        // Of two rows for one object, a table keeps the first.
+        // A table keeps the first of two rows for the same instance.
         let mut rows = Vec::new();
         if let Some(serial) = &labels.serial {
             rows.extend(self.serial_objects().into_iter().map(|oid| Row {

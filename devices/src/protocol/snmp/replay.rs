@@ -1,9 +1,9 @@
 //! Strict replay of SNMP.
 //!
-//! The requests come in the recorded order, whoever of the recorded communities and users made them: the lab's community
-//! stands for all of them. After the last one the first comes again. A request that deviates is answered with genErr.
-//! A transcript does not say which object switches which plug; what the marks say about the action that was running moves the
-//! plug of the replay.
+//! Requests must come in the recorded order, and the first one follows the last. The lab's community stands
+//! for all recorded communities and users. A request that deviates is answered with genErr. A transcript does
+//! not say which object switches which plug, so the marks of the running action decide how the replay's plug
+//! changes.
 
 mod script;
 
@@ -28,23 +28,23 @@ use crate::replay::{Divergence, Divergences, Replayed, messages};
 use crate::spec::Transport;
 use script::Script;
 
-/// The longest answer: a record may hold any that a real agent sent.
+/// The maximum size of an answer. A recording may hold any answer that a real agent sent.
 const ANSWER_BYTES_MAX: usize = 65_507;
 
-/// A transcript being replayed.
+/// The endpoint that replays an SNMP transcript.
 #[derive(Debug)]
 pub(crate) struct Player {
     script: Script,
     agent: Agent,
     /// Index of the next exchange.
     next: usize,
-    /// The number of the request that was answered last.
+    /// The id of the request that was answered last.
     last_id: Option<i32>,
     divergences: Divergences,
     timed: bool,
 }
 
-/// How it is replayed.
+/// The replay functions for SNMP.
 pub(crate) const REPLAYED: Replayed = Replayed {
     names: &["snmp"],
     port: |_| 161,
@@ -55,7 +55,7 @@ pub(crate) const REPLAYED: Replayed = Replayed {
         let vars = |value: &serde_json::Value| value.get("vars")?.as_array().map(Vec::len);
         messages(transcript, |value| vars(value).is_some_and(|vars| vars > 0))
     },
-    // Those that marks name.
+    // The plugs are those that the marks name.
     plugs_at_start: |transcript| Script::of(transcript).marks.plugs(),
     player: |transcript, credentials, random| Box::new(Player::new(transcript, credentials, random)),
 };
@@ -65,7 +65,7 @@ impl RequestHandler for Player {
 
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<SnmpDatagram> {
         let datagram = decode_datagram(&self.agent, input);
-        // A record does not say which objects tell the power, so every question may.
+        // A recording does not say which objects report power, so any read may.
         let op =
             if let Received::Request(request) = &datagram.received { op(&request.pdu) } else { Op::Session };
         DecodedRequest::complete(datagram, op)
@@ -103,7 +103,7 @@ impl Player {
         let user = |name: &str, auth, privacy| {
             User::new(name, Some((auth, password())), Some((privacy, password())))
         };
-        // What the record does not tell is what most devices have.
+        // Where the recording has no details, use what most devices have.
         use fencelab_wire::snmp::usm::{AuthProtocol::Sha1, PrivProtocol::Aes128};
         let mut users: Vec<User> = script
             .users
@@ -139,14 +139,14 @@ impl Player {
         let op = op(&request.pdu);
         let asked = request.pdu.clone();
         let answer = self.recorded_answer(now, &asked, context);
-        // SNMP has no sessions; what is outside any is not counted.
+        // SNMP has no sessions, but requests outside any session would not be counted.
         context.log_request(now, 1, text(&asked), answer.as_ref().map(|(pdu, _)| text(pdu)), &[]);
         let Some((pdu, delay)) = answer else { return Vec::new() };
         let bytes = self.agent.respond(now, &request.ticket, &pdu, context.random);
         vec![Reply::new(bytes, delay, op)]
     }
 
-    /// What the record says to a request; `None`: nothing.
+    /// Returns the recorded answer to a request, or `None` if there was none.
     fn recorded_answer(
         &mut self,
         now: Duration,
@@ -158,15 +158,15 @@ impl Player {
         let last = last.filter(|last| last.is(asked));
         let is_again = self.last_id == Some(asked.request_id);
         let (exchange, moves) = match (expected, last) {
-            // Sent again under its number: the record may have the same question once more, but this is not it.
+            // The same id means a retransmission, even if the recording has the same request once more.
             (_, Some(last)) if is_again => (last, false),
             (Some(expected), _) if expected.is(asked) => {
                 self.next += 1;
                 (expected, true)
             }
-            // Asked again in other words: the answer was late or was lost.
+            // The same request with a new id: the answer was late or was lost.
             (_, Some(last)) => (last, false),
-            // After the last one the first comes again.
+            // The first request follows the last.
             (None, _) if self.script.exchanges.first().is_some_and(|first| first.is(asked)) => {
                 self.next = 1;
                 (self.script.exchanges.first()?, true)
@@ -195,7 +195,7 @@ fn op(pdu: &Pdu) -> Op {
     }
 }
 
-/// A PDU as a log has it: what it is, and which objects it is about.
+/// Formats a PDU for the log, with its type and its objects.
 fn text(pdu: &Pdu) -> String {
     let objects: Vec<String> = pdu.bindings.iter().map(|binding| binding.object.to_string()).collect();
     format!("{} {}", pdu.kind.name(), objects.join(" "))

@@ -1,4 +1,4 @@
-//! What requests would do at a real SNMP agent.
+//! Classifies what requests would do at a real SNMP agent, for the guard.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use crate::face::Listener;
 use crate::plant::{Command, Power};
 use crate::screen::{Intent, Screen, Screened};
 
+/// The classifier of the datagrams to a real SNMP agent.
 #[derive(Clone)]
 pub(super) struct Pdus {
     face: Arc<SnmpFace>,
@@ -66,7 +67,8 @@ impl Pdus {
         (matches!(object.content, Content::Each(_)) && object.takes_writes()).then_some(plugs)
     }
 
-    /// Another community, user or context may select another device behind the same port.
+    /// Returns whether a request is for this device. Another community, user or context may select another
+    /// device on the same port.
     fn is_of_this_device(&self, datagram: &[u8], context: &[u8]) -> bool {
         match Message::parse(datagram) {
             Ok(Message::Community { community, .. }) => self.community == Some(community),

@@ -1,4 +1,4 @@
-//! An SNMP agent of another shape: other numbers and names of plugs, other texts about the device.
+//! Applies a shape to an SNMP endpoint: another number of plugs, other plug names, or a banner.
 
 use std::collections::{HashMap, HashSet};
 
@@ -9,10 +9,10 @@ use crate::shape::{Banner, Names, is_word};
 use crate::spec::pattern::{Of, Pattern};
 use crate::spec::text::WordOrNumber;
 
-/// How the names of objects end that describe the device, whatever the vendor.
+/// The endings of the names of objects that describe the device, for any vendor.
 const DESCRIBING: [&str; 6] = ["Descr", "Description", "Name", "Location", "Contact", "Label"];
 
-/// The objects are about other plugs now.
+/// Adapts the objects to another set of plugs.
 pub(super) fn resize(snmp: &mut Snmp, before: &[Vec<String>], after: &[Vec<String>]) -> Result<(), String> {
     if !snmp.answers.is_empty() {
         return Err(
@@ -28,17 +28,18 @@ pub(super) fn resize(snmp: &mut Snmp, before: &[Vec<String>], after: &[Vec<Strin
             plugs.retain(|plug| there.contains(plug.get_ref().as_str()));
         }
     }
-    // An object that was about none but plugs that are gone is gone, too.
+    // An object is removed if all its plugs are gone.
     snmp.object.retain(|object| object.get_ref().plugs.as_ref().is_none_or(|plugs| !plugs.is_empty()));
     Ok(())
 }
 
-/// Where objects with one identifier are about all plugs of a range between them, the new plugs of the range go to the one
-/// with the last plug: the last bank grows.
+/// Adds the new plugs of a range. If the objects with one identifier together cover the range, the one with
+/// the last plug gets them, so that the last bank grows.
 fn extend(objects: &mut [Spanned<Object>], before: &[String], after: &[String]) -> Result<(), String> {
     let Some(more) = after.get(before.len()..).filter(|more| !more.is_empty()) else { return Ok(()) };
     let range: HashSet<&str> = before.iter().map(String::as_str).collect();
-    // How many plugs of the range there are by identifier, and the object with the last one.
+    // For each identifier: the number of plugs of the range that it covers, and the object with the last
+    // plug.
     let mut found: HashMap<String, (HashSet<String>, Option<usize>)> = HashMap::new();
     for (index, object) in objects.iter().enumerate() {
         let object = object.get_ref();
@@ -59,19 +60,21 @@ fn extend(objects: &mut [Spanned<Object>], before: &[String], after: &[String]) 
             return Err(format!("{oid} is only of some plugs; what the new ones have is not described"));
         };
         let new = last.get_mut().plugs.get_or_insert_default();
-        // An error about a new name is an error about the list.
+        // A new name gets the position of the list, for errors.
         let span = new.first().map_or(0..0, Spanned::span);
         new.extend(more.iter().map(|name| Spanned::new(span.clone(), name.clone())));
     }
     Ok(())
 }
 
-/// Calls the plugs so wherever their names are texts. What is returned are the plugs' own names, if those change.
+/// Applies a naming scheme to the texts that name plugs. Returns the plugs' own new names, if those change
+/// too.
 pub(super) fn rename(snmp: &mut Snmp, kind: Names, plugs: &[String]) -> Result<Option<Vec<String>>, String> {
     let places: Places<'_> = plugs.iter().enumerate().map(|(index, plug)| (plug.as_str(), index)).collect();
     let names = kind.of(plugs);
     let objects = || snmp.object.iter().map(Spanned::get_ref);
-    // A plug that is called by a word can only have another name if the device tells it: else nobody could know.
+    // A plug that is identified by a word can be renamed only if the device reports that word. Otherwise no
+    // client could find it.
     let is_identity = |object: &Object| template(object).is_some_and(|pattern| is_alone(&pattern));
     let renames = kind.tell_apart() && plugs.iter().all(|plug| is_word(plug)) && objects().any(is_identity);
     let mut changed = false;
@@ -92,10 +95,10 @@ pub(super) fn rename(snmp: &mut Snmp, kind: Names, plugs: &[String]) -> Result<O
     Ok(renames.then_some(names))
 }
 
-/// The places of all plugs by their names.
+/// The index of each plug, by name.
 type Places<'a> = HashMap<&'a str, usize>;
 
-/// The indexes of the plugs that an object is about, in the object's order.
+/// Returns the indexes of an object's plugs, in the object's order.
 fn about(object: &Object, places: &Places<'_>) -> Vec<usize> {
     match &object.plugs {
         Some(list) => list.iter().filter_map(|plug| places.get(plug.get_ref().as_str()).copied()).collect(),
@@ -103,7 +106,7 @@ fn about(object: &Object, places: &Places<'_>) -> Vec<usize> {
     }
 }
 
-/// The template of a text that each plug has.
+/// Returns the pattern of a text that each plug has.
 fn template(object: &Object) -> Option<Pattern> {
     let is_text = object.kind.as_ref().is_none_or(|kind| kind.get_ref() == "string");
     let is_one_a_plug = Pattern::parse(object.oid.get_ref()).is_ok_and(|oid| !oid.is_constant());
@@ -113,13 +116,13 @@ fn template(object: &Object) -> Option<Pattern> {
     }
 }
 
-/// Whether it is the plug's name and nothing else.
+/// Returns whether a pattern is the plug's name and nothing else.
 fn is_alone(pattern: &Pattern) -> bool {
     pattern.names_plug() && pattern.texts().next().is_none()
 }
 
-/// Whether an object holds names: a list of them, or a template with a word in it that makes another text for each plug.
-/// With a comma in it, it is a record of several things.
+/// Returns whether an object holds names: a list of them, or a pattern with a word that gives each plug a
+/// different text. A text with a comma is a record of several fields instead.
 fn is_name(object: &Object, plugs: &[String], places: &Places<'_>) -> bool {
     if object.names.is_some() {
         return true;
@@ -137,7 +140,7 @@ fn is_name(object: &Object, plugs: &[String], places: &Places<'_>) -> bool {
     })
 }
 
-/// Describes the device so wherever a text does.
+/// Adds a banner to the texts that describe the device.
 pub(super) fn describe(snmp: &mut Snmp, kind: Banner) -> Result<(), String> {
     let mut changed = false;
     for object in &mut snmp.object {
@@ -153,7 +156,7 @@ pub(super) fn describe(snmp: &mut Snmp, kind: Banner) -> Result<(), String> {
     if changed { Ok(()) } else { Err("none of its objects describes the device".to_owned()) }
 }
 
-/// Whether an object is one fixed text whose name says that it describes the device.
+/// Returns whether an object is a fixed text whose name says that it describes the device.
 fn is_describing(object: &Object) -> bool {
     let is_text = object.kind.as_ref().is_none_or(|kind| kind.get_ref() == "string");
     let is_one = Pattern::parse(object.oid.get_ref()).is_ok_and(|oid| oid.is_constant());

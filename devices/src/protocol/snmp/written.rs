@@ -1,4 +1,4 @@
-//! `[face.snmp]` as it is written.
+//! The table `[face.snmp]` as it is parsed, before any check.
 
 use serde::Deserialize;
 use toml::Spanned;
@@ -7,9 +7,10 @@ use crate::spec::raw::Text;
 use crate::spec::raw::rule::{Rule, State, on_table};
 use crate::spec::text::{OneOrMany, WordOrNumber};
 
-/// A value in whatever form it is written.
+/// The value of an object, written as a text or a number.
 pub(crate) type Written = Spanned<WordOrNumber>;
 
+/// The table `[face.snmp]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Snmp {
@@ -33,6 +34,7 @@ pub(crate) struct Snmp {
     pub(crate) rule: Vec<Spanned<Rule<On, Answer>>>,
 }
 
+/// An item of `communities` in `[face.snmp]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Community {
@@ -43,6 +45,7 @@ pub(crate) struct Community {
     pub(crate) hides: Vec<Text>,
 }
 
+/// An item of `users` in `[face.snmp]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct User {
@@ -56,6 +59,7 @@ pub(crate) struct User {
     pub(crate) hides: Vec<Text>,
 }
 
+/// The key `errors` of `[face.snmp]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Errors {
@@ -65,6 +69,7 @@ pub(crate) struct Errors {
     pub(crate) wrong_value: Option<Text>,
 }
 
+/// A `[[face.snmp.object]]` entry.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Object {
@@ -84,6 +89,7 @@ pub(crate) struct Object {
     pub(crate) source: Option<Text>,
 }
 
+/// The key `shows` of an object: the codes for the power of a plug.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Shows {
@@ -93,6 +99,7 @@ pub(crate) struct Shows {
     pub(crate) turning_off: Option<Written>,
 }
 
+/// The key `orders` of an object: the values that give each order.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Orders {
@@ -105,6 +112,7 @@ pub(crate) struct Orders {
     pub(crate) cancel: Option<Spanned<OneOrMany<WordOrNumber>>>,
 }
 
+/// The key `each` of an object: the format of a string with the power of all plugs.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Each {
@@ -113,6 +121,7 @@ pub(crate) struct Each {
     pub(crate) separator: Option<String>,
 }
 
+/// An item of `seen` in an SNMP state.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Seen {
@@ -122,7 +131,7 @@ pub(crate) struct Seen {
 }
 
 on_table! {
-    /// What a rule is about.
+    /// The `on` table of an SNMP rule.
     On {
         object: Option<Text>,
         request: Option<Text>,
@@ -131,6 +140,7 @@ on_table! {
     }
 }
 
+/// The `answer` table of an SNMP rule.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Answer {

@@ -1,4 +1,4 @@
-//! States and rules of a `device.toml`, checked: what all faces share.
+//! Checks the keys of states and rules that all protocols share.
 
 use std::time::Duration;
 
@@ -13,20 +13,20 @@ use crate::spec::raw::Text;
 use crate::spec::raw::rule::{Rule as RawRule, State as RawState, Timed};
 use crate::spec::text::WordOr;
 
-/// What a protocol adds to a rule.
+/// The parser of the keys that one protocol adds to a rule.
 pub(crate) trait Dialect {
     /// The table `on` as written.
     type On: Timed;
     /// The table `answer` as written.
     type Answer;
-    /// What is matched.
+    /// The checked form of the protocol's keys in `on`.
     type Match;
-    /// What is changed.
+    /// The checked form of the protocol's keys in `answer`.
     type Fields: Default;
 
     fn matching(&self, on: &Spanned<Self::On>, place: &Place<'_>) -> Result<Self::Match, Error>;
 
-    /// `state` and `delay` of an answer.
+    /// Returns the `state` and the `delay` of an answer.
     fn common(answer: &Self::Answer) -> (Option<&Text>, Option<&Text>);
 
     fn fields(
@@ -36,7 +36,7 @@ pub(crate) trait Dialect {
         place: &Place<'_>,
     ) -> Result<Self::Fields, Error>;
 
-    /// What does not go together.
+    /// Refuses combinations of keys that make no sense.
     fn check(
         &self,
         _on: &Spanned<Self::On>,
@@ -47,7 +47,7 @@ pub(crate) trait Dialect {
         Ok(())
     }
 
-    /// How an answer is written, for an error.
+    /// The syntax of an answer, for error messages.
     const ANSWER: &'static str;
 }
 
@@ -182,7 +182,7 @@ fn answer<D: Dialect, A>(
     }))
 }
 
-/// The documented states; `seen` reads one appearance.
+/// Checks the documented states. `seen` parses one appearance.
 pub(crate) fn states<S, A>(
     raw: &[RawState<S>],
     mut seen: impl FnMut(&S) -> Result<A, Error>,

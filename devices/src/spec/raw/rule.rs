@@ -1,4 +1,4 @@
-//! States and rules as they are written, for every face.
+//! The raw form of states and rules, for all protocols.
 
 use serde::Deserialize;
 use toml::Spanned;
@@ -8,6 +8,7 @@ use crate::rule::Meaning;
 use crate::spec::raw::Text;
 use crate::spec::text::WordOr;
 
+/// A `[[face.….state]]` entry. `S` is the protocol's form of one item of `seen`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct State<S> {
@@ -18,6 +19,7 @@ pub(crate) struct State<S> {
     pub(crate) source: Text,
 }
 
+/// A `[[face.….rule]]` entry. `O` and `A` are the protocol's tables `on` and `answer`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(crate) struct Rule<O, A> {
@@ -31,7 +33,7 @@ pub(crate) struct Rule<O, A> {
     pub(crate) source: Text,
 }
 
-/// The keys of `on` that say when, whatever the protocol.
+/// The keys of `on` that say when a rule applies, which all protocols share.
 pub(crate) struct Timing<'a> {
     pub(crate) while_power: Option<Power>,
     pub(crate) after: Option<&'a Text>,
@@ -41,13 +43,13 @@ pub(crate) struct Timing<'a> {
     pub(crate) every: Option<&'a Spanned<u32>>,
 }
 
-/// Has them.
+/// An `on` table, which has the shared keys.
 pub(crate) trait Timed {
     fn timing(&self) -> Timing<'_>;
 }
 
-/// A table `on`: the protocol's own keys and those of [`Timing`]. serde cannot flatten one struct into another and still
-/// refuse unknown keys, so the common ones are written by this.
+/// Defines an `on` table with the protocol's own keys and those of [`Timing`]. A macro is needed because
+/// serde cannot flatten one struct into another and still refuse unknown keys.
 macro_rules! on_table {
     ($(#[$doc:meta])* $name:ident { $($key:ident: $kind:ty,)* }) => {
         $(#[$doc])*

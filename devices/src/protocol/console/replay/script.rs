@@ -1,5 +1,6 @@
-//! What a strict replay of a console goes by: each recorded session as the keys that the agent pressed, and what the device said
-//! when it had heard so many of them. So it does not matter into which pieces either recording or replay was cut.
+//! Prepares a console transcript for strict replay. Each session becomes the keys that the client pressed,
+//! and the output that followed each number of keys. It therefore does not matter how the recording or the
+//! replay is split into chunks.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -13,52 +14,52 @@ use serde_json::Value;
 use crate::plant::Power;
 use crate::replay::marks::Marks;
 
-/// A transcript, taken apart.
+/// A console transcript, prepared for replay.
 #[derive(Debug, Default)]
 pub struct Script {
     /// The sessions, in the order in which they began.
     pub sessions: Vec<Session>,
-    /// What marks tell of the plugs.
+    /// What the marks say about the plugs.
     pub marks: Marks,
     /// The marked action that is running.
     action: Option<Action>,
-    /// Whether the user stands in an attribute, as in RIBCL.
+    /// Whether the user name is in an attribute, as in RIBCL.
     names_users: bool,
 }
 
-/// A recorded session.
+/// A recorded console session: the client's keystrokes and the device's output.
 #[derive(Debug, Default)]
 pub struct Session {
     number: u32,
-    /// Whom the carrier let in, where it asks.
+    /// The user that the carrier authenticated, if it does so.
     pub user: Option<String>,
     /// The keys that the client pressed.
     pub strokes: Vec<Stroke>,
     /// What the device sent.
     pub said: Vec<Said>,
-    /// After so many strokes the plug comes to these powers.
+    /// The changes of power: after which number of keystrokes, of which plug, and to which states.
     pub moves: Vec<(usize, String, Vec<Power>)>,
-    /// After so many strokes the device hung up.
+    /// The number of keystrokes after which the device disconnected.
     pub hung_up: Option<usize>,
-    /// The agent hung up.
+    /// Whether the client disconnected.
     left: bool,
     keys: Keys,
-    /// When the agent was last heard.
+    /// When the client last sent something.
     heard: Duration,
 }
 
-/// Something that the device said.
+/// A piece of output of the recorded device.
 #[derive(Debug)]
 pub struct Said {
-    /// After so many strokes.
+    /// The number of keystrokes before it.
     pub after: usize,
     /// What was sent.
     pub bytes: Vec<u8>,
-    /// So long after the last of them.
+    /// Its delay after the last of these keystrokes.
     pub delay: Duration,
 }
 
-/// A key that the agent pressed.
+/// A key that the client pressed, with its time and its line in the transcript.
 #[derive(Clone, Copy, Debug)]
 pub struct Stroke {
     /// The line of the transcript, from 1.
@@ -69,7 +70,7 @@ pub struct Stroke {
     pub key: Key,
 }
 
-/// A key that the client pressed.
+/// A key, as the replay compares it.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Key {
     /// An ordinary byte.
@@ -82,14 +83,14 @@ pub enum Key {
     Secret,
 }
 
-/// Bytes become keys.
+/// A decoder from bytes to keys, which treats all line endings as one key.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Keys {
     after_cr: bool,
 }
 
 impl Keys {
-    /// The key of a byte; `None`: it belongs to the one before.
+    /// Returns the key for a byte, or `None` if the byte belongs to the previous key.
     pub(crate) fn press(&mut self, byte: u8) -> Option<Key> {
         let after_cr = std::mem::replace(&mut self.after_cr, byte == b'\r');
         match byte {
@@ -100,7 +101,8 @@ impl Keys {
     }
 }
 
-/// A marked action: its plug, to what it brings it, and the lines that the agent said in it: session, strokes, text.
+/// A marked action: its plug, the states that it leads to, and the lines that the client sent during it, each
+/// as session, keystroke count and text.
 #[derive(Debug)]
 struct Action {
     plug: String,
@@ -109,7 +111,7 @@ struct Action {
 }
 
 impl Script {
-    /// Takes a transcript apart. What is said in no session, and messages of other protocols, have no part in it.
+    /// Prepares a transcript. Events outside any session and messages of other protocols are ignored.
     pub fn of(transcript: &Transcript) -> Self {
         let mut script = Self { names_users: transcript.header.link.protocol == "tls", ..Self::default() };
         for (index, event) in transcript.events.iter().enumerate() {
@@ -117,14 +119,14 @@ impl Script {
             script.take(index + 2, event);
         }
         if transcript.header.link.protocol == "serial" {
-            // What a line says while nobody is there answers nobody.
+            // Output of a serial line without a client is not an answer.
             script.sessions.retain(|session| !session.strokes.is_empty() || session.hung_up.is_none());
         }
         script
     }
 
-    /// The lines that the agent ended, but for the last of each session: whether a goodbye still arrives when the agent hangs
-    /// up at once is chance.
+    /// Counts the lines that the client completed, except the last of each session. It is chance whether a
+    /// goodbye arrives when the client disconnects at once.
     pub(crate) fn lines(&self) -> usize {
         let of = |session: &Session| session.strokes.iter().filter(|stroke| stroke.key == Key::Enter).count();
         self.sessions.iter().map(|session| of(session).saturating_sub(1)).sum()
@@ -209,8 +211,9 @@ fn without_users(text: &str) -> String {
 }
 
 impl Action {
-    /// The lines with which the plug moves. A transcript does not say which they are: an agent looks, orders, and looks again,
-    /// so an order is what was not said before, where what comes next was. Without such a line it is the last one.
+    /// Returns the lines that switch the plug, which a transcript does not mark. An agent reads the state,
+    /// gives the order, and reads again. So an order is a line that was not sent before, followed by one that
+    /// was. If there is no such line, the last line is taken.
     fn orders(&self) -> Vec<(usize, usize, Vec<Power>)> {
         let mut said = BTreeSet::new();
         let mut orders: Vec<&(usize, usize, String)> = Vec::new();
@@ -231,7 +234,8 @@ impl Action {
 }
 
 impl Session {
-    /// The agent's text. Masks that follow each other are keys of one secret, with the device's own masks between them.
+    /// Adds text that the client sent. Consecutive masks are the keys of one secret, with the device's own
+    /// mask characters between them.
     fn typed(&mut self, line: usize, text: &str) {
         for (index, part) in text.split(PLACEHOLDER).enumerate() {
             if index > 0 && self.strokes.last().is_none_or(|stroke| stroke.key != Key::Secret) {
@@ -252,7 +256,7 @@ impl Session {
         self.said.push(Said { after: self.strokes.len(), bytes, delay });
     }
 
-    /// The strokes of the line that this one belongs to, without its end.
+    /// Returns the keystrokes of the line that contains this one, without the line ending.
     pub(crate) fn line_of(&self, at: usize) -> Range<usize> {
         let ends = |index: &usize| self.strokes.get(*index).is_some_and(|stroke| stroke.key == Key::Enter);
         let from = (0..at).rev().find(ends).map_or(0, |end| end + 1);
@@ -260,7 +264,7 @@ impl Session {
         from..to
     }
 
-    /// Strokes as a person reads them.
+    /// Returns keystrokes as readable text.
     pub fn text(&self, strokes: Range<usize>) -> String {
         let mut bytes = Vec::new();
         for stroke in self.strokes.get(strokes).unwrap_or_default() {
@@ -274,8 +278,8 @@ impl Session {
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
-    /// Whether nothing more was recorded behind these strokes because the agent hung up there: what it said last may have been
-    /// lost on the way to the recorder.
+    /// Returns whether the recording ends after these keystrokes because the client disconnected. Its last
+    /// input may then have been lost on the way to the recorder.
     pub(super) fn is_left_at(&self, at: usize) -> bool {
         self.left && self.hung_up.is_none() && at == self.strokes.len()
     }
@@ -285,20 +289,22 @@ impl Session {
         places.filter(|(_, stroke)| stroke.key == Key::Secret).map(|(at, _)| at)
     }
 
-    /// Whether the device itself asked who it is: a secret stands in one of the first two lines.
+    /// Returns whether the device prompted for the login itself, which shows as a secret in one of the first
+    /// two lines.
     pub fn asked_itself(&self) -> bool {
         let before =
             |at: usize| self.strokes.iter().take(at).filter(|stroke| stroke.key == Key::Enter).count();
         self.secrets().next().is_some_and(|at| before(at) < 2)
     }
 
-    /// The secret with which the agent came in: the last one, if the agent said anything after its line.
+    /// Returns the secret with which the client logged in: the last one, if the client sent anything after
+    /// that line.
     pub fn accepted(&self) -> Option<usize> {
         let last = self.secrets().next_back()?;
         (self.line_of(last).end + 1 < self.strokes.len()).then_some(last)
     }
 
-    /// The line in which the agent said who it is: the one before the first secret, if nothing was said before it.
+    /// Returns the line with the user name: the one before the first secret, if nothing was sent before it.
     pub(crate) fn name(&self) -> Option<Range<usize>> {
         let secret = self.secrets().next()?;
         let end = secret.checked_sub(1)?;

@@ -1,4 +1,4 @@
-//! One connection to a replayed console: how far along its recorded session it is.
+//! Follows one connection to a replayed console along its recorded session.
 
 use std::time::Duration;
 
@@ -8,41 +8,41 @@ use crate::credentials::Credentials;
 use crate::interpreter::session::StreamEnd;
 use crate::protocol::console::replay::script::{Key, Keys, Session};
 
-/// How long the rest of a line that deviates is waited for.
+/// How long the replay waits for the rest of a line that deviates.
 const REST_OF_LINE: Duration = Duration::from_secs(1);
 
-/// A connection.
+/// A connection to a replayed console, with its position in the recorded session.
 #[derive(Clone, Debug)]
 pub(super) struct Talk {
     pub(super) number: u32,
     /// The recorded session, by its index.
     pub(super) session: usize,
-    /// So many strokes have come.
+    /// The number of keystrokes that have arrived.
     pub(super) at: usize,
     keys: Keys,
     /// The line so far.
     pub(super) typed: Vec<u8>,
     /// Where the secret in it begins.
     secret_from: Option<usize>,
-    /// The lab's own name is being said in the place of the recorded one.
+    /// Whether the client is sending the lab's user name instead of the recorded one.
     is_other_name: bool,
     pub(super) end: StreamEnd,
-    /// What came was not what was recorded; until then the rest of its line may come.
+    /// Set if the input has deviated. It is the time until which the rest of the line may arrive.
     pub(super) astray: Option<Duration>,
-    /// A whole line came behind the end of the record.
+    /// Whether a whole line has arrived after the end of the recording.
     pub(super) has_said_goodbye: bool,
 }
 
-/// What a key leads to.
+/// The result of comparing one key with the recording.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Heard {
     /// As recorded, so far.
     Right,
     /// As recorded, to the end of a line.
     Line,
-    /// Not as recorded, and the rest of the line may come.
+    /// Not as recorded, and the line is not complete yet.
     Astray,
-    /// Not as recorded, and the line is at its end.
+    /// Not as recorded, and the line is complete.
     AstrayLine,
 }
 
@@ -62,12 +62,12 @@ impl Talk {
         }
     }
 
-    /// Whether what comes next is a secret.
+    /// Returns whether the next input is a secret.
     pub(super) fn awaits_secret(&self, session: &Session) -> bool {
         session.strokes.get(self.at).is_some_and(|stroke| stroke.key == Key::Secret)
     }
 
-    /// A byte comes.
+    /// Compares the next byte with the recording.
     pub(super) fn hear(
         &mut self,
         now: Duration,
@@ -92,7 +92,7 @@ impl Talk {
         })
     }
 
-    /// Goes on along the session if this is what was recorded.
+    /// Advances in the session if the key is the recorded one, and returns whether it is.
     fn follows(&mut self, key: Key, session: &Session, login: &Credentials) -> bool {
         let recorded = |at: usize| session.strokes.get(at).map(|stroke| stroke.key);
         match recorded(self.at) {
@@ -123,7 +123,7 @@ impl Talk {
         }
     }
 
-    /// Who asks a replay is the lab's user, whoever it was then.
+    /// Accepts the lab's user name in place of the recorded one.
     fn names(&mut self, key: Key, session: &Session, login: &Credentials) -> bool {
         let Some(name) = session.name().filter(|name| (name.start..=name.end).contains(&self.at)) else {
             return false;
@@ -144,7 +144,7 @@ impl Talk {
         }
     }
 
-    /// The line so far, as it may be shown: no secret is ever in it.
+    /// Returns the line so far without any secret, for messages.
     pub(super) fn shown(&self, login: &Credentials) -> String {
         if self.secret_from.is_some() {
             return "another password".to_owned();
@@ -154,14 +154,14 @@ impl Talk {
         quoted(&text)
     }
 
-    /// A line has been heard.
+    /// Starts a new line.
     pub(super) fn begin_line(&mut self) {
         self.typed.clear();
         self.secret_from = None;
     }
 }
 
-/// A line in quotes, control characters as escapes.
+/// Returns a line in quotes, with control characters escaped.
 pub(super) fn quoted(text: &str) -> String {
     format!("`{}`", text.escape_debug())
 }

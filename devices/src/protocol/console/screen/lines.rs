@@ -39,7 +39,7 @@ pub(in crate::protocol::console) struct Lines {
     last_choice: LastChoice,
 }
 
-/// How far the login is.
+/// The progress of the login on a guarded connection.
 #[derive(Clone, Copy, Eq, PartialEq)]
 enum Session {
     /// The user and the password may be sent.
@@ -50,7 +50,7 @@ enum Session {
     Open,
 }
 
-/// When a plug was last chosen for the lines that follow.
+/// The time at which a plug was last chosen for the lines that follow.
 #[derive(Clone, Copy, Eq, PartialEq)]
 enum LastChoice {
     Never,
@@ -58,6 +58,7 @@ enum LastChoice {
     Earlier,
 }
 
+/// The name and the intent of a complete request.
 type Request = (String, Intent);
 
 /// Returns the request for bytes between lines, which have no name.

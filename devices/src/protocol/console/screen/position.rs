@@ -16,7 +16,7 @@ use crate::spec::PlantSpec;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Positions(BTreeMap<usize, Choice>);
 
-/// What has been chosen on the way to a mode.
+/// The plugs that have been chosen on the way to a mode.
 #[derive(Clone, Debug, Default)]
 struct Choice {
     /// The plugs that an order without a plug may reach.
@@ -49,7 +49,7 @@ impl Positions {
     }
 }
 
-/// What the client has typed.
+/// A complete input of the client: a line or a key.
 #[derive(Clone, Copy)]
 pub(super) enum Typed<'a> {
     /// A line without its end, or a character in a mode of keys.
@@ -58,7 +58,7 @@ pub(super) enum Typed<'a> {
     Key(u8),
 }
 
-/// What something that was typed does.
+/// The possible effect of one input: its intent, and the positions that it leads to.
 pub(super) struct Step {
     pub(super) intent: Intent,
     /// Where the device may be afterwards.
@@ -100,7 +100,7 @@ impl Step {
     }
 }
 
-/// A console with its plugs.
+/// A console's description together with its plugs, for working out what an input does.
 #[derive(Clone, Copy)]
 pub(super) struct Menus<'a> {
     pub(super) console: &'a Console,

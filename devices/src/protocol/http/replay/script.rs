@@ -1,5 +1,5 @@
-//! What a strict replay of HTTP goes by: each request with its answer, in the order in which they were made, on whatever
-//! connection.
+//! Prepares an HTTP transcript for strict replay: each request with its answer, in the order in which they
+//! were sent on any connection.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -16,18 +16,18 @@ use fencelab_wire::http::{Request, Requests, Response, Responses, essence};
 use crate::plant::Power;
 use crate::replay::marks::Marks;
 
-/// A transcript, taken apart.
+/// An HTTP transcript, prepared for replay.
 #[derive(Debug, Default)]
 pub struct Script {
     /// The requests and their answers, in the order in which they were asked.
     pub exchanges: Vec<Exchange>,
-    /// What marks tell of the plugs.
+    /// What the marks say about the plugs.
     pub(super) marks: Marks,
     /// The first exchange of the marked action that is running.
     action: Option<usize>,
 }
 
-/// A request and its answer.
+/// A recorded HTTP request and its answer.
 #[derive(Debug)]
 pub struct Exchange {
     /// The line of the transcript, from 1.
@@ -37,13 +37,13 @@ pub struct Exchange {
     asked: Vec<u8>,
     /// Whether the content of the request was left out of the recording.
     is_omitted: bool,
-    /// The bytes of the answer; none: there was none.
+    /// The bytes of the answer, which are empty if there was none.
     pub(super) answer: Vec<u8>,
-    /// So long after the request.
+    /// The delay of the answer.
     pub(super) delay: Duration,
-    /// The device hung up after it.
+    /// Whether the device disconnected after it.
     pub(super) hangs_up: bool,
-    /// The plug comes to these powers.
+    /// The plug that it switches, and the states that the plug goes through.
     pub(super) moves: Option<(String, Vec<Power>)>,
 }
 
@@ -51,7 +51,7 @@ impl Script {
     /// Finds the exchanges in a transcript.
     pub fn of(transcript: &Transcript) -> Self {
         let mut script = Self::default();
-        // The exchange that each session is at.
+        // The current exchange of each session.
         let mut open: HashMap<u32, usize> = HashMap::new();
         for (index, event) in transcript.events.iter().enumerate() {
             match &event.kind {
@@ -84,7 +84,7 @@ impl Script {
                 }
                 last.answer.extend(without_continue(&bytes));
             }
-            // What nobody asked for answers nothing.
+            // Output without a request is not an answer.
             (Side::Device, None) => {}
             (Side::Agent, Some(last)) if last.answer.is_empty() => last.asked.extend(bytes),
             (Side::Agent, _) => {
@@ -119,8 +119,8 @@ impl Script {
         }
     }
 
-    /// Finds the orders of an action that succeeded. They are the last requests that were meant to change something, one for
-    /// each power; where each only read, the last request of all.
+    /// Finds the orders of a successful action. They are the last requests that were meant to change
+    /// something, one for each change of power. If all requests only read, the last one is taken.
     fn moved(&mut self, begun: usize, plug: &str, brings: &[Power]) {
         let orders: Vec<usize> = (begun..self.exchanges.len())
             .filter(|at| self.exchanges.get(*at).is_some_and(Exchange::is_order))
@@ -170,21 +170,22 @@ fn without_boundary(content: &[u8]) -> Vec<u8> {
 }
 
 impl Exchange {
-    /// The first words: method and target.
+    /// Returns the method and the target.
     pub(super) fn words(&self) -> (&str, &str) {
         let line = self.asked.split(|byte| *byte == b'\r').next().unwrap_or_default();
         let mut words = std::str::from_utf8(line).unwrap_or_default().split(' ');
         (words.next().unwrap_or_default(), words.next().unwrap_or_default())
     }
 
-    /// The server as the recorded client named it.
+    /// Returns the server as the recorded client named it.
     pub fn site(&self, is_tls: bool) -> Option<Site> {
         let lines = self.asked.split(|byte| *byte == b'\n').take_while(|line| !line.trim_ascii().is_empty());
         let mut fields = lines.filter_map(|line| std::str::from_utf8(line).ok()?.split_once(':'));
         Site::parse(is_tls, fields.find(|(name, _)| name.eq_ignore_ascii_case("host"))?.1)
     }
 
-    /// Both, taken apart; `None`: one of them is missing, cut off, or shorter than it says because secrets were masked.
+    /// Parses the request and the answer. Returns `None` if one is missing, truncated, or shorter than its
+    /// stated length because secrets were masked.
     pub fn parts(&self) -> Option<(Request, Response)> {
         let mut requests = Requests::default();
         let mut responses = Responses::default();
@@ -205,12 +206,12 @@ impl Exchange {
         if let Ok(Some(request)) = requests.take() {
             return content(&request);
         }
-        // What was masked, or cut off, has another length than it says.
+        // Content that was masked or truncated differs from its stated length.
         let end = self.asked.windows(4).position(|four| four == b"\r\n\r\n");
         end.and_then(|end| self.asked.get(end + 4..)).unwrap_or_default().to_vec()
     }
 
-    /// Whether it was meant to change something that is not a login.
+    /// Returns whether the request was meant to change something, and is not a login.
     fn is_order(&self) -> bool {
         let content = self.content();
         let logs_in =
@@ -218,8 +219,8 @@ impl Exchange {
         !logs_in && !matches!(self.words().0, "GET" | "HEAD" | "DELETE" | "OPTIONS")
     }
 
-    /// Returns whether a request with this content asks for the same, whoever asks. The masker knows the password of the lab, which
-    /// the client may show where no name marks it.
+    /// Returns whether a request with this content equals the recorded one, apart from the login. The masker
+    /// knows the lab's password, which the client may send in a place that no name marks.
     pub(super) fn is_asked_by(&self, request: &Request, content: &[u8], masker: &Masker) -> bool {
         let is_same = |recorded: &[u8], asked: &[u8]| {
             let recorded = essence(recorded);
@@ -232,7 +233,7 @@ impl Exchange {
             && (self.is_omitted || is_same(&without_boundary(&self.content()), &without_boundary(content)))
     }
 
-    /// Whether the device refused the login.
+    /// Returns whether the device refused the login.
     pub(super) fn is_refused(&self) -> bool {
         [b"HTTP/1.1 401", b"HTTP/1.0 401"].iter().any(|start| self.answer.starts_with(&start[..]))
     }

@@ -1,15 +1,15 @@
-//! App and transport commands (IPMI 2.0 §20, §22, §23, §27) as far as clients ask for them.
+//! The App and transport commands that clients use (IPMI 2.0 §20, §22, §23, §27).
 
 use fencelab_wire::ipmi::Completion;
 use fencelab_wire::ipmi::command::number;
 
 use crate::protocol::ipmi::bmc::builtin::{Answer, Asked, Memory};
 
-/// `None`: not a command that is known here.
+/// Answers an App command, or returns `None` if it is not known here.
 pub(super) fn answer(asked: &Asked<'_>, memory: &mut Memory) -> Option<Answer> {
     Some(match asked.id.cmd {
         number::GET_DEVICE_ID => Ok(device_id(asked)),
-        // Cold and warm reset: acknowledged; what they do to sessions is a rule's matter.
+        // Cold and warm reset are acknowledged. Their effect on sessions is handled elsewhere.
         number::COLD_RESET | number::WARM_RESET => Ok(Vec::new()),
         // Get Self Test Results: no error (table 20-4).
         number::GET_SELF_TEST_RESULTS => Ok(vec![0x55, 0x00]),
@@ -55,7 +55,7 @@ fn device_id(asked: &Asked<'_>) -> Vec<u8> {
     data
 }
 
-/// The only LAN channel is 1; 0x0e is "this one".
+/// Answers a command about a channel. Only channel 1 is known here, and 0x0e means the current one.
 fn channel(
     asked: &Asked<'_>,
     answer: impl FnOnce(&crate::protocol::ipmi::described::IpmiFace) -> Vec<u8>,

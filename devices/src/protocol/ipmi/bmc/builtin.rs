@@ -1,4 +1,4 @@
-//! What a BMC answers where no rule says otherwise.
+//! The built-in answers of a BMC, which apply unless a rule says otherwise.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::protocol::ipmi::bmc::{Bmc, Controller, app, chassis, storage};
 use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::described::IpmiFace;
 
-/// What commands set and other commands read back.
+/// The settings that some commands change and others read back.
 #[derive(Clone, Debug)]
 pub(super) struct Memory {
     pub(super) guid: [u8; 16],
@@ -20,7 +20,7 @@ pub(super) struct Memory {
     pub(super) boot_options: Vec<(u8, Vec<u8>)>,
     /// Set Watchdog Timer's six bytes.
     pub(super) watchdog: [u8; 6],
-    /// Identify is on until then.
+    /// The time until which Identify is on.
     pub(super) identify_until: Option<Duration>,
     /// The last acknowledged reason for a restart (IPMI 2.0 table 28-11).
     pub(super) restart_cause: u8,
@@ -49,21 +49,21 @@ impl Memory {
     }
 }
 
-/// What one command is asked with.
+/// The inputs of a built-in command handler.
 pub(super) struct Asked<'a> {
     pub(super) now: Duration,
     pub(super) face: &'a IpmiFace,
     pub(super) id: CommandId,
-    /// The plug that is asked about, by its place in the plant.
+    /// The index of the plug that the request is about.
     pub(super) plug: usize,
     pub(super) data: &'a [u8],
 }
 
-/// Completion code and data.
+/// The result of a command handler: the data, or an error's completion code.
 pub(super) type Answer = Result<Vec<u8>, Completion>;
 
 impl Bmc {
-    /// The answer, and what the plant is to do if it stays.
+    /// Returns the built-in answer, and the order to carry out unless a rule or a fault changes the answer.
     pub(super) fn builtin(
         &mut self,
         now: Duration,
@@ -77,7 +77,7 @@ impl Bmc {
         let asked = Asked { now, face, id, plug, data: &request.data };
         let recorded = face.recorded.answer(request);
         let mut command = None;
-        // Handlers that carry state win over the record, and build on it where they can.
+        // Handlers that depend on state win over recorded answers, and build on them where they can.
         let answer = match request.netfn {
             NetFn::CHASSIS => match chassis::answer(&asked, memory, context, &mut command, recorded.as_ref())
             {

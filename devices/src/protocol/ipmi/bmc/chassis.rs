@@ -14,7 +14,7 @@ use crate::protocol::ipmi::commands::CommandId;
 /// Table 28-3, byte 2 bits 6:5.
 const POLICY: u8 = 0x60;
 
-/// `None`: not a command that is known here.
+/// Answers a chassis command, or returns `None` if it is not known here.
 pub(super) fn answer(
     asked: &Asked<'_>,
     memory: &mut Memory,
@@ -60,13 +60,13 @@ pub(super) fn answer(
                 Ok(vec![0x07])
             }
         },
-        // What was recorded holds until something has changed it.
+        // A recorded answer is used until a command has changed the setting.
         number::GET_SYSTEM_RESTART_CAUSE if recorded.is_some() && memory.restart_cause == 0 => return None,
         number::GET_SYSTEM_RESTART_CAUSE => Ok(vec![memory.restart_cause, 0x01]),
         number::SET_SYSTEM_BOOT_OPTIONS => set_boot_options(data, memory),
         number::GET_SYSTEM_BOOT_OPTIONS if recorded.is_some() && !is_set(data, memory) => return None,
         number::GET_SYSTEM_BOOT_OPTIONS => boot_options(data, memory),
-        // POH counter: an hour a count, from the run's own time.
+        // POH counter: one count for each hour of the run.
         number::GET_POH_COUNTER if recorded.is_none() => {
             let hours = u32::try_from(asked.now.as_secs() / 3600).unwrap_or(u32::MAX);
             Ok([&[60][..], &hours.to_le_bytes()].concat())
@@ -117,7 +117,7 @@ fn acpi_bytes(power: Power) -> Vec<u8> {
     }
 }
 
-/// Makes a status answer say this power.
+/// Changes a status answer so that it reports this power.
 pub(super) fn show_power(id: CommandId, power: Power, response: &mut Response) {
     if !response.completion.is_ok() {
         return;
@@ -129,7 +129,8 @@ pub(super) fn show_power(id: CommandId, power: Power, response: &mut Response) {
     }
 }
 
-/// Chassis Identify (§28.5): 15 s unless told, 0 switches it off, byte 2 bit 0 is "for ever".
+/// Chassis Identify (§28.5). The default is 15 s, 0 switches it off, and bit 0 of byte 2 keeps it on
+/// permanently.
 fn identify(asked: &Asked<'_>, memory: &mut Memory) -> Answer {
     let force = asked.data.get(1).is_some_and(|byte| byte & 1 == 1);
     let seconds = asked.data.first().copied().unwrap_or(15);
@@ -157,7 +158,7 @@ fn set_boot_options(data: &[u8], memory: &mut Memory) -> Answer {
     Ok(Vec::new())
 }
 
-/// Whether the parameter that is asked for was set in this run.
+/// Returns whether the requested parameter was set in this run.
 fn is_set(data: &[u8], memory: &Memory) -> bool {
     memory
         .boot_options

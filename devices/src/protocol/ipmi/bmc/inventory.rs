@@ -1,4 +1,4 @@
-//! The minimal FRU, sensor and SDR set of a device that recorded none: what it is, and one temperature.
+//! A minimal FRU, sensor and SDR set for a device without recorded ones: its identity, and one temperature.
 
 use fencelab_wire::ipmi::command::Payload;
 use fencelab_wire::ipmi::fru::{Area, Inventory, Kind};
@@ -7,12 +7,12 @@ use fencelab_wire::ipmi::typed_text::TypedText;
 
 /// The generated sensor's number.
 pub(super) const SENSOR: u8 = 1;
-/// Its raw reading: degrees Celsius as they are.
+/// Its raw reading, which equals degrees Celsius.
 pub(super) const READING: u8 = 24;
 /// Upper non-critical, critical, non-recoverable threshold.
 pub(super) const UPPER: [u8; 3] = [40, 45, 50];
 
-/// The FRU image: product info (FRU Information Storage Definition §12), English.
+/// Returns the FRU image, with the product info area in English (FRU Information Storage Definition §12).
 pub(crate) fn fru(vendor: &str, model: &str, firmware: &str, serial: &str) -> Vec<u8> {
     let text = |text: &str| {
         let short: String = text.chars().filter(|c| c.is_ascii() && !c.is_control()).take(60).collect();
@@ -31,7 +31,7 @@ pub(crate) fn fru(vendor: &str, model: &str, firmware: &str, serial: &str) -> Ve
     Inventory::new(vec![(Kind::Board, board), (Kind::Product, product)]).emit()
 }
 
-/// The SDRs: the controller itself (§43.9) and one threshold sensor (§43.1).
+/// Returns the SDRs of the controller itself (§43.9) and of one threshold sensor (§43.1).
 pub(crate) fn sdr() -> Vec<Vec<u8>> {
     let [critical, noncritical] = [UPPER[1], UPPER[0]];
     let controller = ControllerLocator {

@@ -1,4 +1,4 @@
-//! Nodes behind the BMC, each with a controller of its own on the bus between them (IPMB): what Send Message carries to them.
+//! Forwards Send Message to the nodes behind a BMC, each of which has its own controller on the IPMB.
 
 use std::time::Duration;
 
@@ -13,11 +13,11 @@ use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::described::IpmiFace;
 use crate::rule::Answer;
 
-/// Send Message: nobody is at this address (IPMI 2.0 §22.7).
+/// The completion code of Send Message if no controller has the address (IPMI 2.0 §22.7).
 const NO_ACKNOWLEDGEMENT: Completion = Completion(0x83);
 
 impl Bmc {
-    /// Hands on what a Send Message carries. The BMC answers that it has done so, then the node's answer follows.
+    /// Forwards the request in a Send Message. The BMC acknowledges it, and then the node's answer follows.
     pub(super) fn pass_on(
         &mut self,
         now: Duration,
@@ -36,7 +36,7 @@ impl Bmc {
             let carried = carried.and(Err(NO_ACKNOWLEDGEMENT));
             return self.send(now, spec, ticket, request, carried, asker, context);
         };
-        // Rules, memory and plug are the node's as long as it is asked.
+        // While the node handles the request, its rules, settings and plug replace the BMC's.
         self.trade_places(node);
         let said = self.send(now, spec, ticket, request, carried, asker, context);
         self.trade_places(node);
@@ -49,7 +49,7 @@ impl Bmc {
         }
     }
 
-    /// Answers the Send Message; if that succeeds, the controller that is asked now answers what was carried.
+    /// Answers the Send Message. If that succeeds, the current controller answers the enclosed request.
     #[expect(clippy::too_many_arguments, reason = "these are the parts of one command, used once")]
     fn send(
         &mut self,

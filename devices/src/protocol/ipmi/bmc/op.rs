@@ -1,4 +1,4 @@
-//! What a request is about, in the words of faults.
+//! Maps IPMI requests to the kinds of request by which faults select them.
 
 use fencelab_wire::ipmi::Request;
 use fencelab_wire::ipmi::bridge::innermost;
@@ -9,9 +9,9 @@ use crate::fault::Op;
 use crate::plant::Command;
 use crate::protocol::ipmi::commands::CommandId;
 
-/// What a request is about.
+/// Returns the kind of a request.
 pub(crate) fn of(request: &Request) -> Op {
-    // What is asked of a node behind the BMC counts, not the envelope.
+    // For a node behind the BMC, the enclosed request counts and not the Send Message.
     let carried = innermost(request);
     let request = carried.as_ref().map_or(request, |(carried, _)| carried);
     let id = CommandId { netfn: request.netfn.0, cmd: request.command };
@@ -23,7 +23,7 @@ pub(crate) fn of(request: &Request) -> Op {
     }
 }
 
-/// What a datagram was about, once the sessions have read it.
+/// Returns the kind of a datagram that the session layer has decoded.
 pub(crate) fn of_received(received: &Received) -> Op {
     match received {
         Received::Command { request, .. } => of(request),
@@ -32,7 +32,7 @@ pub(crate) fn of_received(received: &Received) -> Op {
     }
 }
 
-/// What Chassis Control is told (IPMI 2.0 table 28-4, bits 3:0).
+/// Parses the command in a Chassis Control request (IPMI 2.0 table 28-4, bits 3:0).
 pub(super) fn control(data: &[u8]) -> Option<Command> {
     match Control::from(data.first()? & 0x0f) {
         Control::PowerDown => Some(Command::Off),

@@ -1,4 +1,5 @@
-//! A session being opened, recognised before the sessions' own machinery sees it, so that rules and faults can refuse it.
+//! Recognises a request that opens a session before the session layer sees it, so that rules and faults can
+//! refuse it.
 
 use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::rmcpplus::{self, PayloadType, status};
@@ -6,7 +7,7 @@ use fencelab_wire::ipmi::{Body, Completion, LanMessage, NetFn, open_session, rmc
 
 use crate::protocol::ipmi::commands::CommandId;
 
-/// The first step of opening a session.
+/// The first request of an IPMI login.
 #[derive(Debug)]
 pub(crate) enum Opening {
     /// RMCP+ Open Session Request (IPMI 2.0 §13.17).
@@ -34,7 +35,7 @@ impl Opening {
         (netfn == NetFn::APP && command == number::ACTIVATE_SESSION).then_some(Self::Activate(message))
     }
 
-    /// The datagram that refuses it, with this code or, by default, for lack of resources.
+    /// Returns the datagram that refuses the request with this code, by default for lack of resources.
     pub(crate) fn refusal(&self, code: Option<u8>) -> Option<Vec<u8>> {
         match self {
             Self::Plus(request) => {
@@ -51,7 +52,7 @@ impl Opening {
             }
             Self::Activate(message) => {
                 let Body::Request(request) = &message.body else { return None };
-                // A rule is mostly written for RMCP+: its "no resources" is this one's "no slot".
+                // Rules are usually written for RMCP+, so its "no resources" becomes "no slot" here.
                 let code = code.filter(|code| *code != status::NO_RESOURCES).unwrap_or(NO_SLOT);
                 let reply = message.reply(request.answer(Completion(code), Vec::new()));
                 Some(session::Packet::sessionless(&reply.emit()).emit())

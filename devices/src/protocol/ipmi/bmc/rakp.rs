@@ -1,4 +1,4 @@
-//! The steps of an RMCP+ login after Open Session, recognised before the sessions' own machinery sees them, so that rules can
+//! Recognises RAKP 1 and RAKP 3 of an RMCP+ login before the session layer sees them, so that rules can
 //! refuse them.
 
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::protocol::ipmi::described::IpmiFace;
 use crate::protocol::ipmi::described::Matched;
 use crate::rule::Answer;
 
-/// What a client says in such a step.
+/// A RAKP 1 or RAKP 3 message of a client.
 #[derive(Debug)]
 pub(crate) struct Step {
     what: Matched,
@@ -38,7 +38,7 @@ impl Step {
         }
     }
 
-    /// The datagram that refuses it: RAKP 2 or RAKP 4 with this status code.
+    /// Returns the RAKP 2 or RAKP 4 that refuses it with this status code.
     fn refusal(&self, status: u8, console: u32) -> Vec<u8> {
         let tag = self.tag;
         let reserved = [0; 2];
@@ -53,7 +53,7 @@ impl Step {
 }
 
 impl Bmc {
-    /// `Some`: a rule lets the login fail here, and this is said.
+    /// Returns `Some` with the replies if a rule makes the login fail at this step.
     pub(super) fn rakp(
         &mut self,
         now: Duration,
@@ -67,7 +67,7 @@ impl Bmc {
         Some(match &rule.answer {
             Answer::Silence => Vec::new(),
             Answer::Say(say) => {
-                // Whoever is refused begins anew.
+                // A client that is refused has to start the login again.
                 self.server.abandon(step.session);
                 let status = say.fields.completion.unwrap_or(status::NO_RESOURCES);
                 vec![Reply::new(step.refusal(status, console), say.delay, Op::Session)]

@@ -1,4 +1,4 @@
-//! Rules and faults in IPMI's words: what they make of an answer.
+//! Applies rules and faults to IPMI answers.
 
 use fencelab_wire::ipmi::{Completion, Request, Response};
 
@@ -10,7 +10,7 @@ use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::described::{Appearance, Asked, Fields, IpmiFace, Matched, completion};
 use crate::rule::{Look, Meaning, Say};
 
-/// Whether a rule is about this.
+/// Returns whether a rule matches this request.
 pub(super) fn is_about(asked: &Asked, what: Matched, request: Option<&Request>) -> bool {
     if asked.what != what {
         return false;
@@ -41,7 +41,7 @@ pub(super) fn apply(say: &Say<Fields>, face: &IpmiFace, id: CommandId, response:
     }
 }
 
-/// Makes an answer look like a documented state, if the state says what that is for this command.
+/// Changes an answer to show a documented state, if the state has an appearance for this command.
 fn show(look: &Look<Appearance>, id: CommandId, response: &mut Response) -> bool {
     let Some(appearance) = look.seen.iter().find(|appearance| appearance.command == id) else {
         return false;
@@ -52,7 +52,7 @@ fn show(look: &Look<Appearance>, id: CommandId, response: &mut Response) -> bool
     true
 }
 
-/// What faults make of an answer about power, and of a power command.
+/// Applies faults to an answer about power, and to a power command.
 pub(super) fn lie(
     lies: &[Lie],
     face: &IpmiFace,
@@ -86,7 +86,7 @@ pub(super) fn lie(
                 }
             }
             Lie::Number(number) => {
-                // Of both status commands byte 1 is the one that holds the power.
+                // Both status commands have the power in byte 1.
                 if let (Some(byte), [low, ..]) = (response.data.first_mut(), number.to_le_bytes()) {
                     *byte = low;
                 }
@@ -101,11 +101,11 @@ pub(super) fn lie(
     }
 }
 
-/// The data of an answer that a fault makes longer stay within this: so much a message of IPMI 1.5 can carry, whose payload
-/// has a length of one byte (IPMI 2.0, table 13-8).
+/// The limit on the data of an answer that a fault makes longer. An IPMI 1.5 message cannot carry more,
+/// because its payload length is one byte (IPMI 2.0, table 13-8).
 const DATA_LIMIT: usize = 240;
 
-/// What faults make of any answer, and of a power command.
+/// Applies faults to any answer, and to a power command.
 pub(super) fn change(faults: &[FaultKind], response: &mut Response, command: &mut Option<Command>) {
     for fault in faults {
         match fault {

@@ -10,10 +10,10 @@ use crate::plant::{Plant, Power};
 use crate::protocol::ipmi::bmc::builtin::{Answer, Asked, Memory};
 use crate::protocol::ipmi::bmc::inventory;
 
-/// The newest changes that the SEL shows.
+/// The number of most recent changes that the SEL shows.
 const SEL_LIMIT: usize = 512;
 
-/// `None`: not a command that is known here.
+/// Answers a storage or sensor command, or returns `None` if it is not known here.
 pub(super) fn answer(asked: &Asked<'_>, memory: &mut Memory, plant: &Plant) -> Option<Answer> {
     if asked.id.netfn == NetFn::SENSOR.0 {
         return sensor(asked);
@@ -109,7 +109,8 @@ fn read_record(data: &[u8], records: &Repository, memory: &Memory) -> Answer {
     Ok([&part.next.to_le_bytes()[..], wanted].concat())
 }
 
-/// The plug's timeline as SEL entries (§32.1): power unit, sensor-specific offset 0 "power off", gone again with power.
+/// Returns the plug's timeline as SEL entries (§32.1). Each is a power unit event with the sensor-specific
+/// offset 0, "power off", which is deasserted at power-on.
 fn sel(memory: &Memory, plant: &Plant, plug: usize) -> Repository {
     let name = plant.plugs().get(plug).map(crate::plant::Plug::name);
     let own = plant.timeline().iter().filter(|change| Some(change.plug.as_str()) == name);

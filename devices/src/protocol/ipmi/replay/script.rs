@@ -1,4 +1,5 @@
-//! What a strict replay goes by: the recorded sessions in order, each a list of exchanges.
+//! Prepares an IPMI transcript for strict replay: the recorded sessions in order, each as a list of
+//! exchanges.
 
 use std::time::Duration;
 
@@ -10,10 +11,10 @@ use serde_json::Value;
 
 use crate::protocol::ipmi::commands::CommandId;
 
-/// A transcript, taken apart.
+/// An IPMI transcript, prepared for replay.
 #[derive(Debug, Default)]
 pub struct Script {
-    /// Sessions in which a command was said, or that were refused, in the order of their opening.
+    /// The sessions that had a command or were refused, in the order in which they were opened.
     pub sessions: Vec<Session>,
     /// Exchanges outside any session.
     pub outside: Vec<Exchange>,
@@ -21,18 +22,18 @@ pub struct Script {
     pub users: Vec<String>,
 }
 
-/// A recorded session.
+/// A recorded IPMI session.
 #[derive(Debug, Default)]
 pub struct Session {
     /// Its number in the transcript.
     pub number: u32,
     /// The status code of Open Session or the completion code of Activate Session that refused it.
     pub refused: Option<u8>,
-    /// What was asked and answered in it.
+    /// Its requests and answers.
     pub exchanges: Vec<Exchange>,
 }
 
-/// A request and its recorded answer.
+/// A recorded IPMI request and its answer.
 #[derive(Debug)]
 pub struct Exchange {
     /// The line of the request, from 1.
@@ -44,22 +45,22 @@ pub struct Exchange {
     pub tries: usize,
     /// When it was first sent.
     pub at: Duration,
-    /// The answer and how long it took; `None`: there was none.
+    /// The answer and its delay, or `None` if there was none.
     pub answer: Option<(Response, Duration)>,
     /// The answer of a controller behind the BMC, to which the request was passed on.
     pub carried: Option<(Response, Duration)>,
 }
 
-/// The address of the controller behind the BMC that a request is for, and what that is asked.
+/// Unpacks a request for a controller behind the BMC into its address and the enclosed message.
 fn carried(request: &Request) -> Option<(u8, u8, LanMessage)> {
     let carried = Carried::parse(&request.data).ok().filter(|_| Carried::is_in(request))?;
     Some((carried.channel, carried.message.rs_addr, carried.message))
 }
 
 impl Exchange {
-    /// Whether this is what was asked. A reservation is another number each time, but the device gives it out, and the
-    /// recorded one is given out again: bytes are compared. Only the sequence number of a message for another controller, which is
-    /// among them, is the client's own.
+    /// Returns whether this is the recorded request. The bytes are compared, including a reservation id,
+    /// because the replay hands out the recorded one. Only the sequence number of an enclosed message is
+    /// ignored, because the client chooses it.
     pub(super) fn is(&self, request: &Request) -> bool {
         self.request == *request
             || match (carried(&self.request), carried(request)) {
@@ -72,7 +73,8 @@ impl Exchange {
 }
 
 impl Script {
-    /// Takes a transcript apart. What is not an IPMI message (opaque datagrams, marks) has no part in it.
+    /// Prepares a transcript. Events that are not IPMI messages, such as opaque datagrams and marks, are
+    /// ignored.
     pub fn of(transcript: &Transcript) -> Self {
         let mut script = Self::default();
         for (index, event) in transcript.events.iter().enumerate() {
@@ -117,7 +119,7 @@ impl Script {
                     return;
                 }
                 let exchanges = self.exchanges(event.session);
-                // The same sequence number and bytes once more is the same request, sent again.
+                // A request with the same sequence number and bytes is a retransmission.
                 match exchanges.last_mut().filter(|last| last.seq == seq && last.request == request) {
                     Some(last) => last.tries += 1,
                     None => {
@@ -179,7 +181,7 @@ impl Script {
     }
 }
 
-/// The status code in a recorded Open Session Response.
+/// Returns the status code in a recorded Open Session Response.
 fn open_session_status(value: &Value) -> Option<u8> {
     if value.get("payload")?.as_str()? != "open-session-response" {
         return None;

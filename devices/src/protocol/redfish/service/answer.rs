@@ -1,4 +1,4 @@
-//! Answers: resources, and errors in the words of the specification (DMTF DSP0266, 8.6).
+//! Builds Redfish responses: resources, and errors in the format of DMTF DSP0266, 8.6.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::protocol::redfish::messages::{self, RESOLUTION};
 use crate::protocol::redfish::tree::ROOT;
 
-/// A resource, or anything else that is JSON.
+/// Returns a response with a resource or other JSON.
 pub(super) fn resource(status: u16, resource: &Value) -> Response {
     let body = resource.to_string().into_bytes();
     let tag = resource.get("@odata.etag").and_then(Value::as_str).map_or_else(|| tag(&body), str::to_owned);
@@ -24,24 +24,24 @@ pub(super) fn resource(status: u16, resource: &Value) -> Response {
     response.with("Content-Type", "application/json; charset=utf-8")
 }
 
-/// What tells this content from any other.
+/// Returns the entity tag of a content.
 fn tag(body: &[u8]) -> String {
     let mut hasher = DefaultHasher::new();
     body.hash(&mut hasher);
     format!("\"{:016x}\"", hasher.finish())
 }
 
-/// The header fields of every answer.
+/// Adds the header fields that every response has.
 pub(super) fn common(response: Response) -> Response {
     response.with("OData-Version", "4.0").with("Cache-Control", "no-cache")
 }
 
-/// An error with a message of the registry `Base`.
+/// Returns an error with a message of the registry `Base`.
 pub(super) fn error(status: u16, message: &str) -> Response {
     error_about(status, message, None)
 }
 
-/// The same, about a property.
+/// Returns an error about a property.
 pub(super) fn error_about(status: u16, message: &str, property: Option<&str>) -> Response {
     let info = info(message, property);
     let error =
@@ -53,7 +53,7 @@ pub(super) fn error_about(status: u16, message: &str, property: Option<&str>) ->
     }
 }
 
-/// A message of the registry `Base`.
+/// Returns a message of the registry `Base`.
 pub(super) fn info(message: &str, property: Option<&str>) -> Value {
     let mut info = json!({
         "@odata.type": "#Message.v1_1_2.Message",
@@ -69,7 +69,7 @@ pub(super) fn info(message: &str, property: Option<&str>) -> Value {
     info
 }
 
-/// The message that belongs to a status code, where nothing else is said.
+/// Returns the default message for a status code.
 pub(super) fn usual_message(status: u16) -> &'static str {
     match status {
         401 => "NoValidSession",
@@ -86,7 +86,7 @@ pub(super) fn usual_message(status: u16) -> &'static str {
     }
 }
 
-/// The way to another address (RFC 9110, 15.4.9): the method and the content stay.
+/// Returns a redirect that keeps the method and the content (RFC 9110, 15.4.9).
 pub(super) fn moved() -> Response {
     common(Response::new(308)).with("Location", format!("{ROOT}/"))
 }

@@ -7,9 +7,9 @@ use super::{Service, answer, located, not_allowed};
 use crate::protocol::redfish::tree::{self, SUBSCRIPTIONS, Tree};
 
 impl Service {
-    /// Subscriptions to events are kept, and no event is ever sent.
+    /// Handles a request about event subscriptions. They are stored, but no event is ever sent.
     pub(super) fn subscribe(&mut self, method: &str, path: &str, body: Option<Value>) -> Response {
-        /// More are not kept.
+        /// The maximum number of subscriptions.
         const COUNT_MAX: usize = 64;
         let known = |tree: &Tree| tree.keys().filter(|uri| uri.starts_with(SUBSCRIPTIONS)).count();
         match (method, body) {
@@ -43,7 +43,7 @@ impl Service {
         }
     }
 
-    /// Names those that there are in their collection.
+    /// Updates the collection of subscriptions.
     fn list_subscriptions(&mut self) {
         let below = |uri: &&String| uri.strip_prefix(SUBSCRIPTIONS).is_some_and(|rest| rest.starts_with('/'));
         let members: Vec<Value> = self.tree.keys().filter(below).map(|uri| tree::link(uri)).collect();

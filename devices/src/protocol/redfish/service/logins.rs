@@ -1,4 +1,4 @@
-//! Who may do what: accounts and sessions.
+//! The accounts and sessions of a Redfish service, and their privileges.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::protocol::redfish::tree::{
 
 /// The least number of characters of a new password.
 pub(in crate::protocol::redfish) const PASSWORD_LENGTH: usize = 8;
-/// More accounts than any controller has.
+/// The maximum number of accounts, which is more than any controller has.
 const ACCOUNT_LIMIT: usize = 16;
 
 /// Accounts and sessions of one service.
@@ -34,6 +34,7 @@ pub(super) struct Logins {
     delay: Duration,
 }
 
+/// A user account of a Redfish service.
 #[derive(Clone)]
 struct Account {
     id: String,
@@ -45,6 +46,7 @@ struct Account {
     change: u32,
 }
 
+/// An open Redfish session.
 struct Session {
     id: String,
     user: String,
@@ -59,31 +61,31 @@ impl std::fmt::Debug for Logins {
     }
 }
 
-/// Why nobody is let in, or nothing is changed.
+/// The reason why a login or a change is refused.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) enum Denied {
     /// No user has this password.
     Unknown,
     /// There is no more room.
     Full,
-    /// A property is missing, or has no good value.
+    /// A property is missing or invalid.
     Invalid,
     /// This property can't be changed.
     ReadOnly(String),
-    /// Nothing is to be changed.
+    /// The request changes nothing.
     Nothing,
-    /// There is no such thing.
+    /// The account or session does not exist.
     Missing,
 }
 
-/// Who is asking.
+/// The authenticated user of a request.
 #[derive(Debug)]
 pub(super) struct User {
     role: String,
 }
 
 impl User {
-    /// Whether the user's role has this privilege.
+    /// Returns whether the user's role has this privilege.
     pub(super) fn may(&self, privilege: &str) -> bool {
         let mut roles = ROLE_PRIVILEGES.iter();
         roles.any(|(role, privileges)| *role == self.role && privileges.contains(&privilege))
@@ -114,7 +116,7 @@ impl Logins {
         }
     }
 
-    /// Who asks this, by a session or by a name and a password.
+    /// Authenticates a request by its session token, or by name and password.
     pub(super) fn user(&mut self, now: Duration, request: &Request) -> Option<User> {
         self.expire(now);
         let name = match request.headers.get("x-auth-token") {
@@ -151,7 +153,7 @@ impl Logins {
         None
     }
 
-    /// Returns the delay that the last login has earned.
+    /// Returns the delay that the last login has caused.
     pub(super) fn take_delay(&mut self) -> Duration {
         std::mem::take(&mut self.delay)
     }
@@ -169,7 +171,7 @@ impl Logins {
         self.sessions.retain(|session| now < session.last_used.saturating_add(idle));
     }
 
-    /// Opens a session; its resource and its token.
+    /// Opens a session, and returns its resource and its token.
     pub(super) fn log_in(
         &mut self,
         now: Duration,
@@ -201,7 +203,7 @@ impl Logins {
         if self.sessions.len() < before { Ok(()) } else { Err(Denied::Missing) }
     }
 
-    /// Makes an account; its resource.
+    /// Creates an account, and returns its resource.
     pub(super) fn add(&mut self, body: &Value) -> Result<Value, Denied> {
         let text = |key: &str| body.get(key).and_then(Value::as_str).ok_or(Denied::Invalid);
         let user = text("UserName")?;
@@ -229,7 +231,7 @@ impl Logins {
         Ok(shown)
     }
 
-    /// Changes an account; its resource.
+    /// Changes an account, and returns its resource.
     pub(super) fn change(&mut self, id: &str, body: &Value) -> Result<Value, Denied> {
         let account = self.accounts.iter_mut().find(|account| account.id == id).ok_or(Denied::Missing)?;
         // Annotations change nothing.
@@ -278,7 +280,7 @@ impl Logins {
         Ok(())
     }
 
-    /// The resources that stand for accounts and sessions now.
+    /// Returns the current resources of the accounts and sessions.
     pub(super) fn resources(&mut self, now: Duration) -> Tree {
         self.expire(now);
         let sessions = self.sessions.iter().map(Session::shown);
@@ -325,7 +327,7 @@ fn is_role(name: &str) -> bool {
     ROLE_PRIVILEGES.iter().any(|(role, _)| *role == name)
 }
 
-/// The name and password of a request (RFC 7617).
+/// Returns the name and the password in a request (RFC 7617).
 fn basic(request: &Request) -> Option<(String, String)> {
     let (scheme, code) = request.headers.get("authorization")?.split_once(' ')?;
     if !scheme.eq_ignore_ascii_case("basic") {
@@ -335,7 +337,7 @@ fn basic(request: &Request) -> Option<(String, String)> {
     text.split_once(':').map(|(name, password)| (name.to_owned(), password.to_owned()))
 }
 
-/// What in a request must not be written down: proofs of who asks, and passwords in its content.
+/// Returns the secrets in a request: its credentials, and passwords in its content.
 pub(super) fn secrets(request: &Request) -> Vec<String> {
     let proofs = request.headers.get("authorization").into_iter().chain(request.headers.get("x-auth-token"));
     let mut secrets: Vec<String> =

@@ -1,4 +1,4 @@
-//! Power in the words of Redfish: `PowerState` and the resets, and what faults make of them.
+//! Power in Redfish: `PowerState`, resets, and the effect of faults on them.
 
 use fencelab_wire::http::Response;
 use serde_json::Value;
@@ -14,7 +14,7 @@ use crate::rule::{Look, Meaning};
 
 const POWER_STATE: &str = "PowerState";
 
-/// What a system shows now.
+/// Returns the current `PowerState` of a system.
 pub(super) fn now(face: &RedfishFace, system: usize, plant: &Plant) -> Value {
     let plug = face.systems.get(system).and_then(|system| plant.plugs().get(system.plug?));
     let Some(plug) = plug else { return word(Power::Off).into() };
@@ -40,7 +40,7 @@ pub(super) fn show(resource: &mut Value, power: Value) {
     }
 }
 
-/// Writes the power into a chassis that tells it: it is on as long as one of its systems is.
+/// Writes the power into a chassis that has a `PowerState`. A chassis is on while any of its systems is.
 pub(super) fn show_chassis(face: &RedfishFace, resource: &mut Value, plant: &Plant) {
     let is_chassis = |resource: &Value| {
         let kind = resource.get("@odata.type").and_then(Value::as_str);
@@ -66,7 +66,7 @@ pub(super) fn show_load(face: &RedfishFace, resource: &mut Value, plant: &Plant)
     }
 }
 
-/// The answer to an order, and what it moves.
+/// Returns the answer to an order, and the command for the plug.
 pub(super) fn order(
     face: &RedfishFace,
     system: usize,
@@ -82,14 +82,15 @@ pub(super) fn order(
     let Some(plug) = plug else { return (answer::error(400, "InvalidOperationForSystemState"), None) };
     let button = if plug.power() == Power::On { Command::SoftOff } else { Command::On };
     let command = match reset.command.unwrap_or(button) {
-        // What is off and restarted runs afterwards.
+        // Restarting a system that is off switches it on.
         Command::Reset | Command::Cycle if plug.power() == Power::Off => Command::On,
         command => command,
     };
     (answer::common(Response::new(204)), Some(command))
 }
 
-/// What a system's answer tells of its power; `None`: neither on nor off, or it is about another system.
+/// Returns the power that an answer reports for a system, or `None` if it is neither on nor off or is about
+/// another system.
 pub(super) fn told(face: &RedfishFace, body: &Value, system: Option<usize>) -> Option<Power> {
     let uri = tree::system(face.systems.get(system?)?);
     if body.get("@odata.id").is_some_and(|id| *id != uri) {
@@ -123,7 +124,7 @@ fn rewrite(response: &mut Response, change: impl FnOnce(&mut serde_json::Map<Str
     }
 }
 
-/// The status code of a fault that answers with an error.
+/// Returns the status code of a fault that answers with an error.
 pub(super) fn error(faults: &[FaultKind]) -> Option<u16> {
     faults.iter().find_map(|fault| match fault {
         FaultKind::Error(name) => status(name),
@@ -136,7 +137,7 @@ fn status(name: &str) -> Option<u16> {
 }
 
 impl Service {
-    /// What a fault makes of an answer about power, and of an order.
+    /// Applies a fault to an answer about power, and to an order.
     pub(super) fn lie(
         &self,
         lie: &Lie,
@@ -180,7 +181,7 @@ impl Service {
         }
     }
 
-    /// What a fault makes of any answer.
+    /// Applies a fault to any answer.
     pub(super) fn change(
         &self,
         fault: &FaultKind,

@@ -13,7 +13,7 @@ const MONITORS: &str = "/redfish/v1/TaskService/TaskMonitors";
 /// The number of tasks that are kept.
 const TASKS_MAX: usize = 32;
 
-/// The plug of each task, by the number of the task.
+/// The tasks of a Redfish service: the plug of each, by task number.
 #[derive(Debug, Default)]
 pub(super) struct Tasks(BTreeMap<u64, usize>);
 

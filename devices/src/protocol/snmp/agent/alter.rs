@@ -1,4 +1,4 @@
-//! What rules and faults make of an answer, and the answer as a PDU.
+//! Applies rules and faults to an SNMP answer, and builds its PDU.
 
 use std::time::Duration;
 
@@ -16,16 +16,16 @@ use crate::protocol::snmp::described::SnmpFace;
 use crate::protocol::snmp::described::{About, Asked, Asking, Cell, Content, Failure, Kind, Look, Row};
 use crate::rule::{Answer, Meaning};
 
-/// What the rules say about one binding.
+/// The result of applying the rules to one binding.
 pub(super) enum Verdict {
-    /// Nothing.
+    /// No rule applies.
     None,
-    /// A rule holds, and has changed the binding.
+    /// A rule applies, and has changed the binding.
     Rule { doing: Doing, moves: Option<Command>, is_silent: bool },
 }
 
 impl SnmpAgent {
-    /// Does what the rules say about what was read; `false`: nothing is answered.
+    /// Applies the rules to the bindings that were read. Returns `false` if nothing is to be answered.
     pub(super) fn obey(
         &self,
         spec: &SnmpFace,
@@ -48,7 +48,7 @@ impl SnmpAgent {
         is_answered
     }
 
-    /// The rule that holds for a binding, done to it.
+    /// Finds the rule for a binding, and applies it.
     pub(super) fn rule_for(
         &self,
         spec: &SnmpFace,
@@ -84,7 +84,7 @@ impl SnmpAgent {
         Verdict::Rule { doing: Doing::of(Some(rule)), moves: rule.moves, is_silent }
     }
 
-    /// Tells a lie about power.
+    /// Changes the bindings to give a false answer about power.
     pub(super) fn tell(&self, spec: &SnmpFace, lie: &Lie, plant: &Plant, said: &mut [Said]) {
         let general = Failure::Error(ErrorStatus::GEN_ERR);
         for one in said {
@@ -119,14 +119,14 @@ impl SnmpAgent {
     }
 }
 
-/// Says a value, if there is one.
+/// Sets the value of a binding, if there is one.
 fn put(said: &mut Said, value: Option<Value>) {
     if let Some(value) = value {
         said.value = Ok(value);
     }
 }
 
-/// A whole value without content: no octets of a text, NULL in place of anything else.
+/// Returns a valid value without content: an empty string, or NULL for any other type.
 fn nothing(kind: Kind) -> Value {
     match kind {
         Kind::Octets => Value::OctetString(Vec::new()),
@@ -134,7 +134,7 @@ fn nothing(kind: Kind) -> Value {
     }
 }
 
-/// The described object of a row, by index, and its plugs.
+/// Returns the index of the described object of a row, and its plugs.
 fn described(spec: &SnmpFace, row: Option<usize>) -> Option<(usize, &[usize])> {
     match &spec.table.row(row?)?.cell {
         Cell::Described { object, plugs, .. } => Some((*object, plugs)),
@@ -166,8 +166,8 @@ fn is_about(
         && (asked.values.is_empty() || written.is_some_and(|value| asked.values.contains(value)))
 }
 
-/// Makes a binding look like a documented state, if the state says what that is for this object. One element of a string with
-/// the states of several plugs is every plug's.
+/// Changes a binding to show a documented state, if the state has an appearance for this object. In a string
+/// with the states of several plugs, a single element is used for every plug.
 fn show(spec: &SnmpFace, look: &Look, about: Option<(usize, &[usize])>, said: &mut Said) -> bool {
     let Some((object, plugs)) = about else { return false };
     let Some(seen) = look.seen.iter().find(|seen| seen.object == object) else { return false };
@@ -184,7 +184,8 @@ fn show(spec: &SnmpFace, look: &Look, about: Option<(usize, &[usize])>, said: &m
     true
 }
 
-/// The error that a fault makes of the whole answer, in the words of `with_body` or without any content.
+/// Returns the error that a fault gives the whole answer: that of `error-with-body` if `with_body` is set, or
+/// else that of `error`.
 pub(super) fn error(faults: &[FaultKind], with_body: bool) -> Option<Failure> {
     faults.iter().find_map(|fault| match fault {
         FaultKind::Error(name) if !with_body => Failure::by_name(name),
@@ -194,7 +195,7 @@ pub(super) fn error(faults: &[FaultKind], with_body: bool) -> Option<Failure> {
 }
 
 impl SnmpAgent {
-    /// Changes what is said as a fault of answers wants it.
+    /// Applies a fault to the bindings of an answer.
     pub(super) fn change(
         &self,
         fault: &FaultKind,
@@ -243,7 +244,7 @@ impl SnmpAgent {
         }
     }
 
-    /// What stands in the same object for the plugs after this row's, the first ones last.
+    /// Returns the instances of the same object for the following plugs, wrapping around to the first.
     fn neighbours<'a>(
         &'a self,
         now: Duration,
@@ -267,7 +268,7 @@ impl SnmpAgent {
     }
 }
 
-/// The text in a binding.
+/// Returns the octets of a binding's value.
 fn octets(said: &mut Said) -> Option<&mut Vec<u8>> {
     match &mut said.value {
         Ok(Value::OctetString(octets)) => Some(octets),
@@ -283,7 +284,7 @@ fn counted_up(oid: &Oid) -> Oid {
     Oid::from(arcs)
 }
 
-/// The value in another type: a number as text, a text as a number.
+/// Converts a value to another type: a number to a text, and a text to a number.
 fn other_type(value: &Value) -> Value {
     match value {
         Value::OctetString(octets) => {
@@ -297,7 +298,8 @@ fn other_type(value: &Value) -> Value {
     }
 }
 
-/// What is said where nobody is let in: a report that there is no such user, and silence to a community.
+/// Returns the answer when all logins are refused: a report of an unknown user in v3, and nothing for a
+/// community.
 pub(super) fn refused(version: Version, pdu: &Pdu) -> Option<Pdu> {
     (version == Version::V3).then(|| {
         let binding = Binding { object: Counter::UnknownUsers.oid(), value: Value::Counter32(1) };
@@ -305,7 +307,7 @@ pub(super) fn refused(version: Version, pdu: &Pdu) -> Option<Pdu> {
     })
 }
 
-/// The answer in the words of the version.
+/// Builds the response PDU for this version.
 pub(super) fn respond(version: Version, pdu: &Pdu, said: Vec<Said>) -> Pdu {
     let is_old = version == Version::V1;
     let failed = said.iter().enumerate().find_map(|(place, one)| {
@@ -333,14 +335,14 @@ pub(super) fn respond(version: Version, pdu: &Pdu, said: Vec<Said>) -> Pdu {
     pdu.answer(said.into_iter().map(binding).collect())
 }
 
-/// Puts an error beside the content of an answer.
+/// Sets an error in a response that keeps its content.
 pub(super) fn blame(version: Version, failure: Failure, response: &mut Pdu) {
     let Failure::Error(status) = failure else { return };
     response.error = if version == Version::V1 { old(status) } else { status };
     response.index = i32::from(!response.bindings.is_empty());
 }
 
-/// Which of the asked bindings, from 1, the one at this place of the answer belongs to.
+/// Returns the position, from 1, of the requested binding to which a binding of the answer belongs.
 fn index(pdu: &Pdu, place: usize) -> i32 {
     let once = pdu.non_repeaters().min(pdu.bindings.len());
     let index = match (pdu.kind, pdu.bindings.len() - once) {
@@ -350,7 +352,7 @@ fn index(pdu: &Pdu, place: usize) -> i32 {
     i32::try_from(index + 1).unwrap_or_default()
 }
 
-/// An error in the words of v1 (RFC 3584 §4.4).
+/// Maps an error to those of v1 (RFC 3584 §4.4).
 fn old(status: ErrorStatus) -> ErrorStatus {
     match status {
         ErrorStatus::WRONG_VALUE

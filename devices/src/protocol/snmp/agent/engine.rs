@@ -1,4 +1,4 @@
-//! What the wire's engine is made of.
+//! Builds the id and the configuration of the SNMP engine.
 
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::agent::Config;
@@ -6,7 +6,7 @@ use fencelab_wire::snmp::agent::Config;
 use crate::credentials::Credentials;
 use crate::protocol::snmp::described::SnmpFace;
 
-/// An engine id of the enterprise's own octets (RFC 3411 §5, format 5).
+/// Returns an engine id in the format with enterprise-specific octets (RFC 3411 §5, format 5).
 pub(super) fn made_id(enterprise: u32, seed: [u8; 8]) -> Vec<u8> {
     let [first, rest @ ..] = enterprise.to_be_bytes();
     let mut id = vec![first | 0x80];
@@ -16,7 +16,8 @@ pub(super) fn made_id(enterprise: u32, seed: [u8; 8]) -> Vec<u8> {
     id
 }
 
-/// The communities are the described ones, or these with `@suffix`; the one called `lab` is the lab's password.
+/// Returns the configuration with the described communities, each followed by `@suffix` if there is one. The
+/// community `lab` stands for the lab's password.
 pub(super) fn config(
     spec: &SnmpFace,
     credentials: &Credentials,

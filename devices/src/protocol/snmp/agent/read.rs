@@ -13,7 +13,7 @@ use crate::protocol::snmp::agent::{Asker, SnmpAgent};
 use crate::protocol::snmp::described::SnmpFace;
 use crate::protocol::snmp::described::{Access, Cell, Content, Failure, Object, Shows, Table};
 
-/// One binding of an answer to be.
+/// One binding of an answer that is being built.
 #[derive(Clone, Debug)]
 pub(super) struct Said {
     pub(super) object: Oid,
@@ -42,12 +42,12 @@ impl SnmpFace {
 }
 
 impl SnmpAgent {
-    /// What a request is about: the power of a plug, or something else.
+    /// Returns the kind of a request, such as whether it reads the power of a plug.
     pub(super) fn op(&self, pdu: &Pdu, plant: &Plant) -> Op {
         if pdu.kind == PduKind::Set { self.set_op(pdu, plant) } else { self.spec.query_op(pdu) }
     }
 
-    /// The bindings of the answer; `None`: a rule swallows it.
+    /// Returns the bindings of the answer, or `None` if a rule suppresses it.
     pub(super) fn answer_bindings(
         &mut self,
         spec: &SnmpFace,
@@ -100,7 +100,7 @@ impl SnmpAgent {
         Said { object: object.clone(), row, value }
     }
 
-    /// The next instance that there is for the asker, from a row on.
+    /// Returns the next instance that the sender may see, from a row on.
     fn step(
         &self,
         now: Duration,
@@ -139,7 +139,7 @@ impl SnmpAgent {
             })
             .collect();
         let mut size: usize = said.iter().map(least_size).sum();
-        // Where each column stands: its last name and the row to go on from.
+        // The position of each column: its last name, and the row to continue from.
         let mut columns: Vec<(Oid, usize)> = repeated
             .iter()
             .map(|binding| (binding.object.clone(), spec.table.after(&binding.object)))
@@ -154,7 +154,8 @@ impl SnmpAgent {
                 name.clone_from(&next.object);
                 said.push(next);
             }
-            // More than fits is cut by the wire; the answer ends with the first line that is all ends.
+            // The codec cuts off what does not fit. The answer ends with the first row in which all columns
+            // have ended.
             if is_end || size > max_size {
                 break;
             }
@@ -163,7 +164,7 @@ impl SnmpAgent {
     }
 }
 
-/// What stands in a row: what was written, what the plant says, or what is described.
+/// Returns the value of a row: what was written, the true state, or the described value.
 pub(super) fn value(
     spec: &SnmpFace,
     written: &HashMap<usize, Value>,
@@ -199,7 +200,7 @@ pub(super) fn value(
     })
 }
 
-/// What would stand there if this were the power of each plug (by index), for what shows power.
+/// Returns the value that an object that shows power would have if the plugs had this power.
 pub(super) fn value_if(
     spec: &SnmpFace,
     index: usize,
@@ -219,7 +220,8 @@ pub(super) fn value_if(
     }
 }
 
-/// This number in place of the codes, for what shows power: in the object's type, and in a string for each plug.
+/// Returns a value with this number instead of the power codes. It has the object's type, and in a string it
+/// stands for each plug.
 pub(super) fn number_in_place(spec: &SnmpFace, index: usize, number: i64) -> Option<Value> {
     let Cell::Described { object, plugs, .. } = &spec.table.row(index)?.cell else { return None };
     let object = spec.objects.get(*object)?;
@@ -253,21 +255,21 @@ fn code(shows: &Shows, plant: &Plant, plug: usize) -> Value {
     }
 }
 
-/// The failure of an instance that is not there.
+/// Returns the failure for an instance that does not exist.
 pub(super) fn missing(spec: &SnmpFace, object: &Oid) -> Failure {
     spec.errors.no_such.unwrap_or_else(|| {
         if spec.table.has_object_of(object) { Failure::NoSuchInstance } else { Failure::NoSuchObject }
     })
 }
 
-/// Whether a row is there for the asker. v1 knows no Counter64 (RFC 3584 §4.2.2.1).
+/// Returns whether the sender may see a row. v1 has no Counter64 (RFC 3584 §4.2.2.1).
 pub(super) fn is_seen(table: &Table, row: usize, asker: Asker<'_>) -> bool {
     let Some(row) = table.row(row) else { return false };
     let is_known = asker.version != Version::V1 || !matches!(row.value, Value::Counter64(_));
     is_known && asker.access.sees(&row.oid)
 }
 
-/// The first row from `from` on that is there for the asker. Subtrees that are not there are leapt over.
+/// Returns the first row from `from` on that the sender may see. Hidden subtrees are skipped as a whole.
 fn next_seen(table: &Table, mut from: usize, asker: Asker<'_>) -> Option<usize> {
     loop {
         let row = table.row(from)?;
@@ -282,6 +284,7 @@ fn next_seen(table: &Table, mut from: usize, asker: Asker<'_>) -> Option<usize> 
     }
 }
 
+/// The place at which a walk continues after a row that the sender may not see.
 enum Leap {
     /// To the next row.
     Step,
@@ -293,7 +296,7 @@ enum Leap {
 
 fn leap(access: &Access, oid: &Oid) -> Leap {
     if let Some(hidden) = access.hides.iter().find(|subtree| oid.starts_with(subtree)) {
-        // The first identifier behind a subtree is that with its last arc counted up.
+        // The first identifier after a subtree is its root with the last arc incremented.
         let mut arcs = hidden.as_arcs().to_vec();
         while let Some(last) = arcs.pop() {
             if let Some(next) = last.checked_add(1) {
@@ -310,7 +313,7 @@ fn leap(access: &Access, oid: &Oid) -> Leap {
     ahead.map_or(Leap::End, |subtree| Leap::To(subtree.clone()))
 }
 
-/// Bytes of a binding, at least.
+/// Returns a lower bound on the encoded size of a binding.
 fn least_size(said: &Said) -> usize {
     let value = match &said.value {
         Ok(Value::OctetString(octets) | Value::Opaque(octets)) => octets.len(),

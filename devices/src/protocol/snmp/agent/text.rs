@@ -1,4 +1,4 @@
-//! Requests and answers in the log's words: MIB names with their instance, values, and what they mean for power.
+//! Formats SNMP requests and answers for the log, with MIB names, values and their meaning for power.
 
 use std::borrow::Cow;
 use std::fmt::Write;
@@ -8,7 +8,7 @@ use fencelab_wire::snmp::{Binding, Oid, Pdu, PduKind, Value, body};
 use crate::protocol::snmp::described::SnmpFace;
 use crate::protocol::snmp::described::{Cell, Content, Object};
 
-/// More bindings than this are counted, not named: a walk has thousands.
+/// The number of bindings that are listed. Further ones are only counted, because a walk has thousands.
 const NAMED: usize = 4;
 
 pub(crate) fn request(spec: &SnmpFace, pdu: &Pdu) -> String {
@@ -62,7 +62,7 @@ fn list(text: &mut String, bindings: &[Binding], mut push: impl FnMut(&mut Strin
     }
 }
 
-/// A row's label and object.
+/// Returns the label and the object of an instance.
 fn named<'a>(spec: &'a SnmpFace, oid: &Oid) -> (Cow<'a, str>, Option<&'a Object>) {
     let row = spec.table.find(oid).and_then(|index| spec.table.row(index));
     match row.map(|row| &row.cell) {

@@ -1,4 +1,4 @@
-//! Set (RFC 1157 §4.1.5, RFC 3416 §4.2.5): all of it or nothing.
+//! Set (RFC 1157 §4.1.5, RFC 3416 §4.2.5), which applies all bindings or none.
 
 use fencelab_wire::snmp::{Binding, ErrorStatus, Pdu, Value};
 
@@ -13,14 +13,14 @@ use crate::protocol::snmp::agent::{Asker, SnmpAgent};
 use crate::protocol::snmp::described::SnmpFace;
 use crate::protocol::snmp::described::{Cell, Content, Each, Failure, Object};
 
-/// What one binding of a Set leads to.
+/// The effect of one binding of a Set: orders for plugs, and a value to store.
 #[derive(Debug, Default)]
 struct Deed {
     orders: Vec<(usize, Command)>,
     keep: Option<Value>,
 }
 
-/// A deed that may be done, and as whose row.
+/// An effect that has passed the checks, with its row and the rule's handling of its orders.
 struct Planned {
     row: Option<usize>,
     deed: Deed,
@@ -28,7 +28,7 @@ struct Planned {
 }
 
 impl SnmpAgent {
-    /// The bindings of the answer, done or failed; `None`: a rule swallows it.
+    /// Carries out a Set. Returns the bindings of the answer, or `None` if a rule suppresses it.
     pub(super) fn write(
         &mut self,
         spec: &SnmpFace,
@@ -75,7 +75,8 @@ impl SnmpAgent {
         }
         let fails = said.iter().any(|one| one.value.is_err());
         for plan in planned {
-            // What a rule moves in spite of its answer is moved; all else is only done if all can be.
+            // A plug that a rule switches regardless of its answer is always switched. The rest is applied
+            // only if all of it can be.
             let moves_anyway = plan.doing.moves();
             if (fails || !is_answered) && !moves_anyway {
                 continue;
@@ -96,7 +97,7 @@ impl SnmpAgent {
         is_answered.then_some(said)
     }
 
-    /// What a Set is about, for the scope of faults.
+    /// Returns the kind of a Set, for the scope of faults.
     pub(super) fn set_op(&self, pdu: &Pdu, plant: &Plant) -> Op {
         let table = &self.spec.table;
         let mut op = Op::Other;
@@ -109,7 +110,8 @@ impl SnmpAgent {
             match deed(object, plugs, &binding.value, plant) {
                 Ok(deed) => match deed.orders.first() {
                     Some((_, command)) => return Op::Command(*command),
-                    // It takes the value, and nothing moves: a string with nothing new in it, or an accepted value.
+                    // The value is accepted but switches nothing: it is a string without changes, or one of
+                    // `accepts`.
                     None if matches!(object.content, Content::Each(_)) => op = Op::Control,
                     None => {}
                 },
@@ -127,7 +129,7 @@ fn plugs(spec: &SnmpFace, row: Option<usize>) -> &[usize] {
     }
 }
 
-/// Whether a binding can be written, and what then happens: in the order of RFC 3416 §4.2.5.
+/// Checks that a binding can be written, in the order of RFC 3416 §4.2.5, and returns its effect.
 fn check(
     spec: &SnmpFace,
     asker: Asker<'_>,
@@ -158,7 +160,7 @@ fn check(
     })
 }
 
-/// What writing a value does.
+/// Returns the effect of writing a value.
 fn deed(object: &Object, plugs: &[usize], value: &Value, plant: &Plant) -> Result<Deed, Failure> {
     if !object.kind.fits(value) {
         return Err(Failure::Error(ErrorStatus::WRONG_TYPE));
@@ -180,7 +182,8 @@ fn deed(object: &Object, plugs: &[usize], value: &Value, plant: &Plant) -> Resul
     Err(wrong)
 }
 
-/// The orders in a string of all plugs: only those whose element changed. `None`: it is no such string.
+/// Returns the orders in a string of all plugs, which are those whose element differs from their power.
+/// Returns `None` if the value is not such a string.
 fn changes(each: &Each, plugs: &[usize], value: &Value, plant: &Plant) -> Option<Vec<(usize, Command)>> {
     let Value::OctetString(octets) = value else { return None };
     let elements = each.elements(std::str::from_utf8(octets).ok()?);

@@ -4,7 +4,8 @@ use std::borrow::Cow;
 
 use fencelab_wire::snmp::{ErrorStatus, Value};
 
-/// What stands in place of a value: an error of the whole request, or an exception of one binding (RFC 3416 §3).
+/// A failure in place of a value: an error of the whole request, or an exception in one binding (RFC 3416
+/// §3).
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Failure {
     /// The request fails.
@@ -24,14 +25,14 @@ const EXCEPTIONS: [(&str, Failure); 3] = [
 ];
 
 impl Failure {
-    /// By its name.
+    /// Finds a failure by its name.
     #[must_use]
     pub fn by_name(name: &str) -> Option<Self> {
         let exception = EXCEPTIONS.iter().find(|(known, _)| *known == name).map(|(_, failure)| *failure);
         exception.or_else(|| ErrorStatus::from_name(name).filter(|status| !status.is_ok()).map(Self::Error))
     }
 
-    /// Its name; a number where there is none.
+    /// Returns its name, or its number if it has none.
     #[must_use]
     pub fn name(self) -> Cow<'static, str> {
         let exception = EXCEPTIONS.iter().find(|(_, known)| *known == self).map(|(name, _)| *name);
@@ -44,13 +45,13 @@ impl Failure {
         }
     }
 
-    /// Every name.
+    /// Returns all names.
     pub fn names() -> impl Iterator<Item = &'static str> + Clone {
         let errors = ErrorStatus::ALL.into_iter().filter(|status| !status.is_ok());
         errors.filter_map(ErrorStatus::name).chain(EXCEPTIONS.iter().map(|(name, _)| *name))
     }
 
-    /// The value of an exception in a binding of v2c and v3.
+    /// Returns the value that stands for an exception in a binding of v2c and v3.
     pub(crate) fn exception(self) -> Option<Value> {
         match self {
             Self::Error(_) => None,

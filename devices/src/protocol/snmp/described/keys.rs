@@ -1,4 +1,5 @@
-//! Users with their keys: a passphrase is stretched over a megabyte (RFC 3414 §A.2), which ten thousand devices do once.
+//! Caches the keys of SNMPv3 users. Deriving a key hashes a megabyte (RFC 3414 §A.2), so ten thousand devices
+//! share the result.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -8,12 +9,12 @@ use fencelab_wire::snmp::usm;
 use crate::credentials::Credentials;
 use crate::protocol::snmp::described::User;
 
-/// The users of a face, by the credentials of the run.
+/// A cache of an endpoint's users with their keys, for each set of credentials.
 #[derive(Debug, Default)]
 pub(crate) struct Keys(Mutex<Vec<(Credentials, Vec<usm::User>)>>);
 
 impl Keys {
-    /// The users under these credentials; a copy shares the keys.
+    /// Returns the users for these credentials. The copies share their keys.
     pub(crate) fn users(&self, users: &[User], credentials: &Credentials) -> Vec<usm::User> {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, users)) = kept.iter().find(|(known, _)| known == credentials) {

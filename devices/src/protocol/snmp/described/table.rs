@@ -1,31 +1,32 @@
-//! Every instance that a device has, in the order of a walk. Immutable and shared by all devices of a description; what
-//! changes stands in each device's own overlay.
+//! The table of all object instances of a device, in the order of a walk. It is immutable and shared by all
+//! devices of a description. Each device keeps its written values separately.
 
 use fencelab_wire::snmp::{Oid, Value};
 
-/// All instances, in lexicographic order.
+/// All object instances of an SNMP endpoint, in lexicographic order.
 #[derive(Debug, Default)]
 pub struct Table {
     rows: Vec<Row>,
-    /// The subtrees of described objects, in order: an instance that is not there may still be of an object that is.
+    /// The subtrees of the described objects, in order. A missing instance may still belong to an object that
+    /// exists.
     prefixes: Vec<Oid>,
 }
 
-/// One instance.
+/// One object instance in the table.
 #[derive(Clone, Debug)]
 pub struct Row {
     /// Its identifier.
     pub oid: Oid,
-    /// What stands there where nothing else decides.
+    /// Its value, unless `cell` gives another.
     pub value: Value,
-    /// What decides.
+    /// The source of its value.
     pub cell: Cell,
 }
 
-/// What decides the value of an instance.
+/// The source of an instance's value.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Cell {
-    /// It stays as it is.
+    /// It was recorded, and is constant.
     Recorded,
     /// It was recorded, and keeps what is written to it.
     Kept,
@@ -35,7 +36,7 @@ pub enum Cell {
     Described {
         /// Its index.
         object: usize,
-        /// The plugs that it is about, by index; none: it is about the whole device.
+        /// The indexes of its plugs. It is empty for an object about the whole device.
         plugs: Box<[usize]>,
         /// Its name with the instance, for the log.
         label: Box<str>,
@@ -43,7 +44,7 @@ pub enum Cell {
 }
 
 impl Table {
-    /// Of rows in any order; of several with the same identifier the first stays.
+    /// Builds a table from rows in any order. Of rows with the same identifier, the first is kept.
     pub fn new(mut rows: Vec<Row>, mut prefixes: Vec<Oid>) -> Self {
         rows.sort_by(|a, b| a.oid.cmp(&b.oid));
         rows.dedup_by(|later, earlier| later.oid == earlier.oid);
@@ -53,25 +54,25 @@ impl Table {
         Self { rows, prefixes }
     }
 
-    /// All of them.
+    /// Returns all rows.
     #[must_use]
     pub fn rows(&self) -> &[Row] {
         &self.rows
     }
 
-    /// The row at an index.
+    /// Returns the row at an index.
     #[must_use]
     pub fn row(&self, index: usize) -> Option<&Row> {
         self.rows.get(index)
     }
 
-    /// The index of this very instance.
+    /// Returns the index of exactly this instance.
     #[must_use]
     pub fn find(&self, oid: &Oid) -> Option<usize> {
         self.rows.binary_search_by(|row| row.oid.cmp(oid)).ok()
     }
 
-    /// The index of the first instance after `oid`; the number of rows if there is none.
+    /// Returns the index of the first instance after `oid`, or the number of rows if there is none.
     #[must_use]
     pub fn after(&self, oid: &Oid) -> usize {
         match self.rows.binary_search_by(|row| row.oid.cmp(oid)) {
@@ -80,12 +81,13 @@ impl Table {
         }
     }
 
-    /// Whether there is an object type of which `oid` would be an instance (RFC 3416 §4.2.1: noSuchInstance, not
-    /// noSuchObject): a described one, or one of which the table has another instance.
+    /// Returns whether `oid` would be an instance of an existing object type, which is one that is described
+    /// or has another instance in the table. It is then answered with noSuchInstance and not noSuchObject
+    /// (RFC 3416 §4.2.1).
     #[must_use]
     pub fn has_object_of(&self, oid: &Oid) -> bool {
         let arcs = oid.as_arcs();
-        // The prefix that `oid` stands under, if any, is among those before it.
+        // A prefix of `oid`, if there is one, sorts before it.
         let before = self.prefixes.partition_point(|prefix| prefix <= oid);
         let described = self.prefixes.get(..before).unwrap_or_default().iter().rev();
         if described
@@ -107,7 +109,7 @@ impl Table {
             match below {
                 [_] => return true,
                 [first, ..] => {
-                    // A deeper subtree: on behind it.
+                    // This is a deeper subtree, so continue after it.
                     let Some(next) = first.checked_add(1) else { return false };
                     let behind = Oid::from([parent, &[next]].concat());
                     place = self.rows.partition_point(|row| row.oid < behind);

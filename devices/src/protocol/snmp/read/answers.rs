@@ -1,4 +1,4 @@
-//! Recorded objects: walks as text, and what a transcript's device answered.
+//! Reads recorded objects from walks in text form and from transcripts.
 
 use std::collections::{HashMap, HashSet};
 
@@ -11,7 +11,7 @@ use crate::spec::lower::{file_here, transcript};
 use crate::spec::place::Place;
 use crate::spec::raw::Text;
 
-/// Larger walks than this are refused: the largest known of a whole chassis switch has a tenth of it.
+/// The maximum size of a walk. The largest known one, of a whole chassis switch, is a tenth of it.
 const WALK_LIMIT: u64 = 256 << 20;
 
 /// Adds the rows of one file; lines that cannot be read are only noted.
@@ -58,7 +58,8 @@ fn cell(is_writable: bool) -> Cell {
     if is_writable { Cell::Kept } else { Cell::Recorded }
 }
 
-/// What a device answered to questions. The answer to a Set only repeats what was asked.
+/// Adds the values that a device returned in a transcript. The answer to a Set is skipped, because it only
+/// repeats the request.
 fn heard(transcript: &Transcript, rows: &mut Vec<Row>) -> Result<(), String> {
     let mut asked: HashMap<(u32, i32), PduKind> = HashMap::new();
     let mut writable: HashSet<&str> = HashSet::new();

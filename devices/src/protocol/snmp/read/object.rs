@@ -1,4 +1,4 @@
-//! `[[face.snmp.object]]`, checked, and the instances that each stands for.
+//! Checks the `[[face.snmp.object]]` entries, and expands each into its instances.
 
 use crate::spec::lower::plug;
 use std::collections::HashMap;
@@ -17,15 +17,16 @@ use crate::spec::pattern::{Of, Pattern};
 use crate::spec::place::Place;
 use crate::spec::text::WordOrNumber;
 
+/// A `[[face.snmp.object]]` entry with its position in the file.
 type RawObject = Spanned<raw::Object>;
 
-/// An instance to be: where it stands and which plugs it is about.
+/// The identifier and the plugs of an instance that is being built.
 struct Instance {
     oid: Oid,
     plugs: Vec<usize>,
 }
 
-/// The objects and all their instances.
+/// Returns the objects and all their instances.
 pub(super) fn objects(
     raw: &[RawObject],
     plant: &PlantSpec,
@@ -73,7 +74,7 @@ fn object(raw: &raw::Object, place: &Place<'_>) -> Result<Object, Error> {
     let mut writable = raw.writable.as_ref().is_some_and(|writable| *writable.get_ref());
     let says = [raw.shows.is_some(), raw.each.is_some(), raw.names.is_some(), raw.value.is_some()];
     match says.into_iter().filter(|says| *says).count() {
-        // What was written last, as nothing else is said.
+        // No value is described, so the object returns what was written last.
         0 if !orders.is_empty() => writable = true,
         0 => {
             let mend = "write `value`, `names`, `shows`, `each` or `orders`".to_owned();
@@ -115,7 +116,7 @@ fn object(raw: &raw::Object, place: &Place<'_>) -> Result<Object, Error> {
     Ok(Object { watts, name, oid, prefix, kind, content, orders, accepts, writable, source })
 }
 
-/// `type`, or what the rest makes likely.
+/// Returns the object's `type`, or infers it from the other keys.
 fn kind_of(raw: &raw::Object, place: &Place<'_>) -> Result<(Kind, bool), Error> {
     if let Some(text) = &raw.kind {
         return kind(text, place);
@@ -126,7 +127,8 @@ fn kind_of(raw: &raw::Object, place: &Place<'_>) -> Result<(Kind, bool), Error> 
     Ok((if octets { Kind::Octets } else { Kind::Integer }, false))
 }
 
-/// `value = "last"`: what was written last. A text that is written to be kept is `writable`, so it may be called so.
+/// Returns whether a value is the keyword `"last"`. For a text object without `orders` it is an ordinary
+/// text.
 fn is_last(written: &WordOrNumber, orders: &[(Value, Command)], kind: Kind) -> bool {
     matches!(written, WordOrNumber::Word(word) if word == "last")
         && (kind != Kind::Octets || !orders.is_empty())
@@ -192,14 +194,15 @@ fn each(at: &Spanned<raw::Each>, raw: &raw::Object, kind: Kind, place: &Place<'_
     if each.on == each.off || whole(&each.on) || whole(&each.off) {
         return Err(place.error(at, "the elements of `each` cannot be distinguished", None));
     }
-    // Without a separator elements are told apart by their length.
+    // Without a separator, elements are found by their length.
     if separator.is_empty() && each.on.len() != each.off.len() {
         return Err(place.error(at, "without a separator both elements need the same length", None));
     }
     Ok(Each { on: each.on.clone(), off: each.off.clone(), separator })
 }
 
-/// What all instances stand under: the identifier up to its first placeholder; a scalar's without its 0.
+/// Returns the subtree of all instances: the identifier up to its first placeholder, or that of a scalar
+/// without its final 0.
 fn prefix(raw: &raw::Object, pattern: &Pattern, place: &Place<'_>) -> Result<Oid, Error> {
     let before = pattern.before();
     let text = if pattern.is_constant() {
@@ -213,7 +216,7 @@ fn prefix(raw: &raw::Object, pattern: &Pattern, place: &Place<'_>) -> Result<Oid
     text.parse().map_err(|error| place.error(&raw.oid, format!("{error}"), None))
 }
 
-/// The indexes of the plugs that the object is about, in the device's order.
+/// Returns the indexes of the object's plugs, in the device's order.
 fn chosen(raw: &raw::Object, plant: &PlantSpec, place: &Place<'_>) -> Result<Vec<usize>, Error> {
     let Some(names) = &raw.plugs else { return Ok((0..plant.plugs.len()).collect()) };
     names.iter().map(|name| plug(name, name.get_ref(), plant, place)).collect()
@@ -252,7 +255,7 @@ fn instances(
         let text = object.oid.expand(of).map_err(|what| place.error(&raw.oid, what, None))?;
         let oid = read(&text)?;
         match known.get(&oid).and_then(|other| instances.get_mut(*other)) {
-            // Several plugs in one string: those with the same identifier stand together.
+            // Plugs with the same identifier share one string.
             Some(other) if is_each => other.plugs.push(*index),
             Some(_) => {
                 let mend = "use placeholders that differ for each plug".to_owned();
@@ -267,7 +270,7 @@ fn instances(
     Ok(instances)
 }
 
-/// The plug at an index, as templates see it.
+/// Returns the plug at an index, as patterns see it.
 fn of<'a>(index: usize, chosen: &[usize], plant: &'a PlantSpec) -> Option<Of<'a>> {
     let (plug, _) = plant.plugs.get(index)?;
     Some(Of { plug, place: index + 1, count: chosen.len() })
@@ -282,7 +285,7 @@ fn row(raw: &raw::Object, object: &Object, index: usize, instance: Instance, val
     Row { oid, value, cell }
 }
 
-/// What stands there at first.
+/// Returns the initial value of an instance.
 fn initial(
     raw: &raw::Object,
     object: &Object,
@@ -315,7 +318,8 @@ fn initial(
             };
             let written = match (at.get_ref(), plug.and_then(|index| of(index, chosen, plant))) {
                 (WordOrNumber::Word(text), Some(of)) => expanded(Pattern::parse(text), of)?,
-                // A text about no plug stays as it is, brackets and all, unless it counts the plugs.
+                // A text that is about no plug stays as it is, including its brackets, unless it counts the
+                // plugs.
                 (WordOrNumber::Word(text), None) => match Pattern::parse(text) {
                     Ok(pattern) if pattern.counts() => {
                         expanded(Ok(pattern), Of { plug: "", place: 0, count: chosen.len() })?
@@ -330,7 +334,7 @@ fn initial(
             })
         }
         _ => {
-            // Before anything was written: as if the present power had been ordered.
+            // Before the first write, it shows the order that leads to the current power.
             let power = plug.and_then(|index| plant.plugs.get(index)).map_or(Power::On, |(_, power)| *power);
             let wanted = if power == Power::On { Command::On } else { Command::Off };
             let order = object.orders.iter().find(|(_, command)| *command == wanted);
@@ -353,7 +357,7 @@ fn empty(kind: Kind) -> Value {
     }
 }
 
-/// The object of this name.
+/// Finds an object by its name.
 pub(super) fn by_name(
     text: &crate::spec::raw::Text,
     objects: &[Object],

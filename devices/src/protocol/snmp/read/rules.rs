@@ -1,4 +1,4 @@
-//! States and rules in SNMP's words.
+//! Checks the SNMP-specific keys of states and rules.
 
 use fencelab_wire::snmp::Value;
 use toml::Spanned;
@@ -35,7 +35,7 @@ pub(super) fn appearance(
     Ok(Appearance { object, shown })
 }
 
-/// Rules about these objects.
+/// The parser of the SNMP-specific keys in rules.
 pub(super) struct Snmp<'a> {
     pub(super) objects: &'a [Object],
     pub(super) plant: &'a PlantSpec,

@@ -1,4 +1,4 @@
-//! Who may ask: versions, communities, users, the engine.
+//! Checks the versions, communities, users and engine id of `[face.snmp]`.
 
 use fencelab_wire::snmp::Version;
 use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, UnknownName};
@@ -12,7 +12,7 @@ use crate::spec::lower::{bytes, not_empty, word};
 use crate::spec::place::Place;
 use crate::spec::raw::Text;
 
-/// A name that the wire knows.
+/// Parses a name that the codec knows, such as that of an algorithm.
 fn named<T>(text: &Text, place: &Place<'_>) -> Result<T, Error>
 where
     T: std::str::FromStr<Err = UnknownName>,
@@ -46,7 +46,7 @@ pub(super) fn communities(
                 None,
             ));
         }
-        // What a stranger may do without the lab's password: by default only read.
+        // A community that does not need the lab's password may only read by default.
         let write = access(community.access.as_ref(), name == "lab", place)?;
         let access = view(write, community.view.as_deref(), &community.hides, place)?;
         communities.push(Community { name, access });
@@ -117,7 +117,7 @@ pub(super) fn engine_id(text: &Text, place: &Place<'_>) -> Result<Vec<u8>, Error
     Err(place.error(text, format!("an engine id has 5 to 32 bytes, this one {}", id.len()), None))
 }
 
-/// RFC 3412 §6.3: at least 484 bytes.
+/// Checks the maximum message size, which is at least 484 bytes (RFC 3412 §6.3).
 pub(super) fn max_size(raw: Option<&Spanned<u32>>, place: &Place<'_>) -> Result<usize, Error> {
     match raw {
         None => Ok(1472),

@@ -1,4 +1,5 @@
-//! What a strict replay of SNMP goes by: one list of requests with their answers, and what marks tell of the plugs.
+//! Prepares an SNMP transcript for strict replay: one list of requests with their answers, and what the marks
+//! say about the plugs.
 
 use std::time::Duration;
 
@@ -10,19 +11,19 @@ use serde_json::Value;
 use crate::plant::Power;
 use crate::replay::marks::Marks;
 
-/// A transcript, taken apart.
+/// An SNMP transcript, prepared for replay.
 #[derive(Debug, Default)]
 pub(super) struct Script {
     pub(super) exchanges: Vec<Exchange>,
-    /// Versions that were spoken.
+    /// The versions that were used.
     pub(super) versions: Vec<Version>,
-    /// Users that asked, with their protocols.
+    /// The users that sent requests, with their protocols.
     pub(super) users: Vec<(String, Option<AuthProtocol>, Option<PrivProtocol>)>,
-    /// What marks tell of the plugs.
+    /// What the marks say about the plugs.
     pub(super) marks: Marks,
 }
 
-/// A request and its recorded answer.
+/// A recorded SNMP request and its answer.
 #[derive(Debug)]
 pub(super) struct Exchange {
     /// The line of the request, from 1.
@@ -30,14 +31,14 @@ pub(super) struct Exchange {
     pub(super) request: Pdu,
     session: u32,
     at: Duration,
-    /// The answer and how long it took; `None`: there was none.
+    /// The answer and its delay, or `None` if there was none.
     pub(super) answer: Option<(Pdu, Duration)>,
     /// What the marks say that this order did.
     pub(super) moves: Option<(String, Power)>,
 }
 
 impl Exchange {
-    /// Whether this is what was asked; the number of a request is another each time.
+    /// Returns whether this is the recorded request. The request id is ignored, because it differs each time.
     pub(super) fn is(&self, request: &Pdu) -> bool {
         let Pdu { kind, request_id: _, error, index, bindings } = request;
         let own = &self.request;
@@ -46,8 +47,7 @@ impl Exchange {
 }
 
 impl Script {
-    /// Takes a transcript apart. What is not an SNMP request or its answer (reports, traps, opaque datagrams) has no part in
-    /// it.
+    /// Prepares a transcript. Reports, traps and opaque datagrams are ignored.
     pub(super) fn of(transcript: &Transcript) -> Self {
         let mut script = Self::default();
         for (index, event) in transcript.events.iter().enumerate() {
@@ -87,7 +87,7 @@ impl Script {
             get("privacy").and_then(|name| name.parse().ok()),
         );
         match self.users.iter_mut().find(|(name, ..)| *name == user.0) {
-            // The same user at a lower level tells less.
+            // The same user at a lower security level reveals fewer of its protocols.
             Some(known) => *known = (user.0, known.1.or(user.1), known.2.or(user.2)),
             None => self.users.push(user),
         }
@@ -97,7 +97,7 @@ impl Script {
         if !pdu.kind.is_request() || pdu.kind == PduKind::Inform || pdu.bindings.is_empty() {
             return;
         }
-        // The same number and bytes once more is the same request, sent again.
+        // A request with the same id and bytes is a retransmission.
         let is_again = |last: &Exchange| last.session == event.session && last.request == *pdu;
         if self.exchanges.last().is_some_and(is_again) {
             return;
