@@ -14,12 +14,12 @@ use crate::{PASSWORD, USER, peer};
 
 /// One of our agents, installed as a link to `fence-agents` in a temporary folder.
 #[derive(Debug)]
-pub struct Ours {
+pub struct InstalledAgent {
     path: PathBuf,
     _folder: TempDir,
 }
 
-impl Ours {
+impl InstalledAgent {
     /// Makes the link.
     ///
     /// # Errors

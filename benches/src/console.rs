@@ -16,7 +16,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The protocol over which a console is reached.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Carrier {
+pub enum ConsoleProtocol {
     /// Telnet, where the device prompts for the login.
     Telnet,
     /// SSH, where the login is part of the protocol.
@@ -27,12 +27,12 @@ pub enum Carrier {
 ///
 /// # Errors
 /// If the device refuses the login, hangs up, or is silent.
-pub fn visit(device: SocketAddr, carrier: Carrier) -> Result<()> {
+pub fn visit(device: SocketAddr, carrier: ConsoleProtocol) -> Result<()> {
     let mut world = LiveWorld::quiet();
     let target = Target::new(device.ip().to_string(), device.port());
     let way = match carrier {
-        Carrier::Telnet => Way::Telnet,
-        Carrier::Ssh => Way::Ssh(SshLogin {
+        ConsoleProtocol::Telnet => Way::Telnet,
+        ConsoleProtocol::Ssh => Way::Ssh(SshLogin {
             user: USER.to_owned(),
             password: Some(PASSWORD.into()),
             ..SshLogin::default()
@@ -40,22 +40,22 @@ pub fn visit(device: SocketAddr, carrier: Carrier) -> Result<()> {
     };
     let mut stream =
         world.stream(&target, &way, PATIENCE).with_context(|| format!("failed to log in at {device}"))?;
-    if carrier == Carrier::Telnet {
-        hear(stream.as_mut(), "login: ")?;
-        say(stream.as_mut(), USER)?;
-        hear(stream.as_mut(), "Password: ")?;
-        say(stream.as_mut(), PASSWORD)?;
+    if carrier == ConsoleProtocol::Telnet {
+        read_until(stream.as_mut(), "login: ")?;
+        send_line(stream.as_mut(), USER)?;
+        read_until(stream.as_mut(), "Password: ")?;
+        send_line(stream.as_mut(), PASSWORD)?;
     }
-    hear(stream.as_mut(), ">")?;
-    say(stream.as_mut(), "show clock")?;
-    hear(stream.as_mut(), ">")
+    read_until(stream.as_mut(), ">")?;
+    send_line(stream.as_mut(), "show clock")?;
+    read_until(stream.as_mut(), ">")
 }
 
-fn say(stream: &mut dyn Stream, line: &str) -> Result<()> {
+fn send_line(stream: &mut dyn Stream, line: &str) -> Result<()> {
     stream.send(format!("{line}\r\n").as_bytes()).context("failed to say a line")
 }
 
-fn hear(stream: &mut dyn Stream, end: &str) -> Result<()> {
+fn read_until(stream: &mut dyn Stream, end: &str) -> Result<()> {
     let until = stream.now() + PATIENCE;
     let mut text = Vec::new();
     loop {
@@ -76,7 +76,7 @@ fn hear(stream: &mut dyn Stream, end: &str) -> Result<()> {
 ///
 /// # Errors
 /// As [`visit`].
-pub fn visits(device: SocketAddr, carrier: Carrier, clients: usize, time: Duration) -> Result<f64> {
+pub fn visits(device: SocketAddr, carrier: ConsoleProtocol, clients: usize, time: Duration) -> Result<f64> {
     let start = Instant::now();
     let client = || -> Result<u64> {
         let mut count = 0;

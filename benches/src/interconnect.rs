@@ -10,16 +10,16 @@ mod sockperf;
 
 use anyhow::Result;
 
-pub use guests::Guests;
-pub use loopback::Loopback;
-pub use ours::Ours;
+pub use guests::GuestPair;
+pub use loopback::LoopbackPair;
+pub use ours::FabricBench;
 pub use perftest::Perftest;
 pub use qperf::Qperf;
 pub use sockperf::Sockperf;
 
 /// The parameters of one measurement: a transport, a way of waiting and a message size.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Subject {
+pub struct TrafficPattern {
     /// As `--transport` has it: `udp`, `tcp`, `rc` or `ud`.
     pub transport: &'static str,
     /// As `--waiting` has it: `events` or `polled`.
@@ -30,7 +30,7 @@ pub struct Subject {
 
 /// The latency and the message rate that a tool measured.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Figures {
+pub struct LinkFigures {
     /// The median of half the round trips, in microseconds.
     pub median: Option<f64>,
     /// The mean of half the round trips, in microseconds.
@@ -40,7 +40,7 @@ pub struct Figures {
 }
 
 /// A pair of machines, numbered 0 and 1, on which programs can run.
-pub trait Machines {
+pub trait MachinePair {
     /// Returns the address at which the other machine reaches this one.
     fn address(&self, machine: usize) -> String;
 
@@ -52,7 +52,7 @@ pub trait Machines {
 
     /// Returns the number of round trips that take about a second, like the runs of qperf and sockperf. The
     /// first few hundred are slower, which affects the means.
-    fn round_trips(&self, subject: Subject) -> u32;
+    fn round_trips(&self, subject: TrafficPattern) -> u32;
 
     /// Waits until no remains of the previous measurement can affect the next one.
     ///
@@ -73,14 +73,14 @@ pub trait Machines {
     ///
     /// # Errors
     /// If it cannot be started, or does not listen.
-    fn serve(&self, machine: usize, argv: &[&str], port: Option<u16>) -> Result<Box<dyn Serving + '_>>;
+    fn serve(&self, machine: usize, argv: &[&str], port: Option<u16>) -> Result<Box<dyn RunningServer + '_>>;
 }
 
 /// A running server, which is killed when this is dropped.
-pub trait Serving {}
+pub trait RunningServer {}
 
 /// A tool that measures an interconnect.
-pub trait Tool {
+pub trait MeasuringTool {
     /// Returns the name of the tool.
     fn name(&self) -> &'static str;
 
@@ -88,5 +88,5 @@ pub trait Tool {
     ///
     /// # Errors
     /// If the tool fails, or its output cannot be parsed.
-    fn measure(&self, machines: &dyn Machines, subject: Subject) -> Result<Figures>;
+    fn measure(&self, machines: &dyn MachinePair, subject: TrafficPattern) -> Result<LinkFigures>;
 }

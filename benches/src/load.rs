@@ -17,7 +17,7 @@ const ATTEMPTS: usize = 4;
 
 /// An IPMI client with its socket and a fast source of random bytes.
 #[derive(Debug)]
-pub struct Caller {
+pub struct IpmiLoadClient {
     socket: UdpSocket,
     config: Config,
     seed: u64,
@@ -25,7 +25,7 @@ pub struct Caller {
     pub repeated: u64,
 }
 
-impl Caller {
+impl IpmiLoadClient {
     /// Creates a client for the BMC at this address.
     ///
     /// # Errors
@@ -41,12 +41,12 @@ impl Caller {
     ///
     /// # Errors
     /// The BMC refuses or is silent.
-    pub fn open(&mut self) -> Result<Open<'_>> {
+    pub fn open(&mut self) -> Result<OpenIpmiSession<'_>> {
         let mut client = Client::new(self.config.clone());
         self.seed = self.seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1) | 1;
-        let mut random = Random(self.seed);
+        let mut random = FastRandom(self.seed);
         let first = client.start(&mut |bytes| random.fill(bytes));
-        let mut open = Open { caller: self, client, random };
+        let mut open = OpenIpmiSession { caller: self, client, random };
         open.ask(first)?;
         Ok(open)
     }
@@ -72,9 +72,9 @@ impl Caller {
 
 /// A xorshift64 generator. The peers only need bytes that differ.
 #[derive(Debug)]
-struct Random(u64);
+struct FastRandom(u64);
 
-impl Random {
+impl FastRandom {
     fn fill(&mut self, bytes: &mut [u8]) {
         for chunk in bytes.chunks_mut(8) {
             self.0 ^= self.0 << 13;
@@ -87,13 +87,13 @@ impl Random {
 
 /// An open IPMI session.
 #[derive(Debug)]
-pub struct Open<'a> {
-    caller: &'a mut Caller,
+pub struct OpenIpmiSession<'a> {
+    caller: &'a mut IpmiLoadClient,
     client: Client,
-    random: Random,
+    random: FastRandom,
 }
 
-impl Open<'_> {
+impl OpenIpmiSession<'_> {
     /// Sends one command, and returns its answer.
     ///
     /// # Errors
@@ -113,7 +113,7 @@ impl Open<'_> {
     /// Returns whether the BMC reports that the power is on.
     ///
     /// # Errors
-    /// As [`Open::request`].
+    /// As [`OpenIpmiSession::request`].
     pub fn status(&mut self) -> Result<bool> {
         let answer = self.request(&GetStatus::default())?;
         Ok(Status::parse(&answer.data)?.is_on())
@@ -164,7 +164,7 @@ impl Open<'_> {
 
 /// The combined result of several clients.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Rate {
+pub struct SessionRate {
     /// The total number of sessions.
     pub sessions: u64,
     /// The duration of the measurement.
@@ -175,7 +175,7 @@ pub struct Rate {
     pub repeated: u64,
 }
 
-impl Rate {
+impl SessionRate {
     /// Returns the sessions per second.
     pub fn per_second(&self) -> f64 {
         self.sessions as f64 / self.time.as_secs_f64()
@@ -193,9 +193,9 @@ pub fn run(
     (interface, change): (Interface, bool),
     clients: u64,
     time: Duration,
-) -> Result<Rate> {
+) -> Result<SessionRate> {
     let callers: Vec<_> = (0..clients)
-        .map(|client| Caller::new(bmc, user, password, interface, 0x9e37_79b9 * (client + 1)))
+        .map(|client| IpmiLoadClient::new(bmc, user, password, interface, 0x9e37_79b9 * (client + 1)))
         .collect::<Result<_>>()?;
     let start = Instant::now();
     let rates = thread::scope(|scope| {
@@ -203,7 +203,7 @@ pub fn run(
             .into_iter()
             .map(|mut caller| {
                 scope.spawn(move || {
-                    let mut rate = Rate::default();
+                    let mut rate = SessionRate::default();
                     let mut on = false;
                     while start.elapsed() < time {
                         let control = if on { Control::PowerUp } else { Control::PowerDown };
@@ -222,7 +222,7 @@ pub fn run(
             .map(|thread| thread.join().map_err(|_| anyhow::anyhow!("a client panicked"))?)
             .collect::<Result<Vec<_>>>()
     })?;
-    let mut total = Rate { time: start.elapsed(), ..Rate::default() };
+    let mut total = SessionRate { time: start.elapsed(), ..SessionRate::default() };
     for rate in rates {
         total.sessions += rate.sessions;
         total.unchanged += rate.unchanged;

@@ -88,7 +88,7 @@ pub fn program(name: &str) -> Result<PathBuf> {
 ///
 /// # Errors
 /// It does not.
-pub fn answers(bmc: SocketAddr) -> Result<()> {
+pub fn wait_for_answer(bmc: SocketAddr) -> Result<()> {
     let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).context("failed to open a socket")?;
     socket.connect(bmc).context("failed to aim at the BMC")?;
     socket.set_read_timeout(Some(Duration::from_secs(1))).context("failed to set a timeout")?;

@@ -31,13 +31,13 @@ fn ask(kind: PduKind, community: &str, object: &Oid, id: i32) -> Vec<u8> {
 
 /// An SNMP client with its socket and its last request id.
 #[derive(Debug)]
-pub struct Caller {
+pub struct SnmpLoadClient {
     socket: UdpSocket,
     community: String,
     id: i32,
 }
 
-impl Caller {
+impl SnmpLoadClient {
     /// Creates a client for the agent at this address.
     ///
     /// # Errors
@@ -110,16 +110,16 @@ impl Caller {
 /// # Errors
 /// It is silent.
 pub fn table(agent: SocketAddr, community: &str) -> Result<String> {
-    Ok(walk::to_snmprec(&Caller::new(agent, community)?.walk()?))
+    Ok(walk::to_snmprec(&SnmpLoadClient::new(agent, community)?.walk()?))
 }
 
 /// Returns the answered GETs per second of one client, for an agent that may be too busy to answer all.
 ///
 /// # Errors
 /// If no socket can be opened.
-pub fn answered(agent: SocketAddr, community: &str, object: &Oid, time: Duration) -> Result<f64> {
+pub fn answered_rate(agent: SocketAddr, community: &str, object: &Oid, time: Duration) -> Result<f64> {
     let begun = Instant::now();
-    let mut caller = Caller::new(agent, community)?;
+    let mut caller = SnmpLoadClient::new(agent, community)?;
     let mut done = 0_u64;
     while begun.elapsed() < time {
         done += u64::from(caller.get(object).is_ok());
@@ -136,7 +136,7 @@ pub fn gets(agent: SocketAddr, community: &str, object: &Oid, clients: usize, ti
     let until = begun + time;
     let done = thread::scope(|scope| {
         let one = || -> Result<u64> {
-            let mut caller = Caller::new(agent, community)?;
+            let mut caller = SnmpLoadClient::new(agent, community)?;
             let mut done = 0;
             while Instant::now() < until {
                 caller.get(object)?;

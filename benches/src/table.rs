@@ -8,14 +8,14 @@ use anyhow::{Context, Result, ensure};
 
 /// A table of results.
 #[derive(Clone, Debug)]
-pub struct Table {
+pub struct ResultTable {
     name: &'static str,
     head: Vec<String>,
     rows: Vec<Vec<String>>,
     failed: Vec<String>,
 }
 
-impl Table {
+impl ResultTable {
     /// Creates an empty table. `name` marks its place in the README.
     pub fn new<const N: usize>(name: &'static str, head: [&str; N]) -> Self {
         Self { name, head: head.map(str::to_owned).to_vec(), rows: Vec::new(), failed: Vec::new() }
@@ -26,7 +26,7 @@ impl Table {
         self.rows.push(cells.to_vec());
     }
 
-    /// Returns the cell for a target, which shows whether it is met. [`Table::finish`] fails if it is not.
+    /// Returns the cell for a target, which shows whether it is met. [`ResultTable::finish`] fails if it is not.
     pub fn target(&mut self, what: &str, met: bool) -> String {
         if !met {
             self.failed.push(what.to_owned());

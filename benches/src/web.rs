@@ -20,13 +20,13 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 /// An HTTPS client that reuses its connection until the server closes it.
 #[derive(Debug)]
-pub struct Caller {
+pub struct HttpsLoadClient {
     server: SocketAddr,
     config: Arc<ClientConfig>,
     stream: Option<StreamOwned<ClientConnection, TcpStream>>,
 }
 
-impl Caller {
+impl HttpsLoadClient {
     /// Creates a client for the server at this address. It accepts any certificate.
     ///
     /// # Errors
@@ -78,7 +78,8 @@ impl Caller {
 /// # Errors
 /// If any GET fails.
 pub fn gets(server: SocketAddr, target: &str, clients: usize, time: Duration) -> Result<f64> {
-    let callers: Vec<Caller> = (0..clients).map(|_| Caller::new(server)).collect::<Result<_>>()?;
+    let callers: Vec<HttpsLoadClient> =
+        (0..clients).map(|_| HttpsLoadClient::new(server)).collect::<Result<_>>()?;
     let start = Instant::now();
     let counts = thread::scope(|scope| {
         let threads: Vec<_> = callers

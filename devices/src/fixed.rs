@@ -45,7 +45,7 @@ pub(crate) trait Conversation: Clone + Send + 'static {
     /// Returns the parser for a connection that has just begun.
     fn decoder(&self) -> Self::Decoder;
 
-    fn answer(&mut self, request: <Self::Decoder as Decoder>::Request, turn: &mut Turn<'_, '_>);
+    fn answer(&mut self, request: <Self::Decoder>::Request, turn: &mut Turn<'_, '_>);
 }
 
 /// The state that all connections of an endpoint share.

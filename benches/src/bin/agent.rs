@@ -4,13 +4,13 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use clap::Parser;
-use fencelab_benches::agent::{Ours, console_options, options, snmp_options, status, web_options};
-use fencelab_benches::table::Table;
+use fencelab_benches::agent::{InstalledAgent, console_options, options, snmp_options, status, web_options};
+use fencelab_benches::table::ResultTable;
 use fencelab_benches::{median, peer};
 
 /// The time of a fence agent's status from start to exit, options on stdin as Pacemaker gives them.
 #[derive(Parser)]
-struct Options {
+struct AgentArgs {
     /// How often each is run, in turn; the middle counts.
     #[arg(long, default_value_t = 21)]
     rounds: usize,
@@ -48,8 +48,8 @@ const CONSOLES: &[(&str, &str, usize, &[&str], &str)] = &[
 ];
 
 fn main() -> Result<()> {
-    let arguments = Options::parse();
-    let mut table = Table::new("agent", ["agent", "link", "ClusterLabs'", "ours", "ratio", "target"]);
+    let arguments = AgentArgs::parse();
+    let mut table = ResultTable::new("agent", ["agent", "link", "ClusterLabs'", "ours", "ratio", "target"]);
     let bmc = peer::emulate(1)?;
     for suite in [3, 17] {
         let input = options(bmc.address(), suite);
@@ -79,12 +79,12 @@ fn main() -> Result<()> {
 }
 
 fn row(
-    arguments: &Options,
-    table: &mut Table,
+    arguments: &AgentArgs,
+    table: &mut ResultTable,
     (agent, link, input): (&str, &str, &str),
     least: f64,
 ) -> Result<()> {
-    let ours = Ours::install(agent)?;
+    let ours = InstalledAgent::install(agent)?;
     let other = arguments.others.join(agent);
     let mut theirs = Vec::new();
     let mut own = Vec::new();

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
-use fencelab_benches::table::Table;
+use fencelab_benches::table::ResultTable;
 use fencelab_devices::corpus;
 use fencelab_suites::{AgentChoice, Plan, Suite, run_plan};
 
@@ -15,7 +15,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Our agents against the devices of the corpus, under drawn faults, on all cores.
 #[derive(Parser)]
-struct Options {
+struct CasesArgs {
     /// Seconds to draw cases for.
     #[arg(long, default_value_t = 10.0)]
     seconds: f64,
@@ -28,7 +28,7 @@ struct Options {
 }
 
 fn main() -> Result<()> {
-    let options = Options::parse();
+    let options = CasesArgs::parse();
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
     let devices =
         corpus::load_all(&root)?.into_iter().map(|(_, spec)| spec).collect::<Result<Vec<_>, _>>()?;
@@ -50,7 +50,7 @@ fn main() -> Result<()> {
         eprintln!("{} on {}: {}: {}", finding.agent, finding.device, finding.check, finding.replay);
     }
     let rate = cases as f64 / wall.as_secs_f64();
-    let mut table = Table::new("cases", ["what", "result", "target"]);
+    let mut table = ResultTable::new("cases", ["what", "result", "target"]);
     let target = table.target("≥ 2000", rate >= 2000.0);
     table.row(["cases a second".into(), format!("{rate:.0}"), target]);
     table.row([

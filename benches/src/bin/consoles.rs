@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
-use fencelab_benches::console::{Carrier, visit, visits};
-use fencelab_benches::table::Table;
+use fencelab_benches::console::{ConsoleProtocol, visit, visits};
+use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, USER, median, peer};
 use fencelab_peers::FakeNos;
 
 /// Logins with one command.
 #[derive(Parser)]
-struct Options {
+struct ConsolesArgs {
     /// Seconds of each measurement.
     #[arg(long, default_value_t = 3.0)]
     seconds: f64,
@@ -38,28 +38,29 @@ struct Options {
 const CLIENTS: [usize; 2] = [1, 16];
 
 /// One server in the comparison, with its sessions per second for each number of clients.
-struct Arm {
+struct MeasuredServer {
     name: &'static str,
     device: SocketAddr,
-    carrier: Carrier,
+    carrier: ConsoleProtocol,
     rates: [Vec<f64>; 2],
 }
 
 fn main() -> Result<()> {
-    let options = Options::parse();
+    let options = ConsolesArgs::parse();
     logins(&options)?;
     start(&options)
 }
 
-fn logins(options: &Options) -> Result<()> {
+fn logins(options: &ConsolesArgs) -> Result<()> {
     let ours = peer::emulate_consoles(1)?;
     let theirs = FakeNos::start(&options.python, 1, USER, PASSWORD);
     let first = |name| peer::faces(&ours, name).first().copied().with_context(|| format!("no face {name}"));
-    let arm = |name, device, carrier| Arm { name, device, carrier, rates: [Vec::new(), Vec::new()] };
+    let arm =
+        |name, device, carrier| MeasuredServer { name, device, carrier, rates: [Vec::new(), Vec::new()] };
     let mut arms = [
-        arm("FakeNOS, SSH", theirs.first, Carrier::Ssh),
-        arm("fencelab, SSH", first("ssh")?, Carrier::Ssh),
-        arm("fencelab, telnet", first("telnet")?, Carrier::Telnet),
+        arm("FakeNOS, SSH", theirs.first, ConsoleProtocol::Ssh),
+        arm("fencelab, SSH", first("ssh")?, ConsoleProtocol::Ssh),
+        arm("fencelab, telnet", first("telnet")?, ConsoleProtocol::Telnet),
     ];
     let time = Duration::from_secs_f64(options.seconds);
     for round in 1..=options.rounds {
@@ -71,11 +72,12 @@ fn logins(options: &Options) -> Result<()> {
             }
         }
     }
-    let mut table = Table::new("console-logins", ["device", "clients", "visits/s", "to FakeNOS", "target"]);
+    let mut table =
+        ResultTable::new("console-logins", ["device", "clients", "visits/s", "to FakeNOS", "target"]);
     let [theirs, ..] = &arms;
     for arm in &arms {
         for (place, clients) in CLIENTS.into_iter().enumerate() {
-            let of = |arm: &Arm| arm.rates.get(place).cloned().unwrap_or_default();
+            let of = |arm: &MeasuredServer| arm.rates.get(place).cloned().unwrap_or_default();
             let ratio = median(of(arm).iter().zip(of(theirs)).map(|(one, other)| one / other).collect());
             let target = match arm.name {
                 "fencelab, SSH" => table.target("≥ 10 × FakeNOS", ratio >= 10.0),
@@ -88,19 +90,19 @@ fn logins(options: &Options) -> Result<()> {
     table.finish(options.write)
 }
 
-fn start(options: &Options) -> Result<()> {
+fn start(options: &ConsolesArgs) -> Result<()> {
     let begun = Instant::now();
     let ours = peer::emulate_consoles(options.devices)?;
     let devices = peer::faces(&ours, "ssh");
     ensure!(devices.len() == options.devices, "only {} of {} are ready", devices.len(), options.devices);
     let started = begun.elapsed();
     let memory = peer::resident(ours.id())?;
-    visit(*devices.last().context("no device")?, Carrier::Ssh)?;
+    visit(*devices.last().context("no device")?, ConsoleProtocol::Ssh)?;
     let theirs = FakeNos::start(&options.python, options.fakenos_devices, USER, PASSWORD);
     let their_memory = peer::resident(theirs.process())?;
-    visit(theirs.first, Carrier::Ssh)?;
+    visit(theirs.first, ConsoleProtocol::Ssh)?;
 
-    let mut table = Table::new("console-start", ["what", "devices", "ready in", "memory", "target"]);
+    let mut table = ResultTable::new("console-start", ["what", "devices", "ready in", "memory", "target"]);
     let megabytes = |bytes: u64| format!("{:.0} MB", bytes as f64 / 1e6);
     let seconds = |time: Duration| format!("{:.2} s", time.as_secs_f64());
     table.row([

@@ -9,15 +9,15 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::Parser;
-use fencelab_benches::snmp::{self, Caller};
-use fencelab_benches::table::Table;
+use fencelab_benches::snmp::{self, SnmpLoadClient};
+use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, median, peer};
 use fencelab_peers::{Snmpd, SnmpdSetup, Snmpsim};
 use fencelab_wire::snmp::Oid;
 
 /// SNMPv2c GETs of one object a second.
 #[derive(Parser)]
-struct Options {
+struct GetsArgs {
     /// Seconds of each measurement.
     #[arg(long, default_value_t = 0.5)]
     seconds: f64,
@@ -33,7 +33,7 @@ struct Options {
 }
 
 /// One SNMP agent in the comparison, with its results.
-struct Arm {
+struct MeasuredServer {
     name: &'static str,
     address: SocketAddr,
     /// The GETs per second of each round, for each number of clients.
@@ -45,7 +45,7 @@ const CLIENTS: [usize; 2] = [1, 16];
 const OBJECT: &str = "1.3.6.1.2.1.1.5.0";
 
 fn main() -> Result<()> {
-    let options = Options::parse();
+    let options = GetsArgs::parse();
     let time = Duration::from_secs_f64(options.seconds);
     let object: Oid = OBJECT.parse()?;
     let ours = peer::emulate_folders(&["pdu", "slow-pdu"], 1)?;
@@ -61,9 +61,9 @@ fn main() -> Result<()> {
     neighbours(&options, time, &object, (quick, slow), snmpsim.address)
 }
 
-fn rates(options: &Options, time: Duration, object: &Oid, addresses: [SocketAddr; 3]) -> Result<()> {
+fn rates(options: &GetsArgs, time: Duration, object: &Oid, addresses: [SocketAddr; 3]) -> Result<()> {
     let [snmpsim, snmpd, ours] = addresses;
-    let arm = |name, address| Arm { name, address, rates: [Vec::new(), Vec::new()] };
+    let arm = |name, address| MeasuredServer { name, address, rates: [Vec::new(), Vec::new()] };
     let mut arms = [arm("snmpsim", snmpsim), arm("net-snmp's snmpd", snmpd), arm("fencelab", ours)];
     for round in 1..=options.rounds {
         for arm in &mut arms {
@@ -74,7 +74,8 @@ fn rates(options: &Options, time: Duration, object: &Oid, addresses: [SocketAddr
             }
         }
     }
-    let mut table = Table::new("gets", ["agent", "clients", "GETs/s", "to snmpsim", "to snmpd", "target"]);
+    let mut table =
+        ResultTable::new("gets", ["agent", "clients", "GETs/s", "to snmpsim", "to snmpd", "target"]);
     let [snmpsim, snmpd, _] = &arms;
     for arm in &arms {
         for (place, clients) in CLIENTS.into_iter().enumerate() {
@@ -88,7 +89,7 @@ fn rates(options: &Options, time: Duration, object: &Oid, addresses: [SocketAddr
             table.row([
                 arm.name.into(),
                 clients.to_string(),
-                format!("{:.0}", median(of(arm, place).to_vec())),
+                format!("{:.0}", median(round_rates(arm, place).to_vec())),
                 format!("{to_snmpsim:.1} ×"),
                 format!("{to_snmpd:.2} ×"),
                 target,
@@ -98,30 +99,34 @@ fn rates(options: &Options, time: Duration, object: &Oid, addresses: [SocketAddr
     table.finish(options.write)
 }
 
-fn of(arm: &Arm, place: usize) -> &[f64] {
+fn round_rates(arm: &MeasuredServer, place: usize) -> &[f64] {
     arm.rates.get(place).map_or(&[], Vec::as_slice)
 }
 
 /// Returns the median of the ratios of each round. A temporary slowdown of the machine affects both sides of
 /// a ratio.
-fn ratio(arm: &Arm, to: &Arm, place: usize) -> f64 {
-    median(of(arm, place).iter().zip(of(to, place)).map(|(one, other)| one / other).collect())
+fn ratio(arm: &MeasuredServer, to: &MeasuredServer, place: usize) -> f64 {
+    median(
+        round_rates(arm, place).iter().zip(round_rates(to, place)).map(|(one, other)| one / other).collect(),
+    )
 }
 
 /// Measures the rate of a fast device in the same process as a slow one, with and without eight clients that
 /// wait for the slow one.
 fn neighbours(
-    options: &Options,
+    options: &GetsArgs,
     time: Duration,
     object: &Oid,
     (quick, slow): (SocketAddr, SocketAddr),
     snmpsim: SocketAddr,
 ) -> Result<()> {
     let arms = [("snmpsim", snmpsim, (snmpsim, "slow")), ("fencelab", quick, (slow, PASSWORD))];
-    let mut table =
-        Table::new("slow-neighbour", ["agent", "GETs/s alone", "beside a slow device", "kept", "target"]);
+    let mut table = ResultTable::new(
+        "slow-neighbour",
+        ["agent", "GETs/s alone", "beside a slow device", "kept", "target"],
+    );
     for (name, address, (slow, community)) in arms {
-        let quick = || snmp::answered(address, PASSWORD, object, time);
+        let quick = || snmp::answered_rate(address, PASSWORD, object, time);
         // All rounds of one kind come first, because requests that wait in a slow agent would disturb the
         // next round.
         let rounds = 0..options.rounds;
@@ -153,7 +158,7 @@ fn while_others_wait<T>(
     thread::scope(|scope| {
         for _ in 0..8 {
             scope.spawn(|| -> Result<()> {
-                let mut caller = Caller::new(slow, community)?;
+                let mut caller = SnmpLoadClient::new(slow, community)?;
                 while !over.load(Ordering::Relaxed) {
                     // A device that blocks all others may cause timeouts, which is what this measures.
                     let _ = caller.get(object);

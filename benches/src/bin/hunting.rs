@@ -8,14 +8,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
-use fencelab_benches::table::Table;
+use fencelab_benches::table::ResultTable;
 use fencelab_devices::DeviceSpec;
 use fencelab_suites::exec::discovery;
 use fencelab_suites::{Action, AgentChoice, Plan, Property, Suite, run_plan};
 
 /// ClusterLabs' agents on emulated devices.
 #[derive(Parser)]
-struct Options {
+struct HuntingArgs {
     /// Seconds for each of the four hunts of an agent.
     #[arg(long, default_value_t = 60.0)]
     seconds: f64,
@@ -25,7 +25,7 @@ struct Options {
 }
 
 /// An agent, and the kind of cases that it runs.
-struct Kind {
+struct HuntWorkload {
     what: &'static str,
     agent: &'static str,
     device: &'static str,
@@ -34,8 +34,8 @@ struct Kind {
     target: f64,
 }
 
-const KINDS: [Kind; 3] = [
-    Kind {
+const KINDS: [HuntWorkload; 3] = [
+    HuntWorkload {
         what: "status, a device that is silent at times",
         agent: "fence_apc_snmp",
         device: "apc/rpdu",
@@ -43,7 +43,7 @@ const KINDS: [Kind; 3] = [
         options: &[],
         target: 4.0,
     },
-    Kind {
+    HuntWorkload {
         what: "status, a device that is silent at times",
         agent: "fence_ipmilan",
         device: "generic/ipmi-2.0",
@@ -51,7 +51,7 @@ const KINDS: [Kind; 3] = [
         options: &[],
         target: 4.0,
     },
-    Kind {
+    HuntWorkload {
         what: "sleep: off, --delay=10",
         agent: "fence_apc_snmp",
         device: "apc/rpdu",
@@ -62,7 +62,7 @@ const KINDS: [Kind; 3] = [
 ];
 
 /// The speed and the resource use of one hunt.
-struct Took {
+struct HuntFigures {
     per_minute: f64,
     /// The load of the machine's processors, from 0 to 1.
     busy: f64,
@@ -71,7 +71,7 @@ struct Took {
 }
 
 fn main() -> Result<()> {
-    let options = Options::parse();
+    let options = HuntingArgs::parse();
     let budget = Duration::from_secs_f64(options.seconds);
     let columns = [
         "agent",
@@ -83,7 +83,7 @@ fn main() -> Result<()> {
         "memory",
         "target",
     ];
-    let mut table = Table::new("hunting", columns);
+    let mut table = ResultTable::new("hunting", columns);
     for kind in &KINDS {
         ensure!(
             discovery::find(kind.agent).is_some(),
@@ -112,7 +112,7 @@ fn main() -> Result<()> {
 
 /// Runs one hunt for the property `bounded`, whose check is cheap, so that the cases themselves are measured.
 /// With `jobs`, it runs that many cases at once, each from a cold start.
-fn hunt(kind: &Kind, budget: Duration, jobs: Option<usize>) -> Result<Took> {
+fn hunt(kind: &HuntWorkload, budget: Duration, jobs: Option<usize>) -> Result<HuntFigures> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus").join(kind.device);
     let mut plan = Plan::new(vec![DeviceSpec::load(&folder)?]);
     plan.agents = vec![AgentChoice::Named(kind.agent.to_owned())];
@@ -147,7 +147,7 @@ fn hunt(kind: &Kind, budget: Duration, jobs: Option<usize>) -> Result<Took> {
     sampler.join().ok();
     ensure!(report.troubles.is_empty(), "{:?}", report.troubles);
     let all = (now.1 - idle.1).max(1) as f64;
-    Ok(Took {
+    Ok(HuntFigures {
         per_minute: report.cases() as f64 * 60.0 / took.as_secs_f64(),
         busy: 1.0 - (now.0 - idle.0) as f64 / all,
         megabytes: most.load(Ordering::Relaxed) / 1024,

@@ -4,15 +4,16 @@
 use anyhow::Result;
 use clap::Parser;
 use fencelab_benches::interconnect::{
-    Figures, Guests, Loopback, Machines, Ours, Perftest, Qperf, Sockperf, Subject, Tool,
+    FabricBench, GuestPair, LinkFigures, LoopbackPair, MachinePair, MeasuringTool, Perftest, Qperf, Sockperf,
+    TrafficPattern,
 };
-use fencelab_benches::table::Table;
+use fencelab_benches::table::ResultTable;
 use fencelab_benches::{median, peer};
 use fencelab_guest::Kernel;
 
 /// Latency and message rate beside perftest, qperf and sockperf.
 #[derive(Parser)]
-struct Options {
+struct InterconnectArgs {
     /// How often each is measured, in turn with the others; the median of the ratios counts. On a shared machine, single
     /// measurements differ by more than the target allows.
     #[arg(long, default_value_t = 11)]
@@ -41,26 +42,26 @@ struct Options {
 const WITHIN: f64 = 1.1;
 
 /// One combination of transport, waiting and size, with the tools that can measure it.
-struct Row<'a> {
-    subject: Subject,
-    peers: Vec<&'a dyn Tool>,
+struct ComparisonRow<'a> {
+    subject: TrafficPattern,
+    peers: Vec<&'a dyn MeasuringTool>,
     /// The figures of each round, beginning with ours.
-    measured: Vec<Vec<Figures>>,
+    measured: Vec<Vec<LinkFigures>>,
 }
 
 fn main() -> Result<()> {
-    let options = Options::parse();
+    let options = InterconnectArgs::parse();
     let wanted = |place: &str| options.only.as_deref().is_none_or(|only| only == place);
     let mut result = Ok(());
     if wanted("loopback") {
         let program = peer::program("fencelab")?.display().to_string();
-        let ours = Ours::with_nodes(&program, &Loopback)?;
-        result = measure(&options, "loopback", &Loopback, &ours, on_loopback());
+        let ours = FabricBench::with_nodes(&program, &LoopbackPair)?;
+        result = measure(&options, "loopback", &LoopbackPair, &ours, on_loopback());
     }
     if wanted("guests") {
         let kernel = if options.kernel == "uml" { Kernel::UserMode } else { Kernel::Debian };
-        let guests = Guests::boot(&peer::program("fencelab")?, kernel)?;
-        let ours = Ours::with_nodes("fencelab", &guests)?;
+        let guests = GuestPair::boot(&peer::program("fencelab")?, kernel)?;
+        let ours = FabricBench::with_nodes("fencelab", &guests)?;
         result = result.and(measure(&options, "guests", &guests, &ours, in_guests()));
     }
     result
@@ -70,25 +71,25 @@ fn rows<'a>(
     transport: &'static str,
     waitings: &[&'static str],
     sizes: &[usize],
-    peers: &[&'a dyn Tool],
-) -> Vec<Row<'a>> {
-    let row = |waiting, bytes| Row {
-        subject: Subject { transport, waiting, bytes },
+    peers: &[&'a dyn MeasuringTool],
+) -> Vec<ComparisonRow<'a>> {
+    let row = |waiting, bytes| ComparisonRow {
+        subject: TrafficPattern { transport, waiting, bytes },
         peers: peers.to_vec(),
         measured: Vec::new(),
     };
     waitings.iter().flat_map(|waiting| sizes.iter().map(move |bytes| row(*waiting, *bytes))).collect()
 }
 
-fn on_loopback() -> Vec<Row<'static>> {
-    let both: [&dyn Tool; 2] = [&Sockperf, &Qperf];
+fn on_loopback() -> Vec<ComparisonRow<'static>> {
+    let both: [&dyn MeasuringTool; 2] = [&Sockperf, &Qperf];
     // The longest datagram has 65,507 bytes, and sockperf's longest message 65,506.
     let mut all = rows("udp", &["events"], &[64, 1024, 32_768], &both);
     all.extend(rows("tcp", &["events"], &[64, 1024, 32_768], &both));
     all
 }
 
-fn in_guests() -> Vec<Row<'static>> {
+fn in_guests() -> Vec<ComparisonRow<'static>> {
     let mut all = rows("rc", &["events", "polled"], &[64, 1024, 65_536], &[&Perftest, &Qperf]);
     // A datagram of verbs has at most 4096 bytes. qperf's datagrams do not work over RoCE.
     all.extend(rows("ud", &["events", "polled"], &[64, 1024], &[&Perftest]));
@@ -98,18 +99,19 @@ fn in_guests() -> Vec<Row<'static>> {
 }
 
 fn measure(
-    options: &Options,
+    options: &InterconnectArgs,
     place: &'static str,
-    machines: &dyn Machines,
-    ours: &dyn Tool,
-    mut rows: Vec<Row<'_>>,
+    machines: &dyn MachinePair,
+    ours: &dyn MeasuringTool,
+    mut rows: Vec<ComparisonRow<'_>>,
 ) -> Result<()> {
     rows.retain(|row| options.transport.as_ref().is_none_or(|wanted| *wanted == row.subject.transport));
     rows.retain(|row| options.waiting.as_ref().is_none_or(|wanted| *wanted == row.subject.waiting));
     rows.retain(|row| options.sizes.is_empty() || options.sizes.contains(&row.subject.bytes));
     for round in 0..options.rounds {
         for row in &mut rows {
-            let mut tools: Vec<&dyn Tool> = std::iter::once(ours).chain(row.peers.iter().copied()).collect();
+            let mut tools: Vec<&dyn MeasuringTool> =
+                std::iter::once(ours).chain(row.peers.iter().copied()).collect();
             // The order alternates, so that no tool always runs after the same other one.
             let backwards = round % 2 == 1;
             if backwards {
@@ -119,7 +121,7 @@ fn measure(
             for tool in tools {
                 machines.settle()?;
                 let found = tool.measure(machines, row.subject)?;
-                let Subject { transport, waiting, bytes } = row.subject;
+                let TrafficPattern { transport, waiting, bytes } = row.subject;
                 eprintln!(
                     "{place}, round {}: {transport} {waiting} {bytes}: {} {found:?}",
                     round + 1,
@@ -134,7 +136,7 @@ fn measure(
         }
     }
     let name = if place == "guests" { "interconnect-guests" } else { "interconnect-loopback" };
-    let mut table = Table::new(
+    let mut table = ResultTable::new(
         name,
         [
             "transport",
@@ -160,12 +162,12 @@ fn measure(
 
 /// Adds the row that compares ours with one tool. It has the median of each figure, and the median of the
 /// ratios of each round.
-fn show(table: &mut Table, row: &Row<'_>, place: usize, tool: &str) {
-    let pairs = |of: &dyn Fn(&Figures) -> Option<f64>| -> Vec<(f64, f64)> {
+fn show(table: &mut ResultTable, row: &ComparisonRow<'_>, place: usize, tool: &str) {
+    let pairs = |of: &dyn Fn(&LinkFigures) -> Option<f64>| -> Vec<(f64, f64)> {
         // On a busy machine, perftest prints `inf` and qperf prints 0, which are not valid figures.
         let is_figure = |value: &f64| value.is_finite() && *value > 0.0;
-        let figure = |figures: Option<&Figures>| figures.and_then(of).filter(is_figure);
-        let pair = |round: &Vec<Figures>| Some((figure(round.first())?, figure(round.get(place))?));
+        let figure = |figures: Option<&LinkFigures>| figures.and_then(of).filter(is_figure);
+        let pair = |round: &Vec<LinkFigures>| Some((figure(round.first())?, figure(round.get(place))?));
         row.measured.iter().filter_map(pair).collect()
     };
     let has_medians = !pairs(&|figures| figures.median).is_empty();
@@ -184,7 +186,7 @@ fn show(table: &mut Table, row: &Row<'_>, place: usize, tool: &str) {
         [] => String::from("–"),
         pairs => format!("{:.2}", ratio(pairs)),
     };
-    let Subject { transport, waiting, bytes } = row.subject;
+    let TrafficPattern { transport, waiting, bytes } = row.subject;
     table.row([
         transport.to_owned(),
         waiting.to_owned(),

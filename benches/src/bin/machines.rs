@@ -6,15 +6,15 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
-use fencelab_benches::load::Caller;
-use fencelab_benches::table::Table;
+use fencelab_benches::load::IpmiLoadClient;
+use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, USER, median};
 use fencelab_wire::ipmi::client::Interface;
 use fencelab_wire::ipmi::command::chassis::Control;
 
 /// Start time, memory and rates of ten BMCs.
 #[derive(Parser)]
-struct Options {
+struct MachinesArgs {
     /// Put the table into benches/README.md.
     #[arg(long)]
     write: bool,
@@ -30,19 +30,19 @@ const SERVERS: [(&str, u16); 2] = [
 ];
 
 fn main() -> Result<()> {
-    let options = Options::parse();
+    let options = MachinesArgs::parse();
     let mut starts = [0.0; 2];
     let mut sizes = [0.0; 2];
     for (at, (line, port)) in SERVERS.into_iter().enumerate() {
         let begun = Instant::now();
         let process = Command::new("env").args(line.split(' ')).stdout(Stdio::null()).spawn()?.id();
         for port in (0..COUNT).map(|number| port + 2 * number) {
-            until(|| Ok(caller(port)?.session(None).is_ok()))?;
+            wait_until(|| Ok(caller(port)?.session(None).is_ok()))?;
         }
         (starts[at], sizes[at]) =
             (begun.elapsed().as_secs_f64(), megabytes(&process.to_string())? / f64::from(COUNT));
     }
-    let mut table = Table::new("machines", ["what", "virtualbmc", "fencelab", "better by", "target"]);
+    let mut table = ResultTable::new("machines", ["what", "virtualbmc", "fencelab", "better by", "target"]);
     for (what, [theirs, ours], is_rate) in [
         ("seconds until all BMCs answer", starts, false),
         ("MB for each BMC", sizes, false),
@@ -79,13 +79,13 @@ fn in_turn(measure: impl Fn(u16) -> Result<f64>) -> Result<[f64; 2]> {
 
 /// Returns a client for a guest that only this server switches, so that the servers do not disturb each
 /// other.
-fn own_guest(port: u16) -> Result<Caller> {
+fn own_guest(port: u16) -> Result<IpmiLoadClient> {
     caller(if port == SERVERS[0].1 { port + 2 } else { port })
 }
 
-fn switch(caller: &mut Caller, is_on: bool) -> Result<()> {
+fn switch(caller: &mut IpmiLoadClient, is_on: bool) -> Result<()> {
     caller.session(Some(if is_on { Control::PowerUp } else { Control::PowerDown }))?;
-    until(|| Ok(caller.session(None)? == is_on))
+    wait_until(|| Ok(caller.session(None)? == is_on))
 }
 
 fn rate(port: u16, order: Option<Control>) -> Result<f64> {
@@ -121,11 +121,11 @@ fn address(port: u16) -> SocketAddr {
     ([127, 0, 0, 1], port).into()
 }
 
-fn caller(port: u16) -> Result<Caller> {
-    Caller::new(address(port), USER, PASSWORD, INTERFACE, 1)
+fn caller(port: u16) -> Result<IpmiLoadClient> {
+    IpmiLoadClient::new(address(port), USER, PASSWORD, INTERFACE, 1)
 }
 
-fn until(mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
+fn wait_until(mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
     let begun = Instant::now();
     while !holds()? {
         ensure!(begun.elapsed() < PATIENCE, "a BMC does not answer as it should");

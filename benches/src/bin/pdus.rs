@@ -6,15 +6,15 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
-use fencelab_benches::snmp::{self, Caller};
-use fencelab_benches::table::Table;
+use fencelab_benches::snmp::{self, SnmpLoadClient};
+use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, peer};
 use fencelab_peers::Snmpsim;
 use fencelab_wire::snmp::{Oid, Value};
 
 /// Many PDUs in one `fencelab emulate`, each on a port of its own.
 #[derive(Parser)]
-struct Options {
+struct PdusArgs {
     /// How many.
     #[arg(long, default_value_t = 10_000)]
     count: usize,
@@ -30,7 +30,7 @@ struct Options {
 const STATE: &str = "1.3.6.1.4.1.318.1.1.12.3.5.1.1.4.24";
 
 fn main() -> Result<()> {
-    let options = Options::parse();
+    let options = PdusArgs::parse();
     let count: usize = options.count;
     let state: Oid = STATE.parse()?;
     let start = Instant::now();
@@ -38,12 +38,12 @@ fn main() -> Result<()> {
     let addresses: Vec<_> = swarm.faces.iter().map(|face| face.address).collect();
     ensure!(addresses.len() == count, "only {} of {count} PDUs are ready", addresses.len());
     let last = *addresses.last().context("no PDU")?;
-    Caller::new(last, PASSWORD)?.get(&state)?;
+    SnmpLoadClient::new(last, PASSWORD)?.get(&state)?;
     let started = start.elapsed();
     let at_start = peer::resident(swarm.id())?;
     let asked = Instant::now();
     for address in &addresses {
-        let value = Caller::new(*address, PASSWORD)?.get(&state)?;
+        let value = SnmpLoadClient::new(*address, PASSWORD)?.get(&state)?;
         ensure!(value == Value::Integer(1), "the PDU at {address} says {value:?}");
     }
     let spoken = asked.elapsed();
@@ -53,11 +53,11 @@ fn main() -> Result<()> {
     let name = |number: usize| format!("device{number}");
     let devices = (0..count).map(|number| (name(number), table_text.as_str()));
     let snmpsim = Snmpsim::start(&options.snmpsim, devices, &snmp::get(&name(0), &state, 1));
-    let mut caller = Caller::new(snmpsim.address, &name(count.saturating_sub(1)))?;
+    let mut caller = SnmpLoadClient::new(snmpsim.address, &name(count.saturating_sub(1)))?;
     caller.get(&state)?;
     let theirs = peer::resident(snmpsim.process())?;
 
-    let mut table = Table::new("pdus", ["what", "snmpsim", "fencelab", "target"]);
+    let mut table = ResultTable::new("pdus", ["what", "snmpsim", "fencelab", "target"]);
     let seconds = |time: std::time::Duration| format!("{:.2} s", time.as_secs_f64());
     let megabytes = |bytes: u64| format!("{:.0} MB", bytes as f64 / 1e6);
     let target = table.target("< 2 s", started.as_secs_f64() < 2.0);

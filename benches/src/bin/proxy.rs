@@ -7,9 +7,9 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
-use fencelab_benches::agent::{Ours, options, status};
-use fencelab_benches::load::Caller;
-use fencelab_benches::table::Table;
+use fencelab_benches::agent::{InstalledAgent, options, status};
+use fencelab_benches::load::IpmiLoadClient;
+use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, USER, median, peer};
 use fencelab_peers::{IpmiSim, Power, Setup};
 use fencelab_recorder::{Link, Proxy, Tape, link};
@@ -19,7 +19,7 @@ use fencelab_wire::ipmi::tap::Credential;
 
 /// Get Chassis Status in an open session (suite 3), and a whole agent, directly and through the recording proxy in turn.
 #[derive(Parser)]
-struct Options {
+struct ProxyArgs {
     /// Round trips of each block.
     #[arg(long, default_value_t = 50)]
     block: usize,
@@ -32,20 +32,20 @@ struct Options {
 }
 
 /// The seconds of each block: direct, through the proxy, and through a relay that records nothing.
-type Times = [Vec<f64>; 3];
+type BlockTimes = [Vec<f64>; 3];
 
 fn main() -> Result<()> {
-    let arguments = Options::parse();
+    let arguments = ProxyArgs::parse();
     let start = |power| IpmiSim::start(Setup { power, ..Setup::default() });
     let script = start(Power::Script);
     let fixed = start(Power::Fixed);
     let ours = peer::emulate(1)?;
     let mut table =
-        Table::new("proxy", ["what", "direct", "bare relay", "recording proxy", "ratio", "target"]);
+        ResultTable::new("proxy", ["what", "direct", "bare relay", "recording proxy", "ratio", "target"]);
 
-    let agent = Ours::install("fence_ipmilan")?;
-    let times = through(ours.address(), (USER, PASSWORD), |addresses| {
-        let mut times = Times::default();
+    let agent = InstalledAgent::install("fence_ipmilan")?;
+    let times = measure_routes(ours.address(), (USER, PASSWORD), |addresses| {
+        let mut times = BlockTimes::default();
         for _ in 0..arguments.rounds {
             for (address, times) in addresses.into_iter().zip(&mut times) {
                 times.push(status(agent.path(), &options(address, 3))?.as_secs_f64());
@@ -60,18 +60,18 @@ fn main() -> Result<()> {
         ("round trip, ipmi_sim without a script", fixed.address, IpmiSim::LOGIN, false),
         ("round trip, fencelab's BMC", ours.address(), (USER, PASSWORD), false),
     ] {
-        let times = through(bmc, login, |addresses| round_trips(&arguments, addresses, login))?;
+        let times = measure_routes(bmc, login, |addresses| round_trips(&arguments, addresses, login))?;
         row(&mut table, name, times, asked);
     }
     table.finish(arguments.write)
 }
 
 /// Runs a measurement with three addresses: that of the BMC, of the proxy and of the bare relay.
-fn through(
+fn measure_routes(
     bmc: SocketAddr,
     (user, password): (&str, &str),
-    measure: impl FnOnce([SocketAddr; 3]) -> Result<Times>,
-) -> Result<Times> {
+    measure: impl FnOnce([SocketAddr; 3]) -> Result<BlockTimes>,
+) -> Result<BlockTimes> {
     let folder = tempfile::tempdir().context("failed to make a folder")?;
     let credential = Credential { username: Some(user.to_owned()), password: password.into(), kg: None };
     let link = link::ipmi::link(vec![credential]);
@@ -90,17 +90,17 @@ fn tape(folder: &Path, link: &Link) -> Result<Tape> {
 }
 
 fn round_trips(
-    arguments: &Options,
+    arguments: &ProxyArgs,
     addresses: [SocketAddr; 3],
     (user, password): (&str, &str),
-) -> Result<Times> {
+) -> Result<BlockTimes> {
     let suite = Interface::LanPlus { cipher: Some(3) };
     let mut callers = addresses
         .into_iter()
-        .map(|address| Caller::new(address, user, password, suite, 7))
+        .map(|address| IpmiLoadClient::new(address, user, password, suite, 7))
         .collect::<Result<Vec<_>>>()?;
-    let mut open = callers.iter_mut().map(Caller::open).collect::<Result<Vec<_>>>()?;
-    let mut times = Times::default();
+    let mut open = callers.iter_mut().map(IpmiLoadClient::open).collect::<Result<Vec<_>>>()?;
+    let mut times = BlockTimes::default();
     for _ in 0..arguments.rounds {
         for (open, times) in open.iter_mut().zip(&mut times) {
             let start = Instant::now();
@@ -114,7 +114,7 @@ fn round_trips(
     Ok(times)
 }
 
-fn row(table: &mut Table, what: &str, times: Times, asked: bool) {
+fn row(table: &mut ResultTable, what: &str, times: BlockTimes, asked: bool) {
     let ratio = median(times[1].iter().zip(&times[0]).map(|(proxy, direct)| proxy / direct).collect());
     let [direct, proxy, bare] = times.map(|times| micros(median(times)));
     let target = if asked { table.target("< 1.5 ×", ratio < 1.5) } else { String::new() };

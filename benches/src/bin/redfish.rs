@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::Parser;
-use fencelab_benches::table::Table;
-use fencelab_benches::web::{Caller, gets};
+use fencelab_benches::table::ResultTable;
+use fencelab_benches::web::{HttpsLoadClient, gets};
 use fencelab_benches::{median, peer};
 use fencelab_peers::Server;
 use serde_json::Value;
 
 /// GETs of one system a second, over HTTPS.
 #[derive(Parser)]
-struct Options {
+struct RedfishArgs {
     /// Seconds of each measurement.
     #[arg(long, default_value_t = 1.0)]
     seconds: f64,
@@ -35,7 +35,7 @@ struct Options {
 const CLIENTS: [usize; 2] = [1, 16];
 
 fn main() -> Result<()> {
-    let options = Options::parse();
+    let options = RedfishArgs::parse();
     let time = Duration::from_secs_f64(options.seconds);
     let ours = peer::emulate_corpus("generic/redfish", 1)?;
     let sushy = Server::start(
@@ -44,14 +44,15 @@ fn main() -> Result<()> {
     );
     let files = tempfile::tempdir()?;
     let target = system(ours.address())?;
-    std::fs::write(files.path().join("system"), Caller::new(ours.address())?.get(&target)?.body)?;
+    std::fs::write(files.path().join("system"), HttpsLoadClient::new(ours.address())?.get(&target)?.body)?;
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/src/static_server.py");
     let plain = Server::start("python3".as_ref(), &format!("{script} {{port}} {}", files.path().display()));
     let peers = [
         ("sushy-emulator", sushy.address, system(sushy.address)?, 50.0),
         ("http.server", plain.address, "/system".to_owned(), 10.0),
     ];
-    let mut table = Table::new("redfish", ["beside", "clients", "their GETs/s", "ours", "ratio", "target"]);
+    let mut table =
+        ResultTable::new("redfish", ["beside", "clients", "their GETs/s", "ours", "ratio", "target"]);
     for (name, address, path, least) in peers {
         for clients in CLIENTS {
             let mut theirs = Vec::new();
@@ -71,7 +72,7 @@ fn main() -> Result<()> {
 }
 
 /// Measures what idle clients and a recording proxy add to a GET.
-fn overheads(options: &Options, service: SocketAddr) -> Result<()> {
+fn overheads(options: &RedfishArgs, service: SocketAddr) -> Result<()> {
     let mitmproxy = format!(
         "--mode reverse:https://{service} --listen-host 127.0.0.1 -p {{port}} -k -q -w flows --set confdir=."
     );
@@ -90,7 +91,7 @@ fn overheads(options: &Options, service: SocketAddr) -> Result<()> {
         }
     }
     let [direct, crowded, theirs, own] = times.map(median);
-    let mut table = Table::new("redfish-overhead", ["a GET", "takes", "target"]);
+    let mut table = ResultTable::new("redfish-overhead", ["a GET", "takes", "target"]);
     let rows = [
         ("direct", direct, String::new()),
         ("beside 100 idle connections", crowded, table.target("≥ 80 % of the rate", direct >= 0.8 * crowded)),
@@ -109,8 +110,9 @@ fn overheads(options: &Options, service: SocketAddr) -> Result<()> {
 
 /// Returns the path of the first system that a service lists.
 fn system(service: SocketAddr) -> Result<String> {
-    let systems: Value = serde_json::from_slice(&Caller::new(service)?.get("/redfish/v1/Systems")?.body)
-        .context("the list of systems is no JSON")?;
+    let systems: Value =
+        serde_json::from_slice(&HttpsLoadClient::new(service)?.get("/redfish/v1/Systems")?.body)
+            .context("the list of systems is no JSON")?;
     let first = systems.pointer("/Members/0/@odata.id").and_then(Value::as_str);
     Ok(first.context("the service lists no system")?.to_owned())
 }

@@ -7,18 +7,18 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, Result};
 use clap::Parser;
 use fencelab_benches::peer;
-use fencelab_benches::table::Table;
+use fencelab_benches::table::ResultTable;
 
 /// Twenty comparisons of each kind, ten at a time.
 #[derive(Parser)]
-struct Options {
+struct RegressionsArgs {
     /// Put the table into benches/README.md.
     #[arg(long)]
     write: bool,
 }
 
 fn main() -> Result<()> {
-    let options = Options::parse();
+    let options = RegressionsArgs::parse();
     let folder = tempfile::tempdir()?;
     let program = peer::program("fencelab")?;
     let agent = folder.path().join("fence_ipmilan");
@@ -39,7 +39,7 @@ fn main() -> Result<()> {
             .stderr(Stdio::null())
             .spawn()
     };
-    let mut table = Table::new("regressions", ["agent", "the interval contains 1", "exit 1", "target"]);
+    let mut table = ResultTable::new("regressions", ["agent", "the interval contains 1", "exit 1", "target"]);
     for name in ["same", "slower"] {
         let mut equal = 0;
         let mut failed = 0;

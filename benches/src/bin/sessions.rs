@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::Parser;
-use fencelab_benches::load::{self, Rate};
+use fencelab_benches::load::{self, SessionRate};
 use fencelab_benches::peer;
-use fencelab_benches::table::Table;
+use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, USER, median};
 use fencelab_peers::{IpmiSim, Power, Setup};
 use fencelab_wire::ipmi::client::Interface;
 
 /// Whole lanplus sessions a second (open, RAKP, set privilege, chassis control, chassis status, close).
 #[derive(Parser)]
-struct Options {
+struct SessionsArgs {
     /// Seconds of each measurement.
     #[arg(long, default_value_t = 0.5)]
     seconds: f64,
@@ -27,7 +27,7 @@ struct Options {
 }
 
 /// One BMC and cipher suite in the comparison, with its results.
-struct Arm {
+struct MeasuredServer {
     name: &'static str,
     address: SocketAddr,
     login: (&'static str, &'static str),
@@ -41,13 +41,13 @@ struct Arm {
 const CLIENTS: [u64; 2] = [1, 8];
 
 fn main() -> Result<()> {
-    let options = Options::parse();
+    let options = SessionsArgs::parse();
     let time = Duration::from_secs_f64(options.seconds);
     let start = |power| IpmiSim::start(Setup { power, ..Setup::default() });
     let script = start(Power::Script);
     let fixed = start(Power::Fixed);
     let ours = peer::emulate(1)?;
-    let arm = |name, address, login, suite, change| Arm {
+    let arm = |name, address, login, suite, change| MeasuredServer {
         name,
         address,
         login,
@@ -71,7 +71,7 @@ fn main() -> Result<()> {
             }
         }
     }
-    let mut table = Table::new(
+    let mut table = ResultTable::new(
         "sessions",
         ["BMC", "suite", "clients", "sessions/s", "to the script", "to no script", "target"],
     );
@@ -100,18 +100,18 @@ fn main() -> Result<()> {
     table.finish(options.write)
 }
 
-fn rates(arm: &Arm, place: usize) -> &[f64] {
+fn rates(arm: &MeasuredServer, place: usize) -> &[f64] {
     arm.rates.get(place).map_or(&[], Vec::as_slice)
 }
 
 /// Returns the median of the ratios of each round. A temporary slowdown of the machine affects both sides of
 /// a ratio.
-fn ratio(arm: &Arm, to: &Arm, place: usize) -> f64 {
+fn ratio(arm: &MeasuredServer, to: &MeasuredServer, place: usize) -> f64 {
     median(rates(arm, place).iter().zip(rates(to, place)).map(|(one, other)| one / other).collect())
 }
 
-fn report(round: usize, name: &str, suite: u8, clients: u64, rate: &Rate) {
-    let Rate { sessions, unchanged, repeated, .. } = rate;
+fn report(round: usize, name: &str, suite: u8, clients: u64, rate: &SessionRate) {
+    let SessionRate { sessions, unchanged, repeated, .. } = rate;
     eprintln!(
         "round {round}: {name}, suite {suite}, {clients} clients: {:.0}/s ({sessions} sessions, {unchanged} other state, {repeated} repeated)",
         rate.per_second()

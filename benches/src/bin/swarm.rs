@@ -4,15 +4,15 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use clap::Parser;
-use fencelab_benches::load::Caller;
-use fencelab_benches::table::Table;
+use fencelab_benches::load::IpmiLoadClient;
+use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, USER, peer};
 use fencelab_wire::ipmi::client::Interface;
 use fencelab_wire::ipmi::command::chassis::Control;
 
 /// Many BMCs in one `fencelab emulate`, each on a port of its own.
 #[derive(Parser)]
-struct Options {
+struct SwarmArgs {
     /// How many.
     #[arg(long, default_value_t = 10_000)]
     count: usize,
@@ -22,14 +22,14 @@ struct Options {
 }
 
 fn main() -> Result<()> {
-    let options = Options::parse();
+    let options = SwarmArgs::parse();
     let count = options.count;
     let alone = peer::resident(peer::emulate(1)?.id())?;
     let start = Instant::now();
     let swarm = peer::emulate(count)?;
     let addresses: Vec<_> = swarm.faces.iter().map(|face| face.address).collect();
     ensure!(addresses.len() == count, "only {} of {count} BMCs are ready", addresses.len());
-    peer::answers(*addresses.last().context("no BMC")?)?;
+    peer::wait_for_answer(*addresses.last().context("no BMC")?)?;
     let started = start.elapsed();
     let memory = || -> Result<f64> {
         Ok(peer::resident(swarm.id())?.saturating_sub(alone) as f64 / count as f64 / 1000.0)
@@ -38,7 +38,7 @@ fn main() -> Result<()> {
 
     let asked = Instant::now();
     for address in &addresses {
-        peer::answers(*address)?;
+        peer::wait_for_answer(*address)?;
     }
     let pinged = asked.elapsed();
 
@@ -46,13 +46,13 @@ fn main() -> Result<()> {
     for address in &addresses {
         let seed = u64::from(address.port());
         let mut caller =
-            Caller::new(*address, USER, PASSWORD, Interface::LanPlus { cipher: Some(17) }, seed)?;
+            IpmiLoadClient::new(*address, USER, PASSWORD, Interface::LanPlus { cipher: Some(17) }, seed)?;
         ensure!(!caller.session(Some(Control::PowerDown))?, "the BMC at {address} did not turn off");
     }
     let spoken = asked.elapsed();
     let after_sessions = memory()?;
 
-    let mut table = Table::new("swarm", ["what", "result", "target"]);
+    let mut table = ResultTable::new("swarm", ["what", "result", "target"]);
     let target = table.target("< 2 s", started.as_secs_f64() < 2.0);
     table.row([
         format!("start of {count} BMCs, until the last one answers"),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use fencelab_guest::{Kernel, Lab, Options, Process};
 
-use super::{Machines, Serving, Subject};
+use super::{MachinePair, RunningServer, TrafficPattern};
 
 /// The MTU at which RoCE carries 4096 bytes in a packet.
 const MTU: u16 = 4200;
@@ -23,14 +23,14 @@ const FORGETS_FRAGMENTS: &str = "echo 1 > /proc/sys/net/ipv4/ipfrag_time";
 const HAS_FORGOTTEN: &str = "until grep -q 'FRAG: inuse 0 ' /proc/net/sockstat; do sleep 0.1; done";
 
 /// A pair of guests with soft-RoCE.
-pub struct Guests {
+pub struct GuestPair {
     lab: Lab,
     kernel: Kernel,
     /// The next unused port. No other program listens in the guests.
     next_port: Cell<u16>,
 }
 
-impl Guests {
+impl GuestPair {
     /// Boots the guests, with this `fencelab` in them.
     ///
     /// # Errors
@@ -49,13 +49,13 @@ impl Guests {
 }
 
 /// A server in a guest.
-struct Server {
+struct GuestServer {
     _process: Process,
 }
 
-impl Serving for Server {}
+impl RunningServer for GuestServer {}
 
-impl Machines for Guests {
+impl MachinePair for GuestPair {
     fn address(&self, machine: usize) -> String {
         self.lab.node(machine + 1).address()
     }
@@ -66,7 +66,7 @@ impl Machines for Guests {
         Ok(port)
     }
 
-    fn round_trips(&self, subject: Subject) -> u32 {
+    fn round_trips(&self, subject: TrafficPattern) -> u32 {
         match self.kernel {
             Kernel::Debian => 500,
             // Polling with long messages starves the guest's kernel, so a second is enough for only some
@@ -86,12 +86,12 @@ impl Machines for Guests {
         Ok(String::from_utf8_lossy(&ran.stdout).into_owned())
     }
 
-    fn serve(&self, machine: usize, argv: &[&str], port: Option<u16>) -> Result<Box<dyn Serving + '_>> {
+    fn serve(&self, machine: usize, argv: &[&str], port: Option<u16>) -> Result<Box<dyn RunningServer + '_>> {
         let node = self.lab.node(machine + 1);
         let process = node.spawn(argv.iter().copied())?;
         if let Some(port) = port {
             node.wait_until_listening(port)?;
         }
-        Ok(Box::new(Server { _process: process }))
+        Ok(Box::new(GuestServer { _process: process }))
     }
 }

@@ -8,20 +8,20 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 
-use super::{Machines, Serving, Subject};
+use super::{MachinePair, RunningServer, TrafficPattern};
 
 /// How long a server may take until it listens.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// A pair of machines that are both this one, connected by the loopback interface.
-pub struct Loopback;
+pub struct LoopbackPair;
 
 /// A server on this machine.
-struct Server(Child);
+struct LocalServer(Child);
 
-impl Serving for Server {}
+impl RunningServer for LocalServer {}
 
-impl Drop for Server {
+impl Drop for LocalServer {
     fn drop(&mut self) {
         // The process may have ended already.
         let _ = self.0.kill();
@@ -29,7 +29,7 @@ impl Drop for Server {
     }
 }
 
-impl Machines for Loopback {
+impl MachinePair for LoopbackPair {
     fn address(&self, _machine: usize) -> String {
         Ipv4Addr::LOCALHOST.to_string()
     }
@@ -39,7 +39,7 @@ impl Machines for Loopback {
         Ok(listener.local_addr().context("failed to find a free port")?.port())
     }
 
-    fn round_trips(&self, _subject: Subject) -> u32 {
+    fn round_trips(&self, _subject: TrafficPattern) -> u32 {
         15_000
     }
 
@@ -55,13 +55,13 @@ impl Machines for Loopback {
         Ok(said)
     }
 
-    fn serve(&self, machine: usize, argv: &[&str], port: Option<u16>) -> Result<Box<dyn Serving + '_>> {
+    fn serve(&self, machine: usize, argv: &[&str], port: Option<u16>) -> Result<Box<dyn RunningServer + '_>> {
         let child = command(machine, argv)
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .spawn()
             .with_context(|| format!("failed to start {argv:?}"))?;
-        let server = Server(child);
+        let server = LocalServer(child);
         let start = Instant::now();
         while let Some(port) = port {
             if TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok() {

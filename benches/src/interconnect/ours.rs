@@ -3,21 +3,21 @@
 use anyhow::{Context, Result};
 use serde_json::Value;
 
-use super::{Figures, Machines, Serving, Subject, Tool};
+use super::{LinkFigures, MachinePair, MeasuringTool, RunningServer, TrafficPattern};
 
 /// `fencelab bench fabric` as a measuring tool, with a node on each machine.
-pub struct Ours<'a> {
+pub struct FabricBench<'a> {
     program: String,
     nodes: Vec<String>,
-    _servers: Vec<Box<dyn Serving + 'a>>,
+    _servers: Vec<Box<dyn RunningServer + 'a>>,
 }
 
-impl<'a> Ours<'a> {
+impl<'a> FabricBench<'a> {
     /// Starts a node on each machine.
     ///
     /// # Errors
     /// If a node cannot be started.
-    pub fn with_nodes(program: &str, machines: &'a dyn Machines) -> Result<Self> {
+    pub fn with_nodes(program: &str, machines: &'a dyn MachinePair) -> Result<Self> {
         let mut nodes = Vec::new();
         let mut servers = Vec::new();
         for machine in 0..2 {
@@ -34,12 +34,12 @@ impl<'a> Ours<'a> {
     }
 }
 
-impl Tool for Ours<'_> {
+impl MeasuringTool for FabricBench<'_> {
     fn name(&self) -> &'static str {
         "fencelab"
     }
 
-    fn measure(&self, machines: &dyn Machines, subject: Subject) -> Result<Figures> {
+    fn measure(&self, machines: &dyn MachinePair, subject: TrafficPattern) -> Result<LinkFigures> {
         let nodes = self.nodes.iter().map(|node| format!(" --node {node}")).collect::<String>();
         let line = format!(
             "report=$(mktemp) && {} bench fabric{nodes} --transport {} --waiting {} --sizes {} --parts pairs \
@@ -61,7 +61,7 @@ impl Tool for Ours<'_> {
             Some(&cases.iter().find(|case| case["load"] == load)?["runs"][0])
         };
         let latency = run("ping-pong").map(|run| &run["quantiles"]["latency"]);
-        Ok(Figures {
+        Ok(LinkFigures {
             median: latency.and_then(|latency| latency["p50"].as_f64()),
             mean: latency.and_then(|latency| latency["mean"].as_f64()),
             rate: run("stream").and_then(|run| run["figures"]["messages_per_s"].as_f64()),

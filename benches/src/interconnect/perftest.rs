@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 
-use super::{Figures, Machines, Subject, Tool};
+use super::{LinkFigures, MachinePair, MeasuringTool, TrafficPattern};
 
 /// perftest as a measuring tool.
 pub struct Perftest;
@@ -13,7 +13,12 @@ const PATIENCE: u32 = 20;
 impl Perftest {
     /// Runs a server and a client, and returns the columns of the client's last line of figures. There are
     /// none if it hangs, which can happen when it waits for events.
-    fn run(machines: &dyn Machines, program: &str, count: u32, subject: Subject) -> Result<Vec<f64>> {
+    fn run(
+        machines: &dyn MachinePair,
+        program: &str,
+        count: u32,
+        subject: TrafficPattern,
+    ) -> Result<Vec<f64>> {
         let port = machines.port()?;
         let connection = subject.transport.to_uppercase();
         let events = if subject.waiting == "events" { " -e" } else { "" };
@@ -45,18 +50,18 @@ fn columns(said: &str, bytes: usize) -> Option<Vec<f64>> {
     lines.find_map(numbers)
 }
 
-impl Tool for Perftest {
+impl MeasuringTool for Perftest {
     fn name(&self) -> &'static str {
         "perftest"
     }
 
-    fn measure(&self, machines: &dyn Machines, subject: Subject) -> Result<Figures> {
+    fn measure(&self, machines: &dyn MachinePair, subject: TrafficPattern) -> Result<LinkFigures> {
         let messages = if subject.bytes > 4096 { 1000 } else { 3000 };
         // #bytes #iterations t_min t_max t_typical t_avg ...
         let latency = Self::run(machines, "ib_send_lat", machines.round_trips(subject), subject)?;
         // #bytes #iterations BW peak, BW average [MB/sec], MsgRate [Mpps]
         let rate = Self::run(machines, "ib_send_bw", messages, subject)?;
-        Ok(Figures {
+        Ok(LinkFigures {
             median: latency.get(4).copied(),
             mean: latency.get(5).copied(),
             rate: rate.get(4).map(|millions| millions * 1e6),

@@ -2,17 +2,17 @@
 
 use anyhow::{Context, Result};
 
-use super::{Figures, Machines, Subject, Tool};
+use super::{LinkFigures, MachinePair, MeasuringTool, TrafficPattern};
 
 /// qperf as a measuring tool.
 pub struct Qperf;
 
-impl Tool for Qperf {
+impl MeasuringTool for Qperf {
     fn name(&self) -> &'static str {
         "qperf"
     }
 
-    fn measure(&self, machines: &dyn Machines, subject: Subject) -> Result<Figures> {
+    fn measure(&self, machines: &dyn MachinePair, subject: TrafficPattern) -> Result<LinkFigures> {
         let port = machines.port()?;
         let listen = port.to_string();
         let _server = machines.serve(1, &["qperf", "-lp", &listen], Some(port))?;
@@ -32,7 +32,7 @@ impl Tool for Qperf {
         let bytes_per_second = value(if subject.transport == "udp" { "recv_bw" } else { "bw" })?;
         #[expect(clippy::cast_precision_loss, reason = "sizes are far below 2^52")]
         let rate = bytes_per_second / subject.bytes as f64;
-        Ok(Figures { median: None, mean: Some(value("latency")? * 1e6), rate: Some(rate) })
+        Ok(LinkFigures { median: None, mean: Some(value("latency")? * 1e6), rate: Some(rate) })
     }
 }
 

@@ -2,17 +2,17 @@
 
 use anyhow::{Context, Result};
 
-use super::{Figures, Machines, Subject, Tool};
+use super::{LinkFigures, MachinePair, MeasuringTool, TrafficPattern};
 
 /// sockperf as a measuring tool.
 pub struct Sockperf;
 
-impl Tool for Sockperf {
+impl MeasuringTool for Sockperf {
     fn name(&self) -> &'static str {
         "sockperf"
     }
 
-    fn measure(&self, machines: &dyn Machines, subject: Subject) -> Result<Figures> {
+    fn measure(&self, machines: &dyn MachinePair, subject: TrafficPattern) -> Result<LinkFigures> {
         let port = machines.port()?;
         let there = machines.address(1);
         let size = subject.bytes.to_string();
@@ -29,7 +29,7 @@ impl Tool for Sockperf {
             value.trim_end_matches(|last: char| !last.is_ascii_digit()).parse().ok()
         };
         let value = |words: &str| after(words).with_context(|| format!("sockperf says no `{words}`: {said}"));
-        Ok(Figures {
+        Ok(LinkFigures {
             median: Some(value("percentile 50.000 =")?),
             mean: Some(value("Summary: Latency is")?),
             rate: None,

@@ -155,7 +155,7 @@ fn where_they_disagree_nothing_is_taken_and_the_reason_names_both_and_no_secret(
 
 #[test]
 fn a_datagram_that_both_read_but_not_alike_is_refused() {
-    // snmp-parser reads any tag with the number of NULL as NULL, and a constructed string as a plain one.
+    // snmp-parser reads any tag with the number of NULL, and a constructed string as a plain one.
     for value in ["6500", "2403 040161"] {
         let datagram = response(&[7], &bytes(value));
         let what = "the value of 1.3.6.1.2.1";

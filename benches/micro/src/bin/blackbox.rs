@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use clap::Parser;
-use fencelab_benches::table::Table;
+use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, median, peer, snmp};
 use fencelab_blackbox::{Recorder, VARIABLE};
 use fencelab_peers::Emulator;
@@ -53,7 +53,7 @@ fn main() -> Result<()> {
         times[1].push(through(FlightRecorderLayer::new(FlightRecorder::new(10_000))));
         times[2].push(through(Recorder::new(&tempfile::tempfile_in("/dev/shm")?, 1 << 20)?));
     }
-    let mut table = Table::new("blackbox", ["what", "costs", "target"]);
+    let mut table = ResultTable::new("blackbox", ["what", "costs", "target"]);
     for (name, time) in
         ["libqb's blackbox", "tracing-flight-recorder", "ours"].into_iter().zip(times.map(median))
     {
