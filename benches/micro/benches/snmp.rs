@@ -19,12 +19,12 @@ fn object() -> Oid {
 }
 
 /// Our SNMP manager and agent, connected in memory. Without a security level, they use version 2c.
-struct Pair {
+struct SnmpPair {
     agent: Agent,
     manager: Manager,
 }
 
-impl Pair {
+impl SnmpPair {
     fn new(level: Option<Level>) -> Self {
         let secret = || Secret::from(PASSWORD);
         let user =
@@ -83,7 +83,7 @@ fn codecs(criterion: &mut Criterion) {
         ("3, SHA and AES", Some(Level::AuthPriv)),
     ];
     for (name, level) in levels {
-        let mut pair = Pair::new(level);
+        let mut pair = SnmpPair::new(level);
         pair.get();
         criterion.bench_function(&format!("GET over {name}: both ends"), |b| b.iter(|| pair.get()));
     }

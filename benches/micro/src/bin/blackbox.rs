@@ -15,7 +15,7 @@ use tracing_subscriber::{Layer, Registry};
 
 /// Nanoseconds for an event with a message, a number and a text.
 #[derive(Parser)]
-struct Options {
+struct BlackboxArgs {
     /// Put the table into benches/README.md.
     #[arg(long)]
     write: bool,
@@ -23,19 +23,19 @@ struct Options {
 
 const EVENTS: u32 = 500_000;
 
-fn each(begun: Instant) -> f64 {
+fn nanoseconds_per_event(begun: Instant) -> f64 {
     begun.elapsed().as_secs_f64() * 1e9 / f64::from(EVENTS)
 }
 
-fn through(layer: impl Layer<Registry> + Send + Sync) -> f64 {
+fn measure_layer(layer: impl Layer<Registry> + Send + Sync) -> f64 {
     let _subscriber = tracing_subscriber::registry().with(layer).set_default();
     let begun = Instant::now();
     (0..EVENTS).for_each(|number| tracing::debug!(number, node = "node1", "ordered"));
-    each(begun)
+    nanoseconds_per_event(begun)
 }
 
 fn main() -> Result<()> {
-    let options = Options::parse();
+    let options = BlackboxArgs::parse();
     let folder = tempfile::tempdir()?;
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/libqb_events.c");
     ensure!(
@@ -49,9 +49,9 @@ fn main() -> Result<()> {
             Command::new(folder.path().join("a.out")).arg(EVENTS.to_string()).status()?.success(),
             "libqb has no blackbox"
         );
-        times[0].push(each(begun));
-        times[1].push(through(FlightRecorderLayer::new(FlightRecorder::new(10_000))));
-        times[2].push(through(Recorder::new(&tempfile::tempfile_in("/dev/shm")?, 1 << 20)?));
+        times[0].push(nanoseconds_per_event(begun));
+        times[1].push(measure_layer(FlightRecorderLayer::new(FlightRecorder::new(10_000))));
+        times[2].push(measure_layer(Recorder::new(&tempfile::tempfile_in("/dev/shm")?, 1 << 20)?));
     }
     let mut table = ResultTable::new("blackbox", ["what", "costs", "target"]);
     for (name, time) in
