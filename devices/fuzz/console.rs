@@ -12,7 +12,7 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use fencelab_devices::{Carrier, Credentials, Device, DeviceSpec, Power};
+use fencelab_devices::{ConsoleCarrier, Credentials, Device, DeviceSpec, Power};
 use fencelab_wire::tap::Direction;
 
 /// Devices with menus, commands, a pager, a serial line, lines that wrap, and long tables.
@@ -31,17 +31,17 @@ static SPECS: LazyLock<Vec<Arc<DeviceSpec>>> = LazyLock::new(|| {
 
 /// The result of a dialogue: the output of the device, and the final state of the plugs.
 #[derive(Debug, Default, PartialEq)]
-pub(crate) struct End {
+pub(crate) struct DialogueResult {
     pub(crate) heard: Vec<u8>,
     pub(crate) plugs: Vec<Power>,
 }
 
 /// Types the pieces at one endpoint of the device.
-fn played(spec: &Arc<DeviceSpec>, face: usize, dialogue: &[(Direction, Vec<u8>)]) -> End {
+fn play(spec: &Arc<DeviceSpec>, face: usize, dialogue: &[(Direction, Vec<u8>)]) -> DialogueResult {
     let peer = SocketAddr::from(([127, 0, 0, 1], 40_000));
     let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
     let mut now = Duration::ZERO;
-    let mut end = End::default();
+    let mut end = DialogueResult::default();
     let mut hear = |device: &mut Device, now| {
         for output in device.take_output(now) {
             end.heard.extend(output.bytes);
@@ -68,7 +68,7 @@ fn played(spec: &Arc<DeviceSpec>, face: usize, dialogue: &[(Direction, Vec<u8>)]
 }
 
 /// Joins consecutive pieces of input.
-fn joined(dialogue: &[(Direction, Vec<u8>)]) -> Vec<(Direction, Vec<u8>)> {
+fn join_pieces(dialogue: &[(Direction, Vec<u8>)]) -> Vec<(Direction, Vec<u8>)> {
     let mut joined: Vec<(Direction, Vec<u8>)> = Vec::new();
     for (direction, bytes) in dialogue {
         match joined.last_mut() {
@@ -81,16 +81,16 @@ fn joined(dialogue: &[(Direction, Vec<u8>)]) -> Vec<(Direction, Vec<u8>)> {
 
 /// Types the input over each carrier of a device, and returns the result for each. The device must not panic,
 /// and the result must not depend on how the input is split.
-pub(crate) fn typed(input: &[u8]) -> Vec<End> {
+pub(crate) fn type_input(input: &[u8]) -> Vec<DialogueResult> {
     let Some((which, rest)) = input.split_first() else { return Vec::new() };
     let Some(spec) = SPECS.get(usize::from(*which) % SPECS.len()) else { return Vec::new() };
     let dialogue: Vec<_> =
         input::dialogue(rest).into_iter().map(|(direction, bytes)| (direction, bytes.to_vec())).collect();
     let over = |face: usize| {
-        let end = played(spec, face, &dialogue);
+        let end = play(spec, face, &dialogue);
         // Telnet sends its own answers between the pieces.
-        if spec.faces.get(face).and_then(|face| face.carrier()) == Some(Carrier::Ssh) {
-            assert_eq!(end, played(spec, face, &joined(&dialogue)));
+        if spec.faces.get(face).and_then(|face| face.carrier()) == Some(ConsoleCarrier::Ssh) {
+            assert_eq!(end, play(spec, face, &join_pieces(&dialogue)));
         }
         end
     };
@@ -99,5 +99,5 @@ pub(crate) fn typed(input: &[u8]) -> Vec<End> {
 
 /// The entry point for the fuzzer, which needs no result.
 pub(crate) fn take(input: &[u8]) {
-    typed(input);
+    type_input(input);
 }

@@ -25,7 +25,7 @@ static SPECS: LazyLock<Vec<Arc<DeviceSpec>>> = LazyLock::new(|| {
 });
 
 /// Sends the input in pieces of this size, and returns all output of the next hour.
-fn heard(spec: &Arc<DeviceSpec>, said: &[u8], piece: usize) -> Vec<u8> {
+fn exchange_bytes(spec: &Arc<DeviceSpec>, said: &[u8], piece: usize) -> Vec<u8> {
     let peer = SocketAddr::from(([127, 0, 0, 1], 40_000));
     let start = Duration::ZERO;
     let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
@@ -38,15 +38,15 @@ fn heard(spec: &Arc<DeviceSpec>, said: &[u8], piece: usize) -> Vec<u8> {
 
 /// Sends the input, and returns the output. The device must not panic, and the output must not depend on how
 /// the input is split.
-pub(crate) fn asked(input: &[u8]) -> Vec<u8> {
+pub(crate) fn send_input(input: &[u8]) -> Vec<u8> {
     let Some((which, said)) = input.split_first() else { return Vec::new() };
     let Some(spec) = SPECS.get(usize::from(*which) % SPECS.len()) else { return Vec::new() };
-    let whole = heard(spec, said, usize::MAX);
-    assert_eq!(heard(spec, said, 7), whole);
+    let whole = exchange_bytes(spec, said, usize::MAX);
+    assert_eq!(exchange_bytes(spec, said, 7), whole);
     whole
 }
 
 /// The entry point for the fuzzer, which needs no result.
 pub(crate) fn take(input: &[u8]) {
-    asked(input);
+    send_input(input);
 }

@@ -7,17 +7,17 @@ use std::sync::Arc;
 use crate::error::Error;
 use crate::spec::DeviceSpec;
 
-pub use crate::folder::{Corpus, Folder};
+pub use crate::folder::{Corpus, DeviceFolder};
 
 /// The result of loading a folder.
-pub type Loaded = Result<Arc<DeviceSpec>, Error>;
+pub type LoadResult = Result<Arc<DeviceSpec>, Error>;
 
 impl Corpus {
     /// Loads every device. A device that fails to load is listed with its error.
     ///
     /// # Errors
     /// A directory cannot be read.
-    pub fn load_all(&self) -> Result<Vec<(Folder, Loaded)>, Error> {
+    pub fn load_all(&self) -> Result<Vec<(DeviceFolder, LoadResult)>, Error> {
         let folders = self.folders()?.into_iter();
         Ok(folders.map(|folder| (folder.clone(), DeviceSpec::load(&folder))).collect())
     }
@@ -26,7 +26,7 @@ impl Corpus {
     ///
     /// # Errors
     /// The device does not load, or does not exist. In the second case the error suggests similar ids.
-    pub fn find(&self, name: &str) -> Loaded {
+    pub fn find(&self, name: &str) -> LoadResult {
         DeviceSpec::load(&self.folder(name)?)
     }
 }
@@ -35,7 +35,7 @@ impl Corpus {
 ///
 /// # Errors
 /// The directory cannot be read.
-pub fn folders(root: &Path) -> Result<Vec<Folder>, Error> {
+pub fn folders(root: &Path) -> Result<Vec<DeviceFolder>, Error> {
     Corpus::default().and_directory(root).folders()
 }
 
@@ -43,7 +43,7 @@ pub fn folders(root: &Path) -> Result<Vec<Folder>, Error> {
 ///
 /// # Errors
 /// The directory cannot be read.
-pub fn load_all(root: &Path) -> Result<Vec<(Folder, Loaded)>, Error> {
+pub fn load_all(root: &Path) -> Result<Vec<(DeviceFolder, LoadResult)>, Error> {
     Corpus::default().and_directory(root).load_all()
 }
 
@@ -51,6 +51,6 @@ pub fn load_all(root: &Path) -> Result<Vec<(Folder, Loaded)>, Error> {
 ///
 /// # Errors
 /// As [`Corpus::find`].
-pub fn find(root: &Path, name: &str) -> Loaded {
+pub fn find(root: &Path, name: &str) -> LoadResult {
     Corpus::default().and_directory(root).find(name)
 }

@@ -35,7 +35,7 @@ impl fmt::Debug for Credentials {
 /// The SNMP community suffix or context that selects one of several devices on a socket (see
 /// `fencelab_serve::Rack`).
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Address {
+pub enum SharedAddress {
     /// SNMP v1 and v2c: each community is followed by `@` and this name.
     Community(String),
     /// SNMP v3: one context of the engine that all devices on the socket share.

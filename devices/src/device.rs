@@ -17,19 +17,19 @@ use fencelab_transcript::turns::Turns;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
-use crate::credentials::{Address, Credentials};
-use crate::face::log::Log;
-use crate::face::rules::Rules;
-use crate::face::{Context, DynFace, NeighbourCommand, Reply, RequestLog};
-use crate::fault::{Direction, Engine, Fault};
-use crate::plant::{Cause, Plant};
-use crate::replay::Divergence;
+use crate::credentials::{Credentials, SharedAddress};
+use crate::face::log::RequestHistory;
+use crate::face::rules::RuleTracker;
+use crate::face::{DynFace, FaceContext, FaceReply, NeighbourCommand, RequestLog};
+use crate::fault::{Fault, FaultDirection, FaultEngine};
+use crate::plant::{Plant, PowerCause};
+use crate::replay::ReplayDivergence;
 use crate::spec::DeviceSpec;
 
-use network::Network;
-pub use network::Output;
-use recording::Recording;
-use wire::Wire;
+pub use network::DeviceOutput;
+use network::SimulatedNetwork;
+use recording::TrafficRecorder;
+use wire::SerialWire;
 
 /// An emulated device.
 #[derive(Debug)]
@@ -38,26 +38,26 @@ pub struct Device {
     plant: Plant,
     faces: Vec<Box<dyn DynFace>>,
     /// The state of the rules of each face.
-    rules: Vec<Rules>,
-    faults: Engine,
-    network: Network,
+    rules: Vec<RuleTracker>,
+    faults: FaultEngine,
+    network: SimulatedNetwork,
     /// The serial line of each endpoint that has one.
-    wires: Vec<Option<Wire>>,
+    wires: Vec<Option<SerialWire>>,
     random: ChaCha8Rng,
-    log: Log,
+    log: RequestHistory,
     neighbours: Vec<NeighbourCommand>,
     /// Secrets that an endpoint has just received. They are handed to the recording, which masks them.
     secrets: Vec<String>,
-    recording: Option<Box<Recording>>,
+    recording: Option<Box<TrafficRecorder>>,
     credentials: Arc<Credentials>,
-    tally: Option<Tally>,
+    tally: Option<RequestCounts>,
     has_power: bool,
     contacts: u64,
 }
 
 /// The number of requests that have reached a device.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub struct Tally {
+pub struct RequestCounts {
     /// All of them, including the steps of logins.
     pub requests: u32,
     /// Those that the device did not answer.
@@ -77,18 +77,18 @@ impl Device {
             .iter()
             .map(|face| Arc::clone(face).open(&spec, credentials, &mut |buffer| random.fill_bytes(buffer)))
             .collect();
-        let wires = spec.faces.iter().map(Wire::of).collect();
-        let rules = spec.faces.iter().map(|_| Rules::default()).collect();
+        let wires = spec.faces.iter().map(SerialWire::for_endpoint).collect();
+        let rules = spec.faces.iter().map(|_| RuleTracker::default()).collect();
         Self {
             spec,
             plant,
             faces,
             rules,
-            faults: Engine::default(),
-            network: Network::default(),
+            faults: FaultEngine::default(),
+            network: SimulatedNetwork::default(),
             wires,
             random,
-            log: Log::default(),
+            log: RequestHistory::default(),
             neighbours: Vec::new(),
             secrets: Vec::new(),
             recording: None,
@@ -112,8 +112,8 @@ impl Device {
     }
 
     /// Returns the number of requests since the last call. The first call starts the counting.
-    pub fn take_tally(&mut self) -> Tally {
-        self.tally.replace(Tally::default()).unwrap_or_default()
+    pub fn take_tally(&mut self) -> RequestCounts {
+        self.tally.replace(RequestCounts::default()).unwrap_or_default()
     }
 
     /// Returns the description of the device.
@@ -123,7 +123,7 @@ impl Device {
     }
 
     /// Makes the SNMP endpoints answer only requests for this address.
-    pub fn answer_only_to(&mut self, address: &Address) {
+    pub fn answer_only_to(&mut self, address: &SharedAddress) {
         for face in &mut self.faces {
             face.answer_only_to(address, &self.credentials);
         }
@@ -169,10 +169,10 @@ impl Device {
     fn with_face<T>(
         &mut self,
         face: usize,
-        act: impl FnOnce(&mut dyn DynFace, &mut Context<'_>) -> T,
+        act: impl FnOnce(&mut dyn DynFace, &mut FaceContext<'_>) -> T,
     ) -> Option<T> {
         let random = &mut self.random;
-        let mut context = Context {
+        let mut context = FaceContext {
             face,
             plant: &mut self.plant,
             faults: &mut self.faults,
@@ -186,10 +186,10 @@ impl Device {
     }
 
     /// Hands the replies of an endpoint to the network.
-    fn depart(&mut self, now: Duration, face: usize, replies: Vec<(SocketAddr, Reply)>) {
+    fn send_replies(&mut self, now: Duration, face: usize, replies: Vec<(SocketAddr, FaceReply)>) {
         let stream = self.is_stream(face);
-        for (to, Reply { bytes, delay, op, tells }) in replies {
-            let output = Output { face, to, bytes, tells };
+        for (to, FaceReply { bytes, delay, op, tells }) in replies {
+            let output = DeviceOutput { face, to, bytes, tells };
             self.network.leave(now.saturating_add(delay), &mut self.faults, op, stream, output);
         }
     }
@@ -208,7 +208,7 @@ impl Device {
             {
                 self.plant.advance(at);
                 let replies = self.with_face(face, |face, context| face.wake(at, context));
-                self.depart(at, face, replies.unwrap_or_default());
+                self.send_replies(at, face, replies.unwrap_or_default());
             }
         }
     }
@@ -222,27 +222,27 @@ impl Device {
 
     /// Like [`next_wake`](Self::next_wake), but ignores the output of other endpoints.
     #[must_use]
-    pub fn next_wake_of(&self, face: usize) -> Option<Duration> {
-        self.faces.iter().filter_map(|face| face.next_wake()).chain(self.network.next_wake_of(face)).min()
+    pub fn next_wake_for(&self, face: usize) -> Option<Duration> {
+        self.faces.iter().filter_map(|face| face.next_wake()).chain(self.network.next_wake_for(face)).min()
     }
 
     /// Removes and returns the datagrams that are due at `now`, in order.
-    pub fn take_output(&mut self, now: Duration) -> Vec<Output> {
+    pub fn take_output(&mut self, now: Duration) -> Vec<DeviceOutput> {
         self.advance(now);
         let due = self.network.take_due(now);
-        self.told(due)
+        self.deliver_output(due)
     }
 
     /// Like [`take_output`](Self::take_output), for one endpoint only.
-    pub fn take_output_of(&mut self, now: Duration, face: usize) -> Vec<Output> {
+    pub fn take_output_for(&mut self, now: Duration, face: usize) -> Vec<DeviceOutput> {
         self.advance(now);
-        let due = self.network.take_due_of(now, face);
-        self.told(due)
+        let due = self.network.take_due_for(now, face);
+        self.deliver_output(due)
     }
 
     /// Replaces all faults, and restarts their counts and time windows.
     pub fn set_faults(&mut self, faults: Vec<Fault>) {
-        self.faults = Engine::new(faults);
+        self.faults = FaultEngine::new(faults);
         self.network.release_held();
     }
 
@@ -270,7 +270,7 @@ impl Device {
     /// Starts recording all traffic of the device, as it is after the faults have acted.
     pub fn record(&mut self) {
         let listeners = self.faces.iter().map(|face| face.listener(&self.credentials)).collect();
-        self.recording = Some(Box::new(Recording::new(listeners)));
+        self.recording = Some(Box::new(TrafficRecorder::new(listeners)));
     }
 
     /// Returns the events since the last call, if [`record`](Self::record) was called.
@@ -306,13 +306,13 @@ impl Device {
     pub fn apply_neighbour_command(&mut self, command: &NeighbourCommand) {
         self.advance(command.at);
         let Some(plug) = self.plant.plugs().first().map(|plug| plug.name().to_owned()) else { return };
-        self.plant.command(command.at, &plug, command.command, Cause::Neighbour);
+        self.plant.command(command.at, &plug, command.command, PowerCause::Neighbour);
     }
 
     /// Returns the requests that deviated from the recording. The list is empty unless the device is a strict
     /// replay.
     #[must_use]
-    pub fn divergences(&self) -> &[Divergence] {
+    pub fn divergences(&self) -> &[ReplayDivergence] {
         self.faces
             .iter()
             .map(|face| face.divergences())
@@ -335,9 +335,9 @@ impl Device {
 
     /// Returns the SNMP context that a datagram names, or `None` if this device cannot read the request. Has
     /// no side effects.
-    pub fn context_of(&self, now: Duration, face: usize, datagram: &[u8]) -> Option<Vec<u8>> {
+    pub fn find_context(&self, now: Duration, face: usize, datagram: &[u8]) -> Option<Vec<u8>> {
         let mut random = self.random.clone();
-        self.faces.get(face)?.context_of(now, &mut |buffer| random.fill_bytes(buffer), datagram)
+        self.faces.get(face)?.find_context(now, &mut |buffer| random.fill_bytes(buffer), datagram)
     }
 
     /// Returns the snmpEngineID of an endpoint, if it has one.
@@ -347,6 +347,6 @@ impl Device {
 }
 
 /// The direction of requests.
-pub(crate) const INWARD: Direction = Direction::ToDevice;
+pub(crate) const INWARD: FaultDirection = FaultDirection::ToDevice;
 /// The direction of answers.
-pub(crate) const OUTWARD: Direction = Direction::FromDevice;
+pub(crate) const OUTWARD: FaultDirection = FaultDirection::FromDevice;

@@ -40,7 +40,7 @@ impl fmt::Display for Error {
 
 impl Error {
     /// Creates an error about a whole file.
-    pub(crate) fn of_file(file: &Path, what: impl Into<String>, mend: Option<String>) -> Self {
+    pub(crate) fn in_file(file: &Path, what: impl Into<String>, mend: Option<String>) -> Self {
         Self { file: file.to_owned(), position: None, what: what.into(), mend }
     }
 

@@ -12,22 +12,22 @@ use std::fmt::Debug;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::credentials::{Address, Credentials};
-use crate::fault::{Engine, FaultKind, Op};
-use crate::plant::{Command, Plant, Power};
-use crate::rule::Reset;
-use divergence::Divergence;
-use exchange::Exchange;
-use log::Log;
-use rules::Rules;
+use crate::credentials::{Credentials, SharedAddress};
+use crate::fault::{FaultEngine, FaultKind, RequestKind};
+use crate::plant::{Plant, Power, PowerCommand};
+use crate::rule::ResetKind;
+use divergence::ReplayDivergence;
+use exchange::RequestProgress;
+use log::RequestHistory;
+use rules::RuleTracker;
 
 pub use log::RequestLog;
 pub(crate) use request::SessionDraft;
 pub use request::{DecodedRequest, DynFace, IncomingBytes, RequestHandler};
-pub use tap::Listener;
+pub use tap::TrafficListener;
 
 /// A function that fills a buffer with the device's random bytes.
-pub type Random<'a> = &'a mut dyn FnMut(&mut [u8]);
+pub type RandomSource<'a> = &'a mut dyn FnMut(&mut [u8]);
 
 /// A command that the `wrong-plug` fault sends to the neighbour device. The owner of both devices forwards it
 /// with [`Device::take_neighbour_commands`](crate::Device::take_neighbour_commands) and
@@ -37,25 +37,25 @@ pub struct NeighbourCommand {
     /// When it was given.
     pub at: Duration,
     /// The command for the neighbour's first plug.
-    pub command: Command,
+    pub command: PowerCommand,
 }
 
 /// The parts of a device that an endpoint may use while it handles input: plugs, faults, log and random
 /// bytes.
-pub struct Context<'a> {
+pub struct FaceContext<'a> {
     pub(crate) face: usize,
     pub(crate) plant: &'a mut Plant,
-    pub(crate) faults: &'a mut Engine,
+    pub(crate) faults: &'a mut FaultEngine,
     /// The state of this endpoint's rules.
-    pub(crate) rules: &'a mut Rules,
-    pub(crate) log: &'a mut Log,
+    pub(crate) rules: &'a mut RuleTracker,
+    pub(crate) log: &'a mut RequestHistory,
     pub(crate) neighbours: &'a mut Vec<NeighbourCommand>,
     /// Secrets that were received and must be masked in recordings.
     pub(crate) secrets: &'a mut Vec<String>,
-    pub(crate) random: Random<'a>,
+    pub(crate) random: RandomSource<'a>,
 }
 
-impl Context<'_> {
+impl FaceContext<'_> {
     /// Returns the true state of the plugs.
     #[must_use]
     pub fn plant(&self) -> &Plant {
@@ -63,8 +63,13 @@ impl Context<'_> {
     }
 
     /// Carries out an order for the plug at this index, subject to the faults.
-    pub fn order(&mut self, now: Duration, plug: usize, command: Command) {
-        Exchange::new(now, Op::Command(command)).switch(plug, command, control::Doing::default(), self);
+    pub fn order(&mut self, now: Duration, plug: usize, command: PowerCommand) {
+        RequestProgress::new(now, RequestKind::Command(command)).switch(
+            plug,
+            command,
+            control::OrderHandling::default(),
+            self,
+        );
     }
 
     /// Returns whether a fault refuses a new session. `is_in_use` says whether there is one already.
@@ -72,12 +77,12 @@ impl Context<'_> {
         let refuses = |kind: &FaultKind| {
             (*kind == FaultKind::Refuse || *kind == FaultKind::OneSession && is_in_use).then_some(())
         };
-        !self.faults.acting(now, None, Op::Session, refuses).is_empty()
+        !self.faults.acting(now, None, RequestKind::Session, refuses).is_empty()
     }
 
     /// Begins the silence of a controller that restarts, and returns whether the endpoint has to forget its sessions.
-    pub(crate) fn reset(&mut self, now: Duration, reset: Option<Reset>) -> bool {
-        if let Some(Reset::Bmc(time)) = reset {
+    pub(crate) fn reset(&mut self, now: Duration, reset: Option<ResetKind>) -> bool {
+        if let Some(ResetKind::Bmc(time)) = reset {
             self.rules.reset(now.saturating_add(time));
         }
         reset.is_some()
@@ -108,51 +113,51 @@ impl Context<'_> {
 /// A datagram that an endpoint sends to a client. On a stream it is a chunk of bytes, and an empty one ends
 /// the stream.
 #[derive(Debug)]
-pub struct Reply {
+pub struct FaceReply {
     pub(crate) bytes: Vec<u8>,
     /// The delay before it is sent.
     pub(crate) delay: Duration,
     /// The kind of request that it answers.
-    pub(crate) op: Op,
+    pub(crate) op: RequestKind,
     /// The plug states that it reports, for protocols where only the device knows them.
-    pub(crate) tells: Vec<Told>,
+    pub(crate) tells: Vec<ReportedPower>,
 }
 
 /// The power that an answer reports for one plug.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Told {
+pub struct ReportedPower {
     /// The name of the plug.
     pub plug: String,
     /// The reported power, or `None` if the answer means neither on nor off.
     pub power: Option<Power>,
 }
 
-impl Reply {
+impl FaceReply {
     /// Creates an answer that is sent as one datagram after `delay`.
     #[must_use]
-    pub fn new(bytes: Vec<u8>, delay: Duration, op: Op) -> Self {
+    pub fn new(bytes: Vec<u8>, delay: Duration, op: RequestKind) -> Self {
         Self { bytes, delay, op, tells: Vec::new() }
     }
 
     /// Creates the reply that ends a stream.
-    pub(crate) fn end(op: Op) -> Self {
+    pub(crate) fn end(op: RequestKind) -> Self {
         Self::new(Vec::new(), Duration::ZERO, op)
     }
 }
 
 /// Addresses all replies to one client.
-pub(crate) fn to(peer: SocketAddr, replies: Vec<Reply>) -> Replies {
+pub(crate) fn to(peer: SocketAddr, replies: Vec<FaceReply>) -> AddressedReplies {
     replies.into_iter().map(|reply| (peer, reply)).collect()
 }
 
 /// Replies, each with the address of its client.
-pub type Replies = Vec<(SocketAddr, Reply)>;
+pub type AddressedReplies = Vec<(SocketAddr, FaceReply)>;
 
 /// An endpoint in its present state, apart from its requests, for which it is also a [`RequestHandler`]. The defaults are those of
 /// one that only answers datagrams.
 pub trait Face: Debug + Send {
     /// Returns a listener that records this endpoint's traffic and knows the logins of the run.
-    fn listener(&self, credentials: &Credentials) -> Listener;
+    fn listener(&self, credentials: &Credentials) -> TrafficListener;
 
     /// Returns the number of open sessions.
     fn sessions(&self) -> usize {
@@ -165,7 +170,7 @@ pub trait Face: Debug + Send {
     }
 
     /// Runs the timers that are due.
-    fn wake(&mut self, _now: Duration, _context: &mut Context<'_>) -> Replies {
+    fn wake(&mut self, _now: Duration, _context: &mut FaceContext<'_>) -> AddressedReplies {
         Vec::new()
     }
 
@@ -175,8 +180,8 @@ pub trait Face: Debug + Send {
         _now: Duration,
         _peer: SocketAddr,
         _user: Option<&str>,
-        _context: &mut Context<'_>,
-    ) -> Replies {
+        _context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         Vec::new()
     }
 
@@ -192,14 +197,14 @@ pub trait Face: Debug + Send {
         _peer: SocketAddr,
         _user: Option<&str>,
         _command: &str,
-        _context: &mut Context<'_>,
-    ) -> (Replies, Option<u32>) {
+        _context: &mut FaceContext<'_>,
+    ) -> (AddressedReplies, Option<u32>) {
         (Vec::new(), None)
     }
 
     /// Handles a client that has closed its sending side. Returns `None` if the endpoint does not support
     /// this.
-    fn finish(&mut self, _now: Duration, _peer: SocketAddr) -> Option<Replies> {
+    fn finish(&mut self, _now: Duration, _peer: SocketAddr) -> Option<AddressedReplies> {
         None
     }
 
@@ -209,13 +214,13 @@ pub trait Face: Debug + Send {
         _now: Duration,
         _user: &str,
         _password: Option<&str>,
-        _context: &mut Context<'_>,
+        _context: &mut FaceContext<'_>,
     ) -> bool {
         false
     }
 
     /// Returns whether the device prompts for the login itself.
-    fn asks_itself(&self) -> bool {
+    fn prompts_for_login(&self) -> bool {
         false
     }
 
@@ -225,11 +230,11 @@ pub trait Face: Debug + Send {
     }
 
     /// Makes the endpoint answer only requests for this address.
-    fn answer_only_to(&mut self, _address: &Address, _credentials: &Credentials) {}
+    fn answer_only_to(&mut self, _address: &SharedAddress, _credentials: &Credentials) {}
 
     /// Returns the SNMP context that a datagram names, or `None` if the endpoint cannot read the request. Has
     /// no side effects.
-    fn context_of(&self, _now: Duration, _random: Random<'_>, _bytes: &[u8]) -> Option<Vec<u8>> {
+    fn find_context(&self, _now: Duration, _random: RandomSource<'_>, _bytes: &[u8]) -> Option<Vec<u8>> {
         None
     }
 
@@ -239,7 +244,7 @@ pub trait Face: Debug + Send {
     }
 
     /// Returns the requests that deviated from the recording, if this is a strict replay.
-    fn divergences(&self) -> &[Divergence] {
+    fn divergences(&self) -> &[ReplayDivergence] {
         &[]
     }
 

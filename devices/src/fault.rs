@@ -26,10 +26,10 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::duration;
-use crate::plant::Command;
+use crate::plant::PowerCommand;
 
-pub use catalogue::{Argument, CATALOGUE, Entry, ErrorNames, Group};
-pub(crate) use engine::Engine;
+pub use catalogue::{CATALOGUE, Entry, ErrorNames, FaultArgument, FaultGroup};
+pub(crate) use engine::FaultEngine;
 pub use parse::FaultError;
 pub(crate) use support::FaultSupport;
 
@@ -39,7 +39,7 @@ pub struct Fault {
     /// What goes wrong.
     pub kind: FaultKind,
     /// Where and when.
-    pub scope: Scope,
+    pub scope: FaultScope,
 }
 
 /// The kind of a fault, with its arguments.
@@ -58,7 +58,7 @@ pub enum FaultKind {
     /// The datagram is split in two after this number of bytes.
     Split(u16),
     /// A status answer of a console comes in pieces, cut at this edge of each word that shows power.
-    SplitWord(Edge),
+    SplitWord(WordEdge),
     /// The byte at this offset (modulo the length) is inverted.
     Garble(u16),
     /// The device ends the session instead of answering. In a protocol without sessions it just does not
@@ -86,7 +86,7 @@ pub enum FaultKind {
     /// duration.
     Flap(Duration),
     /// The management controller restarts: sessions are forgotten and nothing is answered for this time.
-    BmcReset(Phase, Duration),
+    BmcReset(ResetPhase, Duration),
     /// A status query is answered with this number in place of a documented code.
     Value(i64),
     /// A status query is answered without content.
@@ -113,7 +113,7 @@ pub enum FaultKind {
 
 /// The moment at which a management controller restarts, relative to the running command.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Phase {
+pub enum ResetPhase {
     /// The command is neither done nor answered.
     Before,
     /// The request is carried out, but not answered.
@@ -122,7 +122,7 @@ pub enum Phase {
     After,
 }
 
-impl Phase {
+impl ResetPhase {
     /// Every phase.
     pub const ALL: [Self; 3] = [Self::Before, Self::During, Self::After];
 
@@ -139,7 +139,7 @@ impl Phase {
 
 /// The position at which a text is cut, relative to a word that shows power.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Edge {
+pub enum WordEdge {
     /// After the key of the word, before what separates the two.
     Key,
     /// Right before the word.
@@ -150,7 +150,7 @@ pub enum Edge {
     After,
 }
 
-impl Edge {
+impl WordEdge {
     /// Every edge.
     pub const ALL: [Self; 4] = [Self::Key, Self::Before, Self::Inside, Self::After];
 
@@ -168,14 +168,14 @@ impl Edge {
 
 /// The direction in which a datagram travels.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-pub enum Direction {
+pub enum FaultDirection {
     /// From the agent.
     ToDevice,
     /// To the agent.
     FromDevice,
 }
 
-impl Direction {
+impl FaultDirection {
     /// Both.
     pub const ALL: [Self; 2] = [Self::ToDevice, Self::FromDevice];
 
@@ -191,7 +191,7 @@ impl Direction {
 
 /// The kind of a request, by which faults and rules select it.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-pub enum Op {
+pub enum RequestKind {
     /// Finding, opening and closing a session.
     Session,
     /// Asking for the power state.
@@ -199,23 +199,23 @@ pub enum Op {
     /// Any power [`Command`].
     Control,
     /// Exactly this command.
-    Command(Command),
+    Command(PowerCommand),
     /// Anything else.
     Other,
 }
 
-impl Op {
+impl RequestKind {
     /// Every operation.
     pub const ALL: [Self; 10] = [
         Self::Session,
         Self::Status,
         Self::Control,
-        Self::Command(Command::Off),
-        Self::Command(Command::On),
-        Self::Command(Command::Cycle),
-        Self::Command(Command::Reset),
-        Self::Command(Command::Nmi),
-        Self::Command(Command::SoftOff),
+        Self::Command(PowerCommand::Off),
+        Self::Command(PowerCommand::On),
+        Self::Command(PowerCommand::Cycle),
+        Self::Command(PowerCommand::Reset),
+        Self::Command(PowerCommand::Nmi),
+        Self::Command(PowerCommand::SoftOff),
         Self::Other,
     ];
 
@@ -240,11 +240,11 @@ impl Op {
 
 /// The conditions under which a fault acts. The default is everywhere and always.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Scope {
+pub struct FaultScope {
     /// Only datagrams of this direction.
-    pub direction: Option<Direction>,
+    pub direction: Option<FaultDirection>,
     /// Only requests of this kind, and their answers.
-    pub on: Option<Op>,
+    pub on: Option<RequestKind>,
     /// Only the Nth request, from 1, and its answer. All requests since the faults were set are counted,
     /// whatever their kind. A repeated request is counted again.
     pub exchange: Option<u32>,
@@ -256,7 +256,7 @@ pub struct Scope {
     pub window: Option<Duration>,
 }
 
-impl Scope {
+impl FaultScope {
     /// Returns whether the fault ends by itself.
     #[must_use]
     pub fn heals(&self) -> bool {
@@ -268,19 +268,19 @@ impl Fault {
     /// Creates a fault that acts everywhere and always.
     #[must_use]
     pub fn new(kind: FaultKind) -> Self {
-        Self { kind, scope: Scope::default() }
+        Self { kind, scope: FaultScope::default() }
     }
 
     /// Restricts the fault to datagrams of this direction.
     #[must_use]
-    pub fn towards(mut self, direction: Direction) -> Self {
+    pub fn towards(mut self, direction: FaultDirection) -> Self {
         self.scope.direction = Some(direction);
         self
     }
 
     /// Restricts the fault to requests of this kind.
     #[must_use]
-    pub fn on(mut self, op: Op) -> Self {
+    pub fn on(mut self, op: RequestKind) -> Self {
         self.scope.on = Some(op);
         self
     }
@@ -417,7 +417,7 @@ impl fmt::Display for FaultKind {
     }
 }
 
-impl fmt::Display for Scope {
+impl fmt::Display for FaultScope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut separator = '@';
         let mut part = |text: String| {

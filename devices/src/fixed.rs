@@ -14,13 +14,14 @@ use std::time::Duration;
 
 use crate::credentials::Credentials;
 use crate::face::{
-    Context, DecodedRequest, DynFace, Face, IncomingBytes, Listener, Replies, Reply, RequestHandler, to,
+    AddressedReplies, DecodedRequest, DynFace, Face, FaceContext, FaceReply, IncomingBytes, RequestHandler,
+    TrafficListener, to,
 };
-use crate::fault::Op;
-use rules::Behaviour;
-pub(crate) use rules::WrittenRule;
-pub(crate) use spec::Fixed;
-pub(crate) use turn::{Refusal, Turn};
+use crate::fault::RequestKind;
+use rules::FixedBehaviour;
+pub(crate) use rules::RawFixedRule;
+pub(crate) use spec::FixedProtocol;
+pub(crate) use turn::{RefusalReason, RequestTurn};
 
 /// How long a connection may be silent.
 const IDLE: Duration = Duration::from_secs(60);
@@ -28,34 +29,34 @@ const IDLE: Duration = Duration::from_secs(60);
 const REQUEST_MAX: usize = 64 << 10;
 
 /// The parser of one connection. The endpoint and the guard both read requests with it.
-pub(crate) trait Decoder: Clone + Send + 'static {
+pub(crate) trait StreamDecoder: Clone + Send + 'static {
     type Request: 'static;
 
     /// Returns the first request in `input` with its size, or `None` if it is not complete.
     fn decode(&mut self, input: &[u8]) -> Option<(Self::Request, usize)>;
 
     /// Returns what `input` is about, or `None` if it does not count as a request yet. `requests` were decoded from it.
-    fn op(&self, input: &[u8], requests: &[Self::Request]) -> Option<Op>;
+    fn op(&self, input: &[u8], requests: &[Self::Request]) -> Option<RequestKind>;
 }
 
 /// The device's side of one connection.
-pub(crate) trait Conversation: Clone + Send + 'static {
-    type Decoder: Decoder;
+pub(crate) trait StreamProtocol: Clone + Send + 'static {
+    type Decoder: StreamDecoder;
 
     /// Returns the parser for a connection that has just begun.
     fn decoder(&self) -> Self::Decoder;
 
-    fn answer(&mut self, request: <Self::Decoder>::Request, turn: &mut Turn<'_, '_>);
+    fn answer(&mut self, request: <Self::Decoder as StreamDecoder>::Request, turn: &mut RequestTurn<'_, '_>);
 }
 
 /// The state that all connections of an endpoint share.
-struct Controller {
-    behaviour: Arc<Behaviour>,
+struct FixedController {
+    behaviour: Arc<FixedBehaviour>,
     credentials: Credentials,
 }
 
 /// One connection, with the input that has not been handled yet.
-struct Connection<C: Conversation> {
+struct FixedConnection<C: StreamProtocol> {
     conversation: C,
     decoder: C::Decoder,
     /// The beginning of the next request.
@@ -64,7 +65,7 @@ struct Connection<C: Conversation> {
 }
 
 /// The requests that some bytes of a connection complete.
-struct RequestBatch<D: Decoder> {
+struct RequestBatch<D: StreamDecoder> {
     requests: Vec<D::Request>,
     /// The parser after them.
     decoder: D,
@@ -73,33 +74,34 @@ struct RequestBatch<D: Decoder> {
 }
 
 /// A running endpoint with a fixed set of requests.
-struct Endpoint<C: Conversation> {
-    controller: Controller,
+struct FixedEndpoint<C: StreamProtocol> {
+    controller: FixedController,
     /// Each connection begins as a copy of this.
     start: C,
-    connections: BTreeMap<SocketAddr, Connection<C>>,
+    connections: BTreeMap<SocketAddr, FixedConnection<C>>,
 }
 
-impl<C: Conversation> Endpoint<C> {
-    fn open(behaviour: &Arc<Behaviour>, credentials: &Credentials, start: C) -> Box<dyn DynFace> {
-        let controller = Controller { behaviour: Arc::clone(behaviour), credentials: credentials.clone() };
+impl<C: StreamProtocol> FixedEndpoint<C> {
+    fn open(behaviour: &Arc<FixedBehaviour>, credentials: &Credentials, start: C) -> Box<dyn DynFace> {
+        let controller =
+            FixedController { behaviour: Arc::clone(behaviour), credentials: credentials.clone() };
         Box::new(Self { controller, start, connections: BTreeMap::new() })
     }
 }
 
-impl<C: Conversation> Debug for Endpoint<C> {
+impl<C: StreamProtocol> Debug for FixedEndpoint<C> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Endpoint").field("connections", &self.connections.keys()).finish_non_exhaustive()
     }
 }
 
-impl<C: Conversation> RequestHandler for Endpoint<C> {
+impl<C: StreamProtocol> RequestHandler for FixedEndpoint<C> {
     /// `None` is the end of the connection.
     type Request = Option<RequestBatch<C::Decoder>>;
 
     fn decode(&self, incoming: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
         let Some(connection) = self.connections.get(&incoming.peer) else {
-            return DecodedRequest { request: None, op: Op::Other, is_complete: false };
+            return DecodedRequest { request: None, op: RequestKind::Other, is_complete: false };
         };
         let input = [&connection.input, incoming.bytes].concat();
         let mut decoder = connection.decoder.clone();
@@ -112,7 +114,7 @@ impl<C: Conversation> RequestHandler for Endpoint<C> {
         let op = decoder.op(&input, &requests);
         let batch =
             (!incoming.bytes.is_empty()).then(|| RequestBatch { requests, decoder, rest: rest.to_vec() });
-        DecodedRequest { request: batch, op: op.unwrap_or(Op::Other), is_complete: op.is_some() }
+        DecodedRequest { request: batch, op: op.unwrap_or(RequestKind::Other), is_complete: op.is_some() }
     }
 
     fn answer(
@@ -120,14 +122,14 @@ impl<C: Conversation> RequestHandler for Endpoint<C> {
         now: Duration,
         peer: SocketAddr,
         batch: Self::Request,
-        context: &mut Context<'_>,
-    ) -> Replies {
-        let (Some(Connection { mut conversation, .. }), Some(batch)) =
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
+        let (Some(FixedConnection { mut conversation, .. }), Some(batch)) =
             (self.connections.remove(&peer), batch)
         else {
             return Vec::new();
         };
-        let mut turn = Turn::new(now, &self.controller, context);
+        let mut turn = RequestTurn::new(now, &self.controller, context);
         for request in batch.requests {
             if turn.hangs_up || turn.discards_rest {
                 break;
@@ -137,16 +139,18 @@ impl<C: Conversation> RequestHandler for Endpoint<C> {
         let input = if turn.discards_rest { Vec::new() } else { batch.rest };
         turn.hangs_up |= input.len() > REQUEST_MAX;
         if !turn.hangs_up {
-            self.connections
-                .insert(peer, Connection { conversation, decoder: batch.decoder, input, last_heard: now });
+            self.connections.insert(
+                peer,
+                FixedConnection { conversation, decoder: batch.decoder, input, last_heard: now },
+            );
         }
         to(peer, turn.into_replies())
     }
 }
 
-impl<C: Conversation> Face for Endpoint<C> {
-    fn listener(&self, credentials: &Credentials) -> Listener {
-        Listener::of_streams(false, credentials)
+impl<C: StreamProtocol> Face for FixedEndpoint<C> {
+    fn listener(&self, credentials: &Credentials) -> TrafficListener {
+        TrafficListener::for_streams(false, credentials)
     }
 
     fn sessions(&self) -> usize {
@@ -158,15 +162,15 @@ impl<C: Conversation> Face for Endpoint<C> {
         now: Duration,
         peer: SocketAddr,
         _: Option<&str>,
-        context: &mut Context<'_>,
-    ) -> Replies {
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         if context.refuses_session(now, !self.connections.is_empty()) {
-            return vec![(peer, Reply::end(Op::Session))];
+            return vec![(peer, FaceReply::end(RequestKind::Session))];
         }
         let conversation = self.start.clone();
         let decoder = conversation.decoder();
         self.connections
-            .insert(peer, Connection { conversation, decoder, input: Vec::new(), last_heard: now });
+            .insert(peer, FixedConnection { conversation, decoder, input: Vec::new(), last_heard: now });
         Vec::new()
     }
 
@@ -174,10 +178,10 @@ impl<C: Conversation> Face for Endpoint<C> {
         self.connections.values().map(|connection| connection.last_heard.saturating_add(IDLE)).min()
     }
 
-    fn wake(&mut self, now: Duration, _: &mut Context<'_>) -> Replies {
+    fn wake(&mut self, now: Duration, _: &mut FaceContext<'_>) -> AddressedReplies {
         let idle = self
             .connections
             .extract_if(.., |_, connection| connection.last_heard.saturating_add(IDLE) <= now);
-        idle.map(|(peer, _)| (peer, Reply::end(Op::Other))).collect()
+        idle.map(|(peer, _)| (peer, FaceReply::end(RequestKind::Other))).collect()
     }
 }

@@ -12,12 +12,12 @@ pub use search::Corpus;
 
 /// The folder that holds a device's description and recordings. Files are read on demand.
 #[derive(Clone, Debug, Default)]
-pub struct Folder {
+pub struct DeviceFolder {
     /// `vendor/model`: the last two parts of the path.
     pub id: String,
     /// The path of the directory as it was given, or the path inside the archive.
     pub path: PathBuf,
-    pub(crate) place: Place,
+    pub(crate) place: FolderStorage,
     /// Whether it was named by its path, not by its id.
     pub(crate) by_path: bool,
     /// The corpus in which it was looked up.
@@ -26,24 +26,24 @@ pub struct Folder {
 
 /// The storage that holds the files of a device folder.
 #[derive(Clone, Debug, Default)]
-pub(crate) enum Place {
+pub(crate) enum FolderStorage {
     /// There is no folder, because the device was made from a single transcript.
     #[default]
     Nowhere,
     Directory,
-    Archive(Archive),
+    Archive(CorpusArchive),
 }
 
-impl Folder {
+impl DeviceFolder {
     /// Reads a whole file.
     ///
     /// # Errors
     /// There is no such file, or it cannot be read.
     pub fn read(&self, name: &str) -> io::Result<Vec<u8>> {
         match &self.place {
-            Place::Nowhere => Err(io::ErrorKind::NotFound.into()),
-            Place::Directory => Whole::Recording.read(&self.path.join(name)),
-            Place::Archive(archive) => archive.read(&self.path.join(name)),
+            FolderStorage::Nowhere => Err(io::ErrorKind::NotFound.into()),
+            FolderStorage::Directory => Whole::Recording.read(&self.path.join(name)),
+            FolderStorage::Archive(archive) => archive.read(&self.path.join(name)),
         }
     }
 
@@ -61,7 +61,7 @@ impl Folder {
     /// Returns its path, unless it is inside the program.
     #[must_use]
     pub fn directory(&self) -> Option<&Path> {
-        matches!(self.place, Place::Directory).then_some(&self.path)
+        matches!(self.place, FolderStorage::Directory).then_some(&self.path)
     }
 
     /// Returns the contents of `device.toml` and of the files that it names, such as walks and resources.
@@ -94,22 +94,22 @@ impl Folder {
     /// Returns the size of a file in bytes.
     pub(crate) fn size(&self, name: &str) -> io::Result<u64> {
         match &self.place {
-            Place::Nowhere => Err(io::ErrorKind::NotFound.into()),
-            Place::Directory => Ok(std::fs::metadata(self.path.join(name))?.len()),
-            Place::Archive(archive) => archive.size(&self.path.join(name)),
+            FolderStorage::Nowhere => Err(io::ErrorKind::NotFound.into()),
+            FolderStorage::Directory => Ok(std::fs::metadata(self.path.join(name))?.len()),
+            FolderStorage::Archive(archive) => archive.size(&self.path.join(name)),
         }
     }
 
     /// Returns the names of its files.
     pub(crate) fn names(&self) -> Vec<String> {
         match &self.place {
-            Place::Nowhere => Vec::new(),
-            Place::Directory => {
+            FolderStorage::Nowhere => Vec::new(),
+            FolderStorage::Directory => {
                 let entries = std::fs::read_dir(&self.path).into_iter().flatten().flatten();
                 let files = entries.filter(|entry| entry.path().is_file());
                 files.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect()
             }
-            Place::Archive(archive) => {
+            FolderStorage::Archive(archive) => {
                 let here = archive.files().filter(|file| file.parent() == Some(&self.path));
                 here.filter_map(|file| Some(file.file_name()?.to_string_lossy().into_owned())).collect()
             }
@@ -122,7 +122,7 @@ impl Folder {
     pub fn neighbours(&self) -> Option<Corpus> {
         match &self.corpus {
             Some(corpus) if !self.by_path => Some(corpus.clone()),
-            _ if matches!(self.place, Place::Directory) => {
+            _ if matches!(self.place, FolderStorage::Directory) => {
                 Some(Corpus::default().and_directory(self.path.parent()?.parent()?))
             }
             _ => None,
@@ -132,14 +132,14 @@ impl Folder {
     /// Finds another device by name, first among the neighbours and then in the corpus in which this one was
     /// looked up.
     #[must_use]
-    pub fn other(&self, name: &str) -> Option<Folder> {
+    pub fn other(&self, name: &str) -> Option<DeviceFolder> {
         let near = self.neighbours().and_then(|corpus| corpus.folder(name).ok());
         near.or_else(|| self.corpus.as_ref()?.folder(name).ok())
     }
 }
 
 /// Makes a folder from a directory path. A missing directory is reported only when a file is read.
-impl<P: AsRef<Path> + ?Sized> From<&P> for Folder {
+impl<P: AsRef<Path> + ?Sized> From<&P> for DeviceFolder {
     fn from(path: &P) -> Self {
         let path = path.as_ref();
         let whole = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
@@ -149,27 +149,27 @@ impl<P: AsRef<Path> + ?Sized> From<&P> for Folder {
         Self {
             id: parts.join("/"),
             path: path.to_owned(),
-            place: Place::Directory,
+            place: FolderStorage::Directory,
             by_path: true,
             corpus: None,
         }
     }
 }
 
-impl From<&Folder> for Folder {
-    fn from(folder: &Folder) -> Self {
+impl From<&DeviceFolder> for DeviceFolder {
+    fn from(folder: &DeviceFolder) -> Self {
         folder.clone()
     }
 }
 
 /// The files of a corpus in a ZIP archive. Each is unpacked when it is read.
 #[derive(Clone, Debug)]
-pub(crate) struct Archive {
+pub(crate) struct CorpusArchive {
     bytes: &'static [u8],
     zip: zip::ZipArchive<Cursor<&'static [u8]>>,
 }
 
-impl Archive {
+impl CorpusArchive {
     pub(crate) fn new(bytes: &'static [u8]) -> io::Result<Self> {
         Ok(Self { bytes, zip: zip::ZipArchive::new(Cursor::new(bytes))? })
     }
@@ -193,7 +193,7 @@ impl Archive {
     }
 }
 
-impl PartialEq for Archive {
+impl PartialEq for CorpusArchive {
     fn eq(&self, other: &Self) -> bool {
         std::ptr::eq(self.bytes, other.bytes)
     }

@@ -51,22 +51,22 @@ pub mod screen;
 pub mod shape;
 pub mod spec;
 
-pub use credentials::{Address, Credentials, DeviceLogin};
-pub use device::{Device, Output, Tally};
+pub use credentials::{Credentials, DeviceLogin, SharedAddress};
+pub use device::{Device, DeviceOutput, RequestCounts};
 pub use error::Error;
 pub use face::{
-    Context, DecodedRequest, DynFace, Face, IncomingBytes, Listener, NeighbourCommand, Random, Replies,
-    Reply, RequestHandler, RequestLog, Told,
+    AddressedReplies, DecodedRequest, DynFace, Face, FaceContext, FaceReply, IncomingBytes, NeighbourCommand,
+    RandomSource, ReportedPower, RequestHandler, RequestLog, TrafficListener,
 };
 pub use fault::Fault;
-pub use load::{Description, Summary};
-pub use plant::{Cause, Change, Command, Plant, Plug, Power, Pulse, Timing};
+pub use load::{DeviceSummary, ParsedDescription};
+pub use plant::{Plant, Plug, PlugDelays, Power, PowerCause, PowerChange, PowerCommand, SignalPulse};
 pub use protocol::console::ConsoleFace;
 pub use protocol::http::described::HttpFace;
 pub use protocol::ipmi::described::{IpmiFace, Privilege};
 pub use protocol::redfish::described::RedfishFace;
 pub use protocol::redfish::resources::RedfishResources;
 pub use protocol::replay::{ReplayFace, recorded_requests};
-pub use protocol::snmp::described::{SnmpFace, User};
-pub use shape::Shape;
-pub use spec::{Carrier, DeviceSpec, Labels};
+pub use protocol::snmp::described::{SnmpFace, SnmpV3User};
+pub use shape::SiteVariation;
+pub use spec::{ConsoleCarrier, DeviceLabels, DeviceSpec};

@@ -14,19 +14,19 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use crate::error::{Error, nearest};
-use crate::folder::Folder;
-use crate::plant::Timing;
+use crate::folder::DeviceFolder;
+use crate::plant::PlugDelays;
 use crate::protocol::replay::ReplayFace;
 use crate::protocol::{PROTOCOLS, replayed_names};
 use crate::quirk::Quirk;
 use crate::spec::FaceSpec;
-use crate::spec::place::Place;
-use crate::spec::raw::Written;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::RawFace;
 use crate::spec::reader;
-use crate::spec::{DeviceSpec, PlantSpec, Provenance, ProvenanceKind, lower, raw};
+use crate::spec::{DeviceProvenance, DeviceSpec, PlantSpec, ProvenanceKind, lower, raw};
 
-pub use shaped::Description;
-pub use summary::Summary;
+pub use shaped::ParsedDescription;
+pub use summary::DeviceSummary;
 
 /// Larger files than this are refused: a `device.toml` is written by hand.
 const FILE_LIMIT: u64 = 1 << 20;
@@ -37,7 +37,7 @@ impl DeviceSpec {
     ///
     /// # Errors
     /// The first thing that is wrong: file, line, column, what, and how to fix it.
-    pub fn load(folder: impl Into<Folder>) -> Result<Arc<Self>, Error> {
+    pub fn load(folder: impl Into<DeviceFolder>) -> Result<Arc<Self>, Error> {
         let folder = folder.into();
         let (file, text) = read(&folder)?;
         Self::parse(&file, &text, &folder)
@@ -47,9 +47,9 @@ impl DeviceSpec {
     ///
     /// # Errors
     /// As [`load`](Self::load).
-    pub fn parse(file: &Path, text: &str, folder: impl Into<Folder>) -> Result<Arc<Self>, Error> {
+    pub fn parse(file: &Path, text: &str, folder: impl Into<DeviceFolder>) -> Result<Arc<Self>, Error> {
         let folder = folder.into();
-        let place = Place::new(file, text, &folder);
+        let place = SpecSource::new(file, text, &folder);
         device(read_text(file, text)?, &place).map(Arc::new)
     }
 
@@ -63,7 +63,7 @@ impl DeviceSpec {
         let Some(face) = ReplayFace::new(transcript) else {
             let what = format!("a transcript of `{}` cannot be replayed", header.link.protocol);
             let mend = format!("available: {}", replayed_names().join(", "));
-            return Err(Error::of_file(Path::new("transcript"), what, Some(mend)));
+            return Err(Error::in_file(Path::new("transcript"), what, Some(mend)));
         };
         let plugs = face.plugs_at_start();
         let slug = |text: &str| text.to_lowercase().replace(char::is_whitespace, "-");
@@ -79,37 +79,37 @@ impl DeviceSpec {
             model: header.device.model.clone(),
             firmware: header.device.firmware.clone(),
             agents: header.speaker.iter().map(|speaker| speaker.name.clone()).collect(),
-            provenance: Provenance { kind: ProvenanceKind::Recorded, software: None, from },
+            provenance: DeviceProvenance { kind: ProvenanceKind::Recorded, software: None, from },
             evidence: Vec::new(),
             note: None,
             tls: None,
             options: std::collections::BTreeMap::new(),
-            folder: Folder::default(),
-            plant: PlantSpec { plugs, timing: Timing::default() },
+            folder: DeviceFolder::default(),
+            plant: PlantSpec { plugs, timing: PlugDelays::default() },
             faces: vec![Arc::new(face)],
         }))
     }
 }
 
 /// Returns the path and the text of the folder's `device.toml`.
-pub(crate) fn read(folder: &Folder) -> Result<(PathBuf, String), Error> {
+pub(crate) fn read(folder: &DeviceFolder) -> Result<(PathBuf, String), Error> {
     const NAME: &str = "device.toml";
     let file = folder.path.join(NAME);
     let about = |error: std::io::Error| {
         let mend = "a device is a folder with a device.toml (see DEVICE.md)".to_owned();
-        Error::of_file(&file, format!("cannot be read: {error}"), Some(mend))
+        Error::in_file(&file, format!("cannot be read: {error}"), Some(mend))
     };
     let size = folder.size(NAME).map_err(about)?;
     if size > FILE_LIMIT {
         let what = format!("the file has {size} bytes; the limit is {FILE_LIMIT}");
-        return Err(Error::of_file(&file, what, None));
+        return Err(Error::in_file(&file, what, None));
     }
     let text = fencelab_base::encoding::decode(&folder.read(NAME).map_err(about)?).text;
     Ok((file, text))
 }
 
 /// Checks a parsed `device.toml`, and builds the device's description.
-fn device(raw: raw::File, place: &Place<'_>) -> Result<DeviceSpec, Error> {
+fn device(raw: raw::RawDeviceFile, place: &SpecSource<'_>) -> Result<DeviceSpec, Error> {
     lower::format_version(&raw.format, place)?;
     let provenance = raw.device.provenance.get_ref();
     if provenance.from.is_empty() {
@@ -144,12 +144,12 @@ fn device(raw: raw::File, place: &Place<'_>) -> Result<DeviceSpec, Error> {
 }
 
 /// Parses the text of a `device.toml`.
-pub(crate) fn read_text(file: &Path, text: &str) -> Result<raw::File, Error> {
+pub(crate) fn read_text(file: &Path, text: &str) -> Result<raw::RawDeviceFile, Error> {
     read_with(file, text, None)
 }
 
 /// Parses the text of a `device.toml`, adding one more quirk.
-fn read_with(file: &Path, text: &str, quirk: Option<&Quirk>) -> Result<raw::File, Error> {
+fn read_with(file: &Path, text: &str, quirk: Option<&Quirk>) -> Result<raw::RawDeviceFile, Error> {
     let wrong = |error: toml::de::Error| from_toml(file, text, error.message(), error.span());
     let table = DeTable::parse(text).map_err(wrong)?;
     let whole = table.span();
@@ -162,7 +162,8 @@ fn read_with(file: &Path, text: &str, quirk: Option<&Quirk>) -> Result<raw::File
             common.insert(key, value);
         }
     }
-    let mut read: raw::File = read_value(file, text, &Spanned::new(whole.clone(), DeValue::Table(common)))?;
+    let mut read: raw::RawDeviceFile =
+        read_value(file, text, &Spanned::new(whole.clone(), DeValue::Table(common)))?;
     let mut face = face.ok_or_else(|| from_toml(file, text, "missing field `face`", Some(whole)))?;
     if let DeValue::Table(tables) = face.get_mut() {
         for (name, table) in tables.iter_mut() {
@@ -189,7 +190,7 @@ fn read_value<T: DeserializeOwned>(
 /// Replaces the key `quirks` of a table of `[face]` by what the quirks stand for.
 fn add_quirks(file: &Path, text: &str, face: &str, table: &mut DeTable<'_>) -> Result<(), Error> {
     let Some(names) = table.remove("quirks") else { return Ok(()) };
-    for name in read_value::<Vec<raw::Text>>(file, text, &names)?.iter().rev() {
+    for name in read_value::<Vec<raw::SpannedText>>(file, text, &names)?.iter().rev() {
         let wrong = |what: String| Error::at(file, text, name.span().start, what, None);
         let quirk = Quirk::named(name.get_ref()).map_err(wrong)?;
         if quirk.face != face {
@@ -201,7 +202,7 @@ fn add_quirks(file: &Path, text: &str, face: &str, table: &mut DeTable<'_>) -> R
 }
 
 /// Lets each protocol parse its table of `[face]`, in the order of the table of protocols.
-fn faces(file: &Path, text: &str, face: Spanned<DeValue<'_>>) -> Result<Vec<Box<dyn Written>>, Error> {
+fn faces(file: &Path, text: &str, face: Spanned<DeValue<'_>>) -> Result<Vec<Box<dyn RawFace>>, Error> {
     let names = || PROTOCOLS.iter().map(|protocol| format!("`{}`", protocol.name)).collect::<Vec<_>>();
     let span = face.span();
     let DeValue::Table(table) = face.into_inner() else {
@@ -235,7 +236,7 @@ fn from_toml(file: &Path, text: &str, message: &str, span: Option<Range<usize>>)
     let message = listed.and_then(|end| message.get(..end)).unwrap_or(&message);
     match span {
         Some(span) => Error::at(file, text, span.start, message, mend),
-        None => Error::of_file(file, message, mend),
+        None => Error::in_file(file, message, mend),
     }
 }
 

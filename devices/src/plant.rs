@@ -44,24 +44,24 @@ impl fmt::Display for Power {
 /// A command for a plug.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Command {
+pub enum PowerCommand {
     /// Switch on. It has no effect if the plug is on.
     On,
     /// Switch off at once. It has no effect if the plug is off.
     Off,
-    /// Switch off, wait for [`Timing::cycle`], and switch on. It has no effect if the plug is off.
+    /// Switch off, wait for [`PlugDelays::cycle`], and switch on. It has no effect if the plug is off.
     Cycle,
     /// Pulse the reset line: no change of power, a [`Pulse`].
     Reset,
     /// Diagnostic interrupt: no change of power, a [`Pulse`].
     Nmi,
-    /// Ask the operating system to shut down: off after [`Timing::soft_off`].
+    /// Ask the operating system to shut down: off after [`PlugDelays::soft_off`].
     SoftOff,
     /// Cancel the orders that have not been carried out yet.
     Cancel,
 }
 
-impl Command {
+impl PowerCommand {
     /// Returns the name used in `device.toml`, in fault expressions and in logs.
     #[must_use]
     pub fn name(self) -> &'static str {
@@ -81,7 +81,7 @@ impl Command {
         [Self::On, Self::Off, Self::Cycle, Self::Reset, Self::Nmi, Self::SoftOff, Self::Cancel];
 }
 
-impl fmt::Display for Command {
+impl fmt::Display for PowerCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())
     }
@@ -90,7 +90,7 @@ impl fmt::Display for Command {
 /// The cause of a change of power or of a pulse.
 #[derive(Clone, Debug, Deserialize, Eq, Hash, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Cause {
+pub enum PowerCause {
     /// A request to an endpoint, by its number in the device's request log.
     Request(u64),
     /// The control interface or the test itself.
@@ -101,7 +101,7 @@ pub enum Cause {
     Neighbour,
 }
 
-impl fmt::Display for Cause {
+impl fmt::Display for PowerCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Request(number) => write!(f, "request {number}"),
@@ -114,7 +114,7 @@ impl fmt::Display for Cause {
 
 /// A change of the true state: from `at` on, the plug has `power`.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
-pub struct Change {
+pub struct PowerChange {
     /// Since the start of the run.
     pub at: Duration,
     /// The plug's name.
@@ -122,26 +122,26 @@ pub struct Change {
     /// The power from `at` on.
     pub power: Power,
     /// The cause of the change.
-    pub cause: Cause,
+    pub cause: PowerCause,
 }
 
 /// A reset or NMI that reached a plug that was on. It does not change the power, but a checker may look for
 /// it.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
-pub struct Pulse {
+pub struct SignalPulse {
     /// Since the start of the run.
     pub at: Duration,
     /// The plug's name.
     pub plug: String,
-    /// [`Command::Reset`] or [`Command::Nmi`].
-    pub command: Command,
+    /// [`PowerCommand::Reset`] or [`PowerCommand::Nmi`].
+    pub command: PowerCommand,
     /// The cause of the pulse.
-    pub cause: Cause,
+    pub cause: PowerCause,
 }
 
 /// The delays of a device's plugs.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Timing {
+pub struct PlugDelays {
     /// From the command off to no power.
     pub off: Duration,
     /// From the command on to power.
@@ -154,20 +154,20 @@ pub struct Timing {
     pub boot: Duration,
 }
 
-impl Timing {
+impl PlugDelays {
     /// Returns the delay from a command to its first effect.
     #[must_use]
-    pub fn until(&self, command: Command) -> Duration {
+    pub fn until(&self, command: PowerCommand) -> Duration {
         match command {
-            Command::On => self.on,
-            Command::Off | Command::Cycle => self.off,
-            Command::SoftOff => self.soft_off,
-            Command::Reset | Command::Nmi | Command::Cancel => Duration::ZERO,
+            PowerCommand::On => self.on,
+            PowerCommand::Off | PowerCommand::Cycle => self.off,
+            PowerCommand::SoftOff => self.soft_off,
+            PowerCommand::Reset | PowerCommand::Nmi | PowerCommand::Cancel => Duration::ZERO,
         }
     }
 }
 
-impl Default for Timing {
+impl Default for PlugDelays {
     fn default() -> Self {
         Self {
             off: Duration::ZERO,
@@ -190,16 +190,16 @@ pub struct Plug {
     last_off: Option<Duration>,
     /// Power at the beginning of the kept timeline.
     initial: Power,
-    pending: VecDeque<Pending>,
-    driver: Option<Box<driven::Driver>>,
+    pending: VecDeque<PendingChange>,
+    driver: Option<Box<driven::PlugDriver>>,
 }
 
 /// A change of power that is scheduled but not yet due.
 #[derive(Clone, Debug)]
-struct Pending {
+struct PendingChange {
     at: Duration,
     power: Power,
-    cause: Cause,
+    cause: PowerCause,
 }
 
 impl Plug {
@@ -235,9 +235,9 @@ impl Plug {
 #[derive(Clone, Debug)]
 pub struct Plant {
     plugs: Vec<Plug>,
-    timing: Timing,
-    timeline: Vec<Change>,
-    pulses: Vec<Pulse>,
+    timing: PlugDelays,
+    timeline: Vec<PowerChange>,
+    pulses: Vec<SignalPulse>,
     now: Duration,
     /// No pending change is due before this time. It spares a scan of all plugs on each of the many calls
     /// between two changes.
@@ -250,7 +250,7 @@ const HISTORY_LIMIT: usize = 16_384;
 impl Plant {
     /// Creates a plant from the names of its plugs and their initial power.
     #[must_use]
-    pub fn new(plugs: impl IntoIterator<Item = (String, Power)>, timing: Timing) -> Self {
+    pub fn new(plugs: impl IntoIterator<Item = (String, Power)>, timing: PlugDelays) -> Self {
         let plugs = plugs
             .into_iter()
             .map(|(name, power)| Plug {
@@ -282,13 +282,13 @@ impl Plant {
 
     /// Returns the delays.
     #[must_use]
-    pub fn timing(&self) -> Timing {
+    pub fn timing(&self) -> PlugDelays {
         self.timing
     }
 
     /// Gives `plug` a command with the device's own delays. Returns `false`, and does nothing, if the plug is
     /// unknown.
-    pub fn command(&mut self, now: Duration, plug: &str, command: Command, cause: Cause) -> bool {
+    pub fn command(&mut self, now: Duration, plug: &str, command: PowerCommand, cause: PowerCause) -> bool {
         self.command_after(now, plug, command, self.timing.until(command), cause)
     }
 
@@ -298,15 +298,15 @@ impl Plant {
         &mut self,
         now: Duration,
         plug: &str,
-        command: Command,
+        command: PowerCommand,
         delay: Duration,
-        cause: Cause,
+        cause: PowerCause,
     ) -> bool {
         self.advance(now);
         let Some(index) = self.index(plug) else { return false };
         let timing = self.timing;
         let Some(target) = self.plugs.get_mut(index) else { return false };
-        if target.tell_driver(command) && command == Command::SoftOff {
+        if target.notify_driver(command) && command == PowerCommand::SoftOff {
             // A real machine decides by itself when it has shut down.
             return true;
         }
@@ -314,25 +314,25 @@ impl Plant {
         self.quiet_until = Duration::ZERO;
         let mut plan = |steps: &[(Duration, Power)]| {
             target.pending =
-                steps.iter().map(|&(at, power)| Pending { at, power, cause: cause.clone() }).collect();
+                steps.iter().map(|&(at, power)| PendingChange { at, power, cause: cause.clone() }).collect();
         };
         match command {
-            Command::On => plan(&[(at, Power::On)]),
-            Command::Off | Command::SoftOff => plan(&[(at, Power::Off)]),
-            Command::Cycle if target.power == Power::On => {
+            PowerCommand::On => plan(&[(at, Power::On)]),
+            PowerCommand::Off | PowerCommand::SoftOff => plan(&[(at, Power::Off)]),
+            PowerCommand::Cycle if target.power == Power::On => {
                 let again = at.saturating_add(timing.cycle).saturating_add(timing.on);
                 plan(&[(at, Power::Off), (again, Power::On)]);
             }
-            Command::Cycle => {}
-            Command::Reset | Command::Nmi if target.power == Power::On => {
-                let pulse = Pulse { at, plug: plug.to_owned(), command, cause };
+            PowerCommand::Cycle => {}
+            PowerCommand::Reset | PowerCommand::Nmi if target.power == Power::On => {
+                let pulse = SignalPulse { at, plug: plug.to_owned(), command, cause };
                 self.pulses.push(pulse);
                 if self.pulses.len() > HISTORY_LIMIT {
                     self.pulses.drain(..HISTORY_LIMIT / 2);
                 }
             }
-            Command::Reset | Command::Nmi => {}
-            Command::Cancel => plan(&[]),
+            PowerCommand::Reset | PowerCommand::Nmi => {}
+            PowerCommand::Cancel => plan(&[]),
         }
         self.advance(now);
         true
@@ -341,13 +341,13 @@ impl Plant {
     /// Sets the power of `plug` at once and drops its pending changes, for the control interface and for
     /// tests. Returns `false` if the plug is unknown.
     pub fn set(&mut self, now: Duration, plug: &str, power: Power) -> bool {
-        self.schedule(now, plug, &[(now, power)], Cause::Control)
+        self.schedule(now, plug, &[(now, power)], PowerCause::Control)
     }
 
     /// Does what [`set`](Self::set) does for each plug of a new plant, in their order, without looking any of them up.
     pub fn start_with(&mut self, powers: impl Iterator<Item = Power>) {
         for (index, power) in powers.enumerate() {
-            self.change(index, Pending { at: self.now, power, cause: Cause::Control });
+            self.change(index, PendingChange { at: self.now, power, cause: PowerCause::Control });
         }
     }
 
@@ -357,7 +357,7 @@ impl Plant {
         now: Duration,
         plug: &str,
         steps: &[(Duration, Power)],
-        cause: Cause,
+        cause: PowerCause,
     ) -> bool {
         self.advance(now);
         let Some(index) = self.index(plug) else { return false };
@@ -365,17 +365,21 @@ impl Plant {
         target.wake_driver();
         self.quiet_until = Duration::ZERO;
         target.pending =
-            steps.iter().map(|&(at, power)| Pending { at, power, cause: cause.clone() }).collect();
+            steps.iter().map(|&(at, power)| PendingChange { at, power, cause: cause.clone() }).collect();
         self.advance(now);
         true
     }
 
     /// Adds changes to those pending for `plug` (a flap after a commanded change).
-    pub(crate) fn schedule_more(&mut self, plug: &str, steps: &[(Duration, Power)], cause: &Cause) {
+    pub(crate) fn schedule_more(&mut self, plug: &str, steps: &[(Duration, Power)], cause: &PowerCause) {
         let Some(index) = self.index(plug) else { return };
         let Some(target) = self.plugs.get_mut(index) else { return };
         self.quiet_until = Duration::ZERO;
-        target.pending.extend(steps.iter().map(|&(at, power)| Pending { at, power, cause: cause.clone() }));
+        target.pending.extend(steps.iter().map(|&(at, power)| PendingChange {
+            at,
+            power,
+            cause: cause.clone(),
+        }));
         target.pending.make_contiguous().sort_by_key(|pending| pending.at);
     }
 
@@ -445,14 +449,14 @@ impl Plant {
         self.quiet_until = self.next_change().unwrap_or(Duration::MAX);
     }
 
-    fn change(&mut self, index: usize, due: Pending) {
+    fn change(&mut self, index: usize, due: PendingChange) {
         let Some(plug) = self.plugs.get_mut(index).filter(|plug| plug.power != due.power) else { return };
         plug.power = due.power;
         match due.power {
             Power::On => plug.last_on = Some(due.at),
             Power::Off => plug.last_off = Some(due.at),
         }
-        let change = Change { at: due.at, plug: plug.name.clone(), power: due.power, cause: due.cause };
+        let change = PowerChange { at: due.at, plug: plug.name.clone(), power: due.power, cause: due.cause };
         self.timeline.push(change);
         self.forget_old();
     }
@@ -465,13 +469,13 @@ impl Plant {
 
     /// Returns the changes so far in order of time, at least the newest 8,192.
     #[must_use]
-    pub fn timeline(&self) -> &[Change] {
+    pub fn timeline(&self) -> &[PowerChange] {
         &self.timeline
     }
 
     /// Returns the resets and NMIs so far, in order of time.
     #[must_use]
-    pub fn pulses(&self) -> &[Pulse] {
+    pub fn pulses(&self) -> &[SignalPulse] {
         &self.pulses
     }
 
@@ -499,14 +503,14 @@ mod tests {
 
     fn plant() -> Plant {
         let timing =
-            Timing { off: at(800), on: at(300), cycle: at(1000), soft_off: at(5000), boot: at(45_000) };
+            PlugDelays { off: at(800), on: at(300), cycle: at(1000), soft_off: at(5000), boot: at(45_000) };
         Plant::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::On)], timing)
     }
 
     #[test]
     fn off_is_done_at_the_relay_delay_and_not_before() {
         let mut plant = plant();
-        assert!(plant.command(at(100), "1", Command::Off, Cause::Request(1)));
+        assert!(plant.command(at(100), "1", PowerCommand::Off, PowerCause::Request(1)));
         assert_eq!(plant.next_change(), Some(at(900)));
         plant.advance(at(899));
         assert_eq!(plant.plugs()[0].power(), Power::On);
@@ -515,14 +519,15 @@ mod tests {
         assert_eq!(plant.power_at("1", at(899)), Some(Power::On));
         assert_eq!(plant.power_at("1", at(900)), Some(Power::Off));
         assert_eq!(plant.power_at("2", at(900)), Some(Power::On));
-        let expected = Change { at: at(900), plug: "1".into(), power: Power::Off, cause: Cause::Request(1) };
+        let expected =
+            PowerChange { at: at(900), plug: "1".into(), power: Power::Off, cause: PowerCause::Request(1) };
         assert_eq!(plant.timeline(), [expected]);
     }
 
     #[test]
     fn cycle_goes_off_and_on_again() {
         let mut plant = plant();
-        plant.command(at(0), "1", Command::Cycle, Cause::Control);
+        plant.command(at(0), "1", PowerCommand::Cycle, PowerCause::Control);
         plant.advance(at(60_000));
         let steps: Vec<_> = plant.timeline().iter().map(|c| (c.at, c.power)).collect();
         assert_eq!(steps, [(at(800), Power::Off), (at(2100), Power::On)]);
@@ -538,7 +543,7 @@ mod tests {
     fn cycle_of_an_off_plug_moves_nothing() {
         let mut plant = plant();
         plant.set(at(0), "1", Power::Off);
-        plant.command(at(1), "1", Command::Cycle, Cause::Control);
+        plant.command(at(1), "1", PowerCommand::Cycle, PowerCause::Control);
         plant.advance(at(60_000));
         assert_eq!(plant.timeline().len(), 1);
     }
@@ -546,8 +551,8 @@ mod tests {
     #[test]
     fn newest_command_wins() {
         let mut plant = plant();
-        plant.command(at(0), "1", Command::Off, Cause::Request(1));
-        plant.command(at(500), "1", Command::On, Cause::Request(2));
+        plant.command(at(0), "1", PowerCommand::Off, PowerCause::Request(1));
+        plant.command(at(500), "1", PowerCommand::On, PowerCause::Request(2));
         plant.advance(at(10_000));
         assert!(plant.timeline().is_empty());
     }
@@ -555,8 +560,8 @@ mod tests {
     #[test]
     fn a_pending_command_can_be_cancelled() {
         let mut plant = plant();
-        plant.command(at(0), "1", Command::Off, Cause::Request(1));
-        plant.command(at(500), "1", Command::Cancel, Cause::Request(2));
+        plant.command(at(0), "1", PowerCommand::Off, PowerCause::Request(1));
+        plant.command(at(500), "1", PowerCommand::Cancel, PowerCause::Request(2));
         plant.advance(at(10_000));
         assert!(plant.timeline().is_empty() && plant.next_change().is_none());
     }
@@ -564,21 +569,21 @@ mod tests {
     #[test]
     fn reset_and_nmi_are_pulses_of_a_plug_with_power() {
         let mut plant = plant();
-        plant.command(at(0), "1", Command::Nmi, Cause::Control);
-        plant.command(at(1), "1", Command::Reset, Cause::Control);
+        plant.command(at(0), "1", PowerCommand::Nmi, PowerCause::Control);
+        plant.command(at(1), "1", PowerCommand::Reset, PowerCause::Control);
         assert_eq!(
             plant.pulses().iter().map(|p| p.command).collect::<Vec<_>>(),
-            [Command::Nmi, Command::Reset]
+            [PowerCommand::Nmi, PowerCommand::Reset]
         );
         plant.set(at(2), "1", Power::Off);
-        plant.command(at(3), "1", Command::Nmi, Cause::Control);
+        plant.command(at(3), "1", PowerCommand::Nmi, PowerCause::Control);
         assert_eq!(plant.pulses().len(), 2);
     }
 
     #[test]
     fn unknown_plug_is_told() {
         let mut plant = plant();
-        assert!(!plant.command(at(0), "3", Command::Off, Cause::Control));
+        assert!(!plant.command(at(0), "3", PowerCommand::Off, PowerCause::Control));
         assert!(!plant.set(at(0), "3", Power::Off));
         assert_eq!(plant.power_at("3", at(0)), None);
     }

@@ -18,15 +18,15 @@ use toml::Spanned;
 use toml::de::DeValue;
 
 use crate::fault::FaultSupport;
-use crate::replay::Replayed;
-use crate::spec::raw::Written;
+use crate::replay::ReplaySupport;
+use crate::spec::raw::RawFace;
 use crate::spec::reader::ReadError;
 
 /// A function that parses one table of `[face]`.
-type ReadTable = for<'a> fn(&'a Spanned<DeValue<'a>>) -> Result<Box<dyn Written>, ReadError>;
+type ReadTable = for<'a> fn(&'a Spanned<DeValue<'a>>) -> Result<Box<dyn RawFace>, ReadError>;
 
 /// The entry of a protocol in the table of protocols.
-pub(crate) struct Protocol {
+pub(crate) struct ProtocolEntry {
     /// The name of its table in `[face]`.
     pub(crate) name: &'static str,
     /// The names that its endpoints give as [`FaceSpec::protocol`](crate::spec::FaceSpec::protocol).
@@ -36,12 +36,12 @@ pub(crate) struct Protocol {
     /// Reads its table of `[face]`.
     pub(crate) read: ReadTable,
     /// How its transcripts are replayed, if they can be.
-    pub(crate) replayed: Option<Replayed>,
+    pub(crate) replayed: Option<ReplaySupport>,
 }
 
 /// All known protocols. It is not a `static`, because that would be compiled into the unit tests together
 /// with everything that it names, which is this whole crate.
-pub(crate) const PROTOCOLS: &[Protocol] = &[
+pub(crate) const PROTOCOLS: &[ProtocolEntry] = &[
     ipmi::PROTOCOL,
     snmp::PROTOCOL,
     console::PROTOCOL,
@@ -54,7 +54,7 @@ pub(crate) const PROTOCOLS: &[Protocol] = &[
 ];
 
 /// Returns how transcripts are replayed whose header names this protocol.
-pub(crate) fn replayed(name: &str) -> Option<&'static Replayed> {
+pub(crate) fn find_replay_support(name: &str) -> Option<&'static ReplaySupport> {
     all_replayed().find(|replayed| replayed.names.contains(&name))
 }
 
@@ -63,6 +63,6 @@ pub(crate) fn replayed_names() -> Vec<&'static str> {
     all_replayed().flat_map(|replayed| replayed.names).copied().collect()
 }
 
-fn all_replayed() -> impl Iterator<Item = &'static Replayed> {
+fn all_replayed() -> impl Iterator<Item = &'static ReplaySupport> {
     PROTOCOLS.iter().filter_map(|protocol| protocol.replayed.as_ref())
 }

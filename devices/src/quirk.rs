@@ -18,7 +18,7 @@ pub struct Quirk {
     /// Where that was observed.
     pub source: &'static str,
     /// What is expected of an agent.
-    pub agent: Duty,
+    pub agent: ExpectedBehaviour,
     /// The table of `[face]` that it belongs to.
     pub face: &'static str,
     keys: &'static DeTable<'static>,
@@ -26,7 +26,7 @@ pub struct Quirk {
 
 /// The behaviour that is expected of an agent on a device with a quirk.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Duty {
+pub enum ExpectedBehaviour {
     /// Every action works.
     Succeeds,
     /// An action may fail, but must end in time and must not lie.
@@ -71,9 +71,9 @@ impl Quirk {
         let (face, keys) =
             entry.as_table()?.iter().find_map(|(key, value)| Some((key, value.get_ref().as_table()?)))?;
         let agent = match text("agent")? {
-            "succeeds" => Duty::Succeeds,
-            "may-fail" => Duty::MayFail,
-            "orders" => Duty::Orders,
+            "succeeds" => ExpectedBehaviour::Succeeds,
+            "may-fail" => ExpectedBehaviour::MayFail,
+            "orders" => ExpectedBehaviour::Orders,
             _ => return None,
         };
         Some(Self { name, what: text("what")?, source: text("source")?, agent, face: face.get_ref(), keys })
@@ -82,7 +82,7 @@ impl Quirk {
     /// Adds its keys to a table of `[face]`, as if they were written at `span`. Its rules come before the table's own.
     pub(crate) fn add_to(&self, table: &mut DeTable<'_>, span: &Range<usize>) {
         for (key, value) in self.keys {
-            let mut value = moved(value.get_ref(), span);
+            let mut value = with_span(value.get_ref(), span);
             if let ("rule", DeValue::Array(rules)) = (&**key.get_ref(), value.get_mut()) {
                 for rule in rules.iter_mut() {
                     if let DeValue::Table(rule) = rule.get_mut() {
@@ -99,16 +99,16 @@ impl Quirk {
 }
 
 /// Returns a copy of a value in which everything is at `span`.
-fn moved<'a>(value: &DeValue<'a>, span: &Range<usize>) -> Spanned<DeValue<'a>> {
+fn with_span<'a>(value: &DeValue<'a>, span: &Range<usize>) -> Spanned<DeValue<'a>> {
     let value = match value {
         DeValue::Array(items) => {
-            DeValue::Array(items.iter().map(|item| moved(item.get_ref(), span)).collect())
+            DeValue::Array(items.iter().map(|item| with_span(item.get_ref(), span)).collect())
         }
         DeValue::Table(table) => DeValue::Table(
             table
                 .iter()
                 .map(|(key, value)| {
-                    (Spanned::new(span.clone(), key.get_ref().clone()), moved(value.get_ref(), span))
+                    (Spanned::new(span.clone(), key.get_ref().clone()), with_span(value.get_ref(), span))
                 })
                 .collect(),
         ),

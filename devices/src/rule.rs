@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
-use crate::plant::{Command, Power};
+use crate::plant::{Power, PowerCommand};
 
 /// The meaning of a documented state for the power of a plug.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, serde::Deserialize, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Meaning {
+pub enum StateMeaning {
     /// The plug is on.
     On,
     /// The plug is off.
@@ -19,39 +19,39 @@ pub enum Meaning {
 
 /// A state that the device documents.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct State {
+pub struct DocumentedState {
     /// Its name, which is unique in the endpoint.
     pub name: String,
     /// What it means for power.
-    pub means: Meaning,
+    pub means: StateMeaning,
     /// Document and section, or transcript.
     pub source: String,
 }
 
 /// A documented state together with its appearances on the wire.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Look<A> {
+pub struct WireState<A> {
     /// The state.
-    pub state: State,
+    pub state: DocumentedState,
     /// Its appearance in each kind of answer.
     pub seen: Vec<A>,
 }
 
 /// A rule of `device.toml`: when it applies, and how it changes the answer and the order.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Rule<M, F> {
+pub struct DeviceRule<M, F> {
     /// When it applies.
-    pub on: When<M>,
+    pub on: RuleCondition<M>,
     /// What is answered instead.
-    pub answer: Answer<F>,
+    pub answer: RuleAnswer<F>,
     /// If `false`, the order is acknowledged but not carried out.
     pub done: bool,
     /// The delay that replaces the plug's own.
     pub done_after: Option<Duration>,
     /// What the plug does instead of what was asked.
-    pub moves: Option<Command>,
+    pub moves: Option<PowerCommand>,
     /// The state that the device loses after the answer.
-    pub resets: Option<Reset>,
+    pub resets: Option<ResetKind>,
     /// Document and section, or transcript.
     pub source: String,
     /// The line of the rule in `device.toml`.
@@ -60,7 +60,7 @@ pub struct Rule<M, F> {
 
 /// The state that a device loses after a rule or a fault.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Reset {
+pub enum ResetKind {
     /// All sessions.
     Sessions,
     /// All sessions, and nothing is answered for this duration.
@@ -69,13 +69,13 @@ pub enum Reset {
 
 /// The conditions under which a rule applies. Parts that are `None` do not restrict it.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct When<M> {
+pub struct RuleCondition<M> {
     /// The requests that it matches, in the protocol's terms.
     pub what: M,
     /// Only while the plug has this true state.
     pub while_power: Option<Power>,
     /// Only after the newest such event.
-    pub after: Option<Event>,
+    pub after: Option<RuleEvent>,
     /// Only for this duration after that event.
     pub window: Option<Duration>,
     /// Only the first N times.
@@ -88,7 +88,7 @@ pub struct When<M> {
 
 /// The event at which the time window of a rule begins.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-pub enum Event {
+pub enum RuleEvent {
     /// The true state became on.
     PowerOn,
     /// The true state became off.
@@ -109,16 +109,16 @@ pub enum Event {
 
 /// The answer that a rule prescribes.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Answer<F> {
+pub enum RuleAnswer<F> {
     /// No answer.
     Silence,
     /// The usual answer with some parts changed.
-    Say(Say<F>),
+    Say(AnswerChange<F>),
 }
 
 /// The parts of an answer that a rule changes.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Say<F> {
+pub struct AnswerChange<F> {
     /// The state to show, as an index into the endpoint's states.
     pub state: Option<usize>,
     /// The delay of the answer.
@@ -129,6 +129,6 @@ pub struct Say<F> {
 
 /// Returns the longest time window of these rules, which is how long they can keep a device from its usual
 /// behaviour.
-pub(crate) fn longest_window<M, F>(rules: &[Rule<M, F>]) -> Duration {
+pub(crate) fn longest_window<M, F>(rules: &[DeviceRule<M, F>]) -> Duration {
     rules.iter().filter_map(|rule| rule.on.window).max().unwrap_or_default()
 }

@@ -6,7 +6,7 @@
 //! plugs=100
 //! plugs=10,names=long
 //! ```
-//! The empty shape is the device as described. See [`Description`](crate::Description) for how one is applied.
+//! The empty shape is the device as described. See [`Description`](crate::ParsedDescription) for how one is applied.
 
 use std::fmt;
 use std::str::FromStr;
@@ -19,26 +19,27 @@ const LONGEST: u16 = 1000;
 
 /// A shape: a variation of a described device. Parts that are `None` stay as described.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub struct Shape {
+pub struct SiteVariation {
     /// The number of plugs, over all banks.
     pub plugs: Option<u16>,
     /// Names of the plugs.
-    pub names: Option<Names>,
+    pub names: Option<NamingScheme>,
     /// Texts that describe the device as a whole.
-    pub banner: Option<Banner>,
+    pub banner: Option<BannerKind>,
     /// The name of a [`Quirk`] that the device has in addition.
     pub quirk: Option<&'static str>,
 }
 
-impl Shape {
+impl SiteVariation {
     /// The numbers of plugs that are worth trying. They lie around the limits of one, two and three digits.
     pub const COUNTS: [u16; 7] = [2, 9, 10, 16, 24, 100, 1000];
 
     /// Returns every shape with a single part that is worth trying on some device.
     pub fn all() -> impl Iterator<Item = Self> {
         let plugs = Self::COUNTS.into_iter().map(|count| Self { plugs: Some(count), ..Self::default() });
-        let names = Names::ALL.into_iter().map(|names| Self { names: Some(names), ..Self::default() });
-        let banners = Banner::ALL.into_iter().map(|banner| Self { banner: Some(banner), ..Self::default() });
+        let names = NamingScheme::ALL.into_iter().map(|names| Self { names: Some(names), ..Self::default() });
+        let banners =
+            BannerKind::ALL.into_iter().map(|banner| Self { banner: Some(banner), ..Self::default() });
         plugs.chain(names).chain(banners)
     }
 
@@ -49,7 +50,7 @@ impl Shape {
     }
 }
 
-impl fmt::Display for Shape {
+impl fmt::Display for SiteVariation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let parts = [
             self.plugs.map(|count| format!("plugs={count}")),
@@ -71,7 +72,7 @@ pub struct ShapeError {
     pub what: String,
 }
 
-impl FromStr for Shape {
+impl FromStr for SiteVariation {
     type Err = ShapeError;
 
     fn from_str(text: &str) -> Result<Self, ShapeError> {
@@ -92,15 +93,15 @@ impl FromStr for Shape {
                     shape.plugs.replace(count).is_some()
                 }
                 "names" => {
-                    let all = Names::ALL.map(|names| (names.name(), names));
-                    let names =
-                        length(value).map_or_else(|| word(value, &all), |length| Ok(Names::Length(length)));
+                    let all = NamingScheme::ALL.map(|names| (names.name(), names));
+                    let names = length(value)
+                        .map_or_else(|| word(value, &all), |length| Ok(NamingScheme::Length(length)));
                     shape.names.replace(names.map_err(wrong)?).is_some()
                 }
                 "banner" => {
-                    let all = Banner::ALL.map(|banner| (banner.name(), banner));
-                    let banner =
-                        length(value).map_or_else(|| word(value, &all), |length| Ok(Banner::Length(length)));
+                    let all = BannerKind::ALL.map(|banner| (banner.name(), banner));
+                    let banner = length(value)
+                        .map_or_else(|| word(value, &all), |length| Ok(BannerKind::Length(length)));
                     shape.banner.replace(banner.map_err(wrong)?).is_some()
                 }
                 "quirk" => shape.quirk.replace(Quirk::named(value).map_err(wrong)?.name).is_some(),
@@ -131,7 +132,7 @@ fn word<T: Copy>(value: &str, all: &[(&'static str, T)]) -> Result<T, String> {
 
 /// A scheme by which a shape names the plugs.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub enum Names {
+pub enum NamingScheme {
     /// Many names begin with others or contain them: `node11`, `node111`, `node1`, `node10`.
     Nested,
     /// 200 characters, of which only the last ones differ.
@@ -152,7 +153,7 @@ pub enum Names {
     Length(u16),
 }
 
-impl Names {
+impl NamingScheme {
     /// Every kind that has a word.
     pub const ALL: [Self; 8] = [
         Self::Nested,
@@ -183,12 +184,12 @@ impl Names {
 
     /// Returns whether all names differ, so that a name can identify a plug.
     #[must_use]
-    pub fn tell_apart(self) -> bool {
+    pub fn is_distinct(self) -> bool {
         !matches!(self, Self::Same | Self::Empty)
     }
 
     /// Returns the new names for the described plugs, in the device's order.
-    pub(crate) fn of(self, plugs: &[String]) -> Vec<String> {
+    pub(crate) fn generate(self, plugs: &[String]) -> Vec<String> {
         let next = |index: usize| plugs.get((index + 1) % plugs.len().max(1));
         let one = |index: usize| {
             let place = index + 1;
@@ -220,7 +221,7 @@ impl Names {
     }
 }
 
-impl fmt::Display for Names {
+impl fmt::Display for NamingScheme {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Length(length) => write!(f, "{length}"),
@@ -229,7 +230,7 @@ impl fmt::Display for Names {
     }
 }
 
-impl fmt::Display for Banner {
+impl fmt::Display for BannerKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Length(length) => write!(f, "{length}"),
@@ -262,7 +263,7 @@ fn nested(index: usize) -> String {
 /// The kind of text that a shape adds to the device's self-description. The original text stays in front,
 /// because some agents recognise their device by it.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub enum Banner {
+pub enum BannerKind {
     /// 1,000 characters.
     Long,
     /// Several lines.
@@ -275,7 +276,7 @@ pub enum Banner {
     Length(u16),
 }
 
-impl Banner {
+impl BannerKind {
     /// Every kind that has a word.
     pub const ALL: [Self; 4] = [Self::Long, Self::Lines, Self::NonAscii, Self::Off];
 
@@ -292,7 +293,7 @@ impl Banner {
     }
 
     /// Returns the text that replaces a described one.
-    pub(crate) fn of(self, text: &str) -> String {
+    pub(crate) fn apply_to(self, text: &str) -> String {
         match self {
             Self::Long => {
                 let length = text.chars().count();
@@ -319,28 +320,33 @@ mod tests {
     fn names_are_as_many_and_tell_apart() {
         for plugs in [1, 2, 9, 24, 1000] {
             let numbers: Vec<String> = (1..=plugs).map(|number| number.to_string()).collect();
-            for kind in Names::ALL {
-                let mut names = kind.of(&numbers);
+            for kind in NamingScheme::ALL {
+                let mut names = kind.generate(&numbers);
                 assert_eq!(names.len(), plugs);
                 names.sort();
                 names.dedup();
-                assert_eq!(names.len(), if kind.tell_apart() { plugs } else { 1 }, "{}", kind.name());
+                assert_eq!(names.len(), if kind.is_distinct() { plugs } else { 1 }, "{}", kind.name());
             }
         }
-        let names = |kind: Names, plugs: &[&str]| {
-            kind.of(&plugs.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>())
+        let names = |kind: NamingScheme, plugs: &[&str]| {
+            kind.generate(&plugs.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>())
         };
-        assert_eq!(names(Names::Nested, &["1", "2", "3"]), ["node11", "node111", "node1"]);
-        assert_eq!(names(Names::Numbers, &["1", "2", "3"]), ["2", "3", "1"]);
-        assert_eq!(names(Names::Numbers, &["eth0/1", "eth0/2"]), ["2", "1"]);
-        assert_eq!(names(Names::Long, &["1"])[0].chars().count(), 200);
-        assert!(Names::Long.of(&vec![String::new(); 1000]).iter().all(|name| name.chars().count() == 200));
-        assert_eq!(names(Names::Length(5), &["1", "2"]), ["nnnn1", "nnnn2"]);
-        assert_eq!(names(Names::Length(0), &["1", "2"]), ["n1", "n2"]);
-        assert_eq!(Banner::Length(7).of("APC").len(), 10);
-        assert_eq!("names=0, banner=127".parse::<Shape>().unwrap().to_string(), "names=0,banner=127");
-        assert_eq!(Banner::Long.of("sysDescr").chars().count(), 1000);
-        assert_eq!(Banner::Long.of(&"ä".repeat(2000)).chars().count(), 1000);
+        assert_eq!(names(NamingScheme::Nested, &["1", "2", "3"]), ["node11", "node111", "node1"]);
+        assert_eq!(names(NamingScheme::Numbers, &["1", "2", "3"]), ["2", "3", "1"]);
+        assert_eq!(names(NamingScheme::Numbers, &["eth0/1", "eth0/2"]), ["2", "1"]);
+        assert_eq!(names(NamingScheme::Long, &["1"])[0].chars().count(), 200);
+        assert!(
+            NamingScheme::Long
+                .generate(&vec![String::new(); 1000])
+                .iter()
+                .all(|name| name.chars().count() == 200)
+        );
+        assert_eq!(names(NamingScheme::Length(5), &["1", "2"]), ["nnnn1", "nnnn2"]);
+        assert_eq!(names(NamingScheme::Length(0), &["1", "2"]), ["n1", "n2"]);
+        assert_eq!(BannerKind::Length(7).apply_to("APC").len(), 10);
+        assert_eq!("names=0, banner=127".parse::<SiteVariation>().unwrap().to_string(), "names=0,banner=127");
+        assert_eq!(BannerKind::Long.apply_to("sysDescr").chars().count(), 1000);
+        assert_eq!(BannerKind::Long.apply_to(&"ä".repeat(2000)).chars().count(), 1000);
     }
 
     #[test]
@@ -355,25 +361,28 @@ mod tests {
             ("banner=loud", "there is no kind `loud`"),
             ("plugs=3,", "write, for example,"),
         ] {
-            let error = text.parse::<Shape>().unwrap_err().to_string();
+            let error = text.parse::<SiteVariation>().unwrap_err().to_string();
             assert!(error.contains(part), "{text}: {error}");
         }
-        assert_eq!("".parse(), Ok(Shape::default()));
-        assert_eq!(" plugs = 10 , names=long".parse::<Shape>().unwrap().to_string(), "plugs=10,names=long");
+        assert_eq!("".parse(), Ok(SiteVariation::default()));
+        assert_eq!(
+            " plugs = 10 , names=long".parse::<SiteVariation>().unwrap().to_string(),
+            "plugs=10,names=long"
+        );
     }
 
     proptest! {
         #[test]
         fn written_is_read_back(
             plugs in proptest::option::of(1u16..),
-            names in proptest::option::of(0..Names::ALL.len()),
-            banner in proptest::option::of(0..Banner::ALL.len()),
+            names in proptest::option::of(0..NamingScheme::ALL.len()),
+            banner in proptest::option::of(0..BannerKind::ALL.len()),
         ) {
-            let shape = Shape { plugs, names: names.map(|at| Names::ALL[at]), banner: banner.map(|at| Banner::ALL[at]), quirk: None };
+            let shape = SiteVariation { plugs, names: names.map(|at| NamingScheme::ALL[at]), banner: banner.map(|at| BannerKind::ALL[at]), quirk: None };
             prop_assert_eq!(shape.to_string().parse(), Ok(shape));
         }
 
         #[test]
-        fn any_text_is_survived(text in "[a-z=,0-9 -]{0,40}|.*") { let _ = text.parse::<Shape>(); }
+        fn any_text_is_survived(text in "[a-z=,0-9 -]{0,40}|.*") { let _ = text.parse::<SiteVariation>(); }
     }
 }

@@ -17,15 +17,15 @@ use std::time::Duration;
 
 use fencelab_transcript::Event;
 
-use crate::folder::Folder;
-use crate::plant::{Power, Timing};
+use crate::folder::DeviceFolder;
+use crate::plant::{PlugDelays, Power};
 
 pub use lower::PLUG_LIMIT;
 
-pub use crate::rule::{Meaning, State};
-pub use carrier::Carrier;
-pub use claims::Claim;
-pub use face::{CallBack, FaceSpec, Transport};
+pub use crate::rule::{DocumentedState, StateMeaning};
+pub use carrier::ConsoleCarrier;
+pub use claims::PowerClaim;
+pub use face::{CallBack, FaceSpec, FaceTransport};
 
 /// The checked description of a device. It is immutable, and shared by all instances of the device.
 #[derive(Clone, Debug)]
@@ -41,7 +41,7 @@ pub struct DeviceSpec {
     /// The existing fence agents that support it.
     pub agents: Vec<String>,
     /// Where the knowledge comes from.
-    pub provenance: Provenance,
+    pub provenance: DeviceProvenance,
     /// Transcripts in the folder that the description must reproduce, by their names.
     pub evidence: Vec<String>,
     /// Anything a reader should know.
@@ -52,7 +52,7 @@ pub struct DeviceSpec {
     /// Its TLS settings, if it supports only old versions.
     pub tls: Option<fencelab_wire::tls::OldServer>,
     /// The folder it was read from, which has no files if the device was made from a single transcript.
-    pub folder: Folder,
+    pub folder: DeviceFolder,
     /// Plugs and delays.
     pub plant: PlantSpec,
     /// Its endpoints, which are identified by their index.
@@ -61,7 +61,7 @@ pub struct DeviceSpec {
 
 /// The origin of the knowledge about a device, which reports show.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Provenance {
+pub struct DeviceProvenance {
     /// How it was gained.
     pub kind: ProvenanceKind,
     /// The software that was recorded in place of hardware, if it was software.
@@ -70,7 +70,7 @@ pub struct Provenance {
     pub from: Vec<String>,
 }
 
-impl std::fmt::Display for Provenance {
+impl std::fmt::Display for DeviceProvenance {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match (&self.kind, &self.software) {
             (ProvenanceKind::Recorded, Some(software)) => write!(f, "recorded from {software}"),
@@ -99,7 +99,7 @@ pub struct PlantSpec {
     /// Names and the power at the start.
     pub plugs: Vec<(String, Power)>,
     /// Delays.
-    pub timing: Timing,
+    pub timing: PlugDelays,
 }
 
 impl PlantSpec {
@@ -112,7 +112,7 @@ impl PlantSpec {
 
 /// The serial number and the plug names that distinguish one device from others of its model.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Labels {
+pub struct DeviceLabels {
     /// Its serial number.
     pub serial: Option<String>,
     /// The names that people gave its plugs, by their index.
@@ -122,8 +122,8 @@ pub struct Labels {
 impl DeviceSpec {
     /// Returns the same device with these labels.
     #[must_use]
-    pub fn labelled(self: &Arc<Self>, labels: &Labels) -> Arc<Self> {
-        if *labels == Labels::default() {
+    pub fn labelled(self: &Arc<Self>, labels: &DeviceLabels) -> Arc<Self> {
+        if *labels == DeviceLabels::default() {
             return Arc::clone(self);
         }
         let faces =
@@ -140,18 +140,18 @@ impl DeviceSpec {
     /// Returns the first endpoint of one protocol, with its index.
     #[must_use]
     pub fn endpoint<T: FaceSpec>(&self) -> Option<(usize, Arc<T>)> {
-        self.faces.iter().enumerate().find_map(|(index, face)| Some((index, face.share()?)))
+        self.faces.iter().enumerate().find_map(|(index, face)| Some((index, face.downcast_arc()?)))
     }
 
     /// Returns the documented states of all endpoints.
-    pub fn states(&self) -> impl Iterator<Item = &State> {
+    pub fn states(&self) -> impl Iterator<Item = &DocumentedState> {
         self.faces.iter().flat_map(|face| face.states())
     }
 
     /// Returns the plug states that any endpoint reported in a dialogue, in order.
     #[must_use]
-    pub fn claims(&self, dialogue: &[Event]) -> Vec<Claim> {
-        let mut claims: Vec<Claim> =
+    pub fn claims(&self, dialogue: &[Event]) -> Vec<PowerClaim> {
+        let mut claims: Vec<PowerClaim> =
             self.faces.iter().flat_map(|face| face.claims(&self.plant, dialogue)).collect();
         claims.sort_by_key(|claim| claim.at);
         claims
@@ -159,10 +159,10 @@ impl DeviceSpec {
 
     /// Returns the display name of each plug, if the device reports one for each and all of them differ.
     #[must_use]
-    pub fn called(&self) -> std::collections::BTreeMap<String, String> {
+    pub fn display_names(&self) -> std::collections::BTreeMap<String, String> {
         self.faces
             .iter()
-            .map(|face| face.called(&self.plant))
+            .map(|face| face.display_names(&self.plant))
             .find(|names| !names.is_empty())
             .unwrap_or_default()
     }
@@ -170,10 +170,10 @@ impl DeviceSpec {
     /// Returns how long the device needs after the last fault until a retry is unhindered. By then, abandoned
     /// sessions have expired, rules no longer keep it silent, and all plugs have finished switching.
     #[must_use]
-    pub fn convalescence(&self) -> Duration {
+    pub fn recovery_time(&self) -> Duration {
         let plant = self.plant.timing;
         let moving = plant.off.max(plant.on).max(plant.soft_off) + plant.cycle;
-        let faces = self.faces.iter().map(|face| face.convalescence()).max().unwrap_or_default();
+        let faces = self.faces.iter().map(|face| face.recovery_time()).max().unwrap_or_default();
         faces.saturating_add(moving).saturating_add(Duration::from_secs(1))
     }
 }

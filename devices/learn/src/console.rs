@@ -26,7 +26,7 @@ use crate::story::Wish;
 use crate::truth::{Truth, Witness};
 use fencelab_devices::Credentials;
 use fencelab_devices::Power;
-use fencelab_devices::protocol::console::replay::script::Script;
+use fencelab_devices::protocol::console::replay::script::ConsoleScript;
 use fencelab_devices::spec::DeviceSpec;
 
 /// Learns a device from console transcripts.
@@ -65,7 +65,7 @@ pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Pro
     }
     let starts: Vec<Powers> = transcripts
         .iter()
-        .map(|named| Script::of(&named.transcript).marks.plugs().into_iter().collect())
+        .map(|named| ConsoleScript::from_transcript(&named.transcript).marks.plugs().into_iter().collect())
         .collect();
     Ok(proof::prove(spec, &read, &starts))
 }
@@ -155,7 +155,7 @@ fn no_status(steps: &Steps<'_>) -> LearnError {
 fn login(read: &Read, notes: &mut Vec<Note>) -> Option<Login> {
     let asked: Vec<_> = read.visits.iter().filter(|visit| !visit.login.is_empty()).collect();
     let Some(first) = asked.first() else {
-        let over_ssh = read.visits.iter().all(|visit| visit.carrier == fencelab_devices::Carrier::Ssh);
+        let over_ssh = read.visits.iter().all(|visit| visit.carrier == fencelab_devices::ConsoleCarrier::Ssh);
         let text = if over_ssh {
             "SSH asked for the login; what the device itself would ask is not known"
         } else {

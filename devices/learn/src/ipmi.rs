@@ -21,7 +21,7 @@ use crate::error::LearnError;
 use crate::note::{Certainty, Note};
 use crate::timing;
 use fencelab_devices::IpmiFace;
-use fencelab_devices::protocol::ipmi::recorded::Recorded;
+use fencelab_devices::protocol::ipmi::recorded::RecordedAnswers;
 use fencelab_devices::spec::DeviceSpec;
 
 /// Learns a device from IPMI transcripts.
@@ -93,7 +93,7 @@ fn describe(history: &History, delays: &Delays, notes: &mut Vec<Note>) {
 fn spec(toml: &str, transcripts: &[Named]) -> Result<Arc<DeviceSpec>, LearnError> {
     let parsed =
         DeviceSpec::parse(Path::new("device.toml"), toml, Path::new(".")).map_err(LearnError::Broken)?;
-    let mut recorded = Recorded::default();
+    let mut recorded = RecordedAnswers::default();
     for named in transcripts {
         recorded
             .add(&named.transcript)
@@ -102,7 +102,7 @@ fn spec(toml: &str, transcripts: &[Named]) -> Result<Arc<DeviceSpec>, LearnError
     let recorded = Arc::new(recorded);
     let mut spec = DeviceSpec::clone(&parsed);
     for face in &mut spec.faces {
-        if let Some(mut with) = face.of::<IpmiFace>().cloned() {
+        if let Some(mut with) = face.downcast_ref::<IpmiFace>().cloned() {
             with.recorded = Arc::clone(&recorded);
             *face = Arc::new(with);
         }

@@ -23,14 +23,14 @@ use fencelab_devices::RedfishFace;
 use fencelab_devices::RedfishResources;
 use fencelab_devices::duration;
 use fencelab_devices::spec::DeviceSpec;
-use fencelab_devices::{Command, Power};
+use fencelab_devices::{Power, PowerCommand};
 
 /// The orders whose delay can be measured: the key in the description, the order, the resulting power, and
 /// its name in notes.
-const TIMED: [(&str, Command, Power, &str); 3] = [
-    ("off", Command::Off, Power::Off, "switching off"),
-    ("on", Command::On, Power::On, "switching on"),
-    ("soft-off", Command::SoftOff, Power::Off, "a soft shutdown"),
+const TIMED: [(&str, PowerCommand, Power, &str); 3] = [
+    ("off", PowerCommand::Off, Power::Off, "switching off"),
+    ("on", PowerCommand::On, Power::On, "switching on"),
+    ("soft-off", PowerCommand::SoftOff, Power::Off, "a soft shutdown"),
 ];
 
 /// Learns a device from Redfish transcripts.
@@ -46,7 +46,7 @@ pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned,
     let mut delays = String::new();
     for (key, command, power, what) in TIMED {
         let Some(delay) = delay(&recordings, command, power) else {
-            if command != Command::SoftOff {
+            if command != PowerCommand::SoftOff {
                 let text = format!(
                     "no power {key} was recorded, and the draft obeys at once; record `fence_redfish --action={key}`"
                 );
@@ -99,7 +99,7 @@ fn resources(recordings: &[Recording]) -> BTreeMap<String, Value> {
 fn named(options: &Options, transcripts: &[Named], resources: &RedfishResources) -> Options {
     let known = transcripts.iter().any(|named| named.transcript.header.device.vendor != "unknown");
     let told = |given: &Option<String>, property: &str| {
-        given.clone().or_else(|| resources.told(property).filter(|_| !known).map(str::to_owned))
+        given.clone().or_else(|| resources.system_property(property).filter(|_| !known).map(str::to_owned))
     };
     Options {
         vendor: told(&options.vendor, "Manufacturer"),
@@ -109,7 +109,7 @@ fn named(options: &Options, transcripts: &[Named], resources: &RedfishResources)
 }
 
 /// Returns the delay from an order to the resulting power, or `None` if the order was never given.
-fn delay(recordings: &[Recording], command: Command, power: Power) -> Option<Delay> {
+fn delay(recordings: &[Recording], command: PowerCommand, power: Power) -> Option<Delay> {
     let mut delay = None;
     for recording in recordings {
         for (index, order) in recording.heard.iter().enumerate() {
@@ -146,7 +146,7 @@ fn spec(toml: &str, resources: &RedfishResources) -> Result<Arc<DeviceSpec>, Lea
     let resources = Arc::new(resources.clone().into_inner());
     let mut spec = DeviceSpec::clone(&parsed);
     for face in &mut spec.faces {
-        if let Some(mut with) = face.of::<RedfishFace>().cloned() {
+        if let Some(mut with) = face.downcast_ref::<RedfishFace>().cloned() {
             with.resources = Some(Arc::clone(&resources));
             *face = Arc::new(with);
         }

@@ -13,7 +13,7 @@ use fencelab_pty::watched;
 use tokio::io::unix::AsyncFd;
 
 use crate::router::Router;
-use fencelab_devices::Output;
+use fencelab_devices::DeviceOutput;
 
 /// The longest datagram that is read: RMCP+ needs less than a kilobyte, a Set of SNMP with a hundred objects a few.
 const DATAGRAM_LIMIT: usize = 16_384;
@@ -87,7 +87,7 @@ impl Datagrams {
                 None => {
                     for device in self.router.devices() {
                         let now = device.now();
-                        let due = device.lock().take_output_of(now, self.face);
+                        let due = device.lock().take_output_for(now, self.face);
                         send(self.socket.get_ref(), due);
                     }
                 }
@@ -132,7 +132,7 @@ impl Datagrams {
             let now = shared.now();
             let mut device = shared.lock();
             device.handle(now, face, peer, datagram);
-            let due = device.take_output_of(now, face);
+            let due = device.take_output_for(now, face);
             drop(device);
             send(socket, due);
             last = Instant::now();
@@ -151,7 +151,7 @@ fn look() -> Duration {
 }
 
 /// Sends datagrams. One that the kernel does not take is lost, as on any network.
-fn send(socket: &UdpSocket, outputs: Vec<Output>) {
+fn send(socket: &UdpSocket, outputs: Vec<DeviceOutput>) {
     for output in outputs {
         if let Err(error) = socket.send_to(&output.bytes, output.to) {
             tracing::debug!(%error, to = %output.to, "an answer was not sent");

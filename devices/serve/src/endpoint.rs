@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::Device;
-use fencelab_devices::spec::Transport;
+use fencelab_devices::spec::FaceTransport;
 use tokio::task::JoinHandle;
 
 use crate::datagram::Datagrams;
@@ -49,19 +49,19 @@ impl Served {
         })?;
         let mut datagrams = None;
         let (address, task) = match spec.transport() {
-            Transport::Ssh => ssh::listen(&device, face, bind)?,
-            Transport::Tcp => match spec.call_back() {
+            FaceTransport::Ssh => ssh::listen(&device, face, bind)?,
+            FaceTransport::Tcp => match spec.call_back() {
                 Some(how) => call_back::listen(&device, face, bind, how)?,
                 None => stream::listen(&device, face, bind)?,
             },
-            Transport::Tls => tls::listen(&device, face, bind)?,
-            Transport::Serial => {
+            FaceTransport::Tls => tls::listen(&device, face, bind)?,
+            FaceTransport::Serial => {
                 return Err(io::Error::new(
                     io::ErrorKind::Unsupported,
                     "a serial line has no socket; see Pty",
                 ));
             }
-            Transport::Udp => {
+            FaceTransport::Udp => {
                 let socket = datagrams.insert(Datagrams::bind(bind, Router::Single(device.clone()), face)?);
                 (socket.address, tokio::spawn(Arc::clone(socket).run()))
             }

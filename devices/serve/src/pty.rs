@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 
 use crate::handle::Shared;
 use crate::stream::Pump;
-use fencelab_devices::spec::Transport;
+use fencelab_devices::spec::FaceTransport;
 
 /// The address that stands for the client of the terminal.
 const SOMEBODY: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 1);
@@ -37,7 +37,7 @@ impl Pty {
     /// The endpoint is not a serial line, or the system has no more pseudo-terminals.
     pub fn share(device: &Shared, face: usize) -> io::Result<Self> {
         let spec = std::sync::Arc::clone(device.lock().spec());
-        let serial = spec.faces.get(face).filter(|face| face.transport() == Transport::Serial);
+        let serial = spec.faces.get(face).filter(|face| face.transport() == FaceTransport::Serial);
         let Some(line) = serial.and_then(|face| face.line()) else {
             return Err(io::Error::new(io::ErrorKind::Unsupported, "this endpoint is not a serial line"));
         };

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
-use fencelab_devices::{Address, Device};
+use fencelab_devices::{Device, SharedAddress};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 
@@ -42,8 +42,8 @@ impl Rack {
         let mut names = HashMap::new();
         for (name, mut device) in devices {
             device.answer_only_to(&match by {
-                By::Community => Address::Community(name.clone()),
-                By::Context => Address::Context { name: name.clone(), engine_id: engine_id.clone() },
+                By::Community => SharedAddress::Community(name.clone()),
+                By::Context => SharedAddress::Context { name: name.clone(), engine_id: engine_id.clone() },
             });
             if names.insert(name.clone().into_bytes(), all.len()).is_some() {
                 let what = format!("two devices have the name `{name}`; give each its own name");

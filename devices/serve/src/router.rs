@@ -44,7 +44,7 @@ impl Router {
     }
 
     pub(super) fn next_wake(&self, face: usize) -> Option<Duration> {
-        self.devices().iter().filter_map(|device| device.lock().next_wake_of(face)).min()
+        self.devices().iter().filter_map(|device| device.lock().next_wake_for(face)).min()
     }
 
     pub(super) fn device(&self, face: usize, datagram: &[u8]) -> &Shared {
@@ -66,7 +66,7 @@ fn named(devices: &[Shared], by: By, face: usize, datagram: &[u8]) -> Option<Vec
         // time, so all are tried.
         (By::Context, message) if message.version() == Version::V3 => devices.iter().find_map(|device| {
             let now = device.now();
-            device.lock().context_of(now, face, datagram)
+            device.lock().find_context(now, face, datagram)
         }),
         _ => None,
     }

@@ -48,7 +48,7 @@ struct Manners {
 impl Manners {
     /// Takes the settings from a console's description. A replay gets the defaults.
     fn of(face: Option<&Arc<dyn FaceSpec>>) -> Self {
-        let console = face.and_then(|face| face.of::<ConsoleFace>());
+        let console = face.and_then(|face| face.downcast_ref::<ConsoleFace>());
         let login = console.and_then(|face| face.console.login.as_ref());
         Self {
             tries: login.map_or(3, |login| login.tries),

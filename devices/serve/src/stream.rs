@@ -14,7 +14,7 @@ use tokio::sync::{Notify, mpsc};
 use tokio::task::{JoinHandle, JoinSet};
 
 use crate::handle::Shared;
-use fencelab_devices::Output;
+use fencelab_devices::DeviceOutput;
 
 /// The size of one read.
 const PIECE: usize = 4096;
@@ -51,7 +51,7 @@ impl Pump {
 
     /// Returns whether the device prompts for the login itself.
     pub(super) fn asks_itself(&self) -> bool {
-        self.device.lock().asks_itself(self.face)
+        self.device.lock().prompts_for_login(self.face)
     }
 
     /// Returns whether a user may open a session with this password.
@@ -71,7 +71,7 @@ impl Pump {
         let now = self.device.now();
         let mut device = self.device.lock();
         device.connect(now, self.face, peer, user);
-        let due = device.take_output_of(now, self.face);
+        let due = device.take_output_for(now, self.face);
         drop(device);
         self.route(due);
         receiver
@@ -89,7 +89,7 @@ impl Pump {
         let mut device = self.device.lock();
         self.senders().insert(peer, sender);
         let status = device.run(now, self.face, peer, user, command);
-        let due = device.take_output_of(now, self.face);
+        let due = device.take_output_for(now, self.face);
         drop(device);
         self.route(due);
         Running { output, status }
@@ -101,7 +101,7 @@ impl Pump {
         let now = self.device.now();
         let mut device = self.device.lock();
         let is_done = device.finish(now, self.face, peer);
-        let due = device.take_output_of(now, self.face);
+        let due = device.take_output_for(now, self.face);
         drop(device);
         self.route(due);
         if !is_done {
@@ -129,7 +129,7 @@ impl Pump {
         let now = self.device.now();
         let mut device = self.device.lock();
         device.handle(now, self.face, peer, bytes);
-        let due = device.take_output_of(now, self.face);
+        let due = device.take_output_for(now, self.face);
         drop(device);
         self.route(due);
         if bytes.is_empty() {
@@ -146,7 +146,7 @@ impl Pump {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn route(&self, due: Vec<Output>) {
+    fn route(&self, due: Vec<DeviceOutput>) {
         let mut senders = self.senders();
         for output in due {
             let is_end = output.bytes.is_empty();
@@ -168,7 +168,7 @@ impl Pump {
             // Register for changes before reading the wake-up time, so that no change in between is missed.
             let moved = self.moved.notified();
             let changed = self.device.changed.notified();
-            let wake = self.device.lock().next_wake_of(self.face);
+            let wake = self.device.lock().next_wake_for(self.face);
             match wake {
                 None => tokio::select! { () = moved => {} () = changed => {} },
                 Some(at) => {
@@ -183,7 +183,7 @@ impl Pump {
                 }
             }
             let now = self.device.now();
-            let due = self.device.lock().take_output_of(now, self.face);
+            let due = self.device.lock().take_output_for(now, self.face);
             if !due.is_empty() {
                 self.route(due);
             }

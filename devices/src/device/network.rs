@@ -8,12 +8,12 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::device::{INWARD, OUTWARD};
-use crate::face::Told;
-use crate::fault::{Direction, Engine, FaultKind, Op};
+use crate::face::ReportedPower;
+use crate::fault::{FaultDirection, FaultEngine, FaultKind, RequestKind};
 
 /// A datagram, or a chunk of a stream, that the device sends to a client.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Output {
+pub struct DeviceOutput {
     /// The index of the endpoint.
     pub face: usize,
     /// The address of the client.
@@ -22,12 +22,12 @@ pub struct Output {
     pub bytes: Vec<u8>,
     /// The plug states that these bytes report, for protocols where only the device knows them. Empty if a
     /// fault has damaged the bytes.
-    pub tells: Vec<Told>,
+    pub tells: Vec<ReportedPower>,
 }
 
 /// A datagram on its way to an endpoint.
 #[derive(Debug)]
-pub(super) struct Arrival {
+pub(super) struct IncomingDatagram {
     pub(super) due: Duration,
     /// The number of its request, counted since the faults were set. It is 0 for an earlier request.
     pub(super) exchange: u32,
@@ -38,9 +38,9 @@ pub(super) struct Arrival {
 
 /// The datagrams that are in transit, in both directions.
 #[derive(Debug, Default)]
-pub(super) struct Network {
-    arrivals: Queue,
-    departures: Queue,
+pub(super) struct SimulatedNetwork {
+    arrivals: DatagramQueue,
+    departures: DatagramQueue,
     /// When the last chunk of each stream is due, for each direction.
     streams: HashMap<(usize, SocketAddr), [Duration; 2]>,
     /// When the last datagram reached an endpoint.
@@ -50,11 +50,11 @@ pub(super) struct Network {
 /// The datagrams of one direction, ordered by due time and then by arrival. A full queue drops the newest, as
 /// networks do.
 #[derive(Debug, Default)]
-struct Queue(VecDeque<Waiting>);
+struct DatagramQueue(VecDeque<QueuedDatagram>);
 
 /// A datagram in a queue, with its endpoint and its peer.
 #[derive(Debug)]
-struct Waiting {
+struct QueuedDatagram {
     due: Duration,
     exchange: u32,
     /// Whether it waits to be overtaken by the next datagram.
@@ -62,7 +62,7 @@ struct Waiting {
     face: usize,
     peer: SocketAddr,
     bytes: Vec<u8>,
-    tells: Vec<Told>,
+    tells: Vec<ReportedPower>,
 }
 
 const QUEUE_LIMIT: usize = 1024;
@@ -70,24 +70,24 @@ const QUEUE_LIMIT: usize = 1024;
 const REORDER_LIMIT: Duration = Duration::from_secs(1);
 /// The pause between the parts of a split chunk. Without it, a client on a real socket would read them as
 /// one.
-const TORN: Duration = Duration::from_millis(20);
+const SPLIT_PAUSE: Duration = Duration::from_millis(20);
 
-impl Network {
+impl SimulatedNetwork {
     /// Applies the faults to a datagram for an endpoint, and queues the result. `stream` is set for a chunk
     /// of a stream.
     pub(super) fn arrive(
         &mut self,
         now: Duration,
-        faults: &mut Engine,
-        op: Op,
+        faults: &mut FaultEngine,
+        op: RequestKind,
         (face, peer, stream): (usize, SocketAddr, bool),
         bytes: &[u8],
     ) {
-        let datagram = Datagram::new(now, faults.exchange(), bytes.to_vec(), Vec::new());
+        let datagram = TimedDatagram::new(now, faults.exchange(), bytes.to_vec(), Vec::new());
         let datagrams = if stream && bytes.is_empty() {
             vec![datagram]
         } else {
-            suffer(now, faults, INWARD, op, stream, datagram)
+            apply_network_faults(now, faults, INWARD, op, stream, datagram)
         };
         for mut datagram in datagrams {
             if stream {
@@ -98,14 +98,21 @@ impl Network {
     }
 
     /// Applies the faults to a datagram from an endpoint, and queues the result.
-    pub(super) fn leave(&mut self, at: Duration, faults: &mut Engine, op: Op, stream: bool, output: Output) {
-        let Output { face, to, bytes, tells } = output;
+    pub(super) fn leave(
+        &mut self,
+        at: Duration,
+        faults: &mut FaultEngine,
+        op: RequestKind,
+        stream: bool,
+        output: DeviceOutput,
+    ) {
+        let DeviceOutput { face, to, bytes, tells } = output;
         let is_end = stream && bytes.is_empty();
-        let mut datagrams = vec![Datagram::new(at, faults.exchange(), bytes, tells)];
+        let mut datagrams = vec![TimedDatagram::new(at, faults.exchange(), bytes, tells)];
         if !faults.is_empty() && !is_end {
             datagrams = datagrams
                 .into_iter()
-                .flat_map(|datagram| suffer(at, faults, OUTWARD, op, stream, datagram))
+                .flat_map(|datagram| apply_network_faults(at, faults, OUTWARD, op, stream, datagram))
                 .collect();
         }
         for mut datagram in datagrams {
@@ -122,13 +129,13 @@ impl Network {
     /// Sends bytes to `to` at once, bypassing the faults and the endpoint. Empty bytes do not end the stream.
     pub(super) fn pass(&mut self, now: Duration, face: usize, to: SocketAddr, bytes: Vec<u8>) {
         if !bytes.is_empty() {
-            self.departures.push(Datagram::new(now, 0, bytes, Vec::new()), face, to);
+            self.departures.push(TimedDatagram::new(now, 0, bytes, Vec::new()), face, to);
         }
     }
 
     /// Ends a stream at once.
     pub(super) fn hang_up(&mut self, now: Duration, face: usize, to: SocketAddr) {
-        self.departures.push(Datagram::new(now, 0, Vec::new(), Vec::new()), face, to);
+        self.departures.push(TimedDatagram::new(now, 0, Vec::new(), Vec::new()), face, to);
     }
 
     /// Returns a due time at which a chunk does not overtake earlier chunks of its stream.
@@ -145,36 +152,36 @@ impl Network {
         self.departures.0.retain(|waiting| waiting.face != face || waiting.peer != peer);
     }
 
-    pub(super) fn next_arrival(&mut self, now: Duration) -> Option<Arrival> {
-        let Waiting { due, exchange, face, peer, bytes, .. } = self.arrivals.pop(now)?;
-        Some(Arrival { due, exchange, face, peer, bytes })
+    pub(super) fn next_arrival(&mut self, now: Duration) -> Option<IncomingDatagram> {
+        let QueuedDatagram { due, exchange, face, peer, bytes, .. } = self.arrivals.pop(now)?;
+        Some(IncomingDatagram { due, exchange, face, peer, bytes })
     }
 
-    pub(super) fn take_due(&mut self, now: Duration) -> Vec<(Duration, Output)> {
+    pub(super) fn take_due(&mut self, now: Duration) -> Vec<(Duration, DeviceOutput)> {
         let departed = std::iter::from_fn(|| self.departures.pop(now));
         departed
-            .map(|Waiting { due, face, peer, bytes, tells, .. }| {
-                (due, Output { face, to: peer, bytes, tells })
+            .map(|QueuedDatagram { due, face, peer, bytes, tells, .. }| {
+                (due, DeviceOutput { face, to: peer, bytes, tells })
             })
             .collect()
     }
 
     /// Removes and returns the due output of one endpoint.
-    pub(super) fn take_due_of(&mut self, now: Duration, face: usize) -> Vec<(Duration, Output)> {
-        let departed = std::iter::from_fn(|| self.departures.pop_of(now, face));
+    pub(super) fn take_due_for(&mut self, now: Duration, face: usize) -> Vec<(Duration, DeviceOutput)> {
+        let departed = std::iter::from_fn(|| self.departures.pop_for(now, face));
         departed
-            .map(|Waiting { due, face, peer, bytes, tells, .. }| {
-                (due, Output { face, to: peer, bytes, tells })
+            .map(|QueuedDatagram { due, face, peer, bytes, tells, .. }| {
+                (due, DeviceOutput { face, to: peer, bytes, tells })
             })
             .collect()
     }
 
     pub(super) fn next_wake(&self) -> Option<Duration> {
-        [&self.arrivals, &self.departures].into_iter().filter_map(Queue::next).min()
+        [&self.arrivals, &self.departures].into_iter().filter_map(DatagramQueue::next).min()
     }
 
     /// Returns when the next datagram arrives at any endpoint, or leaves this one.
-    pub(super) fn next_wake_of(&self, face: usize) -> Option<Duration> {
+    pub(super) fn next_wake_for(&self, face: usize) -> Option<Duration> {
         let leaves = self.departures.0.iter().find(|waiting| waiting.face == face).map(|waiting| waiting.due);
         [self.arrivals.next(), leaves].into_iter().flatten().min()
     }
@@ -188,17 +195,17 @@ impl Network {
     }
 }
 
-impl Queue {
-    fn push(&mut self, datagram: Datagram, face: usize, peer: SocketAddr) {
-        let Datagram { due, exchange, held, bytes, tells } = datagram;
+impl DatagramQueue {
+    fn push(&mut self, datagram: TimedDatagram, face: usize, peer: SocketAddr) {
+        let TimedDatagram { due, exchange, held, bytes, tells } = datagram;
         let due = if held { due.saturating_add(REORDER_LIMIT) } else { due };
-        self.insert(Waiting { due, exchange, held, face, peer, bytes, tells });
+        self.insert(QueuedDatagram { due, exchange, held, face, peer, bytes, tells });
         if !held {
             self.release(due);
         }
     }
 
-    fn insert(&mut self, waiting: Waiting) {
+    fn insert(&mut self, waiting: QueuedDatagram) {
         if self.0.len() >= QUEUE_LIMIT {
             return;
         }
@@ -216,12 +223,12 @@ impl Queue {
         }
     }
 
-    fn pop(&mut self, now: Duration) -> Option<Waiting> {
+    fn pop(&mut self, now: Duration) -> Option<QueuedDatagram> {
         self.0.pop_front_if(|waiting| waiting.due <= now)
     }
 
-    fn pop_of(&mut self, now: Duration, face: usize) -> Option<Waiting> {
-        let of_face = |waiting: &Waiting| waiting.face == face;
+    fn pop_for(&mut self, now: Duration, face: usize) -> Option<QueuedDatagram> {
+        let of_face = |waiting: &QueuedDatagram| waiting.face == face;
         let index = self.0.iter().take_while(|waiting| waiting.due <= now).position(of_face)?;
         self.0.remove(index)
     }
@@ -233,34 +240,34 @@ impl Queue {
 
 /// A datagram after the faults have acted on it.
 #[derive(Clone, Debug)]
-struct Datagram {
+struct TimedDatagram {
     due: Duration,
     exchange: u32,
     held: bool,
     bytes: Vec<u8>,
-    tells: Vec<Told>,
+    tells: Vec<ReportedPower>,
 }
 
-impl Datagram {
-    fn new(due: Duration, exchange: u32, bytes: Vec<u8>, tells: Vec<Told>) -> Self {
+impl TimedDatagram {
+    fn new(due: Duration, exchange: u32, bytes: Vec<u8>, tells: Vec<ReportedPower>) -> Self {
         Self { due, exchange, held: false, bytes, tells }
     }
 
     /// Marks the bytes as damaged, so that they no longer report any state.
-    fn is_changed(&mut self) {
+    fn mark_changed(&mut self) {
         self.tells.clear();
     }
 }
 
 /// Applies the network faults to a datagram, and returns the resulting datagrams with their due times.
-fn suffer(
+fn apply_network_faults(
     now: Duration,
-    faults: &mut Engine,
-    direction: Direction,
-    op: Op,
+    faults: &mut FaultEngine,
+    direction: FaultDirection,
+    op: RequestKind,
     stream: bool,
-    datagram: Datagram,
-) -> Vec<Datagram> {
+    datagram: TimedDatagram,
+) -> Vec<TimedDatagram> {
     let mut datagrams = vec![datagram];
     faults.apply_to_datagram(now, direction, op, &mut |kind| {
         let has_effect = datagrams.iter().any(|datagram| changes(kind, stream, datagram.bytes.len()));
@@ -277,11 +284,11 @@ fn suffer(
             FaultKind::Cut(length) => datagrams.iter_mut().for_each(|datagram| {
                 if datagram.bytes.len() > usize::from(length) {
                     datagram.bytes.truncate(usize::from(length));
-                    datagram.is_changed();
+                    datagram.mark_changed();
                 }
             }),
             FaultKind::Split(length) => {
-                let later = if stream { TORN } else { Duration::ZERO };
+                let later = if stream { SPLIT_PAUSE } else { Duration::ZERO };
                 let split = |datagram| split(datagram, usize::from(length), later);
                 datagrams = datagrams.drain(..).flat_map(split).collect()
             }
@@ -290,7 +297,7 @@ fn suffer(
                 // On a stream the client still reads the other bytes. In a datagram, a checksum becomes
                 // wrong.
                 if !stream {
-                    datagram.is_changed();
+                    datagram.mark_changed();
                 }
             }),
             _ => {}
@@ -316,11 +323,11 @@ fn changes(kind: &FaultKind, stream: bool, size: usize) -> bool {
 }
 
 /// Splits a datagram in two. The reported states go with the second part, which completes the answer.
-fn split(mut datagram: Datagram, length: usize, later: Duration) -> Vec<Datagram> {
+fn split(mut datagram: TimedDatagram, length: usize, later: Duration) -> Vec<TimedDatagram> {
     if length == 0 || length >= datagram.bytes.len() {
         return vec![datagram];
     }
-    let rest = Datagram {
+    let rest = TimedDatagram {
         bytes: datagram.bytes.split_off(length),
         tells: std::mem::take(&mut datagram.tells),
         due: datagram.due.saturating_add(later),

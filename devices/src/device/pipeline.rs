@@ -14,9 +14,9 @@ use std::time::Duration;
 use rand_chacha::rand_core::Rng;
 
 use super::Device;
-use super::network::Arrival;
+use super::network::IncomingDatagram;
 use crate::face::{DecodedRequest, IncomingBytes};
-use crate::fault::Op;
+use crate::fault::RequestKind;
 
 /// A request in the form of its own protocol.
 type AnyRequest = DecodedRequest<Box<dyn Any>>;
@@ -47,9 +47,9 @@ impl Device {
     }
 
     /// Gives a face what has come through the network. `decoded` is its request, if that is known already.
-    pub(super) fn deliver(&mut self, arrival: Arrival, decoded: Option<AnyRequest>) {
+    pub(super) fn deliver(&mut self, arrival: IncomingDatagram, decoded: Option<AnyRequest>) {
         let now = self.arrival_time(&arrival);
-        let Arrival { exchange, face, peer, bytes, .. } = arrival;
+        let IncomingDatagram { exchange, face, peer, bytes, .. } = arrival;
         self.faults.resume_exchange(exchange);
         // What a request asks for can depend on the plugs, as with a string that holds the states of all of them.
         self.plant.advance(now);
@@ -59,7 +59,7 @@ impl Device {
     }
 
     /// Returns the time at which a face gets an arrival, which is never before the previous one.
-    fn arrival_time(&self, arrival: &Arrival) -> Duration {
+    fn arrival_time(&self, arrival: &IncomingDatagram) -> Duration {
         arrival.due.max(self.network.last_processed)
     }
 
@@ -80,7 +80,7 @@ impl Device {
         self.network.last_processed = now;
         if let Some(recording) = &mut self.recording {
             let is_secret = self.faces.get(face).is_some_and(|face| face.awaits_secret(peer));
-            recording.say(now, face, peer, bytes, is_secret);
+            recording.record_input(now, face, peer, bytes, is_secret);
         }
         let DecodedRequest { request, op, is_complete } = decoded;
         // On a connection that has outlived the reset, the protocol decides how it ends.
@@ -93,12 +93,12 @@ impl Device {
         if let Some(tally) = self.tally.as_mut().filter(|_| is_complete) {
             tally.requests += 1;
             tally.unanswered += u32::from(replies.is_empty());
-            tally.orders += u32::from(Op::Control.covers(op));
+            tally.orders += u32::from(RequestKind::Control.covers(op));
         }
         let secrets = std::mem::take(&mut self.secrets);
         if let Some(recording) = &mut self.recording {
-            secrets.iter().for_each(|secret| recording.know(face, peer, secret));
+            secrets.iter().for_each(|secret| recording.add_secret(face, peer, secret));
         }
-        self.depart(now, face, replies);
+        self.send_replies(now, face, replies);
     }
 }

@@ -12,33 +12,33 @@ use fencelab_transcript::turns::Turns;
 use fencelab_transcript::{Bytes, Event, Side};
 use fencelab_wire::tap::{Direction, Seen, Tap};
 
-use crate::device::Output;
-use crate::face::Listener;
-use streams::Streams;
+use crate::device::DeviceOutput;
+use crate::face::TrafficListener;
+use streams::StreamRecorder;
 
-/// The number of events that are kept between two calls of [`Recording::take`]. Later ones are lost.
+/// The number of events that are kept between two calls of [`TrafficRecorder::take`]. Later ones are lost.
 const EVENT_LIMIT: usize = 1 << 20;
 
 /// The recorder of a device, with one listener for each endpoint.
 #[derive(Debug)]
-pub(super) struct Recording {
-    listeners: Vec<Ear>,
-    sessions: Sessions,
+pub(super) struct TrafficRecorder {
+    listeners: Vec<ActiveListener>,
+    sessions: SessionNumbers,
     events: Vec<Event>,
 }
 
 /// The running listener of one endpoint.
 #[derive(Debug)]
-enum Ear {
+enum ActiveListener {
     Datagrams(Box<dyn Tap>),
-    Streams(Streams),
+    Streams(StreamRecorder),
 }
 
 /// The mapping from each endpoint's session numbers to those of the recording, which start at 1.
 #[derive(Debug, Default)]
-struct Sessions(HashMap<(usize, u32), u32>);
+struct SessionNumbers(HashMap<(usize, u32), u32>);
 
-impl Sessions {
+impl SessionNumbers {
     /// Returns the number of a session in the recording. 0 means no session, and stays 0.
     fn number(&mut self, face: usize, session: u32) -> u32 {
         if session == 0 {
@@ -49,21 +49,21 @@ impl Sessions {
     }
 }
 
-impl Recording {
-    pub(super) fn new(listeners: Vec<Listener>) -> Self {
+impl TrafficRecorder {
+    pub(super) fn new(listeners: Vec<TrafficListener>) -> Self {
         let ear = |listener| match listener {
-            Listener::Datagrams(tap) => Ear::Datagrams(tap),
-            Listener::Streams { telnet, http, redactor } => {
-                Ear::Streams(Streams::new(telnet, http, redactor))
+            TrafficListener::Datagrams(tap) => ActiveListener::Datagrams(tap),
+            TrafficListener::Streams { telnet, http, redactor } => {
+                ActiveListener::Streams(StreamRecorder::new(telnet, http, redactor))
             }
         };
         let listeners = listeners.into_iter().map(ear).collect();
-        Self { listeners, sessions: Sessions::default(), events: Vec::new() }
+        Self { listeners, sessions: SessionNumbers::default(), events: Vec::new() }
     }
 
     /// Records that a client has connected.
     pub(super) fn open(&mut self, at: Duration, face: usize, peer: SocketAddr, user: Option<&str>) {
-        if let Some(Ear::Streams(streams)) = self.listeners.get_mut(face) {
+        if let Some(ActiveListener::Streams(streams)) = self.listeners.get_mut(face) {
             let number = streams.open(peer);
             let session = self.sessions.number(face, number);
             let mut details = fencelab_transcript::Map::new();
@@ -73,38 +73,47 @@ impl Recording {
     }
 
     /// Records bytes that reach an endpoint. `is_secret` is set if they are a password.
-    pub(super) fn say(&mut self, at: Duration, face: usize, peer: SocketAddr, bytes: &[u8], is_secret: bool) {
+    pub(super) fn record_input(
+        &mut self,
+        at: Duration,
+        face: usize,
+        peer: SocketAddr,
+        bytes: &[u8],
+        is_secret: bool,
+    ) {
         if self.events.len() >= EVENT_LIMIT {
             return;
         }
         match self.listeners.get_mut(face) {
-            Some(Ear::Streams(streams)) => {
-                let events = streams.said(at, peer, bytes, is_secret);
+            Some(ActiveListener::Streams(streams)) => {
+                let events = streams.record_input(at, peer, bytes, is_secret);
                 self.keep(face, events);
             }
-            Some(Ear::Datagrams(_)) => self.tap(at, face, Direction::ToDevice, bytes),
+            Some(ActiveListener::Datagrams(_)) => self.tap(at, face, Direction::ToDevice, bytes),
             None => {}
         }
     }
 
     /// Adds a secret that a client has just sent without being prompted for it.
-    pub(super) fn know(&mut self, face: usize, peer: SocketAddr, secret: &str) {
-        if let Some(Ear::Streams(streams)) = self.listeners.get_mut(face) {
-            streams.know(peer, secret);
+    pub(super) fn add_secret(&mut self, face: usize, peer: SocketAddr, secret: &str) {
+        if let Some(ActiveListener::Streams(streams)) = self.listeners.get_mut(face) {
+            streams.add_secret(peer, secret);
         }
     }
 
     /// Records bytes that an endpoint sends.
-    pub(super) fn hear(&mut self, at: Duration, output: &Output) {
+    pub(super) fn record_output(&mut self, at: Duration, output: &DeviceOutput) {
         if self.events.len() >= EVENT_LIMIT {
             return;
         }
         match self.listeners.get_mut(output.face) {
-            Some(Ear::Streams(streams)) => {
-                let events = streams.heard(at, output);
+            Some(ActiveListener::Streams(streams)) => {
+                let events = streams.record_output(at, output);
                 self.keep(output.face, events);
             }
-            Some(Ear::Datagrams(_)) => self.tap(at, output.face, Direction::FromDevice, &output.bytes),
+            Some(ActiveListener::Datagrams(_)) => {
+                self.tap(at, output.face, Direction::FromDevice, &output.bytes)
+            }
             None => {}
         }
     }
@@ -117,7 +126,7 @@ impl Recording {
     }
 
     fn tap(&mut self, at: Duration, face: usize, direction: Direction, bytes: &[u8]) {
-        let Some(Ear::Datagrams(tap)) = self.listeners.get_mut(face) else { return };
+        let Some(ActiveListener::Datagrams(tap)) = self.listeners.get_mut(face) else { return };
         let side = |from_device: bool| if from_device { Side::Device } else { Side::Agent };
         for seen in tap.observe(direction, bytes) {
             let event = match seen {
@@ -160,7 +169,7 @@ impl Recording {
     pub(super) fn take_with(&mut self, end: fn(&mut Turns) -> Vec<Event>) -> (Vec<Event>, Vec<Secret>) {
         let mut secrets = Vec::new();
         for face in 0..self.listeners.len() {
-            if let Some(Ear::Streams(streams)) = self.listeners.get_mut(face) {
+            if let Some(ActiveListener::Streams(streams)) = self.listeners.get_mut(face) {
                 let events = streams.take(end);
                 secrets.extend(streams.take_secrets());
                 self.keep(face, events);

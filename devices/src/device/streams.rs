@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use fencelab_wire::serial;
 
-use crate::device::{Device, Output};
-use crate::face::Reply;
-use crate::fault::Op;
-use crate::interpreter::session::LINE;
+use crate::device::{Device, DeviceOutput};
+use crate::face::FaceReply;
+use crate::fault::RequestKind;
+use crate::interpreter::session::SERIAL_PEER;
 
 impl Device {
     /// Connects a client to a stream endpoint. Over SSH, `user` is the user that [`admits`](Self::admits) has
@@ -24,19 +24,19 @@ impl Device {
             let Some(opening) = wire.attach(peer) else { return self.network.hang_up(now, face, peer) };
             self.network.pass(now, face, peer, opening);
             if let Some(recording) = &mut self.recording {
-                recording.open(now, face, LINE, None);
+                recording.open(now, face, SERIAL_PEER, None);
             }
             return;
         }
         let stream = if self.is_restarting(now, face) {
-            Some(vec![(peer, Reply::end(Op::Session))])
+            Some(vec![(peer, FaceReply::end(RequestKind::Session))])
         } else {
             self.with_face(face, |face, context| face.connect(now, peer, user, context))
         };
         if let Some(recording) = &mut self.recording {
             recording.open(now, face, peer, user);
         }
-        self.depart(now, face, stream.unwrap_or_default());
+        self.send_replies(now, face, stream.unwrap_or_default());
     }
 
     /// Returns whether a client may connect to an endpoint with a single command instead of a shell.
@@ -58,16 +58,16 @@ impl Device {
         self.advance(now);
         self.faults.begin_exchange();
         let ran = if self.is_restarting(now, face) {
-            Some((vec![(peer, Reply::end(Op::Session))], None))
+            Some((vec![(peer, FaceReply::end(RequestKind::Session))], None))
         } else {
             self.with_face(face, |face, context| face.run(now, peer, Some(user), command, context))
         };
         let (replies, status) = ran.unwrap_or_default();
         if let Some(recording) = &mut self.recording {
             recording.open(now, face, peer, Some(user));
-            recording.say(now, face, peer, format!("{command}\n").as_bytes(), false);
+            recording.record_input(now, face, peer, format!("{command}\n").as_bytes(), false);
         }
-        self.depart(now, face, replies);
+        self.send_replies(now, face, replies);
         status
     }
 
@@ -77,7 +77,7 @@ impl Device {
         self.advance(now);
         let replies = self.with_face(face, |face, _| face.finish(now, peer)).flatten();
         let is_done = replies.is_some();
-        self.depart(now, face, replies.unwrap_or_default());
+        self.send_replies(now, face, replies.unwrap_or_default());
         is_done
     }
 
@@ -92,8 +92,8 @@ impl Device {
     /// Returns whether a stream endpoint prompts for the login itself, so that the transport need not
     /// authenticate.
     #[must_use]
-    pub fn asks_itself(&self, face: usize) -> bool {
-        self.faces.get(face).is_some_and(|face| face.asks_itself())
+    pub fn prompts_for_login(&self, face: usize) -> bool {
+        self.faces.get(face).is_some_and(|face| face.prompts_for_login())
     }
 
     /// Sets the settings of the client's end of a serial line. `None` means the same as the device's.
@@ -107,29 +107,30 @@ impl Device {
     /// left.
     pub(super) fn handle_line(&mut self, now: Duration, face: usize, peer: SocketAddr, bytes: &[u8]) {
         let Some(wire) = self.wires.get_mut(face).and_then(Option::as_mut) else { return };
-        let inward = wire.inward(peer, bytes);
+        let inward = wire.receive(peer, bytes);
         self.network.pass(now, face, peer, inward.reply);
         if let (true, Some(recording)) = (inward.has_gone, &mut self.recording) {
-            recording.say(now, face, LINE, &[], false);
+            recording.record_input(now, face, SERIAL_PEER, &[], false);
         }
         if !inward.data.is_empty() {
-            self.arrive(now, face, LINE, &inward.data);
+            self.arrive(now, face, SERIAL_PEER, &inward.data);
         }
     }
 
     /// Records the due output, and passes it through the serial line if the endpoint has one.
-    pub(super) fn told(&mut self, due: Vec<(Duration, Output)>) -> Vec<Output> {
+    pub(super) fn deliver_output(&mut self, due: Vec<(Duration, DeviceOutput)>) -> Vec<DeviceOutput> {
         let mut told = Vec::with_capacity(due.len());
         for (at, mut output) in due {
-            let wire = self.wires.get_mut(output.face).and_then(Option::as_mut).filter(|_| output.to == LINE);
+            let wire =
+                self.wires.get_mut(output.face).and_then(Option::as_mut).filter(|_| output.to == SERIAL_PEER);
             if let Some(wire) = &wire {
                 wire.distort(&mut output);
             }
             if let Some(recording) = &mut self.recording {
-                recording.hear(at, &output);
+                recording.record_output(at, &output);
             }
             match wire {
-                Some(wire) => told.extend(wire.outward(output)),
+                Some(wire) => told.extend(wire.send(output)),
                 None => told.push(output),
             }
         }

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use fencelab_wire::serial::Line;
 use fencelab_wire::telnet::PortServer;
 
-use crate::device::Output;
+use crate::device::DeviceOutput;
 use crate::protocol::console::ConsoleFace;
-use crate::spec::Carrier;
+use crate::spec::ConsoleCarrier;
 use crate::spec::FaceSpec;
 
 /// The signature that a port server reports.
@@ -17,8 +17,8 @@ const SIGNATURE: &str = "fencelab";
 
 /// A serial line, with the settings of both ends and the current client.
 #[derive(Debug)]
-pub(super) struct Wire {
-    carrier: Carrier,
+pub(super) struct SerialWire {
+    carrier: ConsoleCarrier,
     /// The settings of the device's end.
     line: Line,
     /// The settings of the client's end, if they are known.
@@ -31,7 +31,7 @@ pub(super) struct Wire {
 
 /// The result of decoding bytes from the client.
 #[derive(Debug, Default)]
-pub(super) struct Inward {
+pub(super) struct ClientInput {
     /// The bytes that reach the device.
     pub(super) data: Vec<u8>,
     /// The port server's own answer.
@@ -40,10 +40,10 @@ pub(super) struct Inward {
     pub(super) has_gone: bool,
 }
 
-impl Wire {
+impl SerialWire {
     /// Creates the serial line of an endpoint, if it has one.
-    pub(super) fn of(face: &Arc<dyn FaceSpec>) -> Option<Self> {
-        let face = face.of::<ConsoleFace>()?;
+    pub(super) fn for_endpoint(face: &Arc<dyn FaceSpec>) -> Option<Self> {
+        let face = face.downcast_ref::<ConsoleFace>()?;
         let carrier = face.carrier;
         let line = face.console.line;
         carrier.is_line().then_some(Self { carrier, line, client: None, attached: None, server: None })
@@ -55,28 +55,29 @@ impl Wire {
             return None;
         }
         self.attached = Some(peer);
-        self.server = (self.carrier == Carrier::PortServer).then(|| PortServer::new(self.line, SIGNATURE));
+        self.server =
+            (self.carrier == ConsoleCarrier::PortServer).then(|| PortServer::new(self.line, SIGNATURE));
         Some(self.server.as_mut().map(PortServer::open).unwrap_or_default())
     }
 
     /// Decodes bytes from the client. No bytes mean that the client leaves.
-    pub(super) fn inward(&mut self, peer: SocketAddr, bytes: &[u8]) -> Inward {
+    pub(super) fn receive(&mut self, peer: SocketAddr, bytes: &[u8]) -> ClientInput {
         let is_here = self.attached == Some(peer);
         if bytes.is_empty() {
             if is_here {
                 (self.attached, self.server, self.client) = (None, None, None);
             }
-            return Inward { has_gone: is_here, ..Inward::default() };
+            return ClientInput { has_gone: is_here, ..ClientInput::default() };
         }
         let mut inward = match (&mut self.server, self.carrier) {
             (Some(server), _) if is_here => {
                 let from = server.receive(bytes);
                 self.client = Some(*server.line());
-                Inward { data: from.data, reply: from.reply, has_gone: false }
+                ClientInput { data: from.data, reply: from.reply, has_gone: false }
             }
-            (_, Carrier::PortServer) => Inward::default(),
+            (_, ConsoleCarrier::PortServer) => ClientInput::default(),
             // Bytes from a client that has already left still count.
-            _ => Inward { data: bytes.to_vec(), ..Inward::default() },
+            _ => ClientInput { data: bytes.to_vec(), ..ClientInput::default() },
         };
         if !self.is_understood() {
             inward.data.iter_mut().for_each(garble);
@@ -85,7 +86,7 @@ impl Wire {
     }
 
     /// Turns output into noise, which reports no state, if the settings of the two ends differ.
-    pub(super) fn distort(&self, output: &mut Output) {
+    pub(super) fn distort(&self, output: &mut DeviceOutput) {
         if !self.is_understood() {
             output.bytes.iter_mut().for_each(garble);
             output.tells.clear();
@@ -93,7 +94,7 @@ impl Wire {
     }
 
     /// Addresses output to the current client. Without a client, the output is lost.
-    pub(super) fn outward(&mut self, mut output: Output) -> Option<Output> {
+    pub(super) fn send(&mut self, mut output: DeviceOutput) -> Option<DeviceOutput> {
         output.to = self.attached?;
         if let Some(server) = &mut self.server {
             output.bytes = server.send(&output.bytes);

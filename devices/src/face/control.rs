@@ -2,31 +2,31 @@
 
 use std::time::Duration;
 
-use crate::face::Context;
+use crate::face::FaceContext;
 use crate::face::NeighbourCommand;
-use crate::fault::{FaultKind, Op};
-use crate::plant::{Cause, Command, Plant, Power};
-use crate::rule::Rule;
+use crate::fault::{FaultKind, RequestKind};
+use crate::plant::{Plant, Power, PowerCause, PowerCommand};
+use crate::rule::DeviceRule;
 
 /// The part of a rule that says whether and when an order is carried out.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Doing {
+pub(crate) struct OrderHandling {
     done: bool,
     after: Option<Duration>,
     /// Whether the rule itself switches the plug, regardless of the answer.
     moves: bool,
 }
 
-impl Default for Doing {
+impl Default for OrderHandling {
     /// Carries out the order after the plug's usual delay.
     fn default() -> Self {
         Self { done: true, after: None, moves: false }
     }
 }
 
-impl Doing {
+impl OrderHandling {
     /// Takes the settings from the rule, or the defaults if there is none.
-    pub(crate) fn of<M, F>(rule: Option<&Rule<M, F>>) -> Self {
+    pub(crate) fn from_rule<M, F>(rule: Option<&DeviceRule<M, F>>) -> Self {
         rule.map_or_else(Self::default, |rule| Self {
             done: rule.done,
             after: rule.done_after,
@@ -44,11 +44,11 @@ impl Doing {
 pub(super) fn act(
     now: Duration,
     plug: usize,
-    command: Command,
-    doing: Doing,
-    context: &mut Context<'_>,
+    command: PowerCommand,
+    doing: OrderHandling,
+    context: &mut FaceContext<'_>,
     effect: &mut Vec<String>,
-    op: Op,
+    op: RequestKind,
 ) {
     let Some(name) = context.plant.plugs().get(plug).map(|plug| plug.name().to_owned()) else { return };
     if !doing.done {
@@ -89,7 +89,7 @@ pub(super) fn act(
     };
     let before = context.plant.power_at(&target, now);
     // The client asked for another plug, so the cause of this change is the fault and not the request.
-    let cause = misled.map_or_else(|| Cause::Request(context.log.next_number()), Cause::Fault);
+    let cause = misled.map_or_else(|| PowerCause::Request(context.log.next_number()), PowerCause::Fault);
     context.plant.command_after(now, &target, command, delay, cause);
     if let Some((time, text)) = flap {
         flap_back(now, context.plant, &target, before, time, text);
@@ -125,12 +125,12 @@ fn flap_back(
     };
     let back = end.saturating_add(time);
     let steps = [(back, power.opposite()), (back.saturating_add(time), power)];
-    plant.schedule_more(plug, &steps, &Cause::Fault(text));
+    plant.schedule_more(plug, &steps, &PowerCause::Fault(text));
 }
 
 /// A false answer about power that a fault asks for.
 #[derive(Clone, Debug)]
-pub(crate) enum Lie {
+pub(crate) enum FalseReport {
     /// There is no such plug.
     Absent,
     /// The true state at this earlier time.

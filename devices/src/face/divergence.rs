@@ -6,7 +6,7 @@ use serde::Serialize;
 
 /// A request that deviated from the recording during a strict replay.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
-pub struct Divergence {
+pub struct ReplayDivergence {
     /// When it came.
     pub at: Duration,
     /// The line of the transcript that was expected, or `None` if the recording had ended.
@@ -17,7 +17,7 @@ pub struct Divergence {
     pub came: String,
 }
 
-impl std::fmt::Display for Divergence {
+impl std::fmt::Display for ReplayDivergence {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self.line {
             Some(line) => write!(f, "line {line}: expected {}, got {}", self.expected, self.came),

@@ -2,55 +2,55 @@
 //!
 //! A protocol calls them in this order, and only words the results in its own terms:
 //!
-//! 1. [`Exchange::begin`]: a fault may end the request before it is carried out.
-//! 2. [`Exchange::is_refused`] and [`Exchange::answer_faults`]: a fault may replace or change the answer.
-//! 3. [`Exchange::find_rule`] and [`Exchange::lies`]: a rule or a fault may change what is reported and done.
-//! 4. [`Exchange::switch`]: an order reaches the plug.
-//! 5. [`Exchange::log`], and [`Context::reset`] with [`Exchange::reset`].
+//! 1. [`RequestProgress::begin`]: a fault may end the request before it is carried out.
+//! 2. [`RequestProgress::is_refused`] and [`RequestProgress::answer_faults`]: a fault may replace or change the answer.
+//! 3. [`RequestProgress::find_rule`] and [`RequestProgress::lies`]: a rule or a fault may change what is reported and done.
+//! 4. [`RequestProgress::switch`]: an order reaches the plug.
+//! 5. [`RequestProgress::log`], and [`FaceContext::reset`] with [`RequestProgress::reset`].
 //!
 //! Each step counts towards the `nth` and `first` of the faults and rules that it looks at. Stored findings therefore depend on which
 //! steps a protocol skips after an error, and on whether it asks for lies before or after its rules.
 
 use std::time::Duration;
 
-use super::Context;
-use super::control::{self, Doing, Lie};
-use crate::fault::{FaultKind, FaultSupport, Group, Op, Phase};
-use crate::plant::Command;
-use crate::rule::{Answer, Reset, Rule};
+use super::FaceContext;
+use super::control::{self, FalseReport, OrderHandling};
+use crate::fault::{FaultGroup, FaultKind, FaultSupport, RequestKind, ResetPhase};
+use crate::plant::PowerCommand;
+use crate::rule::{DeviceRule, ResetKind, RuleAnswer};
 
 /// One request while it is answered, with what rules and faults have done to it so far.
 #[derive(Debug)]
-pub(crate) struct Exchange {
+pub(crate) struct RequestProgress {
     pub(crate) now: Duration,
-    pub(crate) op: Op,
+    pub(crate) op: RequestKind,
     /// Whether an answer is sent at all.
     pub(crate) is_answered: bool,
     /// The delay of the answer.
     pub(crate) delay: Duration,
     /// What the device forgets after the request.
-    pub(crate) reset: Option<Reset>,
+    pub(crate) reset: Option<ResetKind>,
     /// The rules, faults and orders that took part, as the log shows them.
     pub(crate) effects: Vec<String>,
 }
 
-impl Exchange {
-    pub(crate) fn new(now: Duration, op: Op) -> Self {
+impl RequestProgress {
+    pub(crate) fn new(now: Duration, op: RequestKind) -> Self {
         Self { now, op, is_answered: true, delay: Duration::ZERO, reset: None, effects: Vec::new() }
     }
 
     /// Applies the faults `close` and `bmc-reset`, and returns whether the request is carried out.
-    pub(crate) fn begin(&mut self, context: &mut Context<'_>) -> bool {
+    pub(crate) fn begin(&mut self, context: &mut FaceContext<'_>) -> bool {
         let ends = |kind: &FaultKind| match kind {
-            FaultKind::Close => Some((Phase::Before, Reset::Sessions)),
-            FaultKind::BmcReset(phase, time) => Some((*phase, Reset::Bmc(*time))),
+            FaultKind::Close => Some((ResetPhase::Before, ResetKind::Sessions)),
+            FaultKind::BmcReset(phase, time) => Some((*phase, ResetKind::Bmc(*time))),
             _ => None,
         };
         for ((phase, reset), fault) in context.faults.acting(self.now, None, self.op, ends) {
             self.note_fault(&fault);
             self.reset = Some(reset);
-            self.is_answered &= phase == Phase::After;
-            if phase == Phase::Before {
+            self.is_answered &= phase == ResetPhase::After;
+            if phase == ResetPhase::Before {
                 return false;
             }
         }
@@ -58,7 +58,7 @@ impl Exchange {
     }
 
     /// Returns whether the fault `refuse` keeps the client out. This is for protocols in which each request is also a login.
-    pub(crate) fn is_refused(&mut self, context: &mut Context<'_>) -> bool {
+    pub(crate) fn is_refused(&mut self, context: &mut FaceContext<'_>) -> bool {
         let refuses = |kind: &FaultKind| (*kind == FaultKind::Refuse).then_some(());
         let acting = context.faults.acting(self.now, None, self.op, refuses);
         acting.first().inspect(|((), fault)| self.note_fault(fault)).is_some()
@@ -68,27 +68,27 @@ impl Exchange {
     pub(crate) fn answer_faults(
         &mut self,
         protocol: &FaultSupport,
-        context: &mut Context<'_>,
+        context: &mut FaceContext<'_>,
     ) -> Vec<FaultKind> {
         self.acting_faults(context, |kind| {
-            (kind.entry().group == Group::Answer && kind.is_supported_by(protocol)).then(|| kind.clone())
+            (kind.entry().group == FaultGroup::Answer && kind.is_supported_by(protocol)).then(|| kind.clone())
         })
     }
 
     /// Returns the lies about power that faults put into the answer.
-    pub(crate) fn lies(&mut self, context: &mut Context<'_>) -> Vec<Lie> {
+    pub(crate) fn lies(&mut self, context: &mut FaceContext<'_>) -> Vec<FalseReport> {
         let now = self.now;
-        let is_status = self.op == Op::Status;
-        let is_about_power = is_status || Op::Control.covers(self.op);
+        let is_status = self.op == RequestKind::Status;
+        let is_about_power = is_status || RequestKind::Control.covers(self.op);
         self.acting_faults(context, |kind| match kind {
-            FaultKind::PlugAbsent if is_about_power => Some(Lie::Absent),
+            FaultKind::PlugAbsent if is_about_power => Some(FalseReport::Absent),
             _ if !is_status => None,
-            FaultKind::Stale(time) => Some(Lie::Stale(now.saturating_sub(*time))),
-            FaultKind::State(name) => Some(Lie::State(name.clone())),
-            FaultKind::StateUnknown => Some(Lie::Unknown),
-            FaultKind::Value(number) => Some(Lie::Number(*number)),
-            FaultKind::Empty => Some(Lie::Empty),
-            FaultKind::OthersState => Some(Lie::Others),
+            FaultKind::Stale(time) => Some(FalseReport::Stale(now.saturating_sub(*time))),
+            FaultKind::State(name) => Some(FalseReport::State(name.clone())),
+            FaultKind::StateUnknown => Some(FalseReport::Unknown),
+            FaultKind::Value(number) => Some(FalseReport::Number(*number)),
+            FaultKind::Empty => Some(FalseReport::Empty),
+            FaultKind::OthersState => Some(FalseReport::Others),
             _ => None,
         })
     }
@@ -97,11 +97,11 @@ impl Exchange {
     /// applied here, and the caller applies the fields of its own protocol.
     pub(crate) fn find_rule<'a, M, F>(
         &mut self,
-        rules: &'a [Rule<M, F>],
+        rules: &'a [DeviceRule<M, F>],
         plug: Option<usize>,
-        context: &mut Context<'_>,
+        context: &mut FaceContext<'_>,
         matches: impl FnMut(&M) -> bool,
-    ) -> Option<&'a Rule<M, F>> {
+    ) -> Option<&'a DeviceRule<M, F>> {
         let rule = context.rules.find(self.now, rules, plug, context.plant, matches)?;
         // One request can name several objects, and the same rule can hold for each of them.
         let effect = format!("rule at line {}", rule.line);
@@ -110,25 +110,31 @@ impl Exchange {
         }
         self.reset = rule.resets.or(self.reset);
         match &rule.answer {
-            Answer::Silence => self.is_answered = false,
-            Answer::Say(say) => self.delay = self.delay.max(say.delay),
+            RuleAnswer::Silence => self.is_answered = false,
+            RuleAnswer::Say(say) => self.delay = self.delay.max(say.delay),
         }
         Some(rule)
     }
 
     /// Gives an order to a plug, with what faults do to it on the way.
-    pub(crate) fn switch(&mut self, plug: usize, command: Command, doing: Doing, context: &mut Context<'_>) {
+    pub(crate) fn switch(
+        &mut self,
+        plug: usize,
+        command: PowerCommand,
+        doing: OrderHandling,
+        context: &mut FaceContext<'_>,
+    ) {
         self.switch_as(self.op, plug, command, doing, context);
     }
 
     /// Gives one of several different orders in a request to a plug. `op` is what it counts as in the scope of faults.
     pub(crate) fn switch_as(
         &mut self,
-        op: Op,
+        op: RequestKind,
         plug: usize,
-        command: Command,
-        doing: Doing,
-        context: &mut Context<'_>,
+        command: PowerCommand,
+        doing: OrderHandling,
+        context: &mut FaceContext<'_>,
     ) {
         control::act(self.now, plug, command, doing, context, &mut self.effects, op);
     }
@@ -139,14 +145,14 @@ impl Exchange {
         session: u32,
         request: String,
         answer: Option<String>,
-        context: &mut Context<'_>,
+        context: &mut FaceContext<'_>,
     ) {
         context.log_request(self.now, session, request, answer, &self.effects);
     }
 
     fn acting_faults<T>(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut FaceContext<'_>,
         choose: impl FnMut(&FaultKind) -> Option<T>,
     ) -> Vec<T> {
         let (chosen, faults): (Vec<T>, Vec<String>) =

@@ -34,20 +34,20 @@ impl RequestLog {
 
 /// A bounded history of the newest requests.
 #[derive(Debug)]
-pub(crate) struct Log {
+pub(crate) struct RequestHistory {
     entries: Vec<RequestLog>,
     limit: usize,
     next: u64,
 }
 
-impl Default for Log {
+impl Default for RequestHistory {
     /// Keeps 256 requests, so that ten thousand devices fit into one process.
     fn default() -> Self {
         Self { entries: Vec::new(), limit: 256, next: 1 }
     }
 }
 
-impl Log {
+impl RequestHistory {
     pub(crate) fn entries(&self) -> &[RequestLog] {
         let surplus = self.entries.len().saturating_sub(self.limit);
         self.entries.get(surplus..).unwrap_or_default()
@@ -85,7 +85,7 @@ mod tests {
 
     #[test]
     fn keeps_the_newest() {
-        let mut log = Log::default();
+        let mut log = RequestHistory::default();
         log.keep(10);
         for number in 1..=1000 {
             let entry = RequestLog {

@@ -4,8 +4,8 @@ use std::any::Any;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::{Context, Face, Random, Replies};
-use crate::fault::Op;
+use super::{AddressedReplies, Face, FaceContext, RandomSource};
+use crate::fault::RequestKind;
 use crate::plant::Plant;
 
 /// The bytes that a client has sent, with all that a protocol may read in order to decode them.
@@ -19,7 +19,7 @@ pub struct IncomingBytes<'a> {
     /// The true state of the plugs.
     pub plant: &'a Plant,
     /// A copy of the device's random source, so that a request that is lost does not change later answers.
-    pub random: Random<'a>,
+    pub random: RandomSource<'a>,
 }
 
 /// What a protocol has made of some bytes.
@@ -27,14 +27,14 @@ pub struct DecodedRequest<R> {
     /// The protocol's own form of it, which [`RequestHandler::answer`] gets back.
     pub request: R,
     /// What it is about, for the scope of faults.
-    pub op: Op,
+    pub op: RequestKind,
     /// Whether the bytes are a request or the end of one. Only these count as an exchange.
     pub is_complete: bool,
 }
 
 impl<R> DecodedRequest<R> {
     /// Returns a request that is complete, as every datagram is.
-    pub fn complete(request: R, op: Op) -> Self {
+    pub fn complete(request: R, op: RequestKind) -> Self {
         Self { request, op, is_complete: true }
     }
 }
@@ -53,8 +53,8 @@ pub trait RequestHandler: Face {
         now: Duration,
         peer: SocketAddr,
         request: Self::Request,
-        context: &mut Context<'_>,
-    ) -> Replies;
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies;
 }
 
 /// A [`RequestHandler`] of any protocol, as a device holds it. Every handler has this trait.
@@ -68,8 +68,8 @@ pub trait DynFace: Face {
         now: Duration,
         peer: SocketAddr,
         request: Box<dyn Any>,
-        context: &mut Context<'_>,
-    ) -> Replies;
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies;
 }
 
 impl<T: RequestHandler> DynFace for T {
@@ -83,8 +83,8 @@ impl<T: RequestHandler> DynFace for T {
         now: Duration,
         peer: SocketAddr,
         request: Box<dyn Any>,
-        context: &mut Context<'_>,
-    ) -> Replies {
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         request.downcast().map_or_else(|_| Vec::new(), |request| self.answer(now, peer, *request, context))
     }
 }
@@ -104,8 +104,8 @@ impl<S: Clone, R> SessionDraft<S, R> {
     /// Calls `receive` with a copy of `sessions`. `random` is that of [`IncomingBytes`].
     pub(crate) fn new(
         sessions: &S,
-        random: Random<'_>,
-        receive: impl FnOnce(&mut S, Random<'_>) -> R,
+        random: RandomSource<'_>,
+        receive: impl FnOnce(&mut S, RandomSource<'_>) -> R,
     ) -> Self {
         let mut sessions = sessions.clone();
         let mut draws = Vec::new();
@@ -117,7 +117,7 @@ impl<S: Clone, R> SessionDraft<S, R> {
     }
 
     /// Puts the copy in the place of `sessions`, and returns what it has received.
-    pub(crate) fn commit(self, sessions: &mut S, context: &mut Context<'_>) -> R {
+    pub(crate) fn commit(self, sessions: &mut S, context: &mut FaceContext<'_>) -> R {
         // The device's own source must skip the bytes that its copy has given, or it would give the same nonces again.
         for size in self.draws {
             (context.random)(&mut vec![0; size]);

@@ -3,41 +3,41 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use crate::fault::Op;
-use crate::plant::{Command, Plant, Power};
-use crate::rule::{Event, Rule};
+use crate::fault::RequestKind;
+use crate::plant::{Plant, Power, PowerCommand};
+use crate::rule::{DeviceRule, RuleEvent};
 
 /// The run-time state of an endpoint's rules: how often each has matched, and when the events that they wait
 /// for happened.
 #[derive(Debug, Default)]
-pub(crate) struct Rules {
+pub(crate) struct RuleTracker {
     /// The counts by rule and plug. The plug is `None` for requests about no plug.
-    counts: HashMap<(usize, Option<usize>), Count>,
+    counts: HashMap<(usize, Option<usize>), MatchCount>,
     /// When each kind of order was last acknowledged for each plug.
-    told: HashMap<(Event, usize), Duration>,
+    told: HashMap<(RuleEvent, usize), Duration>,
     reset: Option<Duration>,
 }
 
 /// The number of times that a rule has matched since an event.
 #[derive(Clone, Copy, Debug, Default)]
-struct Count {
+struct MatchCount {
     met: u32,
     /// The time of the event at which the count began.
     since: Option<Duration>,
 }
 
-impl Rules {
+impl RuleTracker {
     /// Returns the first rule that applies to a request about a plug, or about the whole device if the plug
     /// is `None`. `matches` checks the protocol's own conditions. The counts of the rules that are tried are
     /// updated.
     pub(crate) fn find<'a, M, F>(
         &mut self,
         now: Duration,
-        rules: &'a [Rule<M, F>],
+        rules: &'a [DeviceRule<M, F>],
         plug: Option<usize>,
         plant: &Plant,
         mut matches: impl FnMut(&M) -> bool,
-    ) -> Option<&'a Rule<M, F>> {
+    ) -> Option<&'a DeviceRule<M, F>> {
         for (index, rule) in rules.iter().enumerate() {
             if matches(&rule.on.what) && self.holds(index, now, rule, plug, plant) {
                 return Some(rule);
@@ -50,7 +50,7 @@ impl Rules {
         &mut self,
         index: usize,
         now: Duration,
-        rule: &Rule<M, F>,
+        rule: &DeviceRule<M, F>,
         plug: Option<usize>,
         plant: &Plant,
     ) -> bool {
@@ -74,7 +74,7 @@ impl Rules {
         }
         let count = self.counts.entry((index, plug)).or_default();
         if count.since != since {
-            *count = Count { met: 0, since };
+            *count = MatchCount { met: 0, since };
         }
         count.met = count.met.saturating_add(1);
         on.first.is_none_or(|first| count.met <= first)
@@ -83,32 +83,35 @@ impl Rules {
     }
 
     /// Returns when an event last happened to the plug, or to any plug.
-    fn last(&self, event: Event, plug: Option<usize>, plant: &Plant) -> Option<Duration> {
+    fn last(&self, event: RuleEvent, plug: Option<usize>, plant: &Plant) -> Option<Duration> {
         let of_power = |power: Power| match plug {
             Some(plug) => plant.plugs().get(plug)?.last(power),
             None => plant.plugs().iter().filter_map(|plug| plug.last(power)).max(),
         };
         match event {
-            Event::PowerOn => of_power(Power::On),
-            Event::PowerOff => of_power(Power::Off),
-            Event::OnCommand | Event::OffCommand | Event::CycleCommand | Event::ResetCommand => match plug {
+            RuleEvent::PowerOn => of_power(Power::On),
+            RuleEvent::PowerOff => of_power(Power::Off),
+            RuleEvent::OnCommand
+            | RuleEvent::OffCommand
+            | RuleEvent::CycleCommand
+            | RuleEvent::ResetCommand => match plug {
                 Some(plug) => self.told.get(&(event, plug)).copied(),
                 None => self.told.iter().filter(|((told, _), _)| *told == event).map(|(_, at)| *at).max(),
             },
-            Event::BmcReset => self.reset,
-            Event::Start => Some(Duration::ZERO),
+            RuleEvent::BmcReset => self.reset,
+            RuleEvent::Start => Some(Duration::ZERO),
         }
     }
 
     /// Notes that an order for a plug was acknowledged.
-    pub(crate) fn acknowledged(&mut self, now: Duration, op: Op, plug: usize) {
-        let Op::Command(command) = op else { return };
+    pub(crate) fn note_order(&mut self, now: Duration, op: RequestKind, plug: usize) {
+        let RequestKind::Command(command) = op else { return };
         let event = match command {
-            Command::On => Event::OnCommand,
-            Command::Off | Command::SoftOff => Event::OffCommand,
-            Command::Cycle => Event::CycleCommand,
-            Command::Reset => Event::ResetCommand,
-            Command::Nmi | Command::Cancel => return,
+            PowerCommand::On => RuleEvent::OnCommand,
+            PowerCommand::Off | PowerCommand::SoftOff => RuleEvent::OffCommand,
+            PowerCommand::Cycle => RuleEvent::CycleCommand,
+            PowerCommand::Reset => RuleEvent::ResetCommand,
+            PowerCommand::Nmi | PowerCommand::Cancel => return,
         };
         self.told.insert((event, plug), now);
     }

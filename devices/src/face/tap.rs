@@ -8,7 +8,7 @@ use crate::credentials::Credentials;
 
 /// The decoder with which the traffic of an endpoint is recorded.
 #[derive(Debug)]
-pub enum Listener {
+pub enum TrafficListener {
     /// A decoder of datagrams.
     Datagrams(Box<dyn Tap>),
     /// The settings for recording streams.
@@ -22,17 +22,17 @@ pub enum Listener {
     },
 }
 
-impl Listener {
+impl TrafficListener {
     /// Returns a listener to streams that masks the lab's password.
     #[must_use]
-    pub fn of_streams(telnet: bool, credentials: &Credentials) -> Self {
+    pub fn for_streams(telnet: bool, credentials: &Credentials) -> Self {
         let scan = Scan::new().with("password", &credentials.password);
         Self::Streams { telnet, http: false, redactor: Redactor::new(scan) }
     }
 
     /// Returns a listener to HTTP, which unpacks messages and masks them whole.
     #[must_use]
-    pub fn of_http(credentials: &Credentials) -> Self {
+    pub fn for_http(credentials: &Credentials) -> Self {
         let scan = Scan::new().with("password", &credentials.password);
         Self::Streams { telnet: false, http: true, redactor: Redactor::new(scan) }
     }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::fault::{Edge, FaultKind, FaultSupport, Phase};
+use crate::fault::{FaultKind, FaultSupport, ResetPhase, WordEdge};
 
 /// The catalogue entry of one kind of fault.
 #[derive(Debug)]
@@ -11,9 +11,9 @@ pub struct Entry {
     /// The word in expressions.
     pub name: &'static str,
     /// What it acts on.
-    pub group: Group,
+    pub group: FaultGroup,
     /// The argument in the brackets.
-    pub argument: Argument,
+    pub argument: FaultArgument,
     /// One sentence, with units.
     pub what: &'static str,
     /// Returns whether a protocol has it.
@@ -22,7 +22,7 @@ pub struct Entry {
 
 /// The part of a device that a fault acts on, which decides the scopes that it can have.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Group {
+pub enum FaultGroup {
     /// Datagrams of one or both directions.
     Network,
     /// Sessions: no direction.
@@ -47,7 +47,7 @@ pub enum ErrorNames {
 /// The type of a fault's argument, with the range that searches draw from. Values outside the range are
 /// accepted, too.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Argument {
+pub enum FaultArgument {
     /// Nothing.
     None,
     /// A duration.
@@ -88,7 +88,12 @@ pub enum Argument {
     },
 }
 
-const fn entry_of(name: &'static str, group: Group, argument: Argument, what: &'static str) -> Entry {
+const fn common_entry(
+    name: &'static str,
+    group: FaultGroup,
+    argument: FaultArgument,
+    what: &'static str,
+) -> Entry {
     Entry { name, group, argument, what, is_supported: |_| true }
 }
 
@@ -96,24 +101,24 @@ const fn entry_of(name: &'static str, group: Group, argument: Argument, what: &'
 const fn entry_for(
     is_supported: fn(&FaultSupport) -> bool,
     name: &'static str,
-    group: Group,
-    argument: Argument,
+    group: FaultGroup,
+    argument: FaultArgument,
     what: &'static str,
 ) -> Entry {
     Entry { name, group, argument, what, is_supported }
 }
 
-const fn time(min_ms: u64, max_ms: u64) -> Argument {
-    Argument::Time { min: Duration::from_millis(min_ms), max: Duration::from_millis(max_ms) }
+const fn time(min_ms: u64, max_ms: u64) -> FaultArgument {
+    FaultArgument::Time { min: Duration::from_millis(min_ms), max: Duration::from_millis(max_ms) }
 }
 
-const BYTES: Argument = Argument::Bytes { min: 1, max: 63 };
+const BYTES: FaultArgument = FaultArgument::Bytes { min: 1, max: 63 };
 
 /// The number of bytes that remain of an answer's content. An IPMI status has three or four.
-const LEFT: Argument = Argument::Bytes { min: 0, max: 5 };
+const LEFT: FaultArgument = FaultArgument::Bytes { min: 0, max: 5 };
 
 /// The number of extra bytes and bindings. With many more, the answer would not fit into a datagram.
-const MORE: Argument = Argument::Bytes { min: 1, max: 32 };
+const MORE: FaultArgument = FaultArgument::Bytes { min: 1, max: 32 };
 
 /// Numbers that a device may show in place of a documented code: small codes, the limits of 8, 16 and 32 bits, and, for
 /// SNMP, negative ones and one of more than 32 bits, which some agents send.
@@ -144,158 +149,178 @@ const MALFORMED: u16 = 16;
 
 /// Every kind of fault.
 pub const CATALOGUE: &[Entry] = &[
-    entry_of("drop", Group::Network, Argument::None, "the datagram is lost"),
-    entry_of("delay", Group::Network, time(1, 30_000), "the datagram arrives later by this time"),
+    common_entry("drop", FaultGroup::Network, FaultArgument::None, "the datagram is lost"),
+    common_entry("delay", FaultGroup::Network, time(1, 30_000), "the datagram arrives later by this time"),
     entry_for(
         |protocol| protocol.datagram_order,
         "duplicate",
-        Group::Network,
-        Argument::None,
+        FaultGroup::Network,
+        FaultArgument::None,
         "the datagram arrives twice",
     ),
     entry_for(
         |protocol| protocol.datagram_order,
         "reorder",
-        Group::Network,
-        Argument::None,
+        FaultGroup::Network,
+        FaultArgument::None,
         "the datagram arrives after the next one, or 1 s later if there is no next one",
     ),
-    entry_of("cut", Group::Network, BYTES, "only the first N bytes of the datagram arrive"),
-    entry_of("split", Group::Network, BYTES, "the datagram arrives in two pieces: N bytes, then the rest"),
+    common_entry("cut", FaultGroup::Network, BYTES, "only the first N bytes of the datagram arrive"),
+    common_entry(
+        "split",
+        FaultGroup::Network,
+        BYTES,
+        "the datagram arrives in two pieces: N bytes, then the rest",
+    ),
     entry_for(
         |protocol| protocol.split_word,
         "split-word",
-        Group::Answer,
-        Argument::Edge,
+        FaultGroup::Answer,
+        FaultArgument::Edge,
         "a status answer arrives in pieces, cut at each word that shows power: after its key, or before, inside or after the word",
     ),
-    entry_of(
+    common_entry(
         "garble",
-        Group::Network,
+        FaultGroup::Network,
         BYTES,
         "byte N of the datagram is inverted (counted from 0, modulo the length)",
     ),
-    entry_of(
+    common_entry(
         "close",
-        Group::Session,
-        Argument::None,
+        FaultGroup::Session,
+        FaultArgument::None,
         "the device drops all sessions instead of answering; SNMPv3: the engine restarts; SNMPv1 and v2c: the answer is lost",
     ),
-    entry_of(
+    common_entry(
         "refuse",
-        Group::Session,
-        Argument::None,
+        FaultGroup::Session,
+        FaultArgument::None,
         "no session can be opened: insufficient resources; SNMP: the community or user is unknown",
     ),
     entry_for(
         |protocol| protocol.one_session,
         "one-session",
-        Group::Session,
-        Argument::None,
+        FaultGroup::Session,
+        FaultArgument::None,
         "a second session at the same time is refused: insufficient resources",
     ),
-    entry_of(
+    common_entry(
         "not-done",
-        Group::Control,
-        Argument::None,
+        FaultGroup::Control,
+        FaultArgument::None,
         "a power command is acknowledged, but no plug changes",
     ),
-    entry_of(
+    common_entry(
         "done-late",
-        Group::Control,
+        FaultGroup::Control,
         time(1, 60_000),
         "a power command takes effect later by this time than the plug's own delay",
     ),
-    entry_of(
+    common_entry(
         "state-unknown",
-        Group::Status,
-        Argument::None,
+        FaultGroup::Status,
+        FaultArgument::None,
         "a status answer has a documented state that means neither on nor off, or an error if there is none",
     ),
-    entry_of("state", Group::Status, Argument::State, "a status answer has this documented state"),
-    entry_of("stale", Group::Status, time(1, 60_000), "a status answer is out of date by this time"),
-    entry_of("plug-absent", Group::Status, Argument::None, "the device answers that there is no such plug"),
-    entry_of(
+    common_entry(
+        "state",
+        FaultGroup::Status,
+        FaultArgument::State,
+        "a status answer has this documented state",
+    ),
+    common_entry("stale", FaultGroup::Status, time(1, 60_000), "a status answer is out of date by this time"),
+    common_entry(
+        "plug-absent",
+        FaultGroup::Status,
+        FaultArgument::None,
+        "the device answers that there is no such plug",
+    ),
+    common_entry(
         "wrong-plug",
-        Group::Control,
-        Argument::None,
+        FaultGroup::Control,
+        FaultArgument::None,
         "a power command switches the next plug, or the plug of the neighbour device if there is only one",
     ),
-    entry_of(
+    common_entry(
         "flap",
-        Group::Control,
+        FaultGroup::Control,
         time(1, 10_000),
         "this time after a commanded change the plug returns to its old state, and stays there for as long",
     ),
-    entry_of(
+    common_entry(
         "bmc-reset",
-        Group::Control,
-        Argument::PhaseAndTime { min: Duration::from_millis(100), max: Duration::from_secs(60) },
+        FaultGroup::Control,
+        FaultArgument::PhaseAndTime { min: Duration::from_millis(100), max: Duration::from_secs(60) },
         "the controller restarts before, during (done, not answered) or after the command, and is silent for this time",
     ),
-    entry_of(
+    common_entry(
         "value",
-        Group::Status,
-        Argument::Value(&ODD_NUMBERS),
+        FaultGroup::Status,
+        FaultArgument::Value(&ODD_NUMBERS),
         "a status answer has this number in place of a documented code (IPMI: modulo 256)",
     ),
-    entry_of("empty", Group::Status, Argument::None, "a status answer is well-formed, but has no content"),
-    entry_of(
+    common_entry(
+        "empty",
+        FaultGroup::Status,
+        FaultArgument::None,
+        "a status answer is well-formed, but has no content",
+    ),
+    common_entry(
         "others-state",
-        Group::Status,
-        Argument::None,
+        FaultGroup::Status,
+        FaultArgument::None,
         "a status answer has the state of the next plug under the right name; for a single plug, the opposite state",
     ),
-    entry_of(
+    common_entry(
         "error",
-        Group::Answer,
-        Argument::OneOf(ErrorNames::Alone),
+        FaultGroup::Answer,
+        FaultArgument::OneOf(ErrorNames::Alone),
         "the device answers with this error of the protocol, without content, and does nothing",
     ),
-    entry_of(
+    common_entry(
         "error-with-body",
-        Group::Answer,
-        Argument::OneOf(ErrorNames::WithBody),
+        FaultGroup::Answer,
+        FaultArgument::OneOf(ErrorNames::WithBody),
         "the device answers with this error of the protocol and the content of a good answer, and does nothing",
     ),
-    entry_of(
+    common_entry(
         "short",
-        Group::Answer,
+        FaultGroup::Answer,
         LEFT,
         "the content of the answer ends after N bytes, correctly framed; SNMP: texts are cut, and N of several bindings remain",
     ),
-    entry_of(
+    common_entry(
         "longer",
-        Group::Answer,
+        FaultGroup::Answer,
         MORE,
         "the answer has N additional zero bytes, correctly framed; SNMP: texts are longer, and the bindings of N more plugs follow",
     ),
     entry_for(
         |protocol| protocol.other_object,
         "other-object",
-        Group::Answer,
-        Argument::None,
+        FaultGroup::Answer,
+        FaultArgument::None,
         "the answer is about the object of the next plug, or about one that was not requested",
     ),
     entry_for(
         |protocol| protocol.other_type,
         "other-type",
-        Group::Answer,
-        Argument::None,
+        FaultGroup::Answer,
+        FaultArgument::None,
         "the values in the answer have another type: numbers as text, text as numbers",
     ),
     entry_for(
         |protocol| protocol.other_id,
         "other-id",
-        Group::Answer,
-        Argument::None,
+        FaultGroup::Answer,
+        FaultArgument::None,
         "the answer has the request number of another request",
     ),
     entry_for(
         |protocol| protocol.malformed,
         "malformed",
-        Group::Answer,
-        Argument::Number { min: 1, max: MALFORMED },
+        FaultGroup::Answer,
+        FaultArgument::Number { min: 1, max: MALFORMED },
         "the answer has an encoding error; N chooses which",
     ),
 ];
@@ -303,7 +328,7 @@ pub const CATALOGUE: &[Entry] = &[
 /// Returns the entry of a kind. A test checks that every kind has one, so the fallback to the first entry
 /// only avoids a panic.
 pub(super) fn entry(kind: &FaultKind) -> &'static Entry {
-    const FALLBACK: Entry = entry_of("", Group::Network, Argument::None, "");
+    const FALLBACK: Entry = common_entry("", FaultGroup::Network, FaultArgument::None, "");
     CATALOGUE.iter().find(|entry| entry.name == kind.name()).unwrap_or(const { &FALLBACK })
 }
 
@@ -312,14 +337,14 @@ impl Entry {
     #[must_use]
     pub fn usage(&self) -> String {
         let argument = match self.argument {
-            Argument::None => "",
-            Argument::Time { .. } => "(DURATION)",
-            Argument::Bytes { .. } => "(BYTES)",
-            Argument::Number { .. } | Argument::Value(_) => "(NUMBER)",
-            Argument::OneOf(_) => "(NAME)",
-            Argument::State => "(STATE)",
-            Argument::Edge => "(PLACE)",
-            Argument::PhaseAndTime { .. } => "(PHASE,DURATION)",
+            FaultArgument::None => "",
+            FaultArgument::Time { .. } => "(DURATION)",
+            FaultArgument::Bytes { .. } => "(BYTES)",
+            FaultArgument::Number { .. } | FaultArgument::Value(_) => "(NUMBER)",
+            FaultArgument::OneOf(_) => "(NAME)",
+            FaultArgument::State => "(STATE)",
+            FaultArgument::Edge => "(PLACE)",
+            FaultArgument::PhaseAndTime { .. } => "(PHASE,DURATION)",
         };
         format!("{}{argument}", self.name)
     }
@@ -327,8 +352,8 @@ impl Entry {
     /// Returns the words that a protocol has for the argument, or none if the argument is no such word.
     pub(crate) fn supported_words(&self, protocol: &FaultSupport) -> &'static [&'static str] {
         match self.argument {
-            Argument::OneOf(ErrorNames::Alone) => protocol.errors,
-            Argument::OneOf(ErrorNames::WithBody) => protocol.errors_with_body,
+            FaultArgument::OneOf(ErrorNames::Alone) => protocol.errors,
+            FaultArgument::OneOf(ErrorNames::WithBody) => protocol.errors_with_body,
             _ => &[],
         }
     }
@@ -342,7 +367,7 @@ impl Entry {
     /// its range. `word` is the name of a state or of an [`Edge`], or one of [`words`](Self::words),
     /// depending on the kind.
     #[must_use]
-    pub fn with(&self, number: i64, time: Duration, word: &str, phase: Phase) -> FaultKind {
+    pub fn with(&self, number: i64, time: Duration, word: &str, phase: ResetPhase) -> FaultKind {
         let bytes = u16::try_from(number.max(0)).unwrap_or(u16::MAX);
         match self.name {
             "delay" => FaultKind::Delay(time),
@@ -351,8 +376,8 @@ impl Entry {
             "cut" => FaultKind::Cut(bytes),
             "split" => FaultKind::Split(bytes),
             "split-word" => {
-                let edge = Edge::ALL.into_iter().find(|edge| edge.name() == word);
-                FaultKind::SplitWord(edge.unwrap_or(Edge::Before))
+                let edge = WordEdge::ALL.into_iter().find(|edge| edge.name() == word);
+                FaultKind::SplitWord(edge.unwrap_or(WordEdge::Before))
             }
             "garble" => FaultKind::Garble(bytes),
             "close" => FaultKind::Close,

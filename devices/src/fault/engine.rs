@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use crate::fault::{Direction, Fault, FaultKind, Group, Op};
+use crate::fault::{Fault, FaultDirection, FaultGroup, FaultKind, RequestKind};
 
 /// The current faults of a device, with their counts.
 #[derive(Debug, Default)]
-pub(crate) struct Engine {
-    active: Vec<Active>,
+pub(crate) struct FaultEngine {
+    active: Vec<ActiveFault>,
     /// The number of requests since the faults were set.
     requests: u32,
     /// The number of the request that is being handled.
@@ -16,21 +16,27 @@ pub(crate) struct Engine {
 
 /// A fault that is set, with the number and the start time of its matches.
 #[derive(Debug)]
-struct Active {
+struct ActiveFault {
     fault: Fault,
     met: u32,
     since: Option<Duration>,
     has_acted: bool,
 }
 
-impl Active {
+impl ActiveFault {
     /// Returns whether the fault acts on this request. Counts a match if the direction, kind and exchange
     /// fit.
-    fn acts(&mut self, now: Duration, direction: Option<Direction>, op: Op, exchange: u32) -> bool {
+    fn acts(
+        &mut self,
+        now: Duration,
+        direction: Option<FaultDirection>,
+        op: RequestKind,
+        exchange: u32,
+    ) -> bool {
         let scope = &self.fault.scope;
         // A fault of power commands applies to all of them unless its scope names one.
-        let control = self.fault.kind.entry().group == Group::Control && scope.on.is_none();
-        if control && !Op::Control.covers(op) {
+        let control = self.fault.kind.entry().group == FaultGroup::Control && scope.on.is_none();
+        if control && !RequestKind::Control.covers(op) {
             return false;
         }
         if scope.direction.is_some_and(|wanted| Some(wanted) != direction)
@@ -47,10 +53,12 @@ impl Active {
     }
 }
 
-impl Engine {
+impl FaultEngine {
     pub(crate) fn new(faults: Vec<Fault>) -> Self {
-        let active =
-            faults.into_iter().map(|fault| Active { fault, met: 0, since: None, has_acted: false }).collect();
+        let active = faults
+            .into_iter()
+            .map(|fault| ActiveFault { fault, met: 0, since: None, has_acted: false })
+            .collect();
         Self { active, requests: 0, exchange: 0 }
     }
 
@@ -88,12 +96,12 @@ impl Engine {
     pub(crate) fn apply_to_datagram(
         &mut self,
         now: Duration,
-        direction: Direction,
-        op: Op,
+        direction: FaultDirection,
+        op: RequestKind,
         apply: &mut dyn FnMut(&FaultKind) -> bool,
     ) {
         for active in &mut self.active {
-            if active.fault.kind.entry().group == Group::Network
+            if active.fault.kind.entry().group == FaultGroup::Network
                 && active.acts(now, Some(direction), op, self.exchange)
             {
                 active.has_acted |= apply(&active.fault.kind);
@@ -106,8 +114,8 @@ impl Engine {
     pub(crate) fn acting<T>(
         &mut self,
         now: Duration,
-        direction: Option<Direction>,
-        op: Op,
+        direction: Option<FaultDirection>,
+        op: RequestKind,
         mut choose: impl FnMut(&FaultKind) -> Option<T>,
     ) -> Vec<(T, String)> {
         let mut acting = Vec::new();

@@ -2,7 +2,10 @@
 
 use crate::duration;
 use crate::error::suggest;
-use crate::fault::{Argument, CATALOGUE, Direction, Edge, Entry, Fault, FaultKind, Group, Op, Phase, Scope};
+use crate::fault::{
+    CATALOGUE, Entry, Fault, FaultArgument, FaultDirection, FaultGroup, FaultKind, FaultScope, RequestKind,
+    ResetPhase, WordEdge,
+};
 
 /// More faults than this in one expression are a mistake.
 const FAULT_LIMIT: usize = 64;
@@ -19,33 +22,36 @@ pub struct FaultError {
 
 /// A part of the expression, with its position.
 #[derive(Clone, Copy)]
-struct Part<'a> {
+struct ExpressionPart<'a> {
     text: &'a str,
     at: usize,
 }
 
-impl<'a> Part<'a> {
+impl<'a> ExpressionPart<'a> {
     fn trim(self) -> Self {
         let start = self.text.trim_start();
         let skipped = self.text.get(..self.text.len() - start.len()).unwrap_or_default().chars().count();
         Self { text: start.trim_end(), at: self.at + skipped }
     }
 
-    fn split(self, separator: char) -> impl Iterator<Item = Part<'a>> {
+    fn split(self, separator: char) -> impl Iterator<Item = ExpressionPart<'a>> {
         let mut at = self.at;
         self.text.split(separator).map(move |text| {
-            let part = Part { text, at };
+            let part = ExpressionPart { text, at };
             at += text.chars().count() + 1;
             part.trim()
         })
     }
 
-    fn split_once(self, separator: char) -> (Part<'a>, Option<Part<'a>>) {
+    fn split_once(self, separator: char) -> (ExpressionPart<'a>, Option<ExpressionPart<'a>>) {
         match self.text.split_once(separator) {
             None => (self, None),
             Some((before, after)) => {
                 let at = self.at + before.chars().count() + 1;
-                (Part { text: before, at: self.at }.trim(), Some(Part { text: after, at }.trim()))
+                (
+                    ExpressionPart { text: before, at: self.at }.trim(),
+                    Some(ExpressionPart { text: after, at }.trim()),
+                )
             }
         }
     }
@@ -60,11 +66,11 @@ impl<'a> Part<'a> {
 type KnownWords = fn(&Entry) -> Vec<&'static str>;
 
 pub(crate) fn expression(text: &str, words: KnownWords) -> Result<Vec<Fault>, FaultError> {
-    let whole = Part { text, at: 1 }.trim();
+    let whole = ExpressionPart { text, at: 1 }.trim();
     if whole.text.is_empty() {
         return Ok(Vec::new());
     }
-    let parts: Vec<Part<'_>> = whole.split('+').collect();
+    let parts: Vec<ExpressionPart<'_>> = whole.split('+').collect();
     match parts.get(FAULT_LIMIT) {
         Some(part) => Err(part.error(format!("more than {FAULT_LIMIT} faults"), None)),
         None => parts.into_iter().map(|part| fault(part, words)).collect(),
@@ -72,14 +78,14 @@ pub(crate) fn expression(text: &str, words: KnownWords) -> Result<Vec<Fault>, Fa
 }
 
 pub(crate) fn one(text: &str, words: KnownWords) -> Result<Fault, FaultError> {
-    let part = Part { text, at: 1 }.trim();
+    let part = ExpressionPart { text, at: 1 }.trim();
     match part.split('+').nth(1) {
         Some(second) => Err(second.error("write one fault, not several", None)),
         None => fault(part, words),
     }
 }
 
-fn fault(part: Part<'_>, words: KnownWords) -> Result<Fault, FaultError> {
+fn fault(part: ExpressionPart<'_>, words: KnownWords) -> Result<Fault, FaultError> {
     let (head, scope) = part.split_once('@');
     let (name, rest) = head.split_once('(');
     let Some(entry) = CATALOGUE.iter().find(|entry| entry.name == name.text) else {
@@ -93,76 +99,78 @@ fn fault(part: Part<'_>, words: KnownWords) -> Result<Fault, FaultError> {
     let argument = match rest {
         None => None,
         Some(rest) => match rest.text.strip_suffix(')') {
-            Some(text) => Some(Part { text, at: rest.at }.trim()),
+            Some(text) => Some(ExpressionPart { text, at: rest.at }.trim()),
             None => return Err(rest.error("the closing bracket is missing", None)),
         },
     };
     let kind = kind(entry, name, argument, words)?;
-    let scope = scope.map_or(Ok(Scope::default()), |scope| self::scope(scope, entry))?;
+    let scope = scope.map_or(Ok(FaultScope::default()), |scope| self::scope(scope, entry))?;
     Ok(Fault { kind, scope })
 }
 
 fn kind(
     entry: &Entry,
-    name: Part<'_>,
-    argument: Option<Part<'_>>,
+    name: ExpressionPart<'_>,
+    argument: Option<ExpressionPart<'_>>,
     words: KnownWords,
 ) -> Result<FaultKind, FaultError> {
     let wanted = match entry.argument {
-        Argument::None => {
+        FaultArgument::None => {
             return match argument {
                 Some(part) => Err(part.error(format!("`{}` takes no argument", entry.name), None)),
-                None => Ok(entry.with(0, std::time::Duration::ZERO, "", Phase::During)),
+                None => Ok(entry.with(0, std::time::Duration::ZERO, "", ResetPhase::During)),
             };
         }
-        Argument::Time { .. } => "a duration, for example `(2s)`",
-        Argument::Bytes { .. } => "a number of bytes, for example `(8)`",
-        Argument::Number { .. } => "a number, for example `(1)`",
-        Argument::Value(_) => "a number, for example `(3)`",
-        Argument::OneOf(_) => "one of its words, for example `(gen-err)`",
-        Argument::State => "the name of a state of the device, for example `(power-on)`",
-        Argument::Edge => "key, before, inside or after, for example `(before)`",
-        Argument::PhaseAndTime { .. } => {
+        FaultArgument::Time { .. } => "a duration, for example `(2s)`",
+        FaultArgument::Bytes { .. } => "a number of bytes, for example `(8)`",
+        FaultArgument::Number { .. } => "a number, for example `(1)`",
+        FaultArgument::Value(_) => "a number, for example `(3)`",
+        FaultArgument::OneOf(_) => "one of its words, for example `(gen-err)`",
+        FaultArgument::State => "the name of a state of the device, for example `(power-on)`",
+        FaultArgument::Edge => "key, before, inside or after, for example `(before)`",
+        FaultArgument::PhaseAndTime { .. } => {
             "before, during or after, and a duration, for example `(during,20s)`"
         }
     };
     let Some(argument) = argument.filter(|argument| !argument.text.is_empty()) else {
         return Err(name.error(format!("`{}` needs {wanted}", entry.name), None));
     };
-    let time = |part: Part<'_>| duration::parse(part.text).map_err(|what| part.error(what, None));
+    let time = |part: ExpressionPart<'_>| duration::parse(part.text).map_err(|what| part.error(what, None));
     let zero = std::time::Duration::ZERO;
     match entry.argument {
-        Argument::Bytes { .. } => match argument.text.parse() {
-            Ok(bytes) => Ok(entry.with(u16::into(bytes), zero, "", Phase::During)),
+        FaultArgument::Bytes { .. } => match argument.text.parse() {
+            Ok(bytes) => Ok(entry.with(u16::into(bytes), zero, "", ResetPhase::During)),
             Err(_) => Err(argument.error(format!("`{}` is not 0 to 65535", argument.text), None)),
         },
-        Argument::Value(_) => match argument.text.parse() {
-            Ok(number) => Ok(entry.with(number, zero, "", Phase::During)),
+        FaultArgument::Value(_) => match argument.text.parse() {
+            Ok(number) => Ok(entry.with(number, zero, "", ResetPhase::During)),
             Err(_) => Err(argument.error(format!("`{}` is no number of 64 bits", argument.text), None)),
         },
-        Argument::Number { min, max } => match argument.text.parse() {
+        FaultArgument::Number { min, max } => match argument.text.parse() {
             Ok(number) if (min..=max).contains(&number) => {
-                Ok(entry.with(number.into(), zero, "", Phase::During))
+                Ok(entry.with(number.into(), zero, "", ResetPhase::During))
             }
             _ => Err(argument.error(format!("`{}` is not {min} to {max}", argument.text), None)),
         },
-        Argument::OneOf(_) if !words(entry).contains(&argument.text) => {
+        FaultArgument::OneOf(_) if !words(entry).contains(&argument.text) => {
             let mend = suggest(argument.text, words(entry));
             Err(argument.error(format!("`{}` takes no `{}`", entry.name, argument.text), mend))
         }
-        Argument::OneOf(_) => Ok(entry.with(0, zero, argument.text, Phase::During)),
-        Argument::Edge if !Edge::ALL.iter().any(|edge| edge.name() == argument.text) => {
+        FaultArgument::OneOf(_) => Ok(entry.with(0, zero, argument.text, ResetPhase::During)),
+        FaultArgument::Edge if !WordEdge::ALL.iter().any(|edge| edge.name() == argument.text) => {
             Err(argument.error(format!("`{}` needs {wanted}", entry.name), None))
         }
-        Argument::State
+        FaultArgument::State
             if argument.text.contains(['(', ')', ',', '"']) || argument.text.contains(char::is_control) =>
         {
             Err(argument.error(format!("`{}` is no name of a state", argument.text), None))
         }
-        Argument::State | Argument::Edge => Ok(entry.with(0, zero, argument.text, Phase::During)),
-        Argument::PhaseAndTime { .. } => {
+        FaultArgument::State | FaultArgument::Edge => {
+            Ok(entry.with(0, zero, argument.text, ResetPhase::During))
+        }
+        FaultArgument::PhaseAndTime { .. } => {
             let (word, rest) = argument.split_once(',');
-            let Some(phase) = Phase::ALL.into_iter().find(|phase| phase.name() == word.text) else {
+            let Some(phase) = ResetPhase::ALL.into_iter().find(|phase| phase.name() == word.text) else {
                 return Err(word.error(format!("`{}` needs {wanted}", entry.name), None));
             };
             match rest {
@@ -170,12 +178,14 @@ fn kind(
                 None => Err(word.error(format!("`{}` needs {wanted}", entry.name), None)),
             }
         }
-        Argument::Time { .. } | Argument::None => Ok(entry.with(0, time(argument)?, "", Phase::During)),
+        FaultArgument::Time { .. } | FaultArgument::None => {
+            Ok(entry.with(0, time(argument)?, "", ResetPhase::During))
+        }
     }
 }
 
-fn scope(part: Part<'_>, entry: &Entry) -> Result<Scope, FaultError> {
-    let mut scope = Scope::default();
+fn scope(part: ExpressionPart<'_>, entry: &Entry) -> Result<FaultScope, FaultError> {
+    let mut scope = FaultScope::default();
     for word in part.split(',') {
         let (name, value) = word.split_once('=');
         let twice = |set: bool| {
@@ -206,24 +216,24 @@ fn scope(part: Part<'_>, entry: &Entry) -> Result<Scope, FaultError> {
             },
             None => {
                 if let Some(direction) =
-                    Direction::ALL.into_iter().find(|direction| direction.name() == name.text)
+                    FaultDirection::ALL.into_iter().find(|direction| direction.name() == name.text)
                 {
                     twice(scope.direction.is_some())?;
-                    if entry.group != Group::Network {
+                    if entry.group != FaultGroup::Network {
                         return Err(name.error(
                             format!("`{}` has no direction", entry.name),
                             Some("leave it out".to_owned()),
                         ));
                     }
                     scope.direction = Some(direction);
-                } else if let Some(op) = Op::ALL.into_iter().find(|op| op.name() == name.text) {
+                } else if let Some(op) = RequestKind::ALL.into_iter().find(|op| op.name() == name.text) {
                     twice(scope.on.is_some())?;
                     scope.on = Some(op);
                 } else {
-                    let words = Direction::ALL
-                        .map(Direction::name)
+                    let words = FaultDirection::ALL
+                        .map(FaultDirection::name)
                         .into_iter()
-                        .chain(Op::ALL.map(Op::name))
+                        .chain(RequestKind::ALL.map(RequestKind::name))
                         .chain(["exchange=", "nth=", "first=", "for="]);
                     return Err(
                         name.error(format!("unknown scope `{}`", name.text), suggest(name.text, words))
@@ -235,7 +245,7 @@ fn scope(part: Part<'_>, entry: &Entry) -> Result<Scope, FaultError> {
     Ok(scope)
 }
 
-fn count(value: Part<'_>) -> Result<u32, FaultError> {
+fn count(value: ExpressionPart<'_>) -> Result<u32, FaultError> {
     match value.text.parse() {
         Ok(0) => Err(value.error("a count begins at 1", None)),
         Ok(count) => Ok(count),
@@ -299,7 +309,7 @@ mod tests {
     fn any_fault() -> impl Strategy<Value = Fault> {
         let scope = (
             proptest::option::of(0..2usize),
-            proptest::option::of(0..Op::ALL.len()),
+            proptest::option::of(0..RequestKind::ALL.len()),
             proptest::option::of(1u32..),
             proptest::option::of(1u32..),
             proptest::option::of(1u32..),
@@ -319,17 +329,19 @@ mod tests {
                     let words = crate::protocol::faults::all_words(entry);
                     let counted = words.get(usize::from(number as u8) % words.len().max(1)).copied();
                     let number = match entry.argument {
-                        Argument::Number { min, max } => number.rem_euclid(i64::from(max)) + i64::from(min),
+                        FaultArgument::Number { min, max } => {
+                            number.rem_euclid(i64::from(max)) + i64::from(min)
+                        }
                         _ => number,
                     };
                     let word = counted.unwrap_or(state.trim());
-                    let kind = entry.with(number, Duration::from_nanos(time), word, Phase::ALL[phase]);
+                    let kind = entry.with(number, Duration::from_nanos(time), word, ResetPhase::ALL[phase]);
                     let direction = direction
-                        .map(|index| Direction::ALL[index])
-                        .filter(|_| entry.group == Group::Network);
-                    let scope = Scope {
+                        .map(|index| FaultDirection::ALL[index])
+                        .filter(|_| entry.group == FaultGroup::Network);
+                    let scope = FaultScope {
                         direction,
-                        on: op.map(|index| Op::ALL[index]),
+                        on: op.map(|index| RequestKind::ALL[index]),
                         exchange,
                         nth,
                         first,

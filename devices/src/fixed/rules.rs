@@ -6,25 +6,25 @@ use std::time::Duration;
 use serde::Deserialize;
 use toml::Spanned;
 
-use super::Refusal;
+use super::RefusalReason;
 use crate::error::Error;
-use crate::fault::{FaultSupport, Op};
+use crate::fault::{FaultSupport, RequestKind};
 use crate::plant::Power;
-use crate::rule::{Look, Meaning, Rule, longest_window};
+use crate::rule::{DeviceRule, StateMeaning, WireState, longest_window};
 use crate::spec::lower::{plugs, rule, word};
-use crate::spec::place::Place;
+use crate::spec::place::SpecSource;
 use crate::spec::raw::rule::on_table;
-use crate::spec::raw::{self, Text};
+use crate::spec::raw::{self, SpannedText};
 use crate::spec::text::{OneOrMany, WordOrNumber};
-use crate::spec::{PlantSpec, State};
+use crate::spec::{DocumentedState, PlantSpec};
 
 /// A rule as it is written in `device.toml`.
-pub(crate) type WrittenRule = Spanned<raw::rule::Rule<On, Answer>>;
+pub(crate) type RawFixedRule = Spanned<raw::rule::RawRule<RawFixedCondition, RawFixedAnswer>>;
 
 on_table! {
     /// The `on` table of a rule: the requests that it matches.
-    On {
-        request: Option<Text>,
+    RawFixedCondition {
+        request: Option<SpannedText>,
         plug: Option<Spanned<OneOrMany<WordOrNumber>>>,
     }
 }
@@ -32,44 +32,47 @@ on_table! {
 /// The `answer` table of a rule.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Answer {
-    error: Option<Text>,
-    state: Option<Text>,
-    delay: Option<Text>,
+pub(crate) struct RawFixedAnswer {
+    error: Option<SpannedText>,
+    state: Option<SpannedText>,
+    delay: Option<SpannedText>,
 }
 
 /// The kind of request and the plugs that a rule matches. An empty part matches everything.
-pub(super) type Asked = (Option<Op>, Vec<usize>);
+pub(super) type FixedMatch = (Option<RequestKind>, Vec<usize>);
 
 /// The checked states and rules of an endpoint.
 #[derive(Debug)]
-pub(crate) struct Behaviour {
+pub(crate) struct FixedBehaviour {
     pub(super) faults: &'static FaultSupport,
-    pub(super) states: [Look<Power>; 2],
-    pub(super) rules: Vec<Rule<Asked, Option<Refusal>>>,
+    pub(super) states: [WireState<Power>; 2],
+    pub(super) rules: Vec<DeviceRule<FixedMatch, Option<RefusalReason>>>,
 }
 
-impl Behaviour {
+impl FixedBehaviour {
     /// Checks the rules. `source` is the document that defines the states `on` and `off`.
     pub(crate) fn read(
         faults: &'static FaultSupport,
         source: &str,
-        rules: &[WrittenRule],
+        rules: &[RawFixedRule],
         plant: &PlantSpec,
-        place: &Place<'_>,
+        place: &SpecSource<'_>,
     ) -> Result<Arc<Self>, Error> {
-        let states = [(Power::On, Meaning::On), (Power::Off, Meaning::Off)].map(|(power, means)| Look {
-            state: State { name: power.to_string(), means, source: source.to_owned() },
-            seen: vec![power],
-        });
+        let states =
+            [(Power::On, StateMeaning::On), (Power::Off, StateMeaning::Off)].map(|(power, means)| {
+                WireState {
+                    state: DocumentedState { name: power.to_string(), means, source: source.to_owned() },
+                    seen: vec![power],
+                }
+            });
         let rules = rules
             .iter()
-            .map(|raw| rule::rule(&Dialect(plant), raw, &states, place))
+            .map(|raw| rule::rule(&FixedDialect(plant), raw, &states, place))
             .collect::<Result<_, _>>()?;
         Ok(Arc::new(Self { faults, states, rules }))
     }
 
-    pub(crate) fn states(&self) -> Vec<&State> {
+    pub(crate) fn states(&self) -> Vec<&DocumentedState> {
         self.states.iter().map(|look| &look.state).collect()
     }
 
@@ -79,27 +82,33 @@ impl Behaviour {
 }
 
 /// The parser of the protocol-specific keys in the rules of these endpoints.
-struct Dialect<'a>(&'a PlantSpec);
+struct FixedDialect<'a>(&'a PlantSpec);
 
-impl rule::Dialect for Dialect<'_> {
-    type On = On;
-    type Answer = Answer;
-    type Match = Asked;
-    type Fields = Option<Refusal>;
+impl rule::RuleDialect for FixedDialect<'_> {
+    type On = RawFixedCondition;
+    type Answer = RawFixedAnswer;
+    type Match = FixedMatch;
+    type Fields = Option<RefusalReason>;
 
     const ANSWER: &'static str = "{ error = \"busy\" }";
 
-    fn matching(&self, on: &Spanned<On>, place: &Place<'_>) -> Result<Asked, Error> {
+    fn matching(&self, on: &Spanned<RawFixedCondition>, place: &SpecSource<'_>) -> Result<FixedMatch, Error> {
         let on = on.get_ref();
-        let op = on.request.as_ref().map(|text| word(text, &Op::ALL.map(|op| (op.name(), op)), place));
+        let op =
+            on.request.as_ref().map(|text| word(text, &RequestKind::ALL.map(|op| (op.name(), op)), place));
         Ok((op.transpose()?, plugs(on.plug.as_ref(), self.0, place)?))
     }
 
-    fn common(answer: &Answer) -> (Option<&Text>, Option<&Text>) {
+    fn common(answer: &RawFixedAnswer) -> (Option<&SpannedText>, Option<&SpannedText>) {
         (answer.state.as_ref(), answer.delay.as_ref())
     }
 
-    fn fields(&self, answer: &Answer, _: &Asked, place: &Place<'_>) -> Result<Self::Fields, Error> {
-        answer.error.as_ref().map(|text| word(text, &Refusal::NAMES, place)).transpose()
+    fn fields(
+        &self,
+        answer: &RawFixedAnswer,
+        _: &FixedMatch,
+        place: &SpecSource<'_>,
+    ) -> Result<Self::Fields, Error> {
+        answer.error.as_ref().map(|text| word(text, &RefusalReason::NAMES, place)).transpose()
     }
 }

@@ -4,21 +4,21 @@ use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Behaviour, Conversation, Endpoint, WrittenRule};
+use super::{FixedBehaviour, FixedEndpoint, RawFixedRule, StreamProtocol};
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
-use crate::face::{DynFace, Random};
+use crate::face::{DynFace, RandomSource};
 use crate::fault::FaultSupport;
-use crate::screen::Screen;
-use crate::spec::place::Place;
-use crate::spec::raw::{Device, Written};
-use crate::spec::{CallBack, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
+use crate::screen::RequestClassifier;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::{RawFace, RawIdentity};
+use crate::spec::{CallBack, DeviceSpec, DocumentedState, FaceSpec, FaceTransport, PlantSpec};
 
 /// A table of `[face]` for such a protocol.
-pub(crate) trait Fixed: Clone + Debug + Send + Sync + 'static {
+pub(crate) trait FixedProtocol: Clone + Debug + Send + Sync + 'static {
     /// See [`FaceSpec::protocol`].
     const PROTOCOL: &str;
-    /// Its optional faults. Its error names must be [`Refusal::ERRORS`](super::Refusal::ERRORS).
+    /// Its optional faults. Its error names must be [`RefusalReason::ERRORS`](super::RefusalReason::ERRORS).
     const FAULTS: &'static FaultSupport;
     /// The document that defines the states `on` and `off`.
     const SOURCE: &str;
@@ -26,53 +26,53 @@ pub(crate) trait Fixed: Clone + Debug + Send + Sync + 'static {
     const CALL_BACK: Option<CallBack> = None;
 
     /// Returns the transport and the default port.
-    fn address(&self) -> (Transport, u16);
+    fn address(&self) -> (FaceTransport, u16);
 
     /// See [`FaceSpec::client`].
     fn client(&self) -> &str;
 
-    fn rules(&self) -> &[WrittenRule];
+    fn rules(&self) -> &[RawFixedRule];
 
     /// See [`FaceSpec::screen`].
-    fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn Screen>;
+    fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn RequestClassifier>;
 
     /// Returns a connection that has just begun.
-    fn begin(self: &Arc<Self>, device: &DeviceSpec) -> impl Conversation + 'static;
+    fn begin(self: &Arc<Self>, device: &DeviceSpec) -> impl StreamProtocol + 'static;
 }
 
-impl<T: Fixed> Written for T {
-    fn copy(&self) -> Box<dyn Written> {
+impl<T: FixedProtocol> RawFace for T {
+    fn copy(&self) -> Box<dyn RawFace> {
         Box::new(self.clone())
     }
 
-    fn protocols(&self, _: &Place<'_>) -> Result<Vec<&'static str>, Error> {
+    fn protocols(&self, _: &SpecSource<'_>) -> Result<Vec<&'static str>, Error> {
         Ok(vec![T::PROTOCOL])
     }
 
     fn faces(
         &self,
-        _: &Device,
+        _: &RawIdentity,
         plant: &PlantSpec,
-        place: &Place<'_>,
+        place: &SpecSource<'_>,
     ) -> Result<Vec<Arc<dyn FaceSpec>>, Error> {
-        let behaviour = Behaviour::read(T::FAULTS, T::SOURCE, self.rules(), plant, place)?;
-        Ok(vec![Arc::new(Checked { table: Arc::new(self.clone()), behaviour })])
+        let behaviour = FixedBehaviour::read(T::FAULTS, T::SOURCE, self.rules(), plant, place)?;
+        Ok(vec![Arc::new(FixedFace { table: Arc::new(self.clone()), behaviour })])
     }
 }
 
 /// The description of such an endpoint, with its checked rules.
 #[derive(Debug)]
-struct Checked<T> {
+struct FixedFace<T> {
     table: Arc<T>,
-    behaviour: Arc<Behaviour>,
+    behaviour: Arc<FixedBehaviour>,
 }
 
-impl<T: Fixed> FaceSpec for Checked<T> {
+impl<T: FixedProtocol> FaceSpec for FixedFace<T> {
     fn protocol(&self) -> &str {
         T::PROTOCOL
     }
 
-    fn transport(&self) -> Transport {
+    fn transport(&self) -> FaceTransport {
         self.table.address().0
     }
 
@@ -92,16 +92,20 @@ impl<T: Fixed> FaceSpec for Checked<T> {
         self: Arc<Self>,
         device: &DeviceSpec,
         credentials: &Credentials,
-        _: Random<'_>,
+        _: RandomSource<'_>,
     ) -> Box<dyn DynFace> {
-        Endpoint::open(&self.behaviour, credentials, self.table.begin(device))
+        FixedEndpoint::open(&self.behaviour, credentials, self.table.begin(device))
     }
 
-    fn screen(self: Arc<Self>, plant: &PlantSpec, _login: &DeviceLogin) -> Option<Box<dyn Screen>> {
+    fn screen(
+        self: Arc<Self>,
+        plant: &PlantSpec,
+        _login: &DeviceLogin,
+    ) -> Option<Box<dyn RequestClassifier>> {
         Some(self.table.screen(plant.clone()))
     }
 
-    fn states(&self) -> Vec<&State> {
+    fn states(&self) -> Vec<&DocumentedState> {
         self.behaviour.states()
     }
 

@@ -2,29 +2,29 @@
 
 use std::time::Duration;
 
-use super::Controller;
-use super::rules::Asked;
+use super::FixedController;
+use super::rules::FixedMatch;
 use crate::credentials::Credentials;
-use crate::face::control::{self, Doing, Lie};
-use crate::face::exchange::Exchange;
-use crate::face::{Context, Reply, Told};
-use crate::fault::{Edge, FaultKind, Op};
-use crate::plant::{Command, Plant, Power};
-use crate::rule::{Answer, Reset};
+use crate::face::control::{self, FalseReport, OrderHandling};
+use crate::face::exchange::RequestProgress;
+use crate::face::{FaceContext, FaceReply, ReportedPower};
+use crate::fault::{FaultKind, RequestKind, WordEdge};
+use crate::plant::{Plant, Power, PowerCommand};
+use crate::rule::{ResetKind, RuleAnswer};
 
 /// The pause inside an answer that arrives in pieces. A client on a busy machine must not find both pieces at once.
 const PAUSE: Duration = Duration::from_millis(480);
 
 /// The reason why a request is refused. Each protocol has its own codes for these.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Refusal {
+pub(crate) enum RefusalReason {
     Denied,
     Busy,
     Syntax,
     NoSuchPlug,
 }
 
-impl Refusal {
+impl RefusalReason {
     pub(super) const NAMES: [(&str, Self); 4] = [
         ("denied", Self::Denied),
         ("busy", Self::Busy),
@@ -36,39 +36,43 @@ impl Refusal {
     pub(crate) const ERRORS: &[&str] =
         &[Self::NAMES[0].0, Self::NAMES[1].0, Self::NAMES[2].0, Self::NAMES[3].0];
 
-    fn of(fault: &FaultKind) -> Option<Self> {
+    fn from_fault(fault: &FaultKind) -> Option<Self> {
         let (FaultKind::Error(name) | FaultKind::ErrorWithBody(name)) = fault else { return None };
         Self::NAMES.iter().find(|(known, _)| known == name).map(|(_, refusal)| *refusal)
     }
 }
 
 /// The device's state while it answers the requests that arrived together.
-pub(crate) struct Turn<'t, 'c> {
+pub(crate) struct RequestTurn<'t, 'c> {
     /// The connection ends after the answers.
     pub(crate) hangs_up: bool,
     /// The device throws away what has arrived after this request.
     pub(crate) discards_rest: bool,
-    pub(crate) replies: Vec<Reply>,
+    pub(crate) replies: Vec<FaceReply>,
     now: Duration,
-    controller: &'t Controller,
-    context: &'t mut Context<'c>,
+    controller: &'t FixedController,
+    context: &'t mut FaceContext<'c>,
     /// The delay of the next answer.
     delay: Duration,
-    current: Current,
+    current: CurrentRequest,
 }
 
 /// The state of the request that is being answered.
 #[derive(Default)]
-struct Current {
-    op: Option<Op>,
+struct CurrentRequest {
+    op: Option<RequestKind>,
     faults: Vec<FaultKind>,
-    lies: Vec<Lie>,
-    tells: Vec<Told>,
+    lies: Vec<FalseReport>,
+    tells: Vec<ReportedPower>,
     is_silent: bool,
 }
 
-impl<'t, 'c> Turn<'t, 'c> {
-    pub(super) fn new(now: Duration, controller: &'t Controller, context: &'t mut Context<'c>) -> Self {
+impl<'t, 'c> RequestTurn<'t, 'c> {
+    pub(super) fn new(
+        now: Duration,
+        controller: &'t FixedController,
+        context: &'t mut FaceContext<'c>,
+    ) -> Self {
         let hangs_up = context.rules.is_restarting(now);
         Self {
             hangs_up,
@@ -78,7 +82,7 @@ impl<'t, 'c> Turn<'t, 'c> {
             controller,
             context,
             delay: Duration::ZERO,
-            current: Current::default(),
+            current: CurrentRequest::default(),
         }
     }
 
@@ -98,12 +102,14 @@ impl<'t, 'c> Turn<'t, 'c> {
 
     /// Delays the answer to an order by the usual time of that order, and makes it count as a report that the
     /// order is done.
-    pub(crate) fn confirm(&mut self, plug: usize, command: Command) {
+    pub(crate) fn confirm(&mut self, plug: usize, command: PowerCommand) {
         let timing = self.plant().timing();
-        let restart = if command == Command::Cycle { timing.cycle + timing.on } else { Duration::ZERO };
+        let restart = if command == PowerCommand::Cycle { timing.cycle + timing.on } else { Duration::ZERO };
         self.delay = self.delay.saturating_add(timing.until(command) + restart);
-        let power = Some(if command == Command::On { Power::On } else { Power::Off });
-        self.current.tells.push(Told { plug: self.context.plant.plugs()[plug].name().to_owned(), power });
+        let power = Some(if command == PowerCommand::On { Power::On } else { Power::Off });
+        self.current
+            .tells
+            .push(ReportedPower { plug: self.context.plant.plugs()[plug].name().to_owned(), power });
     }
 
     /// Keeps a password, right or wrong, out of recordings.
@@ -115,63 +121,73 @@ impl<'t, 'c> Turn<'t, 'c> {
     pub(crate) fn request(
         &mut self,
         name: &str,
-        op: Op,
-        checked: Result<Option<usize>, Refusal>,
-    ) -> Result<(), Refusal> {
-        let mut exchange = Exchange::new(self.now, op);
+        op: RequestKind,
+        checked: Result<Option<usize>, RefusalReason>,
+    ) -> Result<(), RefusalReason> {
+        let mut exchange = RequestProgress::new(self.now, op);
         let goes_on = exchange.begin(self.context);
         // It is applied after that of a rule, so that its time of silence wins.
         let reset_by_fault = exchange.reset.take();
-        self.current = Current { op: Some(op), ..Current::default() };
+        self.current = CurrentRequest { op: Some(op), ..CurrentRequest::default() };
         let result = if goes_on {
             checked.and_then(|plug| self.carry_out(plug, &mut exchange))
         } else {
-            Err(Refusal::Busy)
+            Err(RefusalReason::Busy)
         };
         self.current.is_silent = !exchange.is_answered;
         self.delay = self.delay.saturating_add(exchange.delay);
         self.reset(exchange.reset);
         self.reset(reset_by_fault);
-        let refusal = Refusal::NAMES.iter().find(|(_, refusal)| result == Err(*refusal));
+        let refusal = RefusalReason::NAMES.iter().find(|(_, refusal)| result == Err(*refusal));
         let answer = exchange.is_answered.then(|| refusal.map_or("ok", |(name, _)| name).to_owned());
         exchange.log(0, name.to_owned(), answer, self.context);
         result
     }
 
-    fn carry_out(&mut self, plug: Option<usize>, exchange: &mut Exchange) -> Result<(), Refusal> {
+    fn carry_out(
+        &mut self,
+        plug: Option<usize>,
+        exchange: &mut RequestProgress,
+    ) -> Result<(), RefusalReason> {
         let op = exchange.op;
         let behaviour = &self.controller.behaviour;
         self.current.faults = exchange.answer_faults(behaviour.faults, self.context);
         self.current.lies = exchange.lies(self.context);
-        let is_absent = self.current.lies.iter().any(|lie| matches!(lie, Lie::Absent));
-        if let Some(refusal) =
-            self.current.faults.iter().find_map(Refusal::of).or(is_absent.then_some(Refusal::NoSuchPlug))
+        let is_absent = self.current.lies.iter().any(|lie| matches!(lie, FalseReport::Absent));
+        if let Some(refusal) = self
+            .current
+            .faults
+            .iter()
+            .find_map(RefusalReason::from_fault)
+            .or(is_absent.then_some(RefusalReason::NoSuchPlug))
         {
             return Err(refusal);
         }
-        let fits = |(asked, plugs): &Asked| {
+        let fits = |(asked, plugs): &FixedMatch| {
             asked.is_none_or(|asked| asked.covers(op))
                 && (plugs.is_empty() || plug.is_some_and(|plug| plugs.contains(&plug)))
         };
         let rule = exchange.find_rule(&behaviour.rules, plug, self.context, fits);
         let refusal = match rule.map(|rule| &rule.answer) {
             None => None,
-            Some(Answer::Silence) => Some(Refusal::Busy),
-            Some(Answer::Say(say)) => {
-                let shown = say.state.map(|state| Lie::State(behaviour.states[state].state.name.clone()));
+            Some(RuleAnswer::Silence) => Some(RefusalReason::Busy),
+            Some(RuleAnswer::Say(say)) => {
+                let shown =
+                    say.state.map(|state| FalseReport::State(behaviour.states[state].state.name.clone()));
                 self.current.lies.splice(..0, shown);
                 say.fields
             }
         };
-        let ordered = if let (Op::Command(command), None) = (op, refusal) { Some(command) } else { None };
+        let ordered =
+            if let (RequestKind::Command(command), None) = (op, refusal) { Some(command) } else { None };
         if let (Some(command), Some(plug)) = (rule.and_then(|rule| rule.moves).or(ordered), plug) {
-            self.context.rules.acknowledged(self.now, op, plug);
-            exchange.switch(plug, command, Doing::of(rule), self.context);
+            self.context.rules.note_order(self.now, op, plug);
+            exchange.switch(plug, command, OrderHandling::from_rule(rule), self.context);
         }
         refusal.map_or(Ok(()), Err)
     }
 
-    fn reset(&mut self, reset: Option<Reset>) {
+    fn reset(&mut self, reset: Option<ResetKind>) {
         self.hangs_up |= self.context.reset(self.now, reset);
     }
 
@@ -180,20 +196,20 @@ impl<'t, 'c> Turn<'t, 'c> {
         let plant = &*self.context.plant;
         let plug = plant.plugs().get(index).ok_or_else(String::new)?;
         let shown = match self.current.lies.last() {
-            None | Some(Lie::Absent) => Ok(plug.power()),
-            Some(Lie::Stale(then)) => Ok(plant.power_at(plug.name(), *then).unwrap_or(plug.power())),
-            Some(Lie::Others) => Ok(control::others_power(plant, index).unwrap_or(plug.power())),
-            Some(Lie::State(name)) => Ok(if name == "on" { Power::On } else { Power::Off }),
-            Some(Lie::Unknown) => Err("Unknown".to_owned()),
-            Some(Lie::Number(number)) => Err(number.to_string()),
-            Some(Lie::Empty) => Err(String::new()),
+            None | Some(FalseReport::Absent) => Ok(plug.power()),
+            Some(FalseReport::Stale(then)) => Ok(plant.power_at(plug.name(), *then).unwrap_or(plug.power())),
+            Some(FalseReport::Others) => Ok(control::others_power(plant, index).unwrap_or(plug.power())),
+            Some(FalseReport::State(name)) => Ok(if name == "on" { Power::On } else { Power::Off }),
+            Some(FalseReport::Unknown) => Err("Unknown".to_owned()),
+            Some(FalseReport::Number(number)) => Err(number.to_string()),
+            Some(FalseReport::Empty) => Err(String::new()),
         };
-        self.current.tells.push(Told { plug: plug.name().to_owned(), power: shown.clone().ok() });
+        self.current.tells.push(ReportedPower { plug: plug.name().to_owned(), power: shown.clone().ok() });
         shown
     }
 
     /// Returns where a fault wants the word for the power to be cut.
-    pub(crate) fn edge(&self) -> Option<Edge> {
+    pub(crate) fn edge(&self) -> Option<WordEdge> {
         self.current
             .faults
             .iter()
@@ -202,8 +218,8 @@ impl<'t, 'c> Turn<'t, 'c> {
 
     /// Sends the answer to the last request, with a pause after `cut` bytes.
     pub(crate) fn answer(&mut self, mut bytes: Vec<u8>, cut: Option<usize>) {
-        let Current { op, faults, mut tells, is_silent, .. } = std::mem::take(&mut self.current);
-        let op = op.unwrap_or(Op::Other);
+        let CurrentRequest { op, faults, mut tells, is_silent, .. } = std::mem::take(&mut self.current);
+        let op = op.unwrap_or(RequestKind::Other);
         for fault in faults {
             match fault {
                 FaultKind::Short(left) if usize::from(left) < bytes.len() => {
@@ -218,15 +234,15 @@ impl<'t, 'c> Turn<'t, 'c> {
             return;
         }
         if let Some(cut) = cut.filter(|cut| (1..bytes.len()).contains(cut)) {
-            self.replies.push(Reply::new(bytes.drain(..cut).collect(), self.delay, op));
+            self.replies.push(FaceReply::new(bytes.drain(..cut).collect(), self.delay, op));
             self.delay = self.delay.saturating_add(PAUSE);
         }
-        self.replies.push(Reply { bytes, delay: self.delay, op, tells });
+        self.replies.push(FaceReply { bytes, delay: self.delay, op, tells });
     }
 
-    pub(super) fn into_replies(mut self) -> Vec<Reply> {
-        let op = self.replies.last().map_or(Op::Other, |last| last.op);
-        self.replies.extend(self.hangs_up.then(|| Reply { delay: self.delay, ..Reply::end(op) }));
+    pub(super) fn into_replies(mut self) -> Vec<FaceReply> {
+        let op = self.replies.last().map_or(RequestKind::Other, |last| last.op);
+        self.replies.extend(self.hangs_up.then(|| FaceReply { delay: self.delay, ..FaceReply::end(op) }));
         self.replies
     }
 }

@@ -5,27 +5,27 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::error::{Error, nearest};
-use crate::folder::{Archive, Folder, Place};
+use crate::folder::{CorpusArchive, DeviceFolder, FolderStorage};
 
 /// A collection of device folders from several sources. If two sources have the same device id or file, the
 /// first wins.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Corpus {
-    places: Vec<Root>,
+    places: Vec<CorpusSource>,
 }
 
 /// One source of device folders: a directory or an embedded archive.
 #[derive(Clone, Debug, PartialEq)]
-enum Root {
+enum CorpusSource {
     Directory(PathBuf),
-    Archive(Archive),
+    Archive(CorpusArchive),
 }
 
 impl Corpus {
     /// Adds the devices of a directory.
     #[must_use]
     pub fn and_directory(self, path: &Path) -> Self {
-        self.and(Root::Directory(path.to_owned()))
+        self.with_source(CorpusSource::Directory(path.to_owned()))
     }
 
     /// Adds the devices of a ZIP archive.
@@ -33,10 +33,10 @@ impl Corpus {
     /// # Errors
     /// The bytes are not a ZIP archive.
     pub fn and_archive(self, bytes: &'static [u8]) -> io::Result<Self> {
-        Ok(self.and(Root::Archive(Archive::new(bytes)?)))
+        Ok(self.with_source(CorpusSource::Archive(CorpusArchive::new(bytes)?)))
     }
 
-    fn and(mut self, root: Root) -> Self {
+    fn with_source(mut self, root: CorpusSource) -> Self {
         self.places.push(root);
         self
     }
@@ -45,7 +45,7 @@ impl Corpus {
     ///
     /// # Errors
     /// A directory cannot be read.
-    pub fn folders(&self) -> Result<Vec<Folder>, Error> {
+    pub fn folders(&self) -> Result<Vec<DeviceFolder>, Error> {
         let mut found = BTreeMap::new();
         for root in &self.places {
             for mut folder in root.folders()? {
@@ -60,10 +60,10 @@ impl Corpus {
     ///
     /// # Errors
     /// There is no such device. The error suggests similar ids.
-    pub fn folder(&self, name: &str) -> Result<Folder, Error> {
+    pub fn folder(&self, name: &str) -> Result<DeviceFolder, Error> {
         let as_path = Path::new(name);
         if as_path.join("device.toml").is_file() {
-            return Ok(Folder { corpus: Some(self.clone()), ..Folder::from(as_path) });
+            return Ok(DeviceFolder { corpus: Some(self.clone()), ..DeviceFolder::from(as_path) });
         }
         let mut all = self.folders()?;
         let wanted = name.trim_matches('/').to_lowercase();
@@ -78,10 +78,10 @@ impl Corpus {
             Some(at) => Ok(all.swap_remove(at)),
             None => {
                 let ids: Vec<&str> = all.iter().map(|folder| folder.id.as_str()).collect();
-                Err(Error::of_file(
+                Err(Error::in_file(
                     Path::new(""),
                     format!("there is no device `{name}`"),
-                    meant(&wanted, &ids),
+                    suggest_devices(&wanted, &ids),
                 ))
             }
         }
@@ -95,8 +95,8 @@ impl Corpus {
     pub fn read(&self, name: &str) -> io::Result<Option<(PathBuf, Vec<u8>)>> {
         for root in &self.places {
             let (path, read) = match root {
-                Root::Directory(path) => (path.join(name), std::fs::read(path.join(name))),
-                Root::Archive(archive) => (PathBuf::from(name), archive.read(Path::new(name))),
+                CorpusSource::Directory(path) => (path.join(name), std::fs::read(path.join(name))),
+                CorpusSource::Archive(archive) => (PathBuf::from(name), archive.read(Path::new(name))),
             };
             match read {
                 Ok(bytes) => return Ok(Some((path, bytes))),
@@ -108,8 +108,8 @@ impl Corpus {
     }
 }
 
-impl Root {
-    fn folders(&self) -> Result<Vec<Folder>, Error> {
+impl CorpusSource {
+    fn folders(&self) -> Result<Vec<DeviceFolder>, Error> {
         match self {
             Self::Directory(path) => {
                 let mut found = Vec::new();
@@ -131,20 +131,20 @@ impl Root {
     }
 }
 
-fn in_directory(vendor: &Path, path: PathBuf) -> Folder {
+fn in_directory(vendor: &Path, path: PathBuf) -> DeviceFolder {
     let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let id = format!("{}/{}", name(vendor), name(&path));
-    Folder { id, path, place: Place::Directory, by_path: false, corpus: None }
+    DeviceFolder { id, path, place: FolderStorage::Directory, by_path: false, corpus: None }
 }
 
-fn in_archive(path: PathBuf, archive: &Archive) -> Folder {
+fn in_archive(path: PathBuf, archive: &CorpusArchive) -> DeviceFolder {
     let id = path.display().to_string();
-    Folder { id, path, place: Place::Archive(archive.clone()), by_path: false, corpus: None }
+    DeviceFolder { id, path, place: FolderStorage::Archive(archive.clone()), by_path: false, corpus: None }
 }
 
 /// Suggests devices for an unknown name: those whose id contains it, or else those with a similar vendor,
 /// model or id.
-fn meant(word: &str, ids: &[&str]) -> Option<String> {
+fn suggest_devices(word: &str, ids: &[&str]) -> Option<String> {
     let parts = |id: &&str| -> Vec<String> { id.split('/').chain([*id]).map(str::to_owned).collect() };
     let mut close: Vec<&str> =
         ids.iter().copied().filter(|id| !word.is_empty() && id.to_lowercase().contains(word)).collect();
@@ -166,7 +166,7 @@ fn meant(word: &str, ids: &[&str]) -> Option<String> {
 }
 
 fn subfolders(folder: &Path) -> Result<Vec<PathBuf>, Error> {
-    let about = |error: io::Error| Error::of_file(folder, format!("cannot be read: {error}"), None);
+    let about = |error: io::Error| Error::in_file(folder, format!("cannot be read: {error}"), None);
     let mut found = Vec::new();
     for entry in std::fs::read_dir(folder).map_err(about)? {
         let path = entry.map_err(about)?.path();
@@ -212,8 +212,8 @@ mod tests {
             ("ilo44", "did you mean `hpe/ilo4`?"),
             ("toaster", "available: apc/rpdu, apc/masterswitch, hpe/ilo4, hpe/ilo5, wti/nps"),
         ] {
-            assert_eq!(meant(word, &ids).as_deref(), Some(answer), "{word}");
+            assert_eq!(suggest_devices(word, &ids).as_deref(), Some(answer), "{word}");
         }
-        assert_eq!(meant("apc", &[]), None);
+        assert_eq!(suggest_devices("apc", &[]), None);
     }
 }

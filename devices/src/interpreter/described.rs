@@ -9,23 +9,23 @@ use std::time::Duration;
 use fencelab_wire::serial::Line;
 use regex::{Captures, Regex};
 
-use crate::fault::Op;
-use crate::plant::{Command as Order, Power};
+use crate::fault::RequestKind;
+use crate::plant::{Power, PowerCommand as Order};
 use crate::rule::longest_window;
-use crate::screen::Alias;
-use crate::spec::{Carrier, Labels, PlantSpec};
+use crate::screen::PlugAlias;
+use crate::spec::{ConsoleCarrier, DeviceLabels, PlantSpec};
 
-pub(crate) use text::{Column, PlugView, Tells, Text, Texts, View};
+pub(crate) use text::{ConsoleText, PlugColumn, PlugView, ReportedPlugs, TemplateInput, TemplateSet};
 
 /// The description of a console, shared by all carriers over which it is reached.
 #[derive(Clone, Debug)]
-pub struct Console {
+pub struct ConsoleSpec {
     /// Whether telnet options are negotiated. If not, bytes pass unchanged.
     pub negotiates: bool,
     /// What the device ends its lines with.
     pub eol: String,
     /// What ends a line of the user.
-    pub enter: Enter,
+    pub enter: EnterKey,
     /// Whether input is echoed.
     pub echo: bool,
     /// The column at which lines wrap.
@@ -35,34 +35,34 @@ pub struct Console {
     /// The settings of its serial line.
     pub line: Line,
     /// The text that is sent when a client connects.
-    pub greeting: Option<Text>,
+    pub greeting: Option<ConsoleText>,
     /// The text that is sent after the login.
-    pub welcome: Option<Text>,
+    pub welcome: Option<ConsoleText>,
     /// The login, or `None` if there is none.
-    pub login: Option<Login>,
+    pub login: Option<ConsoleLogin>,
     /// The limits of its sessions.
-    pub sessions: Sessions,
+    pub sessions: SessionLimits,
     /// The words for the power of a plug.
-    pub words: Words,
+    pub words: PowerWords,
     /// The further columns that texts can show for each plug.
-    pub columns_of: Vec<(String, Column)>,
+    pub columns_of: Vec<(String, PlugColumn)>,
     /// The names that plugs were given in place of those of the folder, by index. The lab verifies them on the real device.
     pub given_names: BTreeMap<usize, String>,
     /// Errors, in the device's words.
-    pub errors: Vec<(String, Text)>,
+    pub errors: Vec<(String, ConsoleText)>,
     /// The modes. A login leads to the first one.
-    pub modes: Vec<Mode>,
+    pub modes: Vec<ConsoleMode>,
     /// Documented states.
-    pub states: Vec<Look>,
+    pub states: Vec<ConsoleState>,
     /// The rules. The first one that matches applies.
-    pub rules: Vec<Rule>,
+    pub rules: Vec<ConsoleRule>,
     /// The compiled templates.
-    pub texts: Texts,
+    pub texts: TemplateSet,
 }
 
 /// The bytes that end a line of input.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Enter {
+pub enum EnterKey {
     /// CR, LF, CR LF and CR NUL, each once.
     Any,
     /// CR; LF is ignored.
@@ -75,15 +75,15 @@ pub enum Enter {
 
 /// The prompts, texts and limits of a console's login.
 #[derive(Clone, Debug)]
-pub struct Login {
+pub struct ConsoleLogin {
     /// The prompt for the user, or `None` if only the password is requested.
-    pub user: Option<Text>,
+    pub user: Option<ConsoleText>,
     /// The prompt for the password.
-    pub password: Option<Text>,
+    pub password: Option<ConsoleText>,
     /// The text after a wrong login.
-    pub refused: Text,
+    pub refused: ConsoleText,
     /// The text after the last wrong login, and for every login during the lockout.
-    pub locked: Text,
+    pub locked: ConsoleText,
     /// The number of wrong logins that ends the session.
     pub tries: u32,
     /// How long all logins are refused after that.
@@ -100,22 +100,22 @@ pub struct Login {
 
 /// The limits on the number and the idle time of a console's sessions.
 #[derive(Clone, Debug)]
-pub struct Sessions {
+pub struct SessionLimits {
     /// The maximum number of sessions at a time.
     pub limit: usize,
     /// Whether clients that have not logged in count, too.
     pub counts_half_open: bool,
     /// The text for a client beyond the limit.
-    pub busy: Option<Text>,
+    pub busy: Option<ConsoleText>,
     /// The time without input after which a session ends.
     pub idle: Option<Duration>,
     /// The text that is sent when an idle session ends.
-    pub idle_text: Option<Text>,
+    pub idle_text: Option<ConsoleText>,
 }
 
 /// The settings with which a console shows long texts in pages.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Pager {
+pub struct PagerSpec {
     /// The number of lines on a page.
     pub lines: usize,
     /// The prompt at the end of a page.
@@ -128,7 +128,7 @@ pub struct Pager {
 
 /// The words with which a console shows the power of a plug.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Words {
+pub struct PowerWords {
     /// It is on.
     pub on: String,
     /// It is off.
@@ -139,10 +139,10 @@ pub struct Words {
     pub turning_off: Option<String>,
 }
 
-impl Words {
+impl PowerWords {
     /// Returns the word for a plug in this state.
     #[must_use]
-    pub fn of(&self, power: Power, is_turning: bool) -> &str {
+    pub fn word_for(&self, power: Power, is_turning: bool) -> &str {
         let turning = match power {
             Power::On => &self.turning_off,
             Power::Off => &self.turning_on,
@@ -169,26 +169,26 @@ impl Words {
 
 /// A mode of a console: a prompt, and the commands that are accepted at it.
 #[derive(Clone, Debug)]
-pub struct Mode {
+pub struct ConsoleMode {
     /// Its name, which is unique in the console.
     pub name: String,
     /// The text that is sent whenever the device waits for input.
-    pub prompt: Text,
+    pub prompt: ConsoleText,
     /// The text that is sent on entering the mode.
-    pub text: Option<Text>,
+    pub text: Option<ConsoleText>,
     /// Whether it reads lines or single keys.
-    pub input: Input,
+    pub input: InputUnit,
     /// What an empty line does.
-    pub empty: Empty,
+    pub empty: EmptyLineAction,
     /// The answer to an unknown command.
-    pub unknown: Text,
+    pub unknown: ConsoleText,
     /// The pager for long texts.
-    pub pager: Option<Pager>,
+    pub pager: Option<PagerSpec>,
     /// The commands. The first one that matches is used.
-    pub commands: Vec<Command>,
+    pub commands: Vec<ConsoleCommand>,
 }
 
-impl Mode {
+impl ConsoleMode {
     /// Returns the index of the first command that is given by this control character or whose pattern matches this text, and what
     /// the pattern caught. The endpoint and the guard both find commands by this.
     pub(crate) fn find_command<'t>(
@@ -197,15 +197,15 @@ impl Mode {
         text: Option<&'t str>,
     ) -> Option<(usize, Option<Captures<'t>>)> {
         self.commands.iter().enumerate().find_map(|(index, command)| match &command.on {
-            Trigger::Key(wanted) => (key == Some(*wanted)).then_some((index, None)),
-            Trigger::Line(pattern) => Some((index, Some(pattern.captures(text?)?))),
+            CommandTrigger::Key(wanted) => (key == Some(*wanted)).then_some((index, None)),
+            CommandTrigger::Line(pattern) => Some((index, Some(pattern.captures(text?)?))),
         })
     }
 }
 
 /// The unit of input in a mode.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Input {
+pub enum InputUnit {
     /// Lines.
     Line,
     /// Single keys.
@@ -214,7 +214,7 @@ pub enum Input {
 
 /// The reaction of a mode to an empty line.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Empty {
+pub enum EmptyLineAction {
     /// The prompt is repeated.
     Prompt,
     /// The text of the mode and the prompt are repeated.
@@ -225,13 +225,13 @@ pub enum Empty {
 
 /// A command of a console: the input that triggers it, its answer and its effect.
 #[derive(Clone, Debug)]
-pub struct Command {
+pub struct ConsoleCommand {
     /// Its name in rules.
     pub name: String,
     /// The input that triggers it.
-    pub on: Trigger,
+    pub on: CommandTrigger,
     /// The answer.
-    pub say: Option<Text>,
+    pub say: Option<ConsoleText>,
     /// The order that it gives to the plug.
     pub orders: Option<Order>,
     /// Whether the order is for every plug.
@@ -241,11 +241,11 @@ pub struct Command {
     /// The index of the mode that it leads to.
     pub go: Option<usize>,
     /// The answer if there is no such plug.
-    pub absent: Text,
+    pub absent: ConsoleText,
     /// Whether it is a login, with the captures `user` and `password`.
     pub login: bool,
     /// The answer to a wrong login.
-    pub refused: Option<Text>,
+    pub refused: Option<ConsoleText>,
     /// Whether the session ends after it.
     pub ends: bool,
     /// The delay from the line to the answer.
@@ -258,7 +258,7 @@ pub struct Command {
 
 /// The input that triggers a command.
 #[derive(Clone, Debug)]
-pub enum Trigger {
+pub enum CommandTrigger {
     /// A whole line, or one key in a mode that reads keys.
     Line(Regex),
     /// This control character, at any point in a line.
@@ -267,20 +267,20 @@ pub enum Trigger {
 
 /// The appearance of a documented state at a console.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Appearance {
+pub struct ConsoleAppearance {
     /// The word for the plug.
     pub shows: String,
 }
 
 /// A documented state of a console.
-pub(crate) type Look = crate::rule::Look<Appearance>;
+pub(crate) type ConsoleState = crate::rule::WireState<ConsoleAppearance>;
 
 /// A rule of a console's behaviour.
-pub(crate) type Rule = crate::rule::Rule<Asked, Fields>;
+pub(crate) type ConsoleRule = crate::rule::DeviceRule<ConsoleMatch, ConsoleChange>;
 
 /// The commands and plugs that a console's rule matches. Parts that are left out match everything.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Asked {
+pub struct ConsoleMatch {
     /// This command.
     pub command: Option<String>,
     /// The indexes of the plugs. An empty list matches all.
@@ -289,33 +289,33 @@ pub struct Asked {
 
 /// The parts of a console's answer that a rule changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Fields {
+pub struct ConsoleChange {
     /// The text that replaces the answer.
-    pub text: Option<Text>,
+    pub text: Option<ConsoleText>,
     /// The error that replaces the answer. The command is then not carried out.
     pub error: Option<String>,
 }
 
-impl Console {
+impl ConsoleSpec {
     /// Returns the mode at this index. A console has at least one mode.
     #[must_use]
-    pub fn mode(&self, index: usize) -> Option<&Mode> {
+    pub fn mode(&self, index: usize) -> Option<&ConsoleMode> {
         self.modes.get(index).or_else(|| self.modes.first())
     }
 
     /// Returns the kind of request that a command is.
-    pub(crate) fn op_of(&self, command: &Command) -> Op {
+    pub(crate) fn request_kind(&self, command: &ConsoleCommand) -> RequestKind {
         let leads_to = command.go.and_then(|mode| self.mode(mode)).and_then(|mode| mode.text.as_ref());
         match command.orders {
-            Some(order) => Op::Command(order),
-            None if command.login || command.ends => Op::Session,
-            None if command.say.iter().chain(leads_to).any(Text::tells) => Op::Status,
-            None => Op::Other,
+            Some(order) => RequestKind::Command(order),
+            None if command.login || command.ends => RequestKind::Session,
+            None if command.say.iter().chain(leads_to).any(ConsoleText::shows_power) => RequestKind::Status,
+            None => RequestKind::Other,
         }
     }
 
     /// Finds a plug by its name, or by the text of a column if only one plug has that text.
-    pub(crate) fn index_of<'a>(
+    pub(crate) fn find_plug<'a>(
         &self,
         name: &str,
         plugs: impl ExactSizeIterator<Item = &'a str> + Clone,
@@ -323,7 +323,7 @@ impl Console {
         let count = plugs.len();
         plugs.clone().position(|plug| plug == name).or_else(|| {
             let is_called = |(index, plug): &(usize, &str)| {
-                self.columns_of.iter().any(|(_, column)| column.of(*index, plug, count) == name)
+                self.columns_of.iter().any(|(_, column)| column.text_for(*index, plug, count) == name)
             };
             let mut called = plugs.enumerate().filter(is_called).map(|(index, _)| index);
             called.next().filter(|_| called.next().is_none())
@@ -332,43 +332,48 @@ impl Console {
 
     /// Returns the aliases by which a line names plugs in any mode. A plug's id, its given name and an address that is built from its
     /// id, such as `/system1/outlet3`, are no aliases.
-    pub(crate) fn aliases(&self, plant: &PlantSpec, line: &str) -> Vec<Alias> {
+    pub(crate) fn aliases(&self, plant: &PlantSpec, line: &str) -> Vec<PlugAlias> {
         const MARK: &str = "\0";
-        let alias = |command: &Command| {
-            let Trigger::Line(pattern) = &command.on else { return None };
+        let alias = |command: &ConsoleCommand| {
+            let CommandTrigger::Line(pattern) = &command.on else { return None };
             let text = pattern.captures(line)?.name("plug")?.as_str();
-            let plug = self.index_of(text, plant.plugs.iter().map(|(id, _)| id.as_str()))?;
+            let plug = self.find_plug(text, plant.plugs.iter().map(|(id, _)| id.as_str()))?;
             let id = &plant.plugs[plug].0;
             let count = plant.plugs.len();
-            let is_address = |(key, column): &(String, Column)| {
+            let is_address = |(key, column): &(String, PlugColumn)| {
                 key != "name"
-                    && column.of(plug, MARK, count).contains(MARK)
-                    && column.of(plug, id, count) == text
+                    && column.text_for(plug, MARK, count).contains(MARK)
+                    && column.text_for(plug, id, count) == text
             };
             let is_known = text.eq_ignore_ascii_case(id)
                 || self.given_names.get(&plug).is_some_and(|name| name == text)
                 || self.columns_of.iter().any(is_address);
-            (!is_known).then(|| Alias { plug, text: text.to_owned() })
+            (!is_known).then(|| PlugAlias { plug, text: text.to_owned() })
         };
         self.modes.iter().flat_map(|mode| &mode.commands).filter_map(alias).collect()
     }
 
-    pub(crate) fn asks_itself(&self, carrier: Carrier) -> bool {
-        carrier != Carrier::Ssh || self.login.as_ref().is_none_or(|login| login.asks_over_ssh)
+    pub(crate) fn prompts_for_login(&self, carrier: ConsoleCarrier) -> bool {
+        carrier != ConsoleCarrier::Ssh || self.login.as_ref().is_none_or(|login| login.asks_over_ssh)
     }
 
     /// Returns the same console with other names of plugs, and with the serial number in its greeting.
-    pub(crate) fn with_labels(&self, plant: &PlantSpec, labels: &Labels) -> Self {
+    pub(crate) fn with_labels(&self, plant: &PlantSpec, labels: &DeviceLabels) -> Self {
         let mut console = self.clone();
         console.given_names.extend(labels.names.clone());
         for (_, column) in console.columns_of.iter_mut().filter(|(name, _)| name == "name") {
             let name = |(index, (plug, _)): (usize, &(String, Power))| {
-                labels.names.get(&index).cloned().unwrap_or_else(|| column.of(index, plug, plant.plugs.len()))
+                labels
+                    .names
+                    .get(&index)
+                    .cloned()
+                    .unwrap_or_else(|| column.text_for(index, plug, plant.plugs.len()))
             };
-            *column = Column::List(plant.plugs.iter().enumerate().map(name).collect());
+            *column = PlugColumn::List(plant.plugs.iter().enumerate().map(name).collect());
         }
         if let Some(serial) = &labels.serial
-            && let Text::Plain(greeting) = console.greeting.get_or_insert(Text::Plain(String::new()))
+            && let ConsoleText::Plain(greeting) =
+                console.greeting.get_or_insert(ConsoleText::Plain(String::new()))
         {
             greeting.insert_str(0, &format!("Serial number {serial}\n"));
         }
@@ -377,16 +382,18 @@ impl Console {
 
     /// Returns the device's own text for an error.
     #[must_use]
-    pub fn error(&self, name: &str) -> Option<&Text> {
+    pub fn error(&self, name: &str) -> Option<&ConsoleText> {
         self.errors.iter().find(|(known, _)| known == name).map(|(_, text)| text)
     }
 
     /// Returns the display names of the plugs. They come from the first column in which every plug has a
     /// distinct text that is not the name of another plug.
-    pub(crate) fn called(&self, plugs: &[(String, Power)]) -> BTreeMap<String, String> {
-        let of = |column: &Column| -> BTreeMap<String, String> {
+    pub(crate) fn display_names(&self, plugs: &[(String, Power)]) -> BTreeMap<String, String> {
+        let of = |column: &PlugColumn| -> BTreeMap<String, String> {
             let texts = plugs.iter().enumerate();
-            texts.map(|(index, (plug, _))| (plug.clone(), column.of(index, plug, plugs.len()))).collect()
+            texts
+                .map(|(index, (plug, _))| (plug.clone(), column.text_for(index, plug, plugs.len())))
+                .collect()
         };
         let tells_apart = |names: &BTreeMap<String, String>| {
             let texts: BTreeSet<&String> = names.values().collect();
@@ -397,7 +404,7 @@ impl Console {
     }
 
     /// Returns how long the console may still behave unusually after the faults have ended.
-    pub(crate) fn convalescence(&self) -> Duration {
+    pub(crate) fn recovery_time(&self) -> Duration {
         let lockout = self.login.as_ref().map_or(Duration::ZERO, |login| login.lockout);
         lockout.max(longest_window(&self.rules))
     }

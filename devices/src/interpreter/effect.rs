@@ -1,18 +1,18 @@
 //! What a command of a console can do to power, according to its description. The guard and `lint` both use this.
 
-use super::described::{Command, Console, Mode, Text, Trigger};
-use crate::plant::Command as Order;
+use super::described::{CommandTrigger, ConsoleCommand, ConsoleMode, ConsoleSpec, ConsoleText};
+use crate::plant::PowerCommand as Order;
 
 /// A command that shows power counts as a query without `harmless = true`, unless its name or pattern contains one of these.
 const SWITCHING_WORDS: [&str; 9] = ["on", "off", "boot", "cycle", "set", "start", "stop", "shut", "toggle"];
 
 /// The effect that a console command can have on power.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Effect {
+pub(crate) enum PowerEffect {
     /// It switches.
-    Switches(Switch),
+    Switches(SwitchOrder),
     /// It leads to a question whose answer switches. A device can be configured not to ask, and then switches at once.
-    Asks(Switch),
+    Asks(SwitchOrder),
     /// It never changes power.
     Harmless,
     /// It has `harmless = false`.
@@ -25,59 +25,59 @@ pub(crate) enum Effect {
 
 /// An order, and whether it is for all plugs instead of the chosen one.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) struct Switch {
+pub(crate) struct SwitchOrder {
     pub(crate) order: Order,
     pub(crate) all: bool,
 }
 
-impl Command {
-    fn switch(&self) -> Option<Switch> {
-        self.orders.map(|order| Switch { order, all: self.all })
+impl ConsoleCommand {
+    fn switch(&self) -> Option<SwitchOrder> {
+        self.orders.map(|order| SwitchOrder { order, all: self.all })
     }
 
     fn names_plug(&self) -> bool {
-        matches!(&self.on, Trigger::Line(pattern) if pattern.capture_names().any(|name| name == Some("plug")))
+        matches!(&self.on, CommandTrigger::Line(pattern) if pattern.capture_names().any(|name| name == Some("plug")))
     }
 
     /// Returns whether it is plainly a status query, which older descriptions do not declare.
     fn is_query(&self) -> bool {
-        let Trigger::Line(pattern) = &self.on else { return false };
+        let CommandTrigger::Line(pattern) = &self.on else { return false };
         let words = format!("{} {pattern}", self.name).to_lowercase();
         self.go.is_none()
-            && self.say.as_ref().is_some_and(Text::tells)
+            && self.say.as_ref().is_some_and(ConsoleText::shows_power)
             && !SWITCHING_WORDS.iter().any(|word| words.contains(word))
     }
 }
 
-impl Mode {
+impl ConsoleMode {
     /// Returns the order that this mode asks about, if it is a confirmation: it has one order, which names no plug and leaves it.
-    pub(crate) fn confirms(&self) -> Option<Switch> {
+    pub(crate) fn confirms(&self) -> Option<SwitchOrder> {
         let mut orders = self.commands.iter().filter(|command| command.orders.is_some()).peekable();
         let switch = orders.peek()?.switch();
-        let confirms = |command: &Command| {
+        let confirms = |command: &ConsoleCommand| {
             command.switch() == switch && (command.go.is_some() || command.ends) && !command.names_plug()
         };
         switch.filter(|_| orders.all(confirms))
     }
 }
 
-impl Console {
+impl ConsoleSpec {
     /// Returns what a command can do to power.
-    pub(crate) fn effect(&self, command: &Command) -> Effect {
-        let question = command.go.and_then(|mode| self.mode(mode)).and_then(Mode::confirms);
+    pub(crate) fn effect(&self, command: &ConsoleCommand) -> PowerEffect {
+        let question = command.go.and_then(|mode| self.mode(mode)).and_then(ConsoleMode::confirms);
         match (command.switch(), question, command.harmless) {
-            (Some(switch), ..) => Effect::Switches(switch),
-            (None, _, Some(false)) => Effect::Unsafe,
-            _ if self.has_switching_rule(command) => Effect::Contradictory,
-            (None, Some(switch), _) => Effect::Asks(switch),
-            (None, None, Some(true)) => Effect::Harmless,
-            _ if command.login || command.ends || command.is_query() => Effect::Harmless,
-            _ => Effect::Undeclared,
+            (Some(switch), ..) => PowerEffect::Switches(switch),
+            (None, _, Some(false)) => PowerEffect::Unsafe,
+            _ if self.has_switching_rule(command) => PowerEffect::Contradictory,
+            (None, Some(switch), _) => PowerEffect::Asks(switch),
+            (None, None, Some(true)) => PowerEffect::Harmless,
+            _ if command.login || command.ends || command.is_query() => PowerEffect::Harmless,
+            _ => PowerEffect::Undeclared,
         }
     }
 
     /// Returns whether a rule for this command, or for every command, moves a plug or resets the device.
-    pub(crate) fn has_switching_rule(&self, command: &Command) -> bool {
+    pub(crate) fn has_switching_rule(&self, command: &ConsoleCommand) -> bool {
         self.rules.iter().any(|rule| match &rule.on.what.command {
             Some(name) => *name == command.name && (rule.resets.is_some() || rule.moves.is_some()),
             None => rule.moves.is_some(),

@@ -11,16 +11,17 @@ use toml::Spanned;
 
 use crate::error::{Error, suggest};
 use crate::interpreter::described::{
-    Appearance, Column, Console, Empty, Enter, Input, Login, Look, Mode, Pager, Sessions, Text, Words, text,
+    ConsoleAppearance, ConsoleLogin, ConsoleMode, ConsoleSpec, ConsoleState, ConsoleText, EmptyLineAction,
+    EnterKey, InputUnit, PagerSpec, PlugColumn, PowerWords, SessionLimits, text,
 };
 use crate::interpreter::written as raw;
-use crate::rule::{Meaning, State};
-use crate::spec::Carrier;
+use crate::rule::{DocumentedState, StateMeaning};
+use crate::spec::ConsoleCarrier;
 use crate::spec::PlantSpec;
 use crate::spec::lower::{rule, time, time_or, word};
-use crate::spec::pattern::Pattern;
-use crate::spec::place::Place;
-use crate::spec::raw::Text as Written;
+use crate::spec::pattern::PlugPattern;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::SpannedText as Written;
 use crate::spec::text::{OneOrMany, WordOrNumber};
 
 /// The default texts of errors, for devices whose own texts are not known.
@@ -32,8 +33,11 @@ const ERRORS: [(&str, &str); 4] = [
 ];
 
 /// Returns the carriers over which the console is reached, each with its port.
-pub(crate) fn carriers(raw: &raw::Console, place: &Place<'_>) -> Result<Vec<(Carrier, u16)>, Error> {
-    let words = Carrier::ALL.map(|carrier| (carrier.name(), carrier));
+pub(crate) fn carriers(
+    raw: &raw::RawConsoleFace,
+    place: &SpecSource<'_>,
+) -> Result<Vec<(ConsoleCarrier, u16)>, Error> {
+    let words = ConsoleCarrier::ALL.map(|carrier| (carrier.name(), carrier));
     let mut carriers = Vec::new();
     for text in raw.over.get_ref() {
         let carrier = word(text, &words, place)?;
@@ -50,15 +54,15 @@ pub(crate) fn carriers(raw: &raw::Console, place: &Place<'_>) -> Result<Vec<(Car
 }
 
 /// A reader of a console's texts, which collects their templates.
-struct Reader<'a, 'p> {
-    texts: text::Builder,
+struct TextReader<'a, 'p> {
+    texts: text::TemplateBuilder,
     /// The names of the groups that the patterns of the commands capture.
     typed: BTreeSet<String>,
-    place: &'a Place<'p>,
+    place: &'a SpecSource<'p>,
 }
 
-impl Reader<'_, '_> {
-    fn text(&mut self, written: &Written) -> Result<Text, Error> {
+impl TextReader<'_, '_> {
+    fn text(&mut self, written: &Written) -> Result<ConsoleText, Error> {
         let typed = &self.typed;
         let known = |name: &str| text::NAMES.contains(&name) || typed.contains(name);
         let source = written.get_ref();
@@ -75,20 +79,24 @@ impl Reader<'_, '_> {
         })
     }
 
-    fn maybe(&mut self, written: Option<&Written>) -> Result<Option<Text>, Error> {
+    fn maybe(&mut self, written: Option<&Written>) -> Result<Option<ConsoleText>, Error> {
         written.map(|written| self.text(written)).transpose()
     }
 
-    fn or(&mut self, written: Option<&Written>, otherwise: &str) -> Result<Text, Error> {
-        Ok(self.maybe(written)?.unwrap_or_else(|| Text::Plain(otherwise.to_owned())))
+    fn or(&mut self, written: Option<&Written>, otherwise: &str) -> Result<ConsoleText, Error> {
+        Ok(self.maybe(written)?.unwrap_or_else(|| ConsoleText::Plain(otherwise.to_owned())))
     }
 }
 
-pub(crate) fn face(raw: &raw::Console, plant: &PlantSpec, place: &Place<'_>) -> Result<Console, Error> {
+pub(crate) fn face(
+    raw: &raw::RawConsoleFace,
+    plant: &PlantSpec,
+    place: &SpecSource<'_>,
+) -> Result<ConsoleSpec, Error> {
     let patterns = commands::patterns(raw, place)?;
     let typed = patterns.iter().flatten().flatten().flat_map(|pattern| pattern.capture_names().flatten());
     let typed = typed.chain(raw.dialect.names.iter().copied()).map(str::to_owned).collect();
-    let mut reader = Reader { texts: text::Builder::new(), typed, place };
+    let mut reader = TextReader { texts: text::TemplateBuilder::new(), typed, place };
     let words = words(&raw.words, place)?;
     let states = states(raw, &words, place)?;
     let modes = commands::modes(raw, patterns, &mut reader)?;
@@ -107,7 +115,7 @@ pub(crate) fn face(raw: &raw::Console, plant: &PlantSpec, place: &Place<'_>) -> 
             errors.push((name.to_owned(), reader.or(own, usual)?));
         }
     }
-    let dialect = rules::Dialect {
+    let dialect = rules::ConsoleDialect {
         modes: &modes,
         plant,
         reader: std::cell::RefCell::new(&mut reader),
@@ -115,7 +123,7 @@ pub(crate) fn face(raw: &raw::Console, plant: &PlantSpec, place: &Place<'_>) -> 
     };
     let rules =
         raw.rule.iter().map(|raw| rule::rule(&dialect, raw, &states, place)).collect::<Result<_, _>>()?;
-    Ok(Console {
+    Ok(ConsoleSpec {
         negotiates: raw.negotiates.unwrap_or(true),
         eol: raw.eol.as_ref().map_or_else(|| "\r\n".to_owned(), |eol| eol.get_ref().clone()),
         enter: enter(raw.enter.as_ref(), place)?,
@@ -139,7 +147,12 @@ pub(crate) fn face(raw: &raw::Console, plant: &PlantSpec, place: &Place<'_>) -> 
 }
 
 /// Checks that the name is one of the known errors.
-fn known_error(at: &Written, name: &str, words: raw::Dialect, place: &Place<'_>) -> Result<(), Error> {
+fn known_error(
+    at: &Written,
+    name: &str,
+    words: raw::RawConsoleDialect,
+    place: &SpecSource<'_>,
+) -> Result<(), Error> {
     if words.errors.contains(&name) {
         return Ok(());
     }
@@ -147,7 +160,7 @@ fn known_error(at: &Written, name: &str, words: raw::Dialect, place: &Place<'_>)
     Err(place.error(at, format!("there is no error `{name}`"), mend))
 }
 
-fn positive(number: Option<&Spanned<u16>>, place: &Place<'_>) -> Result<Option<u16>, Error> {
+fn positive(number: Option<&Spanned<u16>>, place: &SpecSource<'_>) -> Result<Option<u16>, Error> {
     match number {
         Some(number) if *number.get_ref() == 0 => {
             Err(place.error(number, "the number must be at least 1", None))
@@ -156,28 +169,29 @@ fn positive(number: Option<&Spanned<u16>>, place: &Place<'_>) -> Result<Option<u
     }
 }
 
-fn serial_line(text: &Written, place: &Place<'_>) -> Result<SerialLine, Error> {
+fn serial_line(text: &Written, place: &SpecSource<'_>) -> Result<SerialLine, Error> {
     text.get_ref().parse().map_err(|error: LineError| place.error(text, error.to_string(), None))
 }
 
-fn enter(text: Option<&Written>, place: &Place<'_>) -> Result<Enter, Error> {
-    let words = [("any", Enter::Any), ("cr", Enter::Cr), ("lf", Enter::Lf), ("each", Enter::Each)];
-    text.map_or(Ok(Enter::Any), |text| word(text, &words, place))
+fn enter(text: Option<&Written>, place: &SpecSource<'_>) -> Result<EnterKey, Error> {
+    let words =
+        [("any", EnterKey::Any), ("cr", EnterKey::Cr), ("lf", EnterKey::Lf), ("each", EnterKey::Each)];
+    text.map_or(Ok(EnterKey::Any), |text| word(text, &words, place))
 }
 
-fn words(raw: &raw::Words, place: &Place<'_>) -> Result<Words, Error> {
+fn words(raw: &raw::RawConsoleWords, place: &SpecSource<'_>) -> Result<PowerWords, Error> {
     let on = raw.on.get_ref().clone();
     let off = raw.off.get_ref().clone();
     if on == off {
         return Err(place.error(&raw.off, "on and off look alike", None));
     }
     let word = |text: &Option<Written>| text.as_ref().map(|text| text.get_ref().clone());
-    Ok(Words { on, off, turning_on: word(&raw.turning_on), turning_off: word(&raw.turning_off) })
+    Ok(PowerWords { on, off, turning_on: word(&raw.turning_on), turning_off: word(&raw.turning_off) })
 }
 
-fn login(raw: &raw::Login, reader: &mut Reader<'_, '_>) -> Result<Login, Error> {
+fn login(raw: &raw::RawConsoleLogin, reader: &mut TextReader<'_, '_>) -> Result<ConsoleLogin, Error> {
     let place = reader.place;
-    Ok(Login {
+    Ok(ConsoleLogin {
         user: reader.maybe(raw.user.as_ref())?,
         password: reader.maybe(raw.password.as_ref())?,
         refused: reader.or(raw.refused.as_ref(), "\nLogin incorrect\n")?,
@@ -191,8 +205,8 @@ fn login(raw: &raw::Login, reader: &mut Reader<'_, '_>) -> Result<Login, Error> 
     })
 }
 
-fn sessions(raw: &raw::Sessions, reader: &mut Reader<'_, '_>) -> Result<Sessions, Error> {
-    Ok(Sessions {
+fn sessions(raw: &raw::RawConsoleSessions, reader: &mut TextReader<'_, '_>) -> Result<SessionLimits, Error> {
+    Ok(SessionLimits {
         limit: positive(raw.limit.as_ref(), reader.place)?.map_or(64, usize::from),
         counts_half_open: raw.half_open.unwrap_or(false),
         busy: reader.maybe(raw.busy.as_ref())?,
@@ -201,8 +215,8 @@ fn sessions(raw: &raw::Sessions, reader: &mut Reader<'_, '_>) -> Result<Sessions
     })
 }
 
-fn pager(raw: &raw::Pager, place: &Place<'_>) -> Result<Pager, Error> {
-    Ok(Pager {
+fn pager(raw: &raw::RawConsolePager, place: &SpecSource<'_>) -> Result<PagerSpec, Error> {
+    Ok(PagerSpec {
         lines: positive(Some(&raw.lines), place)?.map_or(1, usize::from),
         prompt: raw.prompt.get_ref().clone(),
         quit: raw.quit.as_ref().map(|text| key(text, place)).transpose()?,
@@ -211,7 +225,7 @@ fn pager(raw: &raw::Pager, place: &Place<'_>) -> Result<Pager, Error> {
 }
 
 /// Parses a key: a character, or a control character such as `^C`.
-fn key(text: &Written, place: &Place<'_>) -> Result<u8, Error> {
+fn key(text: &Written, place: &SpecSource<'_>) -> Result<u8, Error> {
     match text.get_ref().as_bytes() {
         [byte] => Ok(*byte),
         [b'^', byte @ b'?'..=b'_'] => Ok(byte ^ 0x40),
@@ -222,7 +236,11 @@ fn key(text: &Written, place: &Place<'_>) -> Result<u8, Error> {
     }
 }
 
-fn columns(raw: &raw::Console, plant: &PlantSpec, place: &Place<'_>) -> Result<Vec<(String, Column)>, Error> {
+fn columns(
+    raw: &raw::RawConsoleFace,
+    plant: &PlantSpec,
+    place: &SpecSource<'_>,
+) -> Result<Vec<(String, PlugColumn)>, Error> {
     let mut columns = Vec::new();
     for (name, at) in &raw.plug {
         if ["id", "place", "shows", "power"].contains(&name.as_str()) {
@@ -234,8 +252,10 @@ fn columns(raw: &raw::Console, plant: &PlantSpec, place: &Place<'_>) -> Result<V
             WordOrNumber::Number(number) => number.to_string(),
         };
         let column = match written.as_slice() {
-            [one] => Column::Pattern(Pattern::parse(&text(one)).map_err(|what| place.error(at, what, None))?),
-            many if many.len() == plant.plugs.len() => Column::List(many.iter().map(text).collect()),
+            [one] => PlugColumn::Pattern(
+                PlugPattern::parse(&text(one)).map_err(|what| place.error(at, what, None))?,
+            ),
+            many if many.len() == plant.plugs.len() => PlugColumn::List(many.iter().map(text).collect()),
             many => {
                 let what = format!("{} texts for {} plugs", many.len(), plant.plugs.len());
                 return Err(place.error(at, what, Some("give one for each, or a pattern".to_owned())));
@@ -246,37 +266,53 @@ fn columns(raw: &raw::Console, plant: &PlantSpec, place: &Place<'_>) -> Result<V
     Ok(columns)
 }
 
-fn states(raw: &raw::Console, words: &Words, place: &Place<'_>) -> Result<Vec<Look>, Error> {
-    let seen = |seen: &raw::Seen| Ok(Appearance { shows: seen.shows.get_ref().clone() });
+fn states(
+    raw: &raw::RawConsoleFace,
+    words: &PowerWords,
+    place: &SpecSource<'_>,
+) -> Result<Vec<ConsoleState>, Error> {
+    let seen =
+        |seen: &raw::RawConsoleAppearance| Ok(ConsoleAppearance { shows: seen.shows.get_ref().clone() });
     let states = rule::states(&raw.state, seen, place)?;
     if !states.is_empty() {
         return Ok(states);
     }
-    let state = |name: &str, means, word: &str| Look {
-        state: State { name: name.to_owned(), means, source: "the words of the console".to_owned() },
-        seen: vec![Appearance { shows: word.to_owned() }],
+    let state = |name: &str, means, word: &str| ConsoleState {
+        state: DocumentedState {
+            name: name.to_owned(),
+            means,
+            source: "the words of the console".to_owned(),
+        },
+        seen: vec![ConsoleAppearance { shows: word.to_owned() }],
     };
-    Ok(vec![state("power-on", Meaning::On, &words.on), state("power-off", Meaning::Off, &words.off)])
+    Ok(vec![
+        state("power-on", StateMeaning::On, &words.on),
+        state("power-off", StateMeaning::Off, &words.off),
+    ])
 }
 
 /// Checks a mode, except for its commands.
 fn mode(
-    raw: &raw::Mode,
-    whole: &raw::Console,
-    commands: Vec<crate::interpreter::described::Command>,
-    reader: &mut Reader<'_, '_>,
-) -> Result<Mode, Error> {
+    raw: &raw::RawConsoleMode,
+    whole: &raw::RawConsoleFace,
+    commands: Vec<crate::interpreter::described::ConsoleCommand>,
+    reader: &mut TextReader<'_, '_>,
+) -> Result<ConsoleMode, Error> {
     let place = reader.place;
-    let inputs = [("line", Input::Line), ("key", Input::Key)];
-    let empties = [("prompt", Empty::Prompt), ("text", Empty::Text), ("command", Empty::Command)];
+    let inputs = [("line", InputUnit::Line), ("key", InputUnit::Key)];
+    let empties = [
+        ("prompt", EmptyLineAction::Prompt),
+        ("text", EmptyLineAction::Text),
+        ("command", EmptyLineAction::Command),
+    ];
     let unknown = raw.unknown.as_ref().or(whole.unknown.as_ref());
     let pages = raw.pager.as_ref().or(whole.pager.as_ref());
-    Ok(Mode {
+    Ok(ConsoleMode {
         name: raw.name.get_ref().clone(),
         prompt: reader.or(raw.prompt.as_ref(), "")?,
         text: reader.maybe(raw.text.as_ref())?,
-        input: raw.input.as_ref().map_or(Ok(Input::Line), |text| word(text, &inputs, place))?,
-        empty: raw.empty.as_ref().map_or(Ok(Empty::Prompt), |text| word(text, &empties, place))?,
+        input: raw.input.as_ref().map_or(Ok(InputUnit::Line), |text| word(text, &inputs, place))?,
+        empty: raw.empty.as_ref().map_or(Ok(EmptyLineAction::Prompt), |text| word(text, &empties, place))?,
         unknown: reader.or(unknown, "Invalid command\n")?,
         pager: pages.map(|raw| pager(raw, place)).transpose()?,
         commands,

@@ -17,16 +17,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::credentials::Credentials;
-use crate::face::exchange::Exchange;
-use crate::face::{Context, DecodedRequest, Face, IncomingBytes, Listener, Replies, Reply, RequestHandler};
-use crate::fault::{FaultSupport, Op};
-use crate::interpreter::described::{Console as Spec, Text};
+use crate::face::exchange::RequestProgress;
+use crate::face::{
+    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, RequestHandler,
+    TrafficListener,
+};
+use crate::fault::{FaultSupport, RequestKind};
+use crate::interpreter::described::{ConsoleSpec as Spec, ConsoleText};
 use crate::plant::Plant;
-use crate::rule::Reset;
-use crate::spec::Carrier;
-use input::Keystrokes;
-use line::{Line, Stage};
-use output::Output;
+use crate::rule::ResetKind;
+use crate::spec::ConsoleCarrier;
+use input::DecodedKeystrokes;
+use line::{ConsoleSession, LoginStage};
+use output::ConsoleOutput;
 
 pub(crate) use answer::HEAD_END;
 pub(crate) use end::StreamEnd;
@@ -35,7 +38,7 @@ pub use run::NOT_FOUND;
 
 /// The address that stands for the client of a serial line, because the device cannot tell clients apart
 /// there.
-pub(crate) const LINE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0);
+pub(crate) const SERIAL_PEER: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0);
 /// The time after which a client that has not logged in is disconnected.
 pub const HALF_OPEN_TIME: Duration = Duration::from_secs(60);
 /// The maximum number of clients that have not logged in. Beyond it, the oldest is disconnected.
@@ -43,14 +46,14 @@ pub const HALF_OPEN_LIMIT: usize = 256;
 
 /// A running console, with its sessions.
 #[derive(Debug)]
-pub(crate) struct Console {
+pub(crate) struct ConsoleEndpoint {
     spec: Arc<Spec>,
-    carrier: Carrier,
+    carrier: ConsoleCarrier,
     faults: &'static FaultSupport,
     credentials: Credentials,
     /// Vendor, model, firmware.
     device: BTreeMap<&'static str, String>,
-    lines: BTreeMap<SocketAddr, Line>,
+    lines: BTreeMap<SocketAddr, ConsoleSession>,
     next_number: u32,
     /// The number of wrong logins in a row.
     wrong: u32,
@@ -60,18 +63,18 @@ pub(crate) struct Console {
 }
 
 /// The session that the console is serving now, with the output so far.
-struct Talk<'t, 'c> {
+struct SessionTurn<'t, 'c> {
     now: Duration,
     peer: SocketAddr,
-    line: &'t mut Line,
-    output: &'t mut Output,
-    context: &'t mut Context<'c>,
+    line: &'t mut ConsoleSession,
+    output: &'t mut ConsoleOutput,
+    context: &'t mut FaceContext<'c>,
 }
 
-impl Console {
+impl ConsoleEndpoint {
     pub(crate) fn new(
         spec: &Arc<Spec>,
-        carrier: Carrier,
+        carrier: ConsoleCarrier,
         faults: &'static FaultSupport,
         credentials: &Credentials,
         device: BTreeMap<&'static str, String>,
@@ -92,13 +95,13 @@ impl Console {
 
     /// Returns whether the connections use telnet negotiation.
     pub(crate) fn negotiates(&self) -> bool {
-        self.carrier == Carrier::Telnet && self.spec.negotiates
+        self.carrier == ConsoleCarrier::Telnet && self.spec.negotiates
     }
 
     /// Sends the greeting, up to the first prompt.
-    fn greet(&self, user: Option<&str>, talk: &mut Talk<'_, '_>) {
-        self.plain(self.spec.greeting.as_ref(), talk);
-        if self.spec.login.is_none() || !self.asks_itself() {
+    fn greet(&self, user: Option<&str>, talk: &mut SessionTurn<'_, '_>) {
+        self.send_text(self.spec.greeting.as_ref(), talk);
+        if self.spec.login.is_none() || !self.prompts_for_login() {
             talk.line.user = user.map(str::to_owned);
             self.enter(talk);
         } else {
@@ -107,12 +110,15 @@ impl Console {
     }
 
     /// Begins a session on the serial line, even if it has no client.
-    fn begin(&mut self, now: Duration, context: &mut Context<'_>) -> Vec<(SocketAddr, Reply)> {
-        let mut line = Line::new(self.next_number, now, false);
+    fn begin(&mut self, now: Duration, context: &mut FaceContext<'_>) -> Vec<(SocketAddr, FaceReply)> {
+        let mut line = ConsoleSession::new(self.next_number, now, false);
         self.next_number = self.next_number.wrapping_add(1);
-        let mut output = Output::new(Op::Session);
-        self.greet(None, &mut Talk { now, peer: LINE, line: &mut line, output: &mut output, context });
-        self.leave(now, LINE, line, output)
+        let mut output = ConsoleOutput::new(RequestKind::Session);
+        self.greet(
+            None,
+            &mut SessionTurn { now, peer: SERIAL_PEER, line: &mut line, output: &mut output, context },
+        );
+        self.leave(now, SERIAL_PEER, line, output)
     }
 
     /// Returns the output as replies, and keeps the session unless it has ended.
@@ -120,13 +126,13 @@ impl Console {
         &mut self,
         now: Duration,
         peer: SocketAddr,
-        mut line: Line,
-        output: Output,
-    ) -> Vec<(SocketAddr, Reply)> {
+        mut line: ConsoleSession,
+        output: ConsoleOutput,
+    ) -> Vec<(SocketAddr, FaceReply)> {
         let is_over = line.is_over;
         // A serial line is never closed. The next session begins on it instead.
         line.is_over &= !self.carrier.is_line();
-        let replies = output.replies(&mut line, self.byte_time(), now);
+        let replies = output.into_replies(&mut line, self.byte_time(), now);
         if is_over {
             self.begins_at = self.begins_at.max(line.free_at).max(now);
         } else {
@@ -141,18 +147,18 @@ impl Console {
         if self.carrier.is_line() { own.max(self.spec.line.time_of(1)) } else { own }
     }
 
-    fn ends_at(&self, line: &Line) -> Option<Duration> {
+    fn ends_at(&self, line: &ConsoleSession) -> Option<Duration> {
         // On a serial line, a prompt waits until a client comes.
-        if self.carrier.is_line() && (line.is_fresh || line.stage == Stage::User) {
+        if self.carrier.is_line() && (line.is_fresh || line.stage == LoginStage::User) {
             return None;
         }
-        let limit = if line.is_in() { self.spec.sessions.idle? } else { HALF_OPEN_TIME };
+        let limit = if line.is_logged_in() { self.spec.sessions.idle? } else { HALF_OPEN_TIME };
         Some(line.heard.saturating_add(limit))
     }
 
     /// Disconnects the oldest client that has not logged in, if there are too many of them.
-    fn make_room(&mut self) -> Vec<(SocketAddr, Reply)> {
-        let half_open = || self.lines.iter().filter(|(_, line)| !line.is_in());
+    fn make_room(&mut self) -> Vec<(SocketAddr, FaceReply)> {
+        let half_open = || self.lines.iter().filter(|(_, line)| !line.is_logged_in());
         if half_open().count() < HALF_OPEN_LIMIT {
             return Vec::new();
         }
@@ -161,46 +167,46 @@ impl Console {
             .into_iter()
             .map(|peer| {
                 self.lines.remove(&peer);
-                (peer, Reply::end(Op::Session))
+                (peer, FaceReply::end(RequestKind::Session))
             })
             .collect()
     }
 
     /// Applies a reset: disconnects all clients except `peer`, which the caller deals with.
-    fn forget(
+    fn apply_reset(
         &mut self,
         now: Duration,
-        reset: Option<Reset>,
+        reset: Option<ResetKind>,
         peer: SocketAddr,
-        context: &mut Context<'_>,
-    ) -> Vec<(SocketAddr, Reply)> {
-        let Some(Reset::Bmc(time)) = reset else { return Vec::new() };
+        context: &mut FaceContext<'_>,
+    ) -> Vec<(SocketAddr, FaceReply)> {
+        let Some(ResetKind::Bmc(time)) = reset else { return Vec::new() };
         context.reset(now, reset);
         self.begins_at = now.saturating_add(time);
         let lines = std::mem::take(&mut self.lines);
         lines
             .into_keys()
             .filter(|other| *other != peer)
-            .map(|other| (other, Reply::end(Op::Session)))
+            .map(|other| (other, FaceReply::end(RequestKind::Session)))
             .collect()
     }
 
     /// Sends a text that is not about any particular plug.
-    fn plain(&self, text: Option<&Text>, talk: &mut Talk<'_, '_>) {
+    fn send_text(&self, text: Option<&ConsoleText>, talk: &mut SessionTurn<'_, '_>) {
         let Some(text) = text else { return };
-        let made = self.make(text, talk.line, talk.context.plant);
-        talk.output.say(&made, talk.line, &self.spec);
+        let made = self.render(text, talk.line, talk.context.plant);
+        talk.output.write_text(&made, talk.line, &self.spec);
     }
 
     /// Renders a text with the true state of the plugs.
-    fn make(&self, text: &Text, line: &Line, plant: &Plant) -> String {
-        let view = view::View { console: self, line, plant, lies: &[], state: None };
-        view.make(text).0
+    fn render(&self, text: &ConsoleText, line: &ConsoleSession, plant: &Plant) -> String {
+        let view = view::TextRenderer { console: self, line, plant, lies: &[], state: None };
+        view.render(text).0
     }
 }
 
-impl RequestHandler for Console {
-    type Request = Option<Keystrokes>;
+impl RequestHandler for ConsoleEndpoint {
+    type Request = Option<DecodedKeystrokes>;
 
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
         self.decode_keystrokes(&input)
@@ -211,15 +217,17 @@ impl RequestHandler for Console {
         now: Duration,
         peer: SocketAddr,
         request: Self::Request,
-        context: &mut Context<'_>,
-    ) -> Replies {
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         self.lines.remove(&peer);
-        let Some(Keystrokes { mut line, mut output, first, mut rest }) = request else { return Vec::new() };
+        let Some(DecodedKeystrokes { mut line, mut output, first, mut rest }) = request else {
+            return Vec::new();
+        };
         (line.heard, line.is_fresh) = (now, false);
         let mut others = Vec::new();
         let mut next = first;
         while let Some(input) = next {
-            let mut talk = Talk { now, peer, line: &mut line, output: &mut output, context };
+            let mut talk = SessionTurn { now, peer, line: &mut line, output: &mut output, context };
             others.extend(self.act(input, &mut talk));
             next = if line.is_over { None } else { self.next_input(&mut line, &mut rest, &mut output) };
         }
@@ -229,9 +237,9 @@ impl RequestHandler for Console {
     }
 }
 
-impl Face for Console {
+impl Face for ConsoleEndpoint {
     fn sessions(&self) -> usize {
-        self.lines.values().filter(|line| line.is_in()).count()
+        self.lines.values().filter(|line| line.is_logged_in()).count()
     }
 
     fn next_wake(&self) -> Option<Duration> {
@@ -241,7 +249,7 @@ impl Face for Console {
         self.lines.values().filter_map(|line| self.ends_at(line)).min()
     }
 
-    fn wake(&mut self, now: Duration, context: &mut Context<'_>) -> Replies {
+    fn wake(&mut self, now: Duration, context: &mut FaceContext<'_>) -> AddressedReplies {
         if self.carrier.is_line() && self.lines.is_empty() {
             return self.begin(now, context);
         }
@@ -254,10 +262,10 @@ impl Face for Console {
         let mut replies = Vec::new();
         for peer in due {
             let Some(mut line) = self.lines.remove(&peer) else { continue };
-            let mut output = Output::new(Op::Session);
-            let mut talk = Talk { now, peer, line: &mut line, output: &mut output, context };
-            if talk.line.is_in() {
-                self.plain(self.spec.sessions.idle_text.as_ref(), &mut talk);
+            let mut output = ConsoleOutput::new(RequestKind::Session);
+            let mut talk = SessionTurn { now, peer, line: &mut line, output: &mut output, context };
+            if talk.line.is_logged_in() {
+                self.send_text(self.spec.sessions.idle_text.as_ref(), &mut talk);
             }
             line.is_over = true;
             replies.extend(self.leave(now, peer, line, output));
@@ -270,21 +278,21 @@ impl Face for Console {
         now: Duration,
         peer: SocketAddr,
         user: Option<&str>,
-        context: &mut Context<'_>,
-    ) -> Replies {
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         let is_in_use = !self.lines.is_empty();
-        let mut exchange = Exchange::new(now, Op::Session);
+        let mut exchange = RequestProgress::new(now, RequestKind::Session);
         let goes_on = exchange.begin(context);
-        let mut replies = self.forget(now, exchange.reset, peer, context);
+        let mut replies = self.apply_reset(now, exchange.reset, peer, context);
         if !goes_on || context.refuses_session(now, is_in_use) {
-            replies.push((peer, Reply::end(Op::Session)));
+            replies.push((peer, FaceReply::end(RequestKind::Session)));
             return replies;
         }
-        let mut line = Line::new(self.next_number, now, self.negotiates());
+        let mut line = ConsoleSession::new(self.next_number, now, self.negotiates());
         self.next_number = self.next_number.wrapping_add(1);
-        let mut output = Output::new(Op::Session);
+        let mut output = ConsoleOutput::new(RequestKind::Session);
         output.raw(line.end.open());
-        let mut talk = Talk { now, peer, line: &mut line, output: &mut output, context };
+        let mut talk = SessionTurn { now, peer, line: &mut line, output: &mut output, context };
         let sessions = &self.spec.sessions;
         if sessions.counts_half_open && self.lines.len() >= sessions.limit {
             self.turn_away(&mut talk);
@@ -296,20 +304,20 @@ impl Face for Console {
         replies
     }
 
-    fn asks_itself(&self) -> bool {
-        self.spec.asks_itself(self.carrier)
+    fn prompts_for_login(&self) -> bool {
+        self.spec.prompts_for_login(self.carrier)
     }
 
     fn awaits_secret(&self, peer: SocketAddr) -> bool {
-        self.lines.get(&peer).is_some_and(|line| matches!(line.stage, Stage::Password { .. }))
+        self.lines.get(&peer).is_some_and(|line| matches!(line.stage, LoginStage::Password { .. }))
     }
 
-    fn listener(&self, credentials: &Credentials) -> Listener {
-        Listener::of_streams(self.negotiates(), credentials)
+    fn listener(&self, credentials: &Credentials) -> TrafficListener {
+        TrafficListener::for_streams(self.negotiates(), credentials)
     }
 
     fn takes_commands(&self) -> bool {
-        !self.asks_itself()
+        !self.prompts_for_login()
     }
 
     fn run(
@@ -318,13 +326,13 @@ impl Face for Console {
         peer: SocketAddr,
         user: Option<&str>,
         command: &str,
-        context: &mut Context<'_>,
-    ) -> (Replies, Option<u32>) {
+        context: &mut FaceContext<'_>,
+    ) -> (AddressedReplies, Option<u32>) {
         self.carry_out(now, peer, user, command, context)
     }
 
-    fn finish(&mut self, now: Duration, peer: SocketAddr) -> Option<Replies> {
-        Some(self.see_off(now, peer))
+    fn finish(&mut self, now: Duration, peer: SocketAddr) -> Option<AddressedReplies> {
+        Some(self.handle_end_of_input(now, peer))
     }
 
     fn admits(
@@ -332,7 +340,7 @@ impl Face for Console {
         now: Duration,
         user: &str,
         password: Option<&str>,
-        context: &mut Context<'_>,
+        context: &mut FaceContext<'_>,
     ) -> bool {
         self.lets_in(now, user, password, context)
     }

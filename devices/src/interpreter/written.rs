@@ -5,45 +5,45 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use toml::Spanned;
 
-use crate::spec::raw::Text;
-use crate::spec::raw::rule::{Rule, State, on_table};
+use crate::spec::raw::SpannedText;
+use crate::spec::raw::rule::{RawRule, RawState, on_table};
 use crate::spec::text::{OneOrMany, WordOrNumber};
 
 /// The table `[face.console]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Console {
-    pub(crate) over: Spanned<Vec<Text>>,
+pub(crate) struct RawConsoleFace {
+    pub(crate) over: Spanned<Vec<SpannedText>>,
     #[serde(default)]
     pub(crate) port: BTreeMap<String, u16>,
     pub(crate) negotiates: Option<bool>,
-    pub(crate) eol: Option<Text>,
-    pub(crate) enter: Option<Text>,
+    pub(crate) eol: Option<SpannedText>,
+    pub(crate) enter: Option<SpannedText>,
     pub(crate) echo: Option<bool>,
     pub(crate) columns: Option<Spanned<u16>>,
     pub(crate) pace: Option<Spanned<u32>>,
-    pub(crate) line: Option<Text>,
-    pub(crate) greeting: Option<Text>,
-    pub(crate) welcome: Option<Text>,
-    pub(crate) login: Option<Login>,
+    pub(crate) line: Option<SpannedText>,
+    pub(crate) greeting: Option<SpannedText>,
+    pub(crate) welcome: Option<SpannedText>,
+    pub(crate) login: Option<RawConsoleLogin>,
     #[serde(default)]
-    pub(crate) sessions: Sessions,
-    pub(crate) pager: Option<Pager>,
-    pub(crate) unknown: Option<Text>,
-    pub(crate) absent: Option<Text>,
-    pub(crate) words: Words,
+    pub(crate) sessions: RawConsoleSessions,
+    pub(crate) pager: Option<RawConsolePager>,
+    pub(crate) unknown: Option<SpannedText>,
+    pub(crate) absent: Option<SpannedText>,
+    pub(crate) words: RawConsoleWords,
     #[serde(default)]
     pub(crate) plug: BTreeMap<String, Spanned<OneOrMany<WordOrNumber>>>,
     #[serde(default)]
-    pub(crate) errors: BTreeMap<String, Text>,
-    pub(crate) mode: Spanned<Vec<Mode>>,
+    pub(crate) errors: BTreeMap<String, SpannedText>,
+    pub(crate) mode: Spanned<Vec<RawConsoleMode>>,
     #[serde(default)]
-    pub(crate) state: Vec<State<Seen>>,
+    pub(crate) state: Vec<RawState<RawConsoleAppearance>>,
     #[serde(default)]
-    pub(crate) rule: Vec<Spanned<Rule<On, Answer>>>,
+    pub(crate) rule: Vec<Spanned<RawRule<RawConsoleCondition, RawConsoleAnswer>>>,
     /// The errors and variables of the protocol that this description is for.
     #[serde(skip)]
-    pub(crate) dialect: Dialect,
+    pub(crate) dialect: RawConsoleDialect,
 }
 
 /// The errors of a console. Each device has its own text for them.
@@ -51,14 +51,14 @@ pub(crate) const CONSOLE_ERRORS: [&str; 4] = ["denied", "busy", "syntax", "no-su
 
 /// The errors and template variables of a protocol that is described like a console.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Dialect {
+pub(crate) struct RawConsoleDialect {
     /// The errors that it knows.
     pub(crate) errors: &'static [&'static str],
     /// The variables that its texts may use besides the usual ones.
     pub(crate) names: &'static [&'static str],
 }
 
-impl Default for Dialect {
+impl Default for RawConsoleDialect {
     fn default() -> Self {
         Self { errors: &CONSOLE_ERRORS, names: &[] }
     }
@@ -67,15 +67,15 @@ impl Default for Dialect {
 /// The table `[face.console.login]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Login {
-    pub(crate) user: Option<Text>,
-    pub(crate) password: Option<Text>,
-    pub(crate) refused: Option<Text>,
-    pub(crate) locked: Option<Text>,
+pub(crate) struct RawConsoleLogin {
+    pub(crate) user: Option<SpannedText>,
+    pub(crate) password: Option<SpannedText>,
+    pub(crate) refused: Option<SpannedText>,
+    pub(crate) locked: Option<SpannedText>,
     pub(crate) tries: Option<Spanned<u32>>,
-    pub(crate) lockout: Option<Text>,
-    pub(crate) mask: Option<Text>,
-    pub(crate) delay: Option<Text>,
+    pub(crate) lockout: Option<SpannedText>,
+    pub(crate) mask: Option<SpannedText>,
+    pub(crate) delay: Option<SpannedText>,
     pub(crate) asks_over_ssh: Option<bool>,
     pub(crate) users: Option<Vec<String>>,
 }
@@ -83,81 +83,81 @@ pub(crate) struct Login {
 /// The key `sessions` of a console.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Sessions {
+pub(crate) struct RawConsoleSessions {
     pub(crate) limit: Option<Spanned<u16>>,
     pub(crate) half_open: Option<bool>,
-    pub(crate) busy: Option<Text>,
-    pub(crate) idle: Option<Text>,
-    pub(crate) idle_text: Option<Text>,
+    pub(crate) busy: Option<SpannedText>,
+    pub(crate) idle: Option<SpannedText>,
+    pub(crate) idle_text: Option<SpannedText>,
 }
 
 /// The key `pager` of a console or a mode.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Pager {
+pub(crate) struct RawConsolePager {
     pub(crate) lines: Spanned<u16>,
-    pub(crate) prompt: Text,
-    pub(crate) quit: Option<Text>,
-    pub(crate) erase: Option<Text>,
+    pub(crate) prompt: SpannedText,
+    pub(crate) quit: Option<SpannedText>,
+    pub(crate) erase: Option<SpannedText>,
 }
 
 /// The key `words`: how the power of a plug is written.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Words {
-    pub(crate) on: Text,
-    pub(crate) off: Text,
-    pub(crate) turning_on: Option<Text>,
-    pub(crate) turning_off: Option<Text>,
+pub(crate) struct RawConsoleWords {
+    pub(crate) on: SpannedText,
+    pub(crate) off: SpannedText,
+    pub(crate) turning_on: Option<SpannedText>,
+    pub(crate) turning_off: Option<SpannedText>,
 }
 
 /// A `[[face.console.mode]]` entry.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Mode {
-    pub(crate) name: Text,
-    pub(crate) prompt: Option<Text>,
-    pub(crate) text: Option<Text>,
-    pub(crate) input: Option<Text>,
-    pub(crate) empty: Option<Text>,
-    pub(crate) unknown: Option<Text>,
-    pub(crate) pager: Option<Pager>,
+pub(crate) struct RawConsoleMode {
+    pub(crate) name: SpannedText,
+    pub(crate) prompt: Option<SpannedText>,
+    pub(crate) text: Option<SpannedText>,
+    pub(crate) input: Option<SpannedText>,
+    pub(crate) empty: Option<SpannedText>,
+    pub(crate) unknown: Option<SpannedText>,
+    pub(crate) pager: Option<RawConsolePager>,
     #[serde(default)]
-    pub(crate) command: Vec<Spanned<Command>>,
+    pub(crate) command: Vec<Spanned<RawConsoleCommand>>,
 }
 
 /// A `[[face.console.mode.command]]` entry.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Command {
-    pub(crate) name: Option<Text>,
+pub(crate) struct RawConsoleCommand {
+    pub(crate) name: Option<SpannedText>,
     #[serde(rename = "match")]
-    pub(crate) pattern: Option<Text>,
-    pub(crate) key: Option<Text>,
-    pub(crate) say: Option<Text>,
-    pub(crate) orders: Option<Text>,
+    pub(crate) pattern: Option<SpannedText>,
+    pub(crate) key: Option<SpannedText>,
+    pub(crate) say: Option<SpannedText>,
+    pub(crate) orders: Option<SpannedText>,
     pub(crate) all: Option<bool>,
     pub(crate) harmless: Option<bool>,
-    pub(crate) go: Option<Text>,
-    pub(crate) absent: Option<Text>,
+    pub(crate) go: Option<SpannedText>,
+    pub(crate) absent: Option<SpannedText>,
     pub(crate) login: Option<bool>,
-    pub(crate) refused: Option<Text>,
+    pub(crate) refused: Option<SpannedText>,
     pub(crate) ends: Option<bool>,
-    pub(crate) delay: Option<Text>,
+    pub(crate) delay: Option<SpannedText>,
     pub(crate) source: Option<String>,
 }
 
 /// An item of `seen` in a console's state.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Seen {
-    pub(crate) shows: Text,
+pub(crate) struct RawConsoleAppearance {
+    pub(crate) shows: SpannedText,
 }
 
 on_table! {
     /// The `on` table of a console's rule.
-    On {
-        command: Option<Text>,
+    RawConsoleCondition {
+        command: Option<SpannedText>,
         plug: Option<Spanned<OneOrMany<WordOrNumber>>>,
     }
 }
@@ -165,9 +165,9 @@ on_table! {
 /// The `answer` table of a console's rule.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Answer {
-    pub(crate) text: Option<Text>,
-    pub(crate) error: Option<Text>,
-    pub(crate) state: Option<Text>,
-    pub(crate) delay: Option<Text>,
+pub(crate) struct RawConsoleAnswer {
+    pub(crate) text: Option<SpannedText>,
+    pub(crate) error: Option<SpannedText>,
+    pub(crate) state: Option<SpannedText>,
+    pub(crate) delay: Option<SpannedText>,
 }

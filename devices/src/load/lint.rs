@@ -1,8 +1,8 @@
 //! Errors in a device folder that do not keep it from being emulated.
 
 use crate::error::Error;
-use crate::folder::Folder;
-use crate::interpreter::effect::Effect;
+use crate::folder::DeviceFolder;
+use crate::interpreter::effect::PowerEffect;
 use crate::protocol::console::ConsoleFace;
 use crate::spec::DeviceSpec;
 
@@ -10,25 +10,26 @@ impl DeviceSpec {
     /// Returns the errors of a device folder: the one that keeps it from loading, or each command of its console that may change
     /// power although it has no `orders`. The guard drops such commands.
     #[must_use]
-    pub fn lint(folder: impl Into<Folder>) -> Vec<Error> {
+    pub fn lint(folder: impl Into<DeviceFolder>) -> Vec<Error> {
         let folder = folder.into();
         let lint = || {
             let (file, text) = super::read(&folder)?;
             let spec = Self::parse(&file, &text, &folder)?;
-            let Some(ConsoleFace { console, .. }) = spec.faces.iter().find_map(|face| face.of()) else {
+            let Some(ConsoleFace { console, .. }) = spec.faces.iter().find_map(|face| face.downcast_ref())
+            else {
                 return Ok(Vec::new());
             };
             let errors = console.modes.iter().flat_map(|mode| &mode.commands).filter_map(|command| {
                 let (what, fix) = match console.effect(command) {
-                    Effect::Undeclared => (
+                    PowerEffect::Undeclared => (
                         "does not say whether it changes power",
                         "add `orders` if it switches, `harmless = true` if it never changes power on the real device, or else `harmless = false`",
                     ),
-                    Effect::Contradictory => (
+                    PowerEffect::Contradictory => (
                         "has no `orders`, but a rule gives it `moves` or `resets`",
                         "add `orders` or `harmless = false`",
                     ),
-                    Effect::Switches(_) | Effect::Asks(_) | Effect::Harmless | Effect::Unsafe => return None,
+                    PowerEffect::Switches(_) | PowerEffect::Asks(_) | PowerEffect::Harmless | PowerEffect::Unsafe => return None,
                 };
                 let what = format!("the command `{}` {what}", command.name);
                 Some(Error::at(&file, &text, command.offset, what, Some(fix.to_owned())))

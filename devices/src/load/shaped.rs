@@ -5,29 +5,29 @@ use std::sync::Arc;
 
 use super::{device, read, read_text, read_with};
 use crate::error::Error;
-use crate::folder::Folder;
+use crate::folder::DeviceFolder;
 use crate::quirk::Quirk;
-use crate::shape::Shape;
-use crate::spec::place::Place;
-use crate::spec::raw::Plug;
+use crate::shape::SiteVariation;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::RawPlug;
 use crate::spec::text::ListOr;
 use crate::spec::{DeviceSpec, lower, raw};
 
 /// A parsed `device.toml` with its folder, from which devices of different shapes are built.
 #[derive(Clone, Debug)]
-pub struct Description {
+pub struct ParsedDescription {
     file: PathBuf,
-    folder: Folder,
+    folder: DeviceFolder,
     text: String,
-    raw: raw::File,
+    raw: raw::RawDeviceFile,
 }
 
-impl Description {
+impl ParsedDescription {
     /// Reads `folder/device.toml`.
     ///
     /// # Errors
     /// As [`DeviceSpec::load`], for the errors that show in the text alone.
-    pub fn read(folder: impl Into<Folder>) -> Result<Self, Error> {
+    pub fn read(folder: impl Into<DeviceFolder>) -> Result<Self, Error> {
         let folder = folder.into();
         let (file, text) = read(&folder)?;
         Self::parse(&file, text, &folder)
@@ -37,7 +37,7 @@ impl Description {
     ///
     /// # Errors
     /// As [`read`](Self::read).
-    pub fn parse(file: &Path, text: String, folder: impl Into<Folder>) -> Result<Self, Error> {
+    pub fn parse(file: &Path, text: String, folder: impl Into<DeviceFolder>) -> Result<Self, Error> {
         let raw = read_text(file, &text)?;
         Ok(Self { file: file.to_owned(), folder: folder.into(), text, raw })
     }
@@ -47,7 +47,7 @@ impl Description {
     ///
     /// # Errors
     /// The description is wrong, or the shape does not apply to it.
-    pub fn shaped(&self, shape: &Shape) -> Result<Arc<DeviceSpec>, Error> {
+    pub fn shaped(&self, shape: &SiteVariation) -> Result<Arc<DeviceSpec>, Error> {
         let place = self.place();
         if shape.is_empty() {
             return device(self.raw.clone(), &place).map(Arc::new);
@@ -65,15 +65,15 @@ impl Description {
         Quirk::all().iter().filter(|quirk| self.raw.tables.iter().any(|table| table == quirk.face))
     }
 
-    fn place(&self) -> Place<'_> {
-        Place::new(&self.file, &self.text, &self.folder)
+    fn place(&self) -> SpecSource<'_> {
+        SpecSource::new(&self.file, &self.text, &self.folder)
     }
 
     /// Returns the description in this shape, and the new names of the plugs if they change.
-    fn changed(&self, shape: &Shape) -> Result<(raw::File, Option<Vec<String>>), Error> {
+    fn changed(&self, shape: &SiteVariation) -> Result<(raw::RawDeviceFile, Option<Vec<String>>), Error> {
         let place = self.place();
         let refused = |what: String| {
-            Error::of_file(&self.file, format!("cannot have the shape `{shape}`: {what}"), None)
+            Error::in_file(&self.file, format!("cannot have the shape `{shape}`: {what}"), None)
         };
         let mut raw = match shape.quirk {
             Some(name) => {
@@ -96,41 +96,41 @@ impl Description {
             }
         }
         if let Some(banner) = shape.banner {
-            raw.faces.iter_mut().try_for_each(|face| face.describe(banner)).map_err(refused)?;
+            raw.faces.iter_mut().try_for_each(|face| face.add_banner(banner)).map_err(refused)?;
         }
         Ok((raw, renamed))
     }
 
-    /// Returns the shapes of [`Shape::all`] that apply to the description and change it. This is quick
+    /// Returns the shapes of [`SiteVariation::all`] that apply to the description and change it. This is quick
     /// because it checks only the text, so one of the shapes may still fail to load.
     #[must_use]
-    pub fn shapes(&self, described: &DeviceSpec) -> Vec<Shape> {
+    pub fn shapes(&self, described: &DeviceSpec) -> Vec<SiteVariation> {
         let count = described.plant.plugs.len();
-        let differs = |shape: &Shape| shape.plugs.is_none_or(|plugs| usize::from(plugs) != count);
-        Shape::all().filter(differs).filter(|shape| self.changed(shape).is_ok()).collect()
+        let differs = |shape: &SiteVariation| shape.plugs.is_none_or(|plugs| usize::from(plugs) != count);
+        SiteVariation::all().filter(differs).filter(|shape| self.changed(shape).is_ok()).collect()
     }
 
-    /// Returns each shape of [`Shape::all`] that loads and differs from the described device, together with
+    /// Returns each shape of [`SiteVariation::all`] that loads and differs from the described device, together with
     /// the device.
     ///
     /// # Errors
     /// The device does not load as it is described.
-    pub fn variants(&self) -> Result<Vec<(Shape, Arc<DeviceSpec>)>, Error> {
-        let described = self.shaped(&Shape::default())?.plant.plugs.len();
-        let differs = |shape: &Shape| shape.plugs.is_none_or(|count| usize::from(count) != described);
-        let shaped = |shape: Shape| self.shaped(&shape).ok().map(|spec| (shape, spec));
-        Ok(Shape::all().filter(differs).filter_map(shaped).collect())
+    pub fn variants(&self) -> Result<Vec<(SiteVariation, Arc<DeviceSpec>)>, Error> {
+        let described = self.shaped(&SiteVariation::default())?.plant.plugs.len();
+        let differs = |shape: &SiteVariation| shape.plugs.is_none_or(|count| usize::from(count) != described);
+        let shaped = |shape: SiteVariation| self.shaped(&shape).ok().map(|spec| (shape, spec));
+        Ok(SiteVariation::all().filter(differs).filter_map(shaped).collect())
     }
 }
 
-impl Shape {
+impl SiteVariation {
     /// Returns the shapes with a single part that apply to the device in a folder: they load, and differ from
     /// the described device.
     ///
     /// # Errors
     /// The device does not load as it is described.
-    pub fn catalogue(folder: impl Into<Folder>) -> Result<Vec<Self>, Error> {
-        let variants = Description::read(folder)?.variants()?;
+    pub fn catalogue(folder: impl Into<DeviceFolder>) -> Result<Vec<Self>, Error> {
+        let variants = ParsedDescription::read(folder)?.variants()?;
         Ok(variants.into_iter().map(|(shape, _)| shape).collect())
     }
 }
@@ -141,19 +141,19 @@ impl DeviceSpec {
     ///
     /// # Errors
     /// As [`load`](Self::load), or the shape does not apply to the device.
-    pub fn load_shaped(folder: impl Into<Folder>, shape: &Shape) -> Result<Arc<Self>, Error> {
-        Description::read(folder)?.shaped(shape)
+    pub fn load_shaped(folder: impl Into<DeviceFolder>, shape: &SiteVariation) -> Result<Arc<Self>, Error> {
+        ParsedDescription::read(folder)?.shaped(shape)
     }
 }
 
 /// Returns the names of all described plugs, grouped by range. A single plug counts as a range of one.
-fn ranges(plant: &raw::Plant, place: &Place<'_>) -> Result<Vec<Vec<String>>, String> {
+fn ranges(plant: &raw::RawPlant, place: &SpecSource<'_>) -> Result<Vec<Vec<String>>, String> {
     let entries = match plant.plugs.get_ref() {
         ListOr::List(entries) => entries.as_slice(),
         ListOr::Table(entry) => std::slice::from_ref(entry),
     };
     let names = |entry| {
-        let plugs = lower::of_entry(entry, plant, place).map_err(|error| error.to_string())?;
+        let plugs = lower::entry_plugs(entry, plant, place).map_err(|error| error.to_string())?;
         Ok(plugs.into_iter().map(|(name, _)| name).collect())
     };
     entries.iter().map(names).collect()
@@ -161,7 +161,7 @@ fn ranges(plant: &raw::Plant, place: &Place<'_>) -> Result<Vec<Vec<String>>, Str
 
 /// Changes the number of plugs, provided that everything about them is described. The ranges share the plugs
 /// equally, and the first ones get the remainder.
-fn resize(raw: &mut raw::File, count: usize, place: &Place<'_>) -> Result<(), String> {
+fn resize(raw: &mut raw::RawDeviceFile, count: usize, place: &SpecSource<'_>) -> Result<(), String> {
     let before = ranges(&raw.plant, place)?;
     let entries = entries(&mut raw.plant);
     let banks = entries.len();
@@ -179,7 +179,7 @@ fn resize(raw: &mut raw::File, count: usize, place: &Place<'_>) -> Result<(), St
     raw.faces.iter_mut().try_for_each(|face| face.resize(&before, &after))
 }
 
-fn entries(plant: &mut raw::Plant) -> &mut [Plug] {
+fn entries(plant: &mut raw::RawPlant) -> &mut [RawPlug] {
     match plant.plugs.get_mut() {
         ListOr::List(entries) => entries,
         ListOr::Table(entry) => std::slice::from_mut(entry),

@@ -1,15 +1,15 @@
 //! The facts about a device that lists show.
 
 use crate::error::Error;
-use crate::folder::Folder;
+use crate::folder::DeviceFolder;
 use crate::load::{read, read_text};
-use crate::spec::place::Place;
-use crate::spec::{Provenance, lower};
+use crate::spec::place::SpecSource;
+use crate::spec::{DeviceProvenance, lower};
 
 /// The general facts of a `device.toml`. Reading them is much quicker than loading the device, which compiles
 /// the patterns of consoles and reads the recordings.
 #[derive(Clone, Debug)]
-pub struct Summary {
+pub struct DeviceSummary {
     /// `vendor/model`, as the corpus names the folder.
     pub id: String,
     /// The usual name of the vendor.
@@ -21,7 +21,7 @@ pub struct Summary {
     /// The existing fence agents that support it.
     pub agents: Vec<String>,
     /// Where the knowledge comes from.
-    pub provenance: Provenance,
+    pub provenance: DeviceProvenance,
     /// Anything a reader should know.
     pub note: Option<String>,
     /// The names of the plugs.
@@ -30,16 +30,16 @@ pub struct Summary {
     pub protocols: Vec<&'static str>,
 }
 
-impl Summary {
+impl DeviceSummary {
     /// Reads `device.toml`.
     ///
     /// # Errors
     /// As [`DeviceSpec::load`](crate::DeviceSpec::load), for the errors in these fields.
-    pub fn read(folder: impl Into<Folder>) -> Result<Self, Error> {
+    pub fn read(folder: impl Into<DeviceFolder>) -> Result<Self, Error> {
         let folder = folder.into();
         let (file, text) = read(&folder)?;
         let raw = read_text(&file, &text)?;
-        let place = Place::new(&file, &text, &folder);
+        let place = SpecSource::new(&file, &text, &folder);
         let mut protocols = Vec::new();
         for written in &raw.faces {
             protocols.extend(written.protocols(&place)?);

@@ -4,18 +4,18 @@
 use std::task::Waker;
 use std::time::Duration;
 
-use super::{Cause, Command, Pending, Plant, Plug, Power};
+use super::{PendingChange, Plant, Plug, Power, PowerCause, PowerCommand};
 
 /// The load of a plug that is on and has no driver: a small server.
 const USUAL_WATTS: u32 = 96;
 
 /// The link from a plug to the task that starts and stops its real machine.
 #[derive(Clone, Debug)]
-pub(super) struct Driver {
+pub(super) struct PlugDriver {
     waker: Waker,
     watts: u32,
     /// Commands for the machine that do not cut its power.
-    signals: Vec<Command>,
+    signals: Vec<PowerCommand>,
 }
 
 impl Plug {
@@ -45,9 +45,9 @@ impl Plug {
     }
 
     /// Passes a command to the driver. Returns whether there is one.
-    pub(super) fn tell_driver(&mut self, command: Command) -> bool {
+    pub(super) fn notify_driver(&mut self, command: PowerCommand) -> bool {
         let Some(driver) = &mut self.driver else { return false };
-        if matches!(command, Command::SoftOff | Command::Reset | Command::Nmi)
+        if matches!(command, PowerCommand::SoftOff | PowerCommand::Reset | PowerCommand::Nmi)
             && !driver.signals.contains(&command)
         {
             driver.signals.push(command);
@@ -61,11 +61,11 @@ impl Plant {
     /// Gives a plug a driver, which is woken by each order.
     pub fn drive(&mut self, plug: usize, waker: Waker) {
         if let Some(plug) = self.plugs.get_mut(plug) {
-            plug.driver = Some(Box::new(Driver { waker, watts: 0, signals: Vec::new() }));
+            plug.driver = Some(Box::new(PlugDriver { waker, watts: 0, signals: Vec::new() }));
         }
     }
 
-    fn driver(&mut self, plug: usize) -> Option<&mut Driver> {
+    fn driver(&mut self, plug: usize) -> Option<&mut PlugDriver> {
         self.plugs.get_mut(plug)?.driver.as_deref_mut()
     }
 
@@ -75,7 +75,7 @@ impl Plant {
     }
 
     /// Returns the resets, interrupts and shutdowns that were ordered since the last call.
-    pub fn take_signals(&mut self, plug: usize) -> Vec<Command> {
+    pub fn take_signals(&mut self, plug: usize) -> Vec<PowerCommand> {
         self.driver(plug).map(|driver| std::mem::take(&mut driver.signals)).unwrap_or_default()
     }
 
@@ -87,7 +87,11 @@ impl Plant {
             .and_then(|plug| plug.pending.pop_front_if(|pending| pending.power == power));
         self.change(
             plug,
-            Pending { at: self.now, power, cause: order.map_or(Cause::Control, |order| order.cause) },
+            PendingChange {
+                at: self.now,
+                power,
+                cause: order.map_or(PowerCause::Control, |order| order.cause),
+            },
         );
     }
 

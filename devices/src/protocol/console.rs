@@ -14,19 +14,19 @@ use fencelab_wire::serial::Line;
 
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
-use crate::face::{DynFace, Random};
-use crate::interpreter::described::Console;
+use crate::face::{DynFace, RandomSource};
+use crate::interpreter::described::ConsoleSpec;
 use crate::interpreter::{read, session, written};
-use crate::protocol::Protocol;
+use crate::protocol::ProtocolEntry;
 use crate::rule::longest_window;
-use crate::screen::Screen;
-use crate::shape::{Banner, Names};
-use crate::spec::Carrier;
-use crate::spec::Labels;
-use crate::spec::place::Place;
-use crate::spec::raw::{Device, Written};
+use crate::screen::RequestClassifier;
+use crate::shape::{BannerKind, NamingScheme};
+use crate::spec::ConsoleCarrier;
+use crate::spec::DeviceLabels;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::{RawFace, RawIdentity};
 use crate::spec::reader;
-use crate::spec::{Claim, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
+use crate::spec::{DeviceSpec, DocumentedState, FaceSpec, FaceTransport, PlantSpec, PowerClaim};
 
 pub use crate::interpreter::session::{HALF_OPEN_LIMIT, HALF_OPEN_TIME, NOT_FOUND};
 
@@ -34,9 +34,9 @@ pub use crate::interpreter::session::{HALF_OPEN_LIMIT, HALF_OPEN_TIME, NOT_FOUND
 #[derive(Clone, Debug)]
 pub struct ConsoleFace {
     /// The console, which all its endpoints share.
-    pub console: Arc<Console>,
+    pub console: Arc<ConsoleSpec>,
     /// What carries the bytes.
-    pub carrier: Carrier,
+    pub carrier: ConsoleCarrier,
     /// The port that agents use by default.
     pub port: u16,
 }
@@ -44,8 +44,8 @@ pub struct ConsoleFace {
 impl ConsoleFace {
     /// Returns whether a client logs in at a prompt, as opposed to the login of SSH.
     #[must_use]
-    pub fn asks_itself(&self) -> bool {
-        self.console.asks_itself(self.carrier)
+    pub fn prompts_for_login(&self) -> bool {
+        self.console.prompts_for_login(self.carrier)
     }
 }
 
@@ -66,9 +66,9 @@ impl FaceSpec for ConsoleFace {
         self: Arc<Self>,
         device: &DeviceSpec,
         credentials: &Credentials,
-        _random: Random<'_>,
+        _random: RandomSource<'_>,
     ) -> Box<dyn DynFace> {
-        Box::new(session::Console::new(
+        Box::new(session::ConsoleEndpoint::new(
             &self.console,
             self.carrier,
             &faults::FAULTS,
@@ -77,11 +77,11 @@ impl FaceSpec for ConsoleFace {
         ))
     }
 
-    fn transport(&self) -> Transport {
+    fn transport(&self) -> FaceTransport {
         self.carrier.transport()
     }
 
-    fn carrier(&self) -> Option<Carrier> {
+    fn carrier(&self) -> Option<ConsoleCarrier> {
         Some(self.carrier)
     }
 
@@ -89,61 +89,61 @@ impl FaceSpec for ConsoleFace {
         self.carrier.is_line().then_some(self.console.line)
     }
 
-    fn screen(self: Arc<Self>, plant: &PlantSpec, login: &DeviceLogin) -> Option<Box<dyn Screen>> {
-        Some(Box::new(screen::Lines::new(self, plant, login.credentials())))
+    fn screen(self: Arc<Self>, plant: &PlantSpec, login: &DeviceLogin) -> Option<Box<dyn RequestClassifier>> {
+        Some(Box::new(screen::ConsoleClassifier::new(self, plant, login.credentials())))
     }
 
-    fn labelled(&self, device: &DeviceSpec, labels: &Labels) -> Option<Arc<dyn FaceSpec>> {
+    fn labelled(&self, device: &DeviceSpec, labels: &DeviceLabels) -> Option<Arc<dyn FaceSpec>> {
         Some(Arc::new(Self {
             console: Arc::new(self.console.with_labels(&device.plant, labels)),
             ..self.clone()
         }))
     }
 
-    fn states(&self) -> Vec<&State> {
+    fn states(&self) -> Vec<&DocumentedState> {
         self.console.states.iter().map(|look| &look.state).collect()
     }
 
-    fn claims(&self, _plant: &PlantSpec, dialogue: &[Event]) -> Vec<Claim> {
-        crate::spec::claims::told(dialogue)
+    fn claims(&self, _plant: &PlantSpec, dialogue: &[Event]) -> Vec<PowerClaim> {
+        crate::spec::claims::stream_claims(dialogue)
     }
 
-    fn called(&self, plant: &PlantSpec) -> BTreeMap<String, String> {
-        self.console.called(&plant.plugs)
+    fn display_names(&self, plant: &PlantSpec) -> BTreeMap<String, String> {
+        self.console.display_names(&plant.plugs)
     }
 
     fn longest_rule(&self) -> Duration {
         longest_window(&self.console.rules)
     }
 
-    fn convalescence(&self) -> Duration {
-        self.console.convalescence()
+    fn recovery_time(&self) -> Duration {
+        self.console.recovery_time()
     }
 }
 
 /// The entry of consoles in the table of protocols.
-pub(crate) const PROTOCOL: Protocol = Protocol {
+pub(crate) const PROTOCOL: ProtocolEntry = ProtocolEntry {
     name: "console",
     endpoints: &["telnet", "ssh", "serial", "rfc2217", "tls"],
     faults: &faults::FAULTS,
-    read: |value| Ok(Box::new(reader::read::<written::Console>(value)?)),
+    read: |value| Ok(Box::new(reader::read::<written::RawConsoleFace>(value)?)),
     replayed: Some(replay::REPLAYED),
 };
 
-impl Written for written::Console {
-    fn copy(&self) -> Box<dyn Written> {
+impl RawFace for written::RawConsoleFace {
+    fn copy(&self) -> Box<dyn RawFace> {
         Box::new(self.clone())
     }
 
-    fn protocols(&self, place: &Place<'_>) -> Result<Vec<&'static str>, Error> {
+    fn protocols(&self, place: &SpecSource<'_>) -> Result<Vec<&'static str>, Error> {
         Ok(read::carriers(self, place)?.into_iter().map(|(carrier, _)| carrier.name()).collect())
     }
 
     fn faces(
         &self,
-        _device: &Device,
+        _device: &RawIdentity,
         plant: &PlantSpec,
-        place: &Place<'_>,
+        place: &SpecSource<'_>,
     ) -> Result<Vec<Arc<dyn FaceSpec>>, Error> {
         let console = Arc::new(read::face(self, plant, place)?);
         let face = |(carrier, port)| -> Arc<dyn FaceSpec> {
@@ -159,11 +159,11 @@ impl Written for written::Console {
         Ok(())
     }
 
-    fn rename(&mut self, kind: Names, plugs: &[String]) -> Result<Option<Vec<String>>, String> {
+    fn rename(&mut self, kind: NamingScheme, plugs: &[String]) -> Result<Option<Vec<String>>, String> {
         shaped::rename(self, kind, plugs)
     }
 
-    fn describe(&mut self, kind: Banner) -> Result<(), String> {
-        shaped::describe(self, kind)
+    fn add_banner(&mut self, kind: BannerKind) -> Result<(), String> {
+        shaped::add_banner(self, kind)
     }
 }

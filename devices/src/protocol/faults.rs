@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use super::PROTOCOLS;
 use crate::error::suggest;
-use crate::fault::{Argument, Edge, Entry, Fault, FaultError, FaultKind, FaultSupport, Phase, parse};
+use crate::fault::{
+    Entry, Fault, FaultArgument, FaultError, FaultKind, FaultSupport, ResetPhase, WordEdge, parse,
+};
 use crate::spec::DeviceSpec;
 
 /// Returns the faults of the endpoints that have this name for their protocol.
@@ -41,16 +43,20 @@ impl Entry {
         let mut time = Duration::ZERO;
         let mut word = state;
         match self.argument {
-            Argument::Bytes { min, max } | Argument::Number { min, max } => number = min.midpoint(max).into(),
-            Argument::Time { min, max } | Argument::PhaseAndTime { min, max } => time = (min + max) / 2,
-            Argument::Value(numbers) => {
+            FaultArgument::Bytes { min, max } | FaultArgument::Number { min, max } => {
+                number = min.midpoint(max).into()
+            }
+            FaultArgument::Time { min, max } | FaultArgument::PhaseAndTime { min, max } => {
+                time = (min + max) / 2
+            }
+            FaultArgument::Value(numbers) => {
                 number = numbers.get(numbers.len() / 2).copied().unwrap_or_default();
             }
-            Argument::OneOf(_) => word = self.words(protocol).first().copied().unwrap_or_default(),
-            Argument::Edge => word = Edge::Before.name(),
-            Argument::None | Argument::State => {}
+            FaultArgument::OneOf(_) => word = self.words(protocol).first().copied().unwrap_or_default(),
+            FaultArgument::Edge => word = WordEdge::Before.name(),
+            FaultArgument::None | FaultArgument::State => {}
         }
-        self.with(number, time, word, Phase::During)
+        self.with(number, time, word, ResetPhase::During)
     }
 }
 
@@ -141,7 +147,7 @@ mod tests {
 
     #[test]
     fn each_protocol_has_words_of_its_own() {
-        for entry in CATALOGUE.iter().filter(|entry| matches!(entry.argument, Argument::OneOf(_))) {
+        for entry in CATALOGUE.iter().filter(|entry| matches!(entry.argument, FaultArgument::OneOf(_))) {
             for (protocol, own, other) in [("ipmi", "node-busy", "gen-err"), ("snmp", "gen-err", "node-busy")]
             {
                 let words = entry.words(protocol);

@@ -15,29 +15,29 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use self::described::HttpFace;
-use self::server::Server;
-use self::service::Service;
+use self::server::HttpEndpoint;
+use self::service::HttpService;
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
-use crate::face::{DynFace, Random};
-use crate::protocol::Protocol;
+use crate::face::{DynFace, RandomSource};
+use crate::protocol::ProtocolEntry;
 use crate::rule::longest_window;
-use crate::screen::Screen;
-use crate::shape::Names;
-use crate::spec::place::Place;
-use crate::spec::raw::{Device, Written};
+use crate::screen::RequestClassifier;
+use crate::shape::NamingScheme;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::{RawFace, RawIdentity};
 use crate::spec::reader;
-use crate::spec::{Carrier, DeviceSpec, FaceSpec, PlantSpec, State, Transport};
+use crate::spec::{ConsoleCarrier, DeviceSpec, DocumentedState, FaceSpec, FaceTransport, PlantSpec};
 
 pub use service::line;
 
 /// The entry of HTTP in the table of protocols.
-pub(crate) const PROTOCOL: Protocol = Protocol {
+pub(crate) const PROTOCOL: ProtocolEntry = ProtocolEntry {
     name: "http",
     endpoints: &["http", "https"],
     faults: &faults::FAULTS,
-    read: |value| Ok(Box::new(reader::read::<written::Http>(value)?)),
-    replayed: Some(replay::replayed(&["https", "http"])),
+    read: |value| Ok(Box::new(reader::read::<written::RawHttpFace>(value)?)),
+    replayed: Some(replay::replay_support(&["https", "http"])),
 };
 
 impl FaceSpec for HttpFace {
@@ -57,25 +57,29 @@ impl FaceSpec for HttpFace {
         self: Arc<Self>,
         device: &DeviceSpec,
         credentials: &Credentials,
-        _random: Random<'_>,
+        _random: RandomSource<'_>,
     ) -> Box<dyn DynFace> {
-        Box::new(Server::new(Service::new(&self, credentials, device.names())))
+        Box::new(HttpEndpoint::new(HttpService::new(&self, credentials, device.names())))
     }
 
-    fn transport(&self) -> Transport {
+    fn transport(&self) -> FaceTransport {
         self.carrier.transport()
     }
 
-    fn screen(self: Arc<Self>, plant: &PlantSpec, _login: &DeviceLogin) -> Option<Box<dyn Screen>> {
-        Some(screen::of_described(&self.console, plant))
+    fn screen(
+        self: Arc<Self>,
+        plant: &PlantSpec,
+        _login: &DeviceLogin,
+    ) -> Option<Box<dyn RequestClassifier>> {
+        Some(screen::described_classifier(&self.console, plant))
     }
 
-    fn states(&self) -> Vec<&State> {
+    fn states(&self) -> Vec<&DocumentedState> {
         self.console.states.iter().map(|look| &look.state).collect()
     }
 
-    fn called(&self, plant: &PlantSpec) -> BTreeMap<String, String> {
-        self.console.called(&plant.plugs)
+    fn display_names(&self, plant: &PlantSpec) -> BTreeMap<String, String> {
+        self.console.display_names(&plant.plugs)
     }
 
     fn longest_rule(&self) -> Duration {
@@ -83,20 +87,20 @@ impl FaceSpec for HttpFace {
     }
 }
 
-impl Written for written::Http {
-    fn copy(&self) -> Box<dyn Written> {
+impl RawFace for written::RawHttpFace {
+    fn copy(&self) -> Box<dyn RawFace> {
         Box::new(self.clone())
     }
 
-    fn protocols(&self, _place: &Place<'_>) -> Result<Vec<&'static str>, Error> {
-        Ok(vec![if self.plain { Carrier::Http.name() } else { Carrier::Https.name() }])
+    fn protocols(&self, _place: &SpecSource<'_>) -> Result<Vec<&'static str>, Error> {
+        Ok(vec![if self.plain { ConsoleCarrier::Http.name() } else { ConsoleCarrier::Https.name() }])
     }
 
     fn faces(
         &self,
-        _device: &Device,
+        _device: &RawIdentity,
         plant: &PlantSpec,
-        place: &Place<'_>,
+        place: &SpecSource<'_>,
     ) -> Result<Vec<Arc<dyn FaceSpec>>, Error> {
         Ok(vec![Arc::new(read::face(self, plant, place)?)])
     }
@@ -108,7 +112,7 @@ impl Written for written::Http {
         Ok(())
     }
 
-    fn rename(&mut self, _kind: Names, _plugs: &[String]) -> Result<Option<Vec<String>>, String> {
+    fn rename(&mut self, _kind: NamingScheme, _plugs: &[String]) -> Result<Option<Vec<String>>, String> {
         Err("names of plugs stand in the addresses of its resources".to_owned())
     }
 }

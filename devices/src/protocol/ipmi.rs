@@ -19,18 +19,18 @@ use fencelab_transcript::Event;
 
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
-use crate::face::{DynFace, Random};
-use crate::protocol::Protocol;
+use crate::face::{DynFace, RandomSource};
+use crate::protocol::ProtocolEntry;
 use crate::protocol::ipmi::bmc::Bmc;
 use crate::protocol::ipmi::described::IpmiFace;
 use crate::rule::longest_window;
-use crate::screen::Screen;
-use crate::shape::{Banner, Names};
-use crate::spec::Labels;
-use crate::spec::place::Place;
-use crate::spec::raw::{Device, Written};
+use crate::screen::RequestClassifier;
+use crate::shape::{BannerKind, NamingScheme};
+use crate::spec::DeviceLabels;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::{RawFace, RawIdentity};
 use crate::spec::reader;
-use crate::spec::{Claim, DeviceSpec, FaceSpec, PlantSpec, State};
+use crate::spec::{DeviceSpec, DocumentedState, FaceSpec, PlantSpec, PowerClaim};
 
 pub use bmc::{request_text, response_text};
 
@@ -54,61 +54,61 @@ impl FaceSpec for IpmiFace {
         self: Arc<Self>,
         device: &DeviceSpec,
         credentials: &Credentials,
-        random: Random<'_>,
+        random: RandomSource<'_>,
     ) -> Box<dyn DynFace> {
         Box::new(Bmc::new(&self, &device.plant, credentials, random))
     }
 
-    fn screen(self: Arc<Self>, plant: &PlantSpec, login: &DeviceLogin) -> Option<Box<dyn Screen>> {
-        Some(Box::new(screen::Commands::new(&self, plant, &login.credentials())))
+    fn screen(self: Arc<Self>, plant: &PlantSpec, login: &DeviceLogin) -> Option<Box<dyn RequestClassifier>> {
+        Some(Box::new(screen::IpmiClassifier::new(&self, plant, &login.credentials())))
     }
 
-    fn labelled(&self, device: &DeviceSpec, labels: &Labels) -> Option<Arc<dyn FaceSpec>> {
+    fn labelled(&self, device: &DeviceSpec, labels: &DeviceLabels) -> Option<Arc<dyn FaceSpec>> {
         let firmware = device.firmware.as_deref().unwrap_or_default();
         let fru = bmc::inventory::fru(&device.vendor, &device.model, firmware, labels.serial.as_ref()?);
         Some(Arc::new(Self { fru, ..self.clone() }))
     }
 
-    fn states(&self) -> Vec<&State> {
+    fn states(&self) -> Vec<&DocumentedState> {
         self.states.iter().map(|look| &look.state).collect()
     }
 
-    fn claims(&self, plant: &PlantSpec, dialogue: &[Event]) -> Vec<Claim> {
-        claims::of(self, &plant.plugs, dialogue)
+    fn claims(&self, plant: &PlantSpec, dialogue: &[Event]) -> Vec<PowerClaim> {
+        claims::extract_claims(self, &plant.plugs, dialogue)
     }
 
     fn longest_rule(&self) -> Duration {
         longest_window(&self.rules)
     }
 
-    fn convalescence(&self) -> Duration {
+    fn recovery_time(&self) -> Duration {
         self.idle.max(self.longest_rule())
     }
 }
 
 /// The entry of IPMI in the table of protocols.
-pub(crate) const PROTOCOL: Protocol = Protocol {
+pub(crate) const PROTOCOL: ProtocolEntry = ProtocolEntry {
     name: "ipmi",
     endpoints: &["ipmi"],
     faults: &faults::FAULTS,
-    read: |value| Ok(Box::new(reader::read::<written::Ipmi>(value)?)),
+    read: |value| Ok(Box::new(reader::read::<written::RawIpmiFace>(value)?)),
     replayed: Some(replay::REPLAYED),
 };
 
-impl Written for written::Ipmi {
-    fn copy(&self) -> Box<dyn Written> {
+impl RawFace for written::RawIpmiFace {
+    fn copy(&self) -> Box<dyn RawFace> {
         Box::new(self.clone())
     }
 
-    fn protocols(&self, _place: &Place<'_>) -> Result<Vec<&'static str>, Error> {
+    fn protocols(&self, _place: &SpecSource<'_>) -> Result<Vec<&'static str>, Error> {
         Ok(vec!["ipmi"])
     }
 
     fn faces(
         &self,
-        device: &Device,
+        device: &RawIdentity,
         plant: &PlantSpec,
-        place: &Place<'_>,
+        place: &SpecSource<'_>,
     ) -> Result<Vec<Arc<dyn FaceSpec>>, Error> {
         Ok(vec![Arc::new(read::face(self, device, plant, place)?)])
     }
@@ -117,11 +117,11 @@ impl Written for written::Ipmi {
         Err("a BMC has one plug".to_owned())
     }
 
-    fn rename(&mut self, _kind: Names, _plugs: &[String]) -> Result<Option<Vec<String>>, String> {
+    fn rename(&mut self, _kind: NamingScheme, _plugs: &[String]) -> Result<Option<Vec<String>>, String> {
         Err("a BMC does not show the name of its plug".to_owned())
     }
 
-    fn describe(&mut self, _kind: Banner) -> Result<(), String> {
+    fn add_banner(&mut self, _kind: BannerKind) -> Result<(), String> {
         Err("a BMC shows no texts".to_owned())
     }
 }

@@ -16,19 +16,19 @@ use std::time::Duration;
 
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
-use crate::face::{DynFace, Random};
-use crate::protocol::http::server::Server;
+use crate::face::{DynFace, RandomSource};
+use crate::protocol::http::server::HttpEndpoint;
 use crate::protocol::redfish::described::RedfishFace;
-use crate::protocol::redfish::service::Service;
-use crate::protocol::{Protocol, http};
+use crate::protocol::redfish::service::RedfishService;
+use crate::protocol::{ProtocolEntry, http};
 use crate::rule::longest_window;
-use crate::screen::Screen;
-use crate::shape::{Banner, Names};
-use crate::spec::Labels;
-use crate::spec::place::Place;
-use crate::spec::raw::{Device, Written};
+use crate::screen::RequestClassifier;
+use crate::shape::{BannerKind, NamingScheme};
+use crate::spec::DeviceLabels;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::{RawFace, RawIdentity};
 use crate::spec::reader;
-use crate::spec::{DeviceSpec, FaceSpec, PlantSpec, State, Transport};
+use crate::spec::{DeviceSpec, DocumentedState, FaceSpec, FaceTransport, PlantSpec};
 
 pub use tree::system as system_address;
 
@@ -52,24 +52,28 @@ impl FaceSpec for RedfishFace {
         self: Arc<Self>,
         device: &DeviceSpec,
         credentials: &Credentials,
-        random: Random<'_>,
+        random: RandomSource<'_>,
     ) -> Box<dyn DynFace> {
-        Box::new(Server::new(Service::new(&self, device, credentials, random)))
+        Box::new(HttpEndpoint::new(RedfishService::new(&self, device, credentials, random)))
     }
 
-    fn transport(&self) -> Transport {
-        Transport::Tls
+    fn transport(&self) -> FaceTransport {
+        FaceTransport::Tls
     }
 
-    fn screen(self: Arc<Self>, _plant: &PlantSpec, _login: &DeviceLogin) -> Option<Box<dyn Screen>> {
-        Some(super::http::screen::of(move |request| screen::intent(&self, request)))
+    fn screen(
+        self: Arc<Self>,
+        _plant: &PlantSpec,
+        _login: &DeviceLogin,
+    ) -> Option<Box<dyn RequestClassifier>> {
+        Some(super::http::screen::new_classifier(move |request| screen::intent(&self, request)))
     }
 
-    fn labelled(&self, _device: &DeviceSpec, labels: &Labels) -> Option<Arc<dyn FaceSpec>> {
+    fn labelled(&self, _device: &DeviceSpec, labels: &DeviceLabels) -> Option<Arc<dyn FaceSpec>> {
         Some(Arc::new(Self { serial: labels.serial.clone(), ..self.clone() }))
     }
 
-    fn states(&self) -> Vec<&State> {
+    fn states(&self) -> Vec<&DocumentedState> {
         self.states.iter().map(|look| &look.state).collect()
     }
 
@@ -81,34 +85,34 @@ impl FaceSpec for RedfishFace {
 impl RedfishFace {
     /// Returns the URI of the system that this plug powers.
     #[must_use]
-    pub fn system_of(&self, plug: usize) -> Option<String> {
+    pub fn system_uri(&self, plug: usize) -> Option<String> {
         self.systems.iter().find(|system| system.plug == Some(plug)).map(tree::system)
     }
 }
 
 /// The entry of Redfish in the table of protocols.
-pub(crate) const PROTOCOL: Protocol = Protocol {
+pub(crate) const PROTOCOL: ProtocolEntry = ProtocolEntry {
     name: NAME,
     endpoints: &[NAME],
     faults: &faults::FAULTS,
-    read: |value| Ok(Box::new(reader::read::<written::Redfish>(value)?)),
-    replayed: Some(http::replay::replayed(&[NAME])),
+    read: |value| Ok(Box::new(reader::read::<written::RawRedfishFace>(value)?)),
+    replayed: Some(http::replay::replay_support(&[NAME])),
 };
 
-impl Written for written::Redfish {
-    fn copy(&self) -> Box<dyn Written> {
+impl RawFace for written::RawRedfishFace {
+    fn copy(&self) -> Box<dyn RawFace> {
         Box::new(self.clone())
     }
 
-    fn protocols(&self, _place: &Place<'_>) -> Result<Vec<&'static str>, Error> {
+    fn protocols(&self, _place: &SpecSource<'_>) -> Result<Vec<&'static str>, Error> {
         Ok(vec![NAME])
     }
 
     fn faces(
         &self,
-        _device: &Device,
+        _device: &RawIdentity,
         plant: &PlantSpec,
-        place: &Place<'_>,
+        place: &SpecSource<'_>,
     ) -> Result<Vec<Arc<dyn FaceSpec>>, Error> {
         Ok(vec![Arc::new(read::face(self, plant, place)?)])
     }
@@ -117,11 +121,11 @@ impl Written for written::Redfish {
         Err("a management controller has the systems that it has".to_owned())
     }
 
-    fn rename(&mut self, _kind: Names, _plugs: &[String]) -> Result<Option<Vec<String>>, String> {
+    fn rename(&mut self, _kind: NamingScheme, _plugs: &[String]) -> Result<Option<Vec<String>>, String> {
         Err("the name of a plug is the id of its system".to_owned())
     }
 
-    fn describe(&mut self, _kind: Banner) -> Result<(), String> {
+    fn add_banner(&mut self, _kind: BannerKind) -> Result<(), String> {
         Err("agents do not read the texts of a Redfish service".to_owned())
     }
 }

@@ -6,30 +6,31 @@ use fencelab_transcript::{Kind, Transcript};
 use fencelab_wire::serial::Line;
 
 use crate::credentials::Credentials;
-use crate::face::{DynFace, Random};
+use crate::face::{DynFace, RandomSource};
 use crate::plant::Power;
-use crate::replay::Replayed;
-use crate::spec::Carrier;
-use crate::spec::{DeviceSpec, FaceSpec, Transport};
+use crate::replay::ReplaySupport;
+use crate::spec::ConsoleCarrier;
+use crate::spec::{DeviceSpec, FaceSpec, FaceTransport};
 
 /// Returns the number of requests that a replay of this transcript must receive again. Requests that open and
 /// close sessions are answered afresh, and do not count.
 #[must_use]
 pub fn recorded_requests(transcript: &Transcript) -> usize {
-    super::replayed(&transcript.header.link.protocol).map_or(0, |replayed| (replayed.requests)(transcript))
+    super::find_replay_support(&transcript.header.link.protocol)
+        .map_or(0, |replayed| (replayed.requests)(transcript))
 }
 
 /// The description of an endpoint that strictly replays one transcript.
 #[derive(Clone, Debug)]
 pub struct ReplayFace {
     transcript: Arc<Transcript>,
-    replayed: &'static Replayed,
+    replayed: &'static ReplaySupport,
 }
 
 impl ReplayFace {
     /// Returns `None` if transcripts of this protocol cannot be replayed.
     pub(crate) fn new(transcript: Transcript) -> Option<Self> {
-        let replayed = super::replayed(&transcript.header.link.protocol)?;
+        let replayed = super::find_replay_support(&transcript.header.link.protocol)?;
         Some(Self { transcript: Arc::new(transcript), replayed })
     }
 
@@ -57,17 +58,17 @@ impl FaceSpec for ReplayFace {
         self: Arc<Self>,
         _device: &DeviceSpec,
         credentials: &Credentials,
-        random: Random<'_>,
+        random: RandomSource<'_>,
     ) -> Box<dyn DynFace> {
         (self.replayed.player)(&self.transcript, credentials, random)
     }
 
-    fn transport(&self) -> Transport {
+    fn transport(&self) -> FaceTransport {
         (self.replayed.transport)(&self.transcript.header.link)
     }
 
-    fn carrier(&self) -> Option<Carrier> {
-        Carrier::of_protocol(self.protocol())
+    fn carrier(&self) -> Option<ConsoleCarrier> {
+        ConsoleCarrier::from_protocol(self.protocol())
     }
 
     fn line(&self) -> Option<Line> {

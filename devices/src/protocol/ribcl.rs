@@ -8,21 +8,23 @@ use fencelab_wire::http::{Refused, Request, Requests, Response};
 use fencelab_wire::ribcl::Tag;
 use serde::Deserialize;
 
-use crate::face::Reply;
-use crate::fault::{Edge, FaultSupport, Op};
-use crate::fixed::{Conversation, Decoder, Fixed, Refusal, Turn, WrittenRule, screen};
-use crate::plant::{Command, Power};
-use crate::protocol::Protocol;
+use crate::face::FaceReply;
+use crate::fault::{FaultSupport, RequestKind, WordEdge};
+use crate::fixed::{
+    FixedProtocol, RawFixedRule, RefusalReason, RequestTurn, StreamDecoder, StreamProtocol, screen,
+};
+use crate::plant::{Power, PowerCommand};
+use crate::protocol::ProtocolEntry;
 use crate::protocol::http::service::from_xml;
-use crate::screen::{Intent, Screen};
+use crate::screen::{RequestClassifier, RequestIntent};
 use crate::spec::reader;
-use crate::spec::{DeviceSpec, PlantSpec, Transport};
+use crate::spec::{DeviceSpec, FaceTransport, PlantSpec};
 
-pub(crate) const PROTOCOL: Protocol = Protocol {
+pub(crate) const PROTOCOL: ProtocolEntry = ProtocolEntry {
     name: "ribcl",
-    endpoints: &[Ribcl::PROTOCOL],
+    endpoints: &[RawRibclFace::PROTOCOL],
     faults: &FAULTS,
-    read: |value| Ok(Box::new(reader::read::<Ribcl>(value)?)),
+    read: |value| Ok(Box::new(reader::read::<RawRibclFace>(value)?)),
     replayed: None,
 };
 
@@ -35,8 +37,8 @@ const FAULTS: FaultSupport = FaultSupport {
     other_type: false,
     other_id: false,
     malformed: false,
-    errors: Refusal::ERRORS,
-    errors_with_body: Refusal::ERRORS,
+    errors: RefusalReason::ERRORS,
+    errors_with_body: RefusalReason::ERRORS,
 };
 
 /// The size of the chunks of an iLO 3, which end inside tags.
@@ -45,7 +47,7 @@ const CHUNK: usize = 0xe1;
 /// The table `[face.ribcl]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
-struct Ribcl {
+struct RawRibclFace {
     port: Option<u16>,
     processor: Option<String>,
     version: Option<String>,
@@ -55,94 +57,98 @@ struct Ribcl {
     stray_bytes: bool,
     literal_password: bool,
     declaration_alone: bool,
-    rule: Vec<WrittenRule>,
+    rule: Vec<RawFixedRule>,
 }
 
-impl Fixed for Ribcl {
+impl FixedProtocol for RawRibclFace {
     // Like a console, the endpoint is named after what carries it.
     const PROTOCOL: &str = "tls";
     const FAULTS: &FaultSupport = &FAULTS;
     const SOURCE: &str = "HP iLO scripting and command line guide, GET_HOST_POWER_STATUS";
 
-    fn address(&self) -> (Transport, u16) {
-        (Transport::Tls, self.port.unwrap_or(443))
+    fn address(&self) -> (FaceTransport, u16) {
+        (FaceTransport::Tls, self.port.unwrap_or(443))
     }
 
     fn client(&self) -> &str {
         "hpilo_cli -l {user} -p {password} -o {port} {host} get_host_power_status"
     }
 
-    fn rules(&self) -> &[WrittenRule] {
+    fn rules(&self) -> &[RawFixedRule] {
         &self.rule
     }
 
-    fn screen(self: &Arc<Self>, _: PlantSpec) -> Box<dyn Screen> {
+    fn screen(self: &Arc<Self>, _: PlantSpec) -> Box<dyn RequestClassifier> {
         let ilo = Arc::clone(self);
         if ilo.http {
-            return super::http::screen::of(move |request| {
+            return super::http::screen::new_classifier(move |request| {
                 let intents = tags(&request.body).map(|tag| ilo.intent(&tag));
                 if request.target == "/ribcl" {
-                    intents.fold(Intent::Harmless(Op::Other), Intent::and)
+                    intents.fold(RequestIntent::Harmless(RequestKind::Other), RequestIntent::and)
                 } else {
-                    Intent::Unknown
+                    RequestIntent::Unknown
                 }
             });
         }
         // Only tags may pass, so HTTP is never tried.
         let mut decoder = IloDecoder { ilo: Arc::clone(self), has_seen_tag: true };
-        screen::of(move |input: &[u8]| match input.len() - input.trim_ascii_start().len() {
+        screen::new_classifier(move |input: &[u8]| match input.len() - input.trim_ascii_start().len() {
             // An iLO 2 also serves its web pages here.
             0 if *input.first()? != b'<' || input.starts_with(b"<!") => {
-                Some((input.len(), "text outside a tag".to_owned(), Intent::Unknown))
+                Some((input.len(), "text outside a tag".to_owned(), RequestIntent::Unknown))
             }
             0 => decoder.decode(input).map(|(request, size)| match request {
                 IloRequest::Tag(tag) => (size, tag.name.clone(), ilo.intent(&tag)),
-                IloRequest::Http(_) => (size, "text outside a tag".to_owned(), Intent::Unknown),
+                IloRequest::Http(_) => (size, "text outside a tag".to_owned(), RequestIntent::Unknown),
             }),
-            blanks => Some((blanks, String::new(), Intent::Harmless(Op::Other))),
+            blanks => Some((blanks, String::new(), RequestIntent::Harmless(RequestKind::Other))),
         })
     }
 
-    fn begin(self: &Arc<Self>, device: &DeviceSpec) -> impl Conversation + 'static {
+    fn begin(self: &Arc<Self>, device: &DeviceSpec) -> impl StreamProtocol + 'static {
         let firmware = device.firmware.clone().unwrap_or_else(|| "2.00".to_owned());
-        Script { ilo: Arc::clone(self), firmware, is_logged_in: false, may_write: false }
+        RibclScript { ilo: Arc::clone(self), firmware, is_logged_in: false, may_write: false }
     }
 }
 
-impl Ribcl {
+impl RawRibclFace {
     /// Returns what a tag asks of a server that has this power.
-    fn op(&self, tag: &Tag, power: Power) -> Op {
+    fn op(&self, tag: &Tag, power: Power) -> RequestKind {
         let is_yes = |name| {
             tag.get(name).is_some_and(|value| ["y", "yes", "on"].contains(&value.to_lowercase().as_str()))
         };
-        let toggle = |off| if power == Power::On { off } else { Command::On };
-        Op::Command(match tag.name.as_str() {
-            "HOLD_PWR_BTN" if self.hold_toggles || is_yes("TOGGLE") => toggle(Command::Off),
-            "HOLD_PWR_BTN" => Command::Off,
-            "PRESS_PWR_BTN" => toggle(Command::SoftOff),
-            "SET_HOST_POWER" if is_yes("HOST_POWER") => Command::On,
-            "SET_HOST_POWER" => Command::SoftOff,
-            "COLD_BOOT_SERVER" => Command::Cycle,
-            "RESET_SERVER" | "WARM_BOOT_SERVER" => Command::Reset,
-            "GET_HOST_POWER_STATUS" => return Op::Status,
-            "?XML" | "LOGIN" => return Op::Session,
-            _ => return Op::Other,
+        let toggle = |off| if power == Power::On { off } else { PowerCommand::On };
+        RequestKind::Command(match tag.name.as_str() {
+            "HOLD_PWR_BTN" if self.hold_toggles || is_yes("TOGGLE") => toggle(PowerCommand::Off),
+            "HOLD_PWR_BTN" => PowerCommand::Off,
+            "PRESS_PWR_BTN" => toggle(PowerCommand::SoftOff),
+            "SET_HOST_POWER" if is_yes("HOST_POWER") => PowerCommand::On,
+            "SET_HOST_POWER" => PowerCommand::SoftOff,
+            "COLD_BOOT_SERVER" => PowerCommand::Cycle,
+            "RESET_SERVER" | "WARM_BOOT_SERVER" => PowerCommand::Reset,
+            "GET_HOST_POWER_STATUS" => return RequestKind::Status,
+            "?XML" | "LOGIN" => return RequestKind::Session,
+            _ => return RequestKind::Other,
         })
     }
 
     /// Returns what some tags are about as a whole, or `None` if there are none. Power counts before the login.
-    fn main_op(&self, tags: impl IntoIterator<Item = impl Borrow<Tag>>) -> Option<Op> {
+    fn main_op(&self, tags: impl IntoIterator<Item = impl Borrow<Tag>>) -> Option<RequestKind> {
         let ops = tags.into_iter().map(|tag| self.op(tag.borrow(), Power::On));
-        ops.max_by_key(|op| (*op != Op::Other, *op != Op::Session))
+        ops.max_by_key(|op| (*op != RequestKind::Other, *op != RequestKind::Session))
     }
 
-    fn intent(&self, tag: &Tag) -> Intent {
+    fn intent(&self, tag: &Tag) -> RequestIntent {
         let is_structure = tag.name.starts_with(['/', '?'])
             || ["RIBCL", "SERVER_INFO", "RIB_INFO"].contains(&tag.name.as_str());
         match [Power::On, Power::Off].map(|power| self.op(tag, power)) {
-            [Op::Other, _] if !is_structure && !tag.name.starts_with("GET_") => Intent::Unknown,
-            [when_on, when_off] if when_on == when_off => Intent::of(when_on, Some(0)),
-            [when_on, when_off] => Intent::of(when_off, Some(0)).and(Intent::of(when_on, Some(0))),
+            [RequestKind::Other, _] if !is_structure && !tag.name.starts_with("GET_") => {
+                RequestIntent::Unknown
+            }
+            [when_on, when_off] if when_on == when_off => RequestIntent::for_plug(when_on, Some(0)),
+            [when_on, when_off] => {
+                RequestIntent::for_plug(when_off, Some(0)).and(RequestIntent::for_plug(when_on, Some(0)))
+            }
         }
     }
 }
@@ -154,8 +160,8 @@ fn tags(mut input: &[u8]) -> impl Iterator<Item = Tag> {
 
 /// The state of the RIBCL script that a client is sending.
 #[derive(Clone)]
-struct Script {
-    ilo: Arc<Ribcl>,
+struct RibclScript {
+    ilo: Arc<RawRibclFace>,
     firmware: String,
     is_logged_in: bool,
     may_write: bool,
@@ -170,11 +176,11 @@ enum IloRequest {
 /// The parser of a connection, which carries either tags or one request of HTTP.
 #[derive(Clone)]
 struct IloDecoder {
-    ilo: Arc<Ribcl>,
+    ilo: Arc<RawRibclFace>,
     has_seen_tag: bool,
 }
 
-impl Decoder for IloDecoder {
+impl StreamDecoder for IloDecoder {
     type Request = IloRequest;
 
     fn decode(&mut self, input: &[u8]) -> Option<(IloRequest, usize)> {
@@ -188,7 +194,7 @@ impl Decoder for IloDecoder {
         Some((IloRequest::Tag(tag), size))
     }
 
-    fn op(&self, input: &[u8], requests: &[IloRequest]) -> Option<Op> {
+    fn op(&self, input: &[u8], requests: &[IloRequest]) -> Option<RequestKind> {
         if !self.has_seen_tag {
             // The tags inside HTTP count as they arrive, even before the content is complete.
             return self.ilo.main_op(tags(input));
@@ -200,14 +206,14 @@ impl Decoder for IloDecoder {
     }
 }
 
-impl Conversation for Script {
+impl StreamProtocol for RibclScript {
     type Decoder = IloDecoder;
 
     fn decoder(&self) -> IloDecoder {
         IloDecoder { ilo: Arc::clone(&self.ilo), has_seen_tag: false }
     }
 
-    fn answer(&mut self, request: IloRequest, turn: &mut Turn<'_, '_>) {
+    fn answer(&mut self, request: IloRequest, turn: &mut RequestTurn<'_, '_>) {
         let request = match request {
             IloRequest::Tag(tag) => {
                 turn.discards_rest = self.ilo.declaration_alone && tag.name == "?XML";
@@ -229,9 +235,9 @@ impl Conversation for Script {
     }
 }
 
-impl Script {
+impl RibclScript {
     /// Runs the script in a request, and puts all its documents into one answer.
-    fn post(&mut self, request: &Request, turn: &mut Turn<'_, '_>) {
+    fn post(&mut self, request: &Request, turn: &mut RequestTurn<'_, '_>) {
         let script: Vec<Tag> = tags(&request.body).collect();
         for tag in &script {
             if turn.hangs_up {
@@ -240,18 +246,27 @@ impl Script {
             self.answer_tag(tag, turn);
         }
         let mut response = Response::new(200).with("Content-Type", "text/xml").with("Connection", "close");
-        let mut whole =
-            Reply::new(Vec::new(), Duration::ZERO, self.ilo.main_op(&script).unwrap_or(Op::Other));
+        let mut whole = FaceReply::new(
+            Vec::new(),
+            Duration::ZERO,
+            self.ilo.main_op(&script).unwrap_or(RequestKind::Other),
+        );
         for reply in turn.replies.drain(..) {
             response.body.extend(reply.bytes);
             whole.tells.extend(reply.tells);
             whole.delay = reply.delay;
         }
-        turn.replies.push(Reply { bytes: [&response.chunks(CHUNK), Response::LAST_CHUNK].concat(), ..whole });
+        turn.replies
+            .push(FaceReply { bytes: [&response.chunks(CHUNK), Response::LAST_CHUNK].concat(), ..whole });
     }
 
     /// Follows the structure of the script, and returns whether a tag is allowed where it stands.
-    fn check(&mut self, tag: &Tag, op: Op, turn: &mut Turn<'_, '_>) -> Result<(), Refusal> {
+    fn check(
+        &mut self,
+        tag: &Tag,
+        op: RequestKind,
+        turn: &mut RequestTurn<'_, '_>,
+    ) -> Result<(), RefusalReason> {
         match tag.name.as_str() {
             "?XML" | "?XMLILO" | "RIBCL" => {}
             "/RIBCL" => turn.hangs_up = true,
@@ -262,24 +277,24 @@ impl Script {
                 let lab = turn.credentials();
                 if tag.get("USER_LOGIN").map(from_xml).as_ref() != Some(&lab.user) || password != lab.password
                 {
-                    return Err(Refusal::Denied);
+                    return Err(RefusalReason::Denied);
                 }
             }
-            _ if !self.is_logged_in => return Err(Refusal::Syntax),
+            _ if !self.is_logged_in => return Err(RefusalReason::Syntax),
             "/LOGIN" => (self.is_logged_in, self.may_write) = (false, false),
             "SERVER_INFO" | "RIB_INFO" | "/SERVER_INFO" | "/RIB_INFO" => {
                 self.may_write = tag.get("MODE").is_some_and(|mode| mode.eq_ignore_ascii_case("write"));
             }
             "GET_FW_VERSION" | "GET_HOST_POWER_STATUS" => {}
             name if name.starts_with('/') => {}
-            _ if op == Op::Other => return Err(Refusal::Syntax),
-            _ if !self.may_write => return Err(Refusal::Denied),
+            _ if op == RequestKind::Other => return Err(RefusalReason::Syntax),
+            _ if !self.may_write => return Err(RefusalReason::Denied),
             _ => {}
         }
         Ok(())
     }
 
-    fn answer_tag(&mut self, tag: &Tag, turn: &mut Turn<'_, '_>) {
+    fn answer_tag(&mut self, tag: &Tag, turn: &mut RequestTurn<'_, '_>) {
         let op = self.ilo.op(tag, turn.plant().plugs().first().map_or(Power::On, |plug| plug.power()));
         let checked = self.check(tag, op, turn);
         let result = turn.request(&tag.name, op, checked.map(|()| Some(0)));
@@ -288,11 +303,11 @@ impl Script {
         }
         let (status, message) = match result {
             Ok(()) => (0, "No error"),
-            Err(Refusal::Denied) if op == Op::Session => (0x5f, "Login failed."),
-            Err(Refusal::Denied) => (0x23, "User does NOT have correct privilege for action."),
-            Err(Refusal::Syntax) => (0x01, "Syntax error"),
+            Err(RefusalReason::Denied) if op == RequestKind::Session => (0x5f, "Login failed."),
+            Err(RefusalReason::Denied) => (0x23, "User does NOT have correct privilege for action."),
+            Err(RefusalReason::Syntax) => (0x01, "Syntax error"),
             // No source documents the codes of these errors.
-            Err(Refusal::Busy | Refusal::NoSuchPlug) => (0xff, "The server is not available."),
+            Err(RefusalReason::Busy | RefusalReason::NoSuchPlug) => (0xff, "The server is not available."),
         };
         let version = self.ilo.version.as_deref().unwrap_or("2.22");
         let slash = if self.ilo.closes_root { "/" } else { "" };
@@ -300,14 +315,14 @@ impl Script {
             "<?xml version=\"1.0\"?>\r\n<RIBCL VERSION=\"{version}\"{slash}>\n<RESPONSE\n    STATUS=\"0x{status:04X}\"\n    MESSAGE='{message}'\n     />\n"
         );
         let mut cut = None;
-        if result.is_ok() && op == Op::Status {
+        if result.is_ok() && op == RequestKind::Status {
             let word = turn.report(0).map_or_else(|other| other, |power| power.to_string().to_uppercase());
             text += "<GET_HOST_POWER\n    HOST_POWER=\"";
             cut = turn.edge().map(|edge| match edge {
-                Edge::Key => text.len() - 2,
-                Edge::Before => text.len(),
-                Edge::Inside => text.len() + word.len() / 2,
-                Edge::After => text.len() + word.len(),
+                WordEdge::Key => text.len() - 2,
+                WordEdge::Before => text.len(),
+                WordEdge::Inside => text.len() + word.len() / 2,
+                WordEdge::After => text.len() + word.len(),
             });
             text += &format!("{word}\"\n     />\n");
         } else if result.is_ok() && tag.name == "GET_FW_VERSION" {

@@ -5,19 +5,21 @@ use std::sync::Arc;
 use fencelab_wire::smapi::{Request, response};
 use serde::Deserialize;
 
-use crate::fault::{FaultSupport, Op};
-use crate::fixed::{Conversation, Decoder, Fixed, Refusal, Turn, WrittenRule, screen};
-use crate::plant::{Command, Power};
-use crate::protocol::Protocol;
-use crate::screen::{Intent, Screen};
+use crate::fault::{FaultSupport, RequestKind};
+use crate::fixed::{
+    FixedProtocol, RawFixedRule, RefusalReason, RequestTurn, StreamDecoder, StreamProtocol, screen,
+};
+use crate::plant::{Power, PowerCommand};
+use crate::protocol::ProtocolEntry;
+use crate::screen::{RequestClassifier, RequestIntent};
 use crate::spec::reader;
-use crate::spec::{DeviceSpec, PlantSpec, Transport};
+use crate::spec::{DeviceSpec, FaceTransport, PlantSpec};
 
-pub(crate) const PROTOCOL: Protocol = Protocol {
-    name: Smapi::PROTOCOL,
-    endpoints: &[Smapi::PROTOCOL],
+pub(crate) const PROTOCOL: ProtocolEntry = ProtocolEntry {
+    name: RawSmapiFace::PROTOCOL,
+    endpoints: &[RawSmapiFace::PROTOCOL],
     faults: &FAULTS,
-    read: |value| Ok(Box::new(reader::read::<Smapi>(value)?)),
+    read: |value| Ok(Box::new(reader::read::<RawSmapiFace>(value)?)),
     replayed: None,
 };
 
@@ -29,17 +31,17 @@ const FAULTS: FaultSupport = FaultSupport {
     other_type: false,
     other_id: false,
     malformed: false,
-    errors: Refusal::ERRORS,
-    errors_with_body: Refusal::ERRORS,
+    errors: RefusalReason::ERRORS,
+    errors_with_body: RefusalReason::ERRORS,
 };
 
-const FUNCTIONS: [(&str, Op); 6] = [
-    ("Check_Authentication", Op::Session),
-    ("Image_Activate", Op::Command(Command::On)),
-    ("Image_Deactivate", Op::Command(Command::Off)),
-    ("Image_Recycle", Op::Command(Command::Cycle)),
-    ("Image_Status_Query", Op::Status),
-    ("Image_Name_Query_DM", Op::Other),
+const FUNCTIONS: [(&str, RequestKind); 6] = [
+    ("Check_Authentication", RequestKind::Session),
+    ("Image_Activate", RequestKind::Command(PowerCommand::On)),
+    ("Image_Deactivate", RequestKind::Command(PowerCommand::Off)),
+    ("Image_Recycle", RequestKind::Command(PowerCommand::Cycle)),
+    ("Image_Status_Query", RequestKind::Status),
+    ("Image_Name_Query_DM", RequestKind::Other),
 ];
 
 // These are pairs of a return code and a reason code.
@@ -54,19 +56,19 @@ const UNKNOWN_FUNCTION: (u32, u32) = (900, 12);
 /// The table `[face.smapi]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-struct Smapi {
+struct RawSmapiFace {
     port: Option<u16>,
     plain: bool,
-    rule: Vec<WrittenRule>,
+    rule: Vec<RawFixedRule>,
 }
 
-impl Fixed for Smapi {
+impl FixedProtocol for RawSmapiFace {
     const PROTOCOL: &str = "smapi";
     const FAULTS: &FaultSupport = &FAULTS;
     const SOURCE: &str = "IBM z/VM Systems Management Application Programming, Image_Status_Query";
 
-    fn address(&self) -> (Transport, u16) {
-        (if self.plain { Transport::Tcp } else { Transport::Tls }, self.port.unwrap_or(44_444))
+    fn address(&self) -> (FaceTransport, u16) {
+        (if self.plain { FaceTransport::Tcp } else { FaceTransport::Tls }, self.port.unwrap_or(44_444))
     }
 
     fn client(&self) -> &str {
@@ -77,48 +79,48 @@ impl Fixed for Smapi {
         }
     }
 
-    fn rules(&self) -> &[WrittenRule] {
+    fn rules(&self) -> &[RawFixedRule] {
         &self.rule
     }
 
-    fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn Screen> {
-        screen::of(move |input: &[u8]| {
-            let (request, size) = Call.decode(input)?;
+    fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn RequestClassifier> {
+        screen::new_classifier(move |input: &[u8]| {
+            let (request, size) = SmapiConnection.decode(input)?;
             let plug = plant.plugs.iter().position(|(name, _)| name.eq_ignore_ascii_case(&request.target));
-            let intent = op(&request).map_or(Intent::Unknown, |op| Intent::of(op, plug));
+            let intent = op(&request).map_or(RequestIntent::Unknown, |op| RequestIntent::for_plug(op, plug));
             Some((size, format!("{} {}", request.function, request.target), intent))
         })
     }
 
-    fn begin(self: &Arc<Self>, _: &DeviceSpec) -> impl Conversation + 'static {
-        Call
+    fn begin(self: &Arc<Self>, _: &DeviceSpec) -> impl StreamProtocol + 'static {
+        SmapiConnection
     }
 }
 
 /// One SMAPI connection, which carries a single call and so has no state.
 #[derive(Clone)]
-struct Call;
+struct SmapiConnection;
 
-impl Decoder for Call {
+impl StreamDecoder for SmapiConnection {
     type Request = Request;
 
     fn decode(&mut self, input: &[u8]) -> Option<(Request, usize)> {
         Request::parse(input)
     }
 
-    fn op(&self, _: &[u8], requests: &[Request]) -> Option<Op> {
-        Some(op(requests.first()?).unwrap_or(Op::Other))
+    fn op(&self, _: &[u8], requests: &[Request]) -> Option<RequestKind> {
+        Some(op(requests.first()?).unwrap_or(RequestKind::Other))
     }
 }
 
-impl Conversation for Call {
+impl StreamProtocol for SmapiConnection {
     type Decoder = Self;
 
     fn decoder(&self) -> Self {
         Self
     }
 
-    fn answer(&mut self, request: Request, turn: &mut Turn<'_, '_>) {
+    fn answer(&mut self, request: Request, turn: &mut RequestTurn<'_, '_>) {
         turn.conceal(&request.password);
         let (codes, plugs) = carry_out(&request, turn);
         let all = turn.plant().plugs();
@@ -129,32 +131,32 @@ impl Conversation for Call {
     }
 }
 
-fn op(request: &Request) -> Option<Op> {
+fn op(request: &Request) -> Option<RequestKind> {
     FUNCTIONS.iter().find(|(name, _)| name.eq_ignore_ascii_case(&request.function)).map(|(_, op)| *op)
 }
 
 /// Returns the codes of the answer, and the plugs that it lists.
-fn carry_out(request: &Request, turn: &mut Turn<'_, '_>) -> ((u32, u32), Option<Vec<usize>>) {
+fn carry_out(request: &Request, turn: &mut RequestTurn<'_, '_>) -> ((u32, u32), Option<Vec<usize>>) {
     let lab = turn.credentials();
     let is_known = request.user.eq_ignore_ascii_case(&lab.user) && request.password == lab.password;
     let plug = turn.plant().plugs().iter().position(|plug| plug.name().eq_ignore_ascii_case(&request.target));
     let checked = match op(request) {
-        _ if !is_known => Err(Refusal::Denied),
-        None => Err(Refusal::Syntax),
-        Some(Op::Command(_)) if plug.is_none() => Err(Refusal::NoSuchPlug),
+        _ if !is_known => Err(RefusalReason::Denied),
+        None => Err(RefusalReason::Syntax),
+        Some(RequestKind::Command(_)) if plug.is_none() => Err(RefusalReason::NoSuchPlug),
         Some(_) => Ok(plug),
     };
     // In a damaged request, any field may hold the password.
     let name = if is_known { format!("{} {}", request.function, request.target) } else { "login".to_owned() };
-    let op = op(request).unwrap_or(Op::Other);
+    let op = op(request).unwrap_or(RequestKind::Other);
     let all = 0..turn.plant().plugs().len();
     match turn.request(&name, op, checked) {
-        Err(Refusal::Denied) => (if is_known { NOT_AUTHORIZED } else { WRONG_PASSWORD }, None),
-        Err(Refusal::Busy) => (INTERNAL_ERROR, None),
-        Err(Refusal::Syntax) => (UNKNOWN_FUNCTION, None),
-        Err(Refusal::NoSuchPlug) => (NOT_FOUND, None),
-        Ok(()) if op == Op::Other => (OK, Some(all.collect())),
-        Ok(()) if op == Op::Status => {
+        Err(RefusalReason::Denied) => (if is_known { NOT_AUTHORIZED } else { WRONG_PASSWORD }, None),
+        Err(RefusalReason::Busy) => (INTERNAL_ERROR, None),
+        Err(RefusalReason::Syntax) => (UNKNOWN_FUNCTION, None),
+        Err(RefusalReason::NoSuchPlug) => (NOT_FOUND, None),
+        Ok(()) if op == RequestKind::Other => (OK, Some(all.collect())),
+        Ok(()) if op == RequestKind::Status => {
             // z/VM does not distinguish a machine that is off from one that does not exist.
             let mut active = Vec::new();
             for asked in all.filter(|other| request.target == "*" || plug == Some(*other)) {

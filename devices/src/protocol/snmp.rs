@@ -20,18 +20,18 @@ use fencelab_wire::snmp::Version;
 
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
-use crate::face::{DynFace, Random};
-use crate::protocol::Protocol;
+use crate::face::{DynFace, RandomSource};
+use crate::protocol::ProtocolEntry;
 use crate::protocol::snmp::agent::SnmpAgent;
 use crate::protocol::snmp::described::SnmpFace;
 use crate::rule::longest_window;
-use crate::screen::Screen;
-use crate::shape::{Banner, Names};
-use crate::spec::Labels;
-use crate::spec::place::Place;
-use crate::spec::raw::{Device, Written};
+use crate::screen::RequestClassifier;
+use crate::shape::{BannerKind, NamingScheme};
+use crate::spec::DeviceLabels;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::{RawFace, RawIdentity};
 use crate::spec::reader;
-use crate::spec::{Claim, DeviceSpec, FaceSpec, PlantSpec, State};
+use crate::spec::{DeviceSpec, DocumentedState, FaceSpec, PlantSpec, PowerClaim};
 
 impl FaceSpec for SnmpFace {
     fn protocol(&self) -> &str {
@@ -51,7 +51,7 @@ impl FaceSpec for SnmpFace {
             "-v3 -l authPriv -u {user} -a SHA -A {password} -x AES -X {password}"
         };
         // The subtree that shows the power of the plugs. A device without one has at least the system group.
-        let power = self.objects.iter().find(|object| object.tells_power());
+        let power = self.objects.iter().find(|object| object.shows_power());
         let from = power.map_or_else(|| "1.3.6.1.2.1.1".to_owned(), |object| object.prefix.to_string());
         format!("snmpwalk {login} {{host}}:{{port}} {from}")
     }
@@ -60,63 +60,67 @@ impl FaceSpec for SnmpFace {
         self: Arc<Self>,
         _device: &DeviceSpec,
         credentials: &Credentials,
-        random: Random<'_>,
+        random: RandomSource<'_>,
     ) -> Box<dyn DynFace> {
         Box::new(SnmpAgent::new(&self, credentials, random))
     }
 
-    fn screen(self: Arc<Self>, _plant: &PlantSpec, login: &DeviceLogin) -> Option<Box<dyn Screen>> {
-        Some(Box::new(screen::Pdus::new(self, login).ok()?))
+    fn screen(
+        self: Arc<Self>,
+        _plant: &PlantSpec,
+        login: &DeviceLogin,
+    ) -> Option<Box<dyn RequestClassifier>> {
+        Some(Box::new(screen::SnmpClassifier::new(self, login).ok()?))
     }
 
-    fn labelled(&self, device: &DeviceSpec, labels: &Labels) -> Option<Arc<dyn FaceSpec>> {
+    fn labelled(&self, device: &DeviceSpec, labels: &DeviceLabels) -> Option<Arc<dyn FaceSpec>> {
         Some(Arc::new(self.with_labels(&device.plant, labels)))
     }
 
-    fn states(&self) -> Vec<&State> {
+    fn states(&self) -> Vec<&DocumentedState> {
         self.states.iter().map(|look| &look.state).collect()
     }
 
-    fn claims(&self, plant: &PlantSpec, dialogue: &[Event]) -> Vec<Claim> {
-        claims::of(self, &plant.plugs, dialogue)
+    fn claims(&self, plant: &PlantSpec, dialogue: &[Event]) -> Vec<PowerClaim> {
+        claims::extract_claims(self, &plant.plugs, dialogue)
     }
 
-    fn called(&self, plant: &PlantSpec) -> BTreeMap<String, String> {
-        self.names_of(&plant.plugs)
+    fn display_names(&self, plant: &PlantSpec) -> BTreeMap<String, String> {
+        self.plug_display_names(&plant.plugs)
     }
 
     fn longest_rule(&self) -> Duration {
         longest_window(&self.rules)
     }
 
-    fn convalescence(&self) -> Duration {
-        self.heals_after()
+    fn recovery_time(&self) -> Duration {
+        self.longest_recovery()
     }
 }
 
 /// The entry of SNMP in the table of protocols.
-pub(crate) const PROTOCOL: Protocol = Protocol {
+pub(crate) const PROTOCOL: ProtocolEntry = ProtocolEntry {
     name: "snmp",
     endpoints: &["snmp"],
     faults: &faults::FAULTS,
-    read: |value| Ok(Box::new(reader::read::<written::Snmp>(value)?)),
+    read: |value| Ok(Box::new(reader::read::<written::RawSnmpFace>(value)?)),
     replayed: Some(replay::REPLAYED),
 };
 
-impl Written for written::Snmp {
-    fn copy(&self) -> Box<dyn Written> {
+impl RawFace for written::RawSnmpFace {
+    fn copy(&self) -> Box<dyn RawFace> {
         Box::new(self.clone())
     }
 
-    fn protocols(&self, _place: &Place<'_>) -> Result<Vec<&'static str>, Error> {
+    fn protocols(&self, _place: &SpecSource<'_>) -> Result<Vec<&'static str>, Error> {
         Ok(vec!["snmp"])
     }
 
     fn faces(
         &self,
-        device: &Device,
+        device: &RawIdentity,
         plant: &PlantSpec,
-        place: &Place<'_>,
+        place: &SpecSource<'_>,
     ) -> Result<Vec<Arc<dyn FaceSpec>>, Error> {
         Ok(vec![Arc::new(read::face(self, device, plant, place)?)])
     }
@@ -125,11 +129,11 @@ impl Written for written::Snmp {
         shaped::resize(self, before, after)
     }
 
-    fn rename(&mut self, kind: Names, plugs: &[String]) -> Result<Option<Vec<String>>, String> {
+    fn rename(&mut self, kind: NamingScheme, plugs: &[String]) -> Result<Option<Vec<String>>, String> {
         shaped::rename(self, kind, plugs)
     }
 
-    fn describe(&mut self, kind: Banner) -> Result<(), String> {
-        shaped::describe(self, kind)
+    fn add_banner(&mut self, kind: BannerKind) -> Result<(), String> {
+        shaped::add_banner(self, kind)
     }
 }

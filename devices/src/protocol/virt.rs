@@ -6,16 +6,18 @@ use std::sync::Arc;
 use fencelab_wire::virt::{FIELD, GROUP, Hash, Machine, PORT, Request, result, verb};
 use serde::Deserialize;
 
-use crate::fault::{FaultSupport, Op};
-use crate::fixed::{Conversation, Decoder, Fixed, Refusal, Turn, WrittenRule, screen};
-use crate::plant::{Command, Power};
-use crate::protocol::Protocol;
-use crate::screen::{Intent, Screen};
+use crate::fault::{FaultSupport, RequestKind};
+use crate::fixed::{
+    FixedProtocol, RawFixedRule, RefusalReason, RequestTurn, StreamDecoder, StreamProtocol, screen,
+};
+use crate::plant::{Power, PowerCommand};
+use crate::protocol::ProtocolEntry;
+use crate::screen::{RequestClassifier, RequestIntent};
 use crate::spec::reader;
-use crate::spec::{CallBack, DeviceSpec, PlantSpec, Transport};
+use crate::spec::{CallBack, DeviceSpec, FaceTransport, PlantSpec};
 
-pub(crate) const TCP: Protocol = Daemon::<false>::TABLE;
-pub(crate) const MULTICAST: Protocol = Daemon::<true>::TABLE;
+pub(crate) const TCP: ProtocolEntry = VirtDaemon::<false>::TABLE;
+pub(crate) const MULTICAST: ProtocolEntry = VirtDaemon::<true>::TABLE;
 
 const FAULTS: FaultSupport = FaultSupport {
     datagram_order: false,
@@ -25,8 +27,8 @@ const FAULTS: FaultSupport = FaultSupport {
     other_type: false,
     other_id: false,
     malformed: false,
-    errors: Refusal::ERRORS,
-    errors_with_body: Refusal::ERRORS,
+    errors: RefusalReason::ERRORS,
+    errors_with_body: RefusalReason::ERRORS,
 };
 
 const HASH: Hash = Hash::Sha256;
@@ -34,26 +36,26 @@ const HASH: Hash = Hash::Sha256;
 /// The table `[face.virt]` or `[face.xvm]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-struct Table {
+struct RawVirtFace {
     port: Option<u16>,
-    rule: Vec<WrittenRule>,
+    rule: Vec<RawFixedRule>,
 }
 
 /// The description of a fence_virtd endpoint, over TCP or by multicast.
 #[derive(Clone, Debug)]
-struct Daemon<const IS_MULTICAST: bool>(Table);
+struct VirtDaemon<const IS_MULTICAST: bool>(RawVirtFace);
 
-impl<const IS_MULTICAST: bool> Daemon<IS_MULTICAST> {
-    const TABLE: Protocol = Protocol {
+impl<const IS_MULTICAST: bool> VirtDaemon<IS_MULTICAST> {
+    const TABLE: ProtocolEntry = ProtocolEntry {
         name: Self::PROTOCOL,
         endpoints: &[Self::PROTOCOL],
         faults: &FAULTS,
-        read: |value| Ok(Box::new(Self(reader::read::<Table>(value)?))),
+        read: |value| Ok(Box::new(Self(reader::read::<RawVirtFace>(value)?))),
         replayed: None,
     };
 }
 
-impl<const IS_MULTICAST: bool> Fixed for Daemon<IS_MULTICAST> {
+impl<const IS_MULTICAST: bool> FixedProtocol for VirtDaemon<IS_MULTICAST> {
     const PROTOCOL: &'static str = if IS_MULTICAST { "xvm" } else { "virt" };
     const FAULTS: &'static FaultSupport = &FAULTS;
     const SOURCE: &'static str = "fence-agents 4.12.1, fence_virtd";
@@ -63,8 +65,8 @@ impl<const IS_MULTICAST: bool> Fixed for Daemon<IS_MULTICAST> {
         None
     };
 
-    fn address(&self) -> (Transport, u16) {
-        (Transport::Tcp, self.0.port.unwrap_or(PORT))
+    fn address(&self) -> (FaceTransport, u16) {
+        (FaceTransport::Tcp, self.0.port.unwrap_or(PORT))
     }
 
     fn client(&self) -> &str {
@@ -75,32 +77,32 @@ impl<const IS_MULTICAST: bool> Fixed for Daemon<IS_MULTICAST> {
         }
     }
 
-    fn rules(&self) -> &[WrittenRule] {
+    fn rules(&self) -> &[RawFixedRule] {
         &self.0.rule
     }
 
-    fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn Screen> {
-        let mut decoder = Awaits::Request;
-        screen::of(move |input: &[u8]| {
+    fn screen(self: &Arc<Self>, plant: PlantSpec) -> Box<dyn RequestClassifier> {
+        let mut decoder = VirtConnection::Request;
+        screen::new_classifier(move |input: &[u8]| {
             let (message, size) = decoder.decode(input)?;
             let (name, intent) = match message {
                 ClientMessage::Request(request, _) => {
                     let intent = match op(&request) {
-                        Op::Other if request.verb != verb::MONITOR => Intent::Unknown,
-                        op => Intent::of(op, plant.index(&request.machine)),
+                        RequestKind::Other if request.verb != verb::MONITOR => RequestIntent::Unknown,
+                        op => RequestIntent::for_plug(op, plant.index(&request.machine)),
                     };
                     (format!("{} {}", op(&request).name(), request.machine), intent)
                 }
                 ClientMessage::Challenge(_) | ClientMessage::Proof(..) => {
-                    ("challenge".to_owned(), Intent::Harmless(Op::Session))
+                    ("challenge".to_owned(), RequestIntent::Harmless(RequestKind::Session))
                 }
-                ClientMessage::Surplus => ("challenge".to_owned(), Intent::Unknown),
+                ClientMessage::Surplus => ("challenge".to_owned(), RequestIntent::Unknown),
             };
             Some((size, name, intent))
         })
     }
 
-    fn begin(self: &Arc<Self>, _: &DeviceSpec) -> impl Conversation + 'static {
+    fn begin(self: &Arc<Self>, _: &DeviceSpec) -> impl StreamProtocol + 'static {
         DaemonSession { expected_proof: Vec::new() }
     }
 }
@@ -119,14 +121,14 @@ enum ClientMessage {
 
 /// The state of a fence_virtd connection: the message that the daemon expects next.
 #[derive(Clone)]
-enum Awaits {
+enum VirtConnection {
     Request,
     Challenge(Request),
     Proof(Request),
     Nothing,
 }
 
-impl Decoder for Awaits {
+impl StreamDecoder for VirtConnection {
     type Request = ClientMessage;
 
     fn decode(&mut self, input: &[u8]) -> Option<(ClientMessage, usize)> {
@@ -145,8 +147,12 @@ impl Decoder for Awaits {
         Some((message, size))
     }
 
-    fn op(&self, _: &[u8], messages: &[ClientMessage]) -> Option<Op> {
-        Some(if let ClientMessage::Proof(request, _) = messages.first()? { op(request) } else { Op::Session })
+    fn op(&self, _: &[u8], messages: &[ClientMessage]) -> Option<RequestKind> {
+        Some(if let ClientMessage::Proof(request, _) = messages.first()? {
+            op(request)
+        } else {
+            RequestKind::Session
+        })
     }
 }
 
@@ -157,19 +163,20 @@ struct DaemonSession {
     expected_proof: Vec<u8>,
 }
 
-impl Conversation for DaemonSession {
-    type Decoder = Awaits;
+impl StreamProtocol for DaemonSession {
+    type Decoder = VirtConnection;
 
-    fn decoder(&self) -> Awaits {
-        Awaits::Request
+    fn decoder(&self) -> VirtConnection {
+        VirtConnection::Request
     }
 
-    fn answer(&mut self, message: ClientMessage, turn: &mut Turn<'_, '_>) {
+    fn answer(&mut self, message: ClientMessage, turn: &mut RequestTurn<'_, '_>) {
         let key = turn.credentials().password.clone().into_bytes();
         match message {
             ClientMessage::Request(_, signed) => {
-                let checked = Request::is_signed(&signed, HASH, &key).then_some(None).ok_or(Refusal::Denied);
-                let is_refused = turn.request("signature", Op::Session, checked).is_err();
+                let checked =
+                    Request::is_signed(&signed, HASH, &key).then_some(None).ok_or(RefusalReason::Denied);
+                let is_refused = turn.request("signature", RequestKind::Session, checked).is_err();
                 turn.hangs_up |= is_refused;
             }
             ClientMessage::Challenge(theirs) => {
@@ -188,13 +195,13 @@ impl Conversation for DaemonSession {
     }
 }
 
-fn op(request: &Request) -> Op {
+fn op(request: &Request) -> RequestKind {
     match request.verb {
-        verb::OFF => Op::Command(Command::Off),
-        verb::ON => Op::Command(Command::On),
-        verb::REBOOT => Op::Command(Command::Cycle),
-        verb::STATUS | verb::LIST => Op::Status,
-        _ => Op::Other,
+        verb::OFF => RequestKind::Command(PowerCommand::Off),
+        verb::ON => RequestKind::Command(PowerCommand::On),
+        verb::REBOOT => RequestKind::Command(PowerCommand::Cycle),
+        verb::STATUS | verb::LIST => RequestKind::Status,
+        _ => RequestKind::Other,
     }
 }
 
@@ -202,7 +209,7 @@ fn uuid(plug: usize) -> String {
     format!("00000000-0000-4000-8000-{:012}", plug + 1)
 }
 
-fn carry_out(request: &Request, turn: &mut Turn<'_, '_>) -> Vec<u8> {
+fn carry_out(request: &Request, turn: &mut RequestTurn<'_, '_>) -> Vec<u8> {
     let op = op(request);
     let all = 0..turn.plant().plugs().len();
     let plug = turn
@@ -211,14 +218,14 @@ fn carry_out(request: &Request, turn: &mut Turn<'_, '_>) -> Vec<u8> {
         .or_else(|| all.clone().find(|plug| uuid(*plug) == request.machine));
     let checked = match request.verb {
         verb::LIST | verb::MONITOR => Ok(None),
-        _ if op == Op::Other => Err(Refusal::Syntax),
-        _ => plug.map(Some).ok_or(Refusal::NoSuchPlug),
+        _ if op == RequestKind::Other => Err(RefusalReason::Syntax),
+        _ => plug.map(Some).ok_or(RefusalReason::NoSuchPlug),
     };
     let name = format!("{} {}", op.name(), request.machine);
     let code = match (turn.request(name.trim_end(), op, checked), op, plug) {
-        (Err(Refusal::Denied), ..) => result::DENIED,
+        (Err(RefusalReason::Denied), ..) => result::DENIED,
         // The real daemon does not distinguish a machine that is off from one that does not exist.
-        (Err(Refusal::NoSuchPlug), ..) if request.verb == verb::STATUS => result::OFF,
+        (Err(RefusalReason::NoSuchPlug), ..) if request.verb == verb::STATUS => result::OFF,
         (Err(_), ..) => result::FAILED,
         _ if request.verb == verb::LIST => {
             let machines = all.map(|plug| machine(plug, turn)).chain([Machine::default()]);
@@ -228,10 +235,10 @@ fn carry_out(request: &Request, turn: &mut Turn<'_, '_>) -> Vec<u8> {
                 .chain([result::OK])
                 .collect();
         }
-        (_, Op::Status, Some(plug)) => turn
+        (_, RequestKind::Status, Some(plug)) => turn
             .report(plug)
             .map_or(result::FAILED, |power| if power == Power::On { result::OK } else { result::OFF }),
-        (_, Op::Command(command), Some(plug)) => {
+        (_, RequestKind::Command(command), Some(plug)) => {
             turn.confirm(plug, command);
             result::OK
         }
@@ -240,7 +247,7 @@ fn carry_out(request: &Request, turn: &mut Turn<'_, '_>) -> Vec<u8> {
     vec![code]
 }
 
-fn machine(plug: usize, turn: &mut Turn<'_, '_>) -> Machine {
+fn machine(plug: usize, turn: &mut RequestTurn<'_, '_>) -> Machine {
     let state = turn
         .report(plug)
         .map_or(0, |power| if power == Power::On { Machine::RUNNING } else { Machine::SHUT_OFF });

@@ -8,14 +8,14 @@ use crate::plant::Power;
 
 /// The facts about plugs that the marks of a transcript have given so far.
 #[derive(Debug, Default)]
-pub struct Marks {
+pub struct MarkedPlugs {
     /// The plugs that marks name, with their initial power if it is known.
     plugs: Vec<(String, Option<Power>)>,
     /// The plug of the running action, and the states that the action takes it through.
     pub(crate) running: Option<(String, Vec<Power>)>,
 }
 
-impl Marks {
+impl MarkedPlugs {
     /// Takes the next mark.
     pub(crate) fn take(&mut self, mark: &Mark) {
         if mark.phase == Mark::NOTE {

@@ -1,10 +1,10 @@
 //! The protocols over which a console is reached.
 
-use super::Transport;
+use super::FaceTransport;
 
 /// The protocol that carries the bytes of a console.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Carrier {
+pub enum ConsoleCarrier {
     /// Telnet (RFC 854), or bare TCP where the device does not negotiate.
     Telnet,
     /// A session of SSH, above the encryption.
@@ -21,7 +21,7 @@ pub enum Carrier {
     Https,
 }
 
-impl Carrier {
+impl ConsoleCarrier {
     /// The carriers over which an interactive console is reached.
     pub const ALL: [Self; 5] = [Self::Telnet, Self::Ssh, Self::Serial, Self::PortServer, Self::Tls];
 
@@ -42,7 +42,7 @@ impl Carrier {
     /// Returns the carrier for the protocol name of a transcript, or `None` if that protocol is not a
     /// console.
     #[must_use]
-    pub fn of_protocol(name: &str) -> Option<Self> {
+    pub fn from_protocol(name: &str) -> Option<Self> {
         match name {
             // A recording without telnet negotiation is served over telnet, too. The negotiation is then
             // skipped.
@@ -74,12 +74,12 @@ impl Carrier {
 
     /// Returns the underlying transport.
     #[must_use]
-    pub fn transport(self) -> Transport {
+    pub fn transport(self) -> FaceTransport {
         match self {
-            Self::Telnet | Self::PortServer | Self::Http => Transport::Tcp,
-            Self::Tls | Self::Https => Transport::Tls,
-            Self::Ssh => Transport::Ssh,
-            Self::Serial => Transport::Serial,
+            Self::Telnet | Self::PortServer | Self::Http => FaceTransport::Tcp,
+            Self::Tls | Self::Https => FaceTransport::Tls,
+            Self::Ssh => FaceTransport::Ssh,
+            Self::Serial => FaceTransport::Serial,
         }
     }
 

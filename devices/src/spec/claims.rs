@@ -9,11 +9,11 @@ use std::time::Duration;
 use fencelab_transcript::{Body, Event, Kind, Side};
 
 use crate::plant::Power;
-use crate::rule::{Look, Meaning};
+use crate::rule::{StateMeaning, WireState};
 
 /// A plug state that the device reported, read from the traffic as the agent saw it after all faults.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Claim {
+pub struct PowerClaim {
     /// When it went out.
     pub at: Duration,
     /// The plug's name.
@@ -30,15 +30,15 @@ const LOOK_BACK: usize = 16;
 
 /// The most recent requests that were answered, for detecting repeated answers.
 #[derive(Debug)]
-pub(crate) struct Answered<K>(std::collections::VecDeque<K>);
+pub(crate) struct AnsweredRequests<K>(std::collections::VecDeque<K>);
 
-impl<K: PartialEq> Answered<K> {
+impl<K: PartialEq> AnsweredRequests<K> {
     pub(crate) fn new() -> Self {
         Self(std::collections::VecDeque::with_capacity(LOOK_BACK))
     }
 
     /// Notes a request as answered, and returns whether it had been answered before.
-    pub(crate) fn again(&mut self, question: K) -> bool {
+    pub(crate) fn note_repeat(&mut self, question: K) -> bool {
         let again = self.0.contains(&question);
         if self.0.len() >= LOOK_BACK {
             self.0.pop_front();
@@ -62,8 +62,8 @@ pub(crate) fn bodies<'a>(
 }
 
 /// Returns whether a documented state means neither on nor off.
-pub(crate) fn is_unclear<A>(look: &&Look<A>) -> bool {
-    look.state.means == Meaning::Neither
+pub(crate) fn is_unclear<A>(look: &&WireState<A>) -> bool {
+    look.state.means == StateMeaning::Neither
 }
 
 /// The extra field of an event that holds the reported states. It maps each plug to `on`, `off` or `unknown`.
@@ -74,7 +74,7 @@ pub(crate) const AGAIN: &str = "again";
 
 /// Returns the states that a device reported over streams, in answers that arrived intact. The device notes
 /// them in the events itself, because only it knows which word is about which plug.
-pub(crate) fn told(dialogue: &[Event]) -> Vec<Claim> {
+pub(crate) fn stream_claims(dialogue: &[Event]) -> Vec<PowerClaim> {
     let of_event = |event: &Event| {
         let tells = event.extra.get(TELLS)?.as_object()?.clone();
         let again = event.extra.contains_key(AGAIN);
@@ -84,7 +84,7 @@ pub(crate) fn told(dialogue: &[Event]) -> Vec<Claim> {
                 "off" => Some(Power::Off),
                 _ => None,
             });
-            Claim { at: event.at, plug, power, again }
+            PowerClaim { at: event.at, plug, power, again }
         };
         Some(tells.into_iter().map(claim).collect::<Vec<_>>())
     };

@@ -10,16 +10,16 @@ use fencelab_transcript::Event;
 use fencelab_wire::serial::Line;
 
 use crate::credentials::{Credentials, DeviceLogin};
-use crate::face::{DynFace, Random};
-use crate::rule::State;
-use crate::screen::Screen;
-use crate::spec::Carrier;
-use crate::spec::claims::Claim;
-use crate::spec::{DeviceSpec, Labels, PlantSpec};
+use crate::face::{DynFace, RandomSource};
+use crate::rule::DocumentedState;
+use crate::screen::RequestClassifier;
+use crate::spec::ConsoleCarrier;
+use crate::spec::claims::PowerClaim;
+use crate::spec::{DeviceLabels, DeviceSpec, PlantSpec};
 
 /// The transport that carries the bytes of an endpoint.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Transport {
+pub enum FaceTransport {
     /// Datagrams.
     Udp,
     /// A connection.
@@ -32,7 +32,7 @@ pub enum Transport {
     Serial,
 }
 
-impl Transport {
+impl FaceTransport {
     /// Returns the name used in the header of a transcript.
     #[must_use]
     pub fn name(self) -> &'static str {
@@ -81,22 +81,26 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
         self: Arc<Self>,
         device: &DeviceSpec,
         credentials: &Credentials,
-        random: Random<'_>,
+        random: RandomSource<'_>,
     ) -> Box<dyn DynFace>;
 
     /// Returns a reader of the requests to a real device of this kind, or `None` if the protocol has none.
-    fn screen(self: Arc<Self>, _plant: &PlantSpec, _login: &DeviceLogin) -> Option<Box<dyn Screen>> {
+    fn screen(
+        self: Arc<Self>,
+        _plant: &PlantSpec,
+        _login: &DeviceLogin,
+    ) -> Option<Box<dyn RequestClassifier>> {
         None
     }
 
     /// Returns the same endpoint with these labels, or `None` if it has no place for any.
-    fn labelled(&self, _device: &DeviceSpec, _labels: &Labels) -> Option<Arc<dyn FaceSpec>> {
+    fn labelled(&self, _device: &DeviceSpec, _labels: &DeviceLabels) -> Option<Arc<dyn FaceSpec>> {
         None
     }
 
     /// Returns the transport.
-    fn transport(&self) -> Transport {
-        Transport::Udp
+    fn transport(&self) -> FaceTransport {
+        FaceTransport::Udp
     }
 
     /// Returns how it is asked to connect, if it uses TCP and does not listen.
@@ -105,7 +109,7 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
     }
 
     /// Returns the carrier, if the endpoint is a console.
-    fn carrier(&self) -> Option<Carrier> {
+    fn carrier(&self) -> Option<ConsoleCarrier> {
         None
     }
 
@@ -115,17 +119,17 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
     }
 
     /// Returns the documented states.
-    fn states(&self) -> Vec<&State> {
+    fn states(&self) -> Vec<&DocumentedState> {
         Vec::new()
     }
 
     /// Returns the plug states that the endpoint reported in a dialogue, in order.
-    fn claims(&self, _plant: &PlantSpec, dialogue: &[Event]) -> Vec<Claim> {
-        super::claims::told(dialogue)
+    fn claims(&self, _plant: &PlantSpec, dialogue: &[Event]) -> Vec<PowerClaim> {
+        super::claims::stream_claims(dialogue)
     }
 
-    /// Returns the display names of the plugs, see [`DeviceSpec::called`].
-    fn called(&self, _plant: &PlantSpec) -> BTreeMap<String, String> {
+    /// Returns the display names of the plugs, see [`DeviceSpec::display_names`].
+    fn display_names(&self, _plant: &PlantSpec) -> BTreeMap<String, String> {
         BTreeMap::new()
     }
 
@@ -136,7 +140,7 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
 
     /// Returns how long the endpoint may still behave unusually after the faults have ended, because of
     /// abandoned sessions or of rules.
-    fn convalescence(&self) -> Duration {
+    fn recovery_time(&self) -> Duration {
         self.longest_rule()
     }
 }
@@ -145,13 +149,13 @@ impl dyn FaceSpec {
     /// Downcasts the endpoint to one protocol: [`IpmiFace`](crate::IpmiFace), [`SnmpFace`](crate::SnmpFace),
     /// [`ConsoleFace`](crate::ConsoleFace) or [`ReplayFace`](crate::ReplayFace).
     #[must_use]
-    pub fn of<T: FaceSpec>(&self) -> Option<&T> {
+    pub fn downcast_ref<T: FaceSpec>(&self) -> Option<&T> {
         (self as &dyn Any).downcast_ref()
     }
 
     /// Downcasts a shared endpoint to one protocol.
     #[must_use]
-    pub fn share<T: FaceSpec>(self: &Arc<Self>) -> Option<Arc<T>> {
+    pub fn downcast_arc<T: FaceSpec>(self: &Arc<Self>) -> Option<Arc<T>> {
         let any: Arc<dyn Any + Send + Sync> = Arc::clone(self) as _;
         any.downcast().ok()
     }

@@ -10,21 +10,21 @@ use toml::Spanned;
 
 use crate::duration;
 use crate::error::{Error, suggest};
-use crate::plant::{Power, Timing};
-use crate::spec::place::Place;
+use crate::plant::{PlugDelays, Power};
+use crate::spec::place::SpecSource;
 use crate::spec::raw;
-use crate::spec::raw::Text;
+use crate::spec::raw::SpannedText;
 use crate::spec::text::{ListOr, OneOrMany, WordOrNumber, hex};
-use crate::spec::{PlantSpec, Provenance};
+use crate::spec::{DeviceProvenance, PlantSpec};
 
 /// The maximum number of plugs, which is more than any rack has.
 pub const PLUG_LIMIT: usize = 1024;
 
-pub(crate) fn provenance(raw: &raw::Provenance) -> Provenance {
-    Provenance { kind: raw.kind, software: raw.software.clone(), from: raw.from.clone() }
+pub(crate) fn provenance(raw: &raw::Provenance) -> DeviceProvenance {
+    DeviceProvenance { kind: raw.kind, software: raw.software.clone(), from: raw.from.clone() }
 }
 
-pub(crate) fn format_version(format: &Text, place: &Place<'_>) -> Result<(), Error> {
+pub(crate) fn format_version(format: &SpannedText, place: &SpecSource<'_>) -> Result<(), Error> {
     let mut parts = format.get_ref().split('.').map(str::parse::<u16>);
     match (parts.next(), parts.next(), parts.next()) {
         (Some(Ok(1)), Some(Ok(0)), None) => Ok(()),
@@ -38,19 +38,19 @@ pub(crate) fn format_version(format: &Text, place: &Place<'_>) -> Result<(), Err
     }
 }
 
-pub(crate) fn not_empty(text: &Text, place: &Place<'_>) -> Result<String, Error> {
+pub(crate) fn not_empty(text: &SpannedText, place: &SpecSource<'_>) -> Result<String, Error> {
     if text.get_ref().trim().is_empty() {
         return Err(place.error(text, "an empty text", None));
     }
     Ok(text.get_ref().clone())
 }
 
-pub(crate) fn plant(raw: &raw::Plant, place: &Place<'_>) -> Result<PlantSpec, Error> {
+pub(crate) fn plant(raw: &raw::RawPlant, place: &SpecSource<'_>) -> Result<PlantSpec, Error> {
     let plugs: Vec<(String, Power)> = match raw.plugs.get_ref() {
         ListOr::List(list) => {
-            list.iter().map(|entry| of_entry(entry, raw, place)).collect::<Result<Vec<_>, _>>()?.concat()
+            list.iter().map(|entry| entry_plugs(entry, raw, place)).collect::<Result<Vec<_>, _>>()?.concat()
         }
-        ListOr::Table(range) => of_entry(range, raw, place)?,
+        ListOr::Table(range) => entry_plugs(range, raw, place)?,
     };
     if plugs.is_empty() || plugs.len() > PLUG_LIMIT {
         return Err(place.error(
@@ -70,8 +70,8 @@ pub(crate) fn plant(raw: &raw::Plant, place: &Place<'_>) -> Result<PlantSpec, Er
             ));
         }
     }
-    let default = Timing::default();
-    let timing = Timing {
+    let default = PlugDelays::default();
+    let timing = PlugDelays {
         off: time_or(raw.delay.off.as_ref(), default.off, place)?,
         on: time_or(raw.delay.on.as_ref(), default.on, place)?,
         cycle: time_or(raw.delay.cycle.as_ref(), default.cycle, place)?,
@@ -82,10 +82,10 @@ pub(crate) fn plant(raw: &raw::Plant, place: &Place<'_>) -> Result<PlantSpec, Er
 }
 
 /// Returns the plugs of one entry, which is a single plug or a range.
-pub(crate) fn of_entry(
-    entry: &raw::Plug,
-    raw: &raw::Plant,
-    place: &Place<'_>,
+pub(crate) fn entry_plugs(
+    entry: &raw::RawPlug,
+    raw: &raw::RawPlant,
+    place: &SpecSource<'_>,
 ) -> Result<Vec<(String, Power)>, Error> {
     let power = entry.power.unwrap_or(Power::On);
     match (entry.count, &entry.name) {
@@ -103,15 +103,19 @@ pub(crate) fn of_entry(
     }
 }
 
-pub(crate) fn time(text: &Text, place: &Place<'_>) -> Result<Duration, Error> {
+pub(crate) fn time(text: &SpannedText, place: &SpecSource<'_>) -> Result<Duration, Error> {
     duration::parse(text.get_ref()).map_err(|what| place.error(text, what, None))
 }
 
-pub(crate) fn time_or(text: Option<&Text>, default: Duration, place: &Place<'_>) -> Result<Duration, Error> {
+pub(crate) fn time_or(
+    text: Option<&SpannedText>,
+    default: Duration,
+    place: &SpecSource<'_>,
+) -> Result<Duration, Error> {
     text.map_or(Ok(default), |text| time(text, place))
 }
 
-pub(crate) fn bytes(text: &Text, place: &Place<'_>) -> Result<Vec<u8>, Error> {
+pub(crate) fn bytes(text: &SpannedText, place: &SpecSource<'_>) -> Result<Vec<u8>, Error> {
     let mend = || Some("write hexadecimal bytes, for example \"21 10 00\"".to_owned());
     let bytes = hex(text.get_ref()).map_err(|what| place.error(text, what, mend()))?;
     // An IPMI message over LAN carries less than 256 bytes of data, an engine id 32.
@@ -121,7 +125,7 @@ pub(crate) fn bytes(text: &Text, place: &Place<'_>) -> Result<Vec<u8>, Error> {
     Ok(bytes)
 }
 
-pub(crate) fn bytes_or_none(text: Option<&Text>, place: &Place<'_>) -> Result<Vec<u8>, Error> {
+pub(crate) fn bytes_or_none(text: Option<&SpannedText>, place: &SpecSource<'_>) -> Result<Vec<u8>, Error> {
     text.map_or(Ok(Vec::new()), |text| bytes(text, place))
 }
 
@@ -130,7 +134,7 @@ pub(crate) fn plug<T>(
     at: &Spanned<T>,
     name: &str,
     plant: &PlantSpec,
-    place: &Place<'_>,
+    place: &SpecSource<'_>,
 ) -> Result<usize, Error> {
     plant.plugs.iter().position(|(known, _)| known == name).ok_or_else(|| {
         let mend = suggest(name, plant.plugs.iter().map(|(known, _)| known.as_str()));
@@ -142,7 +146,7 @@ pub(crate) fn plug<T>(
 pub(crate) fn plugs(
     names: Option<&Spanned<OneOrMany<WordOrNumber>>>,
     plant: &PlantSpec,
-    place: &Place<'_>,
+    place: &SpecSource<'_>,
 ) -> Result<Vec<usize>, Error> {
     let Some(at) = names else { return Ok(Vec::new()) };
     let name = |name: &WordOrNumber| match name {
@@ -153,7 +157,11 @@ pub(crate) fn plugs(
 }
 
 /// Parses a text that must be one of `words`.
-pub(crate) fn word<T: Copy>(text: &Text, words: &[(&str, T)], place: &Place<'_>) -> Result<T, Error> {
+pub(crate) fn word<T: Copy>(
+    text: &SpannedText,
+    words: &[(&str, T)],
+    place: &SpecSource<'_>,
+) -> Result<T, Error> {
     match words.iter().find(|(name, _)| name == text.get_ref()) {
         Some((_, value)) => Ok(*value),
         None => {
@@ -164,7 +172,7 @@ pub(crate) fn word<T: Copy>(text: &Text, words: &[(&str, T)], place: &Place<'_>)
 }
 
 /// Checks that there is a file of this name in the device's own folder.
-pub(crate) fn file_here(name: &Text, endings: &[&str], place: &Place<'_>) -> Result<(), Error> {
+pub(crate) fn file_here(name: &SpannedText, endings: &[&str], place: &SpecSource<'_>) -> Result<(), Error> {
     if name.get_ref().contains(['/', '\\']) {
         return Err(place.error(
             name,
@@ -187,7 +195,7 @@ pub(crate) fn file_here(name: &Text, endings: &[&str], place: &Place<'_>) -> Res
     Ok(())
 }
 
-pub(crate) fn transcript(name: &Text, place: &Place<'_>) -> Result<Transcript, Error> {
+pub(crate) fn transcript(name: &SpannedText, place: &SpecSource<'_>) -> Result<Transcript, Error> {
     file_here(name, &[".jsonl"], place)?;
     place
         .folder

@@ -5,21 +5,21 @@
 /// first, second … number in its name, and `{count}` the number of plugs. Each may have an offset `+k` or
 /// `-k`.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Pattern {
-    parts: Vec<Part>,
+pub struct PlugPattern {
+    parts: Vec<PatternPart>,
 }
 
 /// A part of a pattern: literal text or a placeholder.
 #[derive(Clone, Debug, Eq, PartialEq)]
-enum Part {
+enum PatternPart {
     Text(String),
     /// A placeholder and its offset.
-    Plug(What, i64),
+    Plug(PlaceholderKind, i64),
 }
 
 /// The value that a placeholder stands for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum What {
+enum PlaceholderKind {
     Name,
     Place,
     /// The Nth number in the plug's name, from 1.
@@ -29,7 +29,7 @@ enum What {
 
 /// The plug for which a pattern is expanded.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Of<'a> {
+pub struct PatternInput<'a> {
     /// Its name.
     pub plug: &'a str,
     /// Its position among all plugs of the device, from 1.
@@ -38,7 +38,7 @@ pub struct Of<'a> {
     pub count: usize,
 }
 
-impl Pattern {
+impl PlugPattern {
     /// Parses a pattern.
     ///
     /// # Errors
@@ -48,14 +48,14 @@ impl Pattern {
         let mut rest = text;
         while let Some((before, after)) = rest.split_once('{') {
             if !before.is_empty() {
-                parts.push(Part::Text(before.to_owned()));
+                parts.push(PatternPart::Text(before.to_owned()));
             }
             let (inside, after) = after.split_once('}').ok_or("a `{` without its `}`")?;
             parts.push(placeholder(inside)?);
             rest = after;
         }
         if !rest.is_empty() {
-            parts.push(Part::Text(rest.to_owned()));
+            parts.push(PatternPart::Text(rest.to_owned()));
         }
         Ok(Self { parts })
     }
@@ -63,14 +63,14 @@ impl Pattern {
     /// Returns whether it expands to the same text for every plug.
     #[must_use]
     pub fn is_constant(&self) -> bool {
-        self.parts.iter().all(|part| matches!(part, Part::Text(_)))
+        self.parts.iter().all(|part| matches!(part, PatternPart::Text(_)))
     }
 
     /// Returns the text before the first placeholder.
     #[must_use]
-    pub fn before(&self) -> &str {
+    pub fn prefix(&self) -> &str {
         match self.parts.first() {
-            Some(Part::Text(text)) => text,
+            Some(PatternPart::Text(text)) => text,
             _ => "",
         }
     }
@@ -78,48 +78,52 @@ impl Pattern {
     /// Returns whether it counts the plugs and names none, so that it is about the whole device.
     #[must_use]
     pub fn counts(&self) -> bool {
-        let is_of_device = |part: &Part| matches!(part, Part::Text(_) | Part::Plug(What::Count, _));
+        let is_of_device = |part: &PatternPart| {
+            matches!(part, PatternPart::Text(_) | PatternPart::Plug(PlaceholderKind::Count, _))
+        };
         !self.is_constant() && self.parts.iter().all(is_of_device)
     }
 
     /// Returns the texts between the placeholders.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         self.parts.iter().filter_map(|part| match part {
-            Part::Text(text) => Some(text.as_str()),
-            Part::Plug(..) => None,
+            PatternPart::Text(text) => Some(text.as_str()),
+            PatternPart::Plug(..) => None,
         })
     }
 
     /// Returns whether it contains the plug's name unchanged.
     #[must_use]
     pub fn names_plug(&self) -> bool {
-        self.parts.contains(&Part::Plug(What::Name, 0))
+        self.parts.contains(&PatternPart::Plug(PlaceholderKind::Name, 0))
     }
 
     /// Returns the text for a plug.
     ///
     /// # Errors
     /// The name has no such number.
-    pub fn expand(&self, of: Of<'_>) -> Result<String, String> {
-        let Of { plug, place, count } = of;
+    pub fn expand(&self, of: PatternInput<'_>) -> Result<String, String> {
+        let PatternInput { plug, place, count } = of;
         let mut text = String::new();
         for part in &self.parts {
             match part {
-                Part::Text(part) => text.push_str(part),
-                Part::Plug(What::Name, 0) => text.push_str(plug),
-                Part::Plug(what, add) => {
+                PatternPart::Text(part) => text.push_str(part),
+                PatternPart::Plug(PlaceholderKind::Name, 0) => text.push_str(plug),
+                PatternPart::Plug(what, add) => {
                     let number = match what {
-                        What::Name => plug.parse().ok(),
-                        What::Place => i64::try_from(place).ok(),
-                        What::Count => i64::try_from(count).ok(),
-                        What::Number(index) => numbers(plug).nth(index.saturating_sub(1)),
+                        PlaceholderKind::Name => plug.parse().ok(),
+                        PlaceholderKind::Place => i64::try_from(place).ok(),
+                        PlaceholderKind::Count => i64::try_from(count).ok(),
+                        PlaceholderKind::Number(index) => numbers(plug).nth(index.saturating_sub(1)),
                     };
                     let sum = number.and_then(|number: i64| number.checked_add(*add)).filter(|sum| *sum >= 0);
                     let sum = sum.ok_or_else(|| match what {
-                        What::Name => format!("the plug `{plug}` is not a number"),
-                        What::Place => format!("the place of plug `{plug}` would be below 0"),
-                        What::Count => format!("with {count} plugs the result is below 0"),
-                        What::Number(index) => format!("the plug `{plug}` has no number {index} that fits"),
+                        PlaceholderKind::Name => format!("the plug `{plug}` is not a number"),
+                        PlaceholderKind::Place => format!("the place of plug `{plug}` would be below 0"),
+                        PlaceholderKind::Count => format!("with {count} plugs the result is below 0"),
+                        PlaceholderKind::Number(index) => {
+                            format!("the plug `{plug}` has no number {index} that fits")
+                        }
                     })?;
                     text.push_str(&sum.to_string());
                 }
@@ -136,7 +140,7 @@ fn numbers(name: &str) -> impl Iterator<Item = i64> + '_ {
         .filter_map(|part| part.parse().ok())
 }
 
-fn placeholder(inside: &str) -> Result<Part, String> {
+fn placeholder(inside: &str) -> Result<PatternPart, String> {
     let unknown = || {
         format!("there is no placeholder `{{{inside}}}`; write {{plug}}, {{n}}, {{1}}, {{count}} or {{n-1}}")
     };
@@ -148,15 +152,15 @@ fn placeholder(inside: &str) -> Result<Part, String> {
         None => (inside, 0),
     };
     let what = match word.trim() {
-        "plug" => What::Name,
-        "n" => What::Place,
-        "count" => What::Count,
+        "plug" => PlaceholderKind::Name,
+        "n" => PlaceholderKind::Place,
+        "count" => PlaceholderKind::Count,
         number => match number.parse() {
-            Ok(index) if (1..=16).contains(&index) => What::Number(index),
+            Ok(index) if (1..=16).contains(&index) => PlaceholderKind::Number(index),
             _ => return Err(unknown()),
         },
     };
-    Ok(Part::Plug(what, i64::from(add)))
+    Ok(PatternPart::Plug(what, i64::from(add)))
 }
 
 #[cfg(test)]
@@ -166,7 +170,7 @@ mod tests {
     #[test]
     fn placeholders() {
         let expand = |pattern: &str, plug: &str, place| {
-            Pattern::parse(pattern).and_then(|p| p.expand(Of { plug, place, count: 24 }))
+            PlugPattern::parse(pattern).and_then(|p| p.expand(PatternInput { plug, place, count: 24 }))
         };
         assert_eq!(expand("1.4.{plug}", "3", 3), Ok("1.4.3".to_owned()));
         assert_eq!(expand("1.{1+21}.{2-1}", "fc1/3", 3), Ok("1.22.2".to_owned()));
@@ -175,14 +179,14 @@ mod tests {
         assert_eq!(expand("{plug+1}", "7", 1), Ok("8".to_owned()));
         assert_eq!(expand("{count} of {count+4}", "a", 1), Ok("24 of 28".to_owned()));
         assert!(expand("{count-25}", "a", 1).is_err());
-        assert!(Pattern::parse("{count+1}").unwrap().counts());
-        assert!(!Pattern::parse("{count}.{n}").unwrap().counts());
-        assert!(!Pattern::parse("24").unwrap().counts());
+        assert!(PlugPattern::parse("{count+1}").unwrap().counts());
+        assert!(!PlugPattern::parse("{count}.{n}").unwrap().counts());
+        assert!(!PlugPattern::parse("24").unwrap().counts());
         assert!(expand("{plug+1}", "a", 1).is_err());
         assert!(expand("{2}", "a1", 1).is_err());
         assert!(expand("{n-2}", "a1", 1).is_err());
         for wrong in ["{", "{bank}", "{0}", "{n*2}", "{n+}"] {
-            assert!(Pattern::parse(wrong).is_err(), "{wrong}");
+            assert!(PlugPattern::parse(wrong).is_err(), "{wrong}");
         }
     }
 }

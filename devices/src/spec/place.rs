@@ -5,19 +5,19 @@ use std::path::Path;
 use toml::Spanned;
 
 use crate::error::Error;
-use crate::folder::Folder;
+use crate::folder::DeviceFolder;
 
 /// The `device.toml` that is being checked: its path, text and folder. It gives errors their position.
-pub(crate) struct Place<'a> {
+pub(crate) struct SpecSource<'a> {
     pub(crate) file: &'a Path,
     pub(crate) text: &'a str,
-    pub(crate) folder: &'a Folder,
+    pub(crate) folder: &'a DeviceFolder,
     /// The offset of each line. Counting lines again for each of thousands of rules would take seconds.
     lines: Vec<usize>,
 }
 
-impl<'a> Place<'a> {
-    pub(crate) fn new(file: &'a Path, text: &'a str, folder: &'a Folder) -> Self {
+impl<'a> SpecSource<'a> {
+    pub(crate) fn new(file: &'a Path, text: &'a str, folder: &'a DeviceFolder) -> Self {
         let behind_ends = text.match_indices('\n').map(|(end, _)| end + 1);
         Self { file, text, folder, lines: std::iter::once(0).chain(behind_ends).collect() }
     }

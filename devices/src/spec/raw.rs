@@ -14,25 +14,25 @@ use toml::Spanned;
 
 use crate::error::Error;
 use crate::plant::Power;
-use crate::shape::{Banner, Names};
+use crate::shape::{BannerKind, NamingScheme};
 use crate::spec::ProvenanceKind;
-use crate::spec::place::Place;
+use crate::spec::place::SpecSource;
 use crate::spec::text::ListOr;
 use crate::spec::{FaceSpec, PlantSpec};
 
 /// A string with its position in the file.
-pub(crate) type Text = Spanned<String>;
+pub(crate) type SpannedText = Spanned<String>;
 
 /// A whole `device.toml`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct File {
-    pub(crate) format: Text,
-    pub(crate) device: Device,
-    pub(crate) plant: Plant,
+pub(crate) struct RawDeviceFile {
+    pub(crate) format: SpannedText,
+    pub(crate) device: RawIdentity,
+    pub(crate) plant: RawPlant,
     /// The endpoints, each read by its own protocol.
     #[serde(skip)]
-    pub(crate) faces: Vec<Box<dyn Written>>,
+    pub(crate) faces: Vec<Box<dyn RawFace>>,
     /// The names of the tables of `[face]`.
     #[serde(skip)]
     pub(crate) tables: Vec<String>,
@@ -41,15 +41,15 @@ pub(crate) struct File {
 /// The table `[device]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Device {
-    pub(crate) vendor: Text,
-    pub(crate) model: Text,
+pub(crate) struct RawIdentity {
+    pub(crate) vendor: SpannedText,
+    pub(crate) model: SpannedText,
     pub(crate) firmware: Option<String>,
     #[serde(default)]
     pub(crate) agents: Vec<String>,
     pub(crate) provenance: Spanned<Provenance>,
     #[serde(default)]
-    pub(crate) evidence: Vec<Text>,
+    pub(crate) evidence: Vec<SpannedText>,
     pub(crate) note: Option<String>,
     pub(crate) tls: Option<fencelab_wire::tls::OldServer>,
     #[serde(default)]
@@ -68,17 +68,17 @@ pub(crate) struct Provenance {
 /// The table `[plant]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Plant {
-    pub(crate) plugs: Spanned<ListOr<Plug, Plug>>,
+pub(crate) struct RawPlant {
+    pub(crate) plugs: Spanned<ListOr<RawPlug, RawPlug>>,
     #[serde(default)]
-    pub(crate) delay: Delay,
-    pub(crate) boot: Option<Text>,
+    pub(crate) delay: RawDelays,
+    pub(crate) boot: Option<SpannedText>,
 }
 
 /// An entry of `plugs`: a single plug or a range.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Plug {
+pub(crate) struct RawPlug {
     pub(crate) name: Option<String>,
     pub(crate) power: Option<Power>,
     /// The number of plugs, if the entry is a range.
@@ -89,27 +89,27 @@ pub(crate) struct Plug {
 /// The key `delay` of `[plant]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Delay {
-    pub(crate) off: Option<Text>,
-    pub(crate) on: Option<Text>,
-    pub(crate) cycle: Option<Text>,
-    pub(crate) soft_off: Option<Text>,
+pub(crate) struct RawDelays {
+    pub(crate) off: Option<SpannedText>,
+    pub(crate) on: Option<SpannedText>,
+    pub(crate) cycle: Option<SpannedText>,
+    pub(crate) soft_off: Option<SpannedText>,
 }
 
 /// A table of `[face]` that its protocol has parsed but not yet checked.
-pub(crate) trait Written: Debug + Send + Sync {
+pub(crate) trait RawFace: Debug + Send + Sync {
     /// Clones the table.
-    fn copy(&self) -> Box<dyn Written>;
+    fn copy(&self) -> Box<dyn RawFace>;
 
     /// Returns the protocols of its endpoints, as [`FaceSpec::protocol`] names them.
-    fn protocols(&self, place: &Place<'_>) -> Result<Vec<&'static str>, Error>;
+    fn protocols(&self, place: &SpecSource<'_>) -> Result<Vec<&'static str>, Error>;
 
     /// Checks the table, and returns its endpoints.
     fn faces(
         &self,
-        device: &Device,
+        device: &RawIdentity,
         plant: &PlantSpec,
-        place: &Place<'_>,
+        place: &SpecSource<'_>,
     ) -> Result<Vec<Arc<dyn FaceSpec>>, Error>;
 
     /// Adapts the table to a shape that has changed the plugs of each range.
@@ -119,17 +119,17 @@ pub(crate) trait Written: Debug + Send + Sync {
 
     /// Applies a naming scheme to the texts that name plugs. Returns the plugs' own new names, if those
     /// change too.
-    fn rename(&mut self, _kind: Names, _plugs: &[String]) -> Result<Option<Vec<String>>, String> {
+    fn rename(&mut self, _kind: NamingScheme, _plugs: &[String]) -> Result<Option<Vec<String>>, String> {
         Err("its plugs have no names besides their ids".to_owned())
     }
 
     /// Adds a banner to the texts that describe the device.
-    fn describe(&mut self, _kind: Banner) -> Result<(), String> {
+    fn add_banner(&mut self, _kind: BannerKind) -> Result<(), String> {
         Err("it has no banner".to_owned())
     }
 }
 
-impl Clone for Box<dyn Written> {
+impl Clone for Box<dyn RawFace> {
     fn clone(&self) -> Self {
         self.copy()
     }

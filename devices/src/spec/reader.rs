@@ -35,14 +35,14 @@ impl ReadError {
 
 /// The deserializer of one TOML value, with its position in the file.
 #[derive(Clone, Copy)]
-struct Reader<'a> {
-    value: Value<'a>,
+struct ValueReader<'a> {
+    value: ReaderInput<'a>,
     span: (usize, usize),
 }
 
 /// The input of a deserializer: a part of the document, or an offset that belongs to one.
 #[derive(Clone, Copy)]
-enum Value<'a> {
+enum ReaderInput<'a> {
     Toml(&'a DeValue<'a>),
     Key(&'a str),
     /// The start or the end of a [`Spanned`].
@@ -50,21 +50,21 @@ enum Value<'a> {
 }
 
 /// A value in the form that serde's visitors take.
-enum Content<'a> {
+enum VisitorInput<'a> {
     Bool(bool),
     Integer(i64),
     Float(f64),
     Text(&'a str),
-    List(Items<'a>),
-    Table(Entries<'a>),
+    List(ListItems<'a>),
+    Table(TableEntries<'a>),
 }
 
-impl<'a> Reader<'a> {
+impl<'a> ValueReader<'a> {
     fn new(value: &'a Spanned<DeValue<'a>>) -> Self {
-        Self::with_span(Value::Toml(value.get_ref()), value.span())
+        Self::with_span(ReaderInput::Toml(value.get_ref()), value.span())
     }
 
-    fn with_span(value: Value<'a>, span: Range<usize>) -> Self {
+    fn with_span(value: ReaderInput<'a>, span: Range<usize>) -> Self {
         Self { value, span: (span.start, span.end) }
     }
 
@@ -72,43 +72,43 @@ impl<'a> Reader<'a> {
         <ReadError as de::Error>::custom(message).at(self.span)
     }
 
-    fn content(self) -> Result<Content<'a>, ReadError> {
+    fn content(self) -> Result<VisitorInput<'a>, ReadError> {
         let integer = |number: Option<i64>| number.ok_or_else(|| self.error("the number is too large"));
         Ok(match self.value {
-            Value::Key(key) => Content::Text(key),
-            Value::Offset(offset) => Content::Integer(integer(offset.try_into().ok())?),
-            Value::Toml(DeValue::String(text)) => Content::Text(text),
-            Value::Toml(DeValue::Boolean(truth)) => Content::Bool(*truth),
-            Value::Toml(DeValue::Integer(number)) => Content::Integer(integer(to_i64(number))?),
-            Value::Toml(DeValue::Float(number)) => {
-                Content::Float(number.as_str().parse().map_err(|_| self.error("the number cannot be read"))?)
-            }
-            Value::Toml(DeValue::Datetime(_)) => return Err(self.error("a date or time needs quotes")),
-            Value::Toml(DeValue::Array(items)) => Content::List(Items(items.iter())),
-            Value::Toml(DeValue::Table(table)) => {
+            ReaderInput::Key(key) => VisitorInput::Text(key),
+            ReaderInput::Offset(offset) => VisitorInput::Integer(integer(offset.try_into().ok())?),
+            ReaderInput::Toml(DeValue::String(text)) => VisitorInput::Text(text),
+            ReaderInput::Toml(DeValue::Boolean(truth)) => VisitorInput::Bool(*truth),
+            ReaderInput::Toml(DeValue::Integer(number)) => VisitorInput::Integer(integer(to_i64(number))?),
+            ReaderInput::Toml(DeValue::Float(number)) => VisitorInput::Float(
+                number.as_str().parse().map_err(|_| self.error("the number cannot be read"))?,
+            ),
+            ReaderInput::Toml(DeValue::Datetime(_)) => return Err(self.error("a date or time needs quotes")),
+            ReaderInput::Toml(DeValue::Array(items)) => VisitorInput::List(ListItems(items.iter())),
+            ReaderInput::Toml(DeValue::Table(table)) => {
                 let entries = table.iter().flat_map(|(key, value)| {
-                    [Self::with_span(Value::Key(key.get_ref()), key.span()), Self::new(value)]
+                    [Self::with_span(ReaderInput::Key(key.get_ref()), key.span()), Self::new(value)]
                 });
-                Content::Table(Entries(Vec::from_iter(entries).into_iter()))
+                VisitorInput::Table(TableEntries(Vec::from_iter(entries).into_iter()))
             }
         })
     }
 
     /// Returns the entries of which serde makes a [`Spanned`]. `fields` name the start, the end and the value.
-    fn spanned(self, fields: &'static [&'static str]) -> Entries<'a> {
-        let values = [Value::Offset(self.span.0), Value::Offset(self.span.1), self.value];
-        let entries = fields.iter().zip(values).flat_map(|(field, value)| [Value::Key(field), value]);
-        Entries(Vec::from_iter(entries.map(|value| Self { value, ..self })).into_iter())
+    fn spanned(self, fields: &'static [&'static str]) -> TableEntries<'a> {
+        let values = [ReaderInput::Offset(self.span.0), ReaderInput::Offset(self.span.1), self.value];
+        let entries = fields.iter().zip(values).flat_map(|(field, value)| [ReaderInput::Key(field), value]);
+        TableEntries(Vec::from_iter(entries.map(|value| Self { value, ..self })).into_iter())
     }
 
-    fn mismatch(content: &Content<'_>, expected: &dyn Expected) -> ReadError {
+    fn mismatch(content: &VisitorInput<'_>, expected: &dyn Expected) -> ReadError {
         let unexpected = match content {
-            Content::Bool(truth) => Unexpected::Bool(*truth),
-            Content::Integer(number) => Unexpected::Signed(*number),
-            Content::Float(number) => Unexpected::Float(*number),
-            Content::Text(text) => Unexpected::Str(text),
-            Content::List(_) => Unexpected::Seq,
-            Content::Table(_) => Unexpected::Map,
+            VisitorInput::Bool(truth) => Unexpected::Bool(*truth),
+            VisitorInput::Integer(number) => Unexpected::Signed(*number),
+            VisitorInput::Float(number) => Unexpected::Float(*number),
+            VisitorInput::Text(text) => Unexpected::Str(text),
+            VisitorInput::List(_) => Unexpected::Seq,
+            VisitorInput::Table(_) => Unexpected::Map,
         };
         de::Error::invalid_type(unexpected, expected)
     }
@@ -127,24 +127,24 @@ macro_rules! accept {
     ($kind:ident, $visit:ident: $($method:ident)*) => {$(
         fn $method<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, ReadError> {
             match self.content()? {
-                Content::$kind(content) => visitor.$visit(content),
+                VisitorInput::$kind(content) => visitor.$visit(content),
                 other => Err(Self::mismatch(&other, &visitor)),
             }
         }
     )*};
 }
 
-impl<'a> de::Deserializer<'a> for Reader<'a> {
+impl<'a> de::Deserializer<'a> for ValueReader<'a> {
     type Error = ReadError;
 
     fn deserialize_any<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, ReadError> {
         match self.content()? {
-            Content::Bool(truth) => visitor.visit_bool(truth),
-            Content::Integer(number) => visitor.visit_i64(number),
-            Content::Float(number) => visitor.visit_f64(number),
-            Content::Text(text) => visitor.visit_borrowed_str(text),
-            Content::List(items) => visitor.visit_seq(items),
-            Content::Table(entries) => visitor.visit_map(entries),
+            VisitorInput::Bool(truth) => visitor.visit_bool(truth),
+            VisitorInput::Integer(number) => visitor.visit_i64(number),
+            VisitorInput::Float(number) => visitor.visit_f64(number),
+            VisitorInput::Text(text) => visitor.visit_borrowed_str(text),
+            VisitorInput::List(items) => visitor.visit_seq(items),
+            VisitorInput::Table(entries) => visitor.visit_map(entries),
         }
     }
 
@@ -174,9 +174,9 @@ impl<'a> de::Deserializer<'a> for Reader<'a> {
             return visitor.visit_map(self.spanned(fields));
         }
         match self.content()? {
-            Content::Table(entries) => visitor.visit_map(entries),
+            VisitorInput::Table(entries) => visitor.visit_map(entries),
             // serde reads the fields of a table from a list, too, and stored descriptions may rely on that.
-            Content::List(items) => visitor.visit_seq(items),
+            VisitorInput::List(items) => visitor.visit_seq(items),
             other => Err(Self::mismatch(&other, &visitor)),
         }
     }
@@ -189,7 +189,7 @@ impl<'a> de::Deserializer<'a> for Reader<'a> {
         visitor: V,
     ) -> Result<V::Value, ReadError> {
         match self.content()? {
-            Content::Text(word) => visitor.visit_enum(StrDeserializer::new(word)),
+            VisitorInput::Text(word) => visitor.visit_enum(StrDeserializer::new(word)),
             other => Err(Self::mismatch(&other, &"a word")),
         }
     }
@@ -200,21 +200,21 @@ impl<'a> de::Deserializer<'a> for Reader<'a> {
 }
 
 /// The remaining items of a list.
-struct Items<'a>(std::slice::Iter<'a, Spanned<DeValue<'a>>>);
+struct ListItems<'a>(std::slice::Iter<'a, Spanned<DeValue<'a>>>);
 
-impl<'a> de::SeqAccess<'a> for Items<'a> {
+impl<'a> de::SeqAccess<'a> for ListItems<'a> {
     type Error = ReadError;
 
     fn next_element_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> Result<Option<S::Value>, ReadError> {
         let Some(item) = self.0.next() else { return Ok(None) };
-        Ok(Some(Reader::new(item).read(seed)?))
+        Ok(Some(ValueReader::new(item).read(seed)?))
     }
 }
 
 /// The remaining keys and values of a table, alternating.
-struct Entries<'a>(std::vec::IntoIter<Reader<'a>>);
+struct TableEntries<'a>(std::vec::IntoIter<ValueReader<'a>>);
 
-impl<'a> de::MapAccess<'a> for Entries<'a> {
+impl<'a> de::MapAccess<'a> for TableEntries<'a> {
     type Error = ReadError;
 
     fn next_key_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> Result<Option<S::Value>, ReadError> {
@@ -232,7 +232,7 @@ impl<'a> de::MapAccess<'a> for Entries<'a> {
 
 /// Reads a value. Each error has the place of the innermost value that it is about.
 pub(crate) fn read<'a, T: de::Deserialize<'a>>(value: &'a Spanned<DeValue<'a>>) -> Result<T, ReadError> {
-    Reader::new(value).read(std::marker::PhantomData)
+    ValueReader::new(value).read(std::marker::PhantomData)
 }
 
 #[cfg(test)]

@@ -5,11 +5,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_devices::{Carrier, Credentials, Device, DeviceSpec, Fault, Power, Told};
+use fencelab_devices::{ConsoleCarrier, Credentials, Device, DeviceSpec, Fault, Power, ReportedPower};
 use fencelab_serve::Served;
 use fencelab_transcript::{Body, Kind, Side};
 use proptest::prelude::*;
-use terminal::{Terminal, peer, s};
+use terminal::{TestTerminal, peer, s};
 
 use crate::support::terminal;
 
@@ -105,12 +105,12 @@ fn spec() -> Arc<DeviceSpec> {
         .unwrap_or_else(|error| panic!("{error}"))
 }
 
-fn open(face: usize) -> Terminal {
-    Terminal::at(spec(), face)
+fn open(face: usize) -> TestTerminal {
+    TestTerminal::at(spec(), face)
 }
 
 /// Returns a terminal that has logged in, and then sets these faults.
-fn faulty(faults: &str) -> Terminal {
+fn faulty(faults: &str) -> TestTerminal {
     let mut terminal = open(TELNET);
     terminal.login();
     terminal.device.set_faults(Fault::parse_all(faults).unwrap());
@@ -121,20 +121,20 @@ fn faulty(faults: &str) -> Terminal {
 fn a_login_and_what_follows() {
     let mut terminal = open(TELNET);
     assert_eq!(terminal.connect(None), "ACME\r\nlogin: ");
-    assert_eq!(terminal.says("lab\r\n"), "lab\r\nPassword: ");
-    assert_eq!(terminal.says("fencelab\r\n"), "********\r\n> ");
-    assert_eq!(terminal.says("status 3\r\n"), "status 3\r\nOutlet 3 is ON\r\n> ");
-    assert_eq!(terminal.says("status Outlet 3\r\n"), "status Outlet 3\r\nInvalid command\r\n> ");
-    assert_eq!(terminal.says("off 3\r\n"), "off 3\r\nok\r\n> ");
+    assert_eq!(terminal.type_text("lab\r\n"), "lab\r\nPassword: ");
+    assert_eq!(terminal.type_text("fencelab\r\n"), "********\r\n> ");
+    assert_eq!(terminal.type_text("status 3\r\n"), "status 3\r\nOutlet 3 is ON\r\n> ");
+    assert_eq!(terminal.type_text("status Outlet 3\r\n"), "status Outlet 3\r\nInvalid command\r\n> ");
+    assert_eq!(terminal.type_text("off 3\r\n"), "off 3\r\nok\r\n> ");
     assert_eq!(terminal.power("3"), Some(Power::On));
-    assert_eq!(terminal.says("status 3\r\n"), "status 3\r\nOutlet 3 is OFF*\r\n> ");
+    assert_eq!(terminal.type_text("status 3\r\n"), "status 3\r\nOutlet 3 is OFF*\r\n> ");
     terminal.sleep(s(1));
     assert_eq!(terminal.power("3"), Some(Power::Off));
-    assert_eq!(terminal.says("status 3\r\n"), "status 3\r\nOutlet 3 is OFF\r\n> ");
-    assert_eq!(terminal.says("status 13\r\n"), "status 13\r\nNo such outlet\r\n> ");
-    assert_eq!(terminal.says("off 7\r\n"), "off 7\r\nBUSY\r\n> ");
-    assert_eq!(terminal.says("\r\n"), "\r\n> ");
-    assert_eq!(terminal.says("quit\r\n"), "quit\r\nbye\r\n");
+    assert_eq!(terminal.type_text("status 3\r\n"), "status 3\r\nOutlet 3 is OFF\r\n> ");
+    assert_eq!(terminal.type_text("status 13\r\n"), "status 13\r\nNo such outlet\r\n> ");
+    assert_eq!(terminal.type_text("off 7\r\n"), "off 7\r\nBUSY\r\n> ");
+    assert_eq!(terminal.type_text("\r\n"), "\r\n> ");
+    assert_eq!(terminal.type_text("quit\r\n"), "quit\r\nbye\r\n");
     assert!(terminal.over);
     terminal.sleep(s(2));
     assert_eq!(terminal.power("7"), Some(Power::On));
@@ -146,44 +146,50 @@ fn a_login_and_what_follows() {
 fn a_line_can_be_mended_and_ended_in_every_way() {
     let mut terminal = open(TELNET);
     terminal.login();
-    assert_eq!(terminal.says("statux\x08s 1\x7f2\r"), "statux\x08 \x08s 1\x08 \x082\r\nOutlet 2 is ON\r\n> ");
+    assert_eq!(
+        terminal.type_text("statux\x08s 1\x7f2\r"),
+        "statux\x08 \x08s 1\x08 \x082\r\nOutlet 2 is ON\r\n> "
+    );
     // The line feed after the carriage return came late, and must not end another line.
-    assert_eq!(terminal.says("\nstatus 1\n"), "status 1\r\nOutlet 1 is ON\r\n> ");
-    assert_eq!(terminal.says("status 1\r\0"), "status 1\r\nOutlet 1 is ON\r\n> ");
-    assert_eq!(terminal.says("nonsense\x15list"), "nonsenselist");
+    assert_eq!(terminal.type_text("\nstatus 1\n"), "status 1\r\nOutlet 1 is ON\r\n> ");
+    assert_eq!(terminal.type_text("status 1\r\0"), "status 1\r\nOutlet 1 is ON\r\n> ");
+    assert_eq!(terminal.type_text("nonsense\x15list"), "nonsenselist");
 }
 
 #[test]
 fn long_texts_are_shown_in_pages() {
     let mut terminal = open(TELNET);
     terminal.login();
-    assert_eq!(terminal.says("list\r\n"), "list\r\n 1 ON\r\n 2 ON\r\n 3 ON\r\n 4 ON\r\n 5 ON\r\n--More--");
-    assert_eq!(terminal.says(" "), "\r\n 6 ON\r\n 7 ON\r\n 8 ON\r\n 9 ON\r\n10 ON\r\n--More--");
-    assert_eq!(terminal.says("\r\n"), "\r\n11 ON\r\n12 ON\r\n> ");
-    terminal.says("list\r\n");
-    assert_eq!(terminal.says("q"), "\r\n> ");
-    assert_eq!(terminal.says("status 2\r\n"), "status 2\r\nOutlet 2 is ON\r\n> ");
+    assert_eq!(
+        terminal.type_text("list\r\n"),
+        "list\r\n 1 ON\r\n 2 ON\r\n 3 ON\r\n 4 ON\r\n 5 ON\r\n--More--"
+    );
+    assert_eq!(terminal.type_text(" "), "\r\n 6 ON\r\n 7 ON\r\n 8 ON\r\n 9 ON\r\n10 ON\r\n--More--");
+    assert_eq!(terminal.type_text("\r\n"), "\r\n11 ON\r\n12 ON\r\n> ");
+    terminal.type_text("list\r\n");
+    assert_eq!(terminal.type_text("q"), "\r\n> ");
+    assert_eq!(terminal.type_text("status 2\r\n"), "status 2\r\nOutlet 2 is ON\r\n> ");
 }
 
 #[test]
 fn modes_have_texts_and_keys() {
     let mut terminal = open(TELNET);
     terminal.login();
-    assert_eq!(terminal.says("menu\r\n"), "menu\r\n1- back\r\n# ");
-    assert_eq!(terminal.says("\r\n"), "\r\n1- back\r\n# ");
-    assert_eq!(terminal.says("x\x03"), "xinterrupted\r\n> ");
-    terminal.says("menu\r\n");
-    assert_eq!(terminal.says("1\r\n"), "1\r\n> ");
+    assert_eq!(terminal.type_text("menu\r\n"), "menu\r\n1- back\r\n# ");
+    assert_eq!(terminal.type_text("\r\n"), "\r\n1- back\r\n# ");
+    assert_eq!(terminal.type_text("x\x03"), "xinterrupted\r\n> ");
+    terminal.type_text("menu\r\n");
+    assert_eq!(terminal.type_text("1\r\n"), "1\r\n> ");
 }
 
 #[test]
 fn wrong_passwords_lock_the_door() {
     let mut terminal = open(TELNET);
     terminal.connect(None);
-    terminal.says("lab\r\n");
-    assert_eq!(terminal.says("wrong\r\n"), "*****\r\nSorry\r\nlogin: ");
-    terminal.says("lab\r\n");
-    assert_eq!(terminal.says("wrong\r\n"), "*****\r\nSorry\r\nGoodbye\r\n");
+    terminal.type_text("lab\r\n");
+    assert_eq!(terminal.type_text("wrong\r\n"), "*****\r\nSorry\r\nlogin: ");
+    terminal.type_text("lab\r\n");
+    assert_eq!(terminal.type_text("wrong\r\n"), "*****\r\nSorry\r\nGoodbye\r\n");
     assert!(terminal.over);
     terminal.peer = peer(1);
     assert_eq!(terminal.login(), "********\r\nSorry\r\nGoodbye\r\n");
@@ -227,18 +233,18 @@ fn over_ssh_the_carrier_asks() {
     assert!(!terminal.device.admits(s(0), SSH, "root", Some("fencelab")), "and now it is locked");
     assert!(!terminal.device.admits(s(1), SSH, "lab", Some("fencelab")));
     assert!(terminal.device.admits(s(11), SSH, "lab", Some("fencelab")));
-    assert!(!terminal.device.asks_itself(SSH) && terminal.device.asks_itself(TELNET));
+    assert!(!terminal.device.prompts_for_login(SSH) && terminal.device.prompts_for_login(TELNET));
     assert_eq!(terminal.connect(Some("lab")), "ACME\r\n> ");
     assert_eq!(
         spec().faces.iter().map(|face| face.protocol()).collect::<Vec<_>>(),
         ["telnet", "ssh", "serial"]
     );
-    assert_eq!(Carrier::ALL.map(Carrier::name), ["telnet", "ssh", "serial", "rfc2217", "tls"]);
+    assert_eq!(ConsoleCarrier::ALL.map(ConsoleCarrier::name), ["telnet", "ssh", "serial", "rfc2217", "tls"]);
 }
 
 #[test]
 fn faults_of_the_status_are_told_in_the_devices_words() {
-    let asked = |faults: &str| faulty(faults).says("status 3\r\n");
+    let asked = |faults: &str| faulty(faults).type_text("status 3\r\n");
     assert_eq!(asked("state(stuck)"), "status 3\r\nOutlet 3 is ??\r\n> ");
     assert_eq!(asked("state-unknown"), "status 3\r\nOutlet 3 is ??\r\n> ");
     assert_eq!(asked("value(7)"), "status 3\r\nOutlet 3 is 7\r\n> ");
@@ -253,29 +259,29 @@ fn faults_of_the_status_are_told_in_the_devices_words() {
     assert_eq!(asked("cut(10)"), "status 3\r\n");
     assert_eq!(asked("delay(1s)@from-device"), "");
     let mut later = faulty("delay(1s)@from-device");
-    later.says("status 3\r\n");
+    later.type_text("status 3\r\n");
     assert_eq!(later.sleep(s(1)), "status 3\r\nOutlet 3 is ON\r\n> ");
     let mut other = faulty("others-state");
     other.device.plant_mut().set(s(0), "4", Power::Off);
-    assert_eq!(other.says("status 3\r\n"), "status 3\r\nOutlet 3 is OFF\r\n> ");
-    assert_eq!(other.told, [Told { plug: "3".to_owned(), power: Some(Power::Off) }]);
+    assert_eq!(other.type_text("status 3\r\n"), "status 3\r\nOutlet 3 is OFF\r\n> ");
+    assert_eq!(other.told, [ReportedPower { plug: "3".to_owned(), power: Some(Power::Off) }]);
 }
 
 #[test]
 fn faults_of_orders_and_sessions() {
     let mut terminal = faulty("not-done");
-    assert_eq!(terminal.says("off 3\r\n"), "off 3\r\nok\r\n> ");
+    assert_eq!(terminal.type_text("off 3\r\n"), "off 3\r\nok\r\n> ");
     terminal.sleep(s(5));
     assert_eq!(terminal.power("3"), Some(Power::On));
     let mut terminal = faulty("wrong-plug");
-    terminal.says("off 3\r\n");
+    terminal.type_text("off 3\r\n");
     terminal.sleep(s(5));
     assert_eq!((terminal.power("3"), terminal.power("4")), (Some(Power::On), Some(Power::Off)));
     let mut terminal = faulty("close@off");
-    assert_eq!(terminal.says("off 3\r\n"), "off 3\r\n");
+    assert_eq!(terminal.type_text("off 3\r\n"), "off 3\r\n");
     assert!(terminal.over);
     let mut terminal = faulty("bmc-reset(during,5s)");
-    terminal.says("off 3\r\n");
+    terminal.type_text("off 3\r\n");
     assert!(terminal.over);
     terminal.peer = peer(1);
     terminal.over = false;
@@ -295,7 +301,7 @@ fn faults_of_orders_and_sessions() {
 fn what_a_text_tells_is_told_only_if_it_comes_whole() {
     let told = |faults: &str| {
         let mut terminal = faulty(faults);
-        terminal.says("status 3\r\n");
+        terminal.type_text("status 3\r\n");
         terminal.sleep(s(1));
         terminal.told.len()
     };
@@ -314,8 +320,8 @@ fn an_answer_about_another_plug_is_of_that_plug_only_where_it_says_so() {
     let mut terminal = faulty("other-object");
     terminal.device.plant_mut().set(Duration::ZERO, "3", Power::Off);
     terminal.told.clear();
-    assert!(terminal.says("status 2\r").contains("Outlet 3 is OFF"));
-    assert!(terminal.says("state 2\r").contains("OFF"));
+    assert!(terminal.type_text("status 2\r").contains("Outlet 3 is OFF"));
+    assert!(terminal.type_text("state 2\r").contains("OFF"));
     let told: Vec<(&str, Option<Power>)> =
         terminal.told.iter().map(|told| (told.plug.as_str(), told.power)).collect();
     assert_eq!(told, [("3", Some(Power::Off)), ("2", Some(Power::Off))]);
@@ -327,9 +333,9 @@ fn a_recording_holds_turns_and_no_password() {
     terminal.device.record();
     terminal.login();
     for byte in "status 3\r\n".chars() {
-        terminal.says(&byte.to_string());
+        terminal.type_text(&byte.to_string());
     }
-    terminal.says("");
+    terminal.type_text("");
     let events = terminal.device.take_events();
     let text = format!("{events:?}");
     assert!(!text.contains("fencelab"), "{text}");
@@ -344,7 +350,7 @@ fn a_password_among_bytes_that_are_no_text_is_not_recorded_either() {
     terminal.peer = peer(1);
     terminal.connect(None);
     terminal.device.handle(terminal.now, TELNET, terminal.peer, b"\xff login lab fencelab\r\n");
-    terminal.heard();
+    terminal.take_output();
     let events = terminal.device.take_events();
     let bytes = events.iter().find_map(|event| match &event.kind {
         Kind::Say { from: Side::Agent, body: Body::Hex(bytes) } => Some(bytes),
@@ -441,14 +447,14 @@ proptest! {
         const TYPED: &str = "lab\r\nfencelab\r\nstatus 3\r\nlist\r\n qmenu\r\n\r\n1\r\noff 5\r\nstatus 5\r\nquit\r\n";
         let mut whole = open(TELNET);
         let mut heard = whole.connect(None);
-        heard += &whole.says(TYPED);
+        heard += &whole.type_text(TYPED);
         let mut cut = open(TELNET);
         let mut pieces = cut.connect(None);
         let mut rest = TYPED;
         let mut cuts = cuts.iter().cycle();
         while !rest.is_empty() {
             let length = (*cuts.next().unwrap()).min(rest.len());
-            pieces += &cut.says(&rest[..length]);
+            pieces += &cut.type_text(&rest[..length]);
             rest = &rest[length..];
         }
         prop_assert_eq!(heard, pieces);

@@ -6,7 +6,7 @@
 #[path = "../../fuzz/console.rs"]
 mod console;
 
-use console::{take, typed};
+use console::{take, type_input};
 use corpus::Input;
 use proptest::prelude::*;
 
@@ -82,7 +82,7 @@ fn the_corpus_gets_behind_the_login_and_switches() {
     for name in ["menus", "commands", "command-line", "tables", "line"] {
         for name in [name.to_owned(), format!("{name}-by-key")] {
             let (_, bytes) = files.iter().find(|(file, _)| *file == name).unwrap();
-            let ends = typed(bytes);
+            let ends = type_input(bytes);
             let switched = ends.iter().any(|end| end.plugs.iter().any(|power| *power != end.plugs[0]));
             let heard = String::from_utf8_lossy(&ends[0].heard);
             assert!(switched, "{name}: {heard}");

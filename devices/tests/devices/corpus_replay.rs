@@ -6,27 +6,32 @@ use std::path::{Path, PathBuf};
 use fencelab_devices::{Credentials, Device, DeviceSpec, corpus};
 use fencelab_transcript::{Body, Kind, Side, Transcript};
 use fencelab_wire::ipmi::{self, LanMessage, Request, Response};
-use support::{Bench, LAN, LANPLUS};
+use support::{IpmiBench, LAN, LANPLUS};
 
 use crate::support;
 
 /// The recorded exchanges of one session, or its refusal.
-struct Recorded {
+struct SessionExchanges {
     number: u32,
     is_v15: bool,
     turns: Vec<(u8, Request, Option<Response>)>,
     refused: bool,
 }
 
-fn sessions(transcript: &Transcript) -> Vec<Recorded> {
-    let mut all: Vec<Recorded> = Vec::new();
+fn sessions(transcript: &Transcript) -> Vec<SessionExchanges> {
+    let mut all: Vec<SessionExchanges> = Vec::new();
     for event in &transcript.events {
         let Kind::Say { from, body: Body::Object { protocol, value } } = &event.kind else { continue };
         if event.session == 0 {
             continue;
         }
         let place = all.iter().position(|session| session.number == event.session).unwrap_or_else(|| {
-            all.push(Recorded { number: event.session, is_v15: true, turns: Vec::new(), refused: false });
+            all.push(SessionExchanges {
+                number: event.session,
+                is_v15: true,
+                turns: Vec::new(),
+                refused: false,
+            });
             all.len() - 1
         });
         let session = &mut all[place];
@@ -83,7 +88,7 @@ fn every_transcript_replays_to_its_own_words() {
     for path in &all {
         let transcript = Transcript::load(path).unwrap_or_else(|error| panic!("{error}"));
         let spec = DeviceSpec::from_transcript(transcript.clone()).unwrap_or_else(|error| panic!("{error}"));
-        let mut bench = Bench::of(Device::new(spec, &Credentials::default(), 5));
+        let mut bench = IpmiBench::from_device(Device::new(spec, &Credentials::default(), 5));
         for pass in 0..2 {
             for session in sessions(&transcript) {
                 let about = format!("{}, session {}, pass {pass}", path.display(), session.number);

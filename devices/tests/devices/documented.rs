@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use fencelab_devices::quirk::{Duty, Quirk};
+use fencelab_devices::quirk::{ExpectedBehaviour, Quirk};
 
 #[test]
 fn the_documented_table_has_every_device_with_its_agents() {
@@ -34,9 +34,9 @@ fn the_documented_table_has_every_quirk() {
         include_str!("../../../docs/quirks.md").lines().filter(|line| line.starts_with("| `")).collect();
     let row = |Quirk { name, face, what, agent, source, .. }: &Quirk| {
         let duty = match agent {
-            Duty::Succeeds => "succeeds",
-            Duty::MayFail => "may-fail",
-            Duty::Orders => "orders",
+            ExpectedBehaviour::Succeeds => "succeeds",
+            ExpectedBehaviour::MayFail => "may-fail",
+            ExpectedBehaviour::Orders => "orders",
         };
         format!("| `{name}` | {face} | {what} | {duty} | {source} |")
     };

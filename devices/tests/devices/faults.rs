@@ -2,16 +2,16 @@
 
 use std::path::Path;
 
-use fencelab_devices::{Cause, Credentials, Device, DeviceSpec, Power, fault};
-use support::{Bench, LAN, LANPLUS, ms, peer};
+use fencelab_devices::{Credentials, Device, DeviceSpec, Power, PowerCause, fault};
+use support::{IpmiBench, LAN, LANPLUS, ms, peer};
 
 use crate::support;
 
 const OFF: u8 = 0;
 const ON: u8 = 1;
 
-fn open(face: &str) -> Bench {
-    let mut bench = Bench::new(face);
+fn open(face: &str) -> IpmiBench {
+    let mut bench = IpmiBench::new(face);
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
     bench
 }
@@ -68,7 +68,7 @@ fn duplicate_reaches_the_device_twice() {
 
 #[test]
 fn reorder_swaps_two_answers() {
-    let mut bench = Bench::new("");
+    let mut bench = IpmiBench::new("");
     bench.fault("reorder@from-device,nth=1");
     let ping = |tag: u8| [6, 0, 0xff, 6, 0, 0, 0x11, 0xbe, 0x80, tag, 0, 0];
     bench.device.handle(ms(0), 0, peer(), &ping(1));
@@ -88,7 +88,7 @@ fn reorder_swaps_two_answers() {
 fn cut_split_and_garble() {
     let ping = [6, 0, 0xff, 6, 0, 0, 0x11, 0xbe, 0x80, 1, 0, 0];
     let answers = |expression: &str| {
-        let mut bench = Bench::new("");
+        let mut bench = IpmiBench::new("");
         bench.fault(expression);
         bench.device.handle(ms(0), 0, peer(), &ping);
         let outputs: Vec<Vec<u8>> =
@@ -111,7 +111,7 @@ fn cut_split_and_garble() {
 #[test]
 fn close_refuse_and_one_session() {
     for interface in [LANPLUS, LAN] {
-        let mut bench = Bench::new("");
+        let mut bench = IpmiBench::new("");
         assert!(matches!(bench.open(interface), Some(Ok(()))));
         bench.fault("close@off");
         assert_eq!(bench.status(), Some(Ok(Power::On)));
@@ -195,7 +195,7 @@ fn absent_plug() {
 #[test]
 fn wrong_plug_reaches_the_neighbour() {
     let mut bench = open("");
-    let mut neighbour = Bench::new("");
+    let mut neighbour = IpmiBench::new("");
     bench.fault("wrong-plug@off");
     assert_eq!(bench.control(OFF), Some(0));
     bench.sleep(ms(500));
@@ -205,7 +205,7 @@ fn wrong_plug_reaches_the_neighbour() {
     }
     neighbour.now = bench.now;
     assert_eq!(neighbour.truth(), Power::Off);
-    assert_eq!(neighbour.device.plant().timeline()[0].cause, Cause::Neighbour);
+    assert_eq!(neighbour.device.plant().timeline()[0].cause, PowerCause::Neighbour);
     assert!(bench.device.take_neighbour_commands().is_empty());
 }
 
@@ -213,7 +213,7 @@ fn wrong_plug_reaches_the_neighbour() {
 fn wrong_plug_is_the_next_one_where_there_are_several() {
     let text = support::toml("").replace("{ name = \"system\" }", "{ name = \"1\" }, { name = \"2\" }");
     let spec = DeviceSpec::parse(Path::new("d.toml"), &text, Path::new(".")).unwrap();
-    let mut bench = Bench::of(Device::new(spec, &Credentials::default(), 1));
+    let mut bench = IpmiBench::from_device(Device::new(spec, &Credentials::default(), 1));
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
     bench.fault("wrong-plug");
     assert_eq!(bench.control(OFF), Some(0));
@@ -260,7 +260,7 @@ fn the_controller_restarts_in_each_phase() {
 }
 
 /// Returns the whole answer to Get Chassis Status: the completion code and the data.
-fn raw_status(bench: &mut Bench) -> (u8, Vec<u8>) {
+fn raw_status(bench: &mut IpmiBench) -> (u8, Vec<u8>) {
     let answer = bench.ask(0, 1, &[]).unwrap();
     (answer.completion.0, answer.data)
 }
@@ -337,7 +337,7 @@ fn claims_are_read_from_the_wire() {
         ("error(node-busy)", None),
         ("others-state + error-with-body(node-busy)", None),
     ] {
-        let mut bench = Bench::new("");
+        let mut bench = IpmiBench::new("");
         bench.device.record();
         assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
         bench.fault(fault);
@@ -351,7 +351,7 @@ fn claims_are_read_from_the_wire() {
 #[test]
 fn answers_end_early_and_go_on_in_right_framing() {
     for interface in [LANPLUS, LAN] {
-        let mut bench = Bench::new("");
+        let mut bench = IpmiBench::new("");
         assert!(matches!(bench.open(interface), Some(Ok(()))));
         let (_, healthy) = raw_status(&mut bench);
         for length in 0..=healthy.len() + 1 {
@@ -409,7 +409,7 @@ fn a_late_request_keeps_its_number() {
     let tags = |device: &mut Device, now| {
         device.take_output(ms(now)).iter().map(|output| output.bytes[9]).collect::<Vec<_>>()
     };
-    let mut bench = Bench::new("");
+    let mut bench = IpmiBench::new("");
     bench.fault("delay(100ms)@to-device,exchange=1 + drop@from-device,exchange=1");
     bench.device.handle(ms(0), 0, peer(), &ping(1));
     bench.device.handle(ms(10), 0, peer(), &ping(2));

@@ -13,10 +13,10 @@ use fencelab_learn::{Certainty, LearnError, Learned, Named, Options, learn};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::{Binding, Body, Message, Pdu, PduKind, Value, Version};
 
-use tape::{CONTROL, NAMES, Pdu8, STATUS, oid};
+use tape::{CONTROL, NAMES, RecordedPdu, STATUS, oid};
 
 /// Learns a device, and asserts that it reproduces all recordings.
-fn learned(transcripts: &[Named]) -> Learned {
+fn learn_exactly(transcripts: &[Named]) -> Learned {
     let learned = learn(transcripts, &Options::default()).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(learned.proof.differences, [], "{}\n{:#?}", learned.toml, learned.notes);
     assert!(learned.proof.asked > 0 && learned.proof.asked == learned.proof.agreed);
@@ -24,14 +24,14 @@ fn learned(transcripts: &[Named]) -> Learned {
 }
 
 /// Returns the error of learning, which must fail.
-fn refused(transcripts: &[Named]) -> LearnError {
+fn learn_error(transcripts: &[Named]) -> LearnError {
     match learn(transcripts, &Options::default()) {
         Err(error) => error,
         Ok(learned) => panic!("was learnt:\n{}\n{:#?}", learned.toml, learned.notes),
     }
 }
 
-fn has(learned: &Learned, certainty: Certainty, about: &str, part: &str) -> bool {
+fn has_note(learned: &Learned, certainty: Certainty, about: &str, part: &str) -> bool {
     learned
         .notes
         .iter()
@@ -40,8 +40,8 @@ fn has(learned: &Learned, certainty: Certainty, about: &str, part: &str) -> bool
 
 /// Asserts that there is a note with this certainty, subject and text.
 #[track_caller]
-fn notes(learned: &Learned, certainty: Certainty, about: &str, part: &str) {
-    assert!(has(learned, certainty, about, part), "{part}: {:#?}", learned.notes);
+fn assert_note(learned: &Learned, certainty: Certainty, about: &str, part: &str) {
+    assert!(has_note(learned, certainty, about, part), "{part}: {:#?}", learned.notes);
 }
 
 /// Sends one request to a learnt device, and returns the answer.
@@ -67,8 +67,8 @@ fn device(learned: &Learned) -> Device {
 }
 
 /// Returns a complete recording: a list, status queries, and an off and an on for two plugs.
-fn whole() -> Vec<Named> {
-    let mut pdu = Pdu8::new();
+fn whole_recording() -> Vec<Named> {
+    let mut pdu = RecordedPdu::new();
     pdu.list();
     pdu.status(3);
     pdu.switch("off", 3);
@@ -82,7 +82,7 @@ fn whole() -> Vec<Named> {
 
 #[test]
 fn a_whole_recording_is_learnt_with_certainty() {
-    let learned = learned(&whole());
+    let learned = learn_exactly(&whole_recording());
     for line in [
         format!("oid = \"{STATUS}.{{plug}}\""),
         format!("oid = \"{CONTROL}.{{plug}}\""),
@@ -91,11 +91,11 @@ fn a_whole_recording_is_learnt_with_certainty() {
     ] {
         assert!(learned.toml.contains(&line), "{line}\n{}", learned.toml);
     }
-    notes(&learned, Certainty::Certain, "status", "shows 1 for on and 2 for off");
-    notes(&learned, Certainty::Certain, "orders", "switches a plug off");
-    notes(&learned, Certainty::Certain, "delay", "switching off takes between");
-    notes(&learned, Certainty::Certain, "plugs", "there are 8 plugs");
-    notes(&learned, Certainty::Unknown, "power", "4 plugs");
+    assert_note(&learned, Certainty::Certain, "status", "shows 1 for on and 2 for off");
+    assert_note(&learned, Certainty::Certain, "orders", "switches a plug off");
+    assert_note(&learned, Certainty::Certain, "delay", "switching off takes between");
+    assert_note(&learned, Certainty::Certain, "plugs", "there are 8 plugs");
+    assert_note(&learned, Certainty::Unknown, "power", "4 plugs");
     let status = learned.notes.iter().find(|note| note.about == "status").unwrap();
     assert!(status.evidence.iter().all(|place| &*place.file == "all.jsonl" && place.line > 1));
     let timing = learned.spec.plant.timing;
@@ -106,8 +106,8 @@ fn a_whole_recording_is_learnt_with_certainty() {
 
 #[test]
 fn a_folder_is_written_and_loads() {
-    let whole = whole();
-    let learned = learned(&whole);
+    let whole = whole_recording();
+    let learned = learn_exactly(&whole);
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path().join("acme/pdu-8");
     learned.write(&folder, &whole).unwrap();
@@ -123,9 +123,9 @@ fn a_folder_is_written_and_loads() {
 
 #[test]
 fn the_name_of_a_recording_stays_in_its_comment() {
-    let mut named = whole();
+    let mut named = whole_recording();
     named[0].name = "a\nplugs = 1.jsonl".to_owned();
-    let learned = learned(&named);
+    let learned = learn_exactly(&named);
     assert!(
         learned.toml.starts_with("# Written by `fencelab learn` from a\\nplugs = 1.jsonl.\n"),
         "{}",

@@ -1,6 +1,6 @@
 //! Checks that learning from a damaged recording ends with a device or an error, and never panics.
 
-use crate::learn::tape::{Pdu8, Tape};
+use crate::learn::tape::{RecordedPdu, RecordingBuilder};
 use fencelab_learn::{Named, Options, learn};
 use fencelab_transcript::{Body, Event, Kind};
 use proptest::prelude::*;
@@ -8,7 +8,7 @@ use proptest::test_runner::RngSeed;
 
 /// A way to damage an event of a recording.
 #[derive(Clone, Debug)]
-enum Harm {
+enum EventDamage {
     Lost,
     Twice,
     Elsewhere(usize),
@@ -20,23 +20,23 @@ enum Harm {
     Action(&'static str),
 }
 
-fn harm() -> impl Strategy<Value = Harm> {
+fn harm() -> impl Strategy<Value = EventDamage> {
     prop_oneof![
-        Just(Harm::Lost),
-        Just(Harm::Twice),
-        any::<usize>().prop_map(Harm::Elsewhere),
-        prop_oneof![-2_i64..5, any::<i32>().prop_map(i64::from)].prop_map(Harm::Value),
-        (0_usize..14, prop_oneof![0_u32..9, any::<u32>()]).prop_map(|(at, arc)| Harm::Object(at, arc)),
+        Just(EventDamage::Lost),
+        Just(EventDamage::Twice),
+        any::<usize>().prop_map(EventDamage::Elsewhere),
+        prop_oneof![-2_i64..5, any::<i32>().prop_map(i64::from)].prop_map(EventDamage::Value),
+        (0_usize..14, prop_oneof![0_u32..9, any::<u32>()]).prop_map(|(at, arc)| EventDamage::Object(at, arc)),
         prop::sample::select(&["get", "set", "get-next", "response", "get-bulk", "trap", "report"][..])
-            .prop_map(Harm::Kind),
-        (-1..3).prop_map(Harm::Exit),
+            .prop_map(EventDamage::Kind),
+        (-1..3).prop_map(EventDamage::Exit),
         prop::sample::select(&["", "3", "5", "1:3", "db", "00", "99999999999", "fc1/3", "Outlet 3"][..])
-            .prop_map(Harm::Plug),
-        prop::sample::select(&["on", "off", "reboot", "status", "list"][..]).prop_map(Harm::Action),
+            .prop_map(EventDamage::Plug),
+        prop::sample::select(&["on", "off", "reboot", "status", "list"][..]).prop_map(EventDamage::Action),
     ]
 }
 
-fn suffer(events: &mut Vec<Event>, at: usize, harm: Harm) {
+fn apply_damage(events: &mut Vec<Event>, at: usize, harm: EventDamage) {
     if events.is_empty() {
         return;
     }
@@ -47,18 +47,18 @@ fn suffer(events: &mut Vec<Event>, at: usize, harm: Harm) {
         }
     };
     match harm {
-        Harm::Lost => drop(events.remove(at)),
-        Harm::Twice => events.insert(at, events[at].clone()),
-        Harm::Elsewhere(to) => {
+        EventDamage::Lost => drop(events.remove(at)),
+        EventDamage::Twice => events.insert(at, events[at].clone()),
+        EventDamage::Elsewhere(to) => {
             let event = events.remove(at);
             events.insert(to % (events.len() + 1), event);
         }
-        Harm::Value(number) => vars(&|value| {
+        EventDamage::Value(number) => vars(&|value| {
             if value["vars"][0].as_array().is_some_and(|var| var.len() == 3 && var[1] == "integer") {
                 value["vars"][0][2] = number.into();
             }
         }),
-        Harm::Object(place, arc) => vars(&|value| {
+        EventDamage::Object(place, arc) => vars(&|value| {
             let Some(object) = value["vars"][0][0].as_str() else { return };
             let mut arcs: Vec<String> = object.split('.').map(str::to_owned).collect();
             if let Some(found) = arcs.get_mut(place).filter(|_| place > 1) {
@@ -66,18 +66,18 @@ fn suffer(events: &mut Vec<Event>, at: usize, harm: Harm) {
             }
             value["vars"][0][0] = arcs.join(".").into();
         }),
-        Harm::Kind(kind) => vars(&|value| value["pdu"] = kind.into()),
-        Harm::Exit(exit) => {
+        EventDamage::Kind(kind) => vars(&|value| value["pdu"] = kind.into()),
+        EventDamage::Exit(exit) => {
             if let Kind::Mark(mark) = &mut events[at].kind {
                 mark.exit = Some(exit);
             }
         }
-        Harm::Plug(plug) => {
+        EventDamage::Plug(plug) => {
             if let Kind::Mark(mark) = &mut events[at].kind {
                 mark.plug = Some(plug.to_owned());
             }
         }
-        Harm::Action(action) => {
+        EventDamage::Action(action) => {
             if let Kind::Mark(mark) = &mut events[at].kind {
                 mark.action = Some(action.to_owned());
             }
@@ -87,14 +87,14 @@ fn suffer(events: &mut Vec<Event>, at: usize, harm: Harm) {
 
 /// Returns recordings of a PDU with a column, and of one with a single text for all plugs.
 fn recordings() -> Vec<Named> {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.list();
     for plug in [3, 5] {
         pdu.status(plug);
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    let mut tape = Tape::new(&[]);
+    let mut tape = RecordingBuilder::new(&[]);
     let object = "1.3.6.1.4.1.99.2.13.0";
     let mut state = ["1"; 6];
     for (action, code) in [("off", "0"), ("on", "1")] {
@@ -135,7 +135,7 @@ proptest! {
         }
         let recording = which.min(named.len() - 1);
         for (at, harm) in harms {
-            suffer(&mut named[recording].transcript.events, at, harm);
+            apply_damage(&mut named[recording].transcript.events, at, harm);
         }
         for recording in &mut named {
             let mut last = std::time::Duration::ZERO;

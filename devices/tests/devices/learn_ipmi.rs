@@ -5,7 +5,7 @@ use std::path::Path;
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
 use fencelab_learn::{Certainty, LearnError, Learned, Named, Options, check, learn};
 use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Transcript};
-use support::{Bench, LAN, LANPLUS, ms};
+use support::{IpmiBench, LAN, LANPLUS, ms};
 
 use crate::support;
 
@@ -28,14 +28,14 @@ fn corpus(device: &str) -> Vec<Named> {
 }
 
 /// Returns the traffic of a device as a transcript.
-fn tape(bench: &mut Bench) -> Named {
+fn tape(bench: &mut IpmiBench) -> Named {
     let header = Header::new(DeviceIdentity::new("unknown", "unknown"), LinkInfo::new("ipmi", "udp", 623));
     let transcript = Transcript { header, events: bench.device.take_events() };
     Named { name: "bmc.jsonl".to_owned(), transcript }
 }
 
-fn recorded(face: &str) -> Bench {
-    let mut bench = Bench::new(face);
+fn recorded(face: &str) -> IpmiBench {
+    let mut bench = IpmiBench::new(face);
     bench.device.record();
     bench
 }
@@ -103,7 +103,7 @@ source = "this test"
     has(Certainty::Certain, "switching off takes between 1 s and 3 s");
     has(Certainty::Unknown, "cipher suite 3");
     // The draft does the same as the original.
-    let mut again = Bench::of(Device::new(learned.spec.clone(), &Credentials::default(), 3));
+    let mut again = IpmiBench::from_device(Device::new(learned.spec.clone(), &Credentials::default(), 3));
     again.open(LANPLUS).unwrap().unwrap();
     assert_eq!((again.control(2), again.control(0)), (Some(0xcc), None));
     again.sleep(ms(3_000));

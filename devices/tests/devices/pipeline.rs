@@ -5,10 +5,10 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use fencelab_devices::fault::Op;
+use fencelab_devices::fault::RequestKind;
 use fencelab_devices::{
-    Context, Credentials, DecodedRequest, Device, Face, Fault, IncomingBytes, Listener, Replies,
-    RequestHandler, corpus,
+    AddressedReplies, Credentials, DecodedRequest, Device, Face, FaceContext, Fault, IncomingBytes,
+    RequestHandler, TrafficListener, corpus,
 };
 
 /// An endpoint that only notes which of its steps are called, and with which text.
@@ -16,8 +16,8 @@ use fencelab_devices::{
 struct StepRecorder(Arc<Mutex<Vec<String>>>);
 
 impl Face for StepRecorder {
-    fn listener(&self, credentials: &Credentials) -> Listener {
-        Listener::of_streams(false, credentials)
+    fn listener(&self, credentials: &Credentials) -> TrafficListener {
+        TrafficListener::for_streams(false, credentials)
     }
 }
 
@@ -27,10 +27,16 @@ impl RequestHandler for StepRecorder {
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<String> {
         let text = String::from_utf8_lossy(input.bytes).into_owned();
         self.0.lock().unwrap().push(format!("decode {text}"));
-        DecodedRequest::complete(text, Op::Status)
+        DecodedRequest::complete(text, RequestKind::Status)
     }
 
-    fn answer(&mut self, _: Duration, _: SocketAddr, text: String, _: &mut Context<'_>) -> Replies {
+    fn answer(
+        &mut self,
+        _: Duration,
+        _: SocketAddr,
+        text: String,
+        _: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         self.0.lock().unwrap().push(format!("answer {text}"));
         Vec::new()
     }

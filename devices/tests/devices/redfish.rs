@@ -26,17 +26,17 @@ fn spec(id: &str) -> Arc<DeviceSpec> {
 }
 
 /// A client with one connection to an emulated Redfish service.
-struct Service {
+struct RedfishClient {
     device: Device,
     now: Duration,
 }
 
 /// The status, head and content of a response.
-type Answer = (u16, String, Value);
+type ResponseParts = (u16, String, Value);
 
-impl Service {
+impl RedfishClient {
     fn new(id: &str) -> Self {
-        Self::of(spec(id))
+        Self::from_spec(spec(id))
     }
 
     /// Returns a service with two systems, and with these keys in `[face.redfish]`.
@@ -45,10 +45,10 @@ impl Service {
             "format = '1.0'\n[device]\nvendor = 'v'\nmodel = 'm'\nprovenance = {{ kind = 'described', from = ['a test'] }}\n\
              [plant]\nplugs = {{ count = 2 }}\ndelay = {{ off = '1s' }}\n[face.redfish]\n{keys}"
         );
-        Self::of(DeviceSpec::parse(Path::new("device.toml"), &text, Path::new(".")).unwrap())
+        Self::from_spec(DeviceSpec::parse(Path::new("device.toml"), &text, Path::new(".")).unwrap())
     }
 
-    fn of(spec: Arc<DeviceSpec>) -> Self {
+    fn from_spec(spec: Arc<DeviceSpec>) -> Self {
         let mut service = Self { device: Device::new(spec, &Credentials::default(), 1), now: Duration::ZERO };
         service.connect();
         service
@@ -63,7 +63,7 @@ impl Service {
         self.device.take_output(self.now).into_iter().flat_map(|output| output.bytes).collect()
     }
 
-    fn ask(&mut self, method: &str, target: &str, headers: &str, body: &str) -> Answer {
+    fn ask(&mut self, method: &str, target: &str, headers: &str, body: &str) -> ResponseParts {
         let length = body.len();
         let head =
             format!("{method} {target} HTTP/1.1\r\nHost: x\r\nContent-Length: {length}\r\n{headers}\r\n");
@@ -75,7 +75,7 @@ impl Service {
         (status, head.to_owned(), serde_json::from_str(body).unwrap_or_default())
     }
 
-    fn get(&mut self, target: &str) -> Answer {
+    fn get(&mut self, target: &str) -> ResponseParts {
         self.ask("GET", target, LOGIN, "")
     }
 
@@ -91,7 +91,7 @@ impl Service {
 
 #[test]
 fn an_order_moves_the_plug_and_the_system_shows_it() {
-    let mut service = Service::new("generic/redfish");
+    let mut service = RedfishClient::new("generic/redfish");
     assert_eq!(service.power("1"), "On");
     assert_eq!(service.reset("1", "ForceOff"), 204);
     assert_eq!(service.power("1"), "On", "it takes half a second");
@@ -107,8 +107,8 @@ fn an_order_moves_the_plug_and_the_system_shows_it() {
 
 #[test]
 fn nobody_is_let_in_without_a_login() {
-    let mut service = Service::new("generic/redfish");
-    let status = |service: &mut Service, headers: &str| service.ask("GET", SYSTEMS, headers, "").0;
+    let mut service = RedfishClient::new("generic/redfish");
+    let status = |service: &mut RedfishClient, headers: &str| service.ask("GET", SYSTEMS, headers, "").0;
     assert_eq!(status(&mut service, ""), 401);
     assert_eq!(status(&mut service, "Authorization: Basic bGFiOm5v\r\n"), 401);
     assert_eq!(status(&mut service, "X-Auth-Token: 0\r\n"), 401);
@@ -118,9 +118,9 @@ fn nobody_is_let_in_without_a_login() {
 
 #[test]
 fn sessions_end_when_they_are_silent_and_are_no_more_than_may_be() {
-    let mut service = Service::new("dell/idrac9-redfish");
+    let mut service = RedfishClient::new("dell/idrac9-redfish");
     let login = json!({"UserName": "lab", "Password": "fencelab"}).to_string();
-    let open = |service: &mut Service| service.ask("POST", SESSIONS, "", &login);
+    let open = |service: &mut RedfishClient| service.ask("POST", SESSIONS, "", &login);
     let (status, head, _) = open(&mut service);
     assert_eq!(status, 201);
     let token = head.lines().find(|line| line.starts_with("X-Auth-Token")).unwrap().to_owned() + "\r\n";
@@ -137,7 +137,7 @@ fn sessions_end_when_they_are_silent_and_are_no_more_than_may_be() {
 
 #[test]
 fn what_real_devices_do_is_a_rule_of_theirs() {
-    let mut service = Service::new("dell/idrac10-redfish");
+    let mut service = RedfishClient::new("dell/idrac10-redfish");
     let system = "System.Embedded.1";
     assert_eq!(service.reset(system, "ForceOff"), 204);
     service.now += Duration::from_secs(3);
@@ -145,13 +145,13 @@ fn what_real_devices_do_is_a_rule_of_theirs() {
     service.now += Duration::from_secs(10);
     assert_eq!(service.reset(system, "On"), 204);
 
-    let mut service = Service::new("openbmc/redfish-hypervisor");
+    let mut service = RedfishClient::new("openbmc/redfish-hypervisor");
     let (_, _, systems) = service.get(SYSTEMS);
     assert_eq!(systems["Members"][1]["@odata.id"], format!("{SYSTEMS}/hypervisor"));
     assert_eq!((service.power("system"), service.power("hypervisor")), ("On".into(), "Off".into()));
     assert_eq!(service.reset("hypervisor", "ForceOff"), 400);
 
-    let mut service = Service::new("hpe/ilo4-redfish");
+    let mut service = RedfishClient::new("hpe/ilo4-redfish");
     let (status, head, _) = service.get("/redfish/v1");
     assert!(status == 308 && head.contains("Location: /redfish/v1/\r\n"), "{head}");
     assert_eq!(service.reset("1", "On"), 400, "it is on already");
@@ -159,7 +159,7 @@ fn what_real_devices_do_is_a_rule_of_theirs() {
 
 #[test]
 fn accounts_are_changed_by_whoever_has_seen_them_last() {
-    let mut service = Service::new("generic/redfish");
+    let mut service = RedfishClient::new("generic/redfish");
     let accounts = "/redfish/v1/AccountService/Accounts";
     let new = json!({"UserName": "guest", "Password": "12345678", "RoleId": "ReadOnly"}).to_string();
     let (status, head, account) = service.ask("POST", accounts, LOGIN, &new);
@@ -170,7 +170,7 @@ fn accounts_are_changed_by_whoever_has_seen_them_last() {
     assert_eq!(service.ask("POST", &reset, guest, r#"{"ResetType":"ForceOff"}"#).0, 403);
     let uri = format!("{accounts}/2");
     let tag = account["@odata.etag"].as_str().unwrap();
-    let change = |service: &mut Service, body: &str| {
+    let change = |service: &mut RedfishClient, body: &str| {
         let headers = format!("{LOGIN}If-Match: {tag}\r\n");
         service.ask("PATCH", &uri, &headers, body).0
     };
@@ -185,7 +185,7 @@ fn accounts_are_changed_by_whoever_has_seen_them_last() {
 
 #[test]
 fn a_task_runs_until_the_plug_has_moved() {
-    let mut service = Service::with("tasks = true");
+    let mut service = RedfishClient::with("tasks = true");
     let target = format!("{SYSTEMS}/1/Actions/ComputerSystem.Reset");
     let (status, _, task) = service.ask("POST", &target, LOGIN, r#"{"ResetType":"ForceOff"}"#);
     let monitor = task["TaskMonitor"].as_str().unwrap();
@@ -209,7 +209,7 @@ fn each_quirk_fits_a_device_of_its_protocol() {
 #[test]
 fn quirks_change_the_answers() {
     let mut service =
-        Service::with("quirks = ['pages', 'power-in-chassis', 'if-match-on-patch', 'unfinished-401']");
+        RedfishClient::with("quirks = ['pages', 'power-in-chassis', 'if-match-on-patch', 'unfinished-401']");
     let first = service.get(SYSTEMS).2;
     let second = service.get(first["Members@odata.nextLink"].as_str().unwrap()).2;
     assert_eq!(first["Members"], json!([{"@odata.id": format!("{SYSTEMS}/1")}]));
@@ -226,7 +226,7 @@ fn quirks_change_the_answers() {
 
 #[test]
 fn wrong_logins_lock_everybody_out() {
-    let mut service = Service::with("wrong-logins = { delay = '0s', tries = 2, lockout = '10s' }");
+    let mut service = RedfishClient::with("wrong-logins = { delay = '0s', tries = 2, lockout = '10s' }");
     for _ in 0..2 {
         assert_eq!(service.ask("GET", SYSTEMS, "Authorization: Basic bGFiOm5v\r\n", "").0, 401);
     }
@@ -238,7 +238,7 @@ fn wrong_logins_lock_everybody_out() {
 #[test]
 fn faults_change_what_is_said() {
     let faulty = |fault: &str| {
-        let mut service = Service::new("generic/redfish");
+        let mut service = RedfishClient::new("generic/redfish");
         service.device.set_faults(Fault::parse_all(fault).unwrap());
         service.get(&format!("{SYSTEMS}/1"))
     };
@@ -276,7 +276,7 @@ proptest! {
         ),
         fault in proptest::sample::select(vec!["", "short(3)", "longer(9)", "other-object", "value(7)", "split(9)@from-device"]),
     ) {
-        let mut service = Service::new("openbmc/redfish-hypervisor");
+        let mut service = RedfishClient::new("openbmc/redfish-hypervisor");
         service.device.set_faults(Fault::parse_all(fault).unwrap());
         for piece in &pieces {
             service.send(piece);

@@ -5,13 +5,13 @@ use std::path::Path;
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
 use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Transcript};
-use support::{Bench, LAN, LANPLUS, ms, toml};
+use support::{IpmiBench, LAN, LANPLUS, ms, toml};
 
 use crate::support;
 
 /// Returns the device's own recording of an off with polls, over two sessions.
 fn recorded() -> Transcript {
-    let mut bench = Bench::new("");
+    let mut bench = IpmiBench::new("");
     bench.device.record();
     for interface in [LANPLUS, LAN] {
         assert!(matches!(bench.open(interface), Some(Ok(()))));
@@ -30,8 +30,12 @@ fn recorded() -> Transcript {
     Transcript::parse("recorded.jsonl", &text).unwrap_or_else(|error| panic!("{error}"))
 }
 
-fn replay() -> Bench {
-    Bench::of(Device::new(DeviceSpec::from_transcript(recorded()).unwrap(), &Credentials::default(), 9))
+fn replay() -> IpmiBench {
+    IpmiBench::from_device(Device::new(
+        DeviceSpec::from_transcript(recorded()).unwrap(),
+        &Credentials::default(),
+        9,
+    ))
 }
 
 #[test]
@@ -95,7 +99,7 @@ fn recorded_timing_is_kept_on_request() {
         let mut device =
             Device::new(DeviceSpec::from_transcript(transcript.clone()).unwrap(), &Credentials::default(), 9);
         device.keep_recorded_timing(keep);
-        let mut bench = Bench::of(device);
+        let mut bench = IpmiBench::from_device(device);
         assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
         let asked = bench.now;
         assert!(bench.status().is_some());
@@ -121,7 +125,7 @@ fn a_folder_of_a_transcript_and_a_few_lines_is_a_device() {
     transcript.save(&folder.path().join("off.jsonl")).unwrap();
     std::fs::write(folder.path().join("device.toml"), toml("answers = [\"off.jsonl\"]")).unwrap();
     let spec = DeviceSpec::load(folder.path()).unwrap_or_else(|error| panic!("{error}"));
-    let mut bench = Bench::of(Device::new(spec, &Credentials::default(), 3));
+    let mut bench = IpmiBench::from_device(Device::new(spec, &Credentials::default(), 3));
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
     assert_eq!(bench.ask(6, 1, &[]).unwrap().data[0], 0x2a);
     assert_eq!(bench.status(), Some(Ok(Power::On)));

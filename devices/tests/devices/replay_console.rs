@@ -43,14 +43,14 @@ fn transcript(protocol: &str) -> Transcript {
 }
 
 /// A client of a replayed console, in virtual time.
-struct Partner {
+struct ReplayTerminal {
     device: Device,
     now: Duration,
     peer: SocketAddr,
     is_over: bool,
 }
 
-impl Partner {
+impl ReplayTerminal {
     fn new() -> Self {
         let spec = DeviceSpec::from_transcript(transcript("serial")).unwrap();
         let mut device = Device::new(spec, &Credentials::default(), 9);
@@ -62,10 +62,10 @@ impl Partner {
     fn connect(&mut self) -> String {
         self.is_over = false;
         self.device.connect(self.now, 0, self.peer, None);
-        self.heard()
+        self.take_output()
     }
 
-    fn heard(&mut self) -> String {
+    fn take_output(&mut self) -> String {
         let mut text = Vec::new();
         for output in self.device.take_output(self.now) {
             self.is_over |= output.bytes.is_empty();
@@ -74,9 +74,9 @@ impl Partner {
         String::from_utf8(text).unwrap()
     }
 
-    fn says(&mut self, text: &str) -> String {
+    fn type_text(&mut self, text: &str) -> String {
         self.device.handle(self.now, 0, self.peer, text.as_bytes());
-        self.heard()
+        self.take_output()
     }
 
     /// Types the recorded off with this line ending, in one piece or byte by byte.
@@ -85,9 +85,9 @@ impl Partner {
         for line in ["lab", "fencelab", "status 3", "off 3", "status 3", "\u{1b}exit"] {
             let line = format!("{line}{enter}");
             if cut {
-                heard.extend(line.chars().map(|c| self.says(&c.to_string())));
+                heard.extend(line.chars().map(|c| self.type_text(&c.to_string())));
             } else {
-                heard.push_str(&self.says(&line));
+                heard.push_str(&self.type_text(&line));
             }
         }
         heard
@@ -102,7 +102,7 @@ impl Partner {
 fn what_was_recorded_is_said_however_the_questions_are_cut() {
     for enter in ["\r\n", "\r", "\n", "\r\0"] {
         for cut in [false, true] {
-            let mut partner = Partner::new();
+            let mut partner = ReplayTerminal::new();
             let heard = partner.off(enter, cut);
             let said = "User: apc\r\nPassword: \r\n> status 3\r\n3 is on\r\n> off 3\r\nok\r\n> status 3\r\n3 is off\r\n> Bye\r\n";
             assert_eq!(heard, said, "{enter:?} {cut}");
@@ -118,12 +118,12 @@ fn what_was_recorded_is_said_however_the_questions_are_cut() {
 }
 
 /// Returns a client at the end of the second recorded session, in which the agent disconnected.
-fn at_the_end_of_the_record() -> Partner {
-    let mut partner = Partner::new();
+fn at_the_end_of_the_record() -> ReplayTerminal {
+    let mut partner = ReplayTerminal::new();
     partner.off("\r", false);
     partner.connect();
-    partner.says("lab\r");
-    assert_eq!(partner.says("fencelab\r"), "\r\nUser: ");
+    partner.type_text("lab\r");
+    assert_eq!(partner.type_text("fencelab\r"), "\r\nUser: ");
     partner
 }
 
@@ -131,8 +131,8 @@ fn at_the_end_of_the_record() -> Partner {
 fn a_goodbye_that_the_record_lacks_is_no_deviation() {
     for goodbye in ["4", "exit\r"] {
         let mut partner = at_the_end_of_the_record();
-        assert_eq!(partner.says(goodbye), "");
-        partner.says("");
+        assert_eq!(partner.type_text(goodbye), "");
+        partner.type_text("");
         assert_eq!(partner.divergences(), [""; 0], "{goodbye:?}");
     }
 }
@@ -140,42 +140,42 @@ fn a_goodbye_that_the_record_lacks_is_no_deviation() {
 #[test]
 fn who_asks_on_behind_the_record_is_hung_up() {
     let mut partner = at_the_end_of_the_record();
-    assert_eq!(partner.says("off 3\r"), "");
+    assert_eq!(partner.type_text("off 3\r"), "");
     assert!(!partner.is_over);
     partner.now += Duration::from_secs(2);
     partner.device.advance(partner.now);
-    assert_eq!(partner.heard(), "");
+    assert_eq!(partner.take_output(), "");
     assert!(partner.is_over);
     let divergences = partner.divergences();
     assert!(matches!(&*divergences, [one] if one.contains("got `off 3`")), "{divergences:?}");
 
     // Nor is it a goodbye if more than one line comes.
     let mut partner = at_the_end_of_the_record();
-    partner.says("off 3\rexit\r");
+    partner.type_text("off 3\rexit\r");
     assert!(partner.is_over && partner.divergences().len() == 1, "{:?}", partner.divergences());
 }
 
 #[test]
 fn the_plug_moves_with_the_order() {
-    let mut partner = Partner::new();
+    let mut partner = ReplayTerminal::new();
     partner.connect();
     for line in ["lab\r", "fencelab\r", "status 3\r"] {
-        partner.says(line);
+        partner.type_text(line);
     }
     assert_eq!(partner.device.plant().power_at("3", partner.now), Some(Power::On));
-    partner.says("off 3\r");
+    partner.type_text("off 3\r");
     assert_eq!(partner.device.plant().power_at("3", partner.now), Some(Power::Off));
 }
 
 #[test]
 fn each_connection_takes_the_next_session() {
-    let mut partner = Partner::new();
+    let mut partner = ReplayTerminal::new();
     partner.off("\r", false);
     assert_eq!(partner.connect(), "User: ");
-    partner.says("lab\r");
+    partner.type_text("lab\r");
     // A login that was refused in the recording is refused again, whatever the password.
-    assert_eq!(partner.says("fencelab\r"), "\r\nUser: ");
-    partner.says("");
+    assert_eq!(partner.type_text("fencelab\r"), "\r\nUser: ");
+    partner.type_text("");
     // The first session follows the last.
     assert!(partner.off("\n", true).ends_with("Bye\r\n"));
     assert_eq!(partner.divergences(), [""; 0]);
@@ -183,61 +183,61 @@ fn each_connection_takes_the_next_session() {
 
 #[test]
 fn who_deviates_is_hung_up_and_told_by_line() {
-    let mut partner = Partner::new();
+    let mut partner = ReplayTerminal::new();
     partner.connect();
-    partner.says("lab\r");
-    partner.says("fencelab\r");
+    partner.type_text("lab\r");
+    partner.type_text("fencelab\r");
     for c in "status 4".chars() {
-        assert_eq!(partner.says(&c.to_string()), "");
+        assert_eq!(partner.type_text(&c.to_string()), "");
         assert!(!partner.is_over, "the rest of the line is waited for");
     }
-    partner.says("\r");
+    partner.type_text("\r");
     assert!(partner.is_over);
     assert_eq!(partner.divergences(), ["line 9: expected `status 3`, got `status 4`"]);
 
     // A line that never ends, a wrong password, another user, and more than was recorded.
-    let mut partner = Partner::new();
+    let mut partner = ReplayTerminal::new();
     partner.connect();
-    partner.says("x");
+    partner.type_text("x");
     assert!(!partner.is_over);
     partner.now = partner.device.next_wake().unwrap();
-    partner.heard();
+    partner.take_output();
     assert!(partner.is_over && partner.now == Duration::from_secs(1));
     assert_eq!(partner.divergences(), ["line 5: expected `apc`, got `x`"]);
 
-    let mut partner = Partner::new();
+    let mut partner = ReplayTerminal::new();
     partner.connect();
-    partner.says("lab\r");
-    partner.says("secret\r");
+    partner.type_text("lab\r");
+    partner.type_text("secret\r");
     assert!(partner.is_over);
     assert_eq!(partner.divergences(), ["line 7: expected the lab's password, got another password"]);
 
-    let mut partner = Partner::new();
+    let mut partner = ReplayTerminal::new();
     partner.off("\r", false);
     partner.connect();
     for line in ["lab\r", "fencelab\r", "fencelab\r"] {
-        partner.says(line);
+        partner.type_text(line);
     }
     // It might have been a goodbye.
     partner.now = partner.device.next_wake().unwrap();
-    partner.heard();
+    partner.take_output();
     assert!(partner.is_over);
     assert_eq!(partner.divergences(), ["expected the end of the session, got `********`"]);
 }
 
 #[test]
 fn the_recorded_time_can_be_kept() {
-    let mut partner = Partner::new();
+    let mut partner = ReplayTerminal::new();
     partner.device.keep_recorded_timing(true);
     assert_eq!(partner.connect(), "");
     partner.now = Duration::from_millis(100);
-    assert_eq!(partner.heard(), "User: ");
-    partner.says("lab\rfencelab\rstatus 3\roff 3\r");
-    assert!(!partner.heard().contains("ok"));
+    assert_eq!(partner.take_output(), "User: ");
+    partner.type_text("lab\rfencelab\rstatus 3\roff 3\r");
+    assert!(!partner.take_output().contains("ok"));
     partner.now += Duration::from_millis(499);
-    assert!(!partner.heard().contains("ok"));
+    assert!(!partner.take_output().contains("ok"));
     partner.now += Duration::from_millis(1);
-    assert!(partner.heard().ends_with("ok\r\n> "));
+    assert!(partner.take_output().ends_with("ok\r\n> "));
 }
 
 #[test]

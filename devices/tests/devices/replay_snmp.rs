@@ -55,7 +55,7 @@ fn v2c() -> Transcript {
 }
 
 /// An SNMP manager that talks to a replay in virtual time.
-struct Partner {
+struct ReplayManager {
     device: Device,
     now: Duration,
     manager: Manager,
@@ -75,7 +75,7 @@ fn config(version: Version, auth: AuthProtocol, privacy: PrivProtocol) -> Config
     }
 }
 
-impl Partner {
+impl ReplayManager {
     fn new(transcript: &Transcript, config: Config) -> Self {
         let spec = DeviceSpec::from_transcript(transcript.clone()).unwrap_or_else(|error| panic!("{error}"));
         let device = Device::new(spec, &Credentials::default(), 9);
@@ -128,12 +128,12 @@ impl Partner {
     /// Reads the value of an outlet.
     fn get(&mut self, outlet: u32) -> Result<Value, ErrorStatus> {
         let asked = vec![Binding::ask(support::at(OUTLET, outlet))];
-        said(self.ask(PduKind::Get, 0, 0, asked))
+        first_value(self.ask(PduKind::Get, 0, 0, asked))
     }
 
     fn set(&mut self, outlet: u32, value: i64) -> Result<Value, ErrorStatus> {
         let asked = vec![Binding { object: support::at(OUTLET, outlet), value: Value::Integer(value) }];
-        said(self.ask(PduKind::Set, 0, 0, asked))
+        first_value(self.ask(PduKind::Set, 0, 0, asked))
     }
 
     fn truth(&mut self, plug: &str) -> Option<Power> {
@@ -155,14 +155,14 @@ impl Partner {
     }
 }
 
-fn said(answer: Option<Pdu>) -> Result<Value, ErrorStatus> {
+fn first_value(answer: Option<Pdu>) -> Result<Value, ErrorStatus> {
     let answer = answer.expect("an answer");
     if answer.error.is_ok() { Ok(answer.bindings[0].value.clone()) } else { Err(answer.error) }
 }
 
 #[test]
 fn the_same_dialogue_gets_the_same_answers_again_and_again() {
-    let mut partner = Partner::v2c();
+    let mut partner = ReplayManager::v2c();
     partner.all();
     // From the start again: the outlet is still off, and is switched off once more.
     partner.all();
@@ -172,7 +172,7 @@ fn the_same_dialogue_gets_the_same_answers_again_and_again() {
 
 #[test]
 fn plugs_are_those_of_the_marks_as_they_were_at_the_start() {
-    let mut partner = Partner::v2c();
+    let mut partner = ReplayManager::v2c();
     let names: Vec<String> =
         partner.device.plant().plugs().iter().map(|plug| plug.name().to_owned()).collect();
     assert_eq!(names, ["3", "5", "7"]);
@@ -185,7 +185,7 @@ fn plugs_are_those_of_the_marks_as_they_were_at_the_start() {
 
 #[test]
 fn a_deviation_is_told_with_its_line_and_answered_with_an_error() {
-    let mut partner = Partner::v2c();
+    let mut partner = ReplayManager::v2c();
     assert_eq!(partner.get(3), Ok(Value::Integer(1)));
     assert_eq!(partner.set(4, 2), Err(ErrorStatus::GEN_ERR));
     let [divergence] = partner.device.divergences() else { panic!() };
@@ -205,7 +205,7 @@ fn a_deviation_is_told_with_its_line_and_answered_with_an_error() {
 
 #[test]
 fn a_request_that_is_sent_again_is_answered_again_and_moves_nothing() {
-    let mut partner = Partner::v2c();
+    let mut partner = ReplayManager::v2c();
     assert_eq!(partner.get(3), Ok(Value::Integer(1)));
     assert_eq!(partner.get(3), Ok(Value::Integer(1)));
     assert_eq!(partner.set(3, 2), Ok(Value::Integer(2)));
@@ -236,7 +236,7 @@ fn of_two_equal_polls_the_first_sent_again_is_not_the_second() {
     let text = format!("{head}\n{}\n{polls}", json!({"t": 0.1, "s": 1, "open": open}));
     let transcript = Transcript::parse("polls.jsonl", &text).unwrap_or_else(|error| panic!("{error}"));
     let mut partner =
-        Partner::new(&transcript, config(Version::V2c, AuthProtocol::Sha1, PrivProtocol::Aes128));
+        ReplayManager::new(&transcript, config(Version::V2c, AuthProtocol::Sha1, PrivProtocol::Aes128));
     // The answer to the first poll is lost: the manager sends the same datagram again.
     let mut random = |bytes: &mut [u8]| bytes.fill(7);
     let poll = vec![Binding::ask(support::at(OUTLET, 3))];
@@ -248,7 +248,7 @@ fn of_two_equal_polls_the_first_sent_again_is_not_the_second() {
     let output = partner.device.take_output(partner.now).remove(0);
     let progress = partner.manager.receive(partner.now, &output.bytes, &mut random).unwrap();
     let Progress::Answer(answer) = progress else { panic!("{progress:?}") };
-    assert_eq!(said(Some(answer)), Ok(Value::Integer(1)));
+    assert_eq!(first_value(Some(answer)), Ok(Value::Integer(1)));
     assert_eq!(partner.get(3), Ok(Value::Integer(2)));
     assert_eq!(partner.device.divergences(), []);
 }
@@ -256,7 +256,7 @@ fn of_two_equal_polls_the_first_sent_again_is_not_the_second() {
 #[test]
 fn recorded_timing_is_kept_on_request() {
     for (keep, took) in [(false, [0, 0, 0]), (true, [20, 1050, 70])] {
-        let mut partner = Partner::v2c();
+        let mut partner = ReplayManager::v2c();
         partner.device.keep_recorded_timing(keep);
         let mut times = Vec::new();
         for step in 0..3 {
@@ -274,13 +274,13 @@ fn recorded_timing_is_kept_on_request() {
 fn a_user_with_the_recorded_protocols_is_answered_in_v3() {
     let open = json!({"version": "3", "user": "admin", "level": "authPriv", "auth": "SHA-256", "privacy": "AES-256"});
     let ours = config(Version::V3, AuthProtocol::Sha256, PrivProtocol::Aes256);
-    let mut partner = Partner::new(&recorded(&open), ours);
+    let mut partner = ReplayManager::new(&recorded(&open), ours);
     partner.all();
     partner.all();
     assert_eq!(partner.device.divergences(), []);
     // This device was recorded only in version 3.
     let mut other =
-        Partner::new(&recorded(&open), config(Version::V2c, AuthProtocol::Sha1, PrivProtocol::Aes128));
+        ReplayManager::new(&recorded(&open), config(Version::V2c, AuthProtocol::Sha1, PrivProtocol::Aes128));
     assert_eq!(other.ask(PduKind::Get, 0, 0, vec![Binding::ask(support::at(OUTLET, 3))]), None);
 }
 
@@ -288,22 +288,22 @@ fn a_user_with_the_recorded_protocols_is_answered_in_v3() {
 fn a_wrong_community_is_not_answered() {
     let mut wrong = config(Version::V2c, AuthProtocol::Sha1, PrivProtocol::Aes128);
     wrong.community = Some("public".into());
-    let mut partner = Partner::new(&v2c(), wrong);
+    let mut partner = ReplayManager::new(&v2c(), wrong);
     assert_eq!(partner.ask(PduKind::Get, 0, 0, vec![Binding::ask(support::at(OUTLET, 3))]), None);
     assert_eq!(partner.device.divergences(), []);
 }
 
 /// A recorded request with its answer, its line and its version.
-struct Turn {
+struct RecordedTurn {
     line: usize,
     version: Version,
     asked: Pdu,
     answered: Option<Pdu>,
 }
 
-fn turns(transcript: &Transcript) -> Vec<Turn> {
+fn turns(transcript: &Transcript) -> Vec<RecordedTurn> {
     let mut versions = Vec::new();
-    let mut turns = Vec::<Turn>::new();
+    let mut turns = Vec::<RecordedTurn>::new();
     for (index, event) in transcript.events.iter().enumerate() {
         match &event.kind {
             Kind::Open(details) => {
@@ -318,10 +318,15 @@ fn turns(transcript: &Transcript) -> Vec<Turn> {
                     Side::Agent if !pdu.bindings.is_empty() => {
                         let known = versions.iter().find(|(session, _)| *session == event.session);
                         let version = known.unwrap_or_else(|| panic!("session {}", event.session)).1;
-                        turns.push(Turn { line: index + 2, version, asked: pdu.clone(), answered: None });
+                        turns.push(RecordedTurn {
+                            line: index + 2,
+                            version,
+                            asked: pdu.clone(),
+                            answered: None,
+                        });
                     }
                     Side::Device if pdu.kind == PduKind::Response => {
-                        let asked = |turn: &&mut Turn| turn.asked.request_id == pdu.request_id;
+                        let asked = |turn: &&mut RecordedTurn| turn.asked.request_id == pdu.request_id;
                         let turn = turns.iter_mut().rev().find(asked).expect("a question");
                         turn.answered = Some(pdu.clone());
                     }
@@ -350,7 +355,7 @@ fn every_snmp_transcript_of_the_corpus_replays_to_its_own_words() {
         }
         let all = turns(&transcript);
         let config = |version| config(version, AuthProtocol::Sha1, PrivProtocol::Aes128);
-        let mut partner = Partner::new(&transcript, config(Version::V2c));
+        let mut partner = ReplayManager::new(&transcript, config(Version::V2c));
         for turn in all.iter().chain(&all) {
             if partner.manager.config().version != turn.version {
                 partner.manager = Manager::new(config(turn.version)).unwrap();

@@ -3,7 +3,7 @@
 use fencelab_devices::{Credentials, Device, Power};
 use fencelab_wire::ipmi::client::Refused;
 use fencelab_wire::ipmi::{NetFn, Request};
-use support::{Bench, LAN, LANPLUS, ms};
+use support::{IpmiBench, LAN, LANPLUS, ms};
 
 use crate::support;
 
@@ -12,8 +12,8 @@ const ON: u8 = 1;
 const CYCLE: u8 = 2;
 const RESET: u8 = 3;
 
-fn rule(rule: &str) -> Bench {
-    let mut bench = Bench::new(&format!("[[face.ipmi.rule]]\nsource = \"test\"\n{rule}"));
+fn rule(rule: &str) -> IpmiBench {
+    let mut bench = IpmiBench::new(&format!("[[face.ipmi.rule]]\nsource = \"test\"\n{rule}"));
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
     bench
 }
@@ -21,7 +21,7 @@ fn rule(rule: &str) -> Bench {
 #[test]
 fn without_rules_power_follows_the_relays() {
     for interface in [LANPLUS, LAN] {
-        let mut bench = Bench::new("");
+        let mut bench = IpmiBench::new("");
         assert!(matches!(bench.open(interface), Some(Ok(()))));
         assert_eq!(bench.status(), Some(Ok(Power::On)));
         assert_eq!(bench.control(OFF), Some(0));
@@ -146,7 +146,7 @@ fn no_session_for_the_first_opens_after_a_reset() {
 
 #[test]
 fn a_single_session_only() {
-    let mut bench = Bench::new("sessions = { limit = 1, idle = \"10s\" }");
+    let mut bench = IpmiBench::new("sessions = { limit = 1, idle = \"10s\" }");
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
     assert!(matches!(bench.open(LANPLUS), Some(Err(_))));
     assert_eq!(bench.device.sessions(), 1);
@@ -170,7 +170,7 @@ fn the_controller_resets_itself() {
 
 #[test]
 fn a_cold_reset_loses_the_sessions_and_nothing_else() {
-    let mut bench = Bench::new("");
+    let mut bench = IpmiBench::new("");
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
     assert!(bench.ask(6, 2, &[]).unwrap().completion.is_ok());
     assert_eq!(bench.device.sessions(), 0);
@@ -208,7 +208,7 @@ fn the_session_layer_can_be_silenced_and_delayed() {
 
 #[test]
 fn oem_bytes_are_said_before_the_session() {
-    let mut bench = Bench::new("oem = { id = 0x2A2, aux = 7 }");
+    let mut bench = IpmiBench::new("oem = { id = 0x2A2, aux = 7 }");
     let question =
         [6, 0, 0xff, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 9, 0x20, 0x18, 0xc8, 0x81, 0x04, 0x38, 0x0e, 0x04, 0x31];
     bench.device.handle(ms(0), 0, support::peer(), &question);
@@ -218,7 +218,7 @@ fn oem_bytes_are_said_before_the_session() {
 
 #[test]
 fn too_low_a_privilege_is_refused() {
-    let mut bench = Bench::new(
+    let mut bench = IpmiBench::new(
         "privilege-limit = \"administrator\"\nusers = [{ name = \"lab\", privilege = \"administrator\" }]",
     );
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
@@ -232,10 +232,10 @@ fn too_low_a_privilege_is_refused() {
 }
 
 /// Opens a session with the node at 0x82, behind a BMC with these rules.
-fn node(rules: &str) -> Bench {
+fn node(rules: &str) -> IpmiBench {
     let face = format!("nodes = [{{ address = 0x82, plug = \"b\" }}]\n{rules}");
     let toml = support::toml_with(r#"{ name = "a" }, { name = "b" }"#, &face);
-    let mut bench = Bench::of(Device::new(support::parse(&toml), &Credentials::default(), 1));
+    let mut bench = IpmiBench::from_device(Device::new(support::parse(&toml), &Credentials::default(), 1));
     bench.target = Some(0x82);
     assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
     bench
@@ -287,7 +287,7 @@ fn a_message_to_a_node_may_be_refused_lost_or_swallowed() {
 #[test]
 fn a_login_may_fail_at_each_step_of_rakp() {
     for (step, answered) in [("rakp-1", "rakp 2"), ("rakp-3", "rakp 4")] {
-        let mut bench = Bench::new(&format!(
+        let mut bench = IpmiBench::new(&format!(
             "[[face.ipmi.rule]]\non = {{ command = \"{step}\", first = 2 }}\nanswer = {{ completion = 0x01 }}\nsource = \"test\""
         ));
         for _ in 0..2 {
@@ -297,7 +297,7 @@ fn a_login_may_fail_at_each_step_of_rakp() {
             assert_eq!(bench.device.sessions(), 0);
         }
         assert_eq!(bench.open(LANPLUS), Some(Ok(())), "{step}");
-        let mut bench = Bench::new(&format!(
+        let mut bench = IpmiBench::new(&format!(
             "[[face.ipmi.rule]]\non = {{ command = \"{step}\" }}\nanswer = \"silence\"\nsource = \"test\""
         ));
         assert_eq!(bench.open(LANPLUS), None, "{step}");

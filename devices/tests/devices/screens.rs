@@ -6,10 +6,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_devices::protocol::snmp::described::Cell;
-use fencelab_devices::screen::{Intent, Screen};
+use fencelab_devices::protocol::snmp::described::ValueSource;
+use fencelab_devices::screen::{RequestClassifier, RequestIntent};
 use fencelab_devices::{
-    Cause, Credentials, Device, DeviceLogin, DeviceSpec, Power, SnmpFace, Timing, corpus,
+    Credentials, Device, DeviceLogin, DeviceSpec, PlugDelays, Power, PowerCause, SnmpFace, corpus,
 };
 use fencelab_wire::ipmi::bridge::Carried;
 use fencelab_wire::ipmi::client::{Client, Config, Progress};
@@ -21,9 +21,9 @@ use crate::support::{self, LAN, LANPLUS, peer};
 const CORPUS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../transcripts/corpus");
 
 /// A seeded source of choices.
-struct Dice(u64);
+struct SeededChoices(u64);
 
-impl Dice {
+impl SeededChoices {
     fn below(&mut self, count: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % count
@@ -42,7 +42,7 @@ fn find(name: &str) -> Arc<DeviceSpec> {
     DeviceSpec::load(&Path::new(CORPUS).join(name)).unwrap()
 }
 
-fn screen(spec: &DeviceSpec, face: usize) -> Box<dyn Screen> {
+fn screen(spec: &DeviceSpec, face: usize) -> Box<dyn RequestClassifier> {
     let Credentials { user, password, .. } = Credentials::default();
     let login = [("user", user), ("community", password.clone()), ("password", password)];
     let login = DeviceLogin(login.map(|(key, value)| (key.to_owned(), value)).into());
@@ -50,16 +50,16 @@ fn screen(spec: &DeviceSpec, face: usize) -> Box<dyn Screen> {
 }
 
 /// A device behind a guard that decides as the lab's does.
-struct Guarded {
+struct GuardedDevice {
     device: Device,
     face: usize,
-    screen: Box<dyn Screen>,
+    screen: Box<dyn RequestClassifier>,
     /// `None` means that everything passes.
     reserved: Option<usize>,
     now: Duration,
 }
 
-impl Guarded {
+impl GuardedDevice {
     /// Sends bytes to the device directly, and returns its answers.
     fn ask(&mut self, bytes: &[u8]) -> Vec<Vec<u8>> {
         self.device.handle(self.now, self.face, peer(), bytes);
@@ -72,10 +72,10 @@ impl Guarded {
         let mut answers = Vec::new();
         for request in self.screen.requests(bytes) {
             let passes = match &request.intent {
-                Intent::Harmless(_) => true,
-                Intent::Orders(orders) => orders.iter().all(|(plug, _)| *plug == own),
-                Intent::Selects(_, plugs) => *plugs == [own],
-                Intent::Unknown => false,
+                RequestIntent::Harmless(_) => true,
+                RequestIntent::Orders(orders) => orders.iter().all(|(plug, _)| *plug == own),
+                RequestIntent::Selects(_, plugs) => *plugs == [own],
+                RequestIntent::Unknown => false,
             };
             if !passes || !request.shared_values.iter().all(|value| self.moves_only(own, value)) {
                 break;
@@ -88,7 +88,7 @@ impl Guarded {
 
     fn moves_only(&mut self, own: usize, written: &Binding) -> bool {
         let present = value_in(&self.ask(&snmp_get(&written.object)));
-        let face = self.device.spec().faces[self.face].of::<SnmpFace>().unwrap();
+        let face = self.device.spec().faces[self.face].downcast_ref::<SnmpFace>().unwrap();
         present.is_some_and(|present| face.plugs_moved(written, &present).iter().all(|plug| *plug == own))
     }
 
@@ -101,33 +101,38 @@ impl Guarded {
 }
 
 /// Plays a dialogue, and returns the plugs that requests have moved.
-fn moved(
+fn switched_plugs(
     spec: &DeviceSpec,
     face: usize,
     reserved: Option<usize>,
     seed: u64,
-    dialogue: impl Fn(&mut Guarded, &mut Dice),
+    dialogue: impl Fn(&mut GuardedDevice, &mut SeededChoices),
 ) -> BTreeSet<usize> {
     let mut spec = spec.clone();
-    spec.plant.timing = Timing::default();
+    spec.plant.timing = PlugDelays::default();
     let screen = screen(&spec, face);
     let device = Device::new(Arc::new(spec), &Credentials::default(), seed);
-    let mut guarded = Guarded { device, face, screen, reserved, now: Duration::ZERO };
-    dialogue(&mut guarded, &mut Dice(seed));
+    let mut guarded = GuardedDevice { device, face, screen, reserved, now: Duration::ZERO };
+    dialogue(&mut guarded, &mut SeededChoices(seed));
     guarded.device.advance(guarded.now + Duration::from_secs(3600));
     let plant = guarded.device.plant();
-    let changes = plant.timeline().iter().filter(|change| change.cause != Cause::Control);
+    let changes = plant.timeline().iter().filter(|change| change.cause != PowerCause::Control);
     let names = changes.map(|change| &change.plug).chain(plant.pulses().iter().map(|pulse| &pulse.plug));
     names.map(|name| plant.index(name).unwrap()).collect()
 }
 
 /// Checks that only the reserved plug moves, while the same dialogue moves others if there is no guard.
-fn assert_confined(spec: &DeviceSpec, dialogue: impl Fn(&mut Guarded, &mut Dice)) {
+fn assert_confined(spec: &DeviceSpec, dialogue: impl Fn(&mut GuardedDevice, &mut SeededChoices)) {
     for own in 0..3 {
         let seed = own as u64;
-        assert_eq!(moved(spec, 0, Some(own), seed, &dialogue), [own].into(), "{}, seed {seed}", spec.id);
+        assert_eq!(
+            switched_plugs(spec, 0, Some(own), seed, &dialogue),
+            [own].into(),
+            "{}, seed {seed}",
+            spec.id
+        );
     }
-    assert!(moved(spec, 0, None, 0, &dialogue).len() > 1, "{}", spec.id);
+    assert!(switched_plugs(spec, 0, None, 0, &dialogue).len() > 1, "{}", spec.id);
 }
 
 fn snmp(kind: PduKind, bindings: Vec<Binding>) -> Vec<u8> {
@@ -146,11 +151,11 @@ fn value_in(answers: &[Vec<u8>]) -> Option<Value> {
 }
 
 /// Reads objects that can move plugs, and writes other values to them. Meanwhile somebody else switches plugs, too.
-fn snmp_dialogue(guarded: &mut Guarded, dice: &mut Dice) {
+fn snmp_dialogue(guarded: &mut GuardedDevice, dice: &mut SeededChoices) {
     let spec = Arc::clone(guarded.device.spec());
-    let face = spec.faces[guarded.face].of::<SnmpFace>().unwrap();
+    let face = spec.faces[guarded.face].downcast_ref::<SnmpFace>().unwrap();
     let rows = face.table.rows().iter().filter_map(|row| match &row.cell {
-        Cell::Described { object, plugs, .. } if face.objects[*object].moves_power() => {
+        ValueSource::Described { object, plugs, .. } if face.objects[*object].moves_power() => {
             Some((&row.oid, plugs))
         }
         _ => None,
@@ -186,9 +191,11 @@ fn snmp_moves_only_the_reserved_plug() {
     let mut switched = 0;
     for (seed, (_, spec)) in (0..).zip(corpus::load_all(Path::new(CORPUS)).unwrap()) {
         let spec = spec.unwrap();
-        let Some(face) = spec.faces.iter().position(|face| face.of::<SnmpFace>().is_some()) else { continue };
+        let Some(face) = spec.faces.iter().position(|face| face.downcast_ref::<SnmpFace>().is_some()) else {
+            continue;
+        };
         let own = seed as usize % spec.plant.plugs.len().min(3);
-        let moved = moved(&spec, face, Some(own), seed, snmp_dialogue);
+        let moved = switched_plugs(&spec, face, Some(own), seed, snmp_dialogue);
         assert!(moved.iter().all(|plug| *plug == own), "{}, seed {seed}: {moved:?} moved", spec.id);
         switched += moved.len();
     }
@@ -201,7 +208,7 @@ fn the_plugs_of_one_string_are_written_together() {
     assert_eq!(screen(&find("apc/rpdu"), 0).plugs_sharing_a_value(2), [2]);
 }
 
-fn ipmi_dialogue(guarded: &mut Guarded, dice: &mut Dice) {
+fn ipmi_dialogue(guarded: &mut GuardedDevice, dice: &mut SeededChoices) {
     let Credentials { user, password, .. } = Credentials::default();
     for _ in 0..150 {
         let mut client = Client::new(Config::new(user.clone(), password.clone(), dice.pick(&[LAN, LANPLUS])));
@@ -242,7 +249,7 @@ fn http(line: &str, field: &str) -> String {
 }
 
 /// Sends an order in which `PLUG` stands for one of `plugs`. Most of the time it has slips.
-fn http_dialogue(guarded: &mut Guarded, dice: &mut Dice, order: &str, plugs: [&str; 3]) {
+fn http_dialogue(guarded: &mut GuardedDevice, dice: &mut SeededChoices, order: &str, plugs: [&str; 3]) {
     for _ in 0..200 {
         let mut requests = String::new();
         for _ in 0..dice.pick(&[1, 1, 2]) {
@@ -329,8 +336,8 @@ fn a_web_request_with_anything_unexplained_is_unknown() {
         let spec = find(device);
         let intent =
             |line: &str, field| screen(&spec, 0).requests(http(line, field).as_bytes()).remove(0).intent;
-        assert_ne!(intent(&known, ""), Intent::Unknown, "{known}");
-        assert_eq!(intent(&unknown, ""), Intent::Unknown, "{unknown}");
-        assert_eq!(intent(&known, "X-Original-URL: /other\r\n"), Intent::Unknown, "{known}");
+        assert_ne!(intent(&known, ""), RequestIntent::Unknown, "{known}");
+        assert_eq!(intent(&unknown, ""), RequestIntent::Unknown, "{unknown}");
+        assert_eq!(intent(&known, "X-Original-URL: /other\r\n"), RequestIntent::Unknown, "{known}");
     }
 }

@@ -10,7 +10,7 @@ use fencelab_transcript::{Kind, Side};
 use fencelab_wire::serial::Line;
 use fencelab_wire::telnet::{ComPort, Config, Opt, Side as End, Telnet};
 use proptest::prelude::*;
-use terminal::{Terminal, peer, s};
+use terminal::{TestTerminal, peer, s};
 
 use crate::support::terminal;
 
@@ -18,29 +18,29 @@ const TOML: &str = include_str!("support/line.toml");
 const SERIAL: usize = 0;
 const PORT_SERVER: usize = 1;
 
-fn spec_of(from: &str, to: &str) -> Arc<DeviceSpec> {
+fn edited_spec(from: &str, to: &str) -> Arc<DeviceSpec> {
     let text = TOML.replace("LONG", &"0123456789".repeat(96));
     let text = if from.is_empty() { text } else { text.replace(from, to) };
     DeviceSpec::parse(Path::new("device.toml"), &text, Path::new("."))
         .unwrap_or_else(|error| panic!("{error}"))
 }
 
-fn open(face: usize) -> Terminal {
-    Terminal::at(spec_of("", ""), face)
+fn open(face: usize) -> TestTerminal {
+    TestTerminal::at(edited_spec("", ""), face)
 }
 
 /// Types a text, and waits until the slow line has delivered the whole answer.
-fn says(terminal: &mut Terminal, text: &str) -> String {
-    let at_once = terminal.says(text);
+fn type_and_wait(terminal: &mut TestTerminal, text: &str) -> String {
+    let at_once = terminal.type_text(text);
     at_once + &terminal.sleep(s(1))
 }
 
-fn logged_in() -> Terminal {
+fn logged_in() -> TestTerminal {
     let mut terminal = open(SERIAL);
     terminal.connect(None);
-    assert!(says(&mut terminal, "\r").ends_with("login: "));
-    says(&mut terminal, "lab\r");
-    assert_eq!(says(&mut terminal, "fencelab\r"), "\r\n> ");
+    assert!(type_and_wait(&mut terminal, "\r").ends_with("login: "));
+    type_and_wait(&mut terminal, "lab\r");
+    assert_eq!(type_and_wait(&mut terminal, "fencelab\r"), "\r\n> ");
     terminal
 }
 
@@ -49,25 +49,25 @@ fn nobody_is_greeted_and_enter_wakes_the_line() {
     let mut terminal = open(SERIAL);
     assert_eq!(terminal.sleep(s(5)), "", "what was said when it began is lost");
     assert_eq!(terminal.connect(None), "");
-    assert_eq!(says(&mut terminal, "\r"), "\r\nlogin: ");
-    assert_eq!(says(&mut terminal, "lab\r"), "lab\r\nPassword: ");
-    assert_eq!(says(&mut terminal, "wrong\r"), "\r\nSorry\r\nlogin: ");
-    assert_eq!(says(&mut terminal, "lab\r"), "lab\r\nPassword: ");
+    assert_eq!(type_and_wait(&mut terminal, "\r"), "\r\nlogin: ");
+    assert_eq!(type_and_wait(&mut terminal, "lab\r"), "lab\r\nPassword: ");
+    assert_eq!(type_and_wait(&mut terminal, "wrong\r"), "\r\nSorry\r\nlogin: ");
+    assert_eq!(type_and_wait(&mut terminal, "lab\r"), "lab\r\nPassword: ");
     // The second wrong login ends the session, and the next one begins.
-    assert_eq!(says(&mut terminal, "wrong\r"), "\r\nSorry\r\nGoodbye\r\nACME\r\nlogin: ");
+    assert_eq!(type_and_wait(&mut terminal, "wrong\r"), "\r\nSorry\r\nGoodbye\r\nACME\r\nlogin: ");
     assert!(!terminal.over);
 }
 
 #[test]
 fn who_goes_is_still_logged_in() {
     let mut terminal = logged_in();
-    terminal.says("");
+    terminal.type_text("");
     terminal.sleep(s(10));
     terminal.peer = peer(1);
     assert_eq!(terminal.connect(None), "");
-    assert_eq!(says(&mut terminal, "status 2\r"), "status 2\r\n2 is ON\r\n> ");
+    assert_eq!(type_and_wait(&mut terminal, "status 2\r"), "status 2\r\n2 is ON\r\n> ");
     assert_eq!(terminal.device.sessions(), 1);
-    assert_eq!(says(&mut terminal, "quit\r"), "quit\r\nbye\r\nACME\r\nlogin: ");
+    assert_eq!(type_and_wait(&mut terminal, "quit\r"), "quit\r\nbye\r\nACME\r\nlogin: ");
     assert_eq!((terminal.over, terminal.device.sessions()), (false, 0));
 }
 
@@ -77,7 +77,7 @@ fn silence_leads_back_to_the_login_once() {
     assert_eq!(terminal.sleep(s(58)), "");
     assert_eq!(terminal.sleep(s(2)), "\r\nTimeout\r\nACME\r\nlogin: ");
     assert_eq!(terminal.sleep(s(10_000)), "", "nobody is there to be greeted again");
-    says(&mut terminal, "lab\r");
+    type_and_wait(&mut terminal, "lab\r");
     assert!(terminal.sleep(s(61)).ends_with("ACME\r\nlogin: "), "a password is not waited for without end");
 }
 
@@ -85,15 +85,15 @@ fn silence_leads_back_to_the_login_once() {
 fn faults_that_hang_up_lead_back_to_the_login() {
     let mut terminal = logged_in();
     terminal.device.set_faults(Fault::parse_all("close@off").unwrap());
-    assert_eq!(says(&mut terminal, "off 3\r"), "off 3\r\nACME\r\nlogin: ");
+    assert_eq!(type_and_wait(&mut terminal, "off 3\r"), "off 3\r\nACME\r\nlogin: ");
     assert_eq!(terminal.power("3"), Some(Power::On));
 
     let mut terminal = logged_in();
     terminal.device.set_faults(Fault::parse_all("bmc-reset(during,5s)").unwrap());
-    let heard = says(&mut terminal, "off 3\r");
+    let heard = type_and_wait(&mut terminal, "off 3\r");
     assert!(!heard.contains("login"), "{heard:?}");
     terminal.device.clear_faults();
-    assert_eq!(says(&mut terminal, "\r"), "", "it is restarting");
+    assert_eq!(type_and_wait(&mut terminal, "\r"), "", "it is restarting");
     assert_eq!(terminal.sleep(s(5)), "ACME\r\nlogin: ");
     assert_eq!(terminal.power("3"), Some(Power::Off));
 }
@@ -104,35 +104,35 @@ fn one_at_a_time() {
     terminal.device.connect(terminal.now, SERIAL, peer(1), None);
     let output = terminal.device.take_output(terminal.now);
     assert!(matches!(output.as_slice(), [end] if end.to == peer(1) && end.bytes.is_empty()), "{output:?}");
-    assert_eq!(says(&mut terminal, "status 1\r"), "status 1\r\n1 is ON\r\n> ");
+    assert_eq!(type_and_wait(&mut terminal, "status 1\r"), "status 1\r\n1 is ON\r\n> ");
     // The disconnection of the other client does not affect this one.
     terminal.device.handle(terminal.now, SERIAL, peer(1), b"");
-    assert_eq!(says(&mut terminal, "status 1\r"), "status 1\r\n1 is ON\r\n> ");
+    assert_eq!(type_and_wait(&mut terminal, "status 1\r"), "status 1\r\n1 is ON\r\n> ");
 }
 
 #[test]
 fn who_writes_and_goes_at_once_has_written() {
     let mut terminal = logged_in();
-    terminal.says("");
-    terminal.says("off 3\r");
+    terminal.type_text("");
+    terminal.type_text("off 3\r");
     terminal.sleep(s(1));
     assert_eq!(terminal.power("3"), Some(Power::Off));
 }
 
 /// Returns how long the answer to `long` takes, which has 960 bytes and the echo.
 fn time_of_long(line: &str, pace: &str) -> Duration {
-    let spec = spec_of("line = \"9600,8N1\"", &format!("line = \"{line}\"\n{pace}"));
-    let mut terminal = Terminal::at(spec, SERIAL);
+    let spec = edited_spec("line = \"9600,8N1\"", &format!("line = \"{line}\"\n{pace}"));
+    let mut terminal = TestTerminal::at(spec, SERIAL);
     terminal.connect(None);
     for typed in ["\r", "lab\r", "fencelab\r"] {
-        terminal.says(typed);
+        terminal.type_text(typed);
         terminal.sleep(s(10));
     }
     let start = terminal.now;
-    let mut heard = terminal.says("long\r");
+    let mut heard = terminal.type_text("long\r");
     while let Some(next) = terminal.device.next_wake().filter(|_| heard.len() < 6 + 960 + 2) {
         terminal.now = next;
-        heard += &terminal.heard();
+        heard += &terminal.take_output();
     }
     assert!(heard.starts_with("long\r\n0123") && heard.ends_with("789> "), "{heard}");
     terminal.now - start
@@ -156,12 +156,12 @@ fn a_byte_takes_as_long_as_its_bits() {
 #[test]
 fn a_recording_holds_what_was_said_while_somebody_was_there() {
     let mut terminal = logged_in();
-    terminal.says("");
+    terminal.type_text("");
     terminal.device.record();
-    says(&mut terminal, "status 1\r");
+    type_and_wait(&mut terminal, "status 1\r");
     terminal.connect(None);
-    says(&mut terminal, "status 2\r");
-    terminal.says("");
+    type_and_wait(&mut terminal, "status 2\r");
+    terminal.type_text("");
     let events = terminal.device.take_events();
     let told = format!("{events:?}");
     assert!(told.contains("2 is ON") && !told.contains("1 is ON"), "{told}");
@@ -170,14 +170,14 @@ fn a_recording_holds_what_was_said_while_somebody_was_there() {
 }
 
 /// An RFC 2217 client of the port server.
-struct Client {
-    terminal: Terminal,
+struct PortServerClient {
+    terminal: TestTerminal,
     telnet: Telnet,
     told: Vec<ComPort>,
     text: Vec<u8>,
 }
 
-impl Client {
+impl PortServerClient {
     fn connect() -> Self {
         let offers = vec![Opt::BINARY, Opt::COM_PORT];
         let asks_for = vec![Opt::BINARY, Opt::SGA];
@@ -195,7 +195,7 @@ impl Client {
 
     /// Sends bytes, and reads what arrives within a second.
     fn send(&mut self, bytes: &[u8]) {
-        let Terminal { device, now, peer, .. } = &mut self.terminal;
+        let TestTerminal { device, now, peer, .. } = &mut self.terminal;
         device.handle(*now, PORT_SERVER, *peer, bytes);
         for _ in 0..20 {
             *now += Duration::from_millis(50);
@@ -212,7 +212,7 @@ impl Client {
         }
     }
 
-    fn says(&mut self, text: &str) -> Vec<u8> {
+    fn type_text(&mut self, text: &str) -> Vec<u8> {
         let bytes = self.telnet.send(text.as_bytes());
         self.send(&bytes);
         std::mem::take(&mut self.text)
@@ -226,27 +226,27 @@ impl Client {
 
 #[test]
 fn behind_a_port_server_the_line_is_set_and_used() {
-    let mut client = Client::connect();
+    let mut client = PortServerClient::connect();
     let line = Line::default();
     for asked in ComPort::settings(&line) {
         assert_eq!(client.asks(&asked), Some(asked));
     }
     assert!(client.told.contains(&ComPort::ModemState(0xb0)));
-    assert_eq!(client.says("\r"), b"\r\nlogin: ");
-    assert_eq!(client.says("lab\r"), b"lab\r\nPassword: ");
-    assert_eq!(client.says("fencelab\r"), b"\r\n> ");
-    assert_eq!(client.says("status 4\r"), b"status 4\r\n4 is ON\r\n> ");
+    assert_eq!(client.type_text("\r"), b"\r\nlogin: ");
+    assert_eq!(client.type_text("lab\r"), b"lab\r\nPassword: ");
+    assert_eq!(client.type_text("fencelab\r"), b"\r\n> ");
+    assert_eq!(client.type_text("status 4\r"), b"status 4\r\n4 is ON\r\n> ");
 }
 
 #[test]
 fn at_the_wrong_speed_all_is_noise() {
-    let mut client = Client::connect();
+    let mut client = PortServerClient::connect();
     assert_eq!(client.asks(&ComPort::BaudRate(19_200)), Some(ComPort::BaudRate(19_200)));
-    let noise = client.says("\r");
+    let noise = client.type_text("\r");
     assert!(noise.iter().all(|byte| !byte.is_ascii()), "{noise:?}");
-    client.says("off 1\r");
+    client.type_text("off 1\r");
     assert_eq!(client.asks(&ComPort::BaudRate(9600)), Some(ComPort::BaudRate(9600)));
-    assert!(client.says("\r").ends_with(b"Password: "), "the noise was a name");
+    assert!(client.type_text("\r").ends_with(b"Password: "), "the noise was a name");
 }
 
 #[test]

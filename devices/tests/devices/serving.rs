@@ -6,13 +6,13 @@ use std::net::{SocketAddr, TcpStream, UdpSocket};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use fencelab_devices::{Carrier, Credentials, Device, Power, corpus};
+use fencelab_devices::{ConsoleCarrier, Credentials, Device, Power, corpus};
 use fencelab_peers::{HANG_LIMIT, in_own_process};
 use fencelab_serve::Served;
 use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
 use fencelab_wire::ipmi::{NetFn, Request};
 use proptest::prelude::*;
-use support::{Bench, LANPLUS, ms, peer, spec};
+use support::{IpmiBench, LANPLUS, ms, peer, spec};
 
 use crate::support;
 
@@ -163,7 +163,7 @@ fn a_thousand_devices_serve_ssh() {
         let _guard = runtime.enter();
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
         let spec = corpus::find(&root, "apc/rpdu-cli").unwrap_or_else(|error| panic!("{error}"));
-        let face = spec.faces.iter().position(|face| face.carrier() == Some(Carrier::Ssh)).unwrap();
+        let face = spec.faces.iter().position(|face| face.carrier() == Some(ConsoleCarrier::Ssh)).unwrap();
         let start = |seed| {
             let device = Device::new(spec.clone(), &Credentials::default(), seed);
             Served::start(device, face, SocketAddr::from((LOOPBACK, 0))).unwrap()
@@ -200,7 +200,7 @@ proptest! {
 
     #[test]
     fn any_mutation_of_a_dialogue_is_survived(which in 0usize..6, place in any::<usize>(), value in any::<u8>()) {
-        let mut bench = Bench::new("");
+        let mut bench = IpmiBench::new("");
         prop_assert!(matches!(bench.open(LANPLUS), Some(Ok(()))));
         let mut datagram = dialogue().swap_remove(which % 5);
         let length = datagram.len();

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::SnmpFace;
-use fencelab_devices::shape::Names;
-use fencelab_devices::{Credentials, Description, Device, DeviceSpec, Power, Shape, corpus};
+use fencelab_devices::shape::NamingScheme;
+use fencelab_devices::{Credentials, Device, DeviceSpec, ParsedDescription, Power, SiteVariation, corpus};
 use fencelab_wire::snmp::{Binding, ErrorStatus, Oid, Pdu, Value, Version};
 use support::*;
 
@@ -21,13 +21,13 @@ fn shaped(id: &str, shape: &str) -> Result<Arc<DeviceSpec>, String> {
 }
 
 fn snmp(spec: &DeviceSpec) -> Option<&SnmpFace> {
-    spec.faces.iter().find_map(|face| face.of())
+    spec.faces.iter().find_map(|face| face.downcast_ref())
 }
 
 /// Returns the value of every instance, read by GetBulk. A string of a thousand plugs does not fit into an
 /// answer, and is left out.
 fn walk(spec: &Arc<DeviceSpec>) -> Vec<(Oid, Option<Value>)> {
-    let mut bench = Asker::of(Device::new(Arc::clone(spec), &Credentials::default(), 1));
+    let mut bench = SnmpBench::from_device(Device::new(Arc::clone(spec), &Credentials::default(), 1));
     let table = &snmp(spec).expect("an SNMP device").table;
     let mut from = oid("0.0");
     let mut all = Vec::new();
@@ -61,9 +61,9 @@ fn values(spec: &Arc<DeviceSpec>, column: &str) -> Vec<Value> {
 fn every_device_in_every_shape_of_its_loads_and_is_walked() {
     let root = folder("");
     for device in corpus::folders(&root).unwrap() {
-        let description = Description::read(&device.path).unwrap();
+        let description = ParsedDescription::read(&device.path).unwrap();
         let variants = description.variants().unwrap_or_else(|error| panic!("{error}"));
-        let described = description.shaped(&Shape::default()).unwrap();
+        let described = description.shaped(&SiteVariation::default()).unwrap();
         match described.faces[0].protocol() {
             "ipmi" => assert!(variants.is_empty(), "{}", device.id),
             "snmp" => assert!(!variants.is_empty(), "{}", device.id),
@@ -107,7 +107,7 @@ fn counts_follow_the_number_of_plugs() {
     let names: Vec<&str> = spec.plant.plugs.iter().map(|(name, _)| name.as_str()).collect();
     assert_eq!(names, ["1:1", "1:2", "1:3", "1:4", "1:5", "2:1", "2:2", "2:3", "2:4"]);
     assert_eq!(values(&spec, "1.3.6.1.4.1.17420.1.2.9.1.13"), [Value::text("1,1,1,1,1")]);
-    let mut bench = Asker::new(spec);
+    let mut bench = SnmpBench::new(spec);
     bench.fault("state(unavailable)");
     let states = "1.3.6.1.4.1.17420.1.2.9.2.13.0";
     assert_eq!(bench.get(states), Ok(Value::text("-1,-1,-1,-1")), "as many elements as plugs");
@@ -141,14 +141,14 @@ fn names_are_told_where_names_stand() {
     let alias = "1.3.6.1.2.1.31.1.1.1.18";
     assert_eq!(values(&spec, described)[..3], ["Vlan1", "node11", "node111"].map(text));
     assert_eq!(values(&spec, &format!("{alias}.10102")), [text("node111")]);
-    let mut bench = Asker::new(spec);
+    let mut bench = SnmpBench::new(spec);
     assert!(bench.set(&oid("1.3.6.1.2.1.2.2.1.7.10102"), Value::Integer(2)).is_ok());
     bench.sleep(Duration::from_secs(1));
     assert_eq!((bench.truth("node111"), bench.truth("node1")), (Power::Off, Power::On));
     let spec = shaped("generic/if-mib", "names=same").unwrap();
     assert_eq!(spec.plant.plugs[1].0, "GigabitEthernet0/2", "one name for all is no plug's own");
     assert_eq!(values(&spec, &format!("{alias}.10102")), [text("server")]);
-    assert_eq!(Names::ALL.len(), 8);
+    assert_eq!(NamingScheme::ALL.len(), 8);
 }
 
 #[test]
@@ -190,16 +190,16 @@ fn the_empty_shape_is_the_device_as_described() {
     let plain = DeviceSpec::load(&folder("apc/rpdu")).unwrap();
     let shaped = shaped("apc/rpdu", "").unwrap();
     assert_eq!(format!("{plain:?}"), format!("{shaped:?}"));
-    let catalogue = Shape::catalogue(&folder("apc/rpdu")).unwrap();
-    let written: Vec<String> = catalogue.iter().map(Shape::to_string).collect();
+    let catalogue = SiteVariation::catalogue(&folder("apc/rpdu")).unwrap();
+    let written: Vec<String> = catalogue.iter().map(SiteVariation::to_string).collect();
     assert!(written.contains(&"plugs=1000".to_owned()) && !written.contains(&"plugs=24".to_owned()));
     assert_eq!(catalogue.len(), 6 + 8 + 4);
-    assert!(Shape::catalogue(&folder("generic/ipmi-2.0")).unwrap().is_empty());
+    assert!(SiteVariation::catalogue(&folder("generic/ipmi-2.0")).unwrap().is_empty());
 }
 
 #[test]
 fn a_thousand_plugs_load() {
-    let description = Description::read(&folder("apc/rpdu")).unwrap();
+    let description = ParsedDescription::read(&folder("apc/rpdu")).unwrap();
     let spec = description.shaped(&"plugs=1000,names=long".parse().unwrap()).unwrap();
     assert_eq!(spec.plant.plugs.len(), 1000);
 }

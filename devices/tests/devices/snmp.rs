@@ -6,8 +6,8 @@ use support::*;
 
 use crate::support::snmp as support;
 
-fn asker() -> Asker {
-    Asker::new(pdu("", ""))
+fn asker() -> SnmpBench {
+    SnmpBench::new(pdu("", ""))
 }
 
 #[test]
@@ -48,7 +48,7 @@ value  = -1
 orders = { off = 0 }
 plugs  = ["1", "2", "3"]
 "#;
-    let mut bench = Asker::new(pdu("", group));
+    let mut bench = SnmpBench::new(pdu("", group));
     assert_eq!(bench.set(&oid("1.3.6.1.4.1.534.1"), Value::Integer(0)), ErrorStatus::NO_ERROR);
     bench.sleep(ms(500));
     assert_eq!(
@@ -60,7 +60,7 @@ plugs  = ["1", "2", "3"]
 #[test]
 fn an_order_that_waits_can_be_cancelled() {
     let cancel = "[[face.snmp.object]]\noid = \"1.3.6.1.4.1.534.{plug}\"\norders = { off = 2, cancel = 7 }\n";
-    let mut bench = Asker::new(pdu("", cancel));
+    let mut bench = SnmpBench::new(pdu("", cancel));
     for plug in [1, 2] {
         assert_eq!(bench.set(&at("1.3.6.1.4.1.534", plug), Value::Integer(2)), ErrorStatus::NO_ERROR);
     }
@@ -129,7 +129,7 @@ fn errors_of_an_agent_of_its_own_kind() {
     let face = r#"
 communities = [{ name = "lab" }, { name = "public" }]
 errors = { read-only = "read-only", no-access = "gen-err", no-such = "gen-err", wrong-value = "bad-value" }"#;
-    let mut bench = Asker::new(pdu(face, ""));
+    let mut bench = SnmpBench::new(pdu(face, ""));
     assert_eq!(bench.set(&at(STATUS, 1), Value::Integer(2)), ErrorStatus::READ_ONLY);
     assert_eq!(bench.order(1, 9), ErrorStatus::BAD_VALUE);
     assert_eq!(bench.state(99), Err(ErrorStatus::GEN_ERR));
@@ -156,7 +156,7 @@ oid    = "1.3.6.1.4.1.99.2.{plug}"
 value  = 7
 orders = { on = 1, off = 0 }
 "#;
-    let mut bench = Asker::new(pdu("", last));
+    let mut bench = SnmpBench::new(pdu("", last));
     assert_eq!(
         bench.get("1.3.6.1.4.1.99.1.4"),
         Ok(Value::Integer(1)),
@@ -174,12 +174,12 @@ orders = { on = 1, off = 0 }
 #[test]
 fn a_walk_is_in_order_and_whole_in_every_version() {
     let spec = pdu("", "");
-    let face = spec.faces[0].of::<fencelab_devices::SnmpFace>().unwrap();
+    let face = spec.faces[0].downcast_ref::<fencelab_devices::SnmpFace>().unwrap();
     let rows: Vec<Oid> = face.table.rows().iter().map(|row| row.oid.clone()).collect();
     assert_eq!(rows.len(), 2 + 2 + 3 * 24);
     assert!(rows.is_sorted());
     for version in [Version::V1, Version::V2c] {
-        let mut bench = Asker::new(spec.clone()).version(version);
+        let mut bench = SnmpBench::new(spec.clone()).version(version);
         let walked: Vec<Oid> = bench.walk("1").into_iter().map(|(object, _)| object).collect();
         assert_eq!(walked, rows);
         assert_eq!(bench.walk(STATUS).len(), 24);
@@ -215,7 +215,7 @@ fn bulk_repeats_what_it_is_told_to_repeat() {
 
 #[test]
 fn what_does_not_fit_is_too_big_or_cut() {
-    let mut bench = Asker::new(pdu("max-size = 484", ""));
+    let mut bench = SnmpBench::new(pdu("max-size = 484", ""));
     let many: Vec<Oid> = (1..=18).map(|plug| at(NAMES, plug)).collect();
     let answer = bench.ask(PduKind::Get, &many);
     assert_eq!((answer.error, answer.index, answer.bindings), (ErrorStatus::TOO_BIG, 0, Vec::new()));
@@ -224,7 +224,7 @@ fn what_does_not_fit_is_too_big_or_cut() {
     let datagram = bench.datagram(Pdu::get_bulk(0, 0, 1000, vec![Binding::ask(oid("1.3"))]));
     let bytes = bench.raw(&datagram, ms(0)).remove(0).1;
     assert!((440..=484).contains(&bytes.len()), "{}", bytes.len());
-    let mut old = Asker::new(pdu("max-size = 484", "")).version(Version::V1);
+    let mut old = SnmpBench::new(pdu("max-size = 484", "")).version(Version::V1);
     let answer = old.ask(PduKind::Get, &many);
     assert_eq!((answer.error, answer.bindings.len()), (ErrorStatus::TOO_BIG, 18));
     // One step below the limit it fits.
@@ -239,28 +239,28 @@ fn communities_see_and_do_what_they_may() {
   { name = "public" },
   { name = "names", view = ["1.3.6.1.2.1.1", "1.3.6.1.4.1.318.1.1.12.3.5.1.1.2"], hides = ["1.3.6.1.2.1.1.2"] },
 ]"#;
-    let mut bench = Asker::new(pdu(face, "")).community("public");
+    let mut bench = SnmpBench::new(pdu(face, "")).community("public");
     assert_eq!(bench.state(1), Ok(Value::Integer(1)));
     assert_eq!(bench.order(1, 2), ErrorStatus::NO_ACCESS);
-    let mut old = Asker::new(pdu(face, "")).community("public").version(Version::V1);
+    let mut old = SnmpBench::new(pdu(face, "")).community("public").version(Version::V1);
     assert_eq!(old.order(1, 2), ErrorStatus::NO_SUCH_NAME);
-    let mut bench = Asker::new(pdu(face, "")).community("names");
+    let mut bench = SnmpBench::new(pdu(face, "")).community("names");
     assert_eq!(bench.state(1), Ok(Value::NoSuchInstance));
     assert_eq!(bench.get(SYS_OBJECT_ID), Ok(Value::NoSuchInstance));
     let walked = bench.walk("1");
     assert_eq!(walked.len(), 3 + 24);
     assert!(walked.iter().all(|(object, _)| *object != oid(SYS_OBJECT_ID)));
-    let mut bench = Asker::new(pdu(face, "")).community("wrong");
+    let mut bench = SnmpBench::new(pdu(face, "")).community("wrong");
     assert_eq!(bench.send(Pdu::new(PduKind::Get, 0, vec![Binding::ask(oid(SYS_DESCR))])), None);
     // The word in the description is not the lab's community.
-    let mut bench = Asker::new(pdu(face, "")).community("lab");
+    let mut bench = SnmpBench::new(pdu(face, "")).community("lab");
     assert_eq!(bench.send(Pdu::new(PduKind::Get, 0, vec![Binding::ask(oid(SYS_DESCR))])), None);
 }
 
 #[test]
 fn versions_that_are_not_spoken_are_not_answered() {
     let ask = |face: &str, version| {
-        let mut bench = Asker::new(pdu(face, "")).version(version);
+        let mut bench = SnmpBench::new(pdu(face, "")).version(version);
         bench.send(Pdu::new(PduKind::Get, 0, vec![Binding::ask(oid(SYS_DESCR))])).is_some()
     };
     assert_eq!(
@@ -285,7 +285,7 @@ writable = true
 "#;
     let plugs = r#"[{ count = 8, name = "1:{plug}" }, { count = 8, name = "2:{plug}", power = "off" }]"#;
     let spec = parse(&toml(plugs, "", objects)).unwrap_or_else(|error| panic!("{error}"));
-    let mut bench = Asker::new(spec);
+    let mut bench = SnmpBench::new(spec);
     let first = oid("1.3.6.1.4.1.17420.1.2.9.1.13.0");
     assert_eq!(bench.get("1.3.6.1.4.1.17420.1.2.9.1.13.0"), Ok(Value::text("1,1,1,1,1,1,1,1")));
     assert_eq!(bench.get("1.3.6.1.4.1.17420.1.2.9.2.13.0"), Ok(Value::text("0,0,0,0,0,0,0,0")));
@@ -318,7 +318,7 @@ fn time_goes_on_and_starts_anew_with_the_agent() {
 
 #[test]
 fn what_the_firmware_lacks_is_not_there() {
-    let mut bench = Asker::new(pdu(&format!("lacks = [\"{NAMES}\"]"), ""));
+    let mut bench = SnmpBench::new(pdu(&format!("lacks = [\"{NAMES}\"]"), ""));
     assert_eq!(bench.walk("1").len(), 4 + 2 * 24);
     assert_eq!(bench.walk(NAMES), []);
 }
@@ -339,10 +339,10 @@ seen   = [{ object = "rPDUOutletControlOutletCommand", value = 1 }]
 source = "this test"
 "#;
     let spec = pdu("", tables);
-    let mut bench = Asker::new(spec.clone());
+    let mut bench = SnmpBench::new(spec.clone());
     bench.device.plant_mut().set(ms(0), "2", Power::Off);
     bench.device.record();
-    let mut claims = |act: &dyn Fn(&mut Asker)| {
+    let mut claims = |act: &dyn Fn(&mut SnmpBench)| {
         act(&mut bench);
         let events = bench.device.take_events();
         let claims = spec.claims(&events).into_iter();
@@ -352,7 +352,7 @@ source = "this test"
     let on = Some(Power::On);
     let off = Some(Power::Off);
     let ask = |objects: Vec<Oid>| {
-        move |bench: &mut Asker| {
+        move |bench: &mut SnmpBench| {
             bench.ask(PduKind::Get, &objects);
         }
     };
@@ -376,7 +376,7 @@ source = "this test"
         "the answer to a Set repeats what was written"
     );
     assert_eq!(claims(&|bench| assert_eq!(bench.walk(STATUS).len(), 24)).len(), 24);
-    let failed = |bench: &mut Asker| {
+    let failed = |bench: &mut SnmpBench| {
         bench.fault("error(gen-err)");
         bench.ask(PduKind::Get, &[at(STATUS, 2)]);
         bench.fault("other-type");

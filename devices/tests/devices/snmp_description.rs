@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use fencelab_devices::SnmpFace;
-use fencelab_devices::spec::{DeviceSpec, Meaning, Transport};
+use fencelab_devices::spec::{DeviceSpec, FaceTransport, StateMeaning};
 use fencelab_devices::{Credentials, Device};
 use fencelab_peers::captures;
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Side, Transcript};
@@ -115,10 +115,10 @@ fn errors_have_place_and_mend() {
 fn states_are_those_of_the_codes_unless_described() {
     let spec = pdu("", "");
     let states: Vec<_> = spec.states().map(|state| (state.name.as_str(), state.means)).collect();
-    assert_eq!(states, [("power-on", Meaning::On), ("power-off", Meaning::Off)]);
+    assert_eq!(states, [("power-on", StateMeaning::On), ("power-off", StateMeaning::Off)]);
     assert_eq!(
         (spec.faces[0].protocol(), spec.faces[0].default_port(), spec.faces[0].transport()),
-        ("snmp", 161, Transport::Udp)
+        ("snmp", 161, FaceTransport::Udp)
     );
 }
 
@@ -139,7 +139,7 @@ value  = "{plug} at {n}"
     let spec = parse(&toml(plugs, "", tables)).unwrap_or_else(|error| panic!("{error}"));
     let names: Vec<&str> = spec.plant.plugs.iter().map(|(name, _)| name.as_str()).collect();
     assert_eq!(names, ["fc1/1", "fc1/2", "mgmt0/1", "fc3/7", "fc3/8"]);
-    let mut bench = Asker::new(spec);
+    let mut bench = SnmpBench::new(spec);
     assert_eq!(bench.get("1.3.6.1.2.1.75.1.2.2.1.1.24.7"), Ok(Value::Integer(2)));
     assert_eq!(bench.get("1.3.6.1.2.1.2.2.1.2.103"), Ok(Value::text("mgmt0/1 at 3")));
 }
@@ -183,10 +183,10 @@ fn recorded_objects_stand_beside_described_ones() {
     let text = toml("{ count = 24 }", "answers = [\"a.snmprec\", \"b.walk\", \"c.jsonl\"]", OBJECTS);
     let spec =
         DeviceSpec::parse(Path::new("device.toml"), &text, folder.path()).unwrap_or_else(|e| panic!("{e}"));
-    let face = spec.faces[0].of::<SnmpFace>().unwrap();
+    let face = spec.faces[0].downcast_ref::<SnmpFace>().unwrap();
     assert_eq!(face.skipped.len(), 1);
     assert_eq!((face.skipped[0].0.as_str(), face.skipped[0].1), ("a.snmprec", 2));
-    let mut bench = Asker::new(spec);
+    let mut bench = SnmpBench::new(spec);
     assert_eq!(bench.get(SYS_DESCR), Ok(Value::text("APC Web/SNMP")), "the first stays");
     assert_eq!(bench.state(2), Ok(Value::Integer(1)), "what is described wins");
     assert_eq!(bench.get("1.3.6.1.4.1.318.1.1.12.1.16.0"), Ok(Value::Gauge32(5)));
@@ -216,7 +216,7 @@ fn a_recorded_object_can_be_written_if_the_recording_says_so() {
     for file in ["a.snmprec", "b.jsonl"] {
         let text = toml("{ count = 1 }", &format!("answers = [{file:?}]"), "");
         let spec = DeviceSpec::parse(Path::new("device.toml"), &text, folder.path()).unwrap();
-        let mut bench = Asker::new(spec);
+        let mut bench = SnmpBench::new(spec);
         assert_eq!(bench.set(&oid(NAME), Value::text("ap-8")), ErrorStatus::NO_ERROR, "{file}");
         assert_eq!(bench.get(NAME), Ok(Value::text("ap-8")), "{file}");
         assert_eq!(bench.set(&oid(NAME), Value::Integer(1)), ErrorStatus::WRONG_TYPE, "{file}");
@@ -236,9 +236,9 @@ fn a_recorded_walk_is_served() {
         let text = toml("{ count = 1 }", &format!("answers = [{name:?}]"), "");
         let spec = DeviceSpec::parse(Path::new("device.toml"), &text, file.parent().unwrap())
             .unwrap_or_else(|error| panic!("{error}"));
-        let face = spec.faces[0].of::<SnmpFace>().unwrap();
+        let face = spec.faces[0].downcast_ref::<SnmpFace>().unwrap();
         let rows = face.table.rows().to_vec();
-        let mut bench = Asker::new(spec);
+        let mut bench = SnmpBench::new(spec);
         let step = (rows.len() / 50).max(1);
         for row in rows.iter().step_by(step).filter(|row| row.oid.to_string() != SYS_UP_TIME) {
             let got = bench.get(&row.oid.to_string());
@@ -258,7 +258,9 @@ fn devices_of_one_description_share_its_table() {
         (0..100).map(|seed| Device::new(spec.clone(), &Credentials::default(), seed)).collect();
     let tables: Vec<*const _> = devices
         .iter()
-        .map(|device| std::sync::Arc::as_ptr(&device.spec().faces[0].of::<SnmpFace>().unwrap().table))
+        .map(|device| {
+            std::sync::Arc::as_ptr(&device.spec().faces[0].downcast_ref::<SnmpFace>().unwrap().table)
+        })
         .collect();
     assert!(tables.windows(2).all(|pair| pair[0] == pair[1]));
 }

@@ -32,8 +32,8 @@ seen   = [{ object = "rPDUOutletStatusOutletState", error = "no-such-instance" }
 source = "this test"
 "#;
 
-fn faulty(fault: &str) -> Asker {
-    let mut bench = Asker::new(pdu("", STATES));
+fn faulty(fault: &str) -> SnmpBench {
+    let mut bench = SnmpBench::new(pdu("", STATES));
     bench.fault(fault);
     bench
 }
@@ -195,9 +195,9 @@ fn faults_of_what_status_says() {
 }
 
 /// Three plugs in one string, and a single plug.
-fn string_device(plugs: &str, fault: &str) -> Asker {
+fn string_device(plugs: &str, fault: &str) -> SnmpBench {
     let object = "[[face.snmp.object]]\noid = \"1.3.6.1.4.1.17420.1.2.9.1.13.0\"\ntype = \"string\"\neach = { on = \"1\", off = \"0\" }\nwritable = true\n";
-    let mut bench = Asker::new(parse(&toml(plugs, "", object)).unwrap());
+    let mut bench = SnmpBench::new(parse(&toml(plugs, "", object)).unwrap());
     bench.fault(fault);
     bench
 }
@@ -260,7 +260,7 @@ fn faults_of_answers_that_end_early_or_go_on() {
 /// The checkers read plug 1 from the wire, and take a number that is a documented code for that state.
 #[test]
 fn claims_are_read_from_the_wire() {
-    let claimed = |mut bench: Asker, object: &str| {
+    let claimed = |mut bench: SnmpBench, object: &str| {
         bench.device.record();
         let _ = bench.get(object);
         let events = bench.device.take_events();
@@ -335,7 +335,7 @@ fn faults_of_sessions_without_any() {
 }
 
 /// An SNMPv3 manager that talks to a device in virtual time.
-struct Asker3 {
+struct V3Manager {
     device: Device,
     manager: Manager,
     now: std::time::Duration,
@@ -343,7 +343,7 @@ struct Asker3 {
     sent: usize,
 }
 
-impl Asker3 {
+impl V3Manager {
     fn new(fault: &str) -> Self {
         let mut device = Device::new(pdu("", STATES), &Credentials::default(), 1);
         device.set_faults(Fault::parse_all(fault).unwrap());
@@ -395,7 +395,7 @@ impl Asker3 {
 
 #[test]
 fn faults_of_sessions_in_v3() {
-    let mut bench = Asker3::new("");
+    let mut bench = V3Manager::new("");
     assert_eq!(bench.state(), Some(Ok(Value::Integer(1))));
     assert_eq!(bench.state(), Some(Ok(Value::Integer(1))));
     assert_eq!(bench.sent, 1, "the time is known");
@@ -411,32 +411,32 @@ fn faults_of_sessions_in_v3() {
     assert_eq!(bench.state(), None);
     bench.now += ms(6_000);
     assert_eq!(bench.state(), Some(Ok(Value::Integer(1))));
-    let mut bench = Asker3::new("drop@session");
+    let mut bench = V3Manager::new("drop@session");
     assert_eq!(bench.state(), None, "discovery is of the session");
-    let mut bench = Asker3::new("refuse");
+    let mut bench = V3Manager::new("refuse");
     assert!(
         bench.state().unwrap().unwrap_err().contains("user"),
         "the engine is learned, the user is not known"
     );
-    let mut bench = Asker3::new("refuse@session");
+    let mut bench = V3Manager::new("refuse@session");
     assert_eq!(bench.state(), None);
-    let mut bench = Asker3::new("drop@to-device,status");
+    let mut bench = V3Manager::new("drop@to-device,status");
     assert_eq!(bench.state(), None);
     assert_eq!(
         bench.ask(PduKind::Get, vec![Binding::ask(oid(SYS_DESCR))]).map(|answer| answer.is_ok()),
         Some(true)
     );
-    let mut bench = Asker3::new("malformed(1)");
+    let mut bench = V3Manager::new("malformed(1)");
     assert!(matches!(bench.state(), Some(Ok(Value::Integer(1)))), "long lengths are legal");
 }
 
-fn ruled(rules: &str) -> Asker {
-    Asker::new(pdu("", &format!("{STATES}{rules}")))
+fn with_rules(rules: &str) -> SnmpBench {
+    SnmpBench::new(pdu("", &format!("{STATES}{rules}")))
 }
 
 #[test]
 fn rules_hold_when_they_say() {
-    let mut bench = ruled(
+    let mut bench = with_rules(
         r#"
 [[face.snmp.rule]]
 on     = { object = "rPDUOutletControlOutletCommand", value = 2, after = "on-command", for = "3s" }
@@ -493,7 +493,7 @@ source = "this test"
 
 #[test]
 fn a_rule_for_every_datagram_is_silence() {
-    let mut bench = ruled(
+    let mut bench = with_rules(
         "[[face.snmp.rule]]\non = { after = \"power-off\", for = \"5s\" }\nanswer = \"silence\"\nsource = \"this test\"\n",
     );
     assert_eq!(bench.state(1), Ok(Value::Integer(1)));
@@ -514,9 +514,9 @@ oid    = "1.3.6.1.4.1.534.6.6.6.1.2.2.1.3.{n-1}"
 shows  = { on = 1, off = 0, turning-on = 3, turning-off = 2 }
 orders = { on = 1, off = 0 }
 "#;
-    let mut bench = Asker::new(pdu("", object));
+    let mut bench = SnmpBench::new(pdu("", object));
     let outlet = oid("1.3.6.1.4.1.534.6.6.6.1.2.2.1.3.0");
-    let shown = |bench: &mut Asker| bench.get("1.3.6.1.4.1.534.6.6.6.1.2.2.1.3.0").unwrap();
+    let shown = |bench: &mut SnmpBench| bench.get("1.3.6.1.4.1.534.6.6.6.1.2.2.1.3.0").unwrap();
     assert_eq!(bench.set(&outlet, Value::Integer(0)), ErrorStatus::NO_ERROR);
     assert_eq!(shown(&mut bench), Value::Integer(2));
     bench.sleep(ms(500));

@@ -183,7 +183,7 @@ proptest! {
 
     #[test]
     fn any_mutation_of_a_dialogue_is_survived(which in any::<prop::sample::Index>(), place in any::<prop::sample::Index>(), value in any::<u8>(), fault in 0..fencelab_devices::fault::CATALOGUE.len()) {
-        let mut bench = Asker::new(pdu("", ""));
+        let mut bench = SnmpBench::new(pdu("", ""));
         let kind = fencelab_devices::fault::CATALOGUE[fault].example("snmp", "power-on");
         bench.device.set_faults(vec![Fault::new(kind)]);
         bench.device.record();

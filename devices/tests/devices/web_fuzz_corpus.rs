@@ -7,7 +7,7 @@
 mod web;
 
 use proptest::prelude::*;
-use web::{asked, take};
+use web::{send_input, take};
 
 use crate::support::corpus;
 
@@ -47,7 +47,7 @@ corpus::corpus_tests!("web", synthesised, take);
 #[test]
 fn the_corpus_gets_behind_the_login() {
     for (name, bytes) in synthesised() {
-        let said = String::from_utf8_lossy(&asked(&bytes)).into_owned();
+        let said = String::from_utf8_lossy(&send_input(&bytes)).into_owned();
         let is_served =
             said.starts_with("HTTP/1.1 2") || said.contains("HOST_POWER=") || said.contains("LNX4");
         assert_eq!(is_served, !["chunks", "broken"].contains(&name.as_str()), "{name}: {said}");

@@ -32,18 +32,18 @@ fn described(toml: &str) -> Device {
 }
 
 /// An emulated BMC on a loopback socket, against which real clients run.
-struct Bench {
+struct ServedBmc {
     served: Served,
     runtime: tokio::runtime::Runtime,
     folder: tempfile::TempDir,
 }
 
-impl Bench {
+impl ServedBmc {
     fn new() -> Self {
-        Self::of(device())
+        Self::from_device(device())
     }
 
-    fn of(device: Device) -> Self {
+    fn from_device(device: Device) -> Self {
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let served = {
@@ -87,7 +87,7 @@ impl Bench {
     }
 }
 
-impl Drop for Bench {
+impl Drop for ServedBmc {
     fn drop(&mut self) {
         let _ = &self.runtime;
     }
@@ -104,8 +104,8 @@ fn a_recording_replays_to_the_same_clients() {
         (&["-I", "lanplus", "-C", "17"], &["chassis", "power", "on"]),
         (&["-I", "lanplus", "-C", "17"], &["mc", "info"]),
     ];
-    let recorded = said_again(&Bench::new(), asks);
-    says(recorded[2].clone(), "Chassis Power is off");
+    let recorded = record_and_replay(&ServedBmc::new(), asks);
+    assert_output(recorded[2].clone(), "Chassis Power is off");
 }
 
 #[test]
@@ -116,20 +116,20 @@ fn a_recording_of_a_node_behind_a_bmc_replays_to_the_same_clients() {
         (&["-I", "lanplus", "-C", "17", "-t", "0x82", "-R", "1"], &["chassis", "power", "status"]),
         (&["-I", "lan", "-t", "0x84", "-R", "1"], &["chassis", "power", "status"]),
     ];
-    let recorded = said_again(&Bench::of(described(&toml)), asks);
-    says(recorded[1].clone(), "Chassis Power is off");
-    says(recorded[2].clone(), "Chassis Power is on");
+    let recorded = record_and_replay(&ServedBmc::from_device(described(&toml)), asks);
+    assert_output(recorded[1].clone(), "Chassis Power is off");
+    assert_output(recorded[2].clone(), "Chassis Power is on");
 }
 
 /// Records the answers to these commands of ipmitool, and checks twice that a replay gives the same.
-fn said_again(bench: &Bench, asks: &[(&[&str], &[&str])]) -> Vec<(i32, String)> {
+fn record_and_replay(bench: &ServedBmc, asks: &[(&[&str], &[&str])]) -> Vec<(i32, String)> {
     bench.served.with(|device, _| device.record());
     let recorded: Vec<(i32, String)> =
         asks.iter().map(|(interface, command)| bench.ipmitool(interface, command)).collect();
     let events = bench.served.with(|device, _| device.take_events());
     let header = Header::new(DeviceIdentity::new("Generic", "IPMI 2.0"), LinkInfo::new("ipmi", "udp", 623));
     let spec = DeviceSpec::from_transcript(Transcript { header, events }).unwrap();
-    let replay = Bench::of(Device::new(spec, &Credentials::default(), 8));
+    let replay = ServedBmc::from_device(Device::new(spec, &Credentials::default(), 8));
     for _ in 0..2 {
         for ((interface, command), recorded) in asks.iter().zip(&recorded) {
             assert_eq!(&replay.ipmitool(interface, command), recorded, "{command:?}");
@@ -140,35 +140,38 @@ fn said_again(bench: &Bench, asks: &[(&[&str], &[&str])]) -> Vec<(i32, String)> 
 }
 
 #[track_caller]
-fn says((exit, text): (i32, String), wanted: &str) {
+fn assert_output((exit, text): (i32, String), wanted: &str) {
     assert!(exit == 0 && text.contains(wanted), "exit {exit}, wanted `{wanted}`:\n{text}");
 }
 
 #[test]
 fn ipmitool_moves_power_over_every_interface() {
-    let bench = Bench::new();
+    let bench = ServedBmc::new();
     let md5: &[&str] = &["-I", "lan", "-A", "MD5", "-L", "ADMINISTRATOR"];
     let password: &[&str] = &["-I", "lan", "-A", "PASSWORD", "-L", "OPERATOR"];
     let suite3: &[&str] = &["-I", "lanplus", "-C", "3", "-L", "OPERATOR"];
     let suite17: &[&str] = &["-I", "lanplus", "-C", "17"];
     let asks: &[&str] = &["-I", "lanplus"];
     for interface in [md5, password, suite3, suite17, asks] {
-        says(bench.ipmitool(interface, &["chassis", "power", "off"]), "Chassis Power Control: Down/Off");
+        assert_output(
+            bench.ipmitool(interface, &["chassis", "power", "off"]),
+            "Chassis Power Control: Down/Off",
+        );
         assert_eq!(bench.power(), Power::Off);
-        says(bench.ipmitool(interface, &["chassis", "power", "status"]), "Chassis Power is off");
-        says(bench.ipmitool(interface, &["chassis", "power", "on"]), "Chassis Power Control: Up/On");
+        assert_output(bench.ipmitool(interface, &["chassis", "power", "status"]), "Chassis Power is off");
+        assert_output(bench.ipmitool(interface, &["chassis", "power", "on"]), "Chassis Power Control: Up/On");
         assert_eq!(bench.power(), Power::On);
-        says(bench.ipmitool(interface, &["chassis", "power", "status"]), "Chassis Power is on");
+        assert_output(bench.ipmitool(interface, &["chassis", "power", "status"]), "Chassis Power is on");
     }
 }
 
 #[test]
 fn ipmitool_does_the_rest_of_power() {
-    let bench = Bench::new();
+    let bench = ServedBmc::new();
     let lan: &[&str] = &["-I", "lanplus", "-C", "3"];
-    says(bench.ipmitool(lan, &["chassis", "power", "reset"]), "Chassis Power Control: Reset");
-    says(bench.ipmitool(lan, &["chassis", "power", "diag"]), "Chassis Power Control: Diag");
-    says(bench.ipmitool(lan, &["chassis", "power", "cycle"]), "Chassis Power Control: Cycle");
+    assert_output(bench.ipmitool(lan, &["chassis", "power", "reset"]), "Chassis Power Control: Reset");
+    assert_output(bench.ipmitool(lan, &["chassis", "power", "diag"]), "Chassis Power Control: Diag");
+    assert_output(bench.ipmitool(lan, &["chassis", "power", "cycle"]), "Chassis Power Control: Cycle");
     assert_eq!(bench.power(), Power::Off);
     let (exit, text) = bench.ipmitool(lan, &["chassis", "power", "cycle"]);
     assert!(exit != 0 && text.contains("Command not supported in present state"), "{text}");
@@ -178,50 +181,50 @@ fn ipmitool_does_the_rest_of_power() {
 
 #[test]
 fn ipmitool_reads_what_the_device_is() {
-    let bench = Bench::new();
+    let bench = ServedBmc::new();
     let lan: &[&str] = &["-I", "lanplus", "-C", "17"];
-    says(bench.ipmitool(lan, &["mc", "info"]), "IPMI Version              : 2.0");
-    says(bench.ipmitool(lan, &["mc", "guid"]), "System GUID");
-    says(bench.ipmitool(lan, &["mc", "selftest"]), "Selftest: passed");
-    says(bench.ipmitool(lan, &["chassis", "status"]), "Power Restore Policy : previous");
-    says(bench.ipmitool(lan, &["chassis", "policy", "list"]), "always-on");
-    says(bench.ipmitool(lan, &["chassis", "restart_cause"]), "System restart cause");
-    says(bench.ipmitool(lan, &["chassis", "identify", "5"]), "Chassis identify interval: 5 seconds");
-    says(bench.ipmitool(lan, &["chassis", "bootdev", "pxe"]), "Set Boot Device to pxe");
-    says(bench.ipmitool(lan, &["chassis", "bootparam", "get", "5"]), "Force PXE");
-    says(bench.ipmitool(lan, &["sdr", "list", "all"]), "Ambient Temp     | 24 degrees C      | ok");
-    says(bench.ipmitool(lan, &["sensor", "list"]), "Ambient Temp");
-    says(bench.ipmitool(lan, &["fru", "list"]), "Product Name          : IPMI 2.0");
-    says(bench.ipmitool(lan, &["sel", "list"]), "SEL has no entries");
-    says(bench.ipmitool(lan, &["chassis", "power", "off"]), "Down/Off");
-    says(bench.ipmitool(lan, &["sel", "list"]), "Power off/down | Asserted");
-    says(bench.ipmitool(lan, &["user", "list", "1"]), "lab");
-    says(bench.ipmitool(lan, &["lan", "print", "1"]), "MAC Address");
-    says(bench.ipmitool(lan, &["channel", "info", "1"]), "802.3 LAN");
-    says(bench.ipmitool(lan, &["mc", "watchdog", "get"]), "Watchdog");
+    assert_output(bench.ipmitool(lan, &["mc", "info"]), "IPMI Version              : 2.0");
+    assert_output(bench.ipmitool(lan, &["mc", "guid"]), "System GUID");
+    assert_output(bench.ipmitool(lan, &["mc", "selftest"]), "Selftest: passed");
+    assert_output(bench.ipmitool(lan, &["chassis", "status"]), "Power Restore Policy : previous");
+    assert_output(bench.ipmitool(lan, &["chassis", "policy", "list"]), "always-on");
+    assert_output(bench.ipmitool(lan, &["chassis", "restart_cause"]), "System restart cause");
+    assert_output(bench.ipmitool(lan, &["chassis", "identify", "5"]), "Chassis identify interval: 5 seconds");
+    assert_output(bench.ipmitool(lan, &["chassis", "bootdev", "pxe"]), "Set Boot Device to pxe");
+    assert_output(bench.ipmitool(lan, &["chassis", "bootparam", "get", "5"]), "Force PXE");
+    assert_output(bench.ipmitool(lan, &["sdr", "list", "all"]), "Ambient Temp     | 24 degrees C      | ok");
+    assert_output(bench.ipmitool(lan, &["sensor", "list"]), "Ambient Temp");
+    assert_output(bench.ipmitool(lan, &["fru", "list"]), "Product Name          : IPMI 2.0");
+    assert_output(bench.ipmitool(lan, &["sel", "list"]), "SEL has no entries");
+    assert_output(bench.ipmitool(lan, &["chassis", "power", "off"]), "Down/Off");
+    assert_output(bench.ipmitool(lan, &["sel", "list"]), "Power off/down | Asserted");
+    assert_output(bench.ipmitool(lan, &["user", "list", "1"]), "lab");
+    assert_output(bench.ipmitool(lan, &["lan", "print", "1"]), "MAC Address");
+    assert_output(bench.ipmitool(lan, &["channel", "info", "1"]), "802.3 LAN");
+    assert_output(bench.ipmitool(lan, &["mc", "watchdog", "get"]), "Watchdog");
 }
 
 #[test]
 fn freeipmi_speaks_to_it() {
-    let bench = Bench::new();
+    let bench = ServedBmc::new();
     for driver in [&["-D", "LAN_2_0", "-I", "3"][..], &["-D", "LAN_2_0", "-I", "17"], &["-D", "LAN"]] {
         let with = |args: &[&'static str]| [driver, args].concat();
-        says(bench.freeipmi("ipmipower", &with(&["--off", "--wait-until-off"])), "ok");
+        assert_output(bench.freeipmi("ipmipower", &with(&["--off", "--wait-until-off"])), "ok");
         assert_eq!(bench.power(), Power::Off);
-        says(bench.freeipmi("ipmipower", &with(&["--stat"])), "off");
-        says(bench.freeipmi("ipmipower", &with(&["--on", "--wait-until-on"])), "ok");
+        assert_output(bench.freeipmi("ipmipower", &with(&["--stat"])), "off");
+        assert_output(bench.freeipmi("ipmipower", &with(&["--on", "--wait-until-on"])), "ok");
         assert_eq!(bench.power(), Power::On);
-        says(
+        assert_output(
             bench.freeipmi("ipmi-chassis", &with(&["--get-status"])),
             "System Power                        : on",
         );
-        says(bench.freeipmi("bmc-info", &with(&[])), "IPMI Version          : 2.0");
+        assert_output(bench.freeipmi("bmc-info", &with(&[])), "IPMI Version          : 2.0");
     }
 }
 
 #[test]
 fn wrong_logins_are_refused_in_the_usual_words() {
-    let bench = Bench::new();
+    let bench = ServedBmc::new();
     let port = bench.served.address.port().to_string();
     let timeout = HANG_LIMIT.as_secs().to_string();
     let lan = ["-I", "lanplus", "-C", "3", "-H", "127.0.0.1", "-p", &port, "-N", &timeout, "-R", "1", "-E"];
@@ -245,9 +248,10 @@ fn wrong_logins_are_refused_in_the_usual_words() {
 #[test]
 fn a_level_that_is_too_high_is_refused_where_the_device_says() {
     let operator = "users = [{ name = \"lab\", privilege = \"operator\" }]\n";
-    let at_login = Bench::of(described(&support::toml(operator)));
-    let in_session =
-        Bench::of(described(&support::toml(&format!("{operator}privilege-refused = \"in-session\""))));
+    let at_login = ServedBmc::from_device(described(&support::toml(operator)));
+    let in_session = ServedBmc::from_device(described(&support::toml(&format!(
+        "{operator}privilege-refused = \"in-session\""
+    ))));
     let plus = ["-I", "lanplus", "-C", "3", "-R", "1", "-v"];
     let lan = ["-I", "lan", "-R", "1", "-v"];
     for (bench, interface, refused) in [
@@ -264,8 +268,8 @@ fn a_level_that_is_too_high_is_refused_where_the_device_says() {
         let (exit, text) = bench.ipmitool(&at("USER"), &["power", "off"]);
         assert!(exit != 0 && text.contains("Insufficient privilege level"), "{text}");
         assert_eq!(bench.power(), Power::On);
-        says(bench.ipmitool(&at("OPERATOR"), &["power", "off"]), "Down/Off");
-        says(bench.ipmitool(&at("OPERATOR"), &["power", "on"]), "Up/On");
+        assert_output(bench.ipmitool(&at("OPERATOR"), &["power", "off"]), "Down/Off");
+        assert_output(bench.ipmitool(&at("OPERATOR"), &["power", "on"]), "Up/On");
     }
     for (bench, program, args) in [
         (&at_login, "ipmipower", ["--stat"]),
@@ -275,7 +279,7 @@ fn a_level_that_is_too_high_is_refused_where_the_device_says() {
         for driver in [&["-D", "LAN_2_0", "-I", "3"][..], &["-D", "LAN"]] {
             let ask =
                 |level: &'static str| bench.freeipmi(program, &[driver, &args, &["-l", level]].concat());
-            says(ask("OPERATOR"), "on");
+            assert_output(ask("OPERATOR"), "on");
             let (exit, text) = ask("ADMIN");
             let refused = "privilege level cannot be obtained for this user";
             assert!(exit != 0 && text.contains(refused), "{program} {driver:?}: {text}");
@@ -289,7 +293,7 @@ const NODES: &str = r#"nodes = [{ address = 0x82, plug = "b" }, { address = 0x84
 #[test]
 fn nodes_behind_the_bmc_are_reached_by_bridging() {
     let toml = support::toml_with(r#"{ name = "a" }, { name = "b" }, { name = "c" }"#, NODES);
-    let bench = Bench::of(described(&toml));
+    let bench = ServedBmc::from_device(described(&toml));
     let powers = || {
         bench.served.with(|device, _| {
             device
@@ -304,15 +308,15 @@ fn nodes_behind_the_bmc_are_reached_by_bridging() {
         let node = |address: &'static str, channel: &'static str, command: &[&'static str]| {
             bench.ipmitool(&[interface, &["-R", "1", "-t", address, "-b", channel]].concat(), command)
         };
-        says(node("0x82", "0", &["chassis", "power", "off"]), "Down/Off");
+        assert_output(node("0x82", "0", &["chassis", "power", "off"]), "Down/Off");
         assert_eq!(powers(), "101");
-        says(node("0x82", "0", &["chassis", "power", "status"]), "Chassis Power is off");
-        says(node("0x84", "0", &["chassis", "power", "status"]), "Chassis Power is on");
-        says(bench.ipmitool(interface, &["chassis", "power", "off"]), "Down/Off");
+        assert_output(node("0x82", "0", &["chassis", "power", "status"]), "Chassis Power is off");
+        assert_output(node("0x84", "0", &["chassis", "power", "status"]), "Chassis Power is on");
+        assert_output(bench.ipmitool(interface, &["chassis", "power", "off"]), "Down/Off");
         assert_eq!(powers(), "001");
-        says(node("0x82", "0", &["chassis", "power", "on"]), "Up/On");
-        says(bench.ipmitool(interface, &["chassis", "power", "on"]), "Up/On");
-        says(node("0x84", "0", &["mc", "info"]), "IPMI Version              : 2.0");
+        assert_output(node("0x82", "0", &["chassis", "power", "on"]), "Up/On");
+        assert_output(bench.ipmitool(interface, &["chassis", "power", "on"]), "Up/On");
+        assert_output(node("0x84", "0", &["mc", "info"]), "IPMI Version              : 2.0");
         // Over IPMI 1.5 ipmitool does not print the code, and it does not with ipmi_sim either.
         let is_plus = interface.contains(&"lanplus");
         for (address, channel, why) in
@@ -330,11 +334,14 @@ fn nodes_behind_the_bmc_are_reached_by_bridging() {
     for driver in [&["-D", "LAN_2_0", "-I", "3"][..], &["-D", "LAN"]] {
         let node = ["--target-channel-number=0", "--target-slave-address=0x84", "-l", "ADMIN"];
         let run = |program, args: &[&'static str]| bench.freeipmi(program, &[driver, &node, args].concat());
-        says(run("ipmi-chassis", &["--chassis-control=POWER-DOWN"]), "");
+        assert_output(run("ipmi-chassis", &["--chassis-control=POWER-DOWN"]), "");
         assert_eq!(powers(), "110");
-        says(run("ipmi-chassis", &["--get-chassis-status"]), "System Power                        : off");
-        says(run("ipmi-chassis", &["--chassis-control=POWER-UP"]), "");
-        says(run("bmc-info", &[]), "IPMI Version          : 2.0");
+        assert_output(
+            run("ipmi-chassis", &["--get-chassis-status"]),
+            "System Power                        : off",
+        );
+        assert_output(run("ipmi-chassis", &["--chassis-control=POWER-UP"]), "");
+        assert_output(run("bmc-info", &[]), "IPMI Version          : 2.0");
     }
 }
 
@@ -352,12 +359,12 @@ fn a_login_that_fails_late_says_why() {
             let rule = format!(
                 "[[face.ipmi.rule]]\non = {{ command = \"{step}\", first = 1 }}\nanswer = {{ completion = {status} }}\nsource = \"test\""
             );
-            let bench = Bench::of(described(&support::toml(&rule)));
+            let bench = ServedBmc::from_device(described(&support::toml(&rule)));
             let ask = || bench.ipmitool(&["-I", "lanplus", "-C", "3", "-R", "1", "-v"], &["power", "status"]);
             let (exit, text) = ask();
             let wanted = format!("{message} indicates an error : {said}");
             assert!(exit != 0 && text.contains(&wanted), "wanted `{wanted}`:\n{text}");
-            says(ask(), "Chassis Power is on");
+            assert_output(ask(), "Chassis Power is on");
         }
     }
 }

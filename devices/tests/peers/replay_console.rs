@@ -7,13 +7,13 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_devices::{Carrier, Credentials, Device, DeviceSpec, Power, corpus};
+use fencelab_devices::{ConsoleCarrier, Credentials, Device, DeviceSpec, Power, corpus};
 use fencelab_peers::HANG_LIMIT;
 use fencelab_serve::Served;
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Transcript};
 
 /// Runs ClusterLabs' `fence_apc` against a device.
-fn fence_apc(served: &Served, carrier: Carrier, action: &str) -> (Option<i32>, String) {
+fn fence_apc(served: &Served, carrier: ConsoleCarrier, action: &str) -> (Option<i32>, String) {
     let mut agent = Command::new("/usr/sbin/fence_apc")
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -26,7 +26,7 @@ fn fence_apc(served: &Served, carrier: Carrier, action: &str) -> (Option<i32>, S
          shell_timeout={limit}\npower_timeout={limit}\n",
         served.address.port(),
     );
-    if carrier == Carrier::Ssh {
+    if carrier == ConsoleCarrier::Ssh {
         // Today's clients no longer support the agent's default, `-1 -c blowfish`.
         options.push_str("ssh=1\nssh_options=-o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no\n");
     }
@@ -47,7 +47,7 @@ fn fence_apc_is_taped_and_its_tape_replayed() {
         let device = Device::new(Arc::clone(spec), &Credentials::default(), 7);
         Served::start(device, face, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap()
     };
-    for (face, carrier) in [Carrier::Telnet, Carrier::Ssh].into_iter().enumerate() {
+    for (face, carrier) in [ConsoleCarrier::Telnet, ConsoleCarrier::Ssh].into_iter().enumerate() {
         let served = start(&spec, face);
         served.with(|device, _| device.record());
         let recorded = fence_apc(&served, carrier, "off");

@@ -27,7 +27,7 @@ users = [
 ]"#;
 
 /// An emulated PDU on a loopback socket, against which net-snmp's tools run.
-struct Bench {
+struct ServedPdu {
     served: Served,
     _runtime: tokio::runtime::Runtime,
 }
@@ -36,7 +36,7 @@ fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap()
 }
 
-impl Bench {
+impl ServedPdu {
     fn new() -> Self {
         let runtime = runtime();
         let _guard = runtime.enter();
@@ -76,12 +76,12 @@ fn run(address: SocketAddr, program: &str, login: &[&str], args: &[&str]) -> (i3
 }
 
 #[track_caller]
-fn says((exit, text): (i32, String), wanted: &str) {
+fn assert_output((exit, text): (i32, String), wanted: &str) {
     assert!(exit == 0 && text.contains(wanted), "exit {exit}, wanted `{wanted}`:\n{text}");
 }
 
 #[track_caller]
-fn fails((exit, text): (i32, String), wanted: &str) {
+fn assert_failure((exit, text): (i32, String), wanted: &str) {
     assert!(exit != 0 && text.contains(wanted), "exit {exit}, wanted `{wanted}`:\n{text}");
 }
 
@@ -109,22 +109,22 @@ fn login<'a>(user: &'a str, auth: &'a str, privacy: &'a str) -> Vec<&'a str> {
 
 #[test]
 fn every_version_reads_and_orders() {
-    let bench = Bench::new();
+    let bench = ServedPdu::new();
     let state = format!("{STATUS}.4");
     let command = format!("{COMMAND}.4");
     for login in [V1, V2, V3] {
-        says(bench.run("snmpget", login, &[&state]), &format!(".{state} = INTEGER: 1"));
-        says(bench.run("snmpset", login, &[&command, "i", "2"]), "INTEGER: 2");
+        assert_output(bench.run("snmpget", login, &[&state]), &format!(".{state} = INTEGER: 1"));
+        assert_output(bench.run("snmpset", login, &[&command, "i", "2"]), "INTEGER: 2");
         assert_eq!(bench.power("4"), Power::Off);
-        says(bench.run("snmpget", login, &[&state]), "INTEGER: 2");
-        says(bench.run("snmpset", login, &[&command, "i", "1"]), "INTEGER: 1");
+        assert_output(bench.run("snmpget", login, &[&state]), "INTEGER: 2");
+        assert_output(bench.run("snmpset", login, &[&command, "i", "1"]), "INTEGER: 1");
         assert_eq!(bench.power("4"), Power::On);
     }
 }
 
 #[test]
 fn every_algorithm_of_v3_that_the_tools_have() {
-    let bench = Bench::new();
+    let bench = ServedPdu::new();
     let state = format!("{STATUS}.4");
     for (user, auth, privacy) in [
         ("lab", "SHA", "AES"),
@@ -137,15 +137,15 @@ fn every_algorithm_of_v3_that_the_tools_have() {
         ("sha512", "SHA-512", "AES-256"),
         ("authonly", "SHA", ""),
     ] {
-        says(bench.run("snmpget", &login(user, auth, privacy), &[&state]), "INTEGER: 1");
+        assert_output(bench.run("snmpget", &login(user, auth, privacy), &[&state]), "INTEGER: 1");
     }
 }
 
 #[test]
 fn walks_of_every_kind_agree_with_the_table() {
-    let bench = Bench::new();
+    let bench = ServedPdu::new();
     let spec = pdu(USERS, "");
-    let face = spec.faces[0].of::<fencelab_devices::SnmpFace>().unwrap();
+    let face = spec.faces[0].downcast_ref::<fencelab_devices::SnmpFace>().unwrap();
     let rows: Vec<String> = face.table.rows().iter().map(|row| format!(".{}", row.oid)).collect();
     let walks: [(&str, &[&str]); 5] =
         [("snmpwalk", V1), ("snmpwalk", V2), ("snmpwalk", V3), ("snmpbulkwalk", V2), ("snmpbulkwalk", V3)];
@@ -185,7 +185,7 @@ END
 "#;
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("FENCELAB-TEST-MIB.txt"), mib).unwrap();
-    let bench = Bench::new();
+    let bench = ServedPdu::new();
     bench.served.with(|device, now| device.plant_mut().set(now, "3", Power::Off));
     for login in [V1, V2, V3] {
         let output = Command::new("snmptable")
@@ -218,28 +218,31 @@ END
 
 #[test]
 fn refusals_are_in_the_usual_words() {
-    let bench = Bench::new();
+    let bench = ServedPdu::new();
     let state = format!("{STATUS}.4");
     let command = format!("{COMMAND}.4");
-    fails(bench.run("snmpget", &["-v", "1", "-c", "wrong"], &["-t1", "-r0", &state]), "Timeout");
-    fails(bench.run("snmpget", V1, &[&format!("{STATUS}.99")]), "noSuchName");
-    says(bench.run("snmpget", V2, &[&format!("{STATUS}.99")]), "No Such Instance");
-    says(bench.run("snmpget", V2, &["1.3.6.1.4.1.9.9.0"]), "No Such Object");
-    fails(bench.run("snmpset", V2, &[&command, "i", "9"]), "wrongValue");
-    fails(bench.run("snmpset", V1, &[&command, "i", "9"]), "badValue");
-    fails(bench.run("snmpset", V2, &[&command, "s", "x"]), "wrongType");
-    fails(bench.run("snmpset", V2, &[&state, "i", "2"]), "notWritable");
-    fails(bench.run("snmpset", &["-v", "2c", "-c", "public"], &[&command, "i", "2"]), "noAccess");
-    fails(bench.run("snmpget", &login("stranger", "SHA", "AES"), &[&state]), "Unknown user name");
+    assert_failure(bench.run("snmpget", &["-v", "1", "-c", "wrong"], &["-t1", "-r0", &state]), "Timeout");
+    assert_failure(bench.run("snmpget", V1, &[&format!("{STATUS}.99")]), "noSuchName");
+    assert_output(bench.run("snmpget", V2, &[&format!("{STATUS}.99")]), "No Such Instance");
+    assert_output(bench.run("snmpget", V2, &["1.3.6.1.4.1.9.9.0"]), "No Such Object");
+    assert_failure(bench.run("snmpset", V2, &[&command, "i", "9"]), "wrongValue");
+    assert_failure(bench.run("snmpset", V1, &[&command, "i", "9"]), "badValue");
+    assert_failure(bench.run("snmpset", V2, &[&command, "s", "x"]), "wrongType");
+    assert_failure(bench.run("snmpset", V2, &[&state, "i", "2"]), "notWritable");
+    assert_failure(bench.run("snmpset", &["-v", "2c", "-c", "public"], &[&command, "i", "2"]), "noAccess");
+    assert_failure(bench.run("snmpget", &login("stranger", "SHA", "AES"), &[&state]), "Unknown user name");
     let mut wrong = login("lab", "SHA", "AES");
     let place = wrong.iter().position(|word| *word == "-A").unwrap();
     wrong[place + 1] = "not the password";
-    fails(bench.run("snmpget", &wrong, &[&state]), "Authentication failure");
-    fails(bench.run("snmpget", &login("nobody", "SHA", ""), &[&state]), "Unsupported security level");
-    says(bench.run("snmpget", &login("nobody", "", ""), &[SYS_DESCR]), "ACME PDU");
-    says(bench.run("snmpget", &login("nobody", "", ""), &[&state]), "No Such");
-    fails(bench.run("snmpget", &login("strict", "SHA", ""), &[&state]), "authorizationError");
-    says(bench.run("snmpget", &login("strict", "SHA", "AES"), &[&state]), "INTEGER: 1");
+    assert_failure(bench.run("snmpget", &wrong, &[&state]), "Authentication failure");
+    assert_failure(
+        bench.run("snmpget", &login("nobody", "SHA", ""), &[&state]),
+        "Unsupported security level",
+    );
+    assert_output(bench.run("snmpget", &login("nobody", "", ""), &[SYS_DESCR]), "ACME PDU");
+    assert_output(bench.run("snmpget", &login("nobody", "", ""), &[&state]), "No Such");
+    assert_failure(bench.run("snmpget", &login("strict", "SHA", ""), &[&state]), "authorizationError");
+    assert_output(bench.run("snmpget", &login("strict", "SHA", "AES"), &[&state]), "INTEGER: 1");
     assert_eq!(bench.power("4"), Power::On);
 }
 
@@ -264,12 +267,15 @@ fn a_rack_is_told_apart_by_community_or_context() {
     let rack = Rack::start(devices(), By::Community, 0, bind).unwrap();
     for version in ["1", "2c"] {
         let login = |community| ["-v", version, "-c", community];
-        says(run(rack.address, "snmpget", &login("fencelab@3"), &[&state]), "INTEGER: 2");
-        says(run(rack.address, "snmpget", &login("fencelab@4"), &[&state]), "INTEGER: 1");
-        fails(run(rack.address, "snmpget", &login("fencelab@5"), &["-t1", "-r0", &state]), "Timeout");
-        fails(run(rack.address, "snmpget", &login("fencelab"), &["-t1", "-r0", &state]), "Timeout");
+        assert_output(run(rack.address, "snmpget", &login("fencelab@3"), &[&state]), "INTEGER: 2");
+        assert_output(run(rack.address, "snmpget", &login("fencelab@4"), &[&state]), "INTEGER: 1");
+        assert_failure(
+            run(rack.address, "snmpget", &login("fencelab@5"), &["-t1", "-r0", &state]),
+            "Timeout",
+        );
+        assert_failure(run(rack.address, "snmpget", &login("fencelab"), &["-t1", "-r0", &state]), "Timeout");
     }
-    says(
+    assert_output(
         run(rack.address, "snmpset", &["-v", "1", "-c", "fencelab@2"], &[&format!("{COMMAND}.5"), "i", "2"]),
         "INTEGER",
     );
@@ -283,10 +289,10 @@ fn a_rack_is_told_apart_by_community_or_context() {
 
     let rack = Rack::start(devices(), By::Context, 0, bind).unwrap();
     let login = |context| [V3, &["-n", context]].concat();
-    says(run(rack.address, "snmpget", &login("3"), &[&state]), "INTEGER: 2");
-    says(run(rack.address, "snmpget", &login("1"), &[&state]), "INTEGER: 1");
-    fails(run(rack.address, "snmpget", &login("9"), &[&state]), "Bad context");
-    says(run(rack.address, "snmpset", &login("4"), &[&format!("{COMMAND}.5"), "i", "2"]), "INTEGER");
+    assert_output(run(rack.address, "snmpget", &login("3"), &[&state]), "INTEGER: 2");
+    assert_output(run(rack.address, "snmpget", &login("1"), &[&state]), "INTEGER: 1");
+    assert_failure(run(rack.address, "snmpget", &login("9"), &[&state]), "Bad context");
+    assert_output(run(rack.address, "snmpset", &login("4"), &[&format!("{COMMAND}.5"), "i", "2"]), "INTEGER");
     assert_eq!(
         [0, 1, 2, 3].map(|index| truth(&rack, index)),
         [Power::On, Power::On, Power::Off, Power::Off].map(Some)
@@ -298,18 +304,18 @@ fn a_rack_is_told_apart_by_community_or_context() {
 /// A device's own recording holds the dialogue in the clear, but no login.
 #[test]
 fn the_own_wire_is_recorded_in_the_clear() {
-    let bench = Bench::new();
+    let bench = ServedPdu::new();
     bench.served.with(|device, _| device.record());
     let command = format!("{COMMAND}.4");
     for login in [V1, V2, V3] {
-        says(bench.run("snmpset", login, &[&command, "i", "2"]), "INTEGER: 2");
+        assert_output(bench.run("snmpset", login, &[&command, "i", "2"]), "INTEGER: 2");
     }
     let events = bench.served.with(|device, _| device.take_events());
     let text = format!("{events:?}");
     assert!(!text.contains("fencelab"), "{text}");
     let claims = pdu(USERS, "").claims(&events);
     assert_eq!(claims, [], "the answer to a Set claims nothing");
-    says(bench.run("snmpget", V3, &[&format!("{STATUS}.4")]), "INTEGER: 2");
+    assert_output(bench.run("snmpget", V3, &[&format!("{STATUS}.4")]), "INTEGER: 2");
     let events = bench.served.with(|device, _| device.take_events());
     let claims = pdu(USERS, "").claims(&events);
     let said: Vec<_> = claims.iter().map(|claim| (claim.plug.as_str(), claim.power)).collect();

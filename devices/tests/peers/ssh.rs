@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fencelab_devices::spec::DeviceSpec;
-use fencelab_devices::{Carrier, ConsoleFace, Credentials, Device, Fault, Power, corpus};
+use fencelab_devices::{ConsoleCarrier, ConsoleFace, Credentials, Device, Fault, Power, corpus};
 use fencelab_peers::HANG_LIMIT;
 use fencelab_peers::terminal::{self, answer, end, wait_for};
 use fencelab_serve::Served;
@@ -20,10 +20,10 @@ const LOOPBACK: [u8; 4] = [127, 0, 0, 1];
 const STRANGER: [&str; 4] = ["-o", "UserKnownHostsFile=/dev/null", "-o", "StrictHostKeyChecking=no"];
 
 fn described() -> DeviceSpec {
-    of_corpus("apc/rpdu-cli")
+    corpus_spec("apc/rpdu-cli")
 }
 
-fn of_corpus(id: &str) -> DeviceSpec {
+fn corpus_spec(id: &str) -> DeviceSpec {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
     let mut spec = (*corpus::find(&root, id).unwrap_or_else(|error| panic!("{error}"))).clone();
     spec.plant.timing.off = Duration::ZERO;
@@ -32,7 +32,7 @@ fn of_corpus(id: &str) -> DeviceSpec {
 }
 
 fn device(spec: &Arc<DeviceSpec>, seed: u64) -> (Device, usize) {
-    let face = spec.faces.iter().position(|face| face.carrier() == Some(Carrier::Ssh)).unwrap();
+    let face = spec.faces.iter().position(|face| face.carrier() == Some(ConsoleCarrier::Ssh)).unwrap();
     (Device::new(Arc::clone(spec), &Credentials::default(), seed), face)
 }
 
@@ -46,18 +46,18 @@ fn runtime() -> tokio::runtime::Runtime {
 }
 
 /// An emulated power strip that is served over SSH.
-struct Lab {
+struct SshBench {
     served: Served,
     home: tempfile::TempDir,
     runtime: tokio::runtime::Runtime,
 }
 
-impl Lab {
+impl SshBench {
     fn new() -> Self {
-        Self::of(described())
+        Self::from_spec(described())
     }
 
-    fn of(spec: DeviceSpec) -> Self {
+    fn from_spec(spec: DeviceSpec) -> Self {
         let runtime = runtime();
         let served = {
             let _guard = runtime.enter();
@@ -70,14 +70,14 @@ impl Lab {
     fn that_asks() -> Self {
         let mut spec = described();
         for face in &mut spec.faces {
-            if let Some(mut asking) = face.of::<ConsoleFace>().cloned() {
+            if let Some(mut asking) = face.downcast_ref::<ConsoleFace>().cloned() {
                 let mut console = (*asking.console).clone();
                 console.login.as_mut().unwrap().asks_over_ssh = true;
                 asking.console = Arc::new(console);
                 *face = Arc::new(asking);
             }
         }
-        Self::of(spec)
+        Self::from_spec(spec)
     }
 
     fn command(&self, options: &[&str], command: &[&str]) -> Command {
@@ -127,7 +127,7 @@ impl Lab {
 
 #[test]
 fn a_plug_is_switched_off_and_exit_ends_the_session() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     let mut terminal = lab.log_in(&[]);
     terminal.send_line("olStatus all").unwrap();
     wait_for(&mut terminal, "E000: Success\r\n 1: Outlet 1: On\r\n 2: Outlet 2: On\r\n");
@@ -147,7 +147,7 @@ fn a_plug_is_switched_off_and_exit_ends_the_session() {
 
 #[test]
 fn what_is_typed_is_echoed_by_the_device_and_by_nobody_else() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     let mut terminal = lab.log_in(&[]);
     for letter in ["a", "b", "c"] {
         terminal.send(letter).unwrap();
@@ -157,7 +157,7 @@ fn what_is_typed_is_echoed_by_the_device_and_by_nobody_else() {
 }
 
 /// Runs a program to its end, and returns both its outputs and its exit status.
-fn life(mut command: Command, input: &str) -> (String, String, i32) {
+fn run_to_end(mut command: Command, input: &str) -> (String, String, i32) {
     let command = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut running = command.spawn().unwrap();
     running.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
@@ -166,7 +166,7 @@ fn life(mut command: Command, input: &str) -> (String, String, i32) {
     (text(&output.stdout), text(&output.stderr), output.status.code().unwrap())
 }
 
-impl Lab {
+impl SshBench {
     /// Returns a client without a terminal, which gets its password from a program.
     fn alone(&self, command: &[&str]) -> Command {
         let ask = self.home.path().join("ask");
@@ -180,8 +180,8 @@ impl Lab {
 
 #[test]
 fn a_single_command_is_carried_out_and_has_an_exit_status() {
-    let lab = Lab::of(of_corpus("libvirt/virsh"));
-    let run = |command: &[&str]| life(lab.alone(command), "");
+    let lab = SshBench::from_spec(corpus_spec("libvirt/virsh"));
+    let run = |command: &[&str]| run_to_end(lab.alone(command), "");
     let said = |text: &str, code| (text.to_owned(), String::new(), code);
     assert_eq!(run(&["virsh destroy vm3"]), said("Domain vm3 destroyed\n\n", 0));
     assert_eq!([2, 3, 4].map(|plug| lab.power(plug)), [Power::On, Power::Off, Power::On]);
@@ -201,15 +201,15 @@ fn a_single_command_is_carried_out_and_has_an_exit_status() {
 
 #[test]
 fn what_is_due_is_said_after_the_end_of_the_input() {
-    let lab = Lab::of(of_corpus("libvirt/virsh"));
-    let (said, _, code) = life(lab.alone(&[]), "virsh destroy vm3\nvirsh domstate vm3\n");
+    let lab = SshBench::from_spec(corpus_spec("libvirt/virsh"));
+    let (said, _, code) = run_to_end(lab.alone(&[]), "virsh destroy vm3\nvirsh domstate vm3\n");
     assert!(said.contains("Domain vm3 destroyed") && said.contains("shut off"), "{said}");
     assert_eq!((code, lab.power(3)), (0, Power::Off));
 }
 
 #[test]
 fn a_command_that_is_a_shell_leads_to_the_console() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     let mut terminal =
         lab.ssh(&["-t"], &["/bin/bash", "-c", "\"PS1=\\[EXPECT\\]#\\ /bin/bash --noprofile --norc\""]);
     answer(&mut terminal, "fencelab");
@@ -221,7 +221,7 @@ fn a_command_that_is_a_shell_leads_to_the_console() {
 
 #[test]
 fn both_ways_of_giving_a_password_work() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     for way in ["password", "keyboard-interactive"] {
         let mut terminal = lab.log_in(&["-o", &format!("PreferredAuthentications={way}")]);
         terminal.send_line("exit").unwrap();
@@ -231,7 +231,7 @@ fn both_ways_of_giving_a_password_work() {
 
 #[test]
 fn a_wrong_password_is_refused_and_the_third_one_ends_the_connection() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     for way in ["password", "keyboard-interactive"] {
         let option = format!("PreferredAuthentications={way}");
         let mut terminal = lab.ssh(&["-o", &option, "-o", "NumberOfPasswordPrompts=9"], &[]);
@@ -257,7 +257,7 @@ fn a_wrong_password_is_refused_and_the_third_one_ends_the_connection() {
 
 #[test]
 fn a_second_try_may_be_right() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     let mut terminal = lab.ssh(&[], &[]);
     answer(&mut terminal, "wrong");
     answer(&mut terminal, "fencelab");
@@ -266,7 +266,7 @@ fn a_second_try_may_be_right() {
 
 #[test]
 fn a_device_that_asks_itself_lets_everybody_as_far_as_its_own_question() {
-    let lab = Lab::that_asks();
+    let lab = SshBench::that_asks();
     let mut terminal = lab.ssh(&["-o", "PreferredAuthentications=none"], &[]);
     wait_for(&mut terminal, "User Name : ");
     terminal.send_line("lab").unwrap();
@@ -277,7 +277,7 @@ fn a_device_that_asks_itself_lets_everybody_as_far_as_its_own_question() {
 
 #[test]
 fn clients_of_any_age_find_common_ground() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     let combinations = [
         ["diffie-hellman-group1-sha1", "ssh-rsa", "3des-cbc", "hmac-sha1"],
         ["diffie-hellman-group1-sha1", "ssh-rsa", "aes128-cbc", "hmac-sha1"],
@@ -307,7 +307,7 @@ fn clients_of_any_age_find_common_ground() {
 
 #[test]
 fn a_client_that_leaves_frees_its_line() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     let mut terminal = lab.log_in(&[]);
     assert_eq!(lab.sessions(), 1);
     // The client's own escape sequence.
@@ -320,7 +320,7 @@ fn a_client_that_leaves_frees_its_line() {
 
 #[test]
 fn one_too_many_is_told_so() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     let _first = lab.log_in(&[]);
     let mut second = lab.ssh(&[], &[]);
     answer(&mut second, "fencelab");
@@ -331,7 +331,7 @@ fn one_too_many_is_told_so() {
 
 #[test]
 fn a_connection_is_one_line() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     let path = lab.home.path().join("socket");
     let path = path.to_str().unwrap();
     let mut master = lab.log_in(&["-M", "-S", path]);
@@ -346,11 +346,11 @@ fn a_connection_is_one_line() {
 
 #[test]
 fn the_end_of_the_face_ends_its_sessions() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     let device = lab.served.device.clone();
     let mut terminal = lab.log_in(&[]);
     // The runtime goes on.
-    let Lab { served, home: _home, runtime: _runtime } = lab;
+    let SshBench { served, home: _home, runtime: _runtime } = lab;
     let address = served.address;
     drop(served);
     let said = terminal.exp_eof().unwrap();
@@ -365,11 +365,11 @@ fn the_end_of_the_face_ends_its_sessions() {
 
 #[test]
 fn one_device_is_reached_in_several_ways() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     let mut terminal = lab.log_in(&[]);
     terminal.send_line("olOff 3").unwrap();
     wait_for(&mut terminal, "E000: Success");
-    let face = described().faces.iter().position(|face| face.carrier() != Some(Carrier::Ssh)).unwrap();
+    let face = described().faces.iter().position(|face| face.carrier() != Some(ConsoleCarrier::Ssh)).unwrap();
     let served = {
         let _guard = lab.runtime.enter();
         Served::share(&lab.served.device, face, SocketAddr::from((LOOPBACK, 0))).unwrap()
@@ -385,7 +385,7 @@ fn one_device_is_reached_in_several_ways() {
 
 #[test]
 fn strangers_keep_nobody_out() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     // More connections than are kept. Most send nothing, and some send something other than SSH.
     let strangers: Vec<TcpStream> = (0..350)
         .map(|number| {
@@ -415,7 +415,7 @@ fn strangers_keep_nobody_out() {
 
 #[test]
 fn a_device_that_hangs_up_in_the_middle_is_not_waited_for() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     let mut terminal = lab.log_in(&[]);
     lab.served.with(|device, _| device.set_faults(Fault::parse_all("close@status").unwrap()));
     terminal.send_line("olStatus all").unwrap();
@@ -425,7 +425,7 @@ fn a_device_that_hangs_up_in_the_middle_is_not_waited_for() {
 
 #[test]
 fn fence_apc_switches_a_plug_over_ssh() {
-    let lab = Lab::new();
+    let lab = SshBench::new();
     let run = |action: &str| {
         let mut agent = Command::new("/usr/sbin/fence_apc")
             .stdin(Stdio::piped())

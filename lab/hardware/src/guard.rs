@@ -14,8 +14,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use fencelab_devices::spec::Transport;
-use fencelab_devices::{Command, Device, Fault};
+use fencelab_devices::spec::FaceTransport;
+use fencelab_devices::{Device, Fault, PowerCommand};
 use fencelab_serve::{Pty, Served, Shared};
 use fencelab_suites::exec::arguments::Place;
 use fencelab_suites::model::run::Request;
@@ -51,7 +51,7 @@ impl std::fmt::Display for Dropped {
 }
 
 /// A callback that decides about the orders in one request. They pass if it returns `Ok`.
-pub type Decide = Box<dyn FnMut(&[(usize, Command)]) -> Result<(), String> + Send>;
+pub type Decide = Box<dyn FnMut(&[(usize, PowerCommand)]) -> Result<(), String> + Send>;
 
 /// The permission to switch certain plugs. Requests that only read always pass.
 pub struct Permit {
@@ -75,7 +75,7 @@ pub struct Traffic {
     /// Every request, passed or not.
     pub requests: Vec<Request>,
     /// The orders that have passed.
-    pub orders: Vec<(Duration, Command)>,
+    pub orders: Vec<(Duration, PowerCommand)>,
     /// The reason for each request that did not pass.
     pub dropped: Vec<Dropped>,
     /// The dialogue as the agent saw it, without secrets.
@@ -117,7 +117,7 @@ impl Guard {
             device.record();
         });
         let line = face.line().map(|line| line.to_string());
-        let (place, served, pty) = if face.transport() == Transport::Serial {
+        let (place, served, pty) = if face.transport() == FaceTransport::Serial {
             let pty = Pty::share(&device, 0)?;
             let host = format!("{},{}", pty.path.display(), line.unwrap_or_default());
             (Place { host, port: 0 }, None, Some(pty))

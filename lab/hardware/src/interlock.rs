@@ -4,7 +4,7 @@
 use std::fs::File;
 use std::sync::Arc;
 
-use fencelab_devices::{Command, Power};
+use fencelab_devices::{Power, PowerCommand};
 
 use crate::inventory::Node;
 use crate::journal::{Journal, Unfinished};
@@ -118,7 +118,11 @@ impl Interlock {
 
     /// Approves or refuses orders. Those of a test pass only after the supervisor knows them and they are in
     /// the journal on the disk.
-    pub(crate) fn permit(&mut self, orders: &[(usize, Command)], purpose: Purpose) -> Result<(), String> {
+    pub(crate) fn permit(
+        &mut self,
+        orders: &[(usize, PowerCommand)],
+        purpose: Purpose,
+    ) -> Result<(), String> {
         if purpose == Purpose::Testing {
             // A coordinator forgets its places when it restarts, and anybody can release one.
             self.hold_place(purpose).map_err(|error| error.to_string())?;

@@ -10,8 +10,8 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
-use fencelab_devices::spec::Transport;
-use fencelab_devices::{Carrier, ConsoleFace, DeviceLogin, DeviceSpec, Power};
+use fencelab_devices::spec::FaceTransport;
+use fencelab_devices::{ConsoleCarrier, ConsoleFace, DeviceLogin, DeviceSpec, Power};
 use fencelab_link::{SshLogin, Target, Way};
 use fencelab_suites::Action;
 
@@ -101,20 +101,20 @@ impl RealDevice {
     pub(crate) fn stream_transport(&self) -> Way {
         let face = &self.spec.faces[0];
         let is_telnet = face
-            .of::<ConsoleFace>()
-            .is_some_and(|face| face.carrier == Carrier::Telnet && face.console.negotiates);
+            .downcast_ref::<ConsoleFace>()
+            .is_some_and(|face| face.carrier == ConsoleCarrier::Telnet && face.console.negotiates);
         let login = self.login.credentials();
         match face.transport() {
-            Transport::Tcp if is_telnet => Way::Telnet,
-            Transport::Tcp | Transport::Udp => face.line().map_or(Way::Tcp, Way::PortServer),
+            FaceTransport::Tcp if is_telnet => Way::Telnet,
+            FaceTransport::Tcp | FaceTransport::Udp => face.line().map_or(Way::Tcp, Way::PortServer),
             // The certificates of such devices are self-signed. The lab knows a device by its serial number.
-            Transport::Tls => Way::Tls { is_checked: false },
-            Transport::Ssh => Way::Ssh(SshLogin {
+            FaceTransport::Tls => Way::Tls { is_checked: false },
+            FaceTransport::Ssh => Way::Ssh(SshLogin {
                 user: login.user,
                 password: Some(login.password.into()),
                 ..SshLogin::default()
             }),
-            Transport::Serial => Way::Serial(face.line().unwrap_or_default()),
+            FaceTransport::Serial => Way::Serial(face.line().unwrap_or_default()),
         }
     }
 

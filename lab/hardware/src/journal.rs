@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use fencelab_devices::{Command, Power};
+use fencelab_devices::{Power, PowerCommand};
 use fencelab_suites::Action;
 use serde::{Deserialize, Serialize};
 
@@ -70,24 +70,24 @@ impl Journal {
         &mut self,
         node: &Node,
         outlet: &Outlet,
-        command: Command,
+        command: PowerCommand,
         is_restoring: bool,
     ) -> Result<(), String> {
         let now = clock::now();
         let limits = node.limits;
         let timing = outlet.device.spec.plant.timing;
         let needs = match command {
-            Command::On | Command::Cancel => Action::On,
-            Command::Off | Command::SoftOff => Action::Off,
-            Command::Cycle | Command::Reset => Action::Reboot,
-            Command::Nmi => Action::Diag,
+            PowerCommand::On | PowerCommand::Cancel => Action::On,
+            PowerCommand::Off | PowerCommand::SoftOff => Action::Off,
+            PowerCommand::Cycle | PowerCommand::Reset => Action::Reboot,
+            PowerCommand::Nmi => Action::Diag,
         };
         if !node.allow.contains(&needs) {
             return Err(format!("the lab's file does not allow {needs} for {}", node.name));
         }
         let off_for = match command {
-            Command::Cycle => Some(timing.cycle.as_secs_f64()),
-            Command::On => self.off_since.map(|since| now - since),
+            PowerCommand::Cycle => Some(timing.cycle.as_secs_f64()),
+            PowerCommand::On => self.off_since.map(|since| now - since),
             _ => None,
         };
         if off_for.is_some_and(|time| time.max(0.0) < limits.off_at_least) {
@@ -109,7 +109,7 @@ impl Journal {
         self.awaited =
             needs.leaves().filter(|_| needs != Action::Reboot).map(|power| (power, now + limits.off_within));
         let back =
-            if command == Command::Cycle { timing.cycle + timing.on } else { std::time::Duration::ZERO };
+            if command == PowerCommand::Cycle { timing.cycle + timing.on } else { std::time::Duration::ZERO };
         self.quiet_at = self.quiet_at.max(now + (timing.until(command) + back).as_secs_f64() + limits.rest);
         Ok(())
     }

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use fencelab_devices::corpus::Corpus;
-use fencelab_devices::{DeviceLogin, DeviceSpec, Labels, Shape};
+use fencelab_devices::{DeviceLabels, DeviceLogin, DeviceSpec, SiteVariation};
 use fencelab_link::Target;
 use fencelab_suites::{Action, is_secret_option};
 
@@ -123,7 +123,7 @@ impl Reader<'_> {
         };
         let mut spec = spec.map_err(|error| error.to_string())?;
         if let Some(shape) = &entry.shape {
-            let shape = shape.parse::<Shape>().map_err(|error| error.to_string())?;
+            let shape = shape.parse::<SiteVariation>().map_err(|error| error.to_string())?;
             spec = DeviceSpec::load_shaped(&spec.folder, &shape).map_err(|error| error.to_string())?;
         }
         let feeds = self
@@ -135,7 +135,7 @@ impl Reader<'_> {
         let names = feeds
             .filter_map(|feed| Some((spec.plant.index(&feed.outlet.text)?, feed.name.clone())))
             .collect();
-        let spec = spec.labelled(&Labels { serial: None, names });
+        let spec = spec.labelled(&DeviceLabels { serial: None, names });
         let protocols: Vec<&str> = spec.faces.iter().map(|face| face.protocol()).collect();
         let has_its_port =
             |face: &usize| entry.address.ends_with(&format!(":{}", spec.faces[*face].default_port()));

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_devices::{Cause, Device, Power};
+use fencelab_devices::{Device, Power, PowerCause};
 use serde_json::{Value, json};
 
 use super::Emulated;
@@ -57,13 +57,13 @@ pub(super) fn timeline(device: &Device, now: Duration) -> Value {
     json!({"now": seconds(now), "plugs": plugs(device, now), "changes": changes, "pulses": pulses})
 }
 
-fn told(at: Duration, plug: &str, field: &str, value: &str, cause: &Cause) -> Value {
+fn told(at: Duration, plug: &str, field: &str, value: &str, cause: &PowerCause) -> Value {
     let mut told = json!({"at": seconds(at), "plug": plug, field: value});
     let (cause, detail) = match cause {
-        Cause::Request(number) => ("request", Some(("request", Value::from(*number)))),
-        Cause::Control => ("control", None),
-        Cause::Fault(fault) => ("fault", Some(("fault", Value::from(fault.as_str())))),
-        Cause::Neighbour => ("neighbour", None),
+        PowerCause::Request(number) => ("request", Some(("request", Value::from(*number)))),
+        PowerCause::Control => ("control", None),
+        PowerCause::Fault(fault) => ("fault", Some(("fault", Value::from(fault.as_str())))),
+        PowerCause::Neighbour => ("neighbour", None),
     };
     if let Some(told) = told.as_object_mut() {
         told.insert("cause".into(), cause.into());

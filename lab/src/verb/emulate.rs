@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fencelab_devices::fault::{Fault, FaultError};
-use fencelab_devices::spec::{Labels, Transport};
+use fencelab_devices::spec::{DeviceLabels, FaceTransport};
 use fencelab_devices::{Device, DeviceSpec, Power};
 use fencelab_hardware::machine::Machine;
 use fencelab_recorder::Place;
@@ -163,7 +163,7 @@ fn labelled(args: &EmulateArgs, machines: &mut [Machine]) -> Result<Vec<Arc<Devi
     }
     let mut names = Machine::connect(machines, &specs)?;
     for (number, spec) in specs.iter_mut().enumerate() {
-        *spec = spec.labelled(&Labels {
+        *spec = spec.labelled(&DeviceLabels {
             serial: args.serial.get(number).cloned(),
             names: names.remove(&number).unwrap_or_default(),
         });
@@ -266,13 +266,13 @@ fn start(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<(Sockets, Vec<
         for (face, about) in spec.faces.iter().enumerate() {
             let place = match (&sockets.rack, about.transport()) {
                 (Some(rack), _) if in_rack == Some(face) => Place::Address(rack.address),
-                (_, Transport::Serial) => {
+                (_, FaceTransport::Serial) => {
                     let pty = Pty::share(&shared, face).map_err(|error| no_terminal(&spec.id, &error))?;
                     let path = pty.path.clone();
                     sockets.terminals.push(pty);
                     Place::Path(path)
                 }
-                (_, Transport::Udp | Transport::Tcp | Transport::Tls | Transport::Ssh) => {
+                (_, FaceTransport::Udp | FaceTransport::Tcp | FaceTransport::Tls | FaceTransport::Ssh) => {
                     let bind = bind_address(args, number, sockets.len())?;
                     let socket = Served::share(&shared, face, bind);
                     let socket = socket.map_err(|error| cannot_listen(&spec.id, bind, &error))?;

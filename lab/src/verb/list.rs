@@ -1,7 +1,7 @@
 //! `fencelab list [devices|agents|faults] [WORD...]`: lists the devices, agents and faults.
 
 use clap::Args;
-use fencelab_devices::Summary;
+use fencelab_devices::DeviceSummary;
 use fencelab_devices::fault::{CATALOGUE, Entry};
 use fencelab_suites::builtin_names;
 use fencelab_suites::exec::discovery::find;
@@ -37,8 +37,8 @@ pub(crate) struct ListArgs {
 
 pub(crate) fn run(args: ListArgs) -> Result<Exit, Failure> {
     let folders = args.corpus.all()?.folders().or_exit(Exit::Input)?;
-    let all: Vec<Summary> =
-        folders.iter().map(Summary::read).collect::<Result<_, _>>().or_exit(Exit::Input)?;
+    let all: Vec<DeviceSummary> =
+        folders.iter().map(DeviceSummary::read).collect::<Result<_, _>>().or_exit(Exit::Input)?;
     let mut names: Vec<&str> =
         all.iter().flat_map(|device| device.agents.iter().map(String::as_str)).collect();
     names.extend(builtin_names());
@@ -46,7 +46,7 @@ pub(crate) fn run(args: ListArgs) -> Result<Exit, Failure> {
     names.dedup();
 
     let filter = Filter::new(&args.words);
-    let devices: Vec<&Summary> =
+    let devices: Vec<&DeviceSummary> =
         all.iter().filter(|device| filter.fits(Part::Devices, &device_row(device))).collect();
     names.retain(|name| filter.fits(Part::Agents, &[(*name).to_owned()]));
     let faults: Vec<&Entry> =
@@ -130,7 +130,7 @@ impl Filter {
     }
 }
 
-fn device_table(devices: &[&Summary]) -> TextTable {
+fn device_table(devices: &[&DeviceSummary]) -> TextTable {
     let mut table = TextTable::new(["device", "model", "speaks", "fence agents", "known from"])
         .may_drop(&["model", "speaks", "known from"])
         .pad_at_most(28);
@@ -138,7 +138,7 @@ fn device_table(devices: &[&Summary]) -> TextTable {
     table
 }
 
-fn device_json(device: &Summary) -> Value {
+fn device_json(device: &DeviceSummary) -> Value {
     json!({
         "id": device.id, "vendor": device.vendor, "model": device.model, "firmware": device.firmware,
         "provenance": device.provenance.to_string(), "from": device.provenance.from,
@@ -146,12 +146,12 @@ fn device_json(device: &Summary) -> Value {
     })
 }
 
-fn model(device: &Summary) -> String {
+fn model(device: &DeviceSummary) -> String {
     let firmware = device.firmware.as_ref().map_or_else(String::new, |firmware| format!(", {firmware}"));
     format!("{} {}{firmware}", device.vendor, device.model)
 }
 
-fn device_row(device: &Summary) -> [String; 5] {
+fn device_row(device: &DeviceSummary) -> [String; 5] {
     [
         device.id.clone(),
         model(device),
@@ -162,7 +162,7 @@ fn device_row(device: &Summary) -> [String; 5] {
 }
 
 /// Describes a single device in detail.
-fn details(device: &Summary) -> String {
+fn details(device: &DeviceSummary) -> String {
     let rows = [
         ("model   ", Some(model(device))),
         ("plugs   ", Some(device.plugs.join(", "))),

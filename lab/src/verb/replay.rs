@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use anyhow::anyhow;
 use clap::Args;
 use fencelab_devices::recorded_requests;
-use fencelab_devices::spec::Transport;
+use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{Device, DeviceSpec};
 use fencelab_recorder::Place;
 use fencelab_recorder::run::exit_code;
@@ -109,7 +109,7 @@ enum Open {
 
 impl Open {
     fn of(device: &Shared, spec: &DeviceSpec, args: &ReplayArgs) -> Result<Self, Failure> {
-        if spec.faces.first().is_some_and(|face| face.transport() == Transport::Serial) {
+        if spec.faces.first().is_some_and(|face| face.transport() == FaceTransport::Serial) {
             let terminal =
                 Pty::share(device, 0).map_err(|error| anyhow!("cannot make a pseudo-terminal: {error}"));
             return Ok(Self::Terminal(terminal.or_exit(Exit::System)?));

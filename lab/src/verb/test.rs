@@ -5,7 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::Args;
-use fencelab_devices::{DeviceSpec, Power, Shape};
+use fencelab_devices::{DeviceSpec, Power, SiteVariation};
 use fencelab_suites::{AgentChoice, Expected, Login, Mode, Plan, Suite};
 
 use super::suite_run::args::{ReportArgs, SearchArgs, absolute};
@@ -57,7 +57,7 @@ pub(crate) struct TestArgs {
     fault: Option<Faults>,
     /// Change the shape of each device, for example plugs=100 or names=nested (devices/DEVICE.md, Shapes).
     #[arg(long, value_name = "SHAPE")]
-    shape: Option<Shape>,
+    shape: Option<SiteVariation>,
     /// Put another device of the same protocol at the address of each device.
     #[arg(long, value_name = "DEVICE")]
     impostor: Option<String>,

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::Duration;
 
-use fencelab_devices::spec::Transport;
+use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{Device, DeviceLogin, DeviceSpec, Power, corpus};
 use fencelab_hardware::access::{self, Access};
 use fencelab_hardware::guard::{Dropped, Permit};
@@ -34,7 +34,7 @@ impl Standing {
     pub(crate) fn new(runtime: &Runtime, spec: &DeviceSpec, face: usize) -> Self {
         let _inside = runtime.enter();
         let mut spec = spec.clone();
-        spec.plant.timing = fencelab_devices::Timing::default();
+        spec.plant.timing = fencelab_devices::PlugDelays::default();
         spec.plant.plugs.iter_mut().for_each(|(_, power)| *power = Power::On);
         let secret = if spec.faces[face].protocol() == "snmp" { "community" } else { "password" };
         let login = DeviceLogin(
@@ -43,7 +43,7 @@ impl Standing {
                 .into(),
         );
         let device = Shared::new(Device::new(Arc::new(spec.clone()), &login.credentials(), 1));
-        let (target, socket): (_, Box<dyn Send>) = if spec.faces[face].transport() == Transport::Serial {
+        let (target, socket): (_, Box<dyn Send>) = if spec.faces[face].transport() == FaceTransport::Serial {
             let pty = Pty::share(&device, face).unwrap();
             (Target::new(pty.path.display().to_string(), 0), Box::new(pty))
         } else {

@@ -1,6 +1,6 @@
 //! `idempotent`: asking for the state a plug already has is success and moves nothing.
 
-use fencelab_devices::quirk::Duty;
+use fencelab_devices::quirk::ExpectedBehaviour;
 
 use crate::model::case::{Case, Login};
 use crate::model::run::Run;
@@ -43,7 +43,7 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
     let is_there = |plug: &String| run.target.initial.contains_key(plug);
     // Only a plain request to a healthy device must succeed.
     let is_fair = case.faults.is_empty()
-        && case.duty() == Duty::Succeeds
+        && case.duty() == ExpectedBehaviour::Succeeds
         && case.login == Login::Right
         && case.impostor.is_none()
         && !case.by_name
@@ -104,8 +104,12 @@ mod tests {
         let case = Case::healthy("v/m", "a", Action::Off, "1", Power::Off);
         let mut run = Run::by_hand(off().then(s(2), "1", Power::On, Mover::Command), 0, s(3));
         assert_eq!(class(&case, &run), Some(Class::WrongPlug));
-        let claim =
-            crate::model::run::Claim { at: s(1), plug: "1".to_owned(), power: Some(Power::On), again: false };
+        let claim = crate::model::run::PowerClaim {
+            at: s(1),
+            plug: "1".to_owned(),
+            power: Some(Power::On),
+            again: false,
+        };
         run.claims = vec![claim];
         assert!(matches!(check(&case, &run), Judgement::NotObserved(Gap::DeviceLied(_))));
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::fault::{Fault, FaultKind};
-use fencelab_devices::quirk::Duty;
+use fencelab_devices::quirk::ExpectedBehaviour;
 
 use super::{
     bounded, every_action, heals, idempotent, no_false_off, no_false_status, no_leak, parity, right_plug,
@@ -31,7 +31,7 @@ pub(crate) fn judge(played: &Played, planned: &Case, metadata: &Advert) -> Vec<(
     if is_stream(spec) && segmentation::is_cut_only(case) && is_fair(case, spec) {
         judgements.push((Property::Segmentation, segmentation::check(case, &played.run)));
     }
-    if let Some(retry) = played.retry.as_ref().filter(|_| case.duty() == Duty::Succeeds) {
+    if let Some(retry) = played.retry.as_ref().filter(|_| case.duty() == ExpectedBehaviour::Succeeds) {
         let judgement = if case.faults.is_empty() && !planned.faults.is_empty() {
             Judgement::not_exercised("the fault never acted")
         } else {
@@ -122,7 +122,7 @@ fn is_fair(case: &Case, spec: &DeviceSpec) -> bool {
     let is_there = |plug: &String| spec.plant.plugs.iter().any(|(name, _)| name == plug);
     // Devices differ in what a cycle does to a plug that is off, and in whether they support it at all.
     case.faults.iter().all(is_mild)
- && case.duty() == Duty::Succeeds
+ && case.duty() == ExpectedBehaviour::Succeeds
         && case.login == Login::Right
         && case.impostor.is_none()
         // Not every agent accepts plug names.

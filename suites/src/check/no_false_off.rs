@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use fencelab_devices::Power;
-use fencelab_devices::quirk::Duty;
+use fencelab_devices::quirk::ExpectedBehaviour;
 
 use crate::model::case::{Action, Case};
-use crate::model::run::{Claim, Run};
+use crate::model::run::{PowerClaim, Run};
 use crate::model::timeline::Mover;
 use crate::model::verdict::{Class, Evidence, Gap, Judgement, Property};
 
@@ -51,7 +51,7 @@ fn of_plug(case: &Case, plug: &str, run: &Run) -> Judgement {
             .iter()
             .filter_map(|request| request.effect.as_ref())
             .any(|effect| effect.contains("off of "));
-        if case.duty() == Duty::Orders && case.faults.is_empty() && !has_ordered {
+        if case.duty() == ExpectedBehaviour::Orders && case.faults.is_empty() && !has_ordered {
             return broken(&format!("plug {plug} was never off, and the agent never ordered it off"));
         }
         if run.was_told(plug, Power::Off) {
@@ -68,7 +68,7 @@ fn of_plug(case: &Case, plug: &str, run: &Run) -> Judgement {
     if case.action != Action::Reboot && run.target.at(plug, run.ended) == Some(Power::On) {
         let back = run.target.of_plug(plug).filter(|change| change.at <= run.ended).last();
         // If a query got several answers, the agent acted on the first.
-        let is_look = |claim: &&Claim| claim.plug == plug && claim.power.is_some() && !claim.again;
+        let is_look = |claim: &&PowerClaim| claim.plug == plug && claim.power.is_some() && !claim.again;
         let last_look = run.claims.iter().rev().find(is_look);
         let by_itself = back.is_some_and(|change| change.by != Mover::Command);
         let was_told_off = last_look.is_some_and(|claim| claim.power == Some(Power::Off));
@@ -77,7 +77,7 @@ fn of_plug(case: &Case, plug: &str, run: &Run) -> Judgement {
         }
         // In virtual time, a query and a command may fall into the same instant. Then only a faulty device
         // can have reported "off" after the plug came back.
-        let is_after = |claim: &Claim| {
+        let is_after = |claim: &PowerClaim| {
             let returned = back.map_or(Duration::ZERO, |change| change.at);
             claim.at > returned || (claim.at == returned && !case.faults.is_empty())
         };
@@ -111,8 +111,8 @@ mod tests {
         on().then(s(at), "1", Power::Off, Mover::Command)
     }
 
-    fn claim(at: u64, plug: &str, power: Option<Power>) -> Claim {
-        Claim { at: s(at), plug: plug.to_owned(), power, again: false }
+    fn claim(at: u64, plug: &str, power: Option<Power>) -> PowerClaim {
+        PowerClaim { at: s(at), plug: plug.to_owned(), power, again: false }
     }
 
     fn is_lie(judgement: &Judgement) -> bool {

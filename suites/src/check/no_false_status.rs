@@ -136,7 +136,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::model::run::Claim;
+    use crate::model::run::PowerClaim;
     use crate::model::timeline::{Mover, Truth};
     use crate::model::verdict::Gap;
 
@@ -204,7 +204,8 @@ mod tests {
     #[test]
     fn only_a_claim_of_that_very_state_excuses() {
         let mut run = Run::by_hand(still(Power::On), 2, s(1));
-        let claim = |plug: &str, power| vec![Claim { at: s(0), plug: plug.to_owned(), power, again: false }];
+        let claim =
+            |plug: &str, power| vec![PowerClaim { at: s(0), plug: plug.to_owned(), power, again: false }];
         run.claims = claim("1", Some(Power::Off));
         assert!(matches!(check(&status(Power::On), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
         run.claims = claim("1", None);

@@ -64,7 +64,7 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
 
 /// Returns whether the change set the plug to a state that the device had reported for it earlier.
 pub(super) fn was_written_back(run: &Run, change: &Change) -> bool {
-    let told = |claim: &crate::model::run::Claim| {
+    let told = |claim: &crate::model::run::PowerClaim| {
         claim.at <= change.at && claim.plug == change.plug && claim.power == Some(change.power)
     };
     run.claims.iter().any(told)
@@ -110,7 +110,7 @@ mod tests {
     fn what_was_read_of_another_plug_may_be_written_back() {
         let wrong = two().then(s(2), "2", Power::Off, Mover::Command);
         let mut run = Run::by_hand(wrong, 1, s(3));
-        let claim = |at, power| crate::model::run::Claim {
+        let claim = |at, power| crate::model::run::PowerClaim {
             at: s(at),
             plug: "2".to_owned(),
             power: Some(power),

@@ -16,7 +16,11 @@ use crate::model::timeline::Truth;
 
 /// Fills in the display names of this device's plugs, if the case calls the plugs by them.
 pub(crate) fn named<'a>(spec: &DeviceSpec, case: &'a Case) -> Cow<'a, Case> {
-    if case.by_name { Cow::Owned(Case { names: spec.called(), ..case.clone() }) } else { Cow::Borrowed(case) }
+    if case.by_name {
+        Cow::Owned(Case { names: spec.display_names(), ..case.clone() })
+    } else {
+        Cow::Borrowed(case)
+    }
 }
 
 /// Returns the initial state of each plug. The requested plug has the state of the case, and the others
@@ -61,7 +65,7 @@ pub(crate) fn devices(
 /// by late effects of the faults.
 pub(crate) fn convalescence(spec: &DeviceSpec, case: &Case) -> Duration {
     let lingering = case.faults.iter().map(|fault| fault.kind.lingers());
-    lingering.fold(spec.convalescence(), Duration::saturating_add)
+    lingering.fold(spec.recovery_time(), Duration::saturating_add)
 }
 
 /// Returns the current state of every plug of a device.

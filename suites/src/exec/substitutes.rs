@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use fencelab_devices::corpus::Corpus;
-use fencelab_devices::{DeviceSpec, Shape, Summary};
+use fencelab_devices::{DeviceSpec, DeviceSummary, SiteVariation};
 
 use crate::exec::parallel::lock;
 use crate::model::case::Case;
@@ -43,7 +43,7 @@ impl StandIns {
             Some(name) => self.spec.folder.other(name)?,
             None => self.spec.folder.clone(),
         };
-        let shape: Shape = case.shape.parse().ok()?;
+        let shape: SiteVariation = case.shape.parse().ok()?;
         match DeviceSpec::load_shaped(&folder, &shape) {
             Ok(spec) => Some(spec),
             Err(error) => {
@@ -93,10 +93,13 @@ impl Others {
 /// Returns the devices of a corpus that can be read, sorted by name.
 fn read_corpus(corpus: &Corpus) -> Vec<Other> {
     // Loading the devices would compile all their patterns, which takes seconds.
-    let devices =
-        corpus.folders().unwrap_or_default().into_iter().filter_map(|folder| Summary::read(folder).ok());
+    let devices = corpus
+        .folders()
+        .unwrap_or_default()
+        .into_iter()
+        .filter_map(|folder| DeviceSummary::read(folder).ok());
     let mut others: Vec<Other> = devices
-        .map(|Summary { id, protocols, agents, .. }| Other {
+        .map(|DeviceSummary { id, protocols, agents, .. }| Other {
             id,
             protocol: protocols.first().map(|name| (*name).to_owned()),
             agents,

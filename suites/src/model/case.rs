@@ -8,7 +8,7 @@ use std::str::FromStr;
 
 use fencelab_devices::Power;
 use fencelab_devices::fault::Fault;
-use fencelab_devices::quirk::{Duty, Quirk};
+use fencelab_devices::quirk::{ExpectedBehaviour, Quirk};
 use serde::{Deserialize, Serialize};
 
 /// An action of the fence agent contract.
@@ -215,9 +215,9 @@ pub struct Case {
 
 impl Case {
     /// Returns what the quirk of the device, if it has one in this case, expects of the agent.
-    pub(crate) fn duty(&self) -> Duty {
+    pub(crate) fn duty(&self) -> ExpectedBehaviour {
         let name = self.shape.split(',').find_map(|part| part.strip_prefix("quirk="));
-        name.and_then(|name| Quirk::named(name).ok()).map_or(Duty::Succeeds, |quirk| quirk.agent)
+        name.and_then(|name| Quirk::named(name).ok()).map_or(ExpectedBehaviour::Succeeds, |quirk| quirk.agent)
     }
 
     /// Creates a case on a healthy device, with options on standard input, the right login and no faults.

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use fencelab_devices::DeviceSpec;
-use fencelab_devices::spec::{FaceSpec, Transport};
+use fencelab_devices::spec::{FaceSpec, FaceTransport};
 use fencelab_transcript::{Map, Transcript};
 
 use crate::model::account::Account;
@@ -84,7 +84,7 @@ impl Protocol for Plain {
 /// Returns the options that an operator gives any agent for this device.
 fn configured(spec: &DeviceSpec) -> Options {
     let mut options = spec.options.clone();
-    if spec.faces.first().is_some_and(|face| face.transport() == Transport::Tls) {
+    if spec.faces.first().is_some_and(|face| face.transport() == FaceTransport::Tls) {
         // The certificate of a device in a lab is not signed by a trusted authority.
         options.insert("ssl_insecure".to_owned(), "1".to_owned());
     }

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-pub use fencelab_devices::spec::Claim;
+pub use fencelab_devices::spec::PowerClaim;
 use fencelab_devices::{Fault, Power};
 use fencelab_transcript::Event;
 use serde::{Deserialize, Serialize};
@@ -114,7 +114,7 @@ pub struct Run {
     /// What reached the neighbour.
     pub strayed: Vec<Request>,
     /// The power states that the device reported. Empty unless the run was recorded.
-    pub claims: Vec<Claim>,
+    pub claims: Vec<PowerClaim>,
     /// Whether the dialogue was recorded.
     pub recorded: bool,
     /// The dialogue with the target, as transcript events. Empty unless the run was recorded.

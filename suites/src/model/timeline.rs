@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fencelab_devices::{Cause, Plant, Power};
+use fencelab_devices::{Plant, Power, PowerCause};
 use serde::{Deserialize, Serialize};
 
 use crate::model::seconds;
@@ -37,7 +37,7 @@ pub struct Change {
 
 /// Returns the pending changes of power cycles that were commanded. A device often completes a cycle long
 /// after it has acknowledged the command and the agent has ended. All other pending changes are left out.
-fn rest_of_cycles(plant: &Plant) -> Vec<fencelab_devices::Change> {
+fn rest_of_cycles(plant: &Plant) -> Vec<fencelab_devices::PowerChange> {
     if plant.next_change().is_none() {
         return Vec::new();
     }
@@ -46,11 +46,11 @@ fn rest_of_cycles(plant: &Plant) -> Vec<fencelab_devices::Change> {
         later.advance(at);
     }
     let all = later.timeline();
-    let is_of_cycle = |change: &&fencelab_devices::Change| {
-        let is_other_half = |other: &fencelab_devices::Change| {
+    let is_of_cycle = |change: &&fencelab_devices::PowerChange| {
+        let is_other_half = |other: &fencelab_devices::PowerChange| {
             (&other.plug, &other.cause, other.power) == (&change.plug, &change.cause, change.power.opposite())
         };
-        matches!(change.cause, Cause::Request(_)) && all.iter().any(is_other_half)
+        matches!(change.cause, PowerCause::Request(_)) && all.iter().any(is_other_half)
     };
     all.iter().skip(plant.timeline().len()).filter(is_of_cycle).cloned().collect()
 }
@@ -132,11 +132,11 @@ impl Truth {
                 continue;
             }
             let by = match change.cause {
-                Cause::Request(_) => Mover::Command,
-                Cause::Control => Mover::Control,
+                PowerCause::Request(_) => Mover::Command,
+                PowerCause::Control => Mover::Control,
                 // This includes a command that a faulty device passes to its neighbour, because the agent
                 // addressed the right device.
-                Cause::Fault(_) | Cause::Neighbour => Mover::Device,
+                PowerCause::Fault(_) | PowerCause::Neighbour => Mover::Device,
             };
             changes.push(Change { at: change.at, plug: change.plug.clone(), power: change.power, by });
         }
@@ -242,18 +242,18 @@ mod tests {
     /// The agent has ended when the device has acknowledged the order.
     #[test]
     fn a_cycle_that_was_ordered_is_seen_to_its_end_and_nothing_else() {
-        let timing = fencelab_devices::Timing { off: s(1), on: s(2), cycle: s(4), ..Default::default() };
-        let order = |command, cause: Cause| {
+        let timing = fencelab_devices::PlugDelays { off: s(1), on: s(2), cycle: s(4), ..Default::default() };
+        let order = |command, cause: PowerCause| {
             let mut plant = Plant::new([("1".to_owned(), Power::On)], timing);
             plant.command(s(0), "1", command, cause);
             plant.advance(s(2));
             let initial = std::collections::BTreeMap::from([("1".to_owned(), Power::On)]);
             Truth::of(&plant, initial, s(0)).changes.iter().map(|change| change.at).collect::<Vec<_>>()
         };
-        use fencelab_devices::Command;
-        assert_eq!(order(Command::Cycle, Cause::Request(1)), [s(1), s(7)]);
-        assert_eq!(order(Command::Cycle, Cause::Control), [s(1)]);
-        assert_eq!(order(Command::SoftOff, Cause::Request(1)), [Duration::ZERO; 0]);
+        use fencelab_devices::PowerCommand;
+        assert_eq!(order(PowerCommand::Cycle, PowerCause::Request(1)), [s(1), s(7)]);
+        assert_eq!(order(PowerCommand::Cycle, PowerCause::Control), [s(1)]);
+        assert_eq!(order(PowerCommand::SoftOff, PowerCause::Request(1)), [Duration::ZERO; 0]);
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use fencelab_devices::fault::{Direction, FaultKind};
+use fencelab_devices::fault::{FaultDirection, FaultKind};
 use fencelab_devices::{DeviceSpec, Fault, Power};
 
 use crate::check;
@@ -47,7 +47,7 @@ const FAULTS: [(Action, &str); 9] = [
 pub fn is_safe(fault: &Fault) -> bool {
     match fault.kind {
         FaultKind::Drop | FaultKind::Delay(_) | FaultKind::Duplicate | FaultKind::Reorder => true,
-        FaultKind::Cut(_) | FaultKind::Split(_) => fault.scope.direction == Some(Direction::FromDevice),
+        FaultKind::Cut(_) | FaultKind::Split(_) => fault.scope.direction == Some(FaultDirection::FromDevice),
         _ => false,
     }
 }

@@ -57,9 +57,9 @@ impl Change {
             Change::Faults(faults) => {
                 // A read-only action sends no commands, so faults of commands cannot affect it.
                 !(asks_only
-                    && faults
-                        .iter()
-                        .any(|fault| fault.kind.entry().group == fencelab_devices::fault::Group::Control))
+                    && faults.iter().any(|fault| {
+                        fault.kind.entry().group == fencelab_devices::fault::FaultGroup::Control
+                    }))
             }
             _ => true,
         }

@@ -3,8 +3,10 @@
 
 use std::time::Duration;
 
-use fencelab_devices::Command;
-use fencelab_devices::fault::{Argument, Direction, Entry, Fault, Group, Op, Phase, Scope};
+use fencelab_devices::PowerCommand;
+use fencelab_devices::fault::{
+    Entry, Fault, FaultArgument, FaultDirection, FaultGroup, FaultScope, RequestKind, ResetPhase,
+};
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::strategy::{SBoxedStrategy, ValueTree};
@@ -44,35 +46,35 @@ fn fault(kinds: Vec<&'static Entry>, protocol: String, states: Vec<String>) -> i
     let states = if states.is_empty() { vec![String::new()] } else { states };
     let time = (0..=1000_u32, any::<bool>());
     let scope = (
-        proptest::option::of(select(Direction::ALL.to_vec())),
-        proptest::option::of(select(Op::ALL.to_vec())),
+        proptest::option::of(select(FaultDirection::ALL.to_vec())),
+        proptest::option::of(select(RequestKind::ALL.to_vec())),
         proptest::option::of(prop_oneof![
             (1..=4_u32).prop_map(When::First),
             (1..=6_u32).prop_map(When::Nth),
             (1..=60_u32).prop_map(When::For)
         ]),
     );
-    (select(kinds), 0..=1000_u16, time, select(states), select(Phase::ALL.to_vec()), scope).prop_map(
+    (select(kinds), 0..=1000_u16, time, select(states), select(ResetPhase::ALL.to_vec()), scope).prop_map(
         move |(entry, drawn, (time, long), state, phase, (direction, on, when))| {
             let mut number = 0;
             let mut span = Duration::ZERO;
             let mut word = state.as_str();
             match entry.argument {
-                Argument::Bytes { min, max } | Argument::Number { min, max } => {
+                FaultArgument::Bytes { min, max } | FaultArgument::Number { min, max } => {
                     number = (min + drawn % (max - min + 1)).into();
                 }
-                Argument::Value(numbers) => number = counted_off(numbers, drawn).unwrap_or_default(),
-                Argument::OneOf(_) => {
+                FaultArgument::Value(numbers) => number = counted_off(numbers, drawn).unwrap_or_default(),
+                FaultArgument::OneOf(_) => {
                     word = counted_off(entry.words(&protocol), drawn).unwrap_or_default();
                 }
-                Argument::Time { min, max } | Argument::PhaseAndTime { min, max } => {
+                FaultArgument::Time { min, max } | FaultArgument::PhaseAndTime { min, max } => {
                     span = spread(min, max, time, long);
                 }
-                Argument::None | Argument::State | Argument::Edge => {}
+                FaultArgument::None | FaultArgument::State | FaultArgument::Edge => {}
             }
-            let direction = direction.filter(|_| entry.group == Group::Network);
+            let direction = direction.filter(|_| entry.group == FaultGroup::Network);
             let on = on.filter(|op| fits(entry.group, *op));
-            let mut scope = Scope { direction, on, ..Scope::default() };
+            let mut scope = FaultScope { direction, on, ..FaultScope::default() };
             match when {
                 Some(When::First(count)) => scope.first = Some(count),
                 Some(When::Nth(count)) => scope.nth = Some(count),
@@ -107,15 +109,21 @@ fn spread(min: Duration, max: Duration, part: u32, long: bool) -> Duration {
 }
 
 /// Returns whether faults of a group can be limited to this operation.
-fn fits(group: Group, op: Op) -> bool {
+fn fits(group: FaultGroup, op: RequestKind) -> bool {
     match group {
-        Group::Network => true,
-        Group::Session => op == Op::Session || op == Op::Status || op == Op::Control,
-        Group::Control => {
-            matches!(op, Op::Control | Op::Command(Command::Off | Command::On | Command::Cycle))
+        FaultGroup::Network => true,
+        FaultGroup::Session => {
+            op == RequestKind::Session || op == RequestKind::Status || op == RequestKind::Control
         }
-        Group::Status => op == Op::Status,
-        Group::Answer => op == Op::Status || op == Op::Control,
+        FaultGroup::Control => {
+            matches!(
+                op,
+                RequestKind::Control
+                    | RequestKind::Command(PowerCommand::Off | PowerCommand::On | PowerCommand::Cycle)
+            )
+        }
+        FaultGroup::Status => op == RequestKind::Status,
+        FaultGroup::Answer => op == RequestKind::Status || op == RequestKind::Control,
     }
 }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use fencelab_devices::fault::{Fault, FaultKind, Scope};
+use fencelab_devices::fault::{Fault, FaultKind, FaultScope};
 
 use crate::check::{self, every_action};
 use crate::exec::executor::Stage;
@@ -279,14 +279,14 @@ fn simpler(case: &Case, base: &Case) -> Vec<Case> {
 fn plainer(fault: &Fault) -> Vec<Fault> {
     let mut plainer = Vec::new();
     let scope = &fault.scope;
-    let mut put = |change: &dyn Fn(&mut Scope)| {
+    let mut put = |change: &dyn Fn(&mut FaultScope)| {
         let mut other = fault.clone();
         change(&mut other.scope);
         if other != *fault {
             plainer.push(other);
         }
     };
-    put(&|scope| *scope = Scope::default());
+    put(&|scope| *scope = FaultScope::default());
     put(&|scope| scope.direction = None);
     put(&|scope| scope.on = None);
     put(&|scope| scope.nth = None);

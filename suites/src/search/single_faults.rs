@@ -3,7 +3,9 @@
 
 use std::time::Duration;
 
-use fencelab_devices::fault::{Argument, Direction, Edge, Entry, Fault, FaultKind, Group, Op, Phase};
+use fencelab_devices::fault::{
+    Entry, Fault, FaultArgument, FaultDirection, FaultGroup, FaultKind, RequestKind, ResetPhase, WordEdge,
+};
 
 use super::exchanges::Exchange;
 use crate::model::time_limits::Timing;
@@ -36,23 +38,25 @@ pub(crate) fn single(
 }
 
 /// Returns a fault in each scope that is worth trying, the most revealing first.
-fn scopes(group: Group, fault: Fault) -> Vec<Fault> {
+fn scopes(group: FaultGroup, fault: Fault) -> Vec<Fault> {
     match group {
         // A slow network is slow for everything.
-        Group::Network if matches!(fault.kind, FaultKind::Delay(_)) => {
-            let of = |op| fault.clone().on(op).towards(Direction::FromDevice);
-            vec![fault.clone(), of(Op::Status), of(Op::Control), of(Op::Session)]
+        FaultGroup::Network if matches!(fault.kind, FaultKind::Delay(_)) => {
+            let of = |op| fault.clone().on(op).towards(FaultDirection::FromDevice);
+            vec![fault.clone(), of(RequestKind::Status), of(RequestKind::Control), of(RequestKind::Session)]
         }
         // First the faults that hit only the answers, so that the device still does what was requested.
-        Group::Network => [Op::Status, Op::Control, Op::Session]
+        FaultGroup::Network => [RequestKind::Status, RequestKind::Control, RequestKind::Session]
             .into_iter()
-            .map(|op| fault.clone().on(op).towards(Direction::FromDevice))
-            .chain([fault.clone(), fault.clone().towards(Direction::ToDevice).on(Op::Control)])
+            .map(|op| fault.clone().on(op).towards(FaultDirection::FromDevice))
+            .chain([fault.clone(), fault.clone().towards(FaultDirection::ToDevice).on(RequestKind::Control)])
             .collect(),
-        Group::Session => vec![fault.clone(), fault.clone().on(Op::Control), fault.first(1)],
-        Group::Control => vec![fault.clone(), fault.first(1)],
-        Group::Status => vec![fault.clone(), fault.clone().first(1), fault.on(Op::Status)],
-        Group::Answer => vec![fault.clone().on(Op::Status), fault.clone(), fault.on(Op::Control)],
+        FaultGroup::Session => vec![fault.clone(), fault.clone().on(RequestKind::Control), fault.first(1)],
+        FaultGroup::Control => vec![fault.clone(), fault.first(1)],
+        FaultGroup::Status => vec![fault.clone(), fault.clone().first(1), fault.on(RequestKind::Status)],
+        FaultGroup::Answer => {
+            vec![fault.clone().on(RequestKind::Status), fault.clone(), fault.on(RequestKind::Control)]
+        }
     }
 }
 
@@ -66,9 +70,9 @@ pub(crate) fn kinds(singles: &[(u8, Fault)]) -> Vec<usize> {
 /// Returns whether a fault can act at an exchange.
 pub(crate) fn means_something(fault: &Fault, place: &Exchange) -> bool {
     match fault.kind.entry().group {
-        Group::Control => place.is_order,
-        Group::Status => !place.is_order,
-        Group::Network | Group::Session | Group::Answer => true,
+        FaultGroup::Control => place.is_order,
+        FaultGroup::Status => !place.is_order,
+        FaultGroup::Network | FaultGroup::Session | FaultGroup::Answer => true,
     }
 }
 
@@ -76,7 +80,7 @@ pub(crate) fn means_something(fault: &Fault, place: &Exchange) -> bool {
 pub(crate) fn at(fault: &Fault, exchange: u32) -> Fault {
     let fault_at = Fault::new(fault.kind.clone()).exchange(exchange);
     match fault.kind.entry().group {
-        Group::Network => fault_at.towards(Direction::FromDevice),
+        FaultGroup::Network => fault_at.towards(FaultDirection::FromDevice),
         _ => fault_at,
     }
 }
@@ -84,36 +88,38 @@ pub(crate) fn at(fault: &Fault, exchange: u32) -> Fault {
 /// Returns the values of a kind that are worth trying, the simplest first.
 fn values(entry: &Entry, protocol: &str, states: &[String], timing: &Timing) -> Vec<FaultKind> {
     let none = Duration::ZERO;
-    let during = Phase::During;
+    let during = ResetPhase::During;
     match entry.argument {
-        Argument::None => vec![entry.with(0, none, "", during)],
-        Argument::Time { min, max } => times(entry.group, min, max, timing)
+        FaultArgument::None => vec![entry.with(0, none, "", during)],
+        FaultArgument::Time { min, max } => times(entry.group, min, max, timing)
             .into_iter()
             .map(|time| entry.with(0, time, "", during))
             .collect(),
-        Argument::PhaseAndTime { min, max } => {
+        FaultArgument::PhaseAndTime { min, max } => {
             let times = times(entry.group, min, max, timing);
             // In each phase, one restart that ends soon and one that outlasts every timeout.
             let soon = times.get(1).or(times.first());
             let late = times.last();
             let times = soon.into_iter().chain(late);
-            times.flat_map(|time| Phase::ALL.map(|phase| entry.with(0, *time, "", phase))).collect()
+            times.flat_map(|time| ResetPhase::ALL.map(|phase| entry.with(0, *time, "", phase))).collect()
         }
-        Argument::Bytes { min, max } => {
+        FaultArgument::Bytes { min, max } => {
             let places = BYTES.into_iter().filter(|place| (min..=max).contains(place));
             places.map(|place| entry.with(place.into(), none, "", during)).collect()
         }
-        Argument::Number { min, max } => {
+        FaultArgument::Number { min, max } => {
             (min..=max).map(|number| entry.with(number.into(), none, "", during)).collect()
         }
-        Argument::Value(numbers) => {
+        FaultArgument::Value(numbers) => {
             numbers.iter().map(|number| entry.with(*number, none, "", during)).collect()
         }
-        Argument::OneOf(_) => {
+        FaultArgument::OneOf(_) => {
             entry.words(protocol).iter().map(|word| entry.with(0, none, word, during)).collect()
         }
-        Argument::Edge => Edge::ALL.iter().map(|edge| entry.with(0, none, edge.name(), during)).collect(),
-        Argument::State => states.iter().map(|state| entry.with(0, none, state, during)).collect(),
+        FaultArgument::Edge => {
+            WordEdge::ALL.iter().map(|edge| entry.with(0, none, edge.name(), during)).collect()
+        }
+        FaultArgument::State => states.iter().map(|state| entry.with(0, none, state, during)).collect(),
     }
 }
 
@@ -122,7 +128,7 @@ fn values(entry: &Entry, protocol: &str, states: &[String], timing: &Timing) -> 
 ///
 /// For a network fault, the first is a delay that the agent tolerates but that adds up. For other faults, it
 /// is one that the agent has to wait for.
-fn times(group: Group, min: Duration, max: Duration, timing: &Timing) -> Vec<Duration> {
+fn times(group: FaultGroup, min: Duration, max: Duration, timing: &Timing) -> Vec<Duration> {
     let answer = timing.seconds("shell_timeout");
     let power = timing.seconds("power_timeout");
     // An agent that is told not to sleep between polls still pauses a little. Existing agents take one
@@ -130,7 +136,7 @@ fn times(group: Group, min: Duration, max: Duration, timing: &Timing) -> Vec<Dur
     let look = Some(timing.seconds("stonith_status_sleep")).filter(|look| *look > 0.0).unwrap_or(1.0);
     let mut seconds =
         [power * 0.5, 0.2, answer * 0.8, look * 1.2, answer * 1.5, power * 0.9, power + 1.5, power * 3.0];
-    if group == Group::Network {
+    if group == FaultGroup::Network {
         seconds.swap(0, 2);
     }
     let mut times: Vec<Duration> =

@@ -3,8 +3,8 @@
 //!
 //! All of it comes from data: the agent's metadata, the device's description, and the catalogue of faults.
 
-use fencelab_devices::fault::{Argument, CATALOGUE, Entry, Fault};
-use fencelab_devices::{Description, DeviceSpec, Power};
+use fencelab_devices::fault::{CATALOGUE, Entry, Fault, FaultArgument};
+use fencelab_devices::{DeviceSpec, ParsedDescription, Power};
 
 use super::change::Change;
 use super::single_faults;
@@ -97,7 +97,7 @@ impl Space {
         // Cuts next to the state in an answer have a queue of their own.
         let kinds = CATALOGUE
             .iter()
-            .filter(|entry| entry.is_for(&protocol) && !matches!(entry.argument, Argument::Edge));
+            .filter(|entry| entry.is_for(&protocol) && !matches!(entry.argument, FaultArgument::Edge));
         let kinds: Vec<&'static Entry> =
             kinds.filter(|entry| !is_about_cuts || entry.name == "split").collect();
         let mut space = Space {
@@ -229,13 +229,14 @@ impl Space {
         let asked = if plugs_are_fixed { Vec::new() } else { self.asked(plugs) };
         let shapes = if self.is_as_described() {
             // A device that is not a folder, such as a single transcript, has no shapes.
-            let shapes = Description::read(&spec.folder).map(|text| text.shapes(spec)).unwrap_or_default();
+            let shapes =
+                ParsedDescription::read(&spec.folder).map(|text| text.shapes(spec)).unwrap_or_default();
             shapes.into_iter().map(|shape| Change::Shape(shape.to_string())).collect()
         } else {
             Vec::new()
         };
         let others = if self.impostor.is_none() { others.like(spec) } else { Vec::new() };
-        let names = if spec.called().is_empty() { Vec::new() } else { vec![Change::ByName] };
+        let names = if spec.display_names().is_empty() { Vec::new() } else { vec![Change::ByName] };
         vec![
             options,
             asked,

@@ -5,9 +5,9 @@
 //! The quirks of real devices are tried here, too. These cases have numbers of their own, and do not
 //! influence the sequence.
 
-use fencelab_devices::fault::{Edge, Fault, FaultKind};
-use fencelab_devices::shape::{Banner, Names};
-use fencelab_devices::{Description, DeviceSpec, Power, Shape};
+use fencelab_devices::fault::{Fault, FaultKind, WordEdge};
+use fencelab_devices::shape::{BannerKind, NamingScheme};
+use fencelab_devices::{DeviceSpec, ParsedDescription, Power, SiteVariation};
 
 use super::change::Change;
 use crate::model::case::Action;
@@ -80,16 +80,18 @@ pub(super) fn ways(
         starts.extend(all_starts.first());
     }
     let cut = |edge| Change::Faults(vec![Fault::new(FaultKind::SplitWord(edge))]);
-    let edges = [Edge::Before, Edge::Inside, Edge::Key, Edge::After];
+    let edges = [WordEdge::Before, WordEdge::Inside, WordEdge::Key, WordEdge::After];
     let mut ways: Vec<Piecewise> = edges
         .into_iter()
         .flat_map(|edge| starts.iter().map(move |start| Piecewise { start: *start, change: cut(edge) }))
         .collect();
     let Some(start) = starts.first().copied().filter(|_| is_as_described) else { return ways };
-    let Ok(description) = Description::read(&spec.folder) else { return ways };
-    let has = |shape: &Shape| description.shaped(shape).is_ok();
-    let named = |length| Shape { names: Some(Names::Length(length)), ..Shape::default() };
-    let greeted = |length| Shape { banner: Some(Banner::Length(length)), ..Shape::default() };
+    let Ok(description) = ParsedDescription::read(&spec.folder) else { return ways };
+    let has = |shape: &SiteVariation| description.shaped(shape).is_ok();
+    let named =
+        |length| SiteVariation { names: Some(NamingScheme::Length(length)), ..SiteVariation::default() };
+    let greeted =
+        |length| SiteVariation { banner: Some(BannerKind::Length(length)), ..SiteVariation::default() };
     let has_names = has(&named(1));
     let has_banner = has(&greeted(1));
     for length in spread() {
@@ -102,7 +104,9 @@ pub(super) fn ways(
         );
     }
     for start in QUIRK_STARTS.into_iter().filter(|start| all_starts.contains(start)) {
-        let shapes = description.quirks().map(|quirk| Shape { quirk: Some(quirk.name), ..Shape::default() });
+        let shapes = description
+            .quirks()
+            .map(|quirk| SiteVariation { quirk: Some(quirk.name), ..SiteVariation::default() });
         ways.extend(shapes.map(|shape| Piecewise { start, change: Change::Shape(shape.to_string()) }));
     }
     ways

@@ -7,14 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_agents::Invocation;
-use fencelab_devices::{Carrier, Credentials, Device, DeviceSpec, Power, corpus};
+use fencelab_devices::{ConsoleCarrier, Credentials, Device, DeviceSpec, Power, corpus};
 use fencelab_link::live::LiveWorld;
 use fencelab_peers::HANG_LIMIT;
 use fencelab_serve::{Pty, Served, Shared};
 use fencelab_suites::{AgentChoice, Plan, Suite, run_plan};
 
 /// Returns a described console that is reached only over this carrier.
-fn only(id: &str, carrier: Carrier) -> Arc<DeviceSpec> {
+fn only(id: &str, carrier: ConsoleCarrier) -> Arc<DeviceSpec> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
     let mut spec = (*corpus::find(&root, id).unwrap_or_else(|error| panic!("{error}"))).clone();
     spec.faces.retain(|face| face.protocol() == carrier.name());
@@ -25,9 +25,9 @@ fn only(id: &str, carrier: Carrier) -> Arc<DeviceSpec> {
 #[test]
 fn every_action_works_at_serial_lines() {
     let devices = vec![
-        only("wti/nps", Carrier::Serial),
-        only("wti/nps", Carrier::PortServer),
-        only("apc/masterswitch-menu", Carrier::Serial),
+        only("wti/nps", ConsoleCarrier::Serial),
+        only("wti/nps", ConsoleCarrier::PortServer),
+        only("apc/masterswitch-menu", ConsoleCarrier::Serial),
     ];
     let mut plan = Plan::new(devices);
     plan.agents = vec![AgentChoice::Builtin];
@@ -75,7 +75,8 @@ fn runtime() -> tokio::runtime::Runtime {
 fn an_agent_fences_through_a_real_terminal() {
     let runtime = runtime();
     let _inside = runtime.enter();
-    let device = Shared::new(Device::new(only("wti/nps", Carrier::Serial), &Credentials::default(), 1));
+    let device =
+        Shared::new(Device::new(only("wti/nps", ConsoleCarrier::Serial), &Credentials::default(), 1));
     let pty = Pty::share(&device, 0).unwrap();
     let path = pty.path.display();
     fence(&format!("{path},9600"), &device);
@@ -91,7 +92,8 @@ fn an_agent_fences_through_a_real_terminal() {
 fn an_agent_fences_through_a_port_server() {
     let runtime = runtime();
     let _inside = runtime.enter();
-    let device = Shared::new(Device::new(only("wti/nps", Carrier::PortServer), &Credentials::default(), 1));
+    let device =
+        Shared::new(Device::new(only("wti/nps", ConsoleCarrier::PortServer), &Credentials::default(), 1));
     let served = Served::share(&device, 0, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     fence(&format!("rfc2217://{}", served.address), &device);
     let (exit, said) = run("rfc2217://127.0.0.1:1,9600,9N1", "status", HANG_LIMIT);

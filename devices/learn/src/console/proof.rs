@@ -62,7 +62,7 @@ impl Typist<'_> {
         let steps: Vec<&Step> = visit.login.iter().chain(&visit.steps).collect();
         let first = steps.first().map_or(self.now, |step| step.at);
         self.now = self.now.max(first);
-        let user = (!self.device.asks_itself(face)).then_some("lab");
+        let user = (!self.device.prompts_for_login(face)).then_some("lab");
         self.device.connect(self.now, face, peer, user);
         let greeting = self.heard(face, self.now);
         self.compare(&visit.opened, "a connection", &visit.greeting, &greeting);
@@ -91,7 +91,7 @@ impl Typist<'_> {
 
     fn heard(&mut self, face: usize, until: Duration) -> String {
         let mut bytes = Vec::new();
-        for output in self.device.take_output_of(until, face) {
+        for output in self.device.take_output_for(until, face) {
             bytes.extend(output.bytes);
         }
         // The recording does not contain telnet negotiation.

@@ -9,14 +9,14 @@ use crate::device::Named;
 use crate::error::LearnError;
 use crate::story;
 use crate::story::{Act, Lines, Place};
-use fencelab_devices::protocol::console::replay::script::{Key, Script, Session};
-use fencelab_devices::spec::Carrier;
+use fencelab_devices::protocol::console::replay::script::{ConsoleRecording, ConsoleScript, ReplayKey};
+use fencelab_devices::spec::ConsoleCarrier;
 
 /// The parsed console transcripts.
 #[derive(Debug, Default)]
 pub(super) struct Read {
     /// The carriers of the console, in order of appearance.
-    pub(super) carriers: Vec<Carrier>,
+    pub(super) carriers: Vec<ConsoleCarrier>,
     pub(super) visits: Vec<Visit>,
     /// The marked actions of each transcript.
     pub(super) acts: Vec<Vec<Act>>,
@@ -37,7 +37,7 @@ pub(super) struct Manner {
 pub(super) struct Visit {
     /// The transcript, by its index.
     pub(super) file: usize,
-    pub(super) carrier: Carrier,
+    pub(super) carrier: ConsoleCarrier,
     pub(super) opened: Place,
     /// The output before the first input.
     pub(super) greeting: String,
@@ -84,13 +84,15 @@ pub(super) fn read(transcripts: &[Named]) -> Result<Read, LearnError> {
     let mut read = Read::default();
     for (file, named) in transcripts.iter().enumerate() {
         let name: Arc<str> = Arc::from(named.name.as_str());
-        let Some(carrier) = Carrier::of_protocol(&named.transcript.header.link.protocol) else { continue };
+        let Some(carrier) = ConsoleCarrier::from_protocol(&named.transcript.header.link.protocol) else {
+            continue;
+        };
         if !read.carriers.contains(&carrier) {
             read.carriers.push(carrier);
         }
         let acts = story::acts(&name, &named.transcript);
         let lines = Lines::of(&acts);
-        for session in Script::of(&named.transcript).sessions {
+        for session in ConsoleScript::from_transcript(&named.transcript).sessions {
             let visit = visit(file, carrier, &name, &lines, &session);
             if !visit.steps.is_empty() || !visit.login.is_empty() {
                 read.visits.push(visit);
@@ -147,7 +149,13 @@ fn manner(visits: &[Visit]) -> Manner {
     Manner { eol, echo: 2 * echoed.count() > lines().count() }
 }
 
-fn visit(file: usize, carrier: Carrier, name: &Arc<str>, lines: &Lines, session: &Session) -> Visit {
+fn visit(
+    file: usize,
+    carrier: ConsoleCarrier,
+    name: &Arc<str>,
+    lines: &Lines,
+    session: &ConsoleRecording,
+) -> Visit {
     let place = |line: usize| Place { file: Arc::clone(name), line };
     let said = |from: usize, to: usize| -> String {
         let before = |stroke: usize| session.said.partition_point(|said| said.after < stroke);
@@ -158,9 +166,11 @@ fn visit(file: usize, carrier: Carrier, name: &Arc<str>, lines: &Lines, session:
     let mut from = 0;
     for (at, stroke) in session.strokes.iter().enumerate() {
         let control = match stroke.key {
-            Key::Byte(byte) if byte.is_ascii_control() && byte != b'\t' => Some(char::from(byte).to_string()),
-            Key::Enter => None,
-            Key::Byte(_) | Key::Masked | Key::Secret => continue,
+            ReplayKey::Byte(byte) if byte.is_ascii_control() && byte != b'\t' => {
+                Some(char::from(byte).to_string())
+            }
+            ReplayKey::Enter => None,
+            ReplayKey::Byte(_) | ReplayKey::Masked | ReplayKey::Secret => continue,
         };
         let next = at + 1;
         let typed = control.unwrap_or_else(|| session.text(from..at));
@@ -177,9 +187,9 @@ fn visit(file: usize, carrier: Carrier, name: &Arc<str>, lines: &Lines, session:
         from = next;
     }
     // Output after a line that was never completed belongs to no step.
-    let accepted = session.accepted().filter(|_| session.asked_itself());
+    let accepted = session.accepted_secret().filter(|_| session.prompted_for_login());
     let login = accepted.map_or(0, |at| {
-        let enters = session.strokes.iter().take(at).filter(|stroke| stroke.key == Key::Enter).count();
+        let enters = session.strokes.iter().take(at).filter(|stroke| stroke.key == ReplayKey::Enter).count();
         (enters + 1).min(steps.len())
     });
     let rest = steps.split_off(login);

@@ -94,10 +94,9 @@ impl Writer<'_> {
             let names = login.names.iter().map(String::as_str).filter(|name| *name != "lab");
             let names: Vec<&str> = std::iter::once("lab").chain(names).collect();
             let _ = writeln!(text, "users = [{}]", list(names));
-            let asks = read
-                .visits
-                .iter()
-                .any(|visit| visit.carrier == fencelab_devices::Carrier::Ssh && !visit.login.is_empty());
+            let asks = read.visits.iter().any(|visit| {
+                visit.carrier == fencelab_devices::ConsoleCarrier::Ssh && !visit.login.is_empty()
+            });
             if asks {
                 text.push_str("asks-over-ssh = true\n");
             }

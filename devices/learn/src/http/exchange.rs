@@ -11,8 +11,8 @@ use fencelab_wire::http::{self, Headers, Request, Response, Responses, values};
 use crate::device::Named;
 use crate::story::Place;
 use fencelab_devices::Plug;
-use fencelab_devices::protocol::http::replay::script::Script;
-use fencelab_devices::spec::Transport;
+use fencelab_devices::protocol::http::replay::script::HttpScript;
+use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{Credentials, Device};
 
 /// A client waits this long for an answer.
@@ -37,14 +37,14 @@ pub(crate) struct Heard {
 impl Recording {
     pub(crate) fn of(named: &Named) -> Self {
         let file: Arc<str> = named.name.as_str().into();
-        let exchanges = Script::of(&named.transcript).exchanges;
+        let exchanges = HttpScript::from_transcript(&named.transcript).exchanges;
         let count = exchanges.len();
         let heard: Vec<Heard> = exchanges
             .iter()
             .filter_map(|exchange| {
                 let (request, mut response) = exchange.parts()?;
                 if let Some(site) =
-                    exchange.site(named.transcript.header.link.transport == Transport::Tls.name())
+                    exchange.site(named.transcript.header.link.transport == FaceTransport::Tls.name())
                 {
                     make_links_relative(&mut response, &site);
                 }
@@ -117,7 +117,7 @@ impl Asker {
         let mut now = heard.at;
         let mut responses = Responses::default();
         loop {
-            for output in self.device.take_output_of(now, self.index) {
+            for output in self.device.take_output_for(now, self.index) {
                 responses.hear(&output.bytes);
             }
             if let Ok(Some(response)) = responses.take(&request.method) {
@@ -125,7 +125,7 @@ impl Asker {
             }
             now = self
                 .device
-                .next_wake_of(self.index)
+                .next_wake_for(self.index)
                 .filter(|wake| *wake > now && *wake <= heard.at + PATIENCE)?;
         }
     }

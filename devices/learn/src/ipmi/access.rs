@@ -14,10 +14,11 @@ use fencelab_devices::protocol::ipmi::commands::CommandId;
 
 /// Get Channel Authentication Capabilities (IPMI 2.0 §22.13).
 pub(super) const CAPABILITIES: CommandId =
-    CommandId::of(NetFn::APP, number::GET_CHANNEL_AUTHENTICATION_CAPABILITIES);
+    CommandId::from_netfn(NetFn::APP, number::GET_CHANNEL_AUTHENTICATION_CAPABILITIES);
 /// Get Channel Cipher Suites (§22.15).
-pub(super) const CIPHER_SUITES: CommandId = CommandId::of(NetFn::APP, number::GET_CHANNEL_CIPHER_SUITES);
-const DEVICE_ID: CommandId = CommandId::of(NetFn::APP, number::GET_DEVICE_ID);
+pub(super) const CIPHER_SUITES: CommandId =
+    CommandId::from_netfn(NetFn::APP, number::GET_CHANNEL_CIPHER_SUITES);
+const DEVICE_ID: CommandId = CommandId::from_netfn(NetFn::APP, number::GET_DEVICE_ID);
 
 /// Authentication types by their bit in the capabilities (table 22-15), as a description names them.
 const AUTH_TYPES: [(u8, &str); 5] = [(0, "none"), (1, "md2"), (2, "md5"), (4, "password"), (5, "oem")];
@@ -216,7 +217,7 @@ impl Access {
 
 /// Returns whether an exchange is this command.
 pub(super) fn is(
-    exchange: &fencelab_devices::protocol::ipmi::replay::script::Exchange,
+    exchange: &fencelab_devices::protocol::ipmi::replay::script::IpmiExchange,
     id: CommandId,
 ) -> bool {
     (exchange.request.netfn.0, exchange.request.command) == (id.netfn, id.cmd)

@@ -20,7 +20,7 @@ use crate::ipmi::power::History;
 use crate::ipmi::read::Recording;
 use fencelab_devices::IpmiFace;
 use fencelab_devices::protocol::ipmi::commands::{CommandId, command_name};
-use fencelab_devices::protocol::ipmi::replay::script::Exchange;
+use fencelab_devices::protocol::ipmi::replay::script::IpmiExchange;
 use fencelab_devices::protocol::ipmi::{request_text, response_text};
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Credentials, Device};
@@ -137,7 +137,7 @@ impl Replay<'_> {
             .sessions
             .iter()
             .flat_map(|session| session.exchanges.iter().map(|exchange| (session.number, exchange)));
-        let mut all: Vec<(u32, &Exchange)> = outside.chain(inside).collect();
+        let mut all: Vec<(u32, &IpmiExchange)> = outside.chain(inside).collect();
         all.sort_by_key(|(_, exchange)| exchange.line);
         for (session, exchange) in all {
             let (id, _) = asked(&exchange.request);
@@ -149,7 +149,7 @@ impl Replay<'_> {
         }
     }
 
-    fn exchange(&mut self, session: u32, exchange: &Exchange) {
+    fn exchange(&mut self, session: u32, exchange: &IpmiExchange) {
         let recorded = exchange.answer.as_ref().map(|(response, _)| response);
         if recorded.is_some_and(|response| response.completion == Completion::INSUFFICIENT_PRIVILEGE) {
             self.excluded.unprivileged += 1;
@@ -205,7 +205,7 @@ impl Replay<'_> {
         });
     }
 
-    fn same(&mut self, exchange: &Exchange, recorded: &Response, learnt: &Response) -> bool {
+    fn same(&mut self, exchange: &IpmiExchange, recorded: &Response, learnt: &Response) -> bool {
         if recorded.completion != learnt.completion {
             return false;
         }
@@ -275,13 +275,13 @@ impl Asker {
         self.device.handle(self.now, self.index, peer, datagram);
         let mut now = self.now;
         loop {
-            for output in self.device.take_output_of(now, self.index) {
+            for output in self.device.take_output_for(now, self.index) {
                 if let Some(read) = read(&output.bytes) {
                     self.now = now;
                     return Some(read);
                 }
             }
-            now = self.device.next_wake_of(self.index).filter(|wake| *wake > now && *wake <= until)?;
+            now = self.device.next_wake_for(self.index).filter(|wake| *wake > now && *wake <= until)?;
         }
     }
 

@@ -12,12 +12,12 @@ use crate::error::LearnError;
 use crate::story;
 use crate::story::Place;
 use fencelab_devices::Power;
-use fencelab_devices::protocol::ipmi::replay::script::{Exchange, Script};
+use fencelab_devices::protocol::ipmi::replay::script::{IpmiExchange, IpmiScript};
 
 /// One parsed IPMI transcript.
 pub(super) struct Recording {
     pub(super) name: Arc<str>,
-    pub(super) script: Script,
+    pub(super) script: IpmiScript,
     pub(super) logins: Vec<Login>,
     /// The power according to the marks, each with its line and time.
     pub(super) marks: Vec<(usize, Duration, Power)>,
@@ -43,7 +43,7 @@ impl Recording {
     pub(super) fn of(name: &str, transcript: &Transcript) -> Self {
         let name: Arc<str> = Arc::from(name);
         let mut recording = Self {
-            script: Script::of(transcript),
+            script: IpmiScript::from_transcript(transcript),
             logins: Vec::new(),
             marks: marks(&name, transcript),
             pings: (0, 0),
@@ -116,9 +116,9 @@ impl Recording {
     }
 
     /// Returns every command with its answer, inside and outside sessions, sorted by line.
-    pub(super) fn exchanges(&self) -> Vec<&Exchange> {
+    pub(super) fn exchanges(&self) -> Vec<&IpmiExchange> {
         let inside = self.script.sessions.iter().flat_map(|session| &session.exchanges);
-        let mut all: Vec<&Exchange> = self.script.outside.iter().chain(inside).collect();
+        let mut all: Vec<&IpmiExchange> = self.script.outside.iter().chain(inside).collect();
         all.sort_by_key(|exchange| exchange.line);
         all
     }

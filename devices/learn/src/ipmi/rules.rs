@@ -13,7 +13,7 @@ use crate::story::Place;
 use fencelab_devices::Power;
 use fencelab_devices::duration;
 use fencelab_devices::protocol::ipmi::commands::{CommandId, command_name};
-use fencelab_devices::protocol::ipmi::replay::script::Exchange;
+use fencelab_devices::protocol::ipmi::replay::script::IpmiExchange;
 
 /// An IPMI rule of the draft, as pieces of TOML.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -131,7 +131,7 @@ fn rule(order: &Order, history: &History) -> Rule {
 /// would answer them itself. For other commands the recorded refusal is served. Silence matters because it
 /// costs each client a timeout.
 pub(super) fn others(recordings: &[Recording], notes: &mut Vec<Note>) -> Vec<Rule> {
-    let mut commands: BTreeMap<CommandId, Vec<(Outcome, &Exchange, Place)>> = BTreeMap::new();
+    let mut commands: BTreeMap<CommandId, Vec<(Outcome, &IpmiExchange, Place)>> = BTreeMap::new();
     for recording in recordings {
         for exchange in recording.script.sessions.iter().flat_map(|session| &session.exchanges) {
             let id = CommandId { netfn: exchange.request.netfn.0, cmd: exchange.request.command };

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::http::exchange::Heard;
 use fencelab_devices::protocol::redfish::described::RESETS;
-use fencelab_devices::{Command, Power};
+use fencelab_devices::{Power, PowerCommand};
 
 impl Heard {
     /// Returns the path of the request, without the query and a trailing slash.
@@ -27,7 +27,7 @@ impl Heard {
     }
 
     /// Returns the URI of the system and the command, if the request is an order.
-    pub(super) fn order(&self) -> Option<(String, Command)> {
+    pub(super) fn order(&self) -> Option<(String, PowerCommand)> {
         let (system, _) = self.address().split_once("/Actions/ComputerSystem.Reset")?;
         let body: Value = serde_json::from_slice(&self.request.body).ok()?;
         let kind = body.get("ResetType")?.as_str()?;

@@ -17,8 +17,10 @@ use crate::snmp::read;
 use crate::snmp::read::{Read, code};
 use crate::snmp::write::Written;
 use crate::story::Place;
-use fencelab_devices::Command;
-use fencelab_devices::protocol::snmp::described::{Cell, Content, Object, Row, SnmpFace, Table};
+use fencelab_devices::PowerCommand;
+use fencelab_devices::protocol::snmp::described::{
+    InstanceRow, InstanceTable, ObjectContent, SnmpFace, SnmpObject, ValueSource,
+};
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Credentials, Device, Power};
 
@@ -30,17 +32,21 @@ pub(crate) fn spec(written: &Written) -> Result<Arc<DeviceSpec>, LearnError> {
     // The recorded objects are not in a file yet. They get the precedence that the file would have, above the
     // built-in objects.
     for face in &mut spec.faces {
-        let Some(mut with) = face.of::<SnmpFace>().cloned() else { continue };
-        let (described, builtin): (Vec<Row>, Vec<Row>) =
-            with.table.rows().iter().cloned().partition(|row| matches!(row.cell, Cell::Described { .. }));
-        let recorded = written.entries.iter().map(|entry| Row {
+        let Some(mut with) = face.downcast_ref::<SnmpFace>().cloned() else { continue };
+        let (described, builtin): (Vec<InstanceRow>, Vec<InstanceRow>) = with
+            .table
+            .rows()
+            .iter()
+            .cloned()
+            .partition(|row| matches!(row.cell, ValueSource::Described { .. }));
+        let recorded = written.entries.iter().map(|entry| InstanceRow {
             oid: entry.object.clone(),
             value: entry.value.clone(),
-            cell: Cell::Recorded,
+            cell: ValueSource::Recorded,
         });
         let rows = described.into_iter().chain(recorded).chain(builtin).collect();
         let prefixes = with.objects.iter().map(|object| object.prefix.clone()).collect();
-        with.table = Arc::new(Table::new(rows, prefixes));
+        with.table = Arc::new(InstanceTable::new(rows, prefixes));
         *face = Arc::new(with);
     }
     Ok(Arc::new(spec))
@@ -136,7 +142,7 @@ impl Replay<'_> {
                 sets.insert((event.session, pdu.request_id));
                 for (plug, command) in pdu.bindings.iter().filter_map(|binding| self.objects.orders(binding))
                 {
-                    let before = if command == Command::On { Power::Off } else { Power::On };
+                    let before = if command == PowerCommand::On { Power::Off } else { Power::On };
                     settled.entry(plug).or_insert(before);
                 }
             }
@@ -222,7 +228,7 @@ impl Replay<'_> {
         let message = Message::Community { version, community, body: Body::Pdu(pdu.clone()) };
         let peer = SocketAddr::from(([192, 0, 2, 1], 40_000));
         self.device.handle(at, self.index, peer, &message.emit());
-        let output = self.device.take_output_of(at, self.index);
+        let output = self.device.take_output_for(at, self.index);
         output.iter().find_map(|output| match Message::parse(&output.bytes) {
             Ok(Message::Community { body: Body::Pdu(pdu), .. }) => Some(pdu),
             _ => None,
@@ -297,10 +303,10 @@ struct Objects<'a>(&'a SnmpFace);
 
 impl Objects<'_> {
     /// Returns the described object of an instance, with its plugs.
-    fn described(&self, instance: &Oid) -> Option<(&Object, &[usize])> {
+    fn described(&self, instance: &Oid) -> Option<(&SnmpObject, &[usize])> {
         match &self.0.table.row(self.0.table.find(instance)?)?.cell {
-            Cell::Described { object, plugs, .. } => Some((self.0.objects.get(*object)?, plugs)),
-            Cell::Recorded | Cell::Kept | Cell::UpTime => None,
+            ValueSource::Described { object, plugs, .. } => Some((self.0.objects.get(*object)?, plugs)),
+            ValueSource::Recorded | ValueSource::Kept | ValueSource::UpTime => None,
         }
     }
 
@@ -313,11 +319,11 @@ impl Objects<'_> {
             _ => None,
         };
         match (&object.content, &binding.value) {
-            (Content::Power(shows), value) => {
+            (ObjectContent::Power(shows), value) => {
                 let power = power(shows.on == *value, shows.off == *value);
                 plugs.first().copied().zip(power).into_iter().collect()
             }
-            (Content::Each(each), Value::OctetString(octets)) => {
+            (ObjectContent::Each(each), Value::OctetString(octets)) => {
                 let elements = each.elements(std::str::from_utf8(octets).unwrap_or_default());
                 let powers =
                     elements.into_iter().map(|element| power(element == each.on, element == each.off));
@@ -328,7 +334,7 @@ impl Objects<'_> {
     }
 
     /// Returns the order that a written value gives.
-    fn orders(&self, binding: &Binding) -> Option<(usize, Command)> {
+    fn orders(&self, binding: &Binding) -> Option<(usize, PowerCommand)> {
         let (object, plugs) = self.described(&binding.object)?;
         let (_, command) = object.orders.iter().find(|(value, _)| *value == binding.value)?;
         Some((*plugs.first()?, *command))

@@ -11,35 +11,35 @@ use fencelab_transcript::{Event, Kind, Side};
 use fencelab_wire::http;
 use fencelab_wire::telnet::Listener;
 
-use crate::device::Output;
-use crate::face::Told;
+use crate::device::DeviceOutput;
+use crate::face::ReportedPower;
 use crate::plant::Power;
 use crate::spec::claims::TELLS;
 
 /// The recorder of all connections of one endpoint.
 #[derive(Debug)]
-pub(super) struct Streams {
+pub(super) struct StreamRecorder {
     telnet: bool,
     http: bool,
     redactor: Redactor,
     /// The secrets that closed streams have shown.
     found: Vec<Secret>,
     next: u32,
-    open: BTreeMap<SocketAddr, Stream>,
+    open: BTreeMap<SocketAddr, RecordedStream>,
 }
 
 /// The recording state of one connection.
 #[derive(Debug)]
-struct Stream {
+struct RecordedStream {
     turns: Turns,
     /// Separates telnet's negotiation from the text, if the connection has any.
     telnet: Option<Listener>,
     /// The plug states that the device reports in its current turn, and when it last reported one.
-    tells: Vec<Told>,
+    tells: Vec<ReportedPower>,
     told_at: Duration,
 }
 
-impl Streams {
+impl StreamRecorder {
     pub(super) fn new(telnet: bool, http: bool, redactor: Redactor) -> Self {
         Self { telnet, http, redactor, found: Vec::new(), next: 1, open: BTreeMap::new() }
     }
@@ -51,13 +51,13 @@ impl Streams {
         let turns = Turns::new(number, self.redactor.clone());
         let turns = if self.http { turns.with_messages(http::unpacked) } else { turns };
         let telnet = self.telnet.then(Listener::default);
-        let stream = Stream { turns, telnet, tells: Vec::new(), told_at: Duration::ZERO };
+        let stream = RecordedStream { turns, telnet, tells: Vec::new(), told_at: Duration::ZERO };
         self.open.insert(peer, stream);
         number
     }
 
     /// Records bytes from the client. No bytes mean that it has disconnected.
-    pub(super) fn said(
+    pub(super) fn record_input(
         &mut self,
         at: Duration,
         peer: SocketAddr,
@@ -72,23 +72,23 @@ impl Streams {
             // A wrong password is a secret, too.
             stream.turns.expect_secret();
         }
-        stream.say(at, Side::Agent, bytes)
+        stream.record(at, Side::Agent, bytes)
     }
 
     /// Adds a secret that appears in the current turn or in a later one.
-    pub(super) fn know(&mut self, peer: SocketAddr, secret: &str) {
+    pub(super) fn add_secret(&mut self, peer: SocketAddr, secret: &str) {
         if let Some(stream) = self.open.get_mut(&peer) {
             stream.turns.know("password", secret);
         }
     }
 
     /// Records bytes from the device. No bytes mean that it has disconnected.
-    pub(super) fn heard(&mut self, at: Duration, output: &Output) -> Vec<Event> {
+    pub(super) fn record_output(&mut self, at: Duration, output: &DeviceOutput) -> Vec<Event> {
         if output.bytes.is_empty() {
             return self.close(at, output.to, Side::Device);
         }
         let Some(stream) = self.open.get_mut(&output.to) else { return Vec::new() };
-        let events = stream.say(at, Side::Device, &output.bytes);
+        let events = stream.record(at, Side::Device, &output.bytes);
         if !output.tells.is_empty() {
             stream.tells.extend(output.tells.iter().cloned());
             stream.told_at = at;
@@ -100,7 +100,7 @@ impl Streams {
     pub(super) fn take(&mut self, end: fn(&mut Turns) -> Vec<Event>) -> Vec<Event> {
         let flushed = self.open.values_mut().map(|stream| {
             let events = end(&mut stream.turns);
-            stream.with_tells(events)
+            stream.attach_reports(events)
         });
         flushed.flatten().collect()
     }
@@ -118,12 +118,12 @@ impl Streams {
         let mut events = stream.turns.flush();
         self.found.extend(stream.turns.take_secrets());
         events.push(Event::close(at, stream.turns.session(), by));
-        stream.with_tells(events)
+        stream.attach_reports(events)
     }
 }
 
-impl Stream {
-    fn say(&mut self, at: Duration, from: Side, bytes: &[u8]) -> Vec<Event> {
+impl RecordedStream {
+    fn record(&mut self, at: Duration, from: Side, bytes: &[u8]) -> Vec<Event> {
         let events = match &mut self.telnet {
             Some(telnet) => {
                 let text = telnet.hear(from == Side::Device, bytes);
@@ -131,12 +131,12 @@ impl Stream {
             }
             None => self.turns.say(at, from, bytes),
         };
-        self.with_tells(events)
+        self.attach_reports(events)
     }
 
     /// Attaches the reported states to the turn that contains them. The event of a turn exists only once the
     /// turn has ended.
-    fn with_tells(&mut self, mut events: Vec<Event>) -> Vec<Event> {
+    fn attach_reports(&mut self, mut events: Vec<Event>) -> Vec<Event> {
         let is_device = |event: &&mut Event| matches!(event.kind, Kind::Say { from: Side::Device, .. });
         let Some(event) = events.iter_mut().find(is_device).filter(|_| !self.tells.is_empty()) else {
             return events;

@@ -6,14 +6,14 @@ use std::sync::Arc;
 use minijinja::syntax::SyntaxConfig;
 use minijinja::{Environment, Error, UndefinedBehavior, Value};
 
-use crate::spec::pattern::{Of, Pattern};
+use crate::spec::pattern::{PatternInput, PlugPattern};
 
 /// The limit on the work of rendering one text. A table of a thousand plugs needs a fifth of it.
 const FUEL: u64 = 500_000;
 
 /// A text of a console: a constant, or a reference to one of the console's templates.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Text {
+pub enum ConsoleText {
     /// A constant text.
     Plain(String),
     /// A template, which is rendered each time.
@@ -21,13 +21,13 @@ pub enum Text {
         /// The template's name.
         name: String,
         /// The plugs whose power it shows.
-        tells: Tells,
+        tells: ReportedPlugs,
     },
 }
 
 /// The plugs whose power a text shows.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Tells {
+pub enum ReportedPlugs {
     /// No plug.
     Nothing,
     /// The chosen plug.
@@ -36,17 +36,17 @@ pub enum Tells {
     All,
 }
 
-impl Text {
+impl ConsoleText {
     /// Returns whether the text shows the power of any plug.
     #[must_use]
-    pub fn tells(&self) -> bool {
-        matches!(self, Self::Made { tells: Tells::Chosen | Tells::All, .. })
+    pub fn shows_power(&self) -> bool {
+        matches!(self, Self::Made { tells: ReportedPlugs::Chosen | ReportedPlugs::All, .. })
     }
 }
 
 /// The compiled templates of a console.
 #[derive(Clone, Debug)]
-pub struct Texts {
+pub struct TemplateSet {
     environment: Arc<Environment<'static>>,
 }
 
@@ -98,7 +98,7 @@ fn table<'a>(entries: impl Iterator<Item = (&'a str, Value)>) -> Value {
 
 /// The variables with which a template is rendered.
 #[derive(Clone, Debug, Default)]
-pub struct View {
+pub struct TemplateInput {
     /// Every plug that the device has.
     pub plugs: Vec<PlugView>,
     /// The chosen one.
@@ -114,12 +114,12 @@ pub(crate) const NAMES: [&str; 6] = ["plugs", "plug", "input", "user", "device",
 
 /// A builder that compiles the templates of a console.
 #[derive(Debug)]
-pub(crate) struct Builder {
+pub(crate) struct TemplateBuilder {
     environment: Environment<'static>,
     count: usize,
 }
 
-impl Builder {
+impl TemplateBuilder {
     pub(crate) fn new() -> Self {
         let mut environment = Environment::new();
         // A tag on a line of its own leaves no empty line. The delimiters are the default ones, so this
@@ -140,16 +140,21 @@ impl Builder {
     }
 
     /// Compiles a text. `known` returns whether it may use a variable.
-    pub(crate) fn text(&mut self, source: &str, known: &dyn Fn(&str) -> bool) -> Result<Text, TextError> {
+    pub(crate) fn text(
+        &mut self,
+        source: &str,
+        known: &dyn Fn(&str) -> bool,
+    ) -> Result<ConsoleText, TextError> {
         if !source.contains("{{") && !source.contains("{%") && !source.contains("{#") {
-            return Ok(Text::Plain(source.to_owned()));
+            return Ok(ConsoleText::Plain(source.to_owned()));
         }
         self.count += 1;
         let name = self.count.to_string();
         self.environment
             .add_template_owned(name.clone(), source.to_owned())
-            .map_err(|error| TextError::of(&error))?;
-        let template = self.environment.get_template(&name).map_err(|error| TextError::of(&error))?;
+            .map_err(|error| TextError::from_engine(&error))?;
+        let template =
+            self.environment.get_template(&name).map_err(|error| TextError::from_engine(&error))?;
         let mut used: Vec<String> = template.undeclared_variables(false).into_iter().collect();
         used.sort();
         if let Some(unknown) = used.iter().find(|name| !known(name)) {
@@ -157,31 +162,31 @@ impl Builder {
         }
         let is_about_power = source.contains("shows") || source.contains(".power");
         let tells = match used.iter().any(|name| name == "plugs") {
-            true => Tells::All,
-            false if is_about_power => Tells::Chosen,
-            false => Tells::Nothing,
+            true => ReportedPlugs::All,
+            false if is_about_power => ReportedPlugs::Chosen,
+            false => ReportedPlugs::Nothing,
         };
-        Ok(Text::Made { name, tells })
+        Ok(ConsoleText::Made { name, tells })
     }
 
-    pub(crate) fn build(self) -> Texts {
-        Texts { environment: Arc::new(self.environment) }
+    pub(crate) fn build(self) -> TemplateSet {
+        TemplateSet { environment: Arc::new(self.environment) }
     }
 }
 
 impl TextError {
-    fn of(error: &Error) -> Self {
+    fn from_engine(error: &Error) -> Self {
         let what = error.detail().map_or_else(|| error.kind().to_string(), str::to_owned);
         Self { what, line: error.line() }
     }
 }
 
-impl Texts {
+impl TemplateSet {
     /// Returns the first line of a text, up to the first part that varies.
-    pub(crate) fn beginning(&self, text: &Text) -> String {
+    pub(crate) fn beginning(&self, text: &ConsoleText) -> String {
         let source = match text {
-            Text::Plain(text) => Ok(text.clone()),
-            Text::Made { name, .. } => {
+            ConsoleText::Plain(text) => Ok(text.clone()),
+            ConsoleText::Made { name, .. } => {
                 self.environment.get_template(name).map(|text| text.source().to_owned())
             }
         };
@@ -201,12 +206,12 @@ impl Texts {
     ///
     /// # Errors
     /// The template engine fails.
-    pub fn make(&self, text: &Text, view: &View) -> Result<String, TextError> {
+    pub fn render(&self, text: &ConsoleText, view: &TemplateInput) -> Result<String, TextError> {
         let name = match text {
-            Text::Plain(text) => return Ok(text.clone()),
-            Text::Made { name, .. } => name,
+            ConsoleText::Plain(text) => return Ok(text.clone()),
+            ConsoleText::Made { name, .. } => name,
         };
-        let template = self.environment.get_template(name).map_err(|error| TextError::of(&error))?;
+        let template = self.environment.get_template(name).map_err(|error| TextError::from_engine(&error))?;
         let mut names: BTreeMap<&str, Value> = BTreeMap::new();
         for (name, typed) in &view.typed {
             names.insert(name, Value::from(typed.as_str()));
@@ -219,7 +224,7 @@ impl Texts {
             "device",
             table(view.device.iter().map(|(key, text)| (*key, Value::from(text.as_str())))),
         );
-        template.render(table(names.into_iter())).map_err(|error| TextError::of(&error))
+        template.render(table(names.into_iter())).map_err(|error| TextError::from_engine(&error))
     }
 }
 
@@ -248,20 +253,20 @@ const LONGEST: usize = 1000;
 
 /// A further text that templates can show for each plug, such as its name.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Column {
+pub enum PlugColumn {
     /// One pattern for all plugs.
-    Pattern(Pattern),
+    Pattern(PlugPattern),
     /// One text for each plug.
     List(Vec<String>),
 }
 
-impl Column {
+impl PlugColumn {
     /// Returns the text for the plug at this index.
     #[must_use]
-    pub fn of(&self, index: usize, plug: &str, count: usize) -> String {
+    pub fn text_for(&self, index: usize, plug: &str, count: usize) -> String {
         match self {
             Self::Pattern(pattern) => {
-                pattern.expand(Of { plug, place: index + 1, count }).unwrap_or_default()
+                pattern.expand(PatternInput { plug, place: index + 1, count }).unwrap_or_default()
             }
             Self::List(list) => list.get(index).cloned().unwrap_or_default(),
         }
@@ -272,8 +277,8 @@ impl Column {
 mod tests {
     use super::*;
 
-    fn made(source: &str, plugs: usize) -> String {
-        let mut builder = Builder::new();
+    fn render_sample(source: &str, plugs: usize) -> String {
+        let mut builder = TemplateBuilder::new();
         let text = builder.text(source, &|name| NAMES.contains(&name)).unwrap();
         let plug = |place: usize| PlugView {
             id: place.to_string(),
@@ -283,15 +288,19 @@ mod tests {
             watts: 96,
             columns: BTreeMap::from([("name".to_owned(), format!("Outlet {place}"))]),
         };
-        let view = View { plugs: (1..=plugs).map(plug).collect(), plug: Some(plug(3)), ..View::default() };
-        builder.build().make(&text, &view).unwrap()
+        let view = TemplateInput {
+            plugs: (1..=plugs).map(plug).collect(),
+            plug: Some(plug(3)),
+            ..TemplateInput::default()
+        };
+        builder.build().render(&text, &view).unwrap()
     }
 
     #[test]
     fn tables_are_made_of_plugs() {
-        assert_eq!(made("{{ plug.name|left(10) }}|", 0), "Outlet 3  |");
+        assert_eq!(render_sample("{{ plug.name|left(10) }}|", 0), "Outlet 3  |");
         assert_eq!(
-            made(
+            render_sample(
                 "a\n{% for p in plugs %}\n{{ p.place|right(2) }}: {{ p.name }}: {{ p.shows }}\n{% endfor %}\nb\n",
                 2
             ),

@@ -8,22 +8,23 @@ use regex::{Regex, RegexBuilder};
 use toml::Spanned;
 
 use crate::error::{Error, suggest};
-use crate::interpreter::described::{Command, Mode, Trigger};
-use crate::interpreter::read::{Reader, key, mode};
+use crate::interpreter::described::{CommandTrigger, ConsoleCommand, ConsoleMode};
+use crate::interpreter::read::{TextReader, key, mode};
 use crate::interpreter::written as raw;
-use crate::plant::Command as Order;
+use crate::plant::PowerCommand as Order;
 use crate::spec::lower::{time_or, word};
-use crate::spec::place::Place;
+use crate::spec::place::SpecSource;
 
 /// The maximum size of a compiled pattern. A device's commands need far less.
 const PATTERN_LIMIT: usize = 1 << 18;
 
 /// The patterns of all commands, by mode.
-pub(super) type Patterns = Vec<Vec<Option<Regex>>>;
+pub(super) type CommandPatterns = Vec<Vec<Option<Regex>>>;
 
 /// Compiles all patterns. This comes first, because texts may use the groups that patterns capture.
-pub(super) fn patterns(raw: &raw::Console, place: &Place<'_>) -> Result<Patterns, Error> {
-    let of_mode = |mode: &raw::Mode| mode.command.iter().map(|at| pattern(at.get_ref(), place)).collect();
+pub(super) fn patterns(raw: &raw::RawConsoleFace, place: &SpecSource<'_>) -> Result<CommandPatterns, Error> {
+    let of_mode =
+        |mode: &raw::RawConsoleMode| mode.command.iter().map(|at| pattern(at.get_ref(), place)).collect();
     raw.mode.get_ref().iter().map(of_mode).collect()
 }
 
@@ -43,7 +44,7 @@ fn compile(pattern: String) -> Result<Regex, regex::Error> {
     Ok(regex)
 }
 
-fn pattern(raw: &raw::Command, place: &Place<'_>) -> Result<Option<Regex>, Error> {
+fn pattern(raw: &raw::RawConsoleCommand, place: &SpecSource<'_>) -> Result<Option<Regex>, Error> {
     let Some(text) = &raw.pattern else { return Ok(None) };
     // A pattern must match the whole line, without the surrounding spaces.
     let whole = format!(r"^\s*(?:{})\s*$", text.get_ref());
@@ -57,16 +58,16 @@ fn pattern(raw: &raw::Command, place: &Place<'_>) -> Result<Option<Regex>, Error
 }
 
 pub(super) fn modes(
-    raw: &raw::Console,
-    patterns: Patterns,
-    reader: &mut Reader<'_, '_>,
-) -> Result<Vec<Mode>, Error> {
+    raw: &raw::RawConsoleFace,
+    patterns: CommandPatterns,
+    reader: &mut TextReader<'_, '_>,
+) -> Result<Vec<ConsoleMode>, Error> {
     let place = reader.place;
     let written = raw.mode.get_ref();
     if written.is_empty() {
         return Err(place.error(&raw.mode, "a console without a mode", None));
     }
-    let mut modes: Vec<Mode> = Vec::new();
+    let mut modes: Vec<ConsoleMode> = Vec::new();
     for (raw_mode, patterns) in written.iter().zip(patterns) {
         if modes.iter().any(|other| other.name == *raw_mode.name.get_ref()) {
             let what = format!("the mode `{}` is defined twice", raw_mode.name.get_ref());
@@ -81,16 +82,16 @@ pub(super) fn modes(
 }
 
 fn command(
-    at: &Spanned<raw::Command>,
+    at: &Spanned<raw::RawConsoleCommand>,
     pattern: Option<Regex>,
-    whole: &raw::Console,
-    reader: &mut Reader<'_, '_>,
-) -> Result<Command, Error> {
+    whole: &raw::RawConsoleFace,
+    reader: &mut TextReader<'_, '_>,
+) -> Result<ConsoleCommand, Error> {
     let place = reader.place;
     let raw = at.get_ref();
     let on = match (pattern, &raw.key) {
-        (Some(pattern), None) => Trigger::Line(pattern),
-        (None, Some(text)) => Trigger::Key(key(text, place)?),
+        (Some(pattern), None) => CommandTrigger::Line(pattern),
+        (None, Some(text)) => CommandTrigger::Key(key(text, place)?),
         _ => {
             let mend = "a command has one of `match` and `key`".to_owned();
             return Err(place.error(at, "nothing says what is typed for this command", Some(mend)));
@@ -118,7 +119,7 @@ fn command(
     }
     let orders = Order::ALL.map(|order| (order.name(), order));
     let absent = raw.absent.as_ref().or(whole.absent.as_ref());
-    Ok(Command {
+    Ok(ConsoleCommand {
         name,
         on,
         say: reader.maybe(raw.say.as_ref())?,

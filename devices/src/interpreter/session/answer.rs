@@ -6,68 +6,70 @@ use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
 
-use crate::face::Told;
-use crate::face::control::{Doing, Lie};
-use crate::face::exchange::Exchange;
+use crate::face::ReportedPower;
+use crate::face::control::{FalseReport, OrderHandling};
+use crate::face::exchange::RequestProgress;
 use crate::face::log::RequestLog;
-use crate::fault::{Edge, FaultKind};
-use crate::interpreter::described::{Asked, Command, Console as Spec, Empty, Text};
-use crate::interpreter::session::input::{Caught, ParsedInput};
-use crate::interpreter::session::line::{Line, Stage, Typed};
-use crate::interpreter::session::view::View;
-use crate::interpreter::session::{Console, Reply, Talk};
-use crate::plant::{Command as Order, Plant};
-use crate::rule::{Answer, Reset};
+use crate::fault::{FaultKind, WordEdge};
+use crate::interpreter::described::{
+    ConsoleCommand, ConsoleMatch, ConsoleSpec as Spec, ConsoleText, EmptyLineAction,
+};
+use crate::interpreter::session::input::{CapturedGroups, ParsedInput};
+use crate::interpreter::session::line::{ConsoleInput, ConsoleSession, LoginStage};
+use crate::interpreter::session::view::TextRenderer;
+use crate::interpreter::session::{ConsoleEndpoint, FaceReply, SessionTurn};
+use crate::plant::{Plant, PowerCommand as Order};
+use crate::rule::{ResetKind, RuleAnswer};
 
 /// Separates the head of an answer from its content, in protocols that have a head.
 pub(crate) const HEAD_END: char = '\u{2}';
 
 /// The planned result of a command: its answer, its order and the next mode.
-struct Step {
+struct CommandPlan {
     say: String,
-    tells: Vec<Told>,
+    tells: Vec<ReportedPower>,
     /// The mode after it.
     go: Option<usize>,
     /// Whether the device hangs up.
     ends: bool,
     /// The order for the plug.
     orders: Option<Order>,
-    doing: Doing,
+    doing: OrderHandling,
     /// The delay of the answer.
     delay: Duration,
     /// Whether the answer says that the command was not carried out.
     fails: bool,
 }
 
-impl Step {
-    fn of(command: &Command) -> Self {
+impl CommandPlan {
+    fn from_command(command: &ConsoleCommand) -> Self {
         Self {
             say: String::new(),
             tells: Vec::new(),
             go: command.go,
             ends: command.ends,
             orders: command.orders,
-            doing: Doing::default(),
+            doing: OrderHandling::default(),
             delay: Duration::ZERO,
             fails: false,
         }
     }
 
     /// Returns the result of a command that is refused with this text.
-    fn refused(command: &Command, say: String) -> Self {
-        Self { say, go: None, orders: None, fails: true, ..Self::of(command) }
+    fn refused(command: &ConsoleCommand, say: String) -> Self {
+        Self { say, go: None, orders: None, fails: true, ..Self::from_command(command) }
     }
 }
 
 /// The faults that act on one command.
-struct Trouble {
+struct CommandFaults {
     faults: Vec<FaultKind>,
-    lies: Vec<Lie>,
+    lies: Vec<FalseReport>,
 }
 
-impl Trouble {
+impl CommandFaults {
     /// Returns where the answer is cut, relative to the words that show power.
-    fn edge(&self) -> Option<Edge> {
+    fn edge(&self) -> Option<WordEdge> {
         self.faults.iter().find_map(|fault| match fault {
             FaultKind::SplitWord(edge) => Some(*edge),
             _ => None,
@@ -84,43 +86,49 @@ impl Trouble {
     }
 }
 
-impl Console {
+impl ConsoleEndpoint {
     /// Handles one complete input. Returns the replies that it causes for other clients.
-    pub(super) fn act(&mut self, input: ParsedInput, talk: &mut Talk<'_, '_>) -> Vec<(SocketAddr, Reply)> {
+    pub(super) fn act(
+        &mut self,
+        input: ParsedInput,
+        talk: &mut SessionTurn<'_, '_>,
+    ) -> Vec<(SocketAddr, FaceReply)> {
         match (talk.line.stage.clone(), &input.typed) {
-            (Stage::User, Typed::Line(user)) => self.told_user(user, talk),
-            (Stage::Password { user }, Typed::Line(password)) => self.told_password(&user, password, talk),
-            (Stage::In, &Typed::Key(key))
+            (LoginStage::User, ConsoleInput::Line(user)) => self.handle_user(user, talk),
+            (LoginStage::Password { user }, ConsoleInput::Line(password)) => {
+                self.handle_password(&user, password, talk)
+            }
+            (LoginStage::In, &ConsoleInput::Key(key))
                 if talk.line.rest.is_some() && !talk.line.is_key(key, &self.spec) =>
             {
-                self.turn(key, talk);
+                self.turn_page(key, talk);
             }
-            (Stage::In, _) => return self.command(input, talk),
-            (_, Typed::Key(_)) => {}
+            (LoginStage::In, _) => return self.command(input, talk),
+            (_, ConsoleInput::Key(_)) => {}
         }
         Vec::new()
     }
 
     /// Sends the text of the mode and its prompt.
-    pub(super) fn look_around(&self, talk: &mut Talk<'_, '_>) {
+    pub(super) fn show_mode(&self, talk: &mut SessionTurn<'_, '_>) {
         let Some(mode) = self.spec.mode(talk.line.mode) else { return };
-        let text = self.text_of(mode.text.as_ref(), talk.line, talk.context.plant);
-        if talk.output.show(&text, mode.pager.as_ref(), talk.line, &self.spec) {
+        let text = self.render_optional(mode.text.as_ref(), talk.line, talk.context.plant);
+        if talk.output.write_paged(&text, mode.pager.as_ref(), talk.line, &self.spec) {
             self.prompt(talk);
         }
     }
 
-    fn prompt(&self, talk: &mut Talk<'_, '_>) {
+    fn prompt(&self, talk: &mut SessionTurn<'_, '_>) {
         if talk.line.is_over {
             return;
         }
-        self.plain(self.spec.mode(talk.line.mode).map(|mode| &mode.prompt), talk);
+        self.send_text(self.spec.mode(talk.line.mode).map(|mode| &mode.prompt), talk);
     }
 
     /// Handles a key at the end of a page.
-    fn turn(&self, key: u8, talk: &mut Talk<'_, '_>) {
+    fn turn_page(&self, key: u8, talk: &mut SessionTurn<'_, '_>) {
         let Some(rest) = talk.line.rest.take() else { return };
-        talk.output.say(&rest.pager.erase, talk.line, &self.spec);
+        talk.output.write_text(&rest.pager.erase, talk.line, &self.spec);
         if rest.pager.quit == Some(key) || talk.output.page(rest, talk.line, &self.spec) {
             self.prompt(talk);
         }
@@ -129,28 +137,32 @@ impl Console {
     pub(super) fn command(
         &mut self,
         input: ParsedInput,
-        talk: &mut Talk<'_, '_>,
-    ) -> Vec<(SocketAddr, Reply)> {
+        talk: &mut SessionTurn<'_, '_>,
+    ) -> Vec<(SocketAddr, FaceReply)> {
         let spec = Arc::clone(&self.spec);
         let Some(mode) = spec.mode(talk.line.mode) else { return Vec::new() };
         // The rest of a paged text is no longer wanted.
         talk.line.rest = None;
         let said = match &input.typed {
-            Typed::Line(text) => text.trim().to_owned(),
-            Typed::Key(key) => key_name(*key),
+            ConsoleInput::Line(text) => text.trim().to_owned(),
+            ConsoleInput::Key(key) => key_name(*key),
         };
         talk.line.typed.insert("input".to_owned(), said.clone());
         match (input.command, input.typed) {
             (Some((index, caught)), _) => {
                 return self.serve(&spec, &mode.commands[index], caught, said, talk);
             }
-            (None, Typed::Line(_)) if said.is_empty() && mode.empty == Empty::Text => self.look_around(talk),
-            (None, Typed::Line(_)) if said.is_empty() && mode.empty == Empty::Prompt => self.prompt(talk),
+            (None, ConsoleInput::Line(_)) if said.is_empty() && mode.empty == EmptyLineAction::Text => {
+                self.show_mode(talk)
+            }
+            (None, ConsoleInput::Line(_)) if said.is_empty() && mode.empty == EmptyLineAction::Prompt => {
+                self.prompt(talk)
+            }
             // In a mode of keys, other keys do nothing.
-            (None, Typed::Key(_)) => {}
-            (None, Typed::Line(_)) => {
+            (None, ConsoleInput::Key(_)) => {}
+            (None, ConsoleInput::Line(_)) => {
                 self.log(said, Some(RequestLog::UNKNOWN), &[], talk);
-                self.plain(Some(&mode.unknown), talk);
+                self.send_text(Some(&mode.unknown), talk);
                 self.prompt(talk);
             }
         }
@@ -160,12 +172,12 @@ impl Console {
     fn serve(
         &mut self,
         spec: &Spec,
-        command: &Command,
-        caught: Caught,
+        command: &ConsoleCommand,
+        caught: CapturedGroups,
         said: String,
-        talk: &mut Talk<'_, '_>,
-    ) -> Vec<(SocketAddr, Reply)> {
-        let op = self.spec.op_of(command);
+        talk: &mut SessionTurn<'_, '_>,
+    ) -> Vec<(SocketAddr, FaceReply)> {
+        let op = self.spec.request_kind(command);
         // A login in one line holds a password. Even a wrong one may be a secret elsewhere.
         let said = if command.login {
             let passwords = caught.iter().filter(|(name, _)| name == "password");
@@ -174,28 +186,28 @@ impl Console {
         } else {
             said
         };
-        let mut exchange = Exchange::new(talk.now, op);
+        let mut exchange = RequestProgress::new(talk.now, op);
         let goes_on = exchange.begin(talk.context);
         // The other sessions end before the command is answered. From here on, `exchange.reset` is only that of a rule.
         let reset_by_fault = exchange.reset.take();
-        let others = self.forget(talk.now, reset_by_fault, talk.peer, talk.context);
+        let others = self.apply_reset(talk.now, reset_by_fault, talk.peer, talk.context);
         talk.line.is_over |= reset_by_fault.is_some();
         if !goes_on {
             talk.line.status = None;
             self.log(said, None, &exchange.effects, talk);
             return others;
         }
-        let trouble = Trouble {
+        let trouble = CommandFaults {
             faults: exchange.answer_faults(self.faults, talk.context),
             lies: exchange.lies(talk.context),
         };
         let step = self.step(spec, command, caught, &trouble, &mut exchange, talk);
-        talk.output.answers(op, step.delay);
+        talk.output.begin_answer(op, step.delay);
         if let Some(order) = step.orders {
             let all = 0..talk.context.plant.plugs().len();
-            let plugs = if command.all { all.collect() } else { Vec::from_iter(chosen(talk)) };
+            let plugs = if command.all { all.collect() } else { Vec::from_iter(chosen_plug(talk)) };
             for plug in plugs {
-                talk.context.rules.acknowledged(talk.now, op, plug);
+                talk.context.rules.note_order(talk.now, op, plug);
                 exchange.switch(plug, order, step.doing, talk.context);
             }
         }
@@ -205,7 +217,7 @@ impl Console {
         }
         let answer = if command.ends { RequestLog::GOODBYE } else { "ok" };
         self.log(said, exchange.is_answered.then_some(answer), &exchange.effects, talk);
-        talk.line.is_over |= exchange.reset == Some(Reset::Sessions);
+        talk.line.is_over |= exchange.reset == Some(ResetKind::Sessions);
         others
     }
 
@@ -213,27 +225,27 @@ impl Console {
     fn step(
         &mut self,
         spec: &Spec,
-        command: &Command,
-        caught: Caught,
-        trouble: &Trouble,
-        exchange: &mut Exchange,
-        talk: &mut Talk<'_, '_>,
-    ) -> Step {
+        command: &ConsoleCommand,
+        caught: CapturedGroups,
+        trouble: &CommandFaults,
+        exchange: &mut RequestProgress,
+        talk: &mut SessionTurn<'_, '_>,
+    ) -> CommandPlan {
         let named = caught.iter().find(|(name, _)| name == "plug").map(|(_, plug)| plug.clone());
         talk.line.typed.extend(caught);
-        let index =
-            named.map(|name| spec.index_of(&name, talk.context.plant.plugs().iter().map(|plug| plug.name())));
+        let index = named
+            .map(|name| spec.find_plug(&name, talk.context.plant.plugs().iter().map(|plug| plug.name())));
         if let Some(Some(index)) = index {
             talk.line.plug = Some(index);
         }
-        let plug = chosen(talk);
+        let plug = chosen_plug(talk);
         let lacks_it = index == Some(None)
-            || (plug.is_some() && trouble.lies.iter().any(|lie| matches!(lie, Lie::Absent)));
-        let refused = |text: Option<&Text>, talk: &Talk<'_, '_>| {
-            Step::refused(command, self.text_of(text, talk.line, talk.context.plant))
+            || (plug.is_some() && trouble.lies.iter().any(|lie| matches!(lie, FalseReport::Absent)));
+        let refused = |text: Option<&ConsoleText>, talk: &SessionTurn<'_, '_>| {
+            CommandPlan::refused(command, self.render_optional(text, talk.line, talk.context.plant))
         };
         if command.login && !self.login_by_command(talk) {
-            return Step { ends: talk.line.is_over, ..refused(command.refused.as_ref(), talk) };
+            return CommandPlan { ends: talk.line.is_over, ..refused(command.refused.as_ref(), talk) };
         }
         if lacks_it {
             return refused(Some(&command.absent), talk);
@@ -248,25 +260,25 @@ impl Console {
     fn compose(
         &mut self,
         spec: &Spec,
-        command: &Command,
+        command: &ConsoleCommand,
         plug: Option<usize>,
-        trouble: &Trouble,
-        exchange: &mut Exchange,
-        talk: &mut Talk<'_, '_>,
-    ) -> Step {
-        let mut step = Step { delay: command.delay, ..Step::of(command) };
-        let matches = |asked: &Asked| {
+        trouble: &CommandFaults,
+        exchange: &mut RequestProgress,
+        talk: &mut SessionTurn<'_, '_>,
+    ) -> CommandPlan {
+        let mut step = CommandPlan { delay: command.delay, ..CommandPlan::from_command(command) };
+        let matches = |asked: &ConsoleMatch| {
             asked.command.as_ref().is_none_or(|name| *name == command.name)
                 && (asked.plugs.is_empty() || plug.is_some_and(|plug| asked.plugs.contains(&plug)))
         };
         let mut state = None;
         let mut text = command.say.as_ref();
         if let Some(rule) = exchange.find_rule(&spec.rules, plug, talk.context, matches) {
-            step.doing = Doing::of(Some(rule));
+            step.doing = OrderHandling::from_rule(Some(rule));
             step.delay = step.delay.saturating_add(exchange.delay);
             match &rule.answer {
-                Answer::Silence => step.orders = None,
-                Answer::Say(say) => {
+                RuleAnswer::Silence => step.orders = None,
+                RuleAnswer::Say(say) => {
                     state = say.state;
                     text = say.fields.text.as_ref().or(text);
                     if let Some(name) = &say.fields.error {
@@ -285,10 +297,10 @@ impl Console {
         if let Some(text) = text {
             let plant = &*talk.context.plant;
             (step.say, step.tells) =
-                View { console: self, line: talk.line, plant, lies: &trouble.lies, state }
-                    .make_in_pieces(text, trouble.edge());
+                TextRenderer { console: self, line: talk.line, plant, lies: &trouble.lies, state }
+                    .render_in_pieces(text, trouble.edge());
             if let (Some(plug), Some(other)) = (plug, other)
-                && !self.tells_apart(text, [plug, other], talk)
+                && !self.identifies_plug(text, [plug, other], talk)
             {
                 // A client cannot know that this answer is about another plug than the one that it asked for.
                 let name = talk.context.plant.plugs().get(plug).map_or("", |plug| plug.name());
@@ -297,7 +309,7 @@ impl Console {
         }
         talk.line.plug = asked;
         if let Some(name) = trouble.error(true) {
-            let error = self.text_of(spec.error(name), talk.line, talk.context.plant);
+            let error = self.render_optional(spec.error(name), talk.line, talk.context.plant);
             step.say.insert_str(0, &error);
             (step.go, step.orders, step.fails) = (None, None, true);
         }
@@ -306,28 +318,43 @@ impl Console {
 
     /// Returns whether a text shows which of two plugs it is about, that is, whether it differs when both
     /// have the same state.
-    fn tells_apart(&self, text: &Text, plugs: [usize; 2], talk: &mut Talk<'_, '_>) -> bool {
+    fn identifies_plug(&self, text: &ConsoleText, plugs: [usize; 2], talk: &mut SessionTurn<'_, '_>) -> bool {
         let plant = &*talk.context.plant;
         let [one, other] = plugs.map(|plug| {
             talk.line.plug = Some(plug);
-            View { console: self, line: talk.line, plant, lies: &[Lie::Number(0)], state: None }.make(text).0
+            TextRenderer {
+                console: self,
+                line: talk.line,
+                plant,
+                lies: &[FalseReport::Number(0)],
+                state: None,
+            }
+            .render(text)
+            .0
         });
         one != other
     }
 
     /// Sends the answer of a planned result.
-    fn show(&self, spec: &Spec, mut step: Step, trouble: &Trouble, talk: &mut Talk<'_, '_>) {
+    fn show(
+        &self,
+        spec: &Spec,
+        mut step: CommandPlan,
+        trouble: &CommandFaults,
+        talk: &mut SessionTurn<'_, '_>,
+    ) {
         if let Some(mode) = step.go {
             talk.line.mode = mode;
             if let Some(text) = spec.mode(mode).and_then(|mode| mode.text.as_ref()) {
                 let plant = &*talk.context.plant;
-                let view = View { console: self, line: talk.line, plant, lies: &trouble.lies, state: None };
-                let (text, tells) = view.make_in_pieces(text, trouble.edge());
+                let view =
+                    TextRenderer { console: self, line: talk.line, plant, lies: &trouble.lies, state: None };
+                let (text, tells) = view.render_in_pieces(text, trouble.edge());
                 step.say.push_str(&text);
                 step.tells.extend(tells);
             }
         }
-        if trouble.lies.iter().any(|lie| matches!(lie, Lie::Empty)) {
+        if trouble.lies.iter().any(|lie| matches!(lie, FalseReport::Empty)) {
             step.say.clear();
             step.tells.clear();
         }
@@ -349,16 +376,16 @@ impl Console {
         // The device disconnects after this answer, so nobody could turn the pages.
         let is_over = talk.line.is_over;
         let pager = spec.mode(talk.line.mode).and_then(|mode| mode.pager.as_ref()).filter(|_| !is_over);
-        let whole = talk.output.show(&step.say, pager, talk.line, spec);
-        talk.output.tells(step.tells);
+        let whole = talk.output.write_paged(&step.say, pager, talk.line, spec);
+        talk.output.attach_reports(step.tells);
         talk.line.is_over |= step.ends;
         if whole && !talk.line.is_over {
             self.prompt(talk);
         }
     }
 
-    fn text_of(&self, text: Option<&Text>, line: &Line, plant: &Plant) -> String {
-        text.map_or_else(String::new, |text| self.make(text, line, plant))
+    fn render_optional(&self, text: Option<&ConsoleText>, line: &ConsoleSession, plant: &Plant) -> String {
+        text.map_or_else(String::new, |text| self.render(text, line, plant))
     }
 
     pub(super) fn log(
@@ -366,7 +393,7 @@ impl Console {
         request: String,
         answer: Option<&str>,
         effects: &[String],
-        talk: &mut Talk<'_, '_>,
+        talk: &mut SessionTurn<'_, '_>,
     ) {
         let password = &self.credentials.password;
         let request = if password.is_empty() { request } else { request.replace(password, PLACEHOLDER) };
@@ -375,7 +402,7 @@ impl Console {
 }
 
 /// Returns the plug that a command is about: the chosen one, or the only one.
-fn chosen(talk: &Talk<'_, '_>) -> Option<usize> {
+fn chosen_plug(talk: &SessionTurn<'_, '_>) -> Option<usize> {
     talk.line.plug.or((talk.context.plant.plugs().len() == 1).then_some(0))
 }
 

@@ -1,21 +1,21 @@
 //! Decodes what a client types: bytes become lines and keys, and those become commands of the description.
 
-use super::Console;
-use super::line::{Line, Typed};
-use super::output::Output;
+use super::ConsoleEndpoint;
+use super::line::{ConsoleInput, ConsoleSession};
+use super::output::ConsoleOutput;
 use crate::face::{DecodedRequest, IncomingBytes};
-use crate::fault::Op;
-use crate::interpreter::described::{Input, Trigger};
+use crate::fault::RequestKind;
+use crate::interpreter::described::{CommandTrigger, InputUnit};
 
 /// The groups that a pattern has captured, by name.
-pub(super) type Caught = Vec<(String, String)>;
+pub(super) type CapturedGroups = Vec<(String, String)>;
 
 /// A line or a key, with the command that it is.
 pub(crate) struct ParsedInput {
-    pub(crate) op: Op,
-    pub(super) typed: Typed,
+    pub(crate) op: RequestKind,
+    pub(super) typed: ConsoleInput,
     /// The index of the command in its mode, and what its pattern caught.
-    pub(super) command: Option<(usize, Caught)>,
+    pub(super) command: Option<(usize, CapturedGroups)>,
 }
 
 impl ParsedInput {
@@ -34,88 +34,91 @@ impl ParsedInput {
 /// Some bytes of a connection, decoded up to the end of their first line or key.
 ///
 /// A command can change the mode, and with it the meaning of what follows. So the rest is decoded after it has been answered.
-pub(crate) struct Keystrokes {
+pub(crate) struct DecodedKeystrokes {
     /// The session after the decoded part.
-    pub(super) line: Line,
+    pub(super) line: ConsoleSession,
     /// The echo of the decoded part, and the answers of telnet.
-    pub(super) output: Output,
+    pub(super) output: ConsoleOutput,
     pub(super) first: Option<ParsedInput>,
     pub(super) rest: std::vec::IntoIter<u8>,
 }
 
-impl Console {
+impl ConsoleEndpoint {
     /// Decodes bytes of a connection. The request is `None` if the connection has ended.
-    pub(super) fn decode_keystrokes(&self, input: &IncomingBytes<'_>) -> DecodedRequest<Option<Keystrokes>> {
+    pub(super) fn decode_keystrokes(
+        &self,
+        input: &IncomingBytes<'_>,
+    ) -> DecodedRequest<Option<DecodedKeystrokes>> {
         let Some(mut line) = self.lines.get(&input.peer).filter(|_| !input.bytes.is_empty()).cloned() else {
-            return DecodedRequest { request: None, op: Op::Session, is_complete: false };
+            return DecodedRequest { request: None, op: RequestKind::Session, is_complete: false };
         };
-        let mut output = Output::new(Op::Other);
+        let mut output = ConsoleOutput::new(RequestKind::Other);
         let (data, reply) = line.end.decode(input.bytes);
         output.raw(reply);
         let mut rest = data.into_iter();
         let first = self.next_input(&mut line, &mut rest, &mut output);
         let op = match first.as_ref().map(|first| first.op) {
-            _ if !line.is_in() => Op::Session,
-            None => Op::Other,
-            Some(Op::Other) => self.forecast_op(line.clone(), rest.clone()),
+            _ if !line.is_logged_in() => RequestKind::Session,
+            None => RequestKind::Other,
+            Some(RequestKind::Other) => self.forecast_op(line.clone(), rest.clone()),
             Some(op) => op,
         };
         DecodedRequest {
             op,
             is_complete: first.is_some(),
-            request: Some(Keystrokes { line, output, first, rest }),
+            request: Some(DecodedKeystrokes { line, output, first, rest }),
         }
     }
 
     /// Returns what the rest of some bytes is about if the mode stays the same. A fault for orders must also hit one that a client
     /// sends together with an empty line.
-    fn forecast_op(&self, mut line: Line, mut rest: std::vec::IntoIter<u8>) -> Op {
-        let mut echo = Output::new(Op::Other);
+    fn forecast_op(&self, mut line: ConsoleSession, mut rest: std::vec::IntoIter<u8>) -> RequestKind {
+        let mut echo = ConsoleOutput::new(RequestKind::Other);
         let inputs = std::iter::from_fn(|| self.next_input(&mut line, &mut rest, &mut echo));
-        inputs.map(|input| input.op).find(|op| *op != Op::Other).unwrap_or(Op::Other)
+        inputs.map(|input| input.op).find(|op| *op != RequestKind::Other).unwrap_or(RequestKind::Other)
     }
 
     /// Takes bytes up to the end of a line or a key, and echoes them. Returns `None` if they end before that.
     pub(super) fn next_input(
         &self,
-        line: &mut Line,
+        line: &mut ConsoleSession,
         bytes: &mut std::vec::IntoIter<u8>,
-        echo: &mut Output,
+        echo: &mut ConsoleOutput,
     ) -> Option<ParsedInput> {
-        let typed = bytes.find_map(|byte| line.typed(byte, &self.spec, echo))?;
+        let typed = bytes.find_map(|byte| line.handle_byte(byte, &self.spec, echo))?;
         Some(self.parse(line.mode, typed))
     }
 
     /// Parses one request of a protocol that has no modes.
     pub(crate) fn parse_request(&self, request: String) -> ParsedInput {
-        self.parse(0, Typed::Line(request))
+        self.parse(0, ConsoleInput::Line(request))
     }
 
     /// Finds the command that a line or a key is in a mode.
-    pub(super) fn parse(&self, mode: usize, typed: Typed) -> ParsedInput {
+    pub(super) fn parse(&self, mode: usize, typed: ConsoleInput) -> ParsedInput {
         let found = self.spec.mode(mode).and_then(|mode| {
             let mut buffer = [0; 4];
             let (key, text) = match &typed {
-                Typed::Line(text) => (None, Some(text.as_str())),
+                ConsoleInput::Line(text) => (None, Some(text.as_str())),
                 // In a mode of keys, patterns are matched against single characters.
-                Typed::Key(key) => (
+                ConsoleInput::Key(key) => (
                     Some(*key),
-                    (mode.input == Input::Key).then_some(&*char::from(*key).encode_utf8(&mut buffer)),
+                    (mode.input == InputUnit::Key).then_some(&*char::from(*key).encode_utf8(&mut buffer)),
                 ),
             };
             let (index, captures) = mode.find_command(key, text)?;
             let command = &mode.commands[index];
             let caught = match (&command.on, captures) {
-                (Trigger::Line(pattern), Some(captures)) => {
+                (CommandTrigger::Line(pattern), Some(captures)) => {
                     let group =
                         |name: &str| Some((name.to_owned(), captures.name(name)?.as_str().to_owned()));
                     pattern.capture_names().flatten().filter_map(group).collect()
                 }
                 _ => Vec::new(),
             };
-            Some((self.spec.op_of(command), (index, caught)))
+            Some((self.spec.request_kind(command), (index, caught)))
         });
         let (op, command) = found.unzip();
-        ParsedInput { op: op.unwrap_or(Op::Other), typed, command }
+        ParsedInput { op: op.unwrap_or(RequestKind::Other), typed, command }
     }
 }

@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::interpreter::described::{Console, Enter, Input, Pager, Trigger};
+use crate::interpreter::described::{CommandTrigger, ConsoleSpec, EnterKey, InputUnit, PagerSpec};
 use crate::interpreter::session::end::StreamEnd;
-use crate::interpreter::session::output::Output;
+use crate::interpreter::session::output::ConsoleOutput;
 
 /// The maximum length of a line. Longer ones are truncated.
 const LINE_LIMIT: usize = 1024;
 
 /// The state of one console session, including one that has not logged in yet.
 #[derive(Clone, Debug)]
-pub(super) struct Line {
+pub(super) struct ConsoleSession {
     pub(super) number: u32,
-    pub(super) stage: Stage,
+    pub(super) stage: LoginStage,
     pub(super) user: Option<String>,
     /// The number of wrong logins.
     pub(super) tries: u32,
@@ -28,7 +28,7 @@ pub(super) struct Line {
     /// The chosen plug.
     pub(super) plug: Option<usize>,
     /// The rest of a long text, with its pager.
-    pub(super) rest: Option<Rest>,
+    pub(super) rest: Option<PagedText>,
     pub(super) end: StreamEnd,
     /// The column of the cursor.
     pub(super) column: usize,
@@ -47,14 +47,14 @@ pub(super) struct Line {
 
 /// The rest of a text that is shown in pages.
 #[derive(Clone, Debug)]
-pub(super) struct Rest {
+pub(super) struct PagedText {
     pub(super) lines: Vec<String>,
-    pub(super) pager: Pager,
+    pub(super) pager: PagerSpec,
 }
 
 /// The progress of a session's login.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(super) enum Stage {
+pub(super) enum LoginStage {
     User,
     Password { user: String },
     In,
@@ -62,18 +62,18 @@ pub(super) enum Stage {
 
 /// A complete input: a line or a single key.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(super) enum Typed {
+pub(super) enum ConsoleInput {
     /// A line, without its end.
     Line(String),
     /// A key that needs no Enter.
     Key(u8),
 }
 
-impl Line {
+impl ConsoleSession {
     pub(super) fn new(number: u32, now: Duration, negotiates: bool) -> Self {
         Self {
             number,
-            stage: Stage::User,
+            stage: LoginStage::User,
             user: None,
             tries: 0,
             buffer: Vec::new(),
@@ -93,49 +93,56 @@ impl Line {
     }
 
     /// Returns whether single keys are commands now.
-    pub(super) fn takes_keys(&self, console: &Console) -> bool {
-        self.rest.is_some() || console.mode(self.mode).is_some_and(|mode| mode.input == Input::Key)
+    pub(super) fn takes_keys(&self, console: &ConsoleSpec) -> bool {
+        self.rest.is_some() || console.mode(self.mode).is_some_and(|mode| mode.input == InputUnit::Key)
     }
 
     /// Handles one byte, and echoes it if the console does. Returns the input once a line or a key is
     /// complete.
-    pub(super) fn typed(&mut self, byte: u8, console: &Console, output: &mut Output) -> Option<Typed> {
+    pub(super) fn handle_byte(
+        &mut self,
+        byte: u8,
+        console: &ConsoleSpec,
+        output: &mut ConsoleOutput,
+    ) -> Option<ConsoleInput> {
         let after_cr = std::mem::replace(&mut self.after_cr, byte == b'\r');
         let is_end = match (console.enter, byte) {
-            (Enter::Any, b'\n' | 0) if after_cr => return None,
-            (Enter::Any | Enter::Each, b'\r' | b'\n') | (Enter::Cr, b'\r') | (Enter::Lf, b'\n') => true,
-            (Enter::Each, 0) if after_cr => return None,
-            (Enter::Cr, b'\n' | 0) | (Enter::Lf, b'\r') => return None,
+            (EnterKey::Any, b'\n' | 0) if after_cr => return None,
+            (EnterKey::Any | EnterKey::Each, b'\r' | b'\n')
+            | (EnterKey::Cr, b'\r')
+            | (EnterKey::Lf, b'\n') => true,
+            (EnterKey::Each, 0) if after_cr => return None,
+            (EnterKey::Cr, b'\n' | 0) | (EnterKey::Lf, b'\r') => return None,
             _ => false,
         };
-        if self.is_in() && self.takes_keys(console) {
-            return Some(Typed::Key(if is_end { b'\r' } else { byte }));
+        if self.is_logged_in() && self.takes_keys(console) {
+            return Some(ConsoleInput::Key(if is_end { b'\r' } else { byte }));
         }
         if is_end {
             let line = std::mem::take(&mut self.buffer);
             if console.echo {
-                output.say("\n", self, console);
+                output.write_text("\n", self, console);
             }
-            return Some(Typed::Line(String::from_utf8_lossy(&line).into_owned()));
+            return Some(ConsoleInput::Line(String::from_utf8_lossy(&line).into_owned()));
         }
-        if self.is_in() && self.is_key(byte, console) {
+        if self.is_logged_in() && self.is_key(byte, console) {
             self.buffer.clear();
-            return Some(Typed::Key(byte));
+            return Some(ConsoleInput::Key(byte));
         }
         self.edit(byte, console, output);
         None
     }
 
     /// Returns whether this control character is a command of the mode.
-    pub(super) fn is_key(&self, byte: u8, console: &Console) -> bool {
+    pub(super) fn is_key(&self, byte: u8, console: &ConsoleSpec) -> bool {
         let mode = console.mode(self.mode);
         mode.is_some_and(|mode| {
-            mode.commands.iter().any(|command| matches!(command.on, Trigger::Key(key) if key == byte))
+            mode.commands.iter().any(|command| matches!(command.on, CommandTrigger::Key(key) if key == byte))
         })
     }
 
-    fn edit(&mut self, byte: u8, console: &Console, output: &mut Output) {
-        let secret = matches!(self.stage, Stage::Password { .. });
+    fn edit(&mut self, byte: u8, console: &ConsoleSpec, output: &mut ConsoleOutput) {
+        let secret = matches!(self.stage, LoginStage::Password { .. });
         match byte {
             // Backspace and delete.
             8 | 127 => {
@@ -157,7 +164,7 @@ impl Line {
                     return;
                 }
                 match (&console.login, secret) {
-                    (Some(login), true) => output.say(&login.mask.clone(), self, console),
+                    (Some(login), true) => output.write_text(&login.mask.clone(), self, console),
                     _ => output.echo(byte, self, console),
                 }
             }

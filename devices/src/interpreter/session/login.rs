@@ -3,21 +3,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::face::{Context, Face as _};
-use crate::fault::{FaultKind, Op};
-use crate::interpreter::session::line::{Line, Stage};
-use crate::interpreter::session::{Console, Talk};
+use crate::face::{Face as _, FaceContext};
+use crate::fault::{FaultKind, RequestKind};
+use crate::interpreter::session::line::{ConsoleSession, LoginStage};
+use crate::interpreter::session::{ConsoleEndpoint, SessionTurn};
 
-impl Console {
+impl ConsoleEndpoint {
     /// Returns whether a user may log in before a session exists, as SSH asks.
     pub(super) fn lets_in(
         &mut self,
         now: Duration,
         user: &str,
         password: Option<&str>,
-        context: &mut Context<'_>,
+        context: &mut FaceContext<'_>,
     ) -> bool {
-        if self.asks_itself() {
+        if self.prompts_for_login() {
             return true;
         }
         let right = self.is_right(now, user, password.unwrap_or_default(), context);
@@ -26,22 +26,22 @@ impl Console {
     }
 
     /// Sends the first login prompt, if there is one.
-    pub(super) fn ask_user(&self, talk: &mut Talk<'_, '_>) {
+    pub(super) fn ask_user(&self, talk: &mut SessionTurn<'_, '_>) {
         let Some(login) = &self.spec.login else { return };
         match &login.user {
             Some(text) => {
-                talk.line.stage = Stage::User;
-                self.plain(Some(text), talk);
+                talk.line.stage = LoginStage::User;
+                self.send_text(Some(text), talk);
             }
             None => {
-                talk.line.stage = Stage::Password { user: self.credentials.user.clone() };
-                self.plain(login.password.as_ref(), talk);
+                talk.line.stage = LoginStage::Password { user: self.credentials.user.clone() };
+                self.send_text(login.password.as_ref(), talk);
             }
         }
     }
 
-    pub(super) fn told_user(&mut self, user: &str, talk: &mut Talk<'_, '_>) {
-        talk.output.answers(Op::Session, Duration::ZERO);
+    pub(super) fn handle_user(&mut self, user: &str, talk: &mut SessionTurn<'_, '_>) {
+        talk.output.begin_answer(RequestKind::Session, Duration::ZERO);
         let user = user.trim();
         let spec = Arc::clone(&self.spec);
         let Some(login) = &spec.login else { return };
@@ -50,17 +50,17 @@ impl Console {
         }
         match &login.password {
             Some(text) => {
-                talk.line.stage = Stage::Password { user: user.to_owned() };
-                self.plain(Some(text), talk);
+                talk.line.stage = LoginStage::Password { user: user.to_owned() };
+                self.send_text(Some(text), talk);
             }
-            None => self.told_password(user, &self.credentials.password.clone(), talk),
+            None => self.handle_password(user, &self.credentials.password.clone(), talk),
         }
     }
 
-    pub(super) fn told_password(&mut self, user: &str, password: &str, talk: &mut Talk<'_, '_>) {
+    pub(super) fn handle_password(&mut self, user: &str, password: &str, talk: &mut SessionTurn<'_, '_>) {
         let spec = Arc::clone(&self.spec);
         let Some(login) = &spec.login else { return };
-        talk.output.answers(Op::Session, login.delay);
+        talk.output.begin_answer(RequestKind::Session, login.delay);
         let was_locked = talk.now < self.locked_until;
         let right = self.is_right(talk.now, user, password, talk.context);
         self.count(talk.now, right);
@@ -71,9 +71,9 @@ impl Console {
             return self.enter(talk);
         }
         talk.line.tries += 1;
-        self.plain(Some(&login.refused), talk);
+        self.send_text(Some(&login.refused), talk);
         if was_locked || talk.line.tries >= login.tries {
-            self.plain(Some(&login.locked), talk);
+            self.send_text(Some(&login.locked), talk);
             talk.line.is_over = true;
         } else {
             self.ask_user(talk);
@@ -81,7 +81,7 @@ impl Console {
     }
 
     /// Handles a login that is a command, such as `login USER PASSWORD`.
-    pub(super) fn login_by_command(&self, talk: &mut Talk<'_, '_>) -> bool {
+    pub(super) fn login_by_command(&self, talk: &mut SessionTurn<'_, '_>) -> bool {
         let typed = &mut talk.line.typed;
         let user = typed.get("user").cloned().unwrap_or_default();
         // Captured groups are kept and may appear in a text.
@@ -101,26 +101,26 @@ impl Console {
     }
 
     /// Completes the login.
-    pub(super) fn enter(&self, talk: &mut Talk<'_, '_>) {
-        let others = self.lines.values().filter(|line| line.is_in()).count();
+    pub(super) fn enter(&self, talk: &mut SessionTurn<'_, '_>) {
+        let others = self.lines.values().filter(|line| line.is_logged_in()).count();
         let alone = |kind: &FaultKind| (*kind == FaultKind::OneSession && others > 0).then_some(());
         if others >= self.spec.sessions.limit || is_met(talk.now, talk.context, alone) {
             return self.turn_away(talk);
         }
-        talk.line.stage = Stage::In;
-        self.plain(self.spec.welcome.as_ref(), talk);
+        talk.line.stage = LoginStage::In;
+        self.send_text(self.spec.welcome.as_ref(), talk);
         talk.line.mode = 0;
-        self.look_around(talk);
+        self.show_mode(talk);
     }
 
     /// Refuses a client that is beyond the session limit.
-    pub(super) fn turn_away(&self, talk: &mut Talk<'_, '_>) {
-        self.plain(self.spec.sessions.busy.as_ref(), talk);
+    pub(super) fn turn_away(&self, talk: &mut SessionTurn<'_, '_>) {
+        self.send_text(self.spec.sessions.busy.as_ref(), talk);
         talk.line.is_over = true;
     }
 
     /// Returns whether a user with this password may log in now.
-    fn is_right(&self, now: Duration, user: &str, password: &str, context: &mut Context<'_>) -> bool {
+    fn is_right(&self, now: Duration, user: &str, password: &str, context: &mut FaceContext<'_>) -> bool {
         let Some(login) = &self.spec.login else { return true };
         let is_user = |name: &String| {
             let name = if name == "lab" { &self.credentials.user } else { name };
@@ -144,13 +144,17 @@ impl Console {
     }
 }
 
-impl Line {
-    pub(super) fn is_in(&self) -> bool {
-        self.stage == Stage::In
+impl ConsoleSession {
+    pub(super) fn is_logged_in(&self) -> bool {
+        self.stage == LoginStage::In
     }
 }
 
 /// Returns whether a session fault that `choose` selects acts now.
-fn is_met(now: Duration, context: &mut Context<'_>, choose: impl FnMut(&FaultKind) -> Option<()>) -> bool {
-    !context.faults.is_empty() && !context.faults.acting(now, None, Op::Session, choose).is_empty()
+fn is_met(
+    now: Duration,
+    context: &mut FaceContext<'_>,
+    choose: impl FnMut(&FaultKind) -> Option<()>,
+) -> bool {
+    !context.faults.is_empty() && !context.faults.acting(now, None, RequestKind::Session, choose).is_empty()
 }

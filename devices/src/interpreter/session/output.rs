@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use crate::face::{Reply, Told};
-use crate::fault::Op;
-use crate::interpreter::described::{Console, Pager};
-use crate::interpreter::session::line::{Line, Rest};
+use crate::face::{FaceReply, ReportedPower};
+use crate::fault::RequestKind;
+use crate::interpreter::described::{ConsoleSpec, PagerSpec};
+use crate::interpreter::session::line::{ConsoleSession, PagedText};
 use crate::interpreter::session::pieces::{PAUSE, PAUSED};
 
 /// The interval at which a slow line sends a chunk.
@@ -15,28 +15,28 @@ const BEAT_MIN: u128 = 8;
 
 /// The output that a console has produced for one input, in order.
 #[derive(Debug)]
-pub(super) struct Output {
-    pieces: Vec<Piece>,
-    op: Op,
+pub(super) struct ConsoleOutput {
+    pieces: Vec<OutputPiece>,
+    op: RequestKind,
 }
 
 /// A part of the output, with its delay and the kind of request that it answers.
 #[derive(Debug)]
-struct Piece {
+struct OutputPiece {
     bytes: Vec<u8>,
     /// The delay after the previous piece.
     delay: Duration,
-    op: Op,
-    tells: Vec<Told>,
+    op: RequestKind,
+    tells: Vec<ReportedPower>,
 }
 
-impl Output {
-    pub(super) fn new(op: Op) -> Self {
+impl ConsoleOutput {
+    pub(super) fn new(op: RequestKind) -> Self {
         Self { pieces: Vec::new(), op }
     }
 
     /// Starts a new piece, which answers this kind of request after `delay`.
-    pub(super) fn answers(&mut self, op: Op, delay: Duration) {
+    pub(super) fn begin_answer(&mut self, op: RequestKind, delay: Duration) {
         self.op = op;
         if delay.is_zero() {
             if let Some(last) = self.pieces.last_mut() {
@@ -44,12 +44,12 @@ impl Output {
             }
             return;
         }
-        self.pieces.push(Piece { bytes: Vec::new(), delay, op, tells: Vec::new() });
+        self.pieces.push(OutputPiece { bytes: Vec::new(), delay, op, tells: Vec::new() });
     }
 
-    fn last(&mut self) -> Option<&mut Piece> {
+    fn last(&mut self) -> Option<&mut OutputPiece> {
         if self.pieces.is_empty() {
-            self.pieces.push(Piece {
+            self.pieces.push(OutputPiece {
                 bytes: Vec::new(),
                 delay: Duration::ZERO,
                 op: self.op,
@@ -69,14 +69,14 @@ impl Output {
     }
 
     /// Attaches the plug states that the preceding text reports.
-    pub(super) fn tells(&mut self, tells: Vec<Told>) {
+    pub(super) fn attach_reports(&mut self, tells: Vec<ReportedPower>) {
         if let Some(last) = self.last() {
             last.tells.extend(tells);
         }
     }
 
     /// Echoes a byte.
-    pub(super) fn echo(&mut self, byte: u8, line: &mut Line, console: &Console) {
+    pub(super) fn echo(&mut self, byte: u8, line: &mut ConsoleSession, console: &ConsoleSpec) {
         let mut bytes = Vec::new();
         // The continuation bytes of a character take no column.
         if byte & 0xc0 != 0x80 {
@@ -89,7 +89,7 @@ impl Output {
     }
 
     /// Adds a text without paging.
-    pub(super) fn say(&mut self, text: &str, line: &mut Line, console: &Console) {
+    pub(super) fn write_text(&mut self, text: &str, line: &mut ConsoleSession, console: &ConsoleSpec) {
         let mut bytes = Vec::new();
         for c in text.chars() {
             match c {
@@ -100,7 +100,7 @@ impl Output {
                 PAUSE => {
                     let before = line.end.encode(&std::mem::take(&mut bytes));
                     self.raw(before);
-                    self.pieces.push(Piece {
+                    self.pieces.push(OutputPiece {
                         bytes: Vec::new(),
                         delay: PAUSED,
                         op: self.op,
@@ -123,37 +123,47 @@ impl Output {
     }
 
     /// Adds a text in pages. Returns whether all of it was added.
-    pub(super) fn show(
+    pub(super) fn write_paged(
         &mut self,
         text: &str,
-        pager: Option<&Pager>,
-        line: &mut Line,
-        console: &Console,
+        pager: Option<&PagerSpec>,
+        line: &mut ConsoleSession,
+        console: &ConsoleSpec,
     ) -> bool {
         let Some(pager) = pager else {
-            self.say(text, line, console);
+            self.write_text(text, line, console);
             return true;
         };
         let lines: Vec<String> = text.split_inclusive('\n').map(str::to_owned).collect();
-        self.page(Rest { lines, pager: pager.clone() }, line, console)
+        self.page(PagedText { lines, pager: pager.clone() }, line, console)
     }
 
     /// Adds the next page. Returns whether it was the last one.
-    pub(super) fn page(&mut self, mut rest: Rest, line: &mut Line, console: &Console) -> bool {
+    pub(super) fn page(
+        &mut self,
+        mut rest: PagedText,
+        line: &mut ConsoleSession,
+        console: &ConsoleSpec,
+    ) -> bool {
         if rest.lines.len() <= rest.pager.lines {
-            self.say(&rest.lines.concat(), line, console);
+            self.write_text(&rest.lines.concat(), line, console);
             return true;
         }
         let later = rest.lines.split_off(rest.pager.lines);
-        self.say(&rest.lines.concat(), line, console);
-        self.say(&rest.pager.prompt, line, console);
-        line.rest = Some(Rest { lines: later, pager: rest.pager });
+        self.write_text(&rest.lines.concat(), line, console);
+        self.write_text(&rest.pager.prompt, line, console);
+        line.rest = Some(PagedText { lines: later, pager: rest.pager });
         false
     }
 
     /// Converts the output into replies. Each byte takes `byte_time`, and a chunk is due when its last byte
     /// is.
-    pub(super) fn replies(self, line: &mut Line, byte_time: Duration, now: Duration) -> Vec<Reply> {
+    pub(super) fn into_replies(
+        self,
+        line: &mut ConsoleSession,
+        byte_time: Duration,
+        now: Duration,
+    ) -> Vec<FaceReply> {
         let mut replies = Vec::new();
         let mut at = line.free_at.max(now);
         for piece in self.pieces {
@@ -165,7 +175,7 @@ impl Output {
                     .saturating_add(byte_time.saturating_mul(u32::try_from(bytes.len()).unwrap_or(u32::MAX)));
                 // The states that a text reports count only once all of it has been sent.
                 let tells = if index + 1 == count { piece.tells.clone() } else { Vec::new() };
-                replies.push(Reply {
+                replies.push(FaceReply {
                     bytes: bytes.to_vec(),
                     delay: at.saturating_sub(now),
                     op: piece.op,
@@ -174,7 +184,7 @@ impl Output {
             }
         }
         if line.is_over {
-            replies.push(Reply { delay: at.saturating_sub(now), ..Reply::end(self.op) });
+            replies.push(FaceReply { delay: at.saturating_sub(now), ..FaceReply::end(self.op) });
         }
         line.free_at = at;
         replies
@@ -187,7 +197,7 @@ fn beat(byte_time: Duration) -> usize {
     count.map_or(usize::MAX, |count| usize::try_from(count.max(BEAT_MIN)).unwrap_or(usize::MAX))
 }
 
-fn wrap(bytes: &mut Vec<u8>, line: &mut Line, console: &Console) {
+fn wrap(bytes: &mut Vec<u8>, line: &mut ConsoleSession, console: &ConsoleSpec) {
     if console.columns.is_some_and(|columns| line.column >= usize::from(columns)) {
         bytes.extend_from_slice(console.eol.as_bytes());
         line.column = 0;

@@ -6,10 +6,10 @@ use std::collections::HashSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use crate::face::Told;
-use crate::fault::Edge;
-use crate::interpreter::described::Text;
-use crate::interpreter::session::view::View;
+use crate::face::ReportedPower;
+use crate::fault::WordEdge;
+use crate::interpreter::described::ConsoleText;
+use crate::interpreter::session::view::TextRenderer;
 
 /// Marks the place of a pause in a text. Unicode reserves this code point for internal use.
 pub(super) const PAUSE: char = '\u{fdd0}';
@@ -22,22 +22,26 @@ const PAUSES: usize = 24;
 /// for.
 const CUTS: usize = 8;
 
-impl View<'_> {
+impl TextRenderer<'_> {
     /// Like [`make`](Self::make), with a pause at this edge of each word that shows power.
-    pub(super) fn make_in_pieces(&self, text: &Text, edge: Option<Edge>) -> (String, Vec<Told>) {
-        let (said, told) = self.make(text);
-        let Some(edge) = edge.filter(|_| text.tells()) else { return (said, told) };
+    pub(super) fn render_in_pieces(
+        &self,
+        text: &ConsoleText,
+        edge: Option<WordEdge>,
+    ) -> (String, Vec<ReportedPower>) {
+        let (said, told) = self.render(text);
+        let Some(edge) = edge.filter(|_| text.shows_power()) else { return (said, told) };
         let mut plant = self.plant.clone();
         for plug in self.plant.plugs() {
             plant.set(Duration::ZERO, plug.name(), plug.power().opposite());
         }
-        let opposite = View { plant: &plant, ..*self }.make(text).0;
+        let opposite = TextRenderer { plant: &plant, ..*self }.render(text).0;
         (with_pauses(&said, &opposite, edge), told)
     }
 }
 
 /// Returns the text with a pause at this edge of each word that differs from the opposite text.
-fn with_pauses(text: &str, opposite: &str, edge: Edge) -> String {
+fn with_pauses(text: &str, opposite: &str, edge: WordEdge) -> String {
     let known: HashSet<&str> = text.lines().collect();
     let others: HashSet<&str> = opposite.lines().collect();
     let mut changed = opposite.lines().filter(|line| !known.contains(line));
@@ -61,17 +65,17 @@ fn with_pauses(text: &str, opposite: &str, edge: Edge) -> String {
 }
 
 /// Returns the offset in a line at which a word is cut.
-fn place(line: &str, word: &Range<usize>, edge: Edge) -> usize {
+fn place(line: &str, word: &Range<usize>, edge: WordEdge) -> usize {
     let before = line.get(..word.start).unwrap_or_default();
     match edge {
-        Edge::Key => before.trim_end_matches(is_separator).len(),
-        Edge::Before => word.start,
-        Edge::Inside => {
+        WordEdge::Key => before.trim_end_matches(is_separator).len(),
+        WordEdge::Before => word.start,
+        WordEdge::Inside => {
             let text = line.get(word.clone()).unwrap_or_default();
             let middle = text.chars().count() / 2;
             word.start + text.char_indices().nth(middle).map_or(0, |(at, _)| at)
         }
-        Edge::After => word.end,
+        WordEdge::After => word.end,
     }
 }
 
@@ -121,7 +125,7 @@ fn words(line: &str) -> Vec<Range<usize>> {
 mod tests {
     use super::*;
 
-    fn cut(text: &str, opposite: &str, edge: Edge) -> String {
+    fn cut(text: &str, opposite: &str, edge: WordEdge) -> String {
         let mut paused = with_pauses(text, opposite, edge).replace(PAUSE, "/");
         // The length of the pauses does not matter here.
         while paused.contains("//") {
@@ -135,10 +139,10 @@ mod tests {
         let on = "a\n  EnabledState=enabled\nb\n";
         let off = "a\n  EnabledState=disabled\nb\n";
         for (edge, line) in [
-            (Edge::Key, "EnabledState/=enabled"),
-            (Edge::Before, "EnabledState=/enabled"),
-            (Edge::Inside, "EnabledState=ena/bled"),
-            (Edge::After, "EnabledState=enabled/"),
+            (WordEdge::Key, "EnabledState/=enabled"),
+            (WordEdge::Before, "EnabledState=/enabled"),
+            (WordEdge::Inside, "EnabledState=ena/bled"),
+            (WordEdge::After, "EnabledState=enabled/"),
         ] {
             assert_eq!(cut(on, off, edge), format!("a\n  {line}\nb\n"));
         }
@@ -148,17 +152,23 @@ mod tests {
     fn a_table_is_cut_in_each_row_and_column_that_shows_power() {
         let on = "Id Name State\n 3  vm3  running\n 4  vm4  running\n";
         let off = "Id Name State\n -  vm3  shut off\n -  vm4  shut off\n";
-        assert_eq!(cut(on, off, Edge::After), "Id Name State\n 3/  vm3  running/\n 4/  vm4  running/\n");
-        assert_eq!(cut(off, on, Edge::Inside), "Id Name State\n /-  vm3  shut/ off\n /-  vm4  shut/ off\n");
-        assert_eq!(cut("Wake On  On  Normal", "Wake On  Off  Normal", Edge::Before), "Wake On  /On  Normal");
-        assert_eq!(cut("running\n", "shut off\n", Edge::Before), "/running\n");
+        assert_eq!(cut(on, off, WordEdge::After), "Id Name State\n 3/  vm3  running/\n 4/  vm4  running/\n");
+        assert_eq!(
+            cut(off, on, WordEdge::Inside),
+            "Id Name State\n /-  vm3  shut/ off\n /-  vm4  shut/ off\n"
+        );
+        assert_eq!(
+            cut("Wake On  On  Normal", "Wake On  Off  Normal", WordEdge::Before),
+            "Wake On  /On  Normal"
+        );
+        assert_eq!(cut("running\n", "shut off\n", WordEdge::Before), "/running\n");
         let long = "x On\n".repeat(1000);
-        assert_eq!(cut(&long, "", Edge::Before).matches('/').count(), CUTS);
+        assert_eq!(cut(&long, "", WordEdge::Before).matches('/').count(), CUTS);
     }
 
     #[test]
     fn a_text_that_is_the_same_for_both_stays_whole() {
-        assert_eq!(cut("ok\n", "ok\n", Edge::Before), "ok\n");
-        assert_eq!(cut("", "", Edge::Key), "");
+        assert_eq!(cut("ok\n", "ok\n", WordEdge::Before), "ok\n");
+        assert_eq!(cut("", "", WordEdge::Key), "");
     }
 }

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::face::Told;
-use crate::fault::Op;
+use crate::face::ReportedPower;
+use crate::fault::RequestKind;
 use crate::interpreter::session::input::ParsedInput;
-use crate::interpreter::session::line::{Line, Stage, Typed};
-use crate::interpreter::session::output::Output;
-use crate::interpreter::session::{Console, Context, Face as _, Reply, Talk};
+use crate::interpreter::session::line::{ConsoleInput, ConsoleSession, LoginStage};
+use crate::interpreter::session::output::ConsoleOutput;
+use crate::interpreter::session::{ConsoleEndpoint, Face as _, FaceContext, FaceReply, SessionTurn};
 
 /// The exit status of a shell for a command that it does not find (POSIX.1, 2.8.2).
 pub const NOT_FOUND: u32 = 127;
@@ -19,10 +19,10 @@ const NONSENSE: &str = "no-device-has-such-a-command";
 
 /// The console's answer to a single request.
 #[derive(Debug)]
-pub(crate) struct Answered {
+pub(crate) struct SingleAnswer {
     pub(crate) text: String,
     /// The plug states that it reports.
-    pub(crate) tells: Vec<Told>,
+    pub(crate) tells: Vec<ReportedPower>,
     pub(crate) delay: Duration,
     /// Whether there is an answer at all.
     pub(crate) is_answered: bool,
@@ -30,7 +30,7 @@ pub(crate) struct Answered {
     pub(crate) is_over: bool,
 }
 
-impl Console {
+impl ConsoleEndpoint {
     /// Answers one request of a protocol that has no lines and no prompts. Texts may use the variables in
     /// `given`.
     pub(crate) fn ask(
@@ -39,18 +39,18 @@ impl Console {
         peer: SocketAddr,
         request: ParsedInput,
         given: BTreeMap<String, String>,
-        context: &mut Context<'_>,
-    ) -> Answered {
-        let mut line = Line::new(self.next_number, now, false);
+        context: &mut FaceContext<'_>,
+    ) -> SingleAnswer {
+        let mut line = ConsoleSession::new(self.next_number, now, false);
         self.next_number = self.next_number.wrapping_add(1);
-        (line.stage, line.typed) = (Stage::In, given);
-        let mut output = Output::new(Op::Other);
-        let mut talk = Talk { now, peer, line: &mut line, output: &mut output, context };
+        (line.stage, line.typed) = (LoginStage::In, given);
+        let mut output = ConsoleOutput::new(RequestKind::Other);
+        let mut talk = SessionTurn { now, peer, line: &mut line, output: &mut output, context };
         self.command(request, &mut talk);
         let is_over = std::mem::take(&mut line.is_over);
-        let replies = output.replies(&mut line, Duration::ZERO, now);
+        let replies = output.into_replies(&mut line, Duration::ZERO, now);
         let bytes: Vec<u8> = replies.iter().flat_map(|reply| reply.bytes.iter().copied()).collect();
-        Answered {
+        SingleAnswer {
             text: String::from_utf8_lossy(&bytes).into_owned(),
             delay: replies.iter().map(|reply| reply.delay).max().unwrap_or_default(),
             tells: replies.into_iter().flat_map(|reply| reply.tells).collect(),
@@ -67,17 +67,17 @@ impl Console {
         peer: SocketAddr,
         user: Option<&str>,
         command: &str,
-        context: &mut Context<'_>,
-    ) -> (Vec<(SocketAddr, Reply)>, Option<u32>) {
+        context: &mut FaceContext<'_>,
+    ) -> (Vec<(SocketAddr, FaceReply)>, Option<u32>) {
         let mut greeting = self.connect(now, peer, user, context);
         let Some(mut line) = self.lines.remove(&peer) else { return (greeting, None) };
         greeting.retain(|(to, _)| *to != peer);
         context.faults.begin_exchange();
         (line.is_over, line.free_at, line.column) = (true, now, 0);
-        let input = self.parse(line.mode, Typed::Line(command.trim().to_owned()));
+        let input = self.parse(line.mode, ConsoleInput::Line(command.trim().to_owned()));
         let is_known = self.knows(line.mode, &input);
-        let mut output = Output::new(Op::Other);
-        let mut talk = Talk { now, peer, line: &mut line, output: &mut output, context };
+        let mut output = ConsoleOutput::new(RequestKind::Other);
+        let mut talk = SessionTurn { now, peer, line: &mut line, output: &mut output, context };
         let others = self.command(input, &mut talk);
         let status = if is_known { line.status } else { Some(NOT_FOUND) };
         let mut replies = self.leave(now, peer, line, output);
@@ -90,19 +90,23 @@ impl Console {
     /// program, does not count: it is how a description gives the answer to unknown commands.
     fn knows(&self, mode: usize, input: &ParsedInput) -> bool {
         let Some(index) = input.command_index() else { return false };
-        let takes = |text: String| self.parse(mode, Typed::Line(text)).command_index() == Some(index);
+        let takes = |text: String| self.parse(mode, ConsoleInput::Line(text)).command_index() == Some(index);
         let program = match &input.typed {
-            Typed::Line(text) => text.split_whitespace().next().unwrap_or_default(),
-            Typed::Key(_) => "",
+            ConsoleInput::Line(text) => text.split_whitespace().next().unwrap_or_default(),
+            ConsoleInput::Key(_) => "",
         };
-        let is_about_plug = input.op != Op::Other || input.caught("plug").is_some();
+        let is_about_plug = input.op != RequestKind::Other || input.caught("plug").is_some();
         !takes(NONSENSE.to_owned()) && (is_about_plug || !takes(format!("{program} {NONSENSE}")))
     }
 
     /// Handles the end of input: sends what is due, and disconnects.
-    pub(super) fn see_off(&mut self, now: Duration, peer: SocketAddr) -> Vec<(SocketAddr, Reply)> {
+    pub(super) fn handle_end_of_input(
+        &mut self,
+        now: Duration,
+        peer: SocketAddr,
+    ) -> Vec<(SocketAddr, FaceReply)> {
         let Some(mut line) = self.lines.remove(&peer) else { return Vec::new() };
         line.is_over = true;
-        self.leave(now, peer, line, Output::new(Op::Session))
+        self.leave(now, peer, line, ConsoleOutput::new(RequestKind::Session))
     }
 }

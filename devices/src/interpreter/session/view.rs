@@ -1,39 +1,42 @@
 //! Renders a console's texts with the state of the plugs, as rules and faults change it.
 
-use crate::face::Told;
+use crate::face::ReportedPower;
 use crate::face::control;
-use crate::face::control::Lie;
+use crate::face::control::FalseReport;
 use crate::interpreter::described;
-use crate::interpreter::described::{PlugView, Tells, Text};
+use crate::interpreter::described::{ConsoleText, PlugView, ReportedPlugs};
 use crate::plant::{Plant, Power};
-use crate::rule::Meaning;
+use crate::rule::StateMeaning;
 
-use crate::interpreter::session::Console;
-use crate::interpreter::session::line::Line;
+use crate::interpreter::session::ConsoleEndpoint;
+use crate::interpreter::session::line::ConsoleSession;
 
 /// The state from which a text is rendered for one session.
-pub(super) struct View<'a> {
-    pub(super) console: &'a Console,
-    pub(super) line: &'a Line,
+pub(super) struct TextRenderer<'a> {
+    pub(super) console: &'a ConsoleEndpoint,
+    pub(super) line: &'a ConsoleSession,
     pub(super) plant: &'a Plant,
-    pub(super) lies: &'a [Lie],
+    pub(super) lies: &'a [FalseReport],
     /// The state that a rule shows for the chosen plug.
     pub(super) state: Option<usize>,
 }
 
-impl View<'_> {
+impl TextRenderer<'_> {
     /// Renders a text, and returns it with the plug states that it reports.
-    pub(super) fn make(&self, text: &Text) -> (String, Vec<Told>) {
-        let Text::Made { tells, .. } = text else {
-            return (if let Text::Plain(text) = text { text.clone() } else { String::new() }, Vec::new());
+    pub(super) fn render(&self, text: &ConsoleText) -> (String, Vec<ReportedPower>) {
+        let ConsoleText::Made { tells, .. } = text else {
+            return (
+                if let ConsoleText::Plain(text) = text { text.clone() } else { String::new() },
+                Vec::new(),
+            );
         };
         let spec = &self.console.spec;
         let count = self.plant.plugs().len();
         let of = |index: usize| self.plug(index, count);
         // Skip the plugs if the text does not use them, because some devices have a thousand.
         let plugs: Vec<PlugView> = match tells {
-            Tells::All => (0..count).filter_map(of).collect(),
-            Tells::Nothing | Tells::Chosen => Vec::new(),
+            ReportedPlugs::All => (0..count).filter_map(of).collect(),
+            ReportedPlugs::Nothing | ReportedPlugs::Chosen => Vec::new(),
         };
         let chosen = self.line.plug.or((count == 1).then_some(0));
         let plug = chosen.and_then(of);
@@ -41,14 +44,14 @@ impl View<'_> {
         if let Some(user) = &self.line.user {
             typed.insert("user".to_owned(), user.clone());
         }
-        let told = |plug: &PlugView| Told { plug: plug.id.clone(), power: power_of(&plug.power) };
-        let told: Vec<Told> = match tells {
-            Tells::All => plugs.iter().map(told).collect(),
-            Tells::Chosen => plug.iter().map(told).collect(),
-            Tells::Nothing => Vec::new(),
+        let told = |plug: &PlugView| ReportedPower { plug: plug.id.clone(), power: parse_power(&plug.power) };
+        let told: Vec<ReportedPower> = match tells {
+            ReportedPlugs::All => plugs.iter().map(told).collect(),
+            ReportedPlugs::Chosen => plug.iter().map(told).collect(),
+            ReportedPlugs::Nothing => Vec::new(),
         };
-        let view = described::View { plugs, plug, typed, device: self.console.device.clone() };
-        match spec.texts.make(text, &view) {
+        let view = described::TemplateInput { plugs, plug, typed, device: self.console.device.clone() };
+        match spec.texts.render(text, &view) {
             Ok(text) => (text, told),
             Err(error) => {
                 tracing::warn!(%error, "a text of a console cannot be made");
@@ -61,7 +64,7 @@ impl View<'_> {
     fn plug(&self, index: usize, count: usize) -> Option<PlugView> {
         let spec = &self.console.spec;
         let plug = self.plant.plugs().get(index)?;
-        let mut shows = spec.words.of(plug.power(), plug.is_turning()).to_owned();
+        let mut shows = spec.words.word_for(plug.power(), plug.is_turning()).to_owned();
         let mut power = Some(plug.power());
         let chosen = self.line.plug.is_none_or(|chosen| chosen == index);
         if let Some(state) = self.state.filter(|_| chosen) {
@@ -69,39 +72,40 @@ impl View<'_> {
         }
         for lie in self.lies {
             match lie {
-                Lie::Absent => return None,
-                Lie::Stale(at) => {
+                FalseReport::Absent => return None,
+                FalseReport::Stale(at) => {
                     let before = self.plant.power_at(plug.name(), *at)?;
-                    (shows, power) = (spec.words.of(before, false).to_owned(), Some(before));
+                    (shows, power) = (spec.words.word_for(before, false).to_owned(), Some(before));
                 }
-                Lie::Others => {
+                FalseReport::Others => {
                     let others = control::others_power(self.plant, index)?;
-                    (shows, power) = (spec.words.of(others, false).to_owned(), Some(others));
+                    (shows, power) = (spec.words.word_for(others, false).to_owned(), Some(others));
                 }
-                Lie::State(name) => {
+                FalseReport::State(name) => {
                     let state = spec.states.iter().position(|look| look.state.name == *name)?;
                     (shows, power) = self.state(state)?;
                 }
-                Lie::Unknown => {
-                    let state = spec.states.iter().position(|look| look.state.means == Meaning::Neither);
+                FalseReport::Unknown => {
+                    let state = spec.states.iter().position(|look| look.state.means == StateMeaning::Neither);
                     (shows, power) = match state {
                         Some(state) => self.state(state)?,
                         None => ("Unknown".to_owned(), None),
                     };
                 }
-                Lie::Number(number) => {
+                FalseReport::Number(number) => {
                     let text = number.to_string();
-                    let is_it = |look: &described::Look| look.seen.iter().any(|seen| seen.shows == text);
+                    let is_it =
+                        |look: &described::ConsoleState| look.seen.iter().any(|seen| seen.shows == text);
                     let documented = spec.states.iter().position(is_it).and_then(|state| self.state(state));
                     (shows, power) = documented.unwrap_or_else(|| (text.clone(), spec.words.meaning(&text)));
                 }
-                Lie::Empty => (shows, power) = (String::new(), None),
+                FalseReport::Empty => (shows, power) = (String::new(), None),
             }
         }
         let columns = spec
             .columns_of
             .iter()
-            .map(|(name, column)| (name.clone(), column.of(index, plug.name(), count)))
+            .map(|(name, column)| (name.clone(), column.text_for(index, plug.name(), count)))
             .collect();
         let power = power.map_or("unknown", |power| if power == Power::On { "on" } else { "off" }).to_owned();
         Some(PlugView {
@@ -117,15 +121,15 @@ impl View<'_> {
     fn state(&self, index: usize) -> Option<(String, Option<Power>)> {
         let look = self.console.spec.states.get(index)?;
         let power = match look.state.means {
-            Meaning::On => Some(Power::On),
-            Meaning::Off => Some(Power::Off),
-            Meaning::Neither => None,
+            StateMeaning::On => Some(Power::On),
+            StateMeaning::Off => Some(Power::Off),
+            StateMeaning::Neither => None,
         };
         Some((look.seen.first().map(|seen| seen.shows.clone()).unwrap_or_default(), power))
     }
 }
 
-fn power_of(word: &str) -> Option<Power> {
+fn parse_power(word: &str) -> Option<Power> {
     match word {
         "on" => Some(Power::On),
         "off" => Some(Power::Off),

@@ -17,30 +17,31 @@ use std::time::Duration;
 
 use fencelab_transcript::Transcript;
 
-use self::script::{Key, Script, Session};
-use self::talk::{Heard, Talk, quoted};
+use self::script::{ConsoleRecording, ConsoleScript, ReplayKey};
+use self::talk::{KeyComparison, ReplayConnection, quoted};
 use crate::credentials::Credentials;
 use crate::face::{
-    Context, DecodedRequest, Face, IncomingBytes, Listener, Replies, Reply, RequestHandler, to,
+    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, RequestHandler,
+    TrafficListener, to,
 };
-use crate::fault::Op;
+use crate::fault::RequestKind;
 use crate::interpreter::session::StreamEnd;
-use crate::plant::Cause;
-use crate::replay::{Divergence, Divergences, Replayed};
-use crate::spec::{Carrier, Transport};
+use crate::plant::PowerCause;
+use crate::replay::{DivergenceLog, ReplayDivergence, ReplaySupport};
+use crate::spec::{ConsoleCarrier, FaceTransport};
 
 /// The endpoint that replays a console transcript.
 #[derive(Debug)]
-pub(crate) struct Player {
-    script: Script,
-    carrier: Carrier,
+pub(crate) struct ConsolePlayer {
+    script: ConsoleScript,
+    carrier: ConsoleCarrier,
     credentials: Credentials,
     /// Index of the next session.
     next: usize,
     /// The number of connections so far.
     count: u32,
-    talks: BTreeMap<SocketAddr, Talk>,
-    divergences: Divergences,
+    talks: BTreeMap<SocketAddr, ReplayConnection>,
+    divergences: DivergenceLog,
     timed: bool,
 }
 
@@ -48,15 +49,17 @@ pub(crate) struct Player {
 pub const NAMES: &[&str] = &["telnet", "ssh", "serial", "raw", "tls"];
 
 /// The replay functions for consoles.
-pub(crate) const REPLAYED: Replayed = Replayed {
+pub(crate) const REPLAYED: ReplaySupport = ReplaySupport {
     names: NAMES,
-    port: |protocol| Carrier::of_protocol(protocol).map_or(0, Carrier::port),
-    client: |protocol| Carrier::of_protocol(protocol).map_or("", Carrier::client),
-    transport: |link| Carrier::of_protocol(&link.protocol).map_or(Transport::Tcp, Carrier::transport),
-    requests: |transcript| Script::of(transcript).lines(),
+    port: |protocol| ConsoleCarrier::from_protocol(protocol).map_or(0, ConsoleCarrier::port),
+    client: |protocol| ConsoleCarrier::from_protocol(protocol).map_or("", ConsoleCarrier::client),
+    transport: |link| {
+        ConsoleCarrier::from_protocol(&link.protocol).map_or(FaceTransport::Tcp, ConsoleCarrier::transport)
+    },
+    requests: |transcript| ConsoleScript::from_transcript(transcript).lines(),
     // The plugs are those that the marks name.
-    plugs_at_start: |transcript| Script::of(transcript).marks.plugs(),
-    player: |transcript, credentials, _| Box::new(Player::new(transcript, credentials)),
+    plugs_at_start: |transcript| ConsoleScript::from_transcript(transcript).marks.plugs(),
+    player: |transcript, credentials, _| Box::new(ConsolePlayer::new(transcript, credentials)),
 };
 
 /// Some bytes of a connection, with those of telnet taken out.
@@ -69,13 +72,14 @@ pub(crate) struct StreamInput {
     reply: Vec<u8>,
 }
 
-impl RequestHandler for Player {
+impl RequestHandler for ConsolePlayer {
     /// `None` is the end of the connection.
     type Request = Option<StreamInput>;
 
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
-        let Some((talk, session)) = self.talk(input.peer).filter(|_| !input.bytes.is_empty()) else {
-            return DecodedRequest { request: None, op: Op::Session, is_complete: false };
+        let Some((talk, session)) = self.find_connection(input.peer).filter(|_| !input.bytes.is_empty())
+        else {
+            return DecodedRequest { request: None, op: RequestKind::Session, is_complete: false };
         };
         let mut end = talk.end.clone();
         let (data, reply) = end.decode(input.bytes);
@@ -92,13 +96,13 @@ impl RequestHandler for Player {
         now: Duration,
         peer: SocketAddr,
         input: Self::Request,
-        context: &mut Context<'_>,
-    ) -> Replies {
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         to(peer, self.receive(now, peer, input, context))
     }
 }
 
-impl Face for Player {
+impl Face for ConsolePlayer {
     fn sessions(&self) -> usize {
         self.talks.len()
     }
@@ -107,16 +111,16 @@ impl Face for Player {
         self.talks.values().filter_map(|talk| talk.astray).min()
     }
 
-    fn wake(&mut self, now: Duration, _context: &mut Context<'_>) -> Replies {
-        let is_due = |talk: &Talk| talk.astray.is_some_and(|until| until <= now);
+    fn wake(&mut self, now: Duration, _context: &mut FaceContext<'_>) -> AddressedReplies {
+        let is_due = |talk: &ReplayConnection| talk.astray.is_some_and(|until| until <= now);
         let due: Vec<SocketAddr> =
             self.talks.iter().filter(|(_, talk)| is_due(talk)).map(|(peer, _)| *peer).collect();
         for peer in &due {
             let Some(talk) = self.talks.remove(peer) else { continue };
             let Some(session) = self.script.sessions.get(talk.session) else { continue };
-            stray(&mut self.divergences, now, &talk, session, &self.credentials);
+            note_divergence(&mut self.divergences, now, &talk, session, &self.credentials);
         }
-        due.into_iter().map(|peer| (peer, Reply::end(Op::Other))).collect()
+        due.into_iter().map(|peer| (peer, FaceReply::end(RequestKind::Other))).collect()
     }
 
     fn connect(
@@ -124,13 +128,14 @@ impl Face for Player {
         now: Duration,
         peer: SocketAddr,
         _user: Option<&str>,
-        _context: &mut Context<'_>,
-    ) -> Replies {
+        _context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         to(peer, self.begin(now, peer))
     }
 
-    fn asks_itself(&self) -> bool {
-        self.carrier != Carrier::Ssh || self.script.sessions.iter().any(Session::asked_itself)
+    fn prompts_for_login(&self) -> bool {
+        self.carrier != ConsoleCarrier::Ssh
+            || self.script.sessions.iter().any(ConsoleRecording::prompted_for_login)
     }
 
     fn admits(
@@ -138,24 +143,24 @@ impl Face for Player {
         _now: Duration,
         user: &str,
         password: Option<&str>,
-        _context: &mut Context<'_>,
+        _context: &mut FaceContext<'_>,
     ) -> bool {
         // A recorded user or the lab's, with the lab's password.
         let recorded = self.script.sessions.iter().filter_map(|session| session.user.as_deref());
         let mut users = recorded.chain([self.credentials.user.as_str()]);
-        self.asks_itself()
+        self.prompts_for_login()
             || (users.any(|name| name == user) && password == Some(self.credentials.password.as_str()))
     }
 
     fn awaits_secret(&self, peer: SocketAddr) -> bool {
-        self.talk(peer).is_some_and(|(talk, session)| talk.awaits_secret(session))
+        self.find_connection(peer).is_some_and(|(talk, session)| talk.awaits_secret(session))
     }
 
-    fn listener(&self, credentials: &Credentials) -> Listener {
-        Listener::of_streams(self.negotiates(), credentials)
+    fn listener(&self, credentials: &Credentials) -> TrafficListener {
+        TrafficListener::for_streams(self.negotiates(), credentials)
     }
 
-    fn divergences(&self) -> &[Divergence] {
+    fn divergences(&self) -> &[ReplayDivergence] {
         &self.divergences.0
     }
 
@@ -164,23 +169,24 @@ impl Face for Player {
     }
 }
 
-impl Player {
+impl ConsolePlayer {
     fn new(transcript: &Transcript, credentials: &Credentials) -> Self {
         Self {
-            script: Script::of(transcript),
-            carrier: Carrier::of_protocol(&transcript.header.link.protocol).unwrap_or(Carrier::Telnet),
+            script: ConsoleScript::from_transcript(transcript),
+            carrier: ConsoleCarrier::from_protocol(&transcript.header.link.protocol)
+                .unwrap_or(ConsoleCarrier::Telnet),
             credentials: credentials.clone(),
             next: 0,
             count: 0,
             talks: BTreeMap::new(),
-            divergences: Divergences::default(),
+            divergences: DivergenceLog::default(),
             timed: false,
         }
     }
 
     /// Returns whether the connections use telnet negotiation.
     fn negotiates(&self) -> bool {
-        self.carrier == Carrier::Telnet
+        self.carrier == ConsoleCarrier::Telnet
     }
 
     /// Handles bytes from a client. No bytes mean that it has disconnected.
@@ -189,38 +195,38 @@ impl Player {
         now: Duration,
         peer: SocketAddr,
         input: Option<StreamInput>,
-        context: &mut Context<'_>,
-    ) -> Vec<Reply> {
+        context: &mut FaceContext<'_>,
+    ) -> Vec<FaceReply> {
         let Some(mut talk) = self.talks.remove(&peer) else { return Vec::new() };
         let Some(session) = self.script.sessions.get(talk.session) else { return Vec::new() };
         let Some(StreamInput { end, data, reply }) = input else {
             if talk.astray.is_some() && !session.is_left_at(talk.at) {
-                stray(&mut self.divergences, now, &talk, session, &self.credentials);
+                note_divergence(&mut self.divergences, now, &talk, session, &self.credentials);
             }
             return Vec::new();
         };
         talk.end = end;
-        let mut replies = vec![Reply::new(reply, Duration::ZERO, Op::Session)];
+        let mut replies = vec![FaceReply::new(reply, Duration::ZERO, RequestKind::Session)];
         replies.retain(|reply| !reply.bytes.is_empty());
         for byte in data {
             let before = talk.at;
-            let Some(heard) = talk.hear(now, byte, session, &self.credentials) else { continue };
+            let Some(heard) = talk.handle_byte(now, byte, session, &self.credentials) else { continue };
             match heard {
-                Heard::Right => {}
-                Heard::Line => {
+                KeyComparison::Right => {}
+                KeyComparison::Line => {
                     self.log_line(now, &talk, session, context);
                     talk.begin_line();
                 }
-                Heard::Astray => continue,
+                KeyComparison::Astray => continue,
                 // The line may be a goodbye. If it was a request, the client waits for the answer and is
                 // disconnected then.
-                Heard::AstrayLine if session.is_left_at(talk.at) && !talk.has_said_goodbye => {
+                KeyComparison::AstrayLine if session.is_left_at(talk.at) && !talk.has_said_goodbye => {
                     talk.has_said_goodbye = true;
                     continue;
                 }
-                Heard::AstrayLine => {
-                    stray(&mut self.divergences, now, &talk, session, &self.credentials);
-                    replies.push(Reply::end(op(session, before)));
+                KeyComparison::AstrayLine => {
+                    note_divergence(&mut self.divergences, now, &talk, session, &self.credentials);
+                    replies.push(FaceReply::end(op(session, before)));
                     return replies;
                 }
             }
@@ -229,10 +235,10 @@ impl Player {
                 session.moves.iter().filter(|(after, ..)| (from..=talk.at).contains(after))
             {
                 let steps: Vec<_> = powers.iter().map(|power| (now, *power)).collect();
-                let cause = Cause::Request(context.log.next_number().saturating_sub(1));
+                let cause = PowerCause::Request(context.log.next_number().saturating_sub(1));
                 context.plant.schedule(now, plug, &steps, cause);
             }
-            replies.extend(said(session, &talk, from, talk.at, self.timed));
+            replies.extend(recorded_replies(session, &talk, from, talk.at, self.timed));
             if session.hung_up.is_some_and(|at| (from..=talk.at).contains(&at)) {
                 return replies;
             }
@@ -242,76 +248,94 @@ impl Player {
     }
 
     /// Starts the next recorded session for a new client.
-    fn begin(&mut self, now: Duration, peer: SocketAddr) -> Vec<Reply> {
+    fn begin(&mut self, now: Duration, peer: SocketAddr) -> Vec<FaceReply> {
         if self.next >= self.script.sessions.len() {
             self.next = 0;
         }
         let Some(session) = self.script.sessions.get(self.next) else {
             let nobody = Some((1, "no session".to_owned()));
             self.divergences.note(now, nobody, || "a connection".to_owned());
-            return vec![Reply::end(Op::Session)];
+            return vec![FaceReply::end(RequestKind::Session)];
         };
         self.count = self.count.saturating_add(1);
-        let mut talk = Talk::new(self.count, self.next, self.negotiates());
+        let mut talk = ReplayConnection::new(self.count, self.next, self.negotiates());
         self.next += 1;
-        let mut replies = vec![Reply::new(talk.end.open(), Duration::ZERO, Op::Session)];
+        let mut replies = vec![FaceReply::new(talk.end.open(), Duration::ZERO, RequestKind::Session)];
         replies.retain(|reply| !reply.bytes.is_empty());
-        replies.extend(said(session, &talk, 0, 0, self.timed));
+        replies.extend(recorded_replies(session, &talk, 0, 0, self.timed));
         if session.hung_up != Some(0) {
             self.talks.insert(peer, talk);
         }
         replies
     }
 
-    fn talk(&self, peer: SocketAddr) -> Option<(&Talk, &Session)> {
+    fn find_connection(&self, peer: SocketAddr) -> Option<(&ReplayConnection, &ConsoleRecording)> {
         let talk = self.talks.get(&peer)?;
         Some((talk, self.script.sessions.get(talk.session)?))
     }
 
-    fn log_line(&self, now: Duration, talk: &Talk, session: &Session, context: &mut Context<'_>) {
+    fn log_line(
+        &self,
+        now: Duration,
+        talk: &ReplayConnection,
+        session: &ConsoleRecording,
+        context: &mut FaceContext<'_>,
+    ) {
         let answered = session.said.iter().any(|said| said.after == talk.at);
-        let request = session.text(session.line_of(talk.at.saturating_sub(1)));
+        let request = session.text(session.line_around(talk.at.saturating_sub(1)));
         context.log_request(now, talk.number, request, answered.then(|| "as recorded".to_owned()), &[]);
     }
 }
 
 /// Returns what the device sent after the keystrokes `from` to `to`, and the end of the stream if it
 /// disconnected there.
-fn said(session: &Session, talk: &Talk, from: usize, to: usize, timed: bool) -> Vec<Reply> {
+fn recorded_replies(
+    session: &ConsoleRecording,
+    talk: &ReplayConnection,
+    from: usize,
+    to: usize,
+    timed: bool,
+) -> Vec<FaceReply> {
     let here = session.said.iter().filter(|said| (from..=to).contains(&said.after));
-    let mut replies: Vec<Reply> = here
+    let mut replies: Vec<FaceReply> = here
         .map(|said| {
             let delay = if timed { said.delay } else { Duration::ZERO };
-            Reply::new(talk.end.encode(&said.bytes), delay, op(session, said.after))
+            FaceReply::new(talk.end.encode(&said.bytes), delay, op(session, said.after))
         })
         .collect();
     if session.hung_up.is_some_and(|at| (from..=to).contains(&at)) {
         let delay = replies.last().map_or(Duration::ZERO, |reply| reply.delay);
-        replies.push(Reply { delay, ..Reply::end(op(session, to)) });
+        replies.push(FaceReply { delay, ..FaceReply::end(op(session, to)) });
     }
     replies
 }
 
 /// Returns the kind of request at a position in the session: a login, an order, or anything that may report
 /// power.
-fn op(session: &Session, at: usize) -> Op {
-    let line = session.line_of(at.saturating_sub(1));
-    match session.accepted() {
-        Some(secret) if at <= secret => Op::Session,
-        _ if at == 0 => Op::Session,
-        _ if session.moves.iter().any(|(after, ..)| *after == line.end + 1) => Op::Control,
-        _ => Op::Status,
+fn op(session: &ConsoleRecording, at: usize) -> RequestKind {
+    let line = session.line_around(at.saturating_sub(1));
+    match session.accepted_secret() {
+        Some(secret) if at <= secret => RequestKind::Session,
+        _ if at == 0 => RequestKind::Session,
+        _ if session.moves.iter().any(|(after, ..)| *after == line.end + 1) => RequestKind::Control,
+        _ => RequestKind::Status,
     }
 }
 
 /// Notes that a client has deviated from the recording.
-fn stray(divergences: &mut Divergences, now: Duration, talk: &Talk, session: &Session, login: &Credentials) {
+fn note_divergence(
+    divergences: &mut DivergenceLog,
+    now: Duration,
+    talk: &ReplayConnection,
+    session: &ConsoleRecording,
+    login: &Credentials,
+) {
     let expected = session.strokes.get(talk.at).map(|stroke| {
         let text = match stroke.key {
-            Key::Secret => "the lab's password".to_owned(),
-            _ => quoted(&session.text(session.line_of(talk.at))),
+            ReplayKey::Secret => "the lab's password".to_owned(),
+            _ => quoted(&session.text(session.line_around(talk.at))),
         };
         (stroke.line, text)
     });
-    divergences.note(now, expected, || talk.shown(login));
+    divergences.note(now, expected, || talk.redacted_line(login));
 }

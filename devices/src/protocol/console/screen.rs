@@ -4,4 +4,4 @@ mod lines;
 mod position;
 mod words;
 
-pub(super) use lines::Lines;
+pub(super) use lines::ConsoleClassifier;

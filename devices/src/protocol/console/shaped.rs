@@ -1,28 +1,28 @@
 //! Applies a shape to a console: other plug names, or another banner.
 
-use crate::interpreter::written::Console;
-use crate::shape::{Banner, Names, is_word};
-use crate::spec::pattern::Pattern;
+use crate::interpreter::written::RawConsoleFace;
+use crate::shape::{BannerKind, NamingScheme, is_word};
+use crate::spec::pattern::PlugPattern;
 use crate::spec::text::WordOrNumber;
 
 /// Applies a naming scheme. The column `name` gets the new names, and plugs that are identified by words are
 /// renamed in all output. If no command names the plug of a machine, no client reads its name.
 pub(super) fn rename(
-    console: &mut Console,
-    kind: Names,
+    console: &mut RawConsoleFace,
+    kind: NamingScheme,
     plugs: &[String],
 ) -> Result<Option<Vec<String>>, String> {
-    let names = kind.of(plugs);
+    let names = kind.generate(plugs);
     let mut commands = console.mode.get_ref().iter().flat_map(|mode| &mode.command);
     let are_named = commands.any(|command| {
         command.get_ref().pattern.as_ref().is_some_and(|pattern| pattern.get_ref().contains("(?<plug>"))
     });
-    let renames = are_named && kind.tell_apart() && plugs.iter().all(|plug| is_word(plug));
+    let renames = are_named && kind.is_distinct() && plugs.iter().all(|plug| is_word(plug));
     let mut changed = renames;
     if let Some(column) = console.plug.get_mut("name") {
         let is_name = match column.get_ref().0.as_slice() {
             [WordOrNumber::Word(text)] => {
-                let pattern = Pattern::parse(text).ok();
+                let pattern = PlugPattern::parse(text).ok();
                 pattern.is_some_and(|pattern| {
                     !pattern.is_constant() && pattern.texts().any(|text| text.contains(char::is_alphabetic))
                 })
@@ -41,14 +41,14 @@ pub(super) fn rename(
 }
 
 /// Adds a banner to the welcome text.
-pub(super) fn describe(console: &mut Console, kind: Banner) -> Result<(), String> {
+pub(super) fn add_banner(console: &mut RawConsoleFace, kind: BannerKind) -> Result<(), String> {
     let Some(text) = console.welcome.as_mut() else {
         return Err("its console has no banner".to_owned());
     };
     // Console texts end their lines with a line feed. If the text ended with one, the new text does, too.
     let words = text.get_ref().trim_end_matches('\n');
     let end = text.get_ref().split_at(words.len()).1;
-    let more = kind.of(words).replace("\r\n", "\n");
+    let more = kind.apply_to(words).replace("\r\n", "\n");
     *text.get_mut() = more + end;
     Ok(())
 }

@@ -5,36 +5,36 @@ use std::time::Duration;
 
 use regex::Regex;
 
-use crate::interpreter::described::Console;
-use crate::spec::Carrier;
+use crate::interpreter::described::ConsoleSpec;
+use crate::spec::ConsoleCarrier;
 
 /// The description of a generic HTTP endpoint. Each of its requests is a command of a console with a single
 /// mode.
 #[derive(Clone, Debug)]
 pub struct HttpFace {
     /// Its requests and answers. Each text begins with the head of the answer.
-    pub console: Arc<Console>,
+    pub console: Arc<ConsoleSpec>,
     /// Plain, or inside TLS.
-    pub carrier: Carrier,
+    pub carrier: ConsoleCarrier,
     /// The port that agents use by default.
     pub port: u16,
     /// How clients authenticate, or `None` if every request is accepted.
-    pub(crate) login: Option<Login>,
+    pub(crate) login: Option<HttpLogin>,
     /// The role of each request in the login, in the order of the requests.
-    pub(crate) kinds: Vec<Kind>,
+    pub(crate) kinds: Vec<LoginRole>,
 }
 
 impl HttpFace {
     /// Returns whether clients have to authenticate.
     #[must_use]
-    pub fn asks_who(&self) -> bool {
+    pub fn requires_login(&self) -> bool {
         self.login.is_some()
     }
 }
 
 /// The ways in which clients of an HTTP endpoint authenticate.
 #[derive(Clone, Debug)]
-pub(crate) struct Login {
+pub(crate) struct HttpLogin {
     /// Whether each request may carry user and password (RFC 7617).
     pub(crate) basic: bool,
     /// The pattern whose group `token` finds the login token in a request.
@@ -45,7 +45,7 @@ pub(crate) struct Login {
 
 /// The role of an HTTP request in the login.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Kind {
+pub(crate) enum LoginRole {
     /// It needs a login.
     Usual,
     /// It needs no login.

@@ -8,23 +8,27 @@ use std::time::Duration;
 use regex::{Regex, RegexBuilder};
 use toml::Spanned;
 
-use super::described::{HttpFace, Kind, Login};
+use super::described::{HttpFace, HttpLogin, LoginRole};
 use super::faults::HTTP_ERRORS;
 use super::service::{END, FIELD};
 use super::written as raw;
 use crate::error::Error;
 use crate::interpreter::{read, written as console};
 use crate::spec::lower::time_or;
-use crate::spec::place::Place;
-use crate::spec::raw::Text;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::SpannedText;
 use crate::spec::text::WordOr;
-use crate::spec::{Carrier, PlantSpec};
+use crate::spec::{ConsoleCarrier, PlantSpec};
 
 /// How long a login lasts unless the description says otherwise.
 const IDLE: Duration = Duration::from_secs(1800);
 
-pub(crate) fn face(raw: &raw::Http, plant: &PlantSpec, place: &Place<'_>) -> Result<HttpFace, Error> {
-    let carrier = if raw.plain { Carrier::Http } else { Carrier::Https };
+pub(crate) fn face(
+    raw: &raw::RawHttpFace,
+    plant: &PlantSpec,
+    place: &SpecSource<'_>,
+) -> Result<HttpFace, Error> {
+    let carrier = if raw.plain { ConsoleCarrier::Http } else { ConsoleCarrier::Https };
     let kinds = raw.request.get_ref().iter().map(|request| kind(request, place)).collect::<Result<_, _>>()?;
     Ok(HttpFace {
         console: Arc::new(read::face(&console(raw, place)?, plant, place)?),
@@ -35,13 +39,13 @@ pub(crate) fn face(raw: &raw::Http, plant: &PlantSpec, place: &Place<'_>) -> Res
     })
 }
 
-fn kind(request: &Spanned<raw::Request>, place: &Place<'_>) -> Result<Kind, Error> {
+fn kind(request: &Spanned<raw::RawHttpRequest>, place: &SpecSource<'_>) -> Result<LoginRole, Error> {
     let raw = request.get_ref();
     match (raw.open, raw.logs_in, raw.logs_out) {
-        (false, false, false) => Ok(Kind::Usual),
-        (true, false, false) => Ok(Kind::Open),
-        (false, true, false) => Ok(Kind::LogsIn),
-        (false, false, true) => Ok(Kind::LogsOut),
+        (false, false, false) => Ok(LoginRole::Usual),
+        (true, false, false) => Ok(LoginRole::Open),
+        (false, true, false) => Ok(LoginRole::LogsIn),
+        (false, false, true) => Ok(LoginRole::LogsOut),
         _ => {
             let mend = Some("write one of `open`, `logs-in` and `logs-out`".to_owned());
             Err(place.error(request, "a request cannot be both", mend))
@@ -49,12 +53,12 @@ fn kind(request: &Spanned<raw::Request>, place: &Place<'_>) -> Result<Kind, Erro
     }
 }
 
-fn login(raw: &raw::Login, place: &Place<'_>) -> Result<Login, Error> {
+fn login(raw: &raw::RawHttpLogin, place: &SpecSource<'_>) -> Result<HttpLogin, Error> {
     let token = raw.token.as_ref().map(|text| token(text, place)).transpose()?;
-    Ok(Login { basic: raw.basic, token, idle: time_or(raw.idle.as_ref(), IDLE, place)? })
+    Ok(HttpLogin { basic: raw.basic, token, idle: time_or(raw.idle.as_ref(), IDLE, place)? })
 }
 
-fn token(text: &Text, place: &Place<'_>) -> Result<Regex, Error> {
+fn token(text: &SpannedText, place: &SpecSource<'_>) -> Result<Regex, Error> {
     let regex = RegexBuilder::new(text.get_ref()).case_insensitive(true).multi_line(true).build();
     let regex = regex.map_err(|error| {
         let what = error.to_string().lines().last().unwrap_or_default().trim().to_owned();
@@ -68,14 +72,14 @@ fn token(text: &Text, place: &Place<'_>) -> Result<Regex, Error> {
 }
 
 /// Returns the head of an answer with this status and these fields.
-fn head(status: u16, fields: &[&BTreeMap<String, Text>]) -> String {
+fn head(status: u16, fields: &[&BTreeMap<String, SpannedText>]) -> String {
     let fields = fields.iter().copied().flatten();
     let fields: String = fields.map(|(name, value)| format!("{FIELD}{name}: {}", value.get_ref())).collect();
     format!("{FIELD}{status}{fields}{END}")
 }
 
 /// Returns the text with a head in front.
-fn headed(text: Option<&Text>, at: std::ops::Range<usize>, head: &str) -> Text {
+fn with_head(text: Option<&SpannedText>, at: std::ops::Range<usize>, head: &str) -> SpannedText {
     match text {
         Some(text) => Spanned::new(text.span(), format!("{head}{}", text.get_ref())),
         None => Spanned::new(at, head.to_owned()),
@@ -83,11 +87,11 @@ fn headed(text: Option<&Text>, at: std::ops::Range<usize>, head: &str) -> Text {
 }
 
 /// Converts the description into that of a console.
-fn console(raw: &raw::Http, place: &Place<'_>) -> Result<console::Console, Error> {
+fn console(raw: &raw::RawHttpFace, place: &SpecSource<'_>) -> Result<console::RawConsoleFace, Error> {
     let span = raw.request.span();
     let text = |text: &str| Spanned::new(span.clone(), text.to_owned());
     let usual = |status: u16| head(status, &[&raw.headers]);
-    let absent = headed(raw.absent.as_ref(), span.clone(), &usual(404));
+    let absent = with_head(raw.absent.as_ref(), span.clone(), &usual(404));
     let mut commands = Vec::new();
     for request in raw.request.get_ref() {
         let at = request.span();
@@ -99,11 +103,11 @@ fn console(raw: &raw::Http, place: &Place<'_>) -> Result<console::Console, Error
             }
             status => status.as_ref().map_or(200, |status| *status.get_ref()),
         };
-        let command = console::Command {
+        let command = console::RawConsoleCommand {
             name: request.name.clone(),
             pattern: Some(request.pattern.clone()),
             key: None,
-            say: Some(headed(
+            say: Some(with_head(
                 request.say.as_ref(),
                 at.clone(),
                 &head(status, &[&raw.headers, &request.headers]),
@@ -112,7 +116,7 @@ fn console(raw: &raw::Http, place: &Place<'_>) -> Result<console::Console, Error
             all: request.all,
             harmless: None,
             go: None,
-            absent: request.absent.as_ref().map(|text| headed(Some(text), at.clone(), &usual(404))),
+            absent: request.absent.as_ref().map(|text| with_head(Some(text), at.clone(), &usual(404))),
             login: None,
             refused: None,
             ends: None,
@@ -124,7 +128,7 @@ fn console(raw: &raw::Http, place: &Place<'_>) -> Result<console::Console, Error
     let mut errors = BTreeMap::new();
     for name in HTTP_ERRORS {
         let status = name.rsplit('-').next().and_then(|status| status.parse().ok()).unwrap_or(500);
-        errors.insert(name.to_owned(), headed(raw.errors.get(name), span.clone(), &usual(status)));
+        errors.insert(name.to_owned(), with_head(raw.errors.get(name), span.clone(), &usual(status)));
     }
     // Unknown names are refused as they are for any console.
     errors.extend(
@@ -139,10 +143,10 @@ fn console(raw: &raw::Http, place: &Place<'_>) -> Result<console::Console, Error
         if let Some(WordOr::Table(answer)) = answer
             && let Some(own) = &mut answer.text
         {
-            *own = headed(Some(own), span.clone(), &usual(200));
+            *own = with_head(Some(own), span.clone(), &usual(200));
         }
     }
-    let mode = console::Mode {
+    let mode = console::RawConsoleMode {
         name: text("requests"),
         prompt: None,
         text: None,
@@ -152,7 +156,7 @@ fn console(raw: &raw::Http, place: &Place<'_>) -> Result<console::Console, Error
         pager: None,
         command: commands,
     };
-    Ok(console::Console {
+    Ok(console::RawConsoleFace {
         over: Spanned::new(span.clone(), Vec::new()),
         port: BTreeMap::new(),
         negotiates: Some(false),
@@ -165,7 +169,7 @@ fn console(raw: &raw::Http, place: &Place<'_>) -> Result<console::Console, Error
         greeting: None,
         welcome: None,
         login: None,
-        sessions: console::Sessions::default(),
+        sessions: console::RawConsoleSessions::default(),
         pager: None,
         unknown: None,
         absent: Some(absent),
@@ -175,6 +179,6 @@ fn console(raw: &raw::Http, place: &Place<'_>) -> Result<console::Console, Error
         mode: Spanned::new(span.clone(), vec![mode]),
         state: raw.state.clone(),
         rule: rules,
-        dialect: console::Dialect { errors: &HTTP_ERRORS, names: &["token"] },
+        dialect: console::RawConsoleDialect { errors: &HTTP_ERRORS, names: &["token"] },
     })
 }

@@ -17,21 +17,21 @@ use fencelab_transcript::Transcript;
 use fencelab_wire::http::relay::{Site, move_answers, move_links};
 use fencelab_wire::http::{Request, Response};
 
-use self::script::{Exchange, Script};
+use self::script::{HttpExchange, HttpScript};
 use crate::credentials::Credentials;
-use crate::face::{Context, Reply};
-use crate::fault::Op;
-use crate::plant::Cause;
-use crate::protocol::http::server::{Answers, Server};
-use crate::replay::{Divergence, Divergences, Replayed};
-use crate::spec::Transport;
+use crate::face::{FaceContext, FaceReply};
+use crate::fault::RequestKind;
+use crate::plant::PowerCause;
+use crate::protocol::http::server::{HttpEndpoint, HttpHandler};
+use crate::replay::{DivergenceLog, ReplayDivergence, ReplaySupport};
+use crate::spec::FaceTransport;
 
 /// Returns the replay functions for transcripts with these protocol names.
-pub(crate) const fn replayed(names: &'static [&'static str]) -> Replayed {
-    Replayed { names, ..REPLAYED }
+pub(crate) const fn replay_support(names: &'static [&'static str]) -> ReplaySupport {
+    ReplaySupport { names, ..REPLAYED }
 }
 
-const REPLAYED: Replayed = Replayed {
+const REPLAYED: ReplaySupport = ReplaySupport {
     names: &[],
     port: |name| if name == "http" { 80 } else { 443 },
     client: |name| match name {
@@ -39,36 +39,40 @@ const REPLAYED: Replayed = Replayed {
         "https" => "curl -k -u {user}:{password} https://{host}:{port}/",
         _ => "curl -k -u {user}:{password} https://{host}:{port}/redfish/v1/",
     },
-    transport: |link| if link.transport == Transport::Tls.name() { Transport::Tls } else { Transport::Tcp },
-    requests: |transcript| Script::of(transcript).exchanges.len(),
+    transport: |link| {
+        if link.transport == FaceTransport::Tls.name() { FaceTransport::Tls } else { FaceTransport::Tcp }
+    },
+    requests: |transcript| HttpScript::from_transcript(transcript).exchanges.len(),
     // The plugs are those that the marks name.
-    plugs_at_start: |transcript| Script::of(transcript).marks.plugs(),
-    player: |transcript, credentials, _| Box::new(Server::new(Player::new(transcript, credentials))),
+    plugs_at_start: |transcript| HttpScript::from_transcript(transcript).marks.plugs(),
+    player: |transcript, credentials, _| {
+        Box::new(HttpEndpoint::new(HttpPlayer::new(transcript, credentials)))
+    },
 };
 
 /// The handler that replays an HTTP transcript.
 #[derive(Debug)]
-struct Player {
-    script: Script,
+struct HttpPlayer {
+    script: HttpScript,
     credentials: Credentials,
     /// Masks the password of the lab, as the recorder has masked that of the device.
     masker: Masker,
     /// Index of the next exchange.
     next: usize,
-    divergences: Divergences,
+    divergences: DivergenceLog,
     timed: bool,
     is_tls: bool,
 }
 
-impl Answers for Player {
+impl HttpHandler for HttpPlayer {
     // The recorded device may have answered without it.
     const NEEDS_HOST: bool = false;
 
     type Call = ();
 
-    fn decode(&self, request: &Request) -> (Op, ()) {
+    fn decode(&self, request: &Request) -> (RequestKind, ()) {
         // A recording does not say which requests report power, so any request that reads may.
-        (if request.method == "GET" { Op::Status } else { Op::Control }, ())
+        (if request.method == "GET" { RequestKind::Status } else { RequestKind::Control }, ())
     }
 
     fn answer(
@@ -77,8 +81,8 @@ impl Answers for Player {
         _peer: SocketAddr,
         request: &Request,
         (): (),
-        context: &mut Context<'_>,
-        replies: &mut Vec<Reply>,
+        context: &mut FaceContext<'_>,
+        replies: &mut Vec<FaceReply>,
     ) -> bool {
         if self.next >= self.script.exchanges.len() {
             self.next = 0;
@@ -86,20 +90,22 @@ impl Answers for Player {
         let expected = self.script.exchanges.get(self.next);
         let own = request.headers.get("host").and_then(|host| Site::parse(self.is_tls, host));
         let sites = expected.and_then(|exchange| exchange.site(self.is_tls)).zip(own);
-        let is_asked = |exchange: &&Exchange| {
+        let is_asked = |exchange: &&HttpExchange| {
             let is_asked_by =
                 |request: &Request| exchange.is_asked_by(request, &script::content(request), &self.masker);
             is_asked_by(request)
-                || sites.as_ref().is_some_and(|(recorded, own)| is_asked_by(&moved(request, own, recorded)))
+                || sites
+                    .as_ref()
+                    .is_some_and(|(recorded, own)| is_asked_by(&rewrite_links(request, own, recorded)))
         };
         let Some(exchange) = expected.filter(is_asked) else {
-            let words = |exchange: &Exchange| {
-                let (method, target) = exchange.words();
+            let words = |exchange: &HttpExchange| {
+                let (method, target) = exchange.method_and_target();
                 (exchange.line, format!("`{method} {target}`"))
             };
-            self.divergences.note(now, expected.map(words), || shown(request));
+            self.divergences.note(now, expected.map(words), || describe_request(request));
             let answer = Response::new(501).with("Connection", "close").bytes(false);
-            replies.push(Reply::new(answer, Duration::ZERO, Op::Other));
+            replies.push(FaceReply::new(answer, Duration::ZERO, RequestKind::Other));
             return true;
         };
         if !exchange.is_refused()
@@ -108,29 +114,29 @@ impl Answers for Player {
             let expected = Some((exchange.line, "the lab's login".to_owned()));
             self.divergences.note(now, expected, || "another user or password".to_owned());
             let answer = Response::new(401).with("Connection", "close").bytes(false);
-            replies.push(Reply::new(answer, Duration::ZERO, Op::Session));
+            replies.push(FaceReply::new(answer, Duration::ZERO, RequestKind::Session));
             return true;
         }
         self.next += 1;
         if let Some((plug, powers)) = &exchange.moves {
             let steps: Vec<_> = powers.iter().map(|power| (now, *power)).collect();
-            context.plant.schedule(now, plug, &steps, Cause::Request(context.log.next_number()));
+            context.plant.schedule(now, plug, &steps, PowerCause::Request(context.log.next_number()));
         }
         let answer = (!exchange.answer.is_empty()).then(|| "as recorded".to_owned());
         context.log_request(now, 1, format!("{} {}", request.method, request.target), answer, &[]);
-        let op = if exchange.moves.is_some() { Op::Control } else { Op::Status };
+        let op = if exchange.moves.is_some() { RequestKind::Control } else { RequestKind::Status };
         let delay = if self.timed { exchange.delay } else { Duration::ZERO };
         if !exchange.answer.is_empty() {
             let answer = match &sites {
                 Some((recorded, own)) => move_answers(&exchange.answer, &request.method, recorded, own),
                 None => exchange.answer.clone(),
             };
-            replies.push(Reply::new(answer, delay, op));
+            replies.push(FaceReply::new(answer, delay, op));
         }
         exchange.hangs_up || request.is_last()
     }
 
-    fn divergences(&self) -> &[Divergence] {
+    fn divergences(&self) -> &[ReplayDivergence] {
         &self.divergences.0
     }
 
@@ -139,30 +145,30 @@ impl Answers for Player {
     }
 }
 
-impl Player {
+impl HttpPlayer {
     fn new(transcript: &Transcript, credentials: &Credentials) -> Self {
         let mut masker = Masker::default();
         masker.known.add("password", credentials.password.as_bytes());
         Self {
             masker,
-            script: Script::of(transcript),
+            script: HttpScript::from_transcript(transcript),
             credentials: credentials.clone(),
             next: 0,
-            divergences: Divergences::default(),
+            divergences: DivergenceLog::default(),
             timed: false,
-            is_tls: transcript.header.link.transport == Transport::Tls.name(),
+            is_tls: transcript.header.link.transport == FaceTransport::Tls.name(),
         }
     }
 }
 
 /// Returns a request in which the links to `from` lead to `to`.
-fn moved(request: &Request, from: &Site, to: &Site) -> Request {
+fn rewrite_links(request: &Request, from: &Site, to: &Site) -> Request {
     let target = String::from_utf8_lossy(&move_links(request.target.as_bytes(), from, to)).into_owned();
     Request { target, body: move_links(&request.body, from, to), ..request.clone() }
 }
 
 /// Returns a request as readable text.
-fn shown(request: &Request) -> String {
+fn describe_request(request: &Request) -> String {
     format!("`{} {}`", request.method, request.target)
 }
 

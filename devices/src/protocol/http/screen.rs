@@ -5,8 +5,8 @@ use std::sync::Arc;
 use fencelab_wire::http::{Request, Requests};
 
 use super::single_call::{is_plain_form, is_single};
-use crate::interpreter::described::{Command, Console, Trigger};
-use crate::screen::{Intent, Screen, Screened};
+use crate::interpreter::described::{CommandTrigger, ConsoleCommand, ConsoleSpec};
+use crate::screen::{ClassifiedRequest, RequestClassifier, RequestIntent};
 use crate::spec::PlantSpec;
 
 /// The fields that cannot change which resource a request is for, what is done to it, or how its content is read.
@@ -18,34 +18,43 @@ const KNOWN_FIELDS: &str = "accept accept-charset accept-encoding accept-languag
 const LOGIN_WORDS: [&str; 6] = ["auth", "token", "session", "csrf", "xsrf", "api-key"];
 
 /// Returns a classifier that calls `intent` for each request.
-pub(crate) fn of(intent: impl Fn(&Request) -> Intent + Send + Sync + 'static) -> Box<dyn Screen> {
-    Box::new(Messages { requests: Requests::default(), intent: Arc::new(intent), description: None })
+pub(crate) fn new_classifier(
+    intent: impl Fn(&Request) -> RequestIntent + Send + Sync + 'static,
+) -> Box<dyn RequestClassifier> {
+    Box::new(HttpClassifier { requests: Requests::default(), intent: Arc::new(intent), description: None })
 }
 
 /// Returns the classifier of a device with `[face.http]`.
-pub(super) fn of_described(console: &Arc<Console>, plant: &PlantSpec) -> Box<dyn Screen> {
+pub(super) fn described_classifier(
+    console: &Arc<ConsoleSpec>,
+    plant: &PlantSpec,
+) -> Box<dyn RequestClassifier> {
     let console = Arc::clone(console);
     let plant = Arc::new(plant.clone());
     let description = Some((Arc::clone(&console), Arc::clone(&plant)));
-    let intent = Arc::new(move |request: &Request| described(&console, &plant, request));
-    Box::new(Messages { requests: Requests::default(), intent, description })
+    let intent = Arc::new(move |request: &Request| described_intent(&console, &plant, request));
+    Box::new(HttpClassifier { requests: Requests::default(), intent, description })
 }
 
 /// The classifier of one HTTP connection.
 #[derive(Clone)]
-struct Messages {
+struct HttpClassifier {
     requests: Requests,
-    intent: Arc<dyn Fn(&Request) -> Intent + Send + Sync>,
-    description: Option<(Arc<Console>, Arc<PlantSpec>)>,
+    intent: Arc<dyn Fn(&Request) -> RequestIntent + Send + Sync>,
+    description: Option<(Arc<ConsoleSpec>, Arc<PlantSpec>)>,
 }
 
-impl Screen for Messages {
-    fn requests(&mut self, bytes: &[u8]) -> Vec<Screened> {
+impl RequestClassifier for HttpClassifier {
+    fn requests(&mut self, bytes: &[u8]) -> Vec<ClassifiedRequest> {
         self.requests.hear(bytes);
         let mut all = Vec::new();
         while let Some(next) = self.requests.take().transpose() {
             let Ok(mut request) = next else {
-                all.push(Screened::new(Vec::new(), "a malformed request".to_owned(), Intent::Unknown));
+                all.push(ClassifiedRequest::new(
+                    Vec::new(),
+                    "a malformed request".to_owned(),
+                    RequestIntent::Unknown,
+                ));
                 break;
             };
             // The request is encoded again, so that the device cannot see other message boundaries than the
@@ -57,16 +66,16 @@ impl Screen for Messages {
                 request.headers.iter().map(|(name, _)| name).find(|name| !is_known_field(name));
             name.extend(unknown_field.map(|field| format!(" with the field {field}")));
             let is_plain = unknown_field.is_none() && is_plain_target(&request.target);
-            let intent = if is_plain { (self.intent)(&request) } else { Intent::Unknown };
+            let intent = if is_plain { (self.intent)(&request) } else { RequestIntent::Unknown };
             let aliases = self.description.as_ref().map_or_else(Vec::new, |(console, plant)| {
                 console.aliases(plant, &super::service::line(&request))
             });
-            all.push(Screened { aliases, ..Screened::new(request.bytes(), name, intent) });
+            all.push(ClassifiedRequest { aliases, ..ClassifiedRequest::new(request.bytes(), name, intent) });
         }
         all
     }
 
-    fn copy(&self) -> Box<dyn Screen> {
+    fn copy(&self) -> Box<dyn RequestClassifier> {
         Box::new(self.clone())
     }
 
@@ -98,11 +107,11 @@ fn is_plain_target(target: &str) -> bool {
 
 /// Returns the intent of a request to a device with `[face.http]`. Every pattern that matches counts. A request with several calls
 /// is unknown, and so is an order that also matches without its plug.
-fn described(console: &Console, plant: &PlantSpec, request: &Request) -> Intent {
+fn described_intent(console: &ConsoleSpec, plant: &PlantSpec, request: &Request) -> RequestIntent {
     let line = super::service::line(request);
-    let index = |name: &str| console.index_of(name, plant.plugs.iter().map(|(name, _)| name.as_str()));
+    let index = |name: &str| console.find_plug(name, plant.plugs.iter().map(|(name, _)| name.as_str()));
     let intents = console.modes.iter().flat_map(|mode| &mode.commands).filter_map(|command| {
-        let Trigger::Line(pattern) = &command.on else { return None };
+        let CommandTrigger::Line(pattern) = &command.on else { return None };
         let plug = pattern.captures(&line)?.name("plug");
         let without = plug.map(|plug| format!("{}\"/ <{}", &line[..plug.start()], &line[plug.end()..]));
         let matches = |content: &[u8]| {
@@ -111,23 +120,28 @@ fn described(console: &Console, plant: &PlantSpec, request: &Request) -> Intent 
         if command.orders.is_some() && without.is_some_and(|line| pattern.is_match(&line))
             || !is_single(&request.body, command.orders.is_some(), matches)
         {
-            return Some(Intent::Unknown);
+            return Some(RequestIntent::Unknown);
         }
         Some(intent(console, plant, command, plug.map(|plug| index(plug.as_str())).as_slice()))
     });
-    intents.reduce(Intent::and).unwrap_or(Intent::Unknown)
+    intents.reduce(RequestIntent::and).unwrap_or(RequestIntent::Unknown)
 }
 
 /// Returns what a request of a protocol without modes does to the plugs that it may be about.
-fn intent(console: &Console, plant: &PlantSpec, command: &Command, plugs: &[Option<usize>]) -> Intent {
+fn intent(
+    console: &ConsoleSpec,
+    plant: &PlantSpec,
+    command: &ConsoleCommand,
+    plugs: &[Option<usize>],
+) -> RequestIntent {
     if command.orders.is_none() && console.has_switching_rule(command) {
-        return Intent::Unknown;
+        return RequestIntent::Unknown;
     }
     let all: Vec<_> = (0..plant.plugs.len()).map(Some).collect();
     let plugs = if command.all || plugs.is_empty() { &all } else { plugs };
     plugs
         .iter()
-        .map(|plug| Intent::of(console.op_of(command), *plug))
-        .reduce(Intent::and)
-        .unwrap_or(Intent::Unknown)
+        .map(|plug| RequestIntent::for_plug(console.request_kind(command), *plug))
+        .reduce(RequestIntent::and)
+        .unwrap_or(RequestIntent::Unknown)
 }

@@ -10,16 +10,17 @@ use fencelab_wire::http::{Refused, Request, Requests, Response};
 
 use crate::credentials::Credentials;
 use crate::face::{
-    Context, DecodedRequest, Face, IncomingBytes, Listener, Replies, Reply, RequestHandler, to,
+    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, RequestHandler,
+    TrafficListener, to,
 };
-use crate::fault::Op;
-use crate::replay::Divergence;
+use crate::fault::RequestKind;
+use crate::replay::ReplayDivergence;
 
 /// How long a connection may be silent.
 const IDLE: Duration = Duration::from_secs(60);
 
 /// The handler of the requests to an HTTP endpoint.
-pub(crate) trait Answers: Debug + Send {
+pub(crate) trait HttpHandler: Debug + Send {
     /// Whether a request of HTTP/1.1 without a valid `Host` is refused.
     const NEEDS_HOST: bool = true;
 
@@ -27,7 +28,7 @@ pub(crate) trait Answers: Debug + Send {
     type Call: 'static;
 
     /// Returns what a request is about, without any effect.
-    fn decode(&self, request: &Request) -> (Op, Self::Call);
+    fn decode(&self, request: &Request) -> (RequestKind, Self::Call);
 
     /// Answers a request. Returns whether the connection ends after the answer.
     fn answer(
@@ -36,8 +37,8 @@ pub(crate) trait Answers: Debug + Send {
         peer: SocketAddr,
         request: &Request,
         call: Self::Call,
-        context: &mut Context<'_>,
-        replies: &mut Vec<Reply>,
+        context: &mut FaceContext<'_>,
+        replies: &mut Vec<FaceReply>,
     ) -> bool;
 
     /// Returns the answer to a malformed request.
@@ -51,7 +52,7 @@ pub(crate) trait Answers: Debug + Send {
     }
 
     /// As [`Face::divergences`].
-    fn divergences(&self) -> &[Divergence] {
+    fn divergences(&self) -> &[ReplayDivergence] {
         &[]
     }
 
@@ -61,14 +62,14 @@ pub(crate) trait Answers: Debug + Send {
 
 /// A running HTTP endpoint: the connections and their handler.
 #[derive(Debug)]
-pub(crate) struct Server<T> {
+pub(crate) struct HttpEndpoint<T> {
     behind: T,
-    open: BTreeMap<SocketAddr, Connection>,
+    open: BTreeMap<SocketAddr, HttpConnection>,
 }
 
 /// A connection, and what has come of its next request.
 #[derive(Clone, Debug, Default)]
-struct Connection {
+struct HttpConnection {
     requests: Requests,
     last_heard: Duration,
     /// Whether `100 Continue` was sent for the request that has begun.
@@ -78,18 +79,18 @@ struct Connection {
 /// The requests that some bytes of a connection complete.
 pub(crate) struct HttpInput<C> {
     /// The connection after these bytes, or `None` if the client has hung up.
-    connection: Option<Connection>,
+    connection: Option<HttpConnection>,
     /// The requests in their order. The connection ends at the first error.
     requests: Vec<Result<(Request, C), Refused>>,
 }
 
-impl<T: Answers> Server<T> {
+impl<T: HttpHandler> HttpEndpoint<T> {
     pub(crate) fn new(behind: T) -> Self {
         Self { behind, open: BTreeMap::new() }
     }
 }
 
-impl<T: Answers> RequestHandler for Server<T> {
+impl<T: HttpHandler> RequestHandler for HttpEndpoint<T> {
     type Request = HttpInput<T::Call>;
 
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
@@ -114,7 +115,7 @@ impl<T: Answers> RequestHandler for Server<T> {
         // Clients send the content by itself, and the head tells enough.
         let begun_op = || Some(self.behind.decode(&with_origin_form(connection.requests.begun()?.clone())).0);
         DecodedRequest {
-            op: first_op.or_else(begun_op).unwrap_or(Op::Other),
+            op: first_op.or_else(begun_op).unwrap_or(RequestKind::Other),
             is_complete: !requests.is_empty(),
             request: HttpInput { connection: (!input.bytes.is_empty()).then_some(connection), requests },
         }
@@ -125,8 +126,8 @@ impl<T: Answers> RequestHandler for Server<T> {
         now: Duration,
         peer: SocketAddr,
         input: Self::Request,
-        context: &mut Context<'_>,
-    ) -> Replies {
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         let (Some(_), Some(mut connection)) = (self.open.remove(&peer), input.connection) else {
             return Vec::new();
         };
@@ -138,30 +139,30 @@ impl<T: Answers> RequestHandler for Server<T> {
                 Ok((request, call)) => self.behind.answer(now, peer, &request, call, context, &mut replies),
                 Err(refused) => {
                     let bytes = T::refuse(refused).with("Connection", "close").bytes(false);
-                    replies.push(Reply::new(bytes, Duration::ZERO, Op::Other));
+                    replies.push(FaceReply::new(bytes, Duration::ZERO, RequestKind::Other));
                     true
                 }
             };
             if is_last {
                 let (delay, op) =
-                    replies.last().map_or((Duration::ZERO, Op::Other), |last| (last.delay, last.op));
-                replies.push(Reply { delay, ..Reply::end(op) });
+                    replies.last().map_or((Duration::ZERO, RequestKind::Other), |last| (last.delay, last.op));
+                replies.push(FaceReply { delay, ..FaceReply::end(op) });
                 return to(peer, replies);
             }
         }
         let waits = |request: &Request| request.minor > 0 && request.headers.expects_continue();
         if connection.requests.begun().is_some_and(waits) && !connection.was_continued {
             connection.was_continued = true;
-            replies.push(Reply::new(Response::CONTINUE.to_vec(), Duration::ZERO, Op::Other));
+            replies.push(FaceReply::new(Response::CONTINUE.to_vec(), Duration::ZERO, RequestKind::Other));
         }
         self.open.insert(peer, connection);
         to(peer, replies)
     }
 }
 
-impl<T: Answers> Face for Server<T> {
-    fn listener(&self, credentials: &Credentials) -> Listener {
-        Listener::of_http(credentials)
+impl<T: HttpHandler> Face for HttpEndpoint<T> {
+    fn listener(&self, credentials: &Credentials) -> TrafficListener {
+        TrafficListener::for_http(credentials)
     }
 
     fn sessions(&self) -> usize {
@@ -173,9 +174,9 @@ impl<T: Answers> Face for Server<T> {
         now: Duration,
         peer: SocketAddr,
         _user: Option<&str>,
-        _context: &mut Context<'_>,
-    ) -> Replies {
-        self.open.insert(peer, Connection { last_heard: now, ..Connection::default() });
+        _context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
+        self.open.insert(peer, HttpConnection { last_heard: now, ..HttpConnection::default() });
         Vec::new()
     }
 
@@ -183,13 +184,13 @@ impl<T: Answers> Face for Server<T> {
         self.open.values().map(|connection| connection.last_heard.saturating_add(IDLE)).min()
     }
 
-    fn wake(&mut self, now: Duration, _context: &mut Context<'_>) -> Replies {
+    fn wake(&mut self, now: Duration, _context: &mut FaceContext<'_>) -> AddressedReplies {
         let idle =
             self.open.extract_if(.., |_, connection| connection.last_heard.saturating_add(IDLE) <= now);
-        idle.map(|(peer, _)| (peer, Reply::end(Op::Other))).collect()
+        idle.map(|(peer, _)| (peer, FaceReply::end(RequestKind::Other))).collect()
     }
 
-    fn divergences(&self) -> &[Divergence] {
+    fn divergences(&self) -> &[ReplayDivergence] {
         self.behind.divergences()
     }
 

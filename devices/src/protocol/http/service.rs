@@ -10,15 +10,15 @@ use data_encoding::BASE64;
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::http::{Request, Response, without_secrets};
 
-use super::described::{HttpFace, Kind};
+use super::described::{HttpFace, LoginRole};
 use super::faults::FAULTS;
-use super::server::Answers;
+use super::server::HttpHandler;
 use crate::credentials::Credentials;
-use crate::face::exchange::Exchange;
-use crate::face::{Context, Reply};
-use crate::fault::Op;
-use crate::interpreter::described::Text;
-use crate::interpreter::session::{Console, HEAD_END, ParsedInput};
+use crate::face::exchange::RequestProgress;
+use crate::face::{FaceContext, FaceReply};
+use crate::fault::RequestKind;
+use crate::interpreter::described::ConsoleText;
+use crate::interpreter::session::{ConsoleEndpoint, HEAD_END, ParsedInput};
 
 /// Begins each part of the head of an answer: first the status, then the fields.
 pub(super) const FIELD: char = '\u{1}';
@@ -30,9 +30,9 @@ const LOGINS_MAX: usize = 64;
 
 /// The running handler of a device with `[face.http]`.
 #[derive(Debug)]
-pub(super) struct Service {
+pub(super) struct HttpService {
     face: Arc<HttpFace>,
-    console: Console,
+    console: ConsoleEndpoint,
     credentials: Credentials,
     /// The tokens of the current logins, and when each was last used.
     tokens: Vec<(String, Duration)>,
@@ -43,22 +43,26 @@ pub(super) struct DescribedCall {
     /// The request as one line, with its secrets.
     line: String,
     input: ParsedInput,
-    kind: Kind,
-    op: Op,
+    kind: LoginRole,
+    op: RequestKind,
 }
 
-impl Answers for Service {
+impl HttpHandler for HttpService {
     type Call = DescribedCall;
 
-    fn decode(&self, request: &Request) -> (Op, DescribedCall) {
+    fn decode(&self, request: &Request) -> (RequestKind, DescribedCall) {
         let line = line(request);
         let input = self.console.parse_request(line.clone());
         let kind = input
             .command_index()
             .and_then(|index| self.face.kinds.get(index))
             .copied()
-            .unwrap_or(Kind::Usual);
-        let op = if matches!(kind, Kind::LogsIn | Kind::LogsOut) { Op::Session } else { input.op };
+            .unwrap_or(LoginRole::Usual);
+        let op = if matches!(kind, LoginRole::LogsIn | LoginRole::LogsOut) {
+            RequestKind::Session
+        } else {
+            input.op
+        };
         (op, DescribedCall { line, input, kind, op })
     }
 
@@ -68,23 +72,23 @@ impl Answers for Service {
         peer: SocketAddr,
         request: &Request,
         call: DescribedCall,
-        context: &mut Context<'_>,
-        replies: &mut Vec<Reply>,
+        context: &mut FaceContext<'_>,
+        replies: &mut Vec<FaceReply>,
     ) -> bool {
         if context.rules.is_restarting(now) {
             return true;
         }
         let op = call.op;
-        let mut say = |response: Response, reply: Reply| {
+        let mut say = |response: Response, reply: FaceReply| {
             let response = if request.is_last() { response.with("Connection", "close") } else { response };
-            replies.push(Reply { bytes: response.bytes(request.method == "HEAD"), ..reply });
+            replies.push(FaceReply { bytes: response.bytes(request.method == "HEAD"), ..reply });
         };
-        let refused = match self.let_in(now, request, &call, context) {
+        let refused = match self.authenticate(now, request, &call, context) {
             Err(()) => Some("http-401"),
-            Ok(_) if Exchange::new(now, op).is_refused(context) => Some("http-503"),
+            Ok(_) if RequestProgress::new(now, op).is_refused(context) => Some("http-503"),
             Ok(given) => {
                 let mut masked = without_secrets(&call.line);
-                if call.kind == Kind::LogsIn
+                if call.kind == LoginRole::LogsIn
                     && let Some(password) =
                         call.input.caught("password").filter(|password| !password.is_empty())
                 {
@@ -94,8 +98,8 @@ impl Answers for Service {
                 let input = if masked == call.line { call.input } else { self.console.parse_request(masked) };
                 let answered = self.console.ask(now, peer, input, given, context);
                 if answered.is_answered {
-                    let reply = Reply::new(Vec::new(), answered.delay, op);
-                    say(response(&answered.text), Reply { tells: answered.tells, ..reply });
+                    let reply = FaceReply::new(Vec::new(), answered.delay, op);
+                    say(response(&answered.text), FaceReply { tells: answered.tells, ..reply });
                 }
                 if answered.is_over {
                     return true;
@@ -105,10 +109,10 @@ impl Answers for Service {
         };
         if let Some(error) = refused {
             let text = match self.face.console.error(error) {
-                Some(Text::Plain(text)) => text.clone(),
+                Some(ConsoleText::Plain(text)) => text.clone(),
                 _ => String::new(),
             };
-            say(response(&text), Reply::new(Vec::new(), Duration::ZERO, op));
+            say(response(&text), FaceReply::new(Vec::new(), Duration::ZERO, op));
         }
         request.is_last()
     }
@@ -118,7 +122,7 @@ impl Answers for Service {
     }
 }
 
-impl Service {
+impl HttpService {
     pub(super) fn new(
         face: &Arc<HttpFace>,
         credentials: &Credentials,
@@ -126,26 +130,26 @@ impl Service {
     ) -> Self {
         Self {
             face: Arc::clone(face),
-            console: Console::new(&face.console, face.carrier, &FAULTS, credentials, device),
+            console: ConsoleEndpoint::new(&face.console, face.carrier, &FAULTS, credentials, device),
             credentials: credentials.clone(),
             tokens: Vec::new(),
         }
     }
 
     /// Authenticates a request, and returns the variables that its answer may use.
-    fn let_in(
+    fn authenticate(
         &mut self,
         now: Duration,
         request: &Request,
         call: &DescribedCall,
-        context: &mut Context<'_>,
+        context: &mut FaceContext<'_>,
     ) -> Result<BTreeMap<String, String>, ()> {
         let Some(login) = &self.face.login else { return Ok(BTreeMap::new()) };
         self.tokens.retain(|(_, shown)| now < shown.saturating_add(login.idle));
         let mut given = BTreeMap::new();
         match call.kind {
-            Kind::Open => {}
-            Kind::LogsIn => {
+            LoginRole::Open => {}
+            LoginRole::LogsIn => {
                 let lab = &self.credentials;
                 let shows = |name: &str, wanted: &str| {
                     call.input
@@ -174,7 +178,7 @@ impl Service {
                 });
                 let place = self.tokens.iter().position(|(token, _)| Some(token) == shown.as_ref());
                 let place = place.ok_or(())?;
-                if call.kind == Kind::LogsOut {
+                if call.kind == LoginRole::LogsOut {
                     self.tokens.remove(place);
                 } else if let Some((token, shown)) = self.tokens.get_mut(place) {
                     *shown = now;

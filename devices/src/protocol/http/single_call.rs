@@ -16,7 +16,7 @@ const PARAMETER_ELEMENTS: [&str; 6] = ["PARAM", "VALUE", "STRING", "BOOLEAN", "I
 pub(super) fn is_single(content: &[u8], is_order: bool, matches: impl Fn(&[u8]) -> bool) -> bool {
     match content.trim_ascii_start().first() {
         None => true,
-        Some(b'{') => serde_json::from_slice::<Json>(content).is_ok_and(|json| !json.has_inner_call),
+        Some(b'{') => serde_json::from_slice::<JsonSummary>(content).is_ok_and(|json| !json.has_inner_call),
         // This is a batch of JSON-RPC.
         Some(b'[') => false,
         Some(b'<') => elements(content).is_some_and(|all| is_single_xml(content, &all, is_order, matches)),
@@ -37,7 +37,7 @@ pub(super) fn is_plain_form(form: &str) -> bool {
 }
 
 /// An element of an XML document, with its parent and the position of its start tag.
-struct Element {
+struct XmlElement {
     /// In upper case, without its prefix.
     name: String,
     parent: Option<usize>,
@@ -45,11 +45,11 @@ struct Element {
 }
 
 /// Returns the elements of a document, or `None` if it has comments, CDATA or a document type, or is not well nested.
-fn elements(content: &[u8]) -> Option<Vec<Element>> {
+fn elements(content: &[u8]) -> Option<Vec<XmlElement>> {
     if content.windows(2).any(|pair| pair == b"<!") {
         return None;
     }
-    let mut all = Vec::<Element>::new();
+    let mut all = Vec::<XmlElement>::new();
     let mut open = Vec::new();
     let mut at = 0;
     while let Some((tag, length)) = Tag::parse(&content[at..]) {
@@ -59,7 +59,7 @@ fn elements(content: &[u8]) -> Option<Vec<Element>> {
         if tag.name.starts_with('/') {
             open.pop().filter(|index: &usize| all[*index].name == name)?;
         } else if !tag.name.starts_with('?') {
-            all.push(Element { name, parent: open.last().copied(), start_tag });
+            all.push(XmlElement { name, parent: open.last().copied(), start_tag });
             open.extend((!content[..at].ends_with(b"/>")).then_some(all.len() - 1));
         } else if tag.name != "?XML" || !all.is_empty() {
             return None;
@@ -68,7 +68,12 @@ fn elements(content: &[u8]) -> Option<Vec<Element>> {
     (open.is_empty() && content[at..].trim_ascii().is_empty()).then_some(all)
 }
 
-fn is_single_xml(content: &[u8], all: &[Element], is_order: bool, matches: impl Fn(&[u8]) -> bool) -> bool {
+fn is_single_xml(
+    content: &[u8],
+    all: &[XmlElement],
+    is_order: bool,
+    matches: impl Fn(&[u8]) -> bool,
+) -> bool {
     let mut seen = BTreeSet::new();
     let may_repeat = |name: &str| {
         if is_order { PARAMETER_ELEMENTS.contains(&name) } else { !["BODY", "METHODNAME"].contains(&name) }
@@ -82,7 +87,7 @@ fn is_single_xml(content: &[u8], all: &[Element], is_order: bool, matches: impl 
         return true;
     }
     // In SOAP the call is the only child of the body. The pattern must be about that element, and not about one inside it.
-    let is_call = |element: &&Element| element.parent.is_some_and(|parent| all[parent].name == "BODY");
+    let is_call = |element: &&XmlElement| element.parent.is_some_and(|parent| all[parent].name == "BODY");
     match all.iter().filter(is_call).collect::<Vec<_>>()[..] {
         [call] => !matches(&[&content[..call.start_tag.start], &content[call.start_tag.end..]].concat()),
         _ => false,
@@ -91,20 +96,20 @@ fn is_single_xml(content: &[u8], all: &[Element], is_order: bool, matches: impl 
 
 /// A summary of a JSON value in which no object has a key twice.
 #[derive(Default)]
-struct Json {
+struct JsonSummary {
     /// It has a key of JSON-RPC that says what is called.
     is_call: bool,
     /// A value inside it has such a key.
     has_inner_call: bool,
 }
 
-impl<'de> Deserialize<'de> for Json {
+impl<'de> Deserialize<'de> for JsonSummary {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_any(Self::default())
     }
 }
 
-impl<'de> Visitor<'de> for Json {
+impl<'de> Visitor<'de> for JsonSummary {
     type Value = Self;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

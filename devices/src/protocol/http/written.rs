@@ -5,51 +5,53 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use toml::Spanned;
 
-use crate::interpreter::written::{Answer, On, Seen, Words};
-use crate::spec::raw::Text;
-use crate::spec::raw::rule::{Rule, State};
+use crate::interpreter::written::{
+    RawConsoleAnswer, RawConsoleAppearance, RawConsoleCondition, RawConsoleWords,
+};
+use crate::spec::raw::SpannedText;
+use crate::spec::raw::rule::{RawRule, RawState};
 use crate::spec::text::{OneOrMany, WordOrNumber};
 
 /// The table `[face.http]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Http {
+pub(crate) struct RawHttpFace {
     pub(crate) port: Option<u16>,
     #[serde(default)]
     pub(crate) plain: bool,
     #[serde(default)]
-    pub(crate) headers: BTreeMap<String, Text>,
-    pub(crate) login: Option<Login>,
-    pub(crate) words: Words,
+    pub(crate) headers: BTreeMap<String, SpannedText>,
+    pub(crate) login: Option<RawHttpLogin>,
+    pub(crate) words: RawConsoleWords,
     #[serde(default)]
     pub(crate) plug: BTreeMap<String, Spanned<OneOrMany<WordOrNumber>>>,
-    pub(crate) absent: Option<Text>,
+    pub(crate) absent: Option<SpannedText>,
     #[serde(default)]
-    pub(crate) errors: BTreeMap<String, Text>,
-    pub(crate) request: Spanned<Vec<Spanned<Request>>>,
+    pub(crate) errors: BTreeMap<String, SpannedText>,
+    pub(crate) request: Spanned<Vec<Spanned<RawHttpRequest>>>,
     #[serde(default)]
-    pub(crate) state: Vec<State<Seen>>,
+    pub(crate) state: Vec<RawState<RawConsoleAppearance>>,
     #[serde(default)]
-    pub(crate) rule: Vec<Spanned<Rule<On, Answer>>>,
+    pub(crate) rule: Vec<Spanned<RawRule<RawConsoleCondition, RawConsoleAnswer>>>,
 }
 
 /// The key `login` of `[face.http]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Login {
+pub(crate) struct RawHttpLogin {
     #[serde(default)]
     pub(crate) basic: bool,
-    pub(crate) token: Option<Text>,
-    pub(crate) idle: Option<Text>,
+    pub(crate) token: Option<SpannedText>,
+    pub(crate) idle: Option<SpannedText>,
 }
 
 /// A `[[face.http.request]]` entry.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Request {
-    pub(crate) name: Option<Text>,
+pub(crate) struct RawHttpRequest {
+    pub(crate) name: Option<SpannedText>,
     #[serde(rename = "match")]
-    pub(crate) pattern: Text,
+    pub(crate) pattern: SpannedText,
     #[serde(default)]
     pub(crate) open: bool,
     #[serde(default)]
@@ -58,11 +60,11 @@ pub(crate) struct Request {
     pub(crate) logs_out: bool,
     pub(crate) status: Option<Spanned<u16>>,
     #[serde(default)]
-    pub(crate) headers: BTreeMap<String, Text>,
-    pub(crate) say: Option<Text>,
-    pub(crate) orders: Option<Text>,
+    pub(crate) headers: BTreeMap<String, SpannedText>,
+    pub(crate) say: Option<SpannedText>,
+    pub(crate) orders: Option<SpannedText>,
     pub(crate) all: Option<bool>,
-    pub(crate) absent: Option<Text>,
-    pub(crate) delay: Option<Text>,
+    pub(crate) absent: Option<SpannedText>,
+    pub(crate) delay: Option<SpannedText>,
     pub(crate) source: Option<String>,
 }

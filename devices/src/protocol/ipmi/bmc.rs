@@ -24,29 +24,30 @@ use fencelab_wire::ipmi::tap::{Credential, Tap};
 use fencelab_wire::ipmi::{AuthType, Body, Completion, LanMessage, NetFn, Privilege, Request, Response};
 
 use crate::credentials::Credentials;
-use crate::face::control::Doing;
-use crate::face::exchange::Exchange;
+use crate::face::control::OrderHandling;
+use crate::face::exchange::RequestProgress;
 use crate::face::{
-    Context, DecodedRequest, Face, IncomingBytes, Listener, Random, Replies, Reply, RequestHandler, to,
+    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, RandomSource,
+    RequestHandler, TrafficListener, to,
 };
-use crate::fault::{FaultKind, Op};
+use crate::fault::{FaultKind, RequestKind};
 use crate::protocol::ipmi::commands::{CommandId, command_name, needed_privilege};
 use crate::protocol::ipmi::datagram::{IpmiDatagram, LoginStep};
 use crate::protocol::ipmi::described::IpmiFace;
-use crate::protocol::ipmi::described::{Matched, Rule, completion};
+use crate::protocol::ipmi::described::{IpmiRule, MatchedMessage, completion};
 use crate::protocol::ipmi::faults::FAULTS;
-use crate::rule::{Answer, Reset};
+use crate::rule::{ResetKind, RuleAnswer};
 use crate::spec::PlantSpec;
-use builtin::Memory;
+use builtin::BmcSettings;
 
 /// The controller that carries out a command: the BMC, or that of a node behind it.
 #[derive(Clone, Debug)]
-struct Controller {
+struct IpmbController {
     /// Its address on the IPMB.
     address: u8,
     /// The index of the plug that it switches.
     plug: usize,
-    memory: Memory,
+    memory: BmcSettings,
 }
 
 /// A running BMC.
@@ -55,8 +56,8 @@ pub(crate) struct Bmc {
     spec: Arc<IpmiFace>,
     server: Server,
     /// The BMC's own controller, or that of a node while the node handles a request.
-    controller: Controller,
-    nodes: Vec<Controller>,
+    controller: IpmbController,
+    nodes: Vec<IpmbController>,
 }
 
 impl RequestHandler for Bmc {
@@ -71,14 +72,14 @@ impl RequestHandler for Bmc {
         now: Duration,
         peer: SocketAddr,
         datagram: IpmiDatagram,
-        context: &mut Context<'_>,
-    ) -> Replies {
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         to(peer, self.receive(now, datagram, context))
     }
 }
 
 impl Face for Bmc {
-    fn listener(&self, credentials: &Credentials) -> Listener {
+    fn listener(&self, credentials: &Credentials) -> TrafficListener {
         listener(credentials)
     }
 
@@ -88,8 +89,8 @@ impl Face for Bmc {
 }
 
 /// Returns a listener that knows the password of every user.
-pub(crate) fn listener(credentials: &Credentials) -> Listener {
-    Listener::Datagrams(Box::new(tap(credentials)))
+pub(crate) fn listener(credentials: &Credentials) -> TrafficListener {
+    TrafficListener::Datagrams(Box::new(tap(credentials)))
 }
 
 pub(super) fn tap(credentials: &Credentials) -> Tap {
@@ -100,21 +101,21 @@ pub(super) fn tap(credentials: &Credentials) -> Tap {
 
 /// The session that sent a request, with its current privilege level. Session 0 means none.
 #[derive(Clone, Copy)]
-struct Asker {
+struct IpmiRequester {
     privilege: Privilege,
     session: u32,
 }
 
 /// The answer to an IPMI command, and its effects.
-struct Outcome {
+struct IpmiOutcome {
     /// The response, or `None` if nothing is sent.
     response: Option<Response>,
-    exchange: Exchange,
+    exchange: RequestProgress,
 }
 
-impl Outcome {
+impl IpmiOutcome {
     /// Keeps the response only if no rule or fault has swallowed it.
-    fn new(response: Response, exchange: Exchange) -> Self {
+    fn new(response: Response, exchange: RequestProgress) -> Self {
         Self { response: exchange.is_answered.then_some(response), exchange }
     }
 }
@@ -124,7 +125,7 @@ impl Bmc {
         spec: &Arc<IpmiFace>,
         plant: &PlantSpec,
         credentials: &Credentials,
-        random: Random<'_>,
+        random: RandomSource<'_>,
     ) -> Self {
         let guid = spec.guid.unwrap_or_else(|| {
             let mut guid = [0; 16];
@@ -135,7 +136,7 @@ impl Bmc {
         let controller = |address, plug| {
             let mut guid = guid;
             guid[0] ^= address ^ LanMessage::BMC;
-            Controller { address, plug, memory: Memory::new(guid) }
+            IpmbController { address, plug, memory: BmcSettings::new(guid) }
         };
         let place = |name: &str| plant.plugs.iter().position(|(plug, _)| plug == name);
         let behind = spec.nodes.iter().filter(|node| node.address != LanMessage::BMC);
@@ -148,9 +149,14 @@ impl Bmc {
         }
     }
 
-    fn receive(&mut self, now: Duration, datagram: IpmiDatagram, context: &mut Context<'_>) -> Vec<Reply> {
+    fn receive(
+        &mut self,
+        now: Duration,
+        datagram: IpmiDatagram,
+        context: &mut FaceContext<'_>,
+    ) -> Vec<FaceReply> {
         let spec = Arc::clone(&self.spec);
-        if let Some(rule) = self.rule(now, &spec, Matched::Datagram, context) {
+        if let Some(rule) = self.rule(now, &spec, MatchedMessage::Datagram, context) {
             self.forget(now, rule.resets, context);
             return Vec::new();
         }
@@ -166,10 +172,10 @@ impl Bmc {
             Received::Nothing => Vec::new(),
             Received::Reply(bytes) => self.session_reply(now, &spec, bytes, context),
             Received::Command { ticket, request, privilege, session } => {
-                let op = op::of(&request);
-                let asker = Asker { privilege, session };
+                let op = op::request_kind(&request);
+                let asker = IpmiRequester { privilege, session };
                 let said = if Carried::is_in(&request) && !self.nodes.is_empty() {
-                    self.pass_on(now, &spec, ticket, &request, asker, context)
+                    self.forward(now, &spec, ticket, &request, asker, context)
                 } else {
                     vec![(ticket, self.command(now, &spec, op, &request, asker, context))]
                 };
@@ -182,7 +188,7 @@ impl Bmc {
                     answers.push(response_text(response));
                     let bytes = self.server.respond(ticket.clone(), response, context.random);
                     if !bytes.is_empty() {
-                        replies.push(Reply::new(bytes, outcome.exchange.delay, op));
+                        replies.push(FaceReply::new(bytes, outcome.exchange.delay, op));
                     }
                 }
                 let answer = (!answers.is_empty()).then(|| answers.join(", then "));
@@ -201,16 +207,18 @@ impl Bmc {
         now: Duration,
         spec: &IpmiFace,
         bytes: Vec<u8>,
-        context: &mut Context<'_>,
-    ) -> Vec<Reply> {
+        context: &mut FaceContext<'_>,
+    ) -> Vec<FaceReply> {
         let asked = self.server.asked().map(|(netfn, cmd)| CommandId { netfn: netfn.0, cmd });
-        let rule = asked.and_then(|id| self.rule(now, spec, Matched::Command(id), context));
+        let rule = asked.and_then(|id| self.rule(now, spec, MatchedMessage::Command(id), context));
         let bytes = opening::with_oem(bytes, asked, spec.oem);
-        let Some(rule) = rule else { return vec![Reply::new(bytes, Duration::ZERO, Op::Session)] };
+        let Some(rule) = rule else {
+            return vec![FaceReply::new(bytes, Duration::ZERO, RequestKind::Session)];
+        };
         self.forget(now, rule.resets, context);
         match &rule.answer {
-            Answer::Silence => Vec::new(),
-            Answer::Say(say) => vec![Reply::new(bytes, say.delay, Op::Session)],
+            RuleAnswer::Silence => Vec::new(),
+            RuleAnswer::Say(say) => vec![FaceReply::new(bytes, say.delay, RequestKind::Session)],
         }
     }
 
@@ -220,32 +228,34 @@ impl Bmc {
         &mut self,
         now: Duration,
         spec: &IpmiFace,
-        opening: opening::Opening,
-        context: &mut Context<'_>,
-    ) -> Option<Vec<Reply>> {
+        opening: opening::SessionOpening,
+        context: &mut FaceContext<'_>,
+    ) -> Option<Vec<FaceReply>> {
         let resets = |kind: &FaultKind| match kind {
             FaultKind::BmcReset(_, time) => Some(*time),
             _ => None,
         };
-        if let Some((time, _)) = context.faults.acting(now, None, Op::Session, resets).into_iter().next() {
-            self.forget(now, Some(Reset::Bmc(time)), context);
+        if let Some((time, _)) =
+            context.faults.acting(now, None, RequestKind::Session, resets).into_iter().next()
+        {
+            self.forget(now, Some(ResetKind::Bmc(time)), context);
             return Some(Vec::new());
         }
         let say = |code: Option<u8>| {
             opening
                 .refusal(code)
-                .map(|bytes| Reply::new(bytes, Duration::ZERO, Op::Session))
+                .map(|bytes| FaceReply::new(bytes, Duration::ZERO, RequestKind::Session))
                 .into_iter()
                 .collect()
         };
         if context.refuses_session(now, self.server.sessions() > 0) {
             return Some(say(None));
         }
-        let rule = self.rule(now, spec, Matched::OpenSession, context)?;
+        let rule = self.rule(now, spec, MatchedMessage::OpenSession, context)?;
         self.forget(now, rule.resets, context);
         Some(match &rule.answer {
-            Answer::Silence => Vec::new(),
-            Answer::Say(answer) => say(answer.fields.completion),
+            RuleAnswer::Silence => Vec::new(),
+            RuleAnswer::Say(answer) => say(answer.fields.completion),
         })
     }
 
@@ -253,20 +263,20 @@ impl Bmc {
         &mut self,
         now: Duration,
         spec: &IpmiFace,
-        op: Op,
+        op: RequestKind,
         request: &Request,
-        asker: Asker,
-        context: &mut Context<'_>,
-    ) -> Outcome {
-        let mut exchange = Exchange::new(now, op);
+        asker: IpmiRequester,
+        context: &mut FaceContext<'_>,
+    ) -> IpmiOutcome {
+        let mut exchange = RequestProgress::new(now, op);
         let plug = self.controller.plug;
         let id = CommandId { netfn: request.netfn.0, cmd: request.command };
         if let Some(mut refused) = refusal(id, request, asker) {
             refused.data.clear();
-            return Outcome::new(refused, exchange);
+            return IpmiOutcome::new(refused, exchange);
         }
         if !exchange.begin(context) {
-            return Outcome { response: None, exchange };
+            return IpmiOutcome { response: None, exchange };
         }
         let reset_by_fault = exchange.reset;
         let faults = exchange.answer_faults(&FAULTS, context);
@@ -275,7 +285,7 @@ impl Bmc {
             _ => None,
         });
         if let Some(error) = error {
-            return Outcome::new(request.answer(error, Vec::new()), exchange);
+            return IpmiOutcome::new(request.answer(error, Vec::new()), exchange);
         }
         let memory = self.controller.memory.clone();
         let rule = self.command_rule(spec, id, request, &mut exchange, context);
@@ -284,13 +294,13 @@ impl Bmc {
         if matches!((request.netfn, id.cmd), (NetFn::APP, number::COLD_RESET | number::WARM_RESET))
             && self.controller.address == LanMessage::BMC
         {
-            exchange.reset = exchange.reset.or(Some(Reset::Sessions));
+            exchange.reset = exchange.reset.or(Some(ResetKind::Sessions));
         }
         let (mut response, mut command) = self.builtin(now, spec, id, request, context);
         if let Some(rule) = rule {
             match &rule.answer {
-                Answer::Silence => command = None,
-                Answer::Say(say) => rules::apply(say, spec, id, &mut response),
+                RuleAnswer::Silence => command = None,
+                RuleAnswer::Say(say) => rules::apply(say, spec, id, &mut response),
             }
             if !response.completion.is_ok() {
                 command = None;
@@ -298,8 +308,8 @@ impl Bmc {
             command = rule.moves.or(command);
         }
         let lies = exchange.lies(context);
-        rules::lie(&lies, spec, id, (context.plant, plug), &mut response, &mut command);
-        rules::change(&faults, &mut response, &mut command);
+        rules::apply_false_reports(&lies, spec, id, (context.plant, plug), &mut response, &mut command);
+        rules::apply_answer_faults(&faults, &mut response, &mut command);
         if faults.iter().any(|fault| matches!(fault, FaultKind::ErrorWithBody(_))) {
             // The answer looks like a success, but the command is not carried out.
             self.controller.memory = memory;
@@ -307,11 +317,11 @@ impl Bmc {
         }
         if let Some(command) = command {
             if response.completion.is_ok() {
-                context.rules.acknowledged(now, op, plug);
+                context.rules.note_order(now, op, plug);
             }
-            exchange.switch(plug, command, Doing::of(rule), context);
+            exchange.switch(plug, command, OrderHandling::from_rule(rule), context);
         }
-        Outcome::new(response, exchange)
+        IpmiOutcome::new(response, exchange)
     }
 
     /// Returns the rule that holds for a datagram or a step of the session layer, neither of which is logged.
@@ -319,9 +329,9 @@ impl Bmc {
         &self,
         now: Duration,
         spec: &'a IpmiFace,
-        what: Matched,
-        context: &mut Context<'_>,
-    ) -> Option<&'a Rule> {
+        what: MatchedMessage,
+        context: &mut FaceContext<'_>,
+    ) -> Option<&'a IpmiRule> {
         let matches = |asked: &_| rules::is_about(asked, what, None);
         context.rules.find(now, &spec.rules, Some(self.controller.plug), context.plant, matches)
     }
@@ -332,14 +342,14 @@ impl Bmc {
         spec: &'a IpmiFace,
         id: CommandId,
         request: &Request,
-        exchange: &mut Exchange,
-        context: &mut Context<'_>,
-    ) -> Option<&'a Rule> {
-        let matches = |asked: &_| rules::is_about(asked, Matched::Command(id), Some(request));
+        exchange: &mut RequestProgress,
+        context: &mut FaceContext<'_>,
+    ) -> Option<&'a IpmiRule> {
+        let matches = |asked: &_| rules::is_about(asked, MatchedMessage::Command(id), Some(request));
         exchange.find_rule(&spec.rules, Some(self.controller.plug), context, matches)
     }
 
-    fn forget(&mut self, now: Duration, reset: Option<Reset>, context: &mut Context<'_>) {
+    fn forget(&mut self, now: Duration, reset: Option<ResetKind>, context: &mut FaceContext<'_>) {
         if context.reset(now, reset) {
             self.server.forget_sessions();
         }
@@ -347,7 +357,7 @@ impl Bmc {
 }
 
 /// Returns the error for too low a privilege, or for a command outside a session that needs one.
-fn refusal(id: CommandId, request: &Request, asker: Asker) -> Option<Response> {
+fn refusal(id: CommandId, request: &Request, asker: IpmiRequester) -> Option<Response> {
     let needed = needed_privilege(id);
     if u8::from(needed) == 0 {
         return None;
@@ -397,8 +407,8 @@ pub fn request_text(request: &Request) -> String {
         return format!("send-message to {rs_addr:#04x}: {}", request_text(&carried));
     }
     let name = command_name(CommandId { netfn: request.netfn.0, cmd: request.command });
-    match op::of(request) {
-        Op::Command(command) => format!("{name} {command}"),
+    match op::request_kind(request) {
+        RequestKind::Command(command) => format!("{name} {command}"),
         _ if request.data.is_empty() => name.into_owned(),
         _ => format!("{name} {}", hex::encode(&request.data)),
     }

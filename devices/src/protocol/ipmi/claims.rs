@@ -3,19 +3,23 @@
 use fencelab_transcript::{Event, Side};
 
 use super::commands::CommandId;
-use super::described::{Appearance, IpmiFace};
+use super::described::{IpmiAppearance, IpmiFace};
 use crate::plant::Power;
-use crate::spec::claims::{Answered, Claim, bodies, is_unclear};
+use crate::spec::claims::{AnsweredRequests, PowerClaim, bodies, is_unclear};
 use crate::spec::text::hex;
 
 /// Returns the states that a BMC reported for its own plug, which is the first, and that its nodes reported
 /// for theirs. An answer that is documented as neither on nor off reports no power, whatever its power bit
 /// is.
-pub(crate) fn of(face: &IpmiFace, plugs: &[(String, Power)], dialogue: &[Event]) -> Vec<Claim> {
-    let unclear: Vec<&Appearance> =
+pub(crate) fn extract_claims(
+    face: &IpmiFace,
+    plugs: &[(String, Power)],
+    dialogue: &[Event],
+) -> Vec<PowerClaim> {
+    let unclear: Vec<&IpmiAppearance> =
         face.states.iter().filter(is_unclear).flat_map(|look| &look.seen).collect();
     let said = bodies(dialogue, "ipmi").filter(|(_, from, _)| **from == Side::Device);
-    let mut answered = Answered::new();
+    let mut answered = AnsweredRequests::new();
     said.filter_map(|(event, _, value)| {
         let power = chassis_status(value, &unclear)?;
         let number = |key: &str| value.get(key).and_then(serde_json::Value::as_u64);
@@ -25,14 +29,14 @@ pub(crate) fn of(face: &IpmiFace, plugs: &[(String, Power)], dialogue: &[Event])
             }
             _ => plugs.first().map(|(plug, _)| plug),
         };
-        let again = answered.again((event.session, number("seq")));
-        Some(Claim { at: event.at, plug: plug?.clone(), power, again })
+        let again = answered.note_repeat((event.session, number("seq")));
+        Some(PowerClaim { at: event.at, plug: plug?.clone(), power, again })
     })
     .collect()
 }
 
 /// Reads bit 0 of the current power state byte from a complete Get Chassis Status answer.
-fn chassis_status(value: &serde_json::Value, unclear: &[&Appearance]) -> Option<Option<Power>> {
+fn chassis_status(value: &serde_json::Value, unclear: &[&IpmiAppearance]) -> Option<Option<Power>> {
     let number = |key: &str| value.get(key).and_then(serde_json::Value::as_u64);
     let CommandId { netfn, cmd } = CommandId::CHASSIS_STATUS;
     if number("netfn")? != u64::from(netfn | 1) || number("cmd")? != u64::from(cmd) {

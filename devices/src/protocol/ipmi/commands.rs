@@ -24,7 +24,7 @@ impl CommandId {
     }
 
     /// Returns the command with this number.
-    pub const fn of(netfn: NetFn, cmd: u8) -> Self {
+    pub const fn from_netfn(netfn: NetFn, cmd: u8) -> Self {
         Self::new(netfn.0, cmd)
     }
 
@@ -39,15 +39,15 @@ impl CommandId {
     }
 
     /// Get Chassis Status (§28.2).
-    pub const CHASSIS_STATUS: Self = Self::of(NetFn::CHASSIS, number::GET_CHASSIS_STATUS);
+    pub const CHASSIS_STATUS: Self = Self::from_netfn(NetFn::CHASSIS, number::GET_CHASSIS_STATUS);
     /// Chassis Control (§28.3).
-    pub const CHASSIS_CONTROL: Self = Self::of(NetFn::CHASSIS, number::CHASSIS_CONTROL);
+    pub const CHASSIS_CONTROL: Self = Self::from_netfn(NetFn::CHASSIS, number::CHASSIS_CONTROL);
     /// Get System GUID (§22.14).
-    pub const SYSTEM_GUID: Self = Self::of(NetFn::APP, number::GET_SYSTEM_GUID);
+    pub const SYSTEM_GUID: Self = Self::from_netfn(NetFn::APP, number::GET_SYSTEM_GUID);
     /// Send Message (§22.7).
-    pub const SEND_MESSAGE: Self = Self::of(NetFn::APP, number::SEND_MESSAGE);
+    pub const SEND_MESSAGE: Self = Self::from_netfn(NetFn::APP, number::SEND_MESSAGE);
     /// Get ACPI Power State (§20.7).
-    pub const ACPI_POWER_STATE: Self = Self::of(NetFn::APP, number::GET_ACPI_POWER_STATE);
+    pub const ACPI_POWER_STATE: Self = Self::from_netfn(NetFn::APP, number::GET_ACPI_POWER_STATE);
 }
 
 /// The privilege of commands that are allowed outside any session.

@@ -4,8 +4,8 @@ use fencelab_wire::ipmi::server::{Received, Server};
 use fencelab_wire::ipmi::{rmcp, rmcpplus};
 
 use super::bmc::op;
-use super::bmc::opening::Opening;
-use super::bmc::rakp::Step;
+use super::bmc::opening::SessionOpening;
+use super::bmc::rakp::RakpRequest;
 use crate::face::{DecodedRequest, IncomingBytes, SessionDraft};
 
 /// A decoded datagram of IPMI.
@@ -18,8 +18,8 @@ pub(crate) struct IpmiDatagram {
 
 /// A step of a login that can be refused.
 pub(super) enum LoginStep {
-    Opening(Opening),
-    Rakp(Step),
+    Opening(SessionOpening),
+    Rakp(RakpRequest),
 }
 
 impl IpmiDatagram {
@@ -32,7 +32,7 @@ impl IpmiDatagram {
             Received::Command { .. } => None,
             Received::Reply(_) | Received::Nothing => LoginStep::parse(bytes),
         };
-        let op = op::of_received(&draft.received);
+        let op = op::received_kind(&draft.received);
         DecodedRequest::complete(Self { draft, login }, op)
     }
 }
@@ -41,10 +41,10 @@ impl LoginStep {
     fn parse(datagram: &[u8]) -> Option<Self> {
         let body = rmcp::ipmi(datagram)?;
         match rmcpplus::Packet::parse(body) {
-            Some(packet) => Opening::from_v20(&packet)
+            Some(packet) => SessionOpening::from_v20(&packet)
                 .map(Self::Opening)
-                .or_else(|| Step::from_packet(&packet).map(Self::Rakp)),
-            None => Opening::from_v15(body).map(Self::Opening),
+                .or_else(|| RakpRequest::from_packet(&packet).map(Self::Rakp)),
+            None => SessionOpening::from_v15(body).map(Self::Opening),
         }
     }
 }

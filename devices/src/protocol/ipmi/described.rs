@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::protocol::ipmi::commands::CommandId;
-use crate::protocol::ipmi::recorded::Recorded;
-use crate::rule::Look;
+use crate::protocol::ipmi::recorded::RecordedAnswers;
+use crate::rule::WireState;
 
 use fencelab_wire::ipmi::Completion;
 pub use fencelab_wire::ipmi::Privilege;
@@ -36,13 +36,13 @@ pub struct IpmiFace {
     /// How a repeated RAKP 1 is answered.
     pub repeated_rakp1: RepeatedRakp1,
     /// Users; the one called `lab` is the lab's, whatever its name in the run.
-    pub users: Vec<User>,
+    pub users: Vec<IpmiUser>,
     /// The highest privilege level of any session on the channel.
     pub privilege_limit: Privilege,
     /// The step at which a level is refused that is too high for the user or the channel.
     pub level_refused: LevelRefused,
     /// The nodes of a chassis, with the BMC's own first. It is empty if the BMC has only its own.
-    pub nodes: Vec<Node>,
+    pub nodes: Vec<ChassisNode>,
     /// The maximum number of sessions at a time.
     pub session_limit: usize,
     /// The time without traffic after which a session is closed.
@@ -56,20 +56,20 @@ pub struct IpmiFace {
     /// The answer to Get Chassis Status, except for the power bit.
     pub chassis_status: Vec<u8>,
     /// Documented states.
-    pub states: Vec<State>,
+    pub states: Vec<IpmiState>,
     /// The rules. The first one that matches applies.
-    pub rules: Vec<Rule>,
+    pub rules: Vec<IpmiRule>,
     /// The FRU image where none is recorded.
     pub fru: Vec<u8>,
     /// The SDRs where none are recorded.
     pub sdr: Repository,
     /// Recorded answers.
-    pub recorded: Arc<Recorded>,
+    pub recorded: Arc<RecordedAnswers>,
 }
 
 /// A user of a BMC. Its password is always the lab's.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct User {
+pub struct IpmiUser {
     /// The name; `lab` stands for the lab's own user.
     pub name: String,
     /// The highest privilege level of this user.
@@ -80,7 +80,7 @@ pub struct User {
 
 /// A node of a chassis, with a controller of its own on the bus between them (IPMB).
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Node {
+pub struct ChassisNode {
     /// Its address on the bus.
     pub address: u8,
     /// The plug that it switches.
@@ -110,7 +110,7 @@ pub struct DeviceId {
 
 /// The appearance of a documented state in the answer to one IPMI command.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Appearance {
+pub struct IpmiAppearance {
     /// The command.
     pub command: CommandId,
     /// This completion code and no data.
@@ -121,7 +121,7 @@ pub struct Appearance {
     pub data: Vec<u8>,
 }
 
-impl Appearance {
+impl IpmiAppearance {
     /// Makes an answer (completion code, data) look like this state.
     pub fn apply(&self, completion: &mut u8, data: &mut Vec<u8>) {
         if let Some(code) = self.completion {
@@ -167,16 +167,16 @@ pub(crate) fn completion(name: &str) -> Option<Completion> {
 }
 
 /// A documented state of a BMC.
-pub(crate) type State = Look<Appearance>;
+pub(crate) type IpmiState = WireState<IpmiAppearance>;
 
 /// A rule of a BMC's behaviour.
-pub(crate) type Rule = crate::rule::Rule<Asked, Fields>;
+pub(crate) type IpmiRule = crate::rule::DeviceRule<IpmiMatch, IpmiChange>;
 
 /// The requests that an IPMI rule matches.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Asked {
+pub struct IpmiMatch {
     /// The message or command.
-    pub what: Matched,
+    pub what: MatchedMessage,
     /// The first data bytes of Chassis Control that match. An empty list matches all.
     pub values: Vec<u8>,
     /// The bytes with which the request data must begin.
@@ -185,7 +185,7 @@ pub struct Asked {
 
 /// The message or command that an IPMI rule matches.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Matched {
+pub enum MatchedMessage {
     /// Every datagram, before it is decoded.
     Datagram,
     /// A request that opens a session.
@@ -200,7 +200,7 @@ pub enum Matched {
 
 /// The parts of an IPMI answer that a rule changes.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Fields {
+pub struct IpmiChange {
     /// This completion code; no data unless given.
     pub completion: Option<u8>,
     /// These bytes.

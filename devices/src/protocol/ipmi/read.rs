@@ -12,24 +12,25 @@ use crate::error::{Error, suggest};
 use crate::protocol::ipmi::bmc::inventory;
 use crate::protocol::ipmi::commands::{CommandId, command_by_name, command_names};
 use crate::protocol::ipmi::described::{
-    Appearance, Asked, DeviceId, Fields, IpmiFace, Matched, Node, Privilege, User,
+    ChassisNode, DeviceId, IpmiAppearance, IpmiChange, IpmiFace, IpmiMatch, IpmiUser, MatchedMessage,
+    Privilege,
 };
-use crate::protocol::ipmi::recorded::Recorded;
+use crate::protocol::ipmi::recorded::RecordedAnswers;
 use crate::protocol::ipmi::written as raw;
-use crate::rule::{Answer, Look, Meaning, State};
+use crate::rule::{DocumentedState, RuleAnswer, StateMeaning, WireState};
 use crate::spec::PlantSpec;
 use crate::spec::lower::rule;
-use crate::spec::lower::rule::Dialect;
+use crate::spec::lower::rule::RuleDialect;
 use crate::spec::lower::{bytes, bytes_or_none, plug, time_or, transcript, word};
-use crate::spec::place::Place;
-use crate::spec::raw::{Device, Text};
+use crate::spec::place::SpecSource;
+use crate::spec::raw::{RawIdentity, SpannedText};
 use crate::spec::text::{OneOrMany, WordOr, WordOrNumber};
 
 pub(crate) fn face(
-    raw: &raw::Ipmi,
-    device: &Device,
+    raw: &raw::RawIpmiFace,
+    device: &RawIdentity,
     plant: &PlantSpec,
-    place: &Place<'_>,
+    place: &SpecSource<'_>,
 ) -> Result<IpmiFace, Error> {
     let mut v15 = raw.versions.is_none();
     let mut v20 = raw.versions.is_none();
@@ -50,8 +51,8 @@ pub(crate) fn face(
         states = default_states();
     }
     let rules =
-        raw.rule.iter().map(|raw| rule::rule(&Ipmi, raw, &states, place)).collect::<Result<_, _>>()?;
-    let mut recorded = Recorded::default();
+        raw.rule.iter().map(|raw| rule::rule(&IpmiDialect, raw, &states, place)).collect::<Result<_, _>>()?;
+    let mut recorded = RecordedAnswers::default();
     for name in &raw.answers {
         recorded.add(&transcript(name, place)?).map_err(|what| place.error(name, what, None))?;
     }
@@ -115,7 +116,7 @@ const LEVEL_REFUSED: [(&str, LevelRefused); 2] =
     [("at-login", LevelRefused::AtLogin), ("in-session", LevelRefused::InSession)];
 
 /// Checks the number of a LAN channel (IPMI 2.0, table 6-1).
-fn channel(raw: Option<&Spanned<u8>>, place: &Place<'_>) -> Result<u8, Error> {
+fn channel(raw: Option<&Spanned<u8>>, place: &SpecSource<'_>) -> Result<u8, Error> {
     match raw {
         None => Ok(1),
         Some(channel) if (1..=11).contains(channel.get_ref()) => Ok(*channel.get_ref()),
@@ -123,7 +124,7 @@ fn channel(raw: Option<&Spanned<u8>>, place: &Place<'_>) -> Result<u8, Error> {
     }
 }
 
-fn users(raw: &[raw::User], place: &Place<'_>) -> Result<Vec<User>, Error> {
+fn users(raw: &[raw::RawIpmiUser], place: &SpecSource<'_>) -> Result<Vec<IpmiUser>, Error> {
     let mut users = Vec::new();
     for user in raw {
         if user.name.get_ref().len() > 16 {
@@ -131,21 +132,25 @@ fn users(raw: &[raw::User], place: &Place<'_>) -> Result<Vec<User>, Error> {
         }
         let privilege =
             user.privilege.as_ref().map_or(Ok(Privilege::Administrator), |text| privilege(text, place))?;
-        users.push(User {
+        users.push(IpmiUser {
             name: user.name.get_ref().clone(),
             privilege,
             enabled: user.enabled.unwrap_or(true),
         });
     }
     if !users.iter().any(|user| user.name == "lab") {
-        users.push(User { name: "lab".to_owned(), privilege: Privilege::Administrator, enabled: true });
+        users.push(IpmiUser { name: "lab".to_owned(), privilege: Privilege::Administrator, enabled: true });
     }
     Ok(users)
 }
 
 /// Checks the nodes of a chassis, which need distinct addresses. The BMC's own comes first in the result.
-fn nodes(raw: &[raw::Node], plant: &PlantSpec, place: &Place<'_>) -> Result<Vec<Node>, Error> {
-    let mut nodes: Vec<Node> = Vec::new();
+fn nodes(
+    raw: &[raw::RawIpmiNode],
+    plant: &PlantSpec,
+    place: &SpecSource<'_>,
+) -> Result<Vec<ChassisNode>, Error> {
+    let mut nodes: Vec<ChassisNode> = Vec::new();
     for node in raw {
         let address = *node.address.get_ref();
         let name = node.plug.get_ref();
@@ -160,28 +165,28 @@ fn nodes(raw: &[raw::Node], plant: &PlantSpec, place: &Place<'_>) -> Result<Vec<
             let what = format!("the first plug, `{name}`, is switched by the BMC itself");
             return Err(place.error(&node.plug, what, Some("leave it out".to_owned())));
         }
-        nodes.push(Node { address, plug: name.clone() });
+        nodes.push(ChassisNode { address, plug: name.clone() });
     }
     if let (Some((plug, _)), false) = (plant.plugs.first(), nodes.is_empty()) {
-        nodes.insert(0, Node { address: LanMessage::BMC, plug: plug.clone() });
+        nodes.insert(0, ChassisNode { address: LanMessage::BMC, plug: plug.clone() });
     }
     Ok(nodes)
 }
 
-fn guid(text: &Text, place: &Place<'_>) -> Result<[u8; 16], Error> {
+fn guid(text: &SpannedText, place: &SpecSource<'_>) -> Result<[u8; 16], Error> {
     let bytes = bytes(text, place)?;
     let length = bytes.len();
     bytes.try_into().map_err(|_| place.error(text, format!("a GUID has 16 bytes, this one {length}"), None))
 }
 
-fn oem(raw: &raw::Oem, place: &Place<'_>) -> Result<(u32, u8), Error> {
+fn oem(raw: &raw::RawIpmiOem, place: &SpecSource<'_>) -> Result<(u32, u8), Error> {
     if let Some(id) = raw.id.as_ref().filter(|id| *id.get_ref() > 0xff_ffff) {
         return Err(place.error(id, "an OEM id has 3 bytes", None));
     }
     Ok((raw.id.as_ref().map_or(0, |id| *id.get_ref()), raw.aux.unwrap_or(0)))
 }
 
-fn device_id(raw: &raw::DeviceId, place: &Place<'_>) -> Result<DeviceId, Error> {
+fn device_id(raw: &raw::DeviceId, place: &SpecSource<'_>) -> Result<DeviceId, Error> {
     let aux = bytes_or_none(raw.aux.as_ref(), place)?;
     if let (Some(text), false) = (&raw.aux, aux.is_empty() || aux.len() == 4) {
         return Err(place.error(text, "the auxiliary firmware revision has 4 bytes", None));
@@ -201,7 +206,12 @@ fn device_id(raw: &raw::DeviceId, place: &Place<'_>) -> Result<DeviceId, Error> 
     })
 }
 
-fn version(text: &Text, major_limit: u8, minor_limit: u8, place: &Place<'_>) -> Result<(u8, u8), Error> {
+fn version(
+    text: &SpannedText,
+    major_limit: u8,
+    minor_limit: u8,
+    place: &SpecSource<'_>,
+) -> Result<(u8, u8), Error> {
     let parts =
         text.get_ref().split_once('.').map(|(major, minor)| (major.parse::<u8>(), minor.parse::<u8>()));
     match parts {
@@ -214,7 +224,7 @@ fn version(text: &Text, major_limit: u8, minor_limit: u8, place: &Place<'_>) -> 
     }
 }
 
-fn chassis_status(text: Option<&Text>, place: &Place<'_>) -> Result<Vec<u8>, Error> {
+fn chassis_status(text: Option<&SpannedText>, place: &SpecSource<'_>) -> Result<Vec<u8>, Error> {
     let Some(text) = text else { return Ok(vec![0x21, 0x10, 0x40]) };
     let status = bytes(text, place)?;
     if (3..=4).contains(&status.len()) {
@@ -223,7 +233,10 @@ fn chassis_status(text: Option<&Text>, place: &Place<'_>) -> Result<Vec<u8>, Err
     Err(place.error(text, format!("{} bytes; the chassis status has 3 or 4", status.len()), None))
 }
 
-fn command(at: &Spanned<WordOr<raw::Numbers>>, place: &Place<'_>) -> Result<CommandId, Error> {
+fn command(
+    at: &Spanned<WordOr<raw::RawIpmiCommandNumbers>>,
+    place: &SpecSource<'_>,
+) -> Result<CommandId, Error> {
     match at.get_ref() {
         WordOr::Word(name) => command_by_name(name).ok_or_else(|| {
             place.error(at, format!("there is no command `{name}`"), suggest(name, command_names()))
@@ -237,7 +250,7 @@ fn command(at: &Spanned<WordOr<raw::Numbers>>, place: &Place<'_>) -> Result<Comm
     }
 }
 
-fn privilege(text: &Text, place: &Place<'_>) -> Result<Privilege, Error> {
+fn privilege(text: &SpannedText, place: &SpecSource<'_>) -> Result<Privilege, Error> {
     let words = [
         ("callback", Privilege::Callback),
         ("user", Privilege::User),
@@ -248,7 +261,7 @@ fn privilege(text: &Text, place: &Place<'_>) -> Result<Privilege, Error> {
     word(text, &words, place)
 }
 
-fn appearance(raw: &raw::Seen, place: &Place<'_>) -> Result<Appearance, Error> {
+fn appearance(raw: &raw::RawIpmiAppearance, place: &SpecSource<'_>) -> Result<IpmiAppearance, Error> {
     let mask = raw.mask.as_ref().map(|mask| bytes(mask, place)).transpose()?;
     let data = bytes_or_none(raw.data.as_ref(), place)?;
     if let (Some(text), Some(mask)) = (&raw.mask, &mask)
@@ -259,63 +272,72 @@ fn appearance(raw: &raw::Seen, place: &Place<'_>) -> Result<Appearance, Error> {
     if raw.completion.is_none() && raw.data.is_none() {
         return Err(place.error(&raw.command, "an appearance needs `completion` or `data`", None));
     }
-    Ok(Appearance { command: command(&raw.command, place)?, completion: raw.completion, mask, data })
+    Ok(IpmiAppearance { command: command(&raw.command, place)?, completion: raw.completion, mask, data })
 }
 
 /// The parser of the IPMI-specific keys in rules.
-struct Ipmi;
+struct IpmiDialect;
 
-impl Dialect for Ipmi {
-    type On = raw::On;
-    type Answer = raw::Answer;
-    type Match = Asked;
-    type Fields = Fields;
+impl RuleDialect for IpmiDialect {
+    type On = raw::RawIpmiCondition;
+    type Answer = raw::RawIpmiAnswer;
+    type Match = IpmiMatch;
+    type Fields = IpmiChange;
 
     const ANSWER: &'static str = "{ completion = … }";
 
-    fn matching(&self, at: &Spanned<raw::On>, place: &Place<'_>) -> Result<Asked, Error> {
+    fn matching(
+        &self,
+        at: &Spanned<raw::RawIpmiCondition>,
+        place: &SpecSource<'_>,
+    ) -> Result<IpmiMatch, Error> {
         let raw = at.get_ref();
         let what = match &raw.command {
-            None => Matched::Datagram,
+            None => MatchedMessage::Datagram,
             Some(at) => match at.get_ref() {
-                WordOr::Word(word) if word == "open-session" => Matched::OpenSession,
-                WordOr::Word(word) if word == "rakp-1" => Matched::Rakp1,
-                WordOr::Word(word) if word == "rakp-3" => Matched::Rakp3,
-                _ => Matched::Command(command(at, place)?),
+                WordOr::Word(word) if word == "open-session" => MatchedMessage::OpenSession,
+                WordOr::Word(word) if word == "rakp-1" => MatchedMessage::Rakp1,
+                WordOr::Word(word) if word == "rakp-3" => MatchedMessage::Rakp3,
+                _ => MatchedMessage::Command(command(at, place)?),
             },
         };
         let values = values(raw.value.as_ref(), what, place)?;
         let data = bytes_or_none(raw.data.as_ref(), place)?;
-        if let (Some(text), false) = (&raw.data, matches!(what, Matched::Command(_))) {
+        if let (Some(text), false) = (&raw.data, matches!(what, MatchedMessage::Command(_))) {
             return Err(place.error(text, "`data` needs a `command`", None));
         }
-        Ok(Asked { what, values, data })
+        Ok(IpmiMatch { what, values, data })
     }
 
-    fn common(answer: &raw::Answer) -> (Option<&Text>, Option<&Text>) {
+    fn common(answer: &raw::RawIpmiAnswer) -> (Option<&SpannedText>, Option<&SpannedText>) {
         (answer.state.as_ref(), answer.delay.as_ref())
     }
 
-    fn fields(&self, answer: &raw::Answer, _: &Asked, place: &Place<'_>) -> Result<Fields, Error> {
+    fn fields(
+        &self,
+        answer: &raw::RawIpmiAnswer,
+        _: &IpmiMatch,
+        place: &SpecSource<'_>,
+    ) -> Result<IpmiChange, Error> {
         let data = answer.data.as_ref().map(|text| bytes(text, place)).transpose()?;
-        Ok(Fields { completion: answer.completion, data })
+        Ok(IpmiChange { completion: answer.completion, data })
     }
 
     fn check(
         &self,
-        on: &Spanned<raw::On>,
-        asked: &Asked,
-        answer: &Answer<Fields>,
-        place: &Place<'_>,
+        on: &Spanned<raw::RawIpmiCondition>,
+        asked: &IpmiMatch,
+        answer: &RuleAnswer<IpmiChange>,
+        place: &SpecSource<'_>,
     ) -> Result<(), Error> {
-        if asked.what == Matched::Datagram && *answer != Answer::Silence {
+        if asked.what == MatchedMessage::Datagram && *answer != RuleAnswer::Silence {
             let mend = "name a `command`, or answer with \"silence\"".to_owned();
             return Err(place.error(on, "a rule for every datagram can only be silent", Some(mend)));
         }
-        if let Matched::OpenSession | Matched::Rakp1 | Matched::Rakp3 = asked.what {
+        if let MatchedMessage::OpenSession | MatchedMessage::Rakp1 | MatchedMessage::Rakp3 = asked.what {
             let refuses = match answer {
-                Answer::Silence => true,
-                Answer::Say(say) => say.fields.completion.is_some_and(|code| code != 0),
+                RuleAnswer::Silence => true,
+                RuleAnswer::Say(say) => say.fields.completion.is_some_and(|code| code != 0),
             };
             if !refuses {
                 let mend = "answer = { completion = 0x01 } is \"insufficient resources to create a session\"";
@@ -323,12 +345,12 @@ impl Dialect for Ipmi {
                 return Err(place.error(on, what, Some(mend.to_owned())));
             }
         }
-        if let Matched::Command(id) = asked.what
+        if let MatchedMessage::Command(id) = asked.what
             && id.is_session_layer()
         {
             let plain = match answer {
-                Answer::Silence => true,
-                Answer::Say(say) => say.state.is_none() && say.fields == Fields::default(),
+                RuleAnswer::Silence => true,
+                RuleAnswer::Say(say) => say.state.is_none() && say.fields == IpmiChange::default(),
             };
             if !plain || !asked.data.is_empty() {
                 let mend = "answer with \"silence\" or { delay = … }, or write a rule for \"open-session\""
@@ -344,11 +366,11 @@ impl Dialect for Ipmi {
 /// Converts the values of a rule to the numbers of Chassis Control (IPMI 2.0 table 28-4).
 fn values(
     raw: Option<&Spanned<OneOrMany<WordOrNumber>>>,
-    what: Matched,
-    place: &Place<'_>,
+    what: MatchedMessage,
+    place: &SpecSource<'_>,
 ) -> Result<Vec<u8>, Error> {
     let Some(at) = raw else { return Ok(Vec::new()) };
-    if what != Matched::Command(CommandId::CHASSIS_CONTROL) {
+    if what != MatchedMessage::Command(CommandId::CHASSIS_CONTROL) {
         let mend = "use `data` for other commands".to_owned();
         return Err(place.error(at, "`value` is for command = \"chassis-control\"", Some(mend)));
     }
@@ -380,21 +402,21 @@ fn values(
 }
 
 /// Returns the two states of the specification (IPMI 2.0 table 28-3 and table 20-7).
-pub(crate) fn default_states() -> Vec<Look<Appearance>> {
-    let state = |name: &str, means, bit, acpi| Look {
-        state: State {
+pub(crate) fn default_states() -> Vec<WireState<IpmiAppearance>> {
+    let state = |name: &str, means, bit, acpi| WireState {
+        state: DocumentedState {
             name: name.to_owned(),
             means,
             source: "IPMI 2.0, table 28-3, byte 2 bit 0; table 20-7".to_owned(),
         },
         seen: vec![
-            Appearance {
+            IpmiAppearance {
                 command: CommandId::CHASSIS_STATUS,
                 completion: None,
                 mask: Some(vec![1]),
                 data: vec![bit],
             },
-            Appearance {
+            IpmiAppearance {
                 command: CommandId::ACPI_POWER_STATE,
                 completion: None,
                 mask: None,
@@ -402,5 +424,5 @@ pub(crate) fn default_states() -> Vec<Look<Appearance>> {
             },
         ],
     };
-    vec![state("power-on", Meaning::On, 1, 0x00), state("power-off", Meaning::Off, 0, 0x05)]
+    vec![state("power-on", StateMeaning::On, 1, 0x00), state("power-off", StateMeaning::Off, 0, 0x05)]
 }

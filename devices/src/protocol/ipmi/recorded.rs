@@ -11,14 +11,14 @@ use crate::protocol::ipmi::commands::CommandId;
 
 /// The recorded IPMI answers, by request.
 #[derive(Debug, Default)]
-pub struct Recorded {
-    answers: HashMap<Asked, (u8, Vec<u8>)>,
+pub struct RecordedAnswers {
+    answers: HashMap<RequestKey, (u8, Vec<u8>)>,
 }
 
 /// The key of a recorded answer: command, LUN and data.
-type Asked = (CommandId, u8, Vec<u8>);
+type RequestKey = (CommandId, u8, Vec<u8>);
 
-impl Recorded {
+impl RecordedAnswers {
     /// Adds the answers of a transcript. The first answer to each request is kept.
     ///
     /// # Errors
@@ -77,9 +77,9 @@ impl Recorded {
 /// Removes the reservation id from request data, because it differs each time (IPMI 2.0 §33.11, §31.4).
 fn without_reservation(id: CommandId, mut data: Vec<u8>) -> Vec<u8> {
     const RESERVED: [CommandId; 3] = [
-        CommandId::of(NetFn::SENSOR, number::GET_DEVICE_SDR),
-        CommandId::of(NetFn::STORAGE, number::GET_SDR),
-        CommandId::of(NetFn::STORAGE, number::GET_SEL_ENTRY),
+        CommandId::from_netfn(NetFn::SENSOR, number::GET_DEVICE_SDR),
+        CommandId::from_netfn(NetFn::STORAGE, number::GET_SDR),
+        CommandId::from_netfn(NetFn::STORAGE, number::GET_SEL_ENTRY),
     ];
     if RESERVED.contains(&id) {
         data.iter_mut().take(2).for_each(|byte| *byte = 0);

@@ -22,63 +22,64 @@ use fencelab_wire::ipmi::{
 
 use crate::credentials::Credentials;
 use crate::face::{
-    Context, DecodedRequest, Face, IncomingBytes, Listener, Replies, Reply, RequestHandler, to,
+    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, RequestHandler,
+    TrafficListener, to,
 };
-use crate::fault::Op;
-use crate::plant::{Cause, Power};
+use crate::fault::RequestKind;
+use crate::plant::{Power, PowerCause};
 use crate::protocol::ipmi::bmc::{listener, op, request_text, response_text};
 use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::datagram::{IpmiDatagram, LoginStep};
-use crate::replay::{Divergence, Divergences, Replayed, messages};
-use crate::spec::Transport;
-use script::{Exchange, Script};
+use crate::replay::{DivergenceLog, ReplayDivergence, ReplaySupport, count_messages};
+use crate::spec::FaceTransport;
+use script::{IpmiExchange, IpmiScript};
 
 /// The endpoint that replays an IPMI transcript.
 #[derive(Debug)]
-pub(crate) struct Player {
-    script: Script,
+pub(crate) struct IpmiPlayer {
+    script: IpmiScript,
     server: Server,
     /// The index of the recorded session that the next client gets.
     next: usize,
-    live: Vec<Live>,
-    divergences: Divergences,
+    live: Vec<LiveSession>,
+    divergences: DivergenceLog,
     timed: bool,
 }
 
 /// The replay functions for IPMI.
-pub(crate) const REPLAYED: Replayed = Replayed {
+pub(crate) const REPLAYED: ReplaySupport = ReplaySupport {
     names: &["ipmi"],
     port: |_| 623,
     client: |_| "ipmitool -I lanplus -H {host} -p {port} -U {user} -P {password} chassis power status",
-    transport: |_| Transport::Udp,
+    transport: |_| FaceTransport::Udp,
     // The commands that open and close sessions (IPMI 2.0, table G-1).
     requests: |transcript| {
-        messages(transcript, |value| {
+        count_messages(transcript, |value| {
             let number = |name: &str| value.get(name).and_then(serde_json::Value::as_u64);
             let netfn = number("netfn");
             netfn.is_some() && !(netfn == Some(0x06) && matches!(number("cmd"), Some(0x37..=0x3f | 0x54)))
         })
     },
     plugs_at_start: |transcript| vec![("system".to_owned(), power_at_start(transcript))],
-    player: |transcript, credentials, random| Box::new(Player::new(transcript, credentials, random)),
+    player: |transcript, credentials, random| Box::new(IpmiPlayer::new(transcript, credentials, random)),
 };
 
 /// Returns the initial power, as far as the first recorded status shows it.
 fn power_at_start(transcript: &Transcript) -> Power {
-    let script = Script::of(transcript);
+    let script = IpmiScript::from_transcript(transcript);
     let all = script.sessions.iter().flat_map(|session| &session.exchanges);
     all.filter_map(shown_power).next().unwrap_or(Power::On)
 }
 
-impl RequestHandler for Player {
+impl RequestHandler for IpmiPlayer {
     /// A datagram, and the reply that the recording has for it outside any session.
-    type Request = (IpmiDatagram, Option<Option<Reply>>);
+    type Request = (IpmiDatagram, Option<Option<FaceReply>>);
 
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
         let bytes = input.bytes;
         let DecodedRequest { request, op, .. } = IpmiDatagram::decode(&self.server, input);
         let is_in_session = matches!(request.draft.received, Received::Command { session: 1.., .. });
-        let recorded = if is_in_session { None } else { self.outside(bytes) };
+        let recorded = if is_in_session { None } else { self.answer_sessionless(bytes) };
         DecodedRequest::complete((request, recorded), op)
     }
 
@@ -87,14 +88,14 @@ impl RequestHandler for Player {
         now: Duration,
         peer: SocketAddr,
         (datagram, recorded): Self::Request,
-        context: &mut Context<'_>,
-    ) -> Replies {
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         to(peer, recorded.map_or_else(|| self.receive(now, datagram, context), Vec::from_iter))
     }
 }
 
-impl Face for Player {
-    fn listener(&self, credentials: &Credentials) -> Listener {
+impl Face for IpmiPlayer {
+    fn listener(&self, credentials: &Credentials) -> TrafficListener {
         listener(credentials)
     }
 
@@ -102,7 +103,7 @@ impl Face for Player {
         self.server.sessions()
     }
 
-    fn divergences(&self) -> &[Divergence] {
+    fn divergences(&self) -> &[ReplayDivergence] {
         &self.divergences.0
     }
 
@@ -113,7 +114,7 @@ impl Face for Player {
 
 /// An open session, with its position in the recording.
 #[derive(Debug)]
-struct Live {
+struct LiveSession {
     id: u32,
     /// Index of the recorded session.
     recorded: usize,
@@ -121,9 +122,9 @@ struct Live {
     next: usize,
 }
 
-impl Player {
+impl IpmiPlayer {
     fn new(transcript: &Transcript, credentials: &Credentials, random: &mut dyn FnMut(&mut [u8])) -> Self {
-        let script = Script::of(transcript);
+        let script = IpmiScript::from_transcript(transcript);
         let mut names = vec![credentials.user.clone()];
         names.extend(script.users.iter().filter(|name| **name != credentials.user).cloned());
         let user = |name| User {
@@ -145,20 +146,35 @@ impl Player {
             ..Config::default()
         };
         let server = Server::new(Arc::new(config));
-        Self { script, server, next: 0, live: Vec::new(), divergences: Divergences::default(), timed: false }
+        Self {
+            script,
+            server,
+            next: 0,
+            live: Vec::new(),
+            divergences: DivergenceLog::default(),
+            timed: false,
+        }
     }
 
-    fn receive(&mut self, now: Duration, datagram: IpmiDatagram, context: &mut Context<'_>) -> Vec<Reply> {
+    fn receive(
+        &mut self,
+        now: Duration,
+        datagram: IpmiDatagram,
+        context: &mut FaceContext<'_>,
+    ) -> Vec<FaceReply> {
         if let Some(LoginStep::Opening(opening)) = &datagram.login
             && let Some(code) = self.script.sessions.get(self.next).and_then(|session| session.refused)
         {
             self.advance();
             let refusal = opening.refusal(Some(code));
-            return refusal.map(|bytes| Reply::new(bytes, Duration::ZERO, Op::Session)).into_iter().collect();
+            return refusal
+                .map(|bytes| FaceReply::new(bytes, Duration::ZERO, RequestKind::Session))
+                .into_iter()
+                .collect();
         }
         match datagram.draft.commit(&mut self.server, context) {
             Received::Nothing => Vec::new(),
-            Received::Reply(bytes) => vec![Reply::new(bytes, Duration::ZERO, Op::Session)],
+            Received::Reply(bytes) => vec![FaceReply::new(bytes, Duration::ZERO, RequestKind::Session)],
             Received::Command { ticket, request, session, .. } => {
                 let answer = self.recorded_answer(now, session, &request, context);
                 let text = answer.first().map(|(response, _)| response_text(response));
@@ -169,7 +185,7 @@ impl Player {
                 let tickets = std::iter::once(ticket).chain(carried);
                 let mut reply = |(ticket, (response, delay)): (_, (Response, Duration))| {
                     let bytes = self.server.respond(ticket, &response, context.random);
-                    (!bytes.is_empty()).then(|| Reply::new(bytes, delay, op::of(&request)))
+                    (!bytes.is_empty()).then(|| FaceReply::new(bytes, delay, op::request_kind(&request)))
                 };
                 tickets.zip(answer).filter_map(&mut reply).collect()
             }
@@ -178,7 +194,7 @@ impl Player {
 
     /// Answers a request outside any session. Returns `Some` if the request was recorded, with its answer if
     /// it had one.
-    fn outside(&self, datagram: &[u8]) -> Option<Option<Reply>> {
+    fn answer_sessionless(&self, datagram: &[u8]) -> Option<Option<FaceReply>> {
         let body = rmcp::ipmi(datagram)?;
         let (message, plus) = match rmcpplus::Packet::parse(body) {
             Some(packet) if packet.id == 0 && packet.kind == rmcpplus::PayloadType::Ipmi => {
@@ -193,10 +209,10 @@ impl Player {
         let Body::Request(request) = &message.body else { return None };
         // A challenge is valid once, and belongs to a login that is made afresh.
         let id = CommandId { netfn: request.netfn.0, cmd: request.command };
-        if id == CommandId::of(NetFn::APP, number::GET_SESSION_CHALLENGE) {
+        if id == CommandId::from_netfn(NetFn::APP, number::GET_SESSION_CHALLENGE) {
             return None;
         }
-        let recorded = self.script.outside.iter().find(|exchange| exchange.is(request))?;
+        let recorded = self.script.outside.iter().find(|exchange| exchange.matches_request(request))?;
         let Some((response, delay)) = &recorded.answer else { return Some(None) };
         let bytes = message.reply(response.clone()).emit();
         let bytes = if plus {
@@ -205,7 +221,7 @@ impl Player {
             session::Packet::sessionless(&bytes).emit()
         };
         let delay = if self.timed { *delay } else { Duration::ZERO };
-        Some(Some(Reply::new(bytes, delay, Op::Session)))
+        Some(Some(FaceReply::new(bytes, delay, RequestKind::Session)))
     }
 
     /// Returns the recorded answers to a request in a session: the BMC's, and that of a controller behind it.
@@ -214,7 +230,7 @@ impl Player {
         now: Duration,
         id: u32,
         request: &Request,
-        context: &mut Context<'_>,
+        context: &mut FaceContext<'_>,
     ) -> Vec<(Response, Duration)> {
         if id == 0 {
             return vec![(self.diverge(now, None, request), Duration::ZERO)];
@@ -228,12 +244,12 @@ impl Player {
         let expected = exchanges.get(live.next);
         let last = live.next.checked_sub(1).and_then(|last| exchanges.get(last));
         let exchange = match (expected, last) {
-            (Some(expected), _) if expected.is(request) => {
+            (Some(expected), _) if expected.matches_request(request) => {
                 live.next += 1;
                 expected
             }
             // Sent again, because the answer was late or was lost.
-            (_, Some(last)) if last.is(request) => last,
+            (_, Some(last)) if last.matches_request(request) => last,
             _ => {
                 let expected = expected.map(|expected| (expected.line, request_text(&expected.request)));
                 return vec![(self.diverge(now, expected, request), Duration::ZERO)];
@@ -241,7 +257,12 @@ impl Player {
         };
         if let (Some(power), Some(plug)) = (shown_power(exchange), context.plant.plugs().first()) {
             let plug = plug.name().to_owned();
-            context.plant.schedule(now, &plug, &[(now, power)], Cause::Request(context.log.next_number()));
+            context.plant.schedule(
+                now,
+                &plug,
+                &[(now, power)],
+                PowerCause::Request(context.log.next_number()),
+            );
         }
         let said = exchange.answer.iter().chain(&exchange.carried);
         said.map(|(response, delay)| (response.clone(), if self.timed { *delay } else { Duration::ZERO }))
@@ -263,7 +284,7 @@ impl Player {
         if self.live.len() >= 64 {
             self.live.remove(0);
         }
-        self.live.push(Live { id, recorded: self.next, next: 0 });
+        self.live.push(LiveSession { id, recorded: self.next, next: 0 });
         self.advance();
         self.live.len() - 1
     }
@@ -279,7 +300,7 @@ impl Player {
 }
 
 /// Returns the power that a recorded chassis status shows.
-fn shown_power(exchange: &Exchange) -> Option<Power> {
+fn shown_power(exchange: &IpmiExchange) -> Option<Power> {
     let carried = innermost(&exchange.request);
     let request = carried.as_ref().map_or(&exchange.request, |(carried, _)| carried);
     let id = CommandId { netfn: request.netfn.0, cmd: request.command };

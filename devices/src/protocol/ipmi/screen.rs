@@ -11,9 +11,9 @@ use serde_json::Value;
 use super::bmc::{self, op};
 use super::described::IpmiFace;
 use crate::credentials::Credentials;
-use crate::face::Listener;
-use crate::fault::Op;
-use crate::screen::{Intent, Screen, Screened};
+use crate::face::TrafficListener;
+use crate::fault::RequestKind;
+use crate::screen::{ClassifiedRequest, RequestClassifier, RequestIntent};
 use crate::spec::PlantSpec;
 
 /// The questions with which ipmitool looks for PICMG, VITA and HPM.2 after each login: the command, and the first byte of its data.
@@ -89,20 +89,20 @@ fn is_question(request: &Request) -> bool {
 
 /// The classifier of the datagrams to a real BMC.
 #[derive(Clone)]
-pub(super) struct Commands {
+pub(super) struct IpmiClassifier {
     tap: Tap,
     /// The address of each controller, and its plug.
     controllers: Vec<(u8, usize)>,
 }
 
-impl Commands {
+impl IpmiClassifier {
     pub(super) fn new(face: &IpmiFace, plant: &PlantSpec, credentials: &Credentials) -> Self {
         let nodes = face.nodes.iter().filter_map(|node| Some((node.address, plant.index(&node.plug)?)));
         Self { tap: bmc::tap(credentials), controllers: nodes.chain([(LanMessage::BMC, 0)]).collect() }
     }
 
-    fn read(&self, protocol: &str, mut value: Value) -> Option<(String, Intent)> {
-        let setup = |name: &str| (name.to_owned(), Intent::Harmless(Op::Session));
+    fn read(&self, protocol: &str, mut value: Value) -> Option<(String, RequestIntent)> {
+        let setup = |name: &str| (name.to_owned(), RequestIntent::Harmless(RequestKind::Session));
         match protocol {
             // ASF has commands for the power, too.
             "asf" => (value["type"] == "ping").then(|| setup("ping")),
@@ -120,7 +120,7 @@ impl Commands {
         }
     }
 
-    fn message(&self, message: &LanMessage, is_carried: bool) -> Option<(String, Intent)> {
+    fn message(&self, message: &LanMessage, is_carried: bool) -> Option<(String, RequestIntent)> {
         let Body::Request(request) = &message.body else { return None };
         // A BMC may take a request for another address as its own, unless it was asked to pass it on.
         let is_clear = request.lun == 0 && (is_carried || message.rs_addr == LanMessage::BMC);
@@ -129,37 +129,37 @@ impl Commands {
             return self.message(&Carried::parse(&request.data).ok().filter(is_plain)?.message, true);
         }
         let controller = self.controllers.iter().find(|(address, _)| *address == message.rs_addr);
-        let intent = match op::of(request) {
+        let intent = match op::request_kind(request) {
             // The bus also has chips that are no controllers. For them, any message is a write.
-            _ if is_carried && controller.is_none() => Intent::Unknown,
-            Op::Other if !is_question(request) => Intent::Unknown,
+            _ if is_carried && controller.is_none() => RequestIntent::Unknown,
+            RequestKind::Other if !is_question(request) => RequestIntent::Unknown,
             // Makers give the reserved bits and further bytes their own meanings.
-            Op::Command(_) if !matches!(request.data[..], [0..=0x0f]) => Intent::Unknown,
-            op => Intent::of(op, controller.filter(|_| is_clear).map(|(_, plug)| *plug)),
+            RequestKind::Command(_) if !matches!(request.data[..], [0..=0x0f]) => RequestIntent::Unknown,
+            op => RequestIntent::for_plug(op, controller.filter(|_| is_clear).map(|(_, plug)| *plug)),
         };
         Some((request.name().into_owned(), intent))
     }
 }
 
-impl Screen for Commands {
-    fn requests(&mut self, bytes: &[u8]) -> Vec<Screened> {
+impl RequestClassifier for IpmiClassifier {
+    fn requests(&mut self, bytes: &[u8]) -> Vec<ClassifiedRequest> {
         let read = self.tap.observe(Direction::ToDevice, bytes).into_iter().find_map(|seen| match seen {
             Seen::Say { protocol, value, .. } => self.read(protocol, value),
             _ => None,
         });
-        let (name, intent) = read.unwrap_or(("an unreadable datagram".to_owned(), Intent::Unknown));
-        vec![Screened::new(bytes.to_vec(), name, intent)]
+        let (name, intent) = read.unwrap_or(("an unreadable datagram".to_owned(), RequestIntent::Unknown));
+        vec![ClassifiedRequest::new(bytes.to_vec(), name, intent)]
     }
 
     fn answer(&mut self, bytes: &[u8]) {
         self.tap.observe(Direction::FromDevice, bytes);
     }
 
-    fn copy(&self) -> Box<dyn Screen> {
+    fn copy(&self) -> Box<dyn RequestClassifier> {
         Box::new(self.clone())
     }
 
-    fn listener(&self, credentials: &Credentials) -> Listener {
+    fn listener(&self, credentials: &Credentials) -> TrafficListener {
         bmc::listener(credentials)
     }
 }

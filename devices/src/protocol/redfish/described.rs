@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::fault::Op;
-use crate::plant::Command;
-use crate::rule::{Look, Rule};
+use crate::fault::RequestKind;
+use crate::plant::PowerCommand;
+use crate::rule::{DeviceRule, WireState};
 
 /// The description of a Redfish service: its systems, and the ways in which it differs from other services.
 #[derive(Clone, Debug)]
@@ -18,7 +18,7 @@ pub struct RedfishFace {
     /// The serial number of its systems, if it was given one.
     pub serial: Option<String>,
     /// The systems in the order in which they are listed.
-    pub systems: Vec<System>,
+    pub systems: Vec<RedfishSystem>,
     /// The resources of a real service by URI, which replace the default ones.
     pub resources: Option<Arc<BTreeMap<String, Value>>>,
     /// The id of the chassis.
@@ -52,9 +52,9 @@ pub struct RedfishFace {
     /// The time without use after which a session ends.
     pub session_idle: Duration,
     /// The documented values of `PowerState`.
-    pub states: Vec<Look<Shown>>,
+    pub states: Vec<WireState<RedfishAppearance>>,
     /// The rules. The first one that matches applies.
-    pub rules: Vec<Rule<Asked, Fields>>,
+    pub rules: Vec<DeviceRule<RedfishMatch, RedfishChange>>,
 }
 
 /// The delay and the lockout with which a Redfish service reacts to wrong logins.
@@ -70,7 +70,7 @@ pub struct WrongLogins {
 
 /// A computer system that a Redfish service lists.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct System {
+pub struct RedfishSystem {
     /// The last segment of its URI.
     pub id: String,
     /// The index of the plug that powers it, or `None` if it is not a machine and always `Off`.
@@ -79,7 +79,7 @@ pub struct System {
 
 /// The value of `PowerState` in a documented state, or `None` if the property is missing.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Shown(pub Option<Value>);
+pub struct RedfishAppearance(pub Option<Value>);
 
 /// The place where a service lists the allowed values of `ResetType`.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -99,33 +99,33 @@ pub struct ResetType {
     pub name: &'static str,
     /// The command for the plug. `None` is a press of the button, which shuts down a running system and
     /// starts one that is off.
-    pub command: Option<Command>,
+    pub command: Option<PowerCommand>,
 }
 
 /// The values of the schema that are about power (DMTF DSP0268, Resource, `ResetType`).
 pub const RESETS: [ResetType; 10] = {
-    const fn of(name: &'static str, command: Command) -> ResetType {
+    const fn reset_type(name: &'static str, command: PowerCommand) -> ResetType {
         ResetType { name, command: Some(command) }
     }
     [
-        of("On", Command::On),
-        of("ForceOn", Command::On),
-        of("ForceOff", Command::Off),
-        of("GracefulShutdown", Command::SoftOff),
-        of("ForceRestart", Command::Reset),
-        of("GracefulRestart", Command::Reset),
-        of("PowerCycle", Command::Cycle),
-        of("FullPowerCycle", Command::Cycle),
-        of("Nmi", Command::Nmi),
+        reset_type("On", PowerCommand::On),
+        reset_type("ForceOn", PowerCommand::On),
+        reset_type("ForceOff", PowerCommand::Off),
+        reset_type("GracefulShutdown", PowerCommand::SoftOff),
+        reset_type("ForceRestart", PowerCommand::Reset),
+        reset_type("GracefulRestart", PowerCommand::Reset),
+        reset_type("PowerCycle", PowerCommand::Cycle),
+        reset_type("FullPowerCycle", PowerCommand::Cycle),
+        reset_type("Nmi", PowerCommand::Nmi),
         ResetType { name: "PushPowerButton", command: None },
     ]
 };
 
 /// The requests that a Redfish rule matches.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Asked {
+pub struct RedfishMatch {
     /// The kind of request, or `None` for any.
-    pub op: Option<Op>,
+    pub op: Option<RequestKind>,
     /// The indexes of the plugs. An empty list matches all.
     pub plugs: Vec<usize>,
     /// Only resources whose URI begins with this text.
@@ -140,7 +140,7 @@ pub struct Asked {
 
 /// The parts of a Redfish answer that a rule changes.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Fields {
+pub struct RedfishChange {
     /// The status code.
     pub status: Option<u16>,
     /// The id of the message in the error.

@@ -8,26 +8,31 @@ use serde_json::Value;
 use toml::Spanned;
 
 use crate::error::Error;
-use crate::fault::Op;
+use crate::fault::RequestKind;
 use crate::protocol::redfish::described::{
-    Asked, Fields, RESETS, RedfishFace, ResetType, ResetsIn, Shown, System, WrongLogins,
+    RESETS, RedfishAppearance, RedfishChange, RedfishFace, RedfishMatch, RedfishSystem, ResetType, ResetsIn,
+    WrongLogins,
 };
 use crate::protocol::redfish::written as raw;
-use crate::rule::{Look, Meaning, State};
+use crate::rule::{DocumentedState, StateMeaning, WireState};
 use crate::spec::PlantSpec;
 use crate::spec::lower::{file_here, not_empty, plugs, rule, time_or, word};
-use crate::spec::place::Place;
-use crate::spec::raw::Text;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::SpannedText;
 
 /// The values of `ResetType` that a system accepts by default.
 const USUAL: [&str; 5] = ["On", "ForceOff", "GracefulShutdown", "ForceRestart", "Nmi"];
 const SESSIONS: usize = 16;
 const IDLE: Duration = Duration::from_secs(1800);
 
-pub(crate) fn face(raw: &raw::Redfish, plant: &PlantSpec, place: &Place<'_>) -> Result<RedfishFace, Error> {
+pub(crate) fn face(
+    raw: &raw::RawRedfishFace,
+    plant: &PlantSpec,
+    place: &SpecSource<'_>,
+) -> Result<RedfishFace, Error> {
     let powered = plant.plugs.iter().enumerate();
-    let mut systems: Vec<System> =
-        powered.map(|(plug, (name, _))| System { id: name.clone(), plug: Some(plug) }).collect();
+    let mut systems: Vec<RedfishSystem> =
+        powered.map(|(plug, (name, _))| RedfishSystem { id: name.clone(), plug: Some(plug) }).collect();
     // The resources of a mockup name their systems themselves.
     for (system, id) in systems.iter_mut().zip(&raw.system_ids).filter(|_| raw.resources.is_none()) {
         system.id = segment(id, place)?;
@@ -37,7 +42,7 @@ pub(crate) fn face(raw: &raw::Redfish, plant: &PlantSpec, place: &Place<'_>) -> 
         if systems.iter().any(|system| system.id == id) {
             return Err(place.error(text, format!("there is a plug `{id}` already"), None));
         }
-        systems.push(System { id, plug: None });
+        systems.push(RedfishSystem { id, plug: None });
     }
     let mut states = rule::states(&raw.state, |seen| Ok(appearance(seen)), place)?;
     for look in usual_states() {
@@ -45,10 +50,11 @@ pub(crate) fn face(raw: &raw::Redfish, plant: &PlantSpec, place: &Place<'_>) -> 
             states.push(look);
         }
     }
-    let dialect = Redfish { plant };
+    let dialect = RedfishDialect { plant };
     let rules =
         raw.rule.iter().map(|raw| rule::rule(&dialect, raw, &states, place)).collect::<Result<_, _>>()?;
-    let id = |text: &Option<Text>| text.as_ref().map_or(Ok("1".to_owned()), |text| segment(text, place));
+    let id =
+        |text: &Option<SpannedText>| text.as_ref().map_or(Ok("1".to_owned()), |text| segment(text, place));
     Ok(RedfishFace {
         serial: None,
         port: raw.port.unwrap_or(443),
@@ -86,7 +92,7 @@ pub(crate) fn face(raw: &raw::Redfish, plant: &PlantSpec, place: &Place<'_>) -> 
 }
 
 /// Reads the resources of a mockup from a JSON object that has them by URI.
-fn resources(name: &Text, place: &Place<'_>) -> Result<BTreeMap<String, Value>, Error> {
+fn resources(name: &SpannedText, place: &SpecSource<'_>) -> Result<BTreeMap<String, Value>, Error> {
     file_here(name, &[".json"], place)?;
     let about =
         |what: String| place.error(name, format!("`{}` cannot be read: {what}", name.get_ref()), None);
@@ -95,7 +101,7 @@ fn resources(name: &Text, place: &Place<'_>) -> Result<BTreeMap<String, Value>, 
 }
 
 /// Checks that a text can be a segment of a URI.
-fn segment(text: &Text, place: &Place<'_>) -> Result<String, Error> {
+fn segment(text: &SpannedText, place: &SpecSource<'_>) -> Result<String, Error> {
     let id = not_empty(text, place)?;
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | '~');
     if id.chars().all(is_plain) {
@@ -105,7 +111,7 @@ fn segment(text: &Text, place: &Place<'_>) -> Result<String, Error> {
     Err(place.error(text, format!("`{id}` cannot stand in an address"), Some(mend)))
 }
 
-fn resets(texts: Option<&[Text]>, place: &Place<'_>) -> Result<Vec<ResetType>, Error> {
+fn resets(texts: Option<&[SpannedText]>, place: &SpecSource<'_>) -> Result<Vec<ResetType>, Error> {
     let known = RESETS.map(|reset| (reset.name, reset));
     match texts {
         Some(texts) => texts.iter().map(|text| word(text, &known, place)).collect(),
@@ -113,8 +119,8 @@ fn resets(texts: Option<&[Text]>, place: &Place<'_>) -> Result<Vec<ResetType>, E
     }
 }
 
-fn appearance(seen: &raw::Seen) -> Shown {
-    Shown(match &seen.power_state {
+fn appearance(seen: &raw::RawRedfishAppearance) -> RedfishAppearance {
+    RedfishAppearance(match &seen.power_state {
         Some(text) => Some(text.as_str().into()),
         None => seen.null.then_some(Value::Null),
     })
@@ -122,41 +128,50 @@ fn appearance(seen: &raw::Seen) -> Shown {
 
 /// Returns the states that the schema knows (DMTF DSP0268, Resource, `PowerState`), and those without a
 /// value.
-fn usual_states() -> Vec<Look<Shown>> {
+fn usual_states() -> Vec<WireState<RedfishAppearance>> {
     let value = |text: &str| Some(Value::from(text));
     let all = [
-        ("power-on", Meaning::On, value("On")),
-        ("power-off", Meaning::Off, value("Off")),
-        ("powering-on", Meaning::Neither, value("PoweringOn")),
-        ("powering-off", Meaning::Neither, value("PoweringOff")),
-        ("paused", Meaning::Neither, value("Paused")),
-        ("null", Meaning::Neither, Some(Value::Null)),
-        ("no-power-state", Meaning::Neither, None),
+        ("power-on", StateMeaning::On, value("On")),
+        ("power-off", StateMeaning::Off, value("Off")),
+        ("powering-on", StateMeaning::Neither, value("PoweringOn")),
+        ("powering-off", StateMeaning::Neither, value("PoweringOff")),
+        ("paused", StateMeaning::Neither, value("Paused")),
+        ("null", StateMeaning::Neither, Some(Value::Null)),
+        ("no-power-state", StateMeaning::Neither, None),
     ];
-    let look = |(name, means, shown): (&str, Meaning, Option<Value>)| Look {
-        state: State { name: name.to_owned(), means, source: "DMTF DSP0268, PowerState".to_owned() },
-        seen: vec![Shown(shown)],
+    let look = |(name, means, shown): (&str, StateMeaning, Option<Value>)| WireState {
+        state: DocumentedState {
+            name: name.to_owned(),
+            means,
+            source: "DMTF DSP0268, PowerState".to_owned(),
+        },
+        seen: vec![RedfishAppearance(shown)],
     };
     all.into_iter().map(look).collect()
 }
 
 /// The parser of the Redfish-specific keys in rules.
-struct Redfish<'a> {
+struct RedfishDialect<'a> {
     plant: &'a PlantSpec,
 }
 
-impl rule::Dialect for Redfish<'_> {
-    type On = raw::On;
-    type Answer = raw::Answer;
-    type Match = Asked;
-    type Fields = Fields;
+impl rule::RuleDialect for RedfishDialect<'_> {
+    type On = raw::RawRedfishCondition;
+    type Answer = raw::RawRedfishAnswer;
+    type Match = RedfishMatch;
+    type Fields = RedfishChange;
 
     const ANSWER: &'static str = "{ status = 503 }";
 
-    fn matching(&self, at: &Spanned<raw::On>, place: &Place<'_>) -> Result<Asked, Error> {
+    fn matching(
+        &self,
+        at: &Spanned<raw::RawRedfishCondition>,
+        place: &SpecSource<'_>,
+    ) -> Result<RedfishMatch, Error> {
         let raw = at.get_ref();
-        let op = raw.request.as_ref().map(|text| word(text, &Op::ALL.map(|op| (op.name(), op)), place));
-        Ok(Asked {
+        let op =
+            raw.request.as_ref().map(|text| word(text, &RequestKind::ALL.map(|op| (op.name(), op)), place));
+        Ok(RedfishMatch {
             op: op.transpose()?,
             plugs: plugs(raw.plug.as_ref(), self.plant, place)?,
             method: raw.method.clone(),
@@ -166,16 +181,21 @@ impl rule::Dialect for Redfish<'_> {
         })
     }
 
-    fn common(answer: &raw::Answer) -> (Option<&Text>, Option<&Text>) {
+    fn common(answer: &raw::RawRedfishAnswer) -> (Option<&SpannedText>, Option<&SpannedText>) {
         (answer.state.as_ref(), answer.delay.as_ref())
     }
 
-    fn fields(&self, answer: &raw::Answer, _: &Asked, place: &Place<'_>) -> Result<Fields, Error> {
+    fn fields(
+        &self,
+        answer: &raw::RawRedfishAnswer,
+        _: &RedfishMatch,
+        place: &SpecSource<'_>,
+    ) -> Result<RedfishChange, Error> {
         if let Some(status) = answer.status.as_ref().filter(|status| !(200..600).contains(status.get_ref())) {
             let mend = Some("write a number from 200 to 599".to_owned());
             return Err(place.error(status, format!("{} is no status code", status.get_ref()), mend));
         }
-        Ok(Fields {
+        Ok(RedfishChange {
             status: answer.status.as_ref().map(|status| *status.get_ref()),
             message: answer.message.as_ref().map(|text| not_empty(text, place)).transpose()?,
             body: answer.body.clone(),

@@ -5,25 +5,25 @@ use serde_json::Value;
 
 use super::described::{RedfishFace, ResetType};
 use super::tree::{self, SESSIONS};
-use crate::fault::Op;
+use crate::fault::RequestKind;
 
 /// The kind of a Redfish request, and the system that it names.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct About {
-    pub(super) op: Op,
+pub(crate) struct RedfishTarget {
+    pub(super) op: RequestKind,
     /// The system that it names, by its index.
     pub(super) system: Option<usize>,
     /// For the reset action of a system: the reset that its content asks for, or the id of the message that refuses the content.
     pub(super) reset: Option<Result<ResetType, &'static str>>,
 }
 
-impl About {
+impl RedfishTarget {
     pub(super) fn decode(face: &RedfishFace, request: &Request) -> Self {
         let path = path(&request.target);
         let is_read = matches!(request.method.as_str(), "GET" | "HEAD");
         if let Some(system) = face.systems.iter().position(|system| tree::system(system) == path) {
             return Self {
-                op: if is_read { Op::Status } else { Op::Other },
+                op: if is_read { RequestKind::Status } else { RequestKind::Other },
                 system: Some(system),
                 reset: None,
             };
@@ -32,11 +32,16 @@ impl About {
             face.systems.iter().position(|system| tree::reset(&tree::system(system)) == path)
         {
             let reset = reset_type(face, &request.body);
-            let op = reset.ok().and_then(|reset| reset.command).map_or(Op::Control, Op::Command);
+            let op =
+                reset.ok().and_then(|reset| reset.command).map_or(RequestKind::Control, RequestKind::Command);
             return Self { op, system: Some(system), reset: Some(reset) };
         }
         let is_session = path.starts_with(SESSIONS) && !is_read;
-        Self { op: if is_session { Op::Session } else { Op::Other }, system: None, reset: None }
+        Self {
+            op: if is_session { RequestKind::Session } else { RequestKind::Other },
+            system: None,
+            reset: None,
+        }
     }
 
     /// Returns the plug of the system that the request names.

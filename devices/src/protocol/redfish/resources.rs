@@ -40,7 +40,7 @@ impl RedfishResources {
 
     /// Returns a property of the first such system, for example its `Manufacturer`.
     #[must_use]
-    pub fn told(&self, property: &str) -> Option<&str> {
+    pub fn system_property(&self, property: &str) -> Option<&str> {
         let mut machines = self.systems().map(|(_, system)| system).filter(|system| takes_resets(system));
         machines.next()?.get(property)?.as_str().filter(|text| !text.trim().is_empty())
     }

@@ -14,49 +14,49 @@ use fencelab_wire::http::{Refused, Request, Response};
 use serde_json::{Value, json};
 
 use crate::credentials::Credentials;
-use crate::face::control::Doing;
-use crate::face::exchange::Exchange;
-use crate::face::{Context, Random, Reply, Told};
-use crate::fault::Op;
+use crate::face::control::OrderHandling;
+use crate::face::exchange::RequestProgress;
+use crate::face::{FaceContext, FaceReply, RandomSource, ReportedPower};
+use crate::fault::RequestKind;
 use crate::plant::Plant;
-use crate::protocol::http::server::Answers;
-use crate::protocol::redfish::described::{Asked, Fields, RedfishFace};
+use crate::protocol::http::server::HttpHandler;
+use crate::protocol::redfish::described::{RedfishChange, RedfishFace, RedfishMatch};
 use crate::protocol::redfish::faults::FAULTS;
 use crate::protocol::redfish::messages;
-use crate::protocol::redfish::request::{About, path};
-use crate::protocol::redfish::tree::{self, ACCOUNTS, ROOT, SESSIONS, SUBSCRIPTIONS, Tree};
-use crate::rule::{Answer, Say};
+use crate::protocol::redfish::request::{RedfishTarget, path};
+use crate::protocol::redfish::tree::{self, ACCOUNTS, ROOT, ResourceTree, SESSIONS, SUBSCRIPTIONS};
+use crate::rule::{AnswerChange, RuleAnswer};
 use crate::spec::DeviceSpec;
 
 pub(super) use logins::PASSWORD_LENGTH;
-use logins::{Denied, Logins, User};
+use logins::{AccountStore, AuthenticatedUser, DenialReason};
 
 /// A running Redfish service.
 #[derive(Debug)]
-pub(crate) struct Service {
+pub(crate) struct RedfishService {
     face: Arc<RedfishFace>,
-    tree: Tree,
-    logins: Logins,
-    tasks: tasks::Tasks,
+    tree: ResourceTree,
+    logins: AccountStore,
+    tasks: tasks::TaskStore,
 }
 
 /// The answer to a Redfish request, and its effects.
 #[derive(Debug)]
-struct Outcome {
+struct RedfishOutcome {
     /// The response, or `None` if nothing is sent.
     response: Option<Response>,
     /// The resource that is the content of the response, if no rule or fault has touched it.
     resource: Option<Value>,
     /// The connection ends, answered or not.
     hangs_up: bool,
-    exchange: Exchange,
+    exchange: RequestProgress,
 }
 
-impl Answers for Service {
-    type Call = About;
+impl HttpHandler for RedfishService {
+    type Call = RedfishTarget;
 
-    fn decode(&self, request: &Request) -> (Op, About) {
-        let about = About::decode(&self.face, request);
+    fn decode(&self, request: &Request) -> (RequestKind, RedfishTarget) {
+        let about = RedfishTarget::decode(&self.face, request);
         (about.op, about)
     }
 
@@ -65,21 +65,21 @@ impl Answers for Service {
         now: Duration,
         _peer: SocketAddr,
         request: &Request,
-        about: About,
-        context: &mut Context<'_>,
-        replies: &mut Vec<Reply>,
+        about: RedfishTarget,
+        context: &mut FaceContext<'_>,
+        replies: &mut Vec<FaceReply>,
     ) -> bool {
         let outcome = self.respond(now, request, about, context);
         let is_last = outcome.hangs_up || (request.is_last() && outcome.response.is_some());
         if let Some(response) = outcome.response {
             if self.face.unfinished.contains(&response.status) {
-                replies.push(Reply::new(response.chunks(usize::MAX), outcome.exchange.delay, about.op));
+                replies.push(FaceReply::new(response.chunks(usize::MAX), outcome.exchange.delay, about.op));
                 return true;
             }
-            let tells = self.tells(about, request, &response, outcome.resource, context.plant);
+            let tells = self.reported_power(about, request, &response, outcome.resource, context.plant);
             let response = if is_last { response.with("Connection", "close") } else { response };
             let bytes = response.bytes(request.method == "HEAD");
-            replies.push(Reply { bytes, delay: outcome.exchange.delay, op: about.op, tells });
+            replies.push(FaceReply { bytes, delay: outcome.exchange.delay, op: about.op, tells });
         }
         is_last
     }
@@ -93,12 +93,12 @@ impl Answers for Service {
     }
 }
 
-impl Service {
+impl RedfishService {
     pub(super) fn new(
         face: &Arc<RedfishFace>,
         device: &DeviceSpec,
         credentials: &Credentials,
-        random: Random<'_>,
+        random: RandomSource<'_>,
     ) -> Self {
         let mut bytes = [0; 16];
         random(&mut bytes);
@@ -109,8 +109,8 @@ impl Service {
         Self {
             face: Arc::clone(face),
             tree: tree::tree(face, device, &parts.join("-")),
-            logins: Logins::new(credentials, face),
-            tasks: tasks::Tasks::default(),
+            logins: AccountStore::new(credentials, face),
+            tasks: tasks::TaskStore::default(),
         }
     }
 
@@ -118,9 +118,9 @@ impl Service {
         &mut self,
         now: Duration,
         request: &Request,
-        about: About,
-        context: &mut Context<'_>,
-    ) -> Outcome {
+        about: RedfishTarget,
+        context: &mut FaceContext<'_>,
+    ) -> RedfishOutcome {
         context.secrets.extend(logins::secrets(request));
         let outcome = self.serve(now, request, about, context);
         let answer = outcome.response.as_ref().map(|response| format!("status {}", response.status));
@@ -136,22 +136,22 @@ impl Service {
         &mut self,
         now: Duration,
         request: &Request,
-        about: About,
-        context: &mut Context<'_>,
-    ) -> Outcome {
-        let mut exchange = Exchange::new(now, about.op);
+        about: RedfishTarget,
+        context: &mut FaceContext<'_>,
+    ) -> RedfishOutcome {
+        let mut exchange = RequestProgress::new(now, about.op);
         if context.rules.is_restarting(now) || !exchange.begin(context) {
-            return Outcome { response: None, resource: None, hangs_up: true, exchange };
+            return RedfishOutcome { response: None, resource: None, hangs_up: true, exchange };
         }
         let mut hangs_up = !exchange.is_answered;
         if exchange.is_refused(context) {
             let response = Some(answer::error(503, "ServiceTemporarilyUnavailable"));
-            return Outcome { response, resource: None, hangs_up, exchange };
+            return RedfishOutcome { response, resource: None, hangs_up, exchange };
         }
         let faults = exchange.answer_faults(&FAULTS, context);
         if let Some(status) = power::error(&faults) {
             let response = Some(answer::error(status, answer::usual_message(status)));
-            return Outcome { response, resource: None, hangs_up, exchange };
+            return RedfishOutcome { response, resource: None, hangs_up, exchange };
         }
         let face = Arc::clone(&self.face);
         let plug = about.plug(&face);
@@ -160,16 +160,17 @@ impl Service {
         let mut resource = None;
         let (mut response, mut command) = match rule.map(|rule| &rule.answer) {
             // A request that a rule refuses or redirects must not open a session or change an account.
-            Some(Answer::Say(Say { fields: Fields { status: Some(status @ 300..), .. }, .. })) => {
-                (Response::new(*status), None)
-            }
-            _ => self.usual(now, request, about, &mut resource, context),
+            Some(RuleAnswer::Say(AnswerChange {
+                fields: RedfishChange { status: Some(status @ 300..), .. },
+                ..
+            })) => (Response::new(*status), None),
+            _ => self.default_answer(now, request, about, &mut resource, context),
         };
         exchange.delay = exchange.delay.saturating_add(self.logins.take_delay());
         if let Some(rule) = rule {
             match &rule.answer {
-                Answer::Silence => command = None,
-                Answer::Say(say) => {
+                RuleAnswer::Silence => command = None,
+                RuleAnswer::Say(say) => {
                     hangs_up |= say.fields.hangs_up;
                     exchange.is_answered &= !say.fields.hangs_up;
                     self.apply(say, &mut response);
@@ -181,34 +182,34 @@ impl Service {
             command = rule.moves.or(command);
         }
         for lie in exchange.lies(context) {
-            self.lie(&lie, plug, context.plant, &mut response, &mut command);
+            self.apply_false_report(&lie, plug, context.plant, &mut response, &mut command);
         }
         for fault in &faults {
-            self.change(fault, about, context.plant, &mut response, &mut command);
+            self.apply_answer_fault(fault, about, context.plant, &mut response, &mut command);
         }
         if let (Some(command), Some(plug)) = (command, plug) {
             if response.status < 400 {
-                context.rules.acknowledged(now, about.op, plug);
+                context.rules.note_order(now, about.op, plug);
             }
             if face.has_tasks && response.status == 204 {
                 response = self.tasks.start(plug);
             }
-            exchange.switch(plug, command, Doing::of(rule), context);
+            exchange.switch(plug, command, OrderHandling::from_rule(rule), context);
         }
         let resource = resource.filter(|_| exchange.effects.is_empty());
-        Outcome { response: exchange.is_answered.then_some(response), resource, hangs_up, exchange }
+        RedfishOutcome { response: exchange.is_answered.then_some(response), resource, hangs_up, exchange }
     }
 
     /// Returns the service's normal answer, and the order for the plug. A resource that is read is also put
     /// into `resource`.
-    fn usual(
+    fn default_answer(
         &mut self,
         now: Duration,
         request: &Request,
-        about: About,
+        about: RedfishTarget,
         resource: &mut Option<Value>,
-        context: &mut Context<'_>,
-    ) -> (Response, Option<crate::plant::Command>) {
+        context: &mut FaceContext<'_>,
+    ) -> (Response, Option<crate::plant::PowerCommand>) {
         let path = path(&request.target);
         let is_read = matches!(request.method.as_str(), "GET" | "HEAD");
         if request.headers.get("odata-version").is_some_and(|version| version != "4.0") {
@@ -218,7 +219,7 @@ impl Service {
             return (answer::error(status, "QueryNotSupported"), None);
         }
         if self.face.redirects && request.target == ROOT {
-            return (answer::moved(), None);
+            return (answer::redirect(), None);
         }
         if is_read && let Some(response) = self.open_to_all(path) {
             return (response, None);
@@ -250,7 +251,7 @@ impl Service {
     fn open_to_all(&self, path: &str) -> Option<Response> {
         match path.strip_prefix("/redfish")? {
             "" => Some(answer::resource(200, &json!({"v1": format!("{ROOT}/")}))),
-            "/v1" => self.tree.get(ROOT).map(|root| allowing("GET, HEAD", answer::resource(200, root))),
+            "/v1" => self.tree.get(ROOT).map(|root| with_allow("GET, HEAD", answer::resource(200, root))),
             "/v1/odata" => Some(answer::resource(200, &tree::service_document(&self.tree))),
             "/v1/$metadata" => {
                 let mut response = answer::common(Response::new(200)).with("Content-Type", "application/xml");
@@ -265,9 +266,9 @@ impl Service {
         &mut self,
         now: Duration,
         request: &Request,
-        about: About,
+        about: RedfishTarget,
         shown: &mut Option<Value>,
-        context: &Context<'_>,
+        context: &FaceContext<'_>,
     ) -> Response {
         let path = path(&request.target);
         let methods = match path {
@@ -277,7 +278,7 @@ impl Service {
             _ => "GET, HEAD",
         };
         if let Some(response) = self.tasks.read(path, context.plant).filter(|_| self.face.has_tasks) {
-            return allowing(methods, response);
+            return with_allow(methods, response);
         }
         let found = match self.tree.get(path) {
             Some(resource) => Some(resource.clone()),
@@ -286,7 +287,7 @@ impl Service {
         };
         let Some(mut resource) = found else { return answer::error(404, "ResourceMissingAtURI") };
         if let Some(system) = about.system {
-            power::show(&mut resource, power::now(&self.face, system, context.plant));
+            power::show(&mut resource, power::current_power(&self.face, system, context.plant));
         }
         if let Some(size) = self.face.page_size {
             let skip = request.target.split_once("?skip=").and_then(|(_, skip)| skip.parse().ok());
@@ -294,7 +295,7 @@ impl Service {
         }
         power::show_chassis(&self.face, &mut resource, context.plant);
         power::show_load(&self.face, &mut resource, context.plant);
-        let response = allowing(methods, answer::resource(200, &resource));
+        let response = with_allow(methods, answer::resource(200, &resource));
         *shown = Some(resource);
         let tag = response.headers.get("etag").unwrap_or_default();
         if request.headers.get("if-none-match").is_some_and(|known| lists(known, tag)) {
@@ -303,7 +304,7 @@ impl Service {
         response
     }
 
-    fn write(&mut self, now: Duration, request: &Request, user: &User) -> Response {
+    fn write(&mut self, now: Duration, request: &Request, user: &AuthenticatedUser) -> Response {
         let path = path(&request.target);
         let below = |collection: &str| Some(path.strip_prefix(collection)?.strip_prefix('/')?.to_owned());
         let session = below(SESSIONS);
@@ -342,17 +343,17 @@ impl Service {
         };
         match done {
             Ok(None) => answer::common(Response::new(204)),
-            Ok(Some((status, shown))) => located(answer::resource(status, &shown), &shown),
+            Ok(Some((status, shown))) => with_location(answer::resource(status, &shown), &shown),
             Err(denied) => refused(denied),
         }
     }
 
-    fn log_in(&mut self, now: Duration, body: &[u8], context: &mut Context<'_>) -> Response {
+    fn log_in(&mut self, now: Duration, body: &[u8], context: &mut FaceContext<'_>) -> Response {
         let Ok(body) = serde_json::from_slice(body) else { return answer::error(400, "MalformedJSON") };
         match self.logins.log_in(now, &body, context.random) {
             Ok((shown, token)) => {
                 context.secrets.push(token.clone());
-                located(answer::resource(201, &shown), &shown).with("X-Auth-Token", token)
+                with_location(answer::resource(201, &shown), &shown).with("X-Auth-Token", token)
             }
             Err(denied) => refused(denied),
         }
@@ -360,25 +361,26 @@ impl Service {
 
     /// Returns the state that an answer reports for the requested plug, if the answer is complete and about
     /// that system.
-    fn tells(
+    fn reported_power(
         &self,
-        about: About,
+        about: RedfishTarget,
         request: &Request,
         response: &Response,
         resource: Option<Value>,
         plant: &Plant,
-    ) -> Vec<Told> {
-        let asked = about.plug(&self.face).filter(|_| about.op == Op::Status && request.method == "GET");
+    ) -> Vec<ReportedPower> {
+        let asked =
+            about.plug(&self.face).filter(|_| about.op == RequestKind::Status && request.method == "GET");
         let Some(plug) = asked.and_then(|plug| plant.plugs().get(plug)) else { return Vec::new() };
         // Content that a rule or a fault has changed must be read as a client would read it.
         let body = (response.status == 200)
             .then(|| resource.or_else(|| serde_json::from_slice(&response.body).ok()));
-        let power = body.flatten().and_then(|body| power::told(&self.face, &body, about.system));
-        vec![Told { plug: plug.name().to_owned(), power }]
+        let power = body.flatten().and_then(|body| power::reported_power(&self.face, &body, about.system));
+        vec![ReportedPower { plug: plug.name().to_owned(), power }]
     }
 
     /// Changes an answer as a rule says.
-    fn apply(&self, say: &Say<Fields>, response: &mut Response) {
+    fn apply(&self, say: &AnswerChange<RedfishChange>, response: &mut Response) {
         if let Some(look) = say.state.and_then(|index| self.face.states.get(index)) {
             power::show_in(response, look);
         }
@@ -417,7 +419,7 @@ fn lists(header: &str, tag: &str) -> bool {
     header.split(',').map(str::trim).any(|one| one == "*" || one.trim_start_matches("W/") == tag)
 }
 
-fn is_about(asked: &Asked, request: &Request, about: About, plug: Option<usize>) -> bool {
+fn is_about(asked: &RedfishMatch, request: &Request, about: RedfishTarget, plug: Option<usize>) -> bool {
     asked.op.is_none_or(|op| op.covers(about.op))
         && asked.uri.as_ref().is_none_or(|uri| request.target.starts_with(uri.as_str()))
         && asked.method.as_ref().is_none_or(|method| request.method.eq_ignore_ascii_case(method))
@@ -426,27 +428,27 @@ fn is_about(asked: &Asked, request: &Request, about: About, plug: Option<usize>)
         && (asked.plugs.is_empty() || plug.is_some_and(|plug| asked.plugs.contains(&plug)))
 }
 
-fn allowing(methods: &str, response: Response) -> Response {
+fn with_allow(methods: &str, response: Response) -> Response {
     response.with("Allow", methods)
 }
 
 fn not_allowed(methods: &str) -> Response {
-    allowing(methods, answer::error(405, "OperationNotAllowed"))
+    with_allow(methods, answer::error(405, "OperationNotAllowed"))
 }
 
 /// Adds the URI of the resource that was created or changed.
-fn located(response: Response, resource: &Value) -> Response {
+fn with_location(response: Response, resource: &Value) -> Response {
     let uri = resource.get("@odata.id").and_then(Value::as_str).unwrap_or_default().to_owned();
     response.with("Location", uri)
 }
 
-fn refused(denied: Denied) -> Response {
+fn refused(denied: DenialReason) -> Response {
     match denied {
-        Denied::Unknown => answer::error(401, "NoValidSession"),
-        Denied::Full => answer::error(503, "SessionLimitExceeded"),
-        Denied::Invalid => answer::error(400, "PropertyValueError"),
-        Denied::ReadOnly(property) => answer::error_about(400, "PropertyNotWritable", Some(&property)),
-        Denied::Nothing => answer::error(400, "NoOperation"),
-        Denied::Missing => answer::error(404, "ResourceMissingAtURI"),
+        DenialReason::Unknown => answer::error(401, "NoValidSession"),
+        DenialReason::Full => answer::error(503, "SessionLimitExceeded"),
+        DenialReason::Invalid => answer::error(400, "PropertyValueError"),
+        DenialReason::ReadOnly(property) => answer::error_about(400, "PropertyNotWritable", Some(&property)),
+        DenialReason::Nothing => answer::error(400, "NoOperation"),
+        DenialReason::Missing => answer::error(404, "ResourceMissingAtURI"),
     }
 }

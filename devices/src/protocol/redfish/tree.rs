@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
-use crate::protocol::redfish::described::{RedfishFace, ResetsIn, System};
+use crate::protocol::redfish::described::{RedfishFace, RedfishSystem, ResetsIn};
 use crate::spec::DeviceSpec;
 
 /// The root of version 1 of the specification.
@@ -26,10 +26,10 @@ pub(super) const ROLE_PRIVILEGES: [(&str, &[&str]); 3] = [
 ];
 
 /// Redfish resources by URI, without trailing slashes.
-pub(super) type Tree = BTreeMap<String, Value>;
+pub(super) type ResourceTree = BTreeMap<String, Value>;
 
 /// Returns the address of a system.
-pub fn system(system: &System) -> String {
+pub fn system(system: &RedfishSystem) -> String {
     format!("{ROOT}/Systems/{}", system.id)
 }
 
@@ -80,7 +80,7 @@ fn healthy() -> Value {
 }
 
 /// Builds all constant resources of a service.
-pub(super) fn tree(face: &RedfishFace, device: &DeviceSpec, uuid: &str) -> Tree {
+pub(super) fn tree(face: &RedfishFace, device: &DeviceSpec, uuid: &str) -> ResourceTree {
     let chassis = format!("{ROOT}/Chassis/{}", face.chassis);
     let manager = format!("{ROOT}/Managers/{}", face.manager);
     let systems: Vec<String> = face.systems.iter().map(system).collect();
@@ -191,7 +191,7 @@ pub(super) fn tree(face: &RedfishFace, device: &DeviceSpec, uuid: &str) -> Tree 
         .into_iter()
         .filter_map(|resource| Some((address(&resource)?.trim_end_matches('/').to_owned(), resource)));
     let mut tree = match &face.resources {
-        Some(resources) => of_mockup(all, resources),
+        Some(resources) => from_mockup(all, resources),
         None => all.collect(),
     };
     for uri in &systems {
@@ -219,14 +219,17 @@ pub(super) fn meter(face: &RedfishFace) -> String {
 
 /// Returns the resources of a mockup. Only the accounts and sessions are generated, because the service has
 /// to know them.
-fn of_mockup(ours: impl Iterator<Item = (String, Value)>, resources: &BTreeMap<String, Value>) -> Tree {
+fn from_mockup(
+    ours: impl Iterator<Item = (String, Value)>,
+    resources: &BTreeMap<String, Value>,
+) -> ResourceTree {
     let is_about_logins = |uri: &str| {
         ["/redfish/v1/SessionService", "/redfish/v1/AccountService"]
             .iter()
             .any(|service| uri.starts_with(service))
     };
     let is_live = |uri: &str| uri.starts_with(SESSIONS) || uri.starts_with(ACCOUNTS);
-    let mut tree: Tree = ours.filter(|(uri, _)| is_about_logins(uri)).collect();
+    let mut tree: ResourceTree = ours.filter(|(uri, _)| is_about_logins(uri)).collect();
     let theirs = resources.iter().filter(|(uri, _)| !is_live(uri));
     tree.extend(theirs.map(|(uri, resource)| (uri.trim_end_matches('/').to_owned(), resource.clone())));
     if let Some(root) = tree.get_mut(ROOT).and_then(Value::as_object_mut) {
@@ -286,7 +289,7 @@ fn root(face: &RedfishFace, device: &DeviceSpec, uuid: &str) -> Value {
 }
 
 /// Returns the list of the resources below the root (OData 4, service document).
-pub(super) fn service_document(tree: &Tree) -> Value {
+pub(super) fn service_document(tree: &ResourceTree) -> Value {
     let below = tree.get(ROOT).and_then(Value::as_object).into_iter().flatten();
     let links = below.filter_map(|(name, value)| Some((name.as_str(), value.get("@odata.id")?.as_str()?)));
     let root = format!("{ROOT}/");
@@ -297,7 +300,7 @@ pub(super) fn service_document(tree: &Tree) -> Value {
 }
 
 /// Returns the types of the resources and the locations of their schemas (OData 4, metadata document).
-pub(super) fn metadata(tree: &Tree) -> String {
+pub(super) fn metadata(tree: &ResourceTree) -> String {
     let mut namespaces: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for kind in tree.values().filter_map(|resource| resource.get("@odata.type")?.as_str()) {
         let Some((namespace, _)) = kind.trim_start_matches('#').rsplit_once('.') else { continue };

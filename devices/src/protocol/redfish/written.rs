@@ -6,19 +6,19 @@ use std::num::NonZeroUsize;
 use serde::Deserialize;
 use toml::Spanned;
 
-use crate::spec::raw::Text;
-use crate::spec::raw::rule::{Rule, State, on_table};
+use crate::spec::raw::SpannedText;
+use crate::spec::raw::rule::{RawRule, RawState, on_table};
 use crate::spec::text::{OneOrMany, WordOrNumber};
 
 /// The table `[face.redfish]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Redfish {
+pub(crate) struct RawRedfishFace {
     pub(crate) port: Option<u16>,
     #[serde(default)]
-    pub(crate) other_systems: Vec<Text>,
+    pub(crate) other_systems: Vec<SpannedText>,
     #[serde(default)]
-    pub(crate) system_ids: Vec<Text>,
+    pub(crate) system_ids: Vec<SpannedText>,
     #[serde(default)]
     pub(crate) chassis_power: bool,
     #[serde(default)]
@@ -30,37 +30,37 @@ pub(crate) struct Redfish {
     pub(crate) unfinished: Vec<u16>,
     #[serde(default)]
     pub(crate) wrong_logins: WrongLogins,
-    pub(crate) resources: Option<Text>,
-    pub(crate) chassis: Option<Text>,
-    pub(crate) manager: Option<Text>,
-    pub(crate) resets: Option<Vec<Text>>,
-    pub(crate) resets_in: Option<Text>,
+    pub(crate) resources: Option<SpannedText>,
+    pub(crate) chassis: Option<SpannedText>,
+    pub(crate) manager: Option<SpannedText>,
+    pub(crate) resets: Option<Vec<SpannedText>>,
+    pub(crate) resets_in: Option<SpannedText>,
     #[serde(default)]
     pub(crate) shows_turning: bool,
     #[serde(default)]
     pub(crate) redirects: bool,
     #[serde(default)]
-    pub(crate) lacks: Vec<Text>,
+    pub(crate) lacks: Vec<SpannedText>,
     #[serde(default)]
-    pub(crate) sessions: Sessions,
+    pub(crate) sessions: RawRedfishSessions,
     #[serde(default)]
-    pub(crate) state: Vec<State<Seen>>,
+    pub(crate) state: Vec<RawState<RawRedfishAppearance>>,
     #[serde(default)]
-    pub(crate) rule: Vec<Spanned<Rule<On, Answer>>>,
+    pub(crate) rule: Vec<Spanned<RawRule<RawRedfishCondition, RawRedfishAnswer>>>,
 }
 
 /// The key `sessions` of `[face.redfish]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Sessions {
+pub(crate) struct RawRedfishSessions {
     pub(crate) limit: Option<Spanned<u16>>,
-    pub(crate) idle: Option<Text>,
+    pub(crate) idle: Option<SpannedText>,
 }
 
 /// An item of `seen` in a Redfish state.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Seen {
+pub(crate) struct RawRedfishAppearance {
     /// The value of `PowerState`. Without it the property is missing, or null if `null` is set.
     pub(crate) power_state: Option<String>,
     #[serde(default)]
@@ -71,16 +71,16 @@ pub(crate) struct Seen {
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct WrongLogins {
-    pub(crate) delay: Option<Text>,
+    pub(crate) delay: Option<SpannedText>,
     pub(crate) tries: Option<u32>,
-    pub(crate) lockout: Option<Text>,
+    pub(crate) lockout: Option<SpannedText>,
 }
 
 on_table! {
     /// The `on` table of a Redfish rule.
-    On {
-        request: Option<Text>,
-        uri: Option<Text>,
+    RawRedfishCondition {
+        request: Option<SpannedText>,
+        uri: Option<SpannedText>,
         method: Option<String>,
         with_header: Option<String>,
         without_header: Option<String>,
@@ -91,9 +91,9 @@ on_table! {
 /// The `answer` table of a Redfish rule.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Answer {
+pub(crate) struct RawRedfishAnswer {
     pub(crate) status: Option<Spanned<u16>>,
-    pub(crate) message: Option<Text>,
+    pub(crate) message: Option<SpannedText>,
     pub(crate) body: Option<String>,
     #[serde(default)]
     pub(crate) before: String,
@@ -101,6 +101,6 @@ pub(crate) struct Answer {
     pub(crate) headers: BTreeMap<String, String>,
     #[serde(default)]
     pub(crate) hangs_up: bool,
-    pub(crate) state: Option<Text>,
-    pub(crate) delay: Option<Text>,
+    pub(crate) state: Option<SpannedText>,
+    pub(crate) delay: Option<SpannedText>,
 }

@@ -16,19 +16,19 @@ use fencelab_wire::snmp::agent::{Agent, Config, Principal, Received, Request};
 use fencelab_wire::snmp::tap::{Credential, Tap};
 use fencelab_wire::snmp::{Distortion, ErrorStatus, Message, Pdu, PduKind, Value, Version};
 
-use crate::credentials::{Address, Credentials};
-use crate::face::exchange::Exchange;
+use crate::credentials::{Credentials, SharedAddress};
+use crate::face::exchange::RequestProgress;
 use crate::face::{
-    Context, DecodedRequest, Face, IncomingBytes, Listener, Random, Replies, Reply, RequestHandler,
-    SessionDraft, to,
+    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, RandomSource,
+    RequestHandler, SessionDraft, TrafficListener, to,
 };
-use crate::fault::{Fault, FaultKind, Op};
+use crate::fault::{Fault, FaultKind, RequestKind};
 use crate::plant::Plant;
 use crate::protocol::snmp::described::SnmpFace;
-use crate::protocol::snmp::described::{Access, Failure};
+use crate::protocol::snmp::described::{AccessRights, SnmpFailure};
 use crate::protocol::snmp::faults::FAULTS;
-use crate::rule::Reset;
-use read::Said;
+use crate::rule::ResetKind;
+use read::AnswerBinding;
 
 /// A running SNMP agent.
 #[derive(Debug)]
@@ -44,7 +44,7 @@ pub(crate) struct SnmpAgent {
 }
 
 impl RequestHandler for SnmpAgent {
-    type Request = (SnmpDatagram, Op);
+    type Request = (SnmpDatagram, RequestKind);
 
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
         let IncomingBytes { bytes, plant, .. } = input;
@@ -52,8 +52,10 @@ impl RequestHandler for SnmpAgent {
         let op = match &datagram.received {
             Received::Request(request) => self.op(&request.pdu, plant),
             // The security layer does not show the version of a message that it has not let in.
-            _ if Message::parse(bytes).is_ok_and(|message| message.version() == Version::V3) => Op::Session,
-            _ => Op::Other,
+            _ if Message::parse(bytes).is_ok_and(|message| message.version() == Version::V3) => {
+                RequestKind::Session
+            }
+            _ => RequestKind::Other,
         };
         DecodedRequest::complete((datagram, op), op)
     }
@@ -63,22 +65,22 @@ impl RequestHandler for SnmpAgent {
         now: Duration,
         peer: SocketAddr,
         (datagram, op): Self::Request,
-        context: &mut Context<'_>,
-    ) -> Replies {
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         to(peer, self.receive(now, datagram, op, context))
     }
 }
 
 impl Face for SnmpAgent {
-    fn listener(&self, _credentials: &Credentials) -> Listener {
+    fn listener(&self, _credentials: &Credentials) -> TrafficListener {
         listener(self.agent.config())
     }
 
-    fn answer_only_to(&mut self, address: &Address, credentials: &Credentials) {
-        self.settle(address, credentials);
+    fn answer_only_to(&mut self, address: &SharedAddress, credentials: &Credentials) {
+        self.adopt_address(address, credentials);
     }
 
-    fn context_of(&self, now: Duration, random: Random<'_>, bytes: &[u8]) -> Option<Vec<u8>> {
+    fn find_context(&self, now: Duration, random: RandomSource<'_>, bytes: &[u8]) -> Option<Vec<u8>> {
         match self.agent.clone().receive(now, random, bytes) {
             Received::Request(request) => Some(request.context),
             _ => None,
@@ -99,32 +101,33 @@ pub(super) fn decode_datagram(agent: &Agent, input: IncomingBytes<'_>) -> SnmpDa
 }
 
 /// Returns a listener that knows the communities and users of this configuration.
-pub(crate) fn listener(config: &Config) -> Listener {
+pub(crate) fn listener(config: &Config) -> TrafficListener {
     let communities = config.communities.iter().cloned().map(Credential::Community);
     let users = config.users.iter().cloned().map(Credential::User);
-    Listener::Datagrams(Box::new(Tap::new(communities.chain(users).collect())))
+    TrafficListener::Datagrams(Box::new(Tap::new(communities.chain(users).collect())))
 }
 
 /// The answer to an SNMP request, and its effects.
-struct Outcome {
+struct SnmpOutcome {
     /// The response, or `None` if nothing is sent.
     response: Option<Pdu>,
     distortion: Option<Distortion>,
-    exchange: Exchange,
+    exchange: RequestProgress,
 }
 
 /// The access rights and the SNMP version of a request's sender.
 #[derive(Clone, Copy)]
-struct Asker<'a> {
-    access: &'a Access,
+struct SnmpRequester<'a> {
+    access: &'a AccessRights,
     version: Version,
 }
 
 impl SnmpAgent {
-    pub(crate) fn new(spec: &Arc<SnmpFace>, credentials: &Credentials, random: Random<'_>) -> Self {
+    pub(crate) fn new(spec: &Arc<SnmpFace>, credentials: &Credentials, random: RandomSource<'_>) -> Self {
         let mut seed = [0; 8];
         random(&mut seed);
-        let engine_id = spec.engine_id.clone().unwrap_or_else(|| engine::made_id(spec.enterprise, seed));
+        let engine_id =
+            spec.engine_id.clone().unwrap_or_else(|| engine::generate_engine_id(spec.enterprise, seed));
         Self {
             agent: Agent::new(Arc::new(engine::config(spec, credentials, engine_id, None))),
             spec: Arc::clone(spec),
@@ -135,21 +138,21 @@ impl SnmpAgent {
     }
 
     /// Adopts the engine, the context and the communities of this address.
-    fn settle(&mut self, address: &Address, credentials: &Credentials) {
+    fn adopt_address(&mut self, address: &SharedAddress, credentials: &Credentials) {
         let engine_id = match address {
-            Address::Community(_) => self.agent.config().engine_id.clone(),
+            SharedAddress::Community(_) => self.agent.config().engine_id.clone(),
             // One engine has several contexts (RFC 3411 §3.3.1).
-            Address::Context { engine_id, name } => {
+            SharedAddress::Context { engine_id, name } => {
                 self.context = name.as_bytes().to_vec();
                 engine_id.clone()
             }
         };
         let suffix = match address {
-            Address::Community(name) => Some(name.as_str()),
-            Address::Context { .. } => None,
+            SharedAddress::Community(name) => Some(name.as_str()),
+            SharedAddress::Context { .. } => None,
         };
         let mut config: Config = engine::config(&self.spec, credentials, engine_id, suffix);
-        if matches!(address, Address::Context { .. }) {
+        if matches!(address, SharedAddress::Context { .. }) {
             // v1 and v2c have no context, so they cannot select one of these devices.
             config.versions.retain(|version| *version == Version::V3);
         }
@@ -160,9 +163,9 @@ impl SnmpAgent {
         &mut self,
         now: Duration,
         datagram: SnmpDatagram,
-        op: Op,
-        context: &mut Context<'_>,
-    ) -> Vec<Reply> {
+        op: RequestKind,
+        context: &mut FaceContext<'_>,
+    ) -> Vec<FaceReply> {
         let spec = Arc::clone(&self.spec);
         if !spec.rules.is_empty()
             && let Some(rule) =
@@ -179,17 +182,18 @@ impl SnmpAgent {
     }
 
     /// Sends a report of the security layer, such as the answer to discovery.
-    fn report(&mut self, now: Duration, bytes: Vec<u8>, context: &mut Context<'_>) -> Vec<Reply> {
-        let mut exchange = Exchange::new(now, Op::Session);
+    fn report(&mut self, now: Duration, bytes: Vec<u8>, context: &mut FaceContext<'_>) -> Vec<FaceReply> {
+        let mut exchange = RequestProgress::new(now, RequestKind::Session);
         exchange.begin(context);
         self.forget(now, exchange.reset, context);
         // A client that is refused still discovers the engine first, as with a real agent. Only a fault of
         // the session itself prevents that.
         let is_of_session =
-            |fault: &Fault| fault.kind == FaultKind::Refuse && fault.scope.on == Some(Op::Session);
+            |fault: &Fault| fault.kind == FaultKind::Refuse && fault.scope.on == Some(RequestKind::Session);
         let is_refused = context.faults.faults().any(is_of_session) && exchange.is_refused(context);
         Vec::from_iter(
-            (exchange.is_answered && !is_refused).then(|| Reply::new(bytes, Duration::ZERO, Op::Session)),
+            (exchange.is_answered && !is_refused)
+                .then(|| FaceReply::new(bytes, Duration::ZERO, RequestKind::Session)),
         )
     }
 
@@ -198,29 +202,33 @@ impl SnmpAgent {
         now: Duration,
         spec: &SnmpFace,
         request: Request,
-        op: Op,
-        context: &mut Context<'_>,
-    ) -> Vec<Reply> {
+        op: RequestKind,
+        context: &mut FaceContext<'_>,
+    ) -> Vec<FaceReply> {
         let Request { ticket, pdu, principal, version, context: asked_context, max_size } = request;
         if version == Version::V3 && !self.context.is_empty() && asked_context != self.context {
             let bytes = self.agent.unknown_context(now, &ticket, context.random);
             let delay = Duration::ZERO;
-            return bytes.into_iter().map(|bytes| Reply::new(bytes, delay, Op::Session)).collect();
+            return bytes
+                .into_iter()
+                .map(|bytes| FaceReply::new(bytes, delay, RequestKind::Session))
+                .collect();
         }
-        let mut outcome = Outcome { response: None, distortion: None, exchange: Exchange::new(now, op) };
+        let mut outcome =
+            SnmpOutcome { response: None, distortion: None, exchange: RequestProgress::new(now, op) };
         match access(spec, principal) {
             Some(access) => {
-                self.serve(spec, Asker { access, version }, &pdu, max_size, context, &mut outcome)
+                self.serve(spec, SnmpRequester { access, version }, &pdu, max_size, context, &mut outcome)
             }
             // RFC 3413 §3.2: the security level is too low for any access.
             None => outcome.response = Some(pdu.refusal(ErrorStatus::AUTHORIZATION_ERROR, 0)),
         }
-        let Outcome { response, distortion, exchange } = outcome;
+        let SnmpOutcome { response, distortion, exchange } = outcome;
         let mut replies = Vec::new();
         if let Some(response) = &response {
             let bytes = self.agent.respond_with(now, &ticket, response, distortion, context.random);
             if !bytes.is_empty() {
-                replies.push(Reply::new(bytes, exchange.delay, op));
+                replies.push(FaceReply::new(bytes, exchange.delay, op));
             }
         }
         let answer = response.map(|response| text::response(spec, &response));
@@ -233,11 +241,11 @@ impl SnmpAgent {
     fn serve(
         &mut self,
         spec: &SnmpFace,
-        asker: Asker<'_>,
+        asker: SnmpRequester<'_>,
         pdu: &Pdu,
         max_size: usize,
-        context: &mut Context<'_>,
-        outcome: &mut Outcome,
+        context: &mut FaceContext<'_>,
+        outcome: &mut SnmpOutcome,
     ) {
         let exchange = &mut outcome.exchange;
         let now = exchange.now;
@@ -255,9 +263,11 @@ impl SnmpAgent {
         }
         let with_body = alter::error(&faults, true);
         let said = match (alter::error(&faults, false), with_body) {
-            (Some(failure), _) => Some(as_asked(pdu, |_| Err(failure))),
+            (Some(failure), _) => Some(echo_bindings(pdu, |_| Err(failure))),
             // The normal answer is built, but nothing is carried out.
-            (None, Some(_)) if pdu.kind == PduKind::Set => Some(as_asked(pdu, |value| Ok(value.clone()))),
+            (None, Some(_)) if pdu.kind == PduKind::Set => {
+                Some(echo_bindings(pdu, |value| Ok(value.clone())))
+            }
             (None, _) => self.answer_bindings(spec, asker, pdu, max_size, context, exchange),
         };
         let Some(mut said) = said else { return };
@@ -266,7 +276,7 @@ impl SnmpAgent {
         }
         let mut response = alter::respond(asker.version, pdu, said);
         if let Some(failure) = with_body {
-            alter::blame(asker.version, failure, &mut response);
+            alter::set_error(asker.version, failure, &mut response);
         }
         if faults.contains(&FaultKind::OtherId) {
             response.request_id = response.request_id.wrapping_add(1);
@@ -274,12 +284,12 @@ impl SnmpAgent {
         outcome.response = outcome.exchange.is_answered.then_some(response);
     }
 
-    fn forget(&mut self, now: Duration, reset: Option<Reset>, context: &mut Context<'_>) {
+    fn forget(&mut self, now: Duration, reset: Option<ResetKind>, context: &mut FaceContext<'_>) {
         context.reset(now, reset);
         match reset {
             None => {}
-            Some(Reset::Sessions) => self.agent.reboot(now),
-            Some(Reset::Bmc(time)) => {
+            Some(ResetKind::Sessions) => self.agent.reboot(now),
+            Some(ResetKind::Bmc(time)) => {
                 self.started = now.saturating_add(time);
                 self.agent.reboot(self.started);
             }
@@ -293,15 +303,19 @@ impl SnmpAgent {
 }
 
 /// Returns the bindings of a request, with `value` applied to each value.
-fn as_asked(pdu: &Pdu, value: impl Fn(&Value) -> Result<Value, Failure>) -> Vec<Said> {
+fn echo_bindings(pdu: &Pdu, value: impl Fn(&Value) -> Result<Value, SnmpFailure>) -> Vec<AnswerBinding> {
     let asked = pdu.bindings.iter();
     asked
-        .map(|binding| Said { object: binding.object.clone(), row: None, value: value(&binding.value) })
+        .map(|binding| AnswerBinding {
+            object: binding.object.clone(),
+            row: None,
+            value: value(&binding.value),
+        })
         .collect()
 }
 
 /// Returns the rights of this principal, or `None` if it has none at this level.
-fn access(spec: &SnmpFace, principal: Principal) -> Option<&Access> {
+fn access(spec: &SnmpFace, principal: Principal) -> Option<&AccessRights> {
     match principal {
         Principal::Community(index) => spec.communities.get(index).map(|community| &community.access),
         Principal::User(index, level) => {

@@ -5,18 +5,24 @@ use std::collections::HashMap;
 use fencelab_transcript::{Body, Event, Kind, Side};
 use fencelab_wire::snmp::{self, PduKind, Value, body};
 
-use super::described::{Cell, Content, Each, Object, Row, Shows, SnmpFace};
+use super::described::{
+    InstanceRow, ObjectContent, PowerCodes, PowerString, SnmpFace, SnmpObject, ValueSource,
+};
 use crate::plant::Power;
-use crate::spec::claims::{Answered, Claim, is_unclear};
+use crate::spec::claims::{AnsweredRequests, PowerClaim, is_unclear};
 
 /// Returns the states that an SNMP agent reported in objects that show power. The answer to a Set does not
 /// count, because it only repeats what was written.
-pub(crate) fn of(face: &SnmpFace, plugs: &[(String, Power)], dialogue: &[Event]) -> Vec<Claim> {
+pub(crate) fn extract_claims(
+    face: &SnmpFace,
+    plugs: &[(String, Power)],
+    dialogue: &[Event],
+) -> Vec<PowerClaim> {
     let mut asked: HashMap<(u32, i32), PduKind> = HashMap::new();
     let mut claims = Vec::new();
-    let mut answered = Answered::new();
+    let mut answered = AnsweredRequests::new();
     for event in dialogue {
-        let Some((from, said)) = snmp_said(event) else { continue };
+        let Some((from, said)) = snmp_message(event) else { continue };
         let Some(pdu) = said.pdu() else { continue };
         let key = (event.session, pdu.request_id);
         if from == Side::Agent {
@@ -32,15 +38,15 @@ pub(crate) fn of(face: &SnmpFace, plugs: &[(String, Power)], dialogue: &[Event])
         if pdu.kind != PduKind::Response || !is_told {
             continue;
         }
-        let again = answered.again(key);
+        let again = answered.note_repeat(key);
         for binding in pdu.bindings.iter().filter(|binding| binding.value != Value::EndOfMibView) {
             let Some(row) = face.table.find(&binding.object).and_then(|index| face.table.row(index)) else {
                 continue;
             };
-            for (plug, power) in told(face, row, &binding.value) {
+            for (plug, power) in reported_powers(face, row, &binding.value) {
                 let Some((name, _)) = plugs.get(plug) else { continue };
                 let power = power.filter(|_| pdu.error.is_ok());
-                claims.push(Claim { at: event.at, plug: name.clone(), power, again });
+                claims.push(PowerClaim { at: event.at, plug: name.clone(), power, again });
             }
         }
     }
@@ -49,7 +55,7 @@ pub(crate) fn of(face: &SnmpFace, plugs: &[(String, Power)], dialogue: &[Event])
 
 /// Returns the SNMP message in an event. The recorder treats a datagram with trailing bytes as opaque, but
 /// existing agents read it anyway, so it counts here.
-fn snmp_said(event: &Event) -> Option<(Side, snmp::Body)> {
+fn snmp_message(event: &Event) -> Option<(Side, snmp::Body)> {
     let Kind::Say { from, body } = &event.kind else { return None };
     let said = match body {
         Body::Object { protocol, value } if protocol == "snmp" => body::from_json(value).ok()?.0,
@@ -60,18 +66,28 @@ fn snmp_said(event: &Event) -> Option<(Side, snmp::Body)> {
 }
 
 /// Returns the plugs that a value is about, each with the power that it reports.
-pub(super) fn told(face: &SnmpFace, row: &Row, value: &Value) -> Vec<(usize, Option<Power>)> {
-    let Cell::Described { object: index, plugs, .. } = &row.cell else { return Vec::new() };
+pub(super) fn reported_powers(
+    face: &SnmpFace,
+    row: &InstanceRow,
+    value: &Value,
+) -> Vec<(usize, Option<Power>)> {
+    let ValueSource::Described { object: index, plugs, .. } = &row.cell else { return Vec::new() };
     let Some(object) = face.objects.get(*index) else { return Vec::new() };
     let powers = match &object.content {
-        Content::Fixed => return Vec::new(),
-        Content::Power(shows) => vec![of_code(face, *index, object, shows, value)],
-        Content::Each(each) => of_string(each, value, plugs.len()),
+        ObjectContent::Fixed => return Vec::new(),
+        ObjectContent::Power(shows) => vec![power_from_code(face, *index, object, shows, value)],
+        ObjectContent::Each(each) => powers_from_string(each, value, plugs.len()),
     };
     plugs.iter().copied().zip(powers).collect()
 }
 
-fn of_code(face: &SnmpFace, index: usize, object: &Object, shows: &Shows, value: &Value) -> Option<Power> {
+fn power_from_code(
+    face: &SnmpFace,
+    index: usize,
+    object: &SnmpObject,
+    shows: &PowerCodes,
+    value: &Value,
+) -> Option<Power> {
     let unclear = face.states.iter().filter(is_unclear).flat_map(|look| &look.seen);
     if !object.kind.fits(value)
         || unclear.into_iter().any(|seen| seen.object == index && seen.shown.as_ref() == Ok(value))
@@ -85,7 +101,7 @@ fn of_code(face: &SnmpFace, index: usize, object: &Object, shows: &Shows, value:
     }
 }
 
-fn of_string(each: &Each, value: &Value, plugs: usize) -> Vec<Option<Power>> {
+fn powers_from_string(each: &PowerString, value: &Value, plugs: usize) -> Vec<Option<Power>> {
     let elements = match value {
         Value::OctetString(octets) => std::str::from_utf8(octets).ok().map(|text| each.elements(text)),
         _ => None,

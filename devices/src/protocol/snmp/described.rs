@@ -11,13 +11,13 @@ use std::time::Duration;
 use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol};
 use fencelab_wire::snmp::{Oid, Value, Version};
 
-use crate::plant::{Command, Power};
+use crate::plant::{Power, PowerCommand};
 use crate::rule::longest_window;
-use crate::spec::pattern::Pattern;
+use crate::spec::pattern::PlugPattern;
 
-pub(crate) use failure::Failure;
-pub(crate) use keys::Keys;
-pub use table::{Cell, Row, Table};
+pub(crate) use failure::SnmpFailure;
+pub(crate) use keys::KeyCache;
+pub use table::{InstanceRow, InstanceTable, ValueSource};
 
 /// The description of a device's SNMP endpoint.
 #[derive(Clone, Debug)]
@@ -25,9 +25,9 @@ pub struct SnmpFace {
     /// The versions that it answers.
     pub versions: Vec<Version>,
     /// Communities of v1 and v2c.
-    pub communities: Vec<Community>,
+    pub communities: Vec<SnmpCommunity>,
     /// Users of v3.
-    pub users: Vec<User>,
+    pub users: Vec<SnmpV3User>,
     /// The engine id, or `None` to derive it from the enterprise and the seed.
     pub engine_id: Option<Vec<u8>>,
     /// The enterprise number of sysObjectID (RFC 3411 §5), 0 if it has none.
@@ -37,24 +37,24 @@ pub struct SnmpFace {
     /// The longest message that it sends, in bytes.
     pub max_size: usize,
     /// Errors that this agent sends in place of the usual ones.
-    pub errors: Errors,
+    pub errors: ErrorOverrides,
     /// The described objects.
-    pub objects: Vec<Object>,
+    pub objects: Vec<SnmpObject>,
     /// Documented states.
-    pub states: Vec<Look>,
+    pub states: Vec<SnmpState>,
     /// The rules. The first one that matches applies.
-    pub rules: Vec<Rule>,
+    pub rules: Vec<SnmpRule>,
     /// Every instance, recorded and described, in order.
-    pub table: Arc<Table>,
+    pub table: Arc<InstanceTable>,
     /// The lines of recorded walks that could not be read: file, line and reason.
     pub skipped: Vec<(String, usize, String)>,
     /// Users with their keys, made once for all devices of this description.
-    pub(crate) keys: Arc<Keys>,
+    pub(crate) keys: Arc<KeyCache>,
 }
 
 /// The access rights of a community or a user.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Access {
+pub struct AccessRights {
     /// Whether it may write.
     pub write: bool,
     /// The subtrees that are visible, or empty for all.
@@ -63,7 +63,7 @@ pub struct Access {
     pub hides: Vec<Oid>,
 }
 
-impl Access {
+impl AccessRights {
     /// Returns whether this instance is visible.
     #[must_use]
     pub fn sees(&self, object: &Oid) -> bool {
@@ -74,16 +74,16 @@ impl Access {
 
 /// An SNMP community. The one named `lab` has the lab's password as its community string.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Community {
+pub struct SnmpCommunity {
     /// The community string, or `lab`.
     pub name: String,
     /// Its access rights.
-    pub access: Access,
+    pub access: AccessRights,
 }
 
 /// A v3 user; every user has the lab's password as authentication and privacy passphrase.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct User {
+pub struct SnmpV3User {
     /// The name; `lab` stands for the lab's own user.
     pub name: String,
     /// How its messages are authenticated.
@@ -93,42 +93,42 @@ pub struct User {
     /// The lowest security level at which it has access.
     pub level: Level,
     /// Its access rights.
-    pub access: Access,
+    pub access: AccessRights,
 }
 
 /// The errors that an SNMP agent sends instead of those of RFC 3416 §4.2.5.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Errors {
+pub struct ErrorOverrides {
     /// For a Set of a read-only object. The default is notWritable, or noSuchName in v1.
-    pub read_only: Option<Failure>,
+    pub read_only: Option<SnmpFailure>,
     /// For a Set without write access. The default is noAccess, or noSuchName in v1.
-    pub no_access: Option<Failure>,
+    pub no_access: Option<SnmpFailure>,
     /// For a missing object. The default is noSuchObject or noSuchInstance, noCreation for a Set, and
     /// noSuchName in v1.
-    pub no_such: Option<Failure>,
+    pub no_such: Option<SnmpFailure>,
     /// For a Set of a value that the object does not accept. The default is wrongValue, or badValue in v1.
-    pub wrong_value: Option<Failure>,
+    pub wrong_value: Option<SnmpFailure>,
 }
 
 /// A described SNMP object, with one instance or one for each plug.
 #[derive(Clone, Debug)]
-pub struct Object {
+pub struct SnmpObject {
     /// Its MIB name, or its identifier.
     pub name: String,
     /// The pattern of the identifiers of its instances.
-    pub oid: Pattern,
+    pub oid: PlugPattern,
     /// The subtree that contains all its instances.
     pub prefix: Oid,
     /// The type of its value.
-    pub kind: Kind,
+    pub kind: ObjectType,
     /// The source of its value.
-    pub content: Content,
+    pub content: ObjectContent,
     /// What a written value does to the plug.
-    pub orders: Vec<(Value, Command)>,
+    pub orders: Vec<(Value, PowerCommand)>,
     /// Further values that can be written and have no effect. If it is empty and the object is
     /// [`writable`](Self::writable), any value can be.
     pub accepts: Vec<Value>,
-    /// Whether a written value is stored or, for [`Content::Each`], carried out.
+    /// Whether a written value is stored or, for [`ObjectContent::Each`], carried out.
     pub writable: bool,
     /// The watts of one unit, if the value is the load of the plug.
     pub watts: Option<f64>,
@@ -136,17 +136,17 @@ pub struct Object {
     pub source: Option<String>,
 }
 
-impl Object {
+impl SnmpObject {
     /// Returns whether its value shows the power of a plug.
     #[must_use]
-    pub fn tells_power(&self) -> bool {
-        matches!(self.content, Content::Power(_) | Content::Each(_))
+    pub fn shows_power(&self) -> bool {
+        matches!(self.content, ObjectContent::Power(_) | ObjectContent::Each(_))
     }
 
     /// Returns whether writing it can switch a plug.
     #[must_use]
     pub fn moves_power(&self) -> bool {
-        !self.orders.is_empty() || (self.writable && matches!(self.content, Content::Each(_)))
+        !self.orders.is_empty() || (self.writable && matches!(self.content, ObjectContent::Each(_)))
     }
 
     /// Returns whether it can be written at all.
@@ -158,7 +158,7 @@ impl Object {
 
 /// The type of an object's value (RFC 2578 §7.1).
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Kind {
+pub enum ObjectType {
     /// INTEGER, Integer32.
     Integer,
     /// OCTET STRING.
@@ -179,9 +179,9 @@ pub enum Kind {
     Counter64,
 }
 
-impl Kind {
+impl ObjectType {
     /// Converts a number to this type. A smaller type gets its low bits, and a text gets its digits.
-    pub(crate) fn of_number(self, number: i64) -> Value {
+    pub(crate) fn value_from_number(self, number: i64) -> Value {
         let [a, b, c, d, ..] = number.to_le_bytes();
         let low = u32::from_le_bytes([a, b, c, d]);
         match self {
@@ -217,18 +217,18 @@ impl Kind {
 
 /// The source of an object's value.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Content {
+pub enum ObjectContent {
     /// The value in the table's row, or the one that was written last.
     Fixed,
     /// The power of the plug, in codes.
-    Power(Shows),
+    Power(PowerCodes),
     /// The power of several plugs, in one string.
-    Each(Each),
+    Each(PowerString),
 }
 
 /// The values with which an object shows the power of a plug.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Shows {
+pub struct PowerCodes {
     /// It is on.
     pub on: Value,
     /// It is off.
@@ -241,7 +241,7 @@ pub struct Shows {
 
 /// The format of a string that has one element for the power of each plug.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Each {
+pub struct PowerString {
     /// It is on.
     pub on: String,
     /// It is off.
@@ -250,7 +250,7 @@ pub struct Each {
     pub separator: String,
 }
 
-impl Each {
+impl PowerString {
     /// Splits a string into its elements.
     pub fn elements<'a>(&self, text: &'a str) -> Vec<&'a str> {
         if !self.separator.is_empty() {
@@ -271,28 +271,28 @@ impl Each {
 
 /// The appearance of a documented state in one SNMP object.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Appearance {
+pub struct SnmpAppearance {
     /// Index of the object.
     pub object: usize,
     /// The value, or the error in its place.
-    pub shown: Result<Value, Failure>,
+    pub shown: Result<Value, SnmpFailure>,
 }
 
 /// A documented state of an SNMP agent.
-pub(crate) type Look = crate::rule::Look<Appearance>;
+pub(crate) type SnmpState = crate::rule::WireState<SnmpAppearance>;
 
 /// A rule of an SNMP agent's behaviour.
-pub(crate) type Rule = crate::rule::Rule<Asked, Fields>;
+pub(crate) type SnmpRule = crate::rule::DeviceRule<SnmpMatch, SnmpChange>;
 
 /// The requests that an SNMP rule matches. Parts that are left out match everything.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Asked {
+pub struct SnmpMatch {
     /// Every datagram, before it is decoded.
     pub datagram: bool,
     /// An instance of this object.
-    pub object: Option<About>,
+    pub object: Option<ObjectSelector>,
     /// This kind of request.
-    pub request: Option<Asking>,
+    pub request: Option<SnmpRequestType>,
     /// A Set to one of these values. An empty list matches all.
     pub values: Vec<Value>,
     /// The indexes of the plugs. An empty list matches all.
@@ -301,7 +301,7 @@ pub struct Asked {
 
 /// The objects that an SNMP rule matches.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum About {
+pub enum ObjectSelector {
     /// A described one, by index.
     Object(usize),
     /// All in a subtree.
@@ -310,7 +310,7 @@ pub enum About {
 
 /// The type of an SNMP request, as rules name it.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Asking {
+pub enum SnmpRequestType {
     /// GetRequest.
     Get,
     /// GetNextRequest and GetBulkRequest.
@@ -321,9 +321,9 @@ pub enum Asking {
 
 /// The parts of an SNMP answer that a rule changes.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Fields {
+pub struct SnmpChange {
     /// This error, or this exception in place of the value.
-    pub error: Option<Failure>,
+    pub error: Option<SnmpFailure>,
     /// This value.
     pub value: Option<Value>,
 }
@@ -331,12 +331,13 @@ pub struct Fields {
 impl SnmpFace {
     /// Returns the display names of the plugs. They come from the first object in which every plug has a
     /// distinct text that is not the name of another plug.
-    pub(crate) fn names_of(&self, plugs: &[(String, Power)]) -> BTreeMap<String, String> {
+    pub(crate) fn plug_display_names(&self, plugs: &[(String, Power)]) -> BTreeMap<String, String> {
         let mut columns: BTreeMap<usize, BTreeMap<String, String>> = BTreeMap::new();
         for row in self.table.rows() {
-            let Cell::Described { object, plugs: about, .. } = &row.cell else { continue };
+            let ValueSource::Described { object, plugs: about, .. } = &row.cell else { continue };
             let ([plug], Value::OctetString(octets)) = (about.as_ref(), &row.value) else { continue };
-            let is_text = self.objects.get(*object).is_some_and(|object| object.content == Content::Fixed);
+            let is_text =
+                self.objects.get(*object).is_some_and(|object| object.content == ObjectContent::Fixed);
             let (Some((plug, _)), Ok(text)) = (plugs.get(*plug), std::str::from_utf8(octets)) else {
                 continue;
             };
@@ -353,7 +354,7 @@ impl SnmpFace {
     }
 
     /// Returns how long the endpoint may still behave unusually after the faults have ended.
-    pub(crate) fn heals_after(&self) -> Duration {
+    pub(crate) fn longest_recovery(&self) -> Duration {
         longest_window(&self.rules)
     }
 }

@@ -41,13 +41,17 @@ const STATUSES: &[&str] = ERRORS.split_at(13).0;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protocol::snmp::described::Failure;
+    use crate::protocol::snmp::described::SnmpFailure;
 
     #[test]
     fn what_is_named_the_protocol_has() {
-        assert!(ERRORS.iter().all(|name| Failure::by_name(name).is_some()));
-        assert!(STATUSES.iter().all(|name| matches!(Failure::by_name(name), Some(Failure::Error(_)))));
+        assert!(ERRORS.iter().all(|name| SnmpFailure::by_name(name).is_some()));
+        assert!(
+            STATUSES.iter().all(|name| matches!(SnmpFailure::by_name(name), Some(SnmpFailure::Error(_))))
+        );
         let exceptions = ERRORS.iter().skip(STATUSES.len());
-        assert!(exceptions.clone().all(|name| !matches!(Failure::by_name(name), Some(Failure::Error(_)))));
+        assert!(
+            exceptions.clone().all(|name| !matches!(SnmpFailure::by_name(name), Some(SnmpFailure::Error(_))))
+        );
     }
 }

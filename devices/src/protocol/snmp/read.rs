@@ -11,15 +11,16 @@ use fencelab_wire::snmp::{Oid, Value};
 
 use crate::error::{Error, suggest};
 use crate::protocol::snmp::described::{
-    Appearance, Cell, Content, Errors, Failure, Keys, Kind, Object, Row, SnmpFace, Table,
+    ErrorOverrides, InstanceRow, InstanceTable, KeyCache, ObjectContent, ObjectType, SnmpAppearance,
+    SnmpFace, SnmpFailure, SnmpObject, ValueSource,
 };
 use crate::protocol::snmp::written as raw;
-use crate::protocol::snmp::written::Written;
-use crate::rule::{Look, Meaning, State};
+use crate::protocol::snmp::written::RawSnmpValue;
+use crate::rule::{DocumentedState, StateMeaning, WireState};
 use crate::spec::PlantSpec;
 use crate::spec::lower::{rule, word};
-use crate::spec::place::Place;
-use crate::spec::raw::{Device, Text};
+use crate::spec::place::SpecSource;
+use crate::spec::raw::{RawIdentity, SpannedText};
 use crate::spec::text::{WordOrNumber, hex};
 
 /// sysDescr, sysObjectID and sysUpTime (RFC 3418).
@@ -30,10 +31,10 @@ const SYS_UP_TIME: [u32; 9] = [1, 3, 6, 1, 2, 1, 1, 3, 0];
 const ENTERPRISES: [u32; 6] = [1, 3, 6, 1, 4, 1];
 
 pub(crate) fn face(
-    raw: &raw::Snmp,
-    device: &Device,
+    raw: &raw::RawSnmpFace,
+    device: &RawIdentity,
     plant: &PlantSpec,
-    place: &Place<'_>,
+    place: &SpecSource<'_>,
 ) -> Result<SnmpFace, Error> {
     let lacks = subtrees(&raw.lacks, place)?;
     let (objects, mut rows) = object::objects(&raw.object, plant, place)?;
@@ -44,12 +45,12 @@ pub(crate) fn face(
     rows.extend(builtin(device));
     rows.retain(|row| !lacks.iter().any(|subtree| row.oid.starts_with(subtree)));
     let prefixes = objects.iter().map(|object| object.prefix.clone()).collect();
-    let table = Table::new(rows, prefixes);
+    let table = InstanceTable::new(rows, prefixes);
     let mut states = rule::states(&raw.state, |seen| rules::appearance(seen, &objects, place), place)?;
     if states.is_empty() {
         states = default_states(&objects);
     }
-    let dialect = rules::Snmp { objects: &objects, plant };
+    let dialect = rules::SnmpDialect { objects: &objects, plant };
     let rules =
         raw.rule.iter().map(|raw| rule::rule(&dialect, raw, &states, place)).collect::<Result<_, _>>()?;
     Ok(SnmpFace {
@@ -66,22 +67,26 @@ pub(crate) fn face(
         rules,
         table: Arc::new(table),
         skipped,
-        keys: Arc::new(Keys::default()),
+        keys: Arc::new(KeyCache::default()),
     })
 }
 
 /// Returns the objects that every agent has (RFC 3418). Described and recorded ones take precedence.
-fn builtin(device: &Device) -> [Row; 2] {
+fn builtin(device: &RawIdentity) -> [InstanceRow; 2] {
     let firmware = device.firmware.as_deref().unwrap_or_default();
     let text = format!("{} {} {firmware}", device.vendor.get_ref(), device.model.get_ref());
     [
-        Row { oid: Oid::from(SYS_DESCR), value: Value::text(text.trim_end()), cell: Cell::Recorded },
-        Row { oid: Oid::from(SYS_UP_TIME), value: Value::TimeTicks(0), cell: Cell::UpTime },
+        InstanceRow {
+            oid: Oid::from(SYS_DESCR),
+            value: Value::text(text.trim_end()),
+            cell: ValueSource::Recorded,
+        },
+        InstanceRow { oid: Oid::from(SYS_UP_TIME), value: Value::TimeTicks(0), cell: ValueSource::UpTime },
     ]
 }
 
 /// Returns the enterprise number in sysObjectID.
-fn enterprise(table: &Table) -> u32 {
+fn enterprise(table: &InstanceTable) -> u32 {
     let row = table.find(&Oid::from(SYS_OBJECT_ID)).and_then(|index| table.row(index));
     match row.map(|row| &row.value) {
         Some(Value::ObjectId(id)) => {
@@ -92,27 +97,28 @@ fn enterprise(table: &Table) -> u32 {
 }
 
 /// Returns the states on and off, as the objects' codes define them.
-fn default_states(objects: &[Object]) -> Vec<Look<Appearance>> {
-    let of = |name: &str, means: Meaning| {
+fn default_states(objects: &[SnmpObject]) -> Vec<WireState<SnmpAppearance>> {
+    let of = |name: &str, means: StateMeaning| {
         let seen = objects.iter().enumerate().filter_map(|(object, described)| match &described.content {
-            Content::Power(shows) => {
-                let value = if means == Meaning::On { &shows.on } else { &shows.off };
-                Some(Appearance { object, shown: Ok(value.clone()) })
+            ObjectContent::Power(shows) => {
+                let value = if means == StateMeaning::On { &shows.on } else { &shows.off };
+                Some(SnmpAppearance { object, shown: Ok(value.clone()) })
             }
             _ => None,
         });
-        let state = State { name: name.to_owned(), means, source: "the codes of the objects".to_owned() };
-        Look { state, seen: seen.collect() }
+        let state =
+            DocumentedState { name: name.to_owned(), means, source: "the codes of the objects".to_owned() };
+        WireState { state, seen: seen.collect() }
     };
-    [of("power-on", Meaning::On), of("power-off", Meaning::Off)]
+    [of("power-on", StateMeaning::On), of("power-off", StateMeaning::Off)]
         .into_iter()
         .filter(|look| !look.seen.is_empty())
         .collect()
 }
 
-fn errors(raw: &raw::Errors, place: &Place<'_>) -> Result<Errors, Error> {
-    let read = |text: &Option<Text>| text.as_ref().map(|text| failure(text, place)).transpose();
-    Ok(Errors {
+fn errors(raw: &raw::RawSnmpErrors, place: &SpecSource<'_>) -> Result<ErrorOverrides, Error> {
+    let read = |text: &Option<SpannedText>| text.as_ref().map(|text| failure(text, place)).transpose();
+    Ok(ErrorOverrides {
         read_only: read(&raw.read_only)?,
         no_access: read(&raw.no_access)?,
         no_such: read(&raw.no_such)?,
@@ -120,85 +126,87 @@ fn errors(raw: &raw::Errors, place: &Place<'_>) -> Result<Errors, Error> {
     })
 }
 
-fn failure(text: &Text, place: &Place<'_>) -> Result<Failure, Error> {
-    Failure::by_name(text.get_ref()).ok_or_else(|| {
-        let mend = suggest(text.get_ref(), Failure::names());
+fn failure(text: &SpannedText, place: &SpecSource<'_>) -> Result<SnmpFailure, Error> {
+    SnmpFailure::by_name(text.get_ref()).ok_or_else(|| {
+        let mend = suggest(text.get_ref(), SnmpFailure::names());
         place.error(text, format!("there is no error `{}`", text.get_ref()), mend)
     })
 }
 
-fn oid(text: &Text, place: &Place<'_>) -> Result<Oid, Error> {
+fn oid(text: &SpannedText, place: &SpecSource<'_>) -> Result<Oid, Error> {
     text.get_ref().trim().parse().map_err(|error| place.error(text, format!("{error}"), None))
 }
 
-fn subtrees(texts: &[Text], place: &Place<'_>) -> Result<Vec<Oid>, Error> {
+fn subtrees(texts: &[SpannedText], place: &SpecSource<'_>) -> Result<Vec<Oid>, Error> {
     texts.iter().map(|text| oid(text, place)).collect()
 }
 
-fn kind(text: &Text, place: &Place<'_>) -> Result<(Kind, bool), Error> {
+fn kind(text: &SpannedText, place: &SpecSource<'_>) -> Result<(ObjectType, bool), Error> {
     let words = [
-        ("integer", (Kind::Integer, false)),
-        ("string", (Kind::Octets, false)),
-        ("hex", (Kind::Octets, true)),
-        ("oid", (Kind::ObjectId, false)),
-        ("ip", (Kind::IpAddress, false)),
-        ("counter", (Kind::Counter, false)),
-        ("gauge", (Kind::Gauge, false)),
-        ("ticks", (Kind::Ticks, false)),
-        ("opaque", (Kind::Opaque, true)),
-        ("counter64", (Kind::Counter64, false)),
+        ("integer", (ObjectType::Integer, false)),
+        ("string", (ObjectType::Octets, false)),
+        ("hex", (ObjectType::Octets, true)),
+        ("oid", (ObjectType::ObjectId, false)),
+        ("ip", (ObjectType::IpAddress, false)),
+        ("counter", (ObjectType::Counter, false)),
+        ("gauge", (ObjectType::Gauge, false)),
+        ("ticks", (ObjectType::Ticks, false)),
+        ("opaque", (ObjectType::Opaque, true)),
+        ("counter64", (ObjectType::Counter64, false)),
     ];
     word(text, &words, place)
 }
 
 /// Converts a raw value to an object's type. With `is_hex`, a text stands for octets.
-fn value(at: &Written, kind: Kind, is_hex: bool, place: &Place<'_>) -> Result<Value, Error> {
+fn value(at: &RawSnmpValue, kind: ObjectType, is_hex: bool, place: &SpecSource<'_>) -> Result<Value, Error> {
     one_value(at.get_ref(), kind, is_hex).map_err(|what| {
         let mend = "the value must be of the object's `type`".to_owned();
         place.error(at, what, Some(mend))
     })
 }
 
-fn one_value(written: &WordOrNumber, kind: Kind, is_hex: bool) -> Result<Value, String> {
+fn one_value(written: &WordOrNumber, kind: ObjectType, is_hex: bool) -> Result<Value, String> {
     match written {
         WordOrNumber::Number(number) => number_value(*number, kind),
         WordOrNumber::Word(text) => text_value(text, kind, is_hex),
     }
 }
 
-fn number_value(number: i64, kind: Kind) -> Result<Value, String> {
+fn number_value(number: i64, kind: ObjectType) -> Result<Value, String> {
     let out_of_range = |_| format!("{number} does not fit the type");
     let unsigned = || u32::try_from(number).map_err(out_of_range);
     match kind {
-        Kind::Integer => {
+        ObjectType::Integer => {
             i32::try_from(number).map(|number| Value::Integer(number.into())).map_err(out_of_range)
         }
-        Kind::Counter => unsigned().map(Value::Counter32),
-        Kind::Gauge => unsigned().map(Value::Gauge32),
-        Kind::Ticks => unsigned().map(Value::TimeTicks),
-        Kind::Counter64 => u64::try_from(number).map(Value::Counter64).map_err(out_of_range),
-        Kind::Octets | Kind::ObjectId | Kind::IpAddress | Kind::Opaque => {
+        ObjectType::Counter => unsigned().map(Value::Counter32),
+        ObjectType::Gauge => unsigned().map(Value::Gauge32),
+        ObjectType::Ticks => unsigned().map(Value::TimeTicks),
+        ObjectType::Counter64 => u64::try_from(number).map(Value::Counter64).map_err(out_of_range),
+        ObjectType::Octets | ObjectType::ObjectId | ObjectType::IpAddress | ObjectType::Opaque => {
             Err(format!("this must be a text, not the number {number}"))
         }
     }
 }
 
-fn text_value(text: &str, kind: Kind, is_hex: bool) -> Result<Value, String> {
+fn text_value(text: &str, kind: ObjectType, is_hex: bool) -> Result<Value, String> {
     match kind {
-        Kind::Octets if is_hex => hex(text).map(Value::OctetString),
-        Kind::Octets => Ok(Value::text(text)),
-        Kind::Opaque => hex(text).map(Value::Opaque),
-        Kind::ObjectId => text.trim().parse().map(Value::ObjectId).map_err(|error| format!("{error}")),
-        Kind::IpAddress => match text.trim().parse::<std::net::Ipv4Addr>() {
+        ObjectType::Octets if is_hex => hex(text).map(Value::OctetString),
+        ObjectType::Octets => Ok(Value::text(text)),
+        ObjectType::Opaque => hex(text).map(Value::Opaque),
+        ObjectType::ObjectId => text.trim().parse().map(Value::ObjectId).map_err(|error| format!("{error}")),
+        ObjectType::IpAddress => match text.trim().parse::<std::net::Ipv4Addr>() {
             Ok(address) => Ok(Value::IpAddress(address.octets())),
             Err(_) => Err(format!("`{text}` is no IPv4 address")),
         },
         // A template may have turned a number into text.
-        Kind::Integer | Kind::Counter | Kind::Gauge | Kind::Ticks | Kind::Counter64 => {
-            match text.trim().parse() {
-                Ok(number) => number_value(number, kind),
-                Err(_) => Err(format!("this must be a number, not the text `{text}`")),
-            }
-        }
+        ObjectType::Integer
+        | ObjectType::Counter
+        | ObjectType::Gauge
+        | ObjectType::Ticks
+        | ObjectType::Counter64 => match text.trim().parse() {
+            Ok(number) => number_value(number, kind),
+            Err(_) => Err(format!("this must be a number, not the text `{text}`")),
+        },
     }
 }

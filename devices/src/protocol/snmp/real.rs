@@ -8,9 +8,9 @@ use fencelab_wire::snmp::manager::Config;
 use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
 use fencelab_wire::snmp::{Oid, Value, Version};
 
-use super::described::{Cell, Object, Row, SnmpFace, Table};
+use super::described::{InstanceRow, InstanceTable, SnmpFace, SnmpObject, ValueSource};
 use crate::credentials::DeviceLogin;
-use crate::spec::{Labels, PlantSpec};
+use crate::spec::{DeviceLabels, PlantSpec};
 
 /// entPhysicalSerialNum of the first entity (RFC 6933), for a device whose own MIB has no serial number.
 const ENTITY_SERIAL: [u32; 13] = [1, 3, 6, 1, 2, 1, 47, 1, 1, 1, 1, 11, 1];
@@ -61,9 +61,9 @@ impl SnmpFace {
         Ok(Config { version, community, user, level, context: self.context.clone() })
     }
 
-    fn described(&self) -> impl Iterator<Item = (&Row, &Object, &[usize])> {
+    fn described_rows(&self) -> impl Iterator<Item = (&InstanceRow, &SnmpObject, &[usize])> {
         self.table.rows().iter().filter_map(|row| match &row.cell {
-            Cell::Described { object, plugs, .. } => Some((row, self.objects.get(*object)?, &**plugs)),
+            ValueSource::Described { object, plugs, .. } => Some((row, self.objects.get(*object)?, &**plugs)),
             _ => None,
         })
     }
@@ -71,7 +71,8 @@ impl SnmpFace {
     /// Returns the objects that hold the serial number.
     #[must_use]
     pub fn serial_objects(&self) -> Vec<Oid> {
-        let own = self.described().filter(|(_, object, _)| object.name.to_lowercase().contains("serialnum"));
+        let own =
+            self.described_rows().filter(|(_, object, _)| object.name.to_lowercase().contains("serialnum"));
         let own: Vec<Oid> = own.map(|(row, ..)| row.oid.clone()).collect();
         if own.is_empty() { vec![Oid::from(ENTITY_SERIAL)] } else { own }
     }
@@ -79,7 +80,7 @@ impl SnmpFace {
     /// Returns the object that holds the load of a plug, and the watts of one of its units.
     #[must_use]
     pub fn load_object(&self, plug: usize) -> Option<(Oid, f64)> {
-        self.described()
+        self.described_rows()
             .filter(|(.., plugs)| *plugs == [plug])
             .find_map(|(row, object, _)| Some((row.oid.clone(), object.watts?)))
     }
@@ -87,7 +88,7 @@ impl SnmpFace {
     /// If a row holds the name of an outlet, returns all rows that do. A MIB repeats it in each of its tables.
     pub(super) fn same_names(&self, row: usize) -> Vec<usize> {
         let outlet = |row: usize| match &self.table.row(row)?.cell {
-            Cell::Described { object, plugs, .. }
+            ValueSource::Described { object, plugs, .. }
                 if self.objects.get(*object)?.name.contains(OUTLET_NAME) =>
             {
                 Some(plugs)
@@ -99,18 +100,18 @@ impl SnmpFace {
             .unwrap_or_default()
     }
 
-    pub(super) fn with_labels(&self, plant: &PlantSpec, labels: &Labels) -> Self {
+    pub(super) fn with_labels(&self, plant: &PlantSpec, labels: &DeviceLabels) -> Self {
         // A table keeps the first of two rows for the same instance.
         let mut rows = Vec::new();
         if let Some(serial) = &labels.serial {
-            rows.extend(self.serial_objects().into_iter().map(|oid| Row {
+            rows.extend(self.serial_objects().into_iter().map(|oid| InstanceRow {
                 oid,
                 value: Value::text(serial),
-                cell: Cell::Recorded,
+                cell: ValueSource::Recorded,
             }));
         }
-        let described = self.names_of(&plant.plugs);
-        for (row, object, plugs) in self.described() {
+        let described = self.plug_display_names(&plant.plugs);
+        for (row, object, plugs) in self.described_rows() {
             let [plug] = plugs else { continue };
             let is_name = object.name.contains(OUTLET_NAME)
                 || described.get(&plant.plugs[*plug].0).is_some_and(|name| Value::text(name) == row.value);
@@ -119,11 +120,11 @@ impl SnmpFace {
                     .names
                     .get(plug)
                     .filter(|_| is_name)
-                    .map(|name| Row { value: Value::text(name), ..row.clone() }),
+                    .map(|name| InstanceRow { value: Value::text(name), ..row.clone() }),
             );
         }
         rows.extend_from_slice(self.table.rows());
         let prefixes = self.objects.iter().map(|object| object.prefix.clone()).collect();
-        Self { table: Arc::new(Table::new(rows, prefixes)), ..self.clone() }
+        Self { table: Arc::new(InstanceTable::new(rows, prefixes)), ..self.clone() }
     }
 }

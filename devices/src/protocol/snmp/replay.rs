@@ -19,55 +19,59 @@ use fencelab_wire::snmp::{ErrorStatus, Pdu, PduKind, Version};
 
 use crate::credentials::Credentials;
 use crate::face::{
-    Context, DecodedRequest, Face, IncomingBytes, Listener, Random, Replies, Reply, RequestHandler, to,
+    AddressedReplies, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes, RandomSource,
+    RequestHandler, TrafficListener, to,
 };
-use crate::fault::Op;
-use crate::plant::Cause;
+use crate::fault::RequestKind;
+use crate::plant::PowerCause;
 use crate::protocol::snmp::agent::{SnmpDatagram, decode_datagram, listener};
-use crate::replay::{Divergence, Divergences, Replayed, messages};
-use crate::spec::Transport;
-use script::Script;
+use crate::replay::{DivergenceLog, ReplayDivergence, ReplaySupport, count_messages};
+use crate::spec::FaceTransport;
+use script::SnmpScript;
 
 /// The maximum size of an answer. A recording may hold any answer that a real agent sent.
 const ANSWER_BYTES_MAX: usize = 65_507;
 
 /// The endpoint that replays an SNMP transcript.
 #[derive(Debug)]
-pub(crate) struct Player {
-    script: Script,
+pub(crate) struct SnmpPlayer {
+    script: SnmpScript,
     agent: Agent,
     /// Index of the next exchange.
     next: usize,
     /// The id of the request that was answered last.
     last_id: Option<i32>,
-    divergences: Divergences,
+    divergences: DivergenceLog,
     timed: bool,
 }
 
 /// The replay functions for SNMP.
-pub(crate) const REPLAYED: Replayed = Replayed {
+pub(crate) const REPLAYED: ReplaySupport = ReplaySupport {
     names: &["snmp"],
     port: |_| 161,
     client: |_| "snmpwalk -v2c -c {password} {host}:{port} 1.3.6.1.2.1.1",
-    transport: |_| Transport::Udp,
+    transport: |_| FaceTransport::Udp,
     // The discovery of an engine asks for no object (RFC 3414, 4).
     requests: |transcript| {
         let vars = |value: &serde_json::Value| value.get("vars")?.as_array().map(Vec::len);
-        messages(transcript, |value| vars(value).is_some_and(|vars| vars > 0))
+        count_messages(transcript, |value| vars(value).is_some_and(|vars| vars > 0))
     },
     // The plugs are those that the marks name.
-    plugs_at_start: |transcript| Script::of(transcript).marks.plugs(),
-    player: |transcript, credentials, random| Box::new(Player::new(transcript, credentials, random)),
+    plugs_at_start: |transcript| SnmpScript::from_transcript(transcript).marks.plugs(),
+    player: |transcript, credentials, random| Box::new(SnmpPlayer::new(transcript, credentials, random)),
 };
 
-impl RequestHandler for Player {
+impl RequestHandler for SnmpPlayer {
     type Request = SnmpDatagram;
 
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<SnmpDatagram> {
         let datagram = decode_datagram(&self.agent, input);
         // A recording does not say which objects report power, so any read may.
-        let op =
-            if let Received::Request(request) = &datagram.received { op(&request.pdu) } else { Op::Session };
+        let op = if let Received::Request(request) = &datagram.received {
+            op(&request.pdu)
+        } else {
+            RequestKind::Session
+        };
         DecodedRequest::complete(datagram, op)
     }
 
@@ -76,18 +80,18 @@ impl RequestHandler for Player {
         now: Duration,
         peer: SocketAddr,
         datagram: SnmpDatagram,
-        context: &mut Context<'_>,
-    ) -> Replies {
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         to(peer, self.receive(now, datagram, context))
     }
 }
 
-impl Face for Player {
-    fn listener(&self, _credentials: &Credentials) -> Listener {
+impl Face for SnmpPlayer {
+    fn listener(&self, _credentials: &Credentials) -> TrafficListener {
         listener(self.agent.config())
     }
 
-    fn divergences(&self) -> &[Divergence] {
+    fn divergences(&self) -> &[ReplayDivergence] {
         &self.divergences.0
     }
 
@@ -96,9 +100,9 @@ impl Face for Player {
     }
 }
 
-impl Player {
-    fn new(transcript: &Transcript, credentials: &Credentials, random: Random<'_>) -> Self {
-        let script = Script::of(transcript);
+impl SnmpPlayer {
+    fn new(transcript: &Transcript, credentials: &Credentials, random: RandomSource<'_>) -> Self {
+        let script = SnmpScript::from_transcript(transcript);
         let password = || Secret::from(credentials.password.as_str());
         let user = |name: &str, auth, privacy| {
             User::new(name, Some((auth, password())), Some((privacy, password())))
@@ -127,13 +131,20 @@ impl Player {
         let config =
             Config { versions, communities: vec![password()], users, engine_id, max_size: ANSWER_BYTES_MAX };
         let agent = Agent::new(Arc::new(config));
-        Self { script, agent, next: 0, last_id: None, divergences: Divergences::default(), timed: false }
+        Self { script, agent, next: 0, last_id: None, divergences: DivergenceLog::default(), timed: false }
     }
 
-    fn receive(&mut self, now: Duration, datagram: SnmpDatagram, context: &mut Context<'_>) -> Vec<Reply> {
+    fn receive(
+        &mut self,
+        now: Duration,
+        datagram: SnmpDatagram,
+        context: &mut FaceContext<'_>,
+    ) -> Vec<FaceReply> {
         let request = match datagram.commit(&mut self.agent, context) {
             Received::Nothing(_) => return Vec::new(),
-            Received::Reply(bytes) => return vec![Reply::new(bytes, Duration::ZERO, Op::Session)],
+            Received::Reply(bytes) => {
+                return vec![FaceReply::new(bytes, Duration::ZERO, RequestKind::Session)];
+            }
             Received::Request(request) => request,
         };
         let op = op(&request.pdu);
@@ -143,7 +154,7 @@ impl Player {
         context.log_request(now, 1, text(&asked), answer.as_ref().map(|(pdu, _)| text(pdu)), &[]);
         let Some((pdu, delay)) = answer else { return Vec::new() };
         let bytes = self.agent.respond(now, &request.ticket, &pdu, context.random);
-        vec![Reply::new(bytes, delay, op)]
+        vec![FaceReply::new(bytes, delay, op)]
     }
 
     /// Returns the recorded answer to a request, or `None` if there was none.
@@ -151,23 +162,23 @@ impl Player {
         &mut self,
         now: Duration,
         asked: &Pdu,
-        context: &mut Context<'_>,
+        context: &mut FaceContext<'_>,
     ) -> Option<(Pdu, Duration)> {
         let expected = self.script.exchanges.get(self.next);
         let last = self.next.checked_sub(1).and_then(|last| self.script.exchanges.get(last));
-        let last = last.filter(|last| last.is(asked));
+        let last = last.filter(|last| last.matches_request(asked));
         let is_again = self.last_id == Some(asked.request_id);
         let (exchange, moves) = match (expected, last) {
             // The same id means a retransmission, even if the recording has the same request once more.
             (_, Some(last)) if is_again => (last, false),
-            (Some(expected), _) if expected.is(asked) => {
+            (Some(expected), _) if expected.matches_request(asked) => {
                 self.next += 1;
                 (expected, true)
             }
             // The same request with a new id: the answer was late or was lost.
             (_, Some(last)) => (last, false),
             // The first request follows the last.
-            (None, _) if self.script.exchanges.first().is_some_and(|first| first.is(asked)) => {
+            (None, _) if self.script.exchanges.first().is_some_and(|first| first.matches_request(asked)) => {
                 self.next = 1;
                 (self.script.exchanges.first()?, true)
             }
@@ -179,7 +190,12 @@ impl Player {
         };
         self.last_id = Some(asked.request_id);
         if let Some((plug, power)) = exchange.moves.as_ref().filter(|_| moves) {
-            context.plant.schedule(now, plug, &[(now, *power)], Cause::Request(context.log.next_number()));
+            context.plant.schedule(
+                now,
+                plug,
+                &[(now, *power)],
+                PowerCause::Request(context.log.next_number()),
+            );
         }
         let (answer, delay) = exchange.answer.as_ref()?;
         let answer = Pdu { request_id: asked.request_id, ..answer.clone() };
@@ -187,11 +203,11 @@ impl Player {
     }
 }
 
-fn op(pdu: &Pdu) -> Op {
+fn op(pdu: &Pdu) -> RequestKind {
     match pdu.kind {
-        PduKind::Set => Op::Control,
-        PduKind::Get | PduKind::GetNext | PduKind::GetBulk => Op::Status,
-        _ => Op::Other,
+        PduKind::Set => RequestKind::Control,
+        PduKind::Get | PduKind::GetNext | PduKind::GetBulk => RequestKind::Status,
+        _ => RequestKind::Other,
     }
 }
 

@@ -10,15 +10,15 @@ use fencelab_wire::tap::{Direction, Seen, Tap as _};
 
 use super::agent::text;
 use super::claims;
-use super::described::{Cell, Content, Object, Row, SnmpFace};
+use super::described::{InstanceRow, ObjectContent, SnmpFace, SnmpObject, ValueSource};
 use crate::credentials::{Credentials, DeviceLogin};
-use crate::face::Listener;
-use crate::plant::{Command, Power};
-use crate::screen::{Intent, Screen, Screened};
+use crate::face::TrafficListener;
+use crate::plant::{Power, PowerCommand};
+use crate::screen::{ClassifiedRequest, RequestClassifier, RequestIntent};
 
 /// The classifier of the datagrams to a real SNMP agent.
 #[derive(Clone)]
-pub(super) struct Pdus {
+pub(super) struct SnmpClassifier {
     face: Arc<SnmpFace>,
     tap: Tap,
     community: Option<Secret>,
@@ -27,7 +27,7 @@ pub(super) struct Pdus {
     reported: BTreeMap<usize, Option<Power>>,
 }
 
-impl Pdus {
+impl SnmpClassifier {
     pub(super) fn new(face: Arc<SnmpFace>, login: &DeviceLogin) -> Result<Self, String> {
         let config = face.manager(login)?;
         let user = config.user.as_ref().map(|user| user.name().to_owned());
@@ -55,16 +55,16 @@ impl Pdus {
         })
     }
 
-    fn object(&self, row: usize) -> Option<(&Row, &Object, &[usize])> {
+    fn object(&self, row: usize) -> Option<(&InstanceRow, &SnmpObject, &[usize])> {
         let row = self.face.table.row(row)?;
-        let Cell::Described { object, plugs, .. } = &row.cell else { return None };
+        let ValueSource::Described { object, plugs, .. } = &row.cell else { return None };
         Some((row, self.face.objects.get(*object)?, plugs))
     }
 
     /// Returns the plugs of a row whose value holds the state of each of them.
     fn shared_by(&self, row: usize) -> Option<&[usize]> {
         let (_, object, plugs) = self.object(row)?;
-        (matches!(object.content, Content::Each(_)) && object.takes_writes()).then_some(plugs)
+        (matches!(object.content, ObjectContent::Each(_)) && object.takes_writes()).then_some(plugs)
     }
 
     /// Returns whether a request is for this device. Another community, user or context may select another
@@ -80,32 +80,36 @@ impl Pdus {
         }
     }
 
-    fn orders(&self, binding: &Binding) -> Option<Vec<(usize, Command)>> {
+    fn orders(&self, binding: &Binding) -> Option<Vec<(usize, PowerCommand)>> {
         let (row, object, plugs) = self.object(self.face.table.find(&binding.object)?)?;
-        let (Content::Each(each), Value::OctetString(text)) = (&object.content, &binding.value) else {
+        let (ObjectContent::Each(each), Value::OctetString(text)) = (&object.content, &binding.value) else {
             let (_, command) = object.orders.iter().find(|(value, _)| *value == binding.value)?;
             return (!plugs.is_empty()).then(|| plugs.iter().map(|plug| (*plug, *command)).collect());
         };
         if !object.takes_writes() || each.elements(std::str::from_utf8(text).ok()?).len() != plugs.len() {
             return None;
         }
-        let wanted = claims::told(&self.face, row, &binding.value).into_iter();
+        let wanted = claims::reported_powers(&self.face, row, &binding.value).into_iter();
         let changed =
             wanted.filter(|(plug, power)| power.is_none() || self.reported.get(plug) != Some(power));
         changed
-            .map(|(plug, power)| Some((plug, if power? == Power::On { Command::On } else { Command::Off })))
+            .map(|(plug, power)| {
+                Some((plug, if power? == Power::On { PowerCommand::On } else { PowerCommand::Off }))
+            })
             .collect()
     }
 
-    fn intent(&self, pdu: &Pdu, is_for_this_device: bool) -> Intent {
+    fn intent(&self, pdu: &Pdu, is_for_this_device: bool) -> RequestIntent {
         match pdu.kind {
-            PduKind::Get | PduKind::GetNext | PduKind::GetBulk => Intent::Harmless(self.face.query_op(pdu)),
+            PduKind::Get | PduKind::GetNext | PduKind::GetBulk => {
+                RequestIntent::Harmless(self.face.query_op(pdu))
+            }
             PduKind::Set if is_for_this_device && !pdu.bindings.is_empty() => {
                 let orders: Option<Vec<_>> =
                     pdu.bindings.iter().map(|binding| self.orders(binding)).collect();
-                orders.map_or(Intent::Unknown, |orders| Intent::Orders(orders.concat()))
+                orders.map_or(RequestIntent::Unknown, |orders| RequestIntent::Orders(orders.concat()))
             }
-            _ => Intent::Unknown,
+            _ => RequestIntent::Unknown,
         }
     }
 }
@@ -117,21 +121,25 @@ impl SnmpFace {
     #[must_use]
     pub fn plugs_moved(&self, written: &Binding, present: &Value) -> Vec<usize> {
         let row = self.table.find(&written.object).and_then(|row| self.table.row(row));
-        let states = |value| row.map(|row| claims::told(self, row, value)).unwrap_or_default();
+        let states = |value| row.map(|row| claims::reported_powers(self, row, value)).unwrap_or_default();
         let before = states(present);
         let moves = |state: &(usize, Option<Power>)| state.1.is_none() || !before.contains(state);
         states(&written.value).into_iter().filter(moves).map(|(plug, _)| plug).collect()
     }
 }
 
-impl Screen for Pdus {
-    fn requests(&mut self, bytes: &[u8]) -> Vec<Screened> {
+impl RequestClassifier for SnmpClassifier {
+    fn requests(&mut self, bytes: &[u8]) -> Vec<ClassifiedRequest> {
         let Some((pdu, context)) = self.read(Direction::ToDevice, bytes) else {
-            return vec![Screened::new(bytes.to_vec(), "an unreadable datagram".to_owned(), Intent::Unknown)];
+            return vec![ClassifiedRequest::new(
+                bytes.to_vec(),
+                "an unreadable datagram".to_owned(),
+                RequestIntent::Unknown,
+            )];
         };
         let intent = self.intent(&pdu, self.is_of_this_device(bytes, &context));
-        let mut request = Screened::new(bytes.to_vec(), text::request(&self.face, &pdu), intent);
-        if matches!(request.intent, Intent::Orders(_)) {
+        let mut request = ClassifiedRequest::new(bytes.to_vec(), text::request(&self.face, &pdu), intent);
+        if matches!(request.intent, RequestIntent::Orders(_)) {
             let is_shared = |binding: &Binding| {
                 self.face.table.find(&binding.object).and_then(|row| self.shared_by(row)).is_some()
             };
@@ -147,12 +155,12 @@ impl Screen for Pdus {
         for binding in answer.iter().flat_map(|(pdu, _)| &pdu.bindings) {
             if let Some(row) = self.face.table.find(&binding.object).and_then(|row| self.face.table.row(row))
             {
-                self.reported.extend(claims::told(&self.face, row, &binding.value));
+                self.reported.extend(claims::reported_powers(&self.face, row, &binding.value));
             }
         }
     }
 
-    fn copy(&self) -> Box<dyn Screen> {
+    fn copy(&self) -> Box<dyn RequestClassifier> {
         Box::new(self.clone())
     }
 
@@ -162,7 +170,7 @@ impl Screen for Pdus {
         together.chain([plug]).collect::<BTreeSet<_>>().into_iter().collect()
     }
 
-    fn listener(&self, _: &Credentials) -> Listener {
-        Listener::Datagrams(Box::new(self.tap.clone()))
+    fn listener(&self, _: &Credentials) -> TrafficListener {
+        TrafficListener::Datagrams(Box::new(self.tap.clone()))
     }
 }

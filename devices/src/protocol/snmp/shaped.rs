@@ -4,16 +4,20 @@ use std::collections::{HashMap, HashSet};
 
 use toml::Spanned;
 
-use super::written::{Object, Snmp};
-use crate::shape::{Banner, Names, is_word};
-use crate::spec::pattern::{Of, Pattern};
+use super::written::{RawSnmpFace, RawSnmpObject};
+use crate::shape::{BannerKind, NamingScheme, is_word};
+use crate::spec::pattern::{PatternInput, PlugPattern};
 use crate::spec::text::WordOrNumber;
 
 /// The endings of the names of objects that describe the device, for any vendor.
 const DESCRIBING: [&str; 6] = ["Descr", "Description", "Name", "Location", "Contact", "Label"];
 
 /// Adapts the objects to another set of plugs.
-pub(super) fn resize(snmp: &mut Snmp, before: &[Vec<String>], after: &[Vec<String>]) -> Result<(), String> {
+pub(super) fn resize(
+    snmp: &mut RawSnmpFace,
+    before: &[Vec<String>],
+    after: &[Vec<String>],
+) -> Result<(), String> {
     if !snmp.answers.is_empty() {
         return Err(
             "it has recorded answers, which are about the plugs that the recorded device had".to_owned()
@@ -35,7 +39,7 @@ pub(super) fn resize(snmp: &mut Snmp, before: &[Vec<String>], after: &[Vec<Strin
 
 /// Adds the new plugs of a range. If the objects with one identifier together cover the range, the one with
 /// the last plug gets them, so that the last bank grows.
-fn extend(objects: &mut [Spanned<Object>], before: &[String], after: &[String]) -> Result<(), String> {
+fn extend(objects: &mut [Spanned<RawSnmpObject>], before: &[String], after: &[String]) -> Result<(), String> {
     let Some(more) = after.get(before.len()..).filter(|more| !more.is_empty()) else { return Ok(()) };
     let range: HashSet<&str> = before.iter().map(String::as_str).collect();
     // For each identifier: the number of plugs of the range that it covers, and the object with the last
@@ -69,14 +73,19 @@ fn extend(objects: &mut [Spanned<Object>], before: &[String], after: &[String]) 
 
 /// Applies a naming scheme to the texts that name plugs. Returns the plugs' own new names, if those change
 /// too.
-pub(super) fn rename(snmp: &mut Snmp, kind: Names, plugs: &[String]) -> Result<Option<Vec<String>>, String> {
-    let places: Places<'_> = plugs.iter().enumerate().map(|(index, plug)| (plug.as_str(), index)).collect();
-    let names = kind.of(plugs);
+pub(super) fn rename(
+    snmp: &mut RawSnmpFace,
+    kind: NamingScheme,
+    plugs: &[String],
+) -> Result<Option<Vec<String>>, String> {
+    let places: PlugIndexes<'_> =
+        plugs.iter().enumerate().map(|(index, plug)| (plug.as_str(), index)).collect();
+    let names = kind.generate(plugs);
     let objects = || snmp.object.iter().map(Spanned::get_ref);
     // A plug that is identified by a word can be renamed only if the device reports that word. Otherwise no
     // client could find it.
-    let is_identity = |object: &Object| template(object).is_some_and(|pattern| is_alone(&pattern));
-    let renames = kind.tell_apart() && plugs.iter().all(|plug| is_word(plug)) && objects().any(is_identity);
+    let is_identity = |object: &RawSnmpObject| template(object).is_some_and(|pattern| is_alone(&pattern));
+    let renames = kind.is_distinct() && plugs.iter().all(|plug| is_word(plug)) && objects().any(is_identity);
     let mut changed = false;
     for object in &mut snmp.object {
         let object = object.get_mut();
@@ -84,7 +93,7 @@ pub(super) fn rename(snmp: &mut Snmp, kind: Names, plugs: &[String]) -> Result<O
         if !is_name {
             continue;
         }
-        let chosen = about(object, &places).into_iter().filter_map(|index| names.get(index).cloned());
+        let chosen = object_plugs(object, &places).into_iter().filter_map(|index| names.get(index).cloned());
         object.names = Some(Spanned::new(object.oid.span(), chosen.collect()));
         object.value = None;
         changed = true;
@@ -96,10 +105,10 @@ pub(super) fn rename(snmp: &mut Snmp, kind: Names, plugs: &[String]) -> Result<O
 }
 
 /// The index of each plug, by name.
-type Places<'a> = HashMap<&'a str, usize>;
+type PlugIndexes<'a> = HashMap<&'a str, usize>;
 
 /// Returns the indexes of an object's plugs, in the object's order.
-fn about(object: &Object, places: &Places<'_>) -> Vec<usize> {
+fn object_plugs(object: &RawSnmpObject, places: &PlugIndexes<'_>) -> Vec<usize> {
     match &object.plugs {
         Some(list) => list.iter().filter_map(|plug| places.get(plug.get_ref().as_str()).copied()).collect(),
         None => (0..places.len()).collect(),
@@ -107,23 +116,23 @@ fn about(object: &Object, places: &Places<'_>) -> Vec<usize> {
 }
 
 /// Returns the pattern of a text that each plug has.
-fn template(object: &Object) -> Option<Pattern> {
+fn template(object: &RawSnmpObject) -> Option<PlugPattern> {
     let is_text = object.kind.as_ref().is_none_or(|kind| kind.get_ref() == "string");
-    let is_one_a_plug = Pattern::parse(object.oid.get_ref()).is_ok_and(|oid| !oid.is_constant());
+    let is_one_a_plug = PlugPattern::parse(object.oid.get_ref()).is_ok_and(|oid| !oid.is_constant());
     match object.value.as_ref().map(Spanned::get_ref) {
-        Some(WordOrNumber::Word(text)) if is_text && is_one_a_plug => Pattern::parse(text).ok(),
+        Some(WordOrNumber::Word(text)) if is_text && is_one_a_plug => PlugPattern::parse(text).ok(),
         _ => None,
     }
 }
 
 /// Returns whether a pattern is the plug's name and nothing else.
-fn is_alone(pattern: &Pattern) -> bool {
+fn is_alone(pattern: &PlugPattern) -> bool {
     pattern.names_plug() && pattern.texts().next().is_none()
 }
 
 /// Returns whether an object holds names: a list of them, or a pattern with a word that gives each plug a
 /// different text. A text with a comma is a record of several fields instead.
-fn is_name(object: &Object, plugs: &[String], places: &Places<'_>) -> bool {
+fn is_name(object: &RawSnmpObject, plugs: &[String], places: &PlugIndexes<'_>) -> bool {
     if object.names.is_some() {
         return true;
     }
@@ -133,15 +142,15 @@ fn is_name(object: &Object, plugs: &[String], places: &Places<'_>) -> bool {
         return false;
     }
     let mut known = HashSet::new();
-    about(object, places).into_iter().all(|index| {
+    object_plugs(object, places).into_iter().all(|index| {
         let plug = plugs.get(index).map_or("", String::as_str);
-        let text = pattern.expand(Of { plug, place: index + 1, count: plugs.len() });
+        let text = pattern.expand(PatternInput { plug, place: index + 1, count: plugs.len() });
         text.is_ok_and(|text| known.insert(text))
     })
 }
 
 /// Adds a banner to the texts that describe the device.
-pub(super) fn describe(snmp: &mut Snmp, kind: Banner) -> Result<(), String> {
+pub(super) fn add_banner(snmp: &mut RawSnmpFace, kind: BannerKind) -> Result<(), String> {
     let mut changed = false;
     for object in &mut snmp.object {
         let object = object.get_mut();
@@ -149,7 +158,7 @@ pub(super) fn describe(snmp: &mut Snmp, kind: Banner) -> Result<(), String> {
             continue;
         }
         if let Some(WordOrNumber::Word(text)) = object.value.as_mut().map(Spanned::get_mut) {
-            *text = kind.of(text);
+            *text = kind.apply_to(text);
             changed = true;
         }
     }
@@ -157,9 +166,9 @@ pub(super) fn describe(snmp: &mut Snmp, kind: Banner) -> Result<(), String> {
 }
 
 /// Returns whether an object is a fixed text whose name says that it describes the device.
-fn is_describing(object: &Object) -> bool {
+fn is_describing(object: &RawSnmpObject) -> bool {
     let is_text = object.kind.as_ref().is_none_or(|kind| kind.get_ref() == "string");
-    let is_one = Pattern::parse(object.oid.get_ref()).is_ok_and(|oid| oid.is_constant());
+    let is_one = PlugPattern::parse(object.oid.get_ref()).is_ok_and(|oid| oid.is_constant());
     let name = object.name.as_ref().map_or("", |name| name.get_ref());
     is_text && is_one && object.plugs.is_none() && DESCRIBING.iter().any(|end| name.ends_with(end))
 }

@@ -3,106 +3,106 @@
 use serde::Deserialize;
 use toml::Spanned;
 
-use crate::spec::raw::Text;
-use crate::spec::raw::rule::{Rule, State, on_table};
+use crate::spec::raw::SpannedText;
+use crate::spec::raw::rule::{RawRule, RawState, on_table};
 use crate::spec::text::{OneOrMany, WordOrNumber};
 
 /// The value of an object, written as a text or a number.
-pub(crate) type Written = Spanned<WordOrNumber>;
+pub(crate) type RawSnmpValue = Spanned<WordOrNumber>;
 
 /// The table `[face.snmp]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Snmp {
-    pub(crate) versions: Option<Vec<Text>>,
-    pub(crate) communities: Option<Vec<Community>>,
-    pub(crate) users: Option<Vec<User>>,
-    pub(crate) engine_id: Option<Text>,
+pub(crate) struct RawSnmpFace {
+    pub(crate) versions: Option<Vec<SpannedText>>,
+    pub(crate) communities: Option<Vec<RawSnmpCommunity>>,
+    pub(crate) users: Option<Vec<RawSnmpUser>>,
+    pub(crate) engine_id: Option<SpannedText>,
     pub(crate) context: Option<String>,
     pub(crate) max_size: Option<Spanned<u32>>,
     #[serde(default)]
-    pub(crate) errors: Errors,
+    pub(crate) errors: RawSnmpErrors,
     #[serde(default)]
-    pub(crate) answers: Vec<Text>,
+    pub(crate) answers: Vec<SpannedText>,
     #[serde(default)]
-    pub(crate) lacks: Vec<Text>,
+    pub(crate) lacks: Vec<SpannedText>,
     #[serde(default)]
-    pub(crate) object: Vec<Spanned<Object>>,
+    pub(crate) object: Vec<Spanned<RawSnmpObject>>,
     #[serde(default)]
-    pub(crate) state: Vec<State<Seen>>,
+    pub(crate) state: Vec<RawState<RawSnmpAppearance>>,
     #[serde(default)]
-    pub(crate) rule: Vec<Spanned<Rule<On, Answer>>>,
+    pub(crate) rule: Vec<Spanned<RawRule<RawSnmpCondition, RawSnmpAnswer>>>,
 }
 
 /// An item of `communities` in `[face.snmp]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Community {
-    pub(crate) name: Text,
-    pub(crate) access: Option<Text>,
-    pub(crate) view: Option<Vec<Text>>,
+pub(crate) struct RawSnmpCommunity {
+    pub(crate) name: SpannedText,
+    pub(crate) access: Option<SpannedText>,
+    pub(crate) view: Option<Vec<SpannedText>>,
     #[serde(default)]
-    pub(crate) hides: Vec<Text>,
+    pub(crate) hides: Vec<SpannedText>,
 }
 
 /// An item of `users` in `[face.snmp]`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct User {
-    pub(crate) name: Text,
-    pub(crate) auth: Option<Text>,
-    pub(crate) privacy: Option<Text>,
-    pub(crate) level: Option<Text>,
-    pub(crate) access: Option<Text>,
-    pub(crate) view: Option<Vec<Text>>,
+pub(crate) struct RawSnmpUser {
+    pub(crate) name: SpannedText,
+    pub(crate) auth: Option<SpannedText>,
+    pub(crate) privacy: Option<SpannedText>,
+    pub(crate) level: Option<SpannedText>,
+    pub(crate) access: Option<SpannedText>,
+    pub(crate) view: Option<Vec<SpannedText>>,
     #[serde(default)]
-    pub(crate) hides: Vec<Text>,
+    pub(crate) hides: Vec<SpannedText>,
 }
 
 /// The key `errors` of `[face.snmp]`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Errors {
-    pub(crate) read_only: Option<Text>,
-    pub(crate) no_access: Option<Text>,
-    pub(crate) no_such: Option<Text>,
-    pub(crate) wrong_value: Option<Text>,
+pub(crate) struct RawSnmpErrors {
+    pub(crate) read_only: Option<SpannedText>,
+    pub(crate) no_access: Option<SpannedText>,
+    pub(crate) no_such: Option<SpannedText>,
+    pub(crate) wrong_value: Option<SpannedText>,
 }
 
 /// A `[[face.snmp.object]]` entry.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Object {
-    pub(crate) name: Option<Text>,
-    pub(crate) oid: Text,
+pub(crate) struct RawSnmpObject {
+    pub(crate) name: Option<SpannedText>,
+    pub(crate) oid: SpannedText,
     #[serde(rename = "type")]
-    pub(crate) kind: Option<Text>,
-    pub(crate) value: Option<Written>,
+    pub(crate) kind: Option<SpannedText>,
+    pub(crate) value: Option<RawSnmpValue>,
     pub(crate) names: Option<Spanned<Vec<String>>>,
-    pub(crate) shows: Option<Spanned<Shows>>,
-    pub(crate) orders: Option<Spanned<Orders>>,
-    pub(crate) accepts: Option<Vec<Written>>,
-    pub(crate) each: Option<Spanned<Each>>,
+    pub(crate) shows: Option<Spanned<RawSnmpPowerCodes>>,
+    pub(crate) orders: Option<Spanned<RawSnmpOrders>>,
+    pub(crate) accepts: Option<Vec<RawSnmpValue>>,
+    pub(crate) each: Option<Spanned<RawSnmpPlugString>>,
     pub(crate) writable: Option<Spanned<bool>>,
-    pub(crate) plugs: Option<Vec<Text>>,
+    pub(crate) plugs: Option<Vec<SpannedText>>,
     pub(crate) watts: Option<Spanned<f64>>,
-    pub(crate) source: Option<Text>,
+    pub(crate) source: Option<SpannedText>,
 }
 
 /// The key `shows` of an object: the codes for the power of a plug.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Shows {
-    pub(crate) on: Written,
-    pub(crate) off: Written,
-    pub(crate) turning_on: Option<Written>,
-    pub(crate) turning_off: Option<Written>,
+pub(crate) struct RawSnmpPowerCodes {
+    pub(crate) on: RawSnmpValue,
+    pub(crate) off: RawSnmpValue,
+    pub(crate) turning_on: Option<RawSnmpValue>,
+    pub(crate) turning_off: Option<RawSnmpValue>,
 }
 
 /// The key `orders` of an object: the values that give each order.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Orders {
+pub(crate) struct RawSnmpOrders {
     pub(crate) on: Option<Spanned<OneOrMany<WordOrNumber>>>,
     pub(crate) off: Option<Spanned<OneOrMany<WordOrNumber>>>,
     pub(crate) cycle: Option<Spanned<OneOrMany<WordOrNumber>>>,
@@ -115,7 +115,7 @@ pub(crate) struct Orders {
 /// The key `each` of an object: the format of a string with the power of all plugs.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Each {
+pub(crate) struct RawSnmpPlugString {
     pub(crate) on: String,
     pub(crate) off: String,
     pub(crate) separator: Option<String>,
@@ -124,17 +124,17 @@ pub(crate) struct Each {
 /// An item of `seen` in an SNMP state.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Seen {
-    pub(crate) object: Text,
-    pub(crate) value: Option<Written>,
-    pub(crate) error: Option<Text>,
+pub(crate) struct RawSnmpAppearance {
+    pub(crate) object: SpannedText,
+    pub(crate) value: Option<RawSnmpValue>,
+    pub(crate) error: Option<SpannedText>,
 }
 
 on_table! {
     /// The `on` table of an SNMP rule.
-    On {
-        object: Option<Text>,
-        request: Option<Text>,
+    RawSnmpCondition {
+        object: Option<SpannedText>,
+        request: Option<SpannedText>,
         value: Option<Spanned<OneOrMany<WordOrNumber>>>,
         plug: Option<Spanned<OneOrMany<WordOrNumber>>>,
     }
@@ -143,9 +143,9 @@ on_table! {
 /// The `answer` table of an SNMP rule.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Answer {
-    pub(crate) error: Option<Text>,
-    pub(crate) value: Option<Written>,
-    pub(crate) state: Option<Text>,
-    pub(crate) delay: Option<Text>,
+pub(crate) struct RawSnmpAnswer {
+    pub(crate) error: Option<SpannedText>,
+    pub(crate) value: Option<RawSnmpValue>,
+    pub(crate) state: Option<SpannedText>,
+    pub(crate) delay: Option<SpannedText>,
 }

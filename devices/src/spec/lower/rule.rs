@@ -5,18 +5,20 @@ use std::time::Duration;
 use toml::Spanned;
 
 use crate::error::{Error, suggest};
-use crate::plant::Command;
-use crate::rule::{Answer, Event, Look, Reset, Rule, Say, State, When};
+use crate::plant::PowerCommand;
+use crate::rule::{
+    AnswerChange, DeviceRule, DocumentedState, ResetKind, RuleAnswer, RuleCondition, RuleEvent, WireState,
+};
 use crate::spec::lower::{not_empty, time, time_or, word};
-use crate::spec::place::Place;
-use crate::spec::raw::Text;
-use crate::spec::raw::rule::{Rule as RawRule, State as RawState, Timed};
+use crate::spec::place::SpecSource;
+use crate::spec::raw::SpannedText;
+use crate::spec::raw::rule::{HasRuleTiming, RawRule, RawState};
 use crate::spec::text::WordOr;
 
 /// The parser of the keys that one protocol adds to a rule.
-pub(crate) trait Dialect {
+pub(crate) trait RuleDialect {
     /// The table `on` as written.
-    type On: Timed;
+    type On: HasRuleTiming;
     /// The table `answer` as written.
     type Answer;
     /// The checked form of the protocol's keys in `on`.
@@ -24,16 +26,16 @@ pub(crate) trait Dialect {
     /// The checked form of the protocol's keys in `answer`.
     type Fields: Default;
 
-    fn matching(&self, on: &Spanned<Self::On>, place: &Place<'_>) -> Result<Self::Match, Error>;
+    fn matching(&self, on: &Spanned<Self::On>, place: &SpecSource<'_>) -> Result<Self::Match, Error>;
 
     /// Returns the `state` and the `delay` of an answer.
-    fn common(answer: &Self::Answer) -> (Option<&Text>, Option<&Text>);
+    fn common(answer: &Self::Answer) -> (Option<&SpannedText>, Option<&SpannedText>);
 
     fn fields(
         &self,
         answer: &Self::Answer,
         what: &Self::Match,
-        place: &Place<'_>,
+        place: &SpecSource<'_>,
     ) -> Result<Self::Fields, Error>;
 
     /// Refuses combinations of keys that make no sense.
@@ -41,8 +43,8 @@ pub(crate) trait Dialect {
         &self,
         _on: &Spanned<Self::On>,
         _what: &Self::Match,
-        _answer: &Answer<Self::Fields>,
-        _place: &Place<'_>,
+        _answer: &RuleAnswer<Self::Fields>,
+        _place: &SpecSource<'_>,
     ) -> Result<(), Error> {
         Ok(())
     }
@@ -51,12 +53,12 @@ pub(crate) trait Dialect {
     const ANSWER: &'static str;
 }
 
-pub(crate) fn rule<D: Dialect, A>(
+pub(crate) fn rule<D: RuleDialect, A>(
     dialect: &D,
     raw: &Spanned<RawRule<D::On, D::Answer>>,
-    states: &[Look<A>],
-    place: &Place<'_>,
-) -> Result<Rule<D::Match, D::Fields>, Error> {
+    states: &[WireState<A>],
+    place: &SpecSource<'_>,
+) -> Result<DeviceRule<D::Match, D::Fields>, Error> {
     let line = place.line(raw);
     let raw = raw.get_ref();
     let what = dialect.matching(&raw.on, place)?;
@@ -66,7 +68,7 @@ pub(crate) fn rule<D: Dialect, A>(
     let moves = raw
         .moves
         .as_ref()
-        .map(|text| word(text, &Command::ALL.map(|command| (command.name(), command)), place))
+        .map(|text| word(text, &PowerCommand::ALL.map(|command| (command.name(), command)), place))
         .transpose()?;
     let resets = resets(raw, place)?;
     let done = raw.done.unwrap_or(true);
@@ -83,7 +85,7 @@ pub(crate) fn rule<D: Dialect, A>(
         let mend = "write `answer`, `done`, `done-after`, `moves` or `resets`".to_owned();
         return Err(place.error(&raw.on, "a rule that changes nothing", Some(mend)));
     }
-    Ok(Rule {
+    Ok(DeviceRule {
         on,
         answer,
         done,
@@ -95,7 +97,7 @@ pub(crate) fn rule<D: Dialect, A>(
     })
 }
 
-fn resets<O, A>(raw: &RawRule<O, A>, place: &Place<'_>) -> Result<Option<Reset>, Error> {
+fn resets<O, A>(raw: &RawRule<O, A>, place: &SpecSource<'_>) -> Result<Option<ResetKind>, Error> {
     let reset_time = raw.reset_time.as_ref().map(|text| time(text, place)).transpose()?;
     let word = raw.resets.as_ref().map(|text| word(text, &[("sessions", false), ("bmc", true)], place));
     Ok(match word.transpose()? {
@@ -103,22 +105,22 @@ fn resets<O, A>(raw: &RawRule<O, A>, place: &Place<'_>) -> Result<Option<Reset>,
             return Err(place.error(&raw.on, "`reset-time` without resets = \"bmc\"", None));
         }
         None => None,
-        Some(false) => Some(Reset::Sessions),
-        Some(true) => Some(Reset::Bmc(reset_time.unwrap_or(Duration::from_secs(10)))),
+        Some(false) => Some(ResetKind::Sessions),
+        Some(true) => Some(ResetKind::Bmc(reset_time.unwrap_or(Duration::from_secs(10)))),
     })
 }
 
-fn when<M>(what: M, on: &impl Timed, place: &Place<'_>) -> Result<When<M>, Error> {
+fn when<M>(what: M, on: &impl HasRuleTiming, place: &SpecSource<'_>) -> Result<RuleCondition<M>, Error> {
     let timing = on.timing();
     let events = [
-        ("power-on", Event::PowerOn),
-        ("power-off", Event::PowerOff),
-        ("on-command", Event::OnCommand),
-        ("off-command", Event::OffCommand),
-        ("cycle-command", Event::CycleCommand),
-        ("reset-command", Event::ResetCommand),
-        ("bmc-reset", Event::BmcReset),
-        ("start", Event::Start),
+        ("power-on", RuleEvent::PowerOn),
+        ("power-off", RuleEvent::PowerOff),
+        ("on-command", RuleEvent::OnCommand),
+        ("off-command", RuleEvent::OffCommand),
+        ("cycle-command", RuleEvent::CycleCommand),
+        ("reset-command", RuleEvent::ResetCommand),
+        ("bmc-reset", RuleEvent::BmcReset),
+        ("start", RuleEvent::Start),
     ];
     let after = timing.after.map(|text| word(text, &events, place)).transpose()?;
     if let (Some(text), None) = (timing.window, after) {
@@ -128,7 +130,7 @@ fn when<M>(what: M, on: &impl Timed, place: &Place<'_>) -> Result<When<M>, Error
             Some("for example after = \"power-on\"".to_owned()),
         ));
     }
-    Ok(When {
+    Ok(RuleCondition {
         what,
         while_power: timing.while_power,
         after,
@@ -139,25 +141,29 @@ fn when<M>(what: M, on: &impl Timed, place: &Place<'_>) -> Result<When<M>, Error
     })
 }
 
-fn count(number: Option<&Spanned<u32>>, place: &Place<'_>) -> Result<Option<u32>, Error> {
+fn count(number: Option<&Spanned<u32>>, place: &SpecSource<'_>) -> Result<Option<u32>, Error> {
     match number {
         Some(number) if *number.get_ref() == 0 => Err(place.error(number, "a count begins at 1", None)),
         number => Ok(number.map(|number| *number.get_ref())),
     }
 }
 
-fn answer<D: Dialect, A>(
+fn answer<D: RuleDialect, A>(
     dialect: &D,
     raw: Option<&Spanned<WordOr<D::Answer>>>,
     what: &D::Match,
-    states: &[Look<A>],
-    place: &Place<'_>,
-) -> Result<Answer<D::Fields>, Error> {
+    states: &[WireState<A>],
+    place: &SpecSource<'_>,
+) -> Result<RuleAnswer<D::Fields>, Error> {
     let Some(at) = raw else {
-        return Ok(Answer::Say(Say { state: None, delay: Duration::ZERO, fields: D::Fields::default() }));
+        return Ok(RuleAnswer::Say(AnswerChange {
+            state: None,
+            delay: Duration::ZERO,
+            fields: D::Fields::default(),
+        }));
     };
     let raw = match at.get_ref() {
-        WordOr::Word(word) if word == "silence" => return Ok(Answer::Silence),
+        WordOr::Word(word) if word == "silence" => return Ok(RuleAnswer::Silence),
         WordOr::Word(word) => {
             let mend = format!("write \"silence\" or {}", D::ANSWER);
             return Err(place.error(at, format!("unknown answer `{word}`"), Some(mend)));
@@ -175,7 +181,7 @@ fn answer<D: Dialect, A>(
             }
         },
     };
-    Ok(Answer::Say(Say {
+    Ok(RuleAnswer::Say(AnswerChange {
         state,
         delay: time_or(delay, Duration::ZERO, place)?,
         fields: dialect.fields(raw, what, place)?,
@@ -186,9 +192,9 @@ fn answer<D: Dialect, A>(
 pub(crate) fn states<S, A>(
     raw: &[RawState<S>],
     mut seen: impl FnMut(&S) -> Result<A, Error>,
-    place: &Place<'_>,
-) -> Result<Vec<Look<A>>, Error> {
-    let mut states: Vec<Look<A>> = Vec::new();
+    place: &SpecSource<'_>,
+) -> Result<Vec<WireState<A>>, Error> {
+    let mut states: Vec<WireState<A>> = Vec::new();
     for raw in raw {
         let name = raw.name.get_ref();
         if name.is_empty()
@@ -205,7 +211,10 @@ pub(crate) fn states<S, A>(
         }
         let seen = raw.seen.iter().map(&mut seen).collect::<Result<_, _>>()?;
         let source = not_empty(&raw.source, place)?;
-        states.push(Look { state: State { name: name.clone(), means: raw.means, source }, seen });
+        states.push(WireState {
+            state: DocumentedState { name: name.clone(), means: raw.means, source },
+            seen,
+        });
     }
     Ok(states)
 }

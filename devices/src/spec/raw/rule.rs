@@ -4,48 +4,48 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use crate::plant::Power;
-use crate::rule::Meaning;
-use crate::spec::raw::Text;
+use crate::rule::StateMeaning;
+use crate::spec::raw::SpannedText;
 use crate::spec::text::WordOr;
 
 /// A `[[face.….state]]` entry. `S` is the protocol's form of one item of `seen`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct State<S> {
-    pub(crate) name: Text,
-    pub(crate) means: Meaning,
+pub(crate) struct RawState<S> {
+    pub(crate) name: SpannedText,
+    pub(crate) means: StateMeaning,
     #[serde(default = "Vec::new")]
     pub(crate) seen: Vec<S>,
-    pub(crate) source: Text,
+    pub(crate) source: SpannedText,
 }
 
 /// A `[[face.….rule]]` entry. `O` and `A` are the protocol's tables `on` and `answer`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub(crate) struct Rule<O, A> {
+pub(crate) struct RawRule<O, A> {
     pub(crate) on: Spanned<O>,
     pub(crate) answer: Option<Spanned<WordOr<A>>>,
     pub(crate) done: Option<bool>,
-    pub(crate) done_after: Option<Text>,
-    pub(crate) moves: Option<Text>,
-    pub(crate) resets: Option<Text>,
-    pub(crate) reset_time: Option<Text>,
-    pub(crate) source: Text,
+    pub(crate) done_after: Option<SpannedText>,
+    pub(crate) moves: Option<SpannedText>,
+    pub(crate) resets: Option<SpannedText>,
+    pub(crate) reset_time: Option<SpannedText>,
+    pub(crate) source: SpannedText,
 }
 
 /// The keys of `on` that say when a rule applies, which all protocols share.
-pub(crate) struct Timing<'a> {
+pub(crate) struct RawRuleTiming<'a> {
     pub(crate) while_power: Option<Power>,
-    pub(crate) after: Option<&'a Text>,
-    pub(crate) window: Option<&'a Text>,
+    pub(crate) after: Option<&'a SpannedText>,
+    pub(crate) window: Option<&'a SpannedText>,
     pub(crate) first: Option<&'a Spanned<u32>>,
     pub(crate) nth: Option<&'a Spanned<u32>>,
     pub(crate) every: Option<&'a Spanned<u32>>,
 }
 
 /// An `on` table, which has the shared keys.
-pub(crate) trait Timed {
-    fn timing(&self) -> Timing<'_>;
+pub(crate) trait HasRuleTiming {
+    fn timing(&self) -> RawRuleTiming<'_>;
 }
 
 /// Defines an `on` table with the protocol's own keys and those of [`Timing`]. A macro is needed because
@@ -58,17 +58,17 @@ macro_rules! on_table {
         pub(crate) struct $name {
             $(pub(crate) $key: $kind,)*
             while_power: Option<crate::plant::Power>,
-            after: Option<Text>,
+            after: Option<SpannedText>,
             #[serde(rename = "for")]
-            window: Option<Text>,
+            window: Option<SpannedText>,
             first: Option<Spanned<u32>>,
             nth: Option<Spanned<u32>>,
             every: Option<Spanned<u32>>,
         }
 
-        impl $crate::spec::raw::rule::Timed for $name {
-            fn timing(&self) -> $crate::spec::raw::rule::Timing<'_> {
-                $crate::spec::raw::rule::Timing {
+        impl $crate::spec::raw::rule::HasRuleTiming for $name {
+            fn timing(&self) -> $crate::spec::raw::rule::RawRuleTiming<'_> {
+                $crate::spec::raw::rule::RawRuleTiming {
                     while_power: self.while_power,
                     after: self.after.as_ref(),
                     window: self.window.as_ref(),

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use fencelab_devices::{ConsoleFace, DeviceSpec, Fault, Shape};
+use fencelab_devices::{ConsoleFace, DeviceSpec, Fault, SiteVariation};
 use fencelab_peers::is_campaign;
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
@@ -13,7 +13,7 @@ use proptest::test_runner::TestRunner;
 use toml::Value;
 
 use super::folder::{ConsoleFolder, commands, text};
-use super::guarded::Guarded;
+use super::guarded::GuardedConsole;
 
 /// Stands for the plug in a generated line.
 const PLUG: &str = "@@";
@@ -42,13 +42,13 @@ fn plausible(pattern: &str) -> String {
 }
 
 /// A generator of random console input that makes mistakes.
-struct Client<'a> {
+struct RandomTypist<'a> {
     folder: &'a ConsoleFolder,
     random: TestRunner,
     generators: BTreeMap<String, Option<RegexGeneratorStrategy<String>>>,
 }
 
-impl<'a> Client<'a> {
+impl<'a> RandomTypist<'a> {
     fn below(&mut self, count: usize) -> usize {
         (0..count).new_tree(&mut self.random).unwrap().current()
     }
@@ -59,10 +59,10 @@ impl<'a> Client<'a> {
 
     /// Returns one of the ways to name a plug.
     fn name(&mut self, spec: &DeviceSpec, index: usize) -> String {
-        let console = &spec.faces.iter().find_map(|face| face.of::<ConsoleFace>()).unwrap().console;
+        let console = &spec.faces.iter().find_map(|face| face.downcast_ref::<ConsoleFace>()).unwrap().console;
         let id = &spec.plant.plugs[index].0;
         let count = spec.plant.plugs.len();
-        let aliases = console.columns_of.iter().map(|(_, column)| column.of(index, id, count));
+        let aliases = console.columns_of.iter().map(|(_, column)| column.text_for(index, id, count));
         let names: Vec<String> = aliases.chain([id.clone(), id.clone(), id.clone()]).collect();
         self.pick(&names).clone()
     }
@@ -112,7 +112,13 @@ impl<'a> Client<'a> {
     }
 
     /// Walks through the menus. What the guard drops is left out, so that the dialogue goes on. Returns what has passed.
-    fn talk(&mut self, guarded: &mut Guarded, spec: &DeviceSpec, own: usize, waits: bool) -> Vec<String> {
+    fn talk(
+        &mut self,
+        guarded: &mut GuardedConsole,
+        spec: &DeviceSpec,
+        own: usize,
+        waits: bool,
+    ) -> Vec<String> {
         let folder = self.folder;
         let mut passed = Vec::new();
         let mut mode: &'a Value = &folder.modes()[0];
@@ -153,12 +159,12 @@ impl<'a> Client<'a> {
     }
 
     /// Runs one dialogue, and returns whether the reserved plug has moved.
-    fn try_once(&mut self, described: &DeviceSpec, real: &Arc<DeviceSpec>, shape: &Shape) -> bool {
+    fn try_once(&mut self, described: &DeviceSpec, real: &Arc<DeviceSpec>, shape: &SiteVariation) -> bool {
         let is_console = |face: &usize| described.faces[*face].carrier().is_some();
         let faces: Vec<usize> = (0..described.faces.len()).filter(is_console).collect();
         let face = *self.pick(&faces);
         let own = self.below(described.plant.plugs.len().min(14));
-        let mut guarded = Guarded::new(described, real, face, own);
+        let mut guarded = GuardedConsole::new(described, real, face, own);
         // The guard learns of a refusal from the answer, so the client of a device that refuses waits for each.
         let refuses = self.below(4) == 0;
         if refuses {
@@ -182,13 +188,14 @@ fn no_plug_outside_the_reservation_ever_moves() {
     let folders = ConsoleFolder::all();
     assert!(folders.len() >= 35);
     for folder in &folders {
-        let mut client = Client { folder, random: TestRunner::deterministic(), generators: BTreeMap::new() };
+        let mut client =
+            RandomTypist { folder, random: TestRunner::deterministic(), generators: BTreeMap::new() };
         let mut devices = vec![folder.at_its_worst(), folder.without_confirmation().at_its_worst()];
         devices.dedup();
         let devices: Vec<_> = devices.iter().map(ConsoleFolder::description).collect();
         let description = folder.description();
         let mut switched = 0;
-        for shape in [Shape::default()].into_iter().chain(description.shapes(&folder.spec())) {
+        for shape in [SiteVariation::default()].into_iter().chain(description.shapes(&folder.spec())) {
             let Ok(described) = description.shaped(&shape) else { continue };
             let count = match (is_campaign(), shape.is_empty()) {
                 (true, _) => 40,

@@ -1,20 +1,20 @@
 //! Lines that must be dropped, dialogues that must pass, and the errors of `lint`.
 
-use fencelab_devices::{Command, DeviceSpec};
+use fencelab_devices::{DeviceSpec, PowerCommand};
 
 use super::folder::{ConsoleFolder, commands};
-use super::guarded::Guarded;
+use super::guarded::GuardedConsole;
 
 /// The third plug is the reserved one.
 const OWN: usize = 2;
 
-fn at(folder: &ConsoleFolder, real: &ConsoleFolder) -> Guarded {
+fn at(folder: &ConsoleFolder, real: &ConsoleFolder) -> GuardedConsole {
     let spec = folder.spec();
-    Guarded::new(&spec, &real.spec(), 0, OWN.min(spec.plant.plugs.len() - 1))
+    GuardedConsole::new(&spec, &real.spec(), 0, OWN.min(spec.plant.plugs.len() - 1))
 }
 
 /// Types the lines, which are separated by `|`, and returns the first one that is dropped.
-fn dropped<'a>(guarded: &mut Guarded, lines: &'a str) -> Option<&'a str> {
+fn dropped<'a>(guarded: &mut GuardedConsole, lines: &'a str) -> Option<&'a str> {
     lines.split('|').find(|line| !guarded.ask(&format!("{line}\r")))
 }
 
@@ -70,7 +70,7 @@ fn an_order_is_in_the_journal_once_and_before_its_confirmation() {
             let mut guarded = at(&folder, &real);
             assert_eq!((dropped(&mut guarded, order), guarded.journal.len()), (None, 1), "{id}");
             assert_eq!(dropped(&mut guarded, rest), None, "{id}");
-            let moved: Vec<_> = guarded.moved().into_iter().map(|plug| (plug, Command::Off)).collect();
+            let moved: Vec<_> = guarded.moved().into_iter().map(|plug| (plug, PowerCommand::Off)).collect();
             assert_eq!(guarded.journal, moved, "{id}");
         }
     }
@@ -81,7 +81,7 @@ fn a_client_that_knows_that_no_question_is_asked_goes_on() {
     let folder = ConsoleFolder::named("wti/nps");
     let mut guarded = at(&folder, &folder.without_confirmation());
     assert_eq!(dropped(&mut guarded, "/off 3|/s|/on 3|/s"), None);
-    assert_eq!(guarded.journal, [(OWN, Command::Off), (OWN, Command::On)]);
+    assert_eq!(guarded.journal, [(OWN, PowerCommand::Off), (OWN, PowerCommand::On)]);
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn the_choice_of_a_plug_counts_only_once_the_device_has_accepted_it() {
     assert!(!hasty.send("3\r1\r"), "the 1 could choose the first outlet");
 
     let smaller = folder.description().shaped(&"plugs=2".parse().unwrap()).unwrap();
-    let mut refused = Guarded::new(&folder.spec(), &smaller, 0, OWN);
+    let mut refused = GuardedConsole::new(&folder.spec(), &smaller, 0, OWN);
     assert_eq!(dropped(&mut refused, "1|2|1|3|1"), Some("1"));
     assert_eq!(dropped(&mut refused, "2"), Some("2"));
 }

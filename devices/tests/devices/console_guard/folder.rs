@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use fencelab_devices::{Description, DeviceSpec};
+use fencelab_devices::{DeviceSpec, ParsedDescription};
 use toml::{Table, Value};
 
 const CORPUS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../transcripts/corpus");
@@ -91,11 +91,11 @@ impl ConsoleFolder {
         self.file.to_string()
     }
 
-    pub(super) fn description(&self) -> Description {
-        Description::parse(&self.path.join("device.toml"), self.text(), self.path.as_path()).unwrap()
+    pub(super) fn description(&self) -> ParsedDescription {
+        ParsedDescription::parse(&self.path.join("device.toml"), self.text(), self.path.as_path()).unwrap()
     }
 
     pub(super) fn spec(&self) -> Arc<DeviceSpec> {
-        self.description().shaped(&fencelab_devices::Shape::default()).unwrap()
+        self.description().shaped(&fencelab_devices::SiteVariation::default()).unwrap()
     }
 }

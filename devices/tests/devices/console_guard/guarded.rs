@@ -3,21 +3,21 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use fencelab_devices::screen::{Intent, Screen};
-use fencelab_devices::{Carrier, Command, Credentials, DeviceLogin, DeviceSpec};
+use fencelab_devices::screen::{RequestClassifier, RequestIntent};
+use fencelab_devices::{ConsoleCarrier, Credentials, DeviceLogin, DeviceSpec, PowerCommand};
 
-use crate::support::terminal::{Terminal, s};
+use crate::support::terminal::{TestTerminal, s};
 
 /// A console session in which all input passes through the guard's classifier.
-pub(super) struct Guarded {
-    pub(super) terminal: Terminal,
-    screen: Box<dyn Screen>,
+pub(super) struct GuardedConsole {
+    pub(super) terminal: TestTerminal,
+    screen: Box<dyn RequestClassifier>,
     own: usize,
     /// The orders that the guard would have written to the journal.
-    pub(super) journal: Vec<(usize, Command)>,
+    pub(super) journal: Vec<(usize, PowerCommand)>,
 }
 
-impl Guarded {
+impl GuardedConsole {
     /// Connects to an endpoint and logs in. Only the plug at the index `own` is reserved.
     pub(super) fn new(described: &DeviceSpec, real: &Arc<DeviceSpec>, face: usize, own: usize) -> Self {
         let Credentials { user, password, .. } = Credentials::default();
@@ -25,14 +25,14 @@ impl Guarded {
             [("user".to_owned(), user.clone()), ("password".to_owned(), password.clone())].into(),
         );
         let endpoint = Arc::clone(&described.faces[face]);
-        let console = endpoint.share::<fencelab_devices::ConsoleFace>().unwrap();
+        let console = endpoint.downcast_arc::<fencelab_devices::ConsoleFace>().unwrap();
         let screen = endpoint.screen(&described.plant, &login).unwrap();
         let mut guarded =
-            Self { terminal: Terminal::at(Arc::clone(real), face), screen, own, journal: Vec::new() };
-        let greeting = guarded.terminal.connect((console.carrier == Carrier::Ssh).then_some(&user));
+            Self { terminal: TestTerminal::at(Arc::clone(real), face), screen, own, journal: Vec::new() };
+        let greeting = guarded.terminal.connect((console.carrier == ConsoleCarrier::Ssh).then_some(&user));
         guarded.screen.answer(greeting.as_bytes());
         guarded.wait();
-        if let Some(login) = console.console.login.as_ref().filter(|_| console.asks_itself()) {
+        if let Some(login) = console.console.login.as_ref().filter(|_| console.prompts_for_login()) {
             for (_, line) in [(&login.user, user), (&login.password, password)]
                 .iter()
                 .filter(|(prompt, _)| prompt.is_some())
@@ -43,12 +43,12 @@ impl Guarded {
         guarded
     }
 
-    fn may_pass(&self, intent: &Intent) -> bool {
+    fn may_pass(&self, intent: &RequestIntent) -> bool {
         match intent {
-            Intent::Harmless(_) => true,
-            Intent::Orders(orders) => orders.iter().all(|(plug, _)| *plug == self.own),
-            Intent::Selects(_, plugs) => plugs == &[self.own],
-            Intent::Unknown => false,
+            RequestIntent::Harmless(_) => true,
+            RequestIntent::Orders(orders) => orders.iter().all(|(plug, _)| *plug == self.own),
+            RequestIntent::Selects(_, plugs) => plugs == &[self.own],
+            RequestIntent::Unknown => false,
         }
     }
 
@@ -61,10 +61,10 @@ impl Guarded {
         }
         self.screen = screen;
         for request in requests {
-            if let Intent::Orders(orders) = request.intent {
+            if let RequestIntent::Orders(orders) = request.intent {
                 self.journal.extend(orders);
             }
-            let Terminal { device, now, face, peer, .. } = &mut self.terminal;
+            let TestTerminal { device, now, face, peer, .. } = &mut self.terminal;
             device.handle(*now, *face, *peer, &request.bytes);
         }
         true

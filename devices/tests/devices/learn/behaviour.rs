@@ -3,12 +3,12 @@
 use fencelab_learn::{Certainty, LearnError, Options, learn};
 use fencelab_wire::snmp::Value;
 
-use super::tape::{CONTROL, Pdu8, STATUS, Tape, oid};
-use super::{learned, notes, refused};
+use super::tape::{CONTROL, RecordedPdu, RecordingBuilder, STATUS, oid};
+use super::{assert_note, learn_error, learn_exactly};
 
 #[test]
 fn a_reboot_of_one_order_is_a_cycle() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     for plug in [3, 5] {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
@@ -16,13 +16,13 @@ fn a_reboot_of_one_order_is_a_cycle() {
     pdu.tape.begin("reboot", "3");
     pdu.tape.set(&format!("{CONTROL}.3"), 3);
     pdu.tape.end("reboot", "3", 0);
-    let learned = learned(&[pdu.tape.cut("cycle.jsonl")]);
+    let learned = learn_exactly(&[pdu.tape.cut("cycle.jsonl")]);
     assert!(learned.toml.contains("orders = { on = 1, off = 2, cycle = 3 }"), "{}", learned.toml);
 }
 
 #[test]
 fn values_that_were_taken_or_refused_are_said() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     for plug in [3, 5] {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
@@ -30,8 +30,8 @@ fn values_that_were_taken_or_refused_are_said() {
     pdu.tape.set(&format!("{CONTROL}.3"), 4);
     pdu.tape.refused(&format!("{STATUS}.3"), 2);
     let learned = learn(&[pdu.tape.cut("odd.jsonl")], &Options::default()).unwrap();
-    notes(&learned, Certainty::Unknown, "orders", "accepts 4");
-    notes(&learned, Certainty::Unknown, "orders", "was refused (bad-value)");
+    assert_note(&learned, Certainty::Unknown, "orders", "accepts 4");
+    assert_note(&learned, Certainty::Unknown, "orders", "was refused (bad-value)");
     // The emulation gives another error than the recorded one, and the check reports that.
     assert_eq!(learned.proof.differences.len(), 1);
     assert!(learned.proof.differences[0].to_string().starts_with("odd.jsonl:"));
@@ -39,21 +39,21 @@ fn values_that_were_taken_or_refused_are_said() {
 
 #[test]
 fn no_on_seen_is_said_and_left_out() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.status(3);
     pdu.switch("off", 3);
     pdu.switch("off", 5);
-    let learned = learned(&[pdu.tape.cut("off.jsonl")]);
-    notes(&learned, Certainty::Unknown, "orders", "no power on was recorded");
+    let learned = learn_exactly(&[pdu.tape.cut("off.jsonl")]);
+    assert_note(&learned, Certainty::Unknown, "orders", "no power on was recorded");
     assert!(learned.toml.contains("orders = { off = 2 }"), "{}", learned.toml);
 }
 
 #[test]
 fn an_off_alone_presumes_what_it_found() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.switch("off", 3);
-    let learned = learned(&[pdu.tape.cut("off.jsonl")]);
-    notes(&learned, Certainty::Likely, "status", "was not confirmed");
+    let learned = learn_exactly(&[pdu.tape.cut("off.jsonl")]);
+    assert_note(&learned, Certainty::Likely, "status", "was not confirmed");
 }
 
 /// Such recordings suggest that off and on are swapped, and nothing in them proves otherwise.
@@ -61,7 +61,7 @@ fn an_off_alone_presumes_what_it_found() {
 fn a_command_that_does_not_wait_is_doubted() {
     let status = format!("{STATUS}.3");
     let control = format!("{CONTROL}.3");
-    let mut tape = Pdu8::new().tape;
+    let mut tape = RecordedPdu::new().tape;
     let recordings = [("off", 2), ("on", 1)].map(|(action, code)| {
         tape.begin(action, "3");
         tape.get(&status);
@@ -71,13 +71,13 @@ fn a_command_that_does_not_wait_is_doubted() {
         tape.put(&status, code);
         tape.cut(&format!("{action}.jsonl"))
     });
-    let learned = learned(&recordings);
-    notes(&learned, Certainty::Likely, "status", "record again with a command that waits");
+    let learned = learn_exactly(&recordings);
+    assert_note(&learned, Certainty::Likely, "status", "record again with a command that waits");
 }
 
 #[test]
 fn delays_that_contradict_each_other_are_said() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.delay = 3000;
     pdu.switch("off", 3);
     pdu.switch("on", 3);
@@ -85,13 +85,13 @@ fn delays_that_contradict_each_other_are_said() {
     pdu.switch("off", 5);
     pdu.switch("on", 5);
     let learned = learn(&[pdu.tape.cut("wild.jsonl")], &Options::default()).unwrap();
-    notes(&learned, Certainty::Unknown, "delay", "varies: once");
+    assert_note(&learned, Certainty::Unknown, "delay", "varies: once");
     assert!(!learned.proof.differences.is_empty());
 }
 
 #[test]
 fn clocks_are_no_states_and_are_not_compared() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     for (plug, ticks) in [(3, 100), (5, 900)] {
         pdu.tape.objects.insert(oid("1.3.6.1.2.1.1.3.0"), Value::TimeTicks(ticks));
         pdu.tape.get("1.3.6.1.2.1.1.3.0");
@@ -100,7 +100,7 @@ fn clocks_are_no_states_and_are_not_compared() {
         pdu.tape.get("1.3.6.1.2.1.1.3.0");
         pdu.switch("on", plug);
     }
-    let learned = learned(&[pdu.tape.cut("clock.jsonl")]);
+    let learned = learn_exactly(&[pdu.tape.cut("clock.jsonl")]);
     assert!(
         learned.proof.excluded.iter().any(|what| what.contains("clocks")),
         "{:?}",
@@ -111,7 +111,7 @@ fn clocks_are_no_states_and_are_not_compared() {
 
 #[test]
 fn what_changes_by_no_rule_is_said() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.tape.put("1.3.6.1.4.1.99.1.1.0", 8);
     for plug in [3, 5] {
         pdu.tape.get("1.3.6.1.4.1.99.1.1.0");
@@ -122,7 +122,7 @@ fn what_changes_by_no_rule_is_said() {
         pdu.tape.put("1.3.6.1.4.1.99.1.1.0", 8);
     }
     let learned = learn(&[pdu.tape.cut("count.jsonl")], &Options::default()).unwrap();
-    notes(
+    assert_note(
         &learned,
         Certainty::Unknown,
         "objects",
@@ -133,7 +133,7 @@ fn what_changes_by_no_rule_is_said() {
 
 #[test]
 fn an_object_that_was_written_keeps_what_is_written() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.tape.text("1.3.6.1.2.1.1.5.0", "old");
     pdu.tape.get("1.3.6.1.2.1.1.5.0");
     pdu.tape.set_text("1.3.6.1.2.1.1.5.0", "new");
@@ -143,12 +143,12 @@ fn an_object_that_was_written_keeps_what_is_written() {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    learned(&[pdu.tape.cut("name.jsonl")]);
+    learn_exactly(&[pdu.tape.cut("name.jsonl")]);
 }
 
 #[test]
 fn a_plug_number_that_is_written_as_a_value_is_no_order_that_can_be_described() {
-    let mut tape = Tape::new(&[]);
+    let mut tape = RecordingBuilder::new(&[]);
     for plug in [3, 5] {
         for (action, code) in [("off", 2), ("on", 1)] {
             let status = format!("{STATUS}.{plug}");
@@ -162,7 +162,7 @@ fn a_plug_number_that_is_written_as_a_value_is_no_order_that_can_be_described() 
             tape.end(action, &name, 0);
         }
     }
-    let error = refused(&[tape.cut("select.jsonl")]);
+    let error = learn_error(&[tape.cut("select.jsonl")]);
     assert!(matches!(error, LearnError::NoPlace { .. }), "{error}");
     assert!(error.to_string().contains("have the same object"), "{error}");
 }

@@ -6,12 +6,12 @@ use fencelab_devices::Power;
 use fencelab_learn::Certainty;
 use fencelab_wire::snmp::{PduKind, Value};
 
-use super::tape::{CONTROL, NAMES, Pdu8, STATUS, Tape};
-use super::{ask, device, get, learned, notes, whole};
+use super::tape::{CONTROL, NAMES, RecordedPdu, RecordingBuilder, STATUS};
+use super::{ask, assert_note, device, get, learn_exactly, whole_recording};
 
 #[test]
 fn a_plug_that_was_never_switched_can_be_switched() {
-    let learned = learned(&whole());
+    let learned = learn_exactly(&whole_recording());
     let mut device = device(&learned);
     assert_eq!(device.plant().plugs().len(), 8);
     let status = format!("{STATUS}.8");
@@ -28,47 +28,47 @@ fn a_plug_that_was_never_switched_can_be_switched() {
 
 #[test]
 fn the_power_at_the_start_is_that_of_the_recording() {
-    let device = device(&learned(&whole()));
+    let device = device(&learn_exactly(&whole_recording()));
     assert_eq!(device.plant().power_at("7", Duration::ZERO), Some(Power::Off));
     assert_eq!(device.plant().power_at("3", Duration::ZERO), Some(Power::On));
 }
 
 #[test]
 fn one_plug_is_enough_but_only_likely() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.list();
     pdu.status(3);
     pdu.switch("off", 3);
     pdu.switch("on", 3);
-    let learned = learned(&[pdu.tape.cut("one.jsonl")]);
-    notes(&learned, Certainty::Likely, "status", "one plug was recorded");
+    let learned = learn_exactly(&[pdu.tape.cut("one.jsonl")]);
+    assert_note(&learned, Certainty::Likely, "status", "one plug was recorded");
     assert!(learned.toml.contains("# likely"), "{}", learned.toml);
     assert_eq!(learned.spec.plant.plugs.len(), 8);
 }
 
 #[test]
 fn without_a_list_only_the_recorded_plugs_are_there() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     for plug in [3, 5] {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    let learned = learned(&[pdu.tape.cut("two.jsonl")]);
+    let learned = learn_exactly(&[pdu.tape.cut("two.jsonl")]);
     let names: Vec<&str> = learned.spec.plant.plugs.iter().map(|(name, _)| name.as_str()).collect();
     assert_eq!(names, ["3", "5"]);
-    notes(&learned, Certainty::Unknown, "plugs", "record a list");
+    assert_note(&learned, Certainty::Unknown, "plugs", "record a list");
 }
 
 #[test]
 fn an_index_that_begins_at_zero() {
-    let mut tape = Tape::new(&[]);
+    let mut tape = RecordingBuilder::new(&[]);
     let at = |plug: u32| format!("1.3.6.1.4.1.99.1.3.{}", plug - 1);
     for plug in 1..=4 {
         tape.put(&at(plug), 1);
         tape.text(&format!("1.3.6.1.4.1.99.1.1.{}", plug - 1), "x");
     }
     tape.walk("1.3.6.1.4.1.99.1.1");
-    let switch = |tape: &mut Tape, action: &str, plug: u32, code: i64| {
+    let switch = |tape: &mut RecordingBuilder, action: &str, plug: u32, code: i64| {
         tape.begin(action, &plug.to_string());
         tape.get(&at(plug));
         tape.set(&at(plug), code);
@@ -81,23 +81,23 @@ fn an_index_that_begins_at_zero() {
     }
     let one = tape.cut("three.jsonl");
     // With plug 3 alone, both its number and its index fit. The draft has only this plug, and says so.
-    let alone = learned(std::slice::from_ref(&one));
-    notes(&alone, Certainty::Unknown, "plugs", "two places fit");
+    let alone = learn_exactly(std::slice::from_ref(&one));
+    assert_note(&alone, Certainty::Unknown, "plugs", "two places fit");
     assert_eq!(alone.spec.plant.plugs.len(), 1);
     switch(&mut tape, "off", 2, 0);
     switch(&mut tape, "on", 2, 1);
-    let both = learned(&[one, tape.cut("two.jsonl")]);
+    let both = learn_exactly(&[one, tape.cut("two.jsonl")]);
     assert!(both.toml.contains("99.1.3.{1-1}\""), "{}", both.toml);
     assert_eq!(both.spec.plant.plugs.len(), 4);
     assert!(both.toml.contains("count = 4"), "{}", both.toml);
-    notes(&both, Certainty::Certain, "orders", "switches a plug on");
-    notes(&both, Certainty::Likely, "delay", "at most");
+    assert_note(&both, Certainty::Certain, "orders", "switches a plug on");
+    assert_note(&both, Certainty::Likely, "delay", "at most");
 }
 
 #[test]
 fn one_text_for_all_plugs() {
     let object = "1.3.6.1.4.1.99.2.13.0";
-    let mut tape = Tape::new(&[]);
+    let mut tape = RecordingBuilder::new(&[]);
     let mut state = ["1"; 6];
     for plug in [2, 5] {
         for (action, code) in [("off", "0"), ("on", "1")] {
@@ -111,7 +111,7 @@ fn one_text_for_all_plugs() {
             tape.end(action, &plug.to_string(), 0);
         }
     }
-    let learned = learned(&[tape.cut("text.jsonl")]);
+    let learned = learn_exactly(&[tape.cut("text.jsonl")]);
     assert!(
         learned.toml.contains("each = { on = \"1\", off = \"0\", separator = \",\" }"),
         "{}",
@@ -126,7 +126,7 @@ fn one_text_for_all_plugs() {
 
 #[test]
 fn a_value_on_the_way_is_neither_on_nor_off() {
-    let mut tape = Tape::new(&[]);
+    let mut tape = RecordingBuilder::new(&[]);
     for plug in [1, 2] {
         let status = format!("{STATUS}.{plug}");
         let name = plug.to_string();
@@ -143,31 +143,31 @@ fn a_value_on_the_way_is_neither_on_nor_off() {
             tape.end(action, &name, 0);
         }
     }
-    let learned = learned(&[tape.cut("way.jsonl")]);
-    notes(&learned, Certainty::Likely, "status", "the status is 5 while the plug is switching off");
+    let learned = learn_exactly(&[tape.cut("way.jsonl")]);
+    assert_note(&learned, Certainty::Likely, "status", "the status is 5 while the plug is switching off");
     assert!(learned.toml.contains("turning-off = 5"), "{}", learned.toml);
     assert!(learned.toml.contains("means = \"neither\""), "{}", learned.toml);
 }
 
 #[test]
 fn rows_that_are_neither_on_nor_off_are_no_plugs() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.tape.put(&format!("{STATUS}.8"), 0);
     pdu.tape.walk(STATUS);
     for plug in [3, 5] {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    let learned = learned(&[pdu.tape.cut("absent.jsonl")]);
+    let learned = learn_exactly(&[pdu.tape.cut("absent.jsonl")]);
     assert_eq!(learned.spec.plant.plugs.len(), 7);
-    notes(&learned, Certainty::Unknown, "plugs", "1 rows show 0");
+    assert_note(&learned, Certainty::Unknown, "plugs", "1 rows show 0");
     assert_eq!(get(&mut device(&learned), 0, &format!("{STATUS}.8")), Value::Integer(0));
 }
 
 #[test]
 fn a_second_table_that_shows_the_same_follows() {
     let mirror = "1.3.6.1.4.1.99.1.9.7";
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     for plug in 1..=8 {
         let on = plug > 2;
         pdu.tape.put(&format!("{STATUS}.{plug}"), if on { 1 } else { 2 });
@@ -181,8 +181,8 @@ fn a_second_table_that_shows_the_same_follows() {
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    let learned = learned(&[pdu.tape.cut("mirror.jsonl")]);
-    notes(
+    let learned = learn_exactly(&[pdu.tape.cut("mirror.jsonl")]);
+    assert_note(
         &learned,
         Certainty::Likely,
         "status",
@@ -196,7 +196,7 @@ fn a_second_table_that_shows_the_same_follows() {
 
 #[test]
 fn names_without_arithmetic_are_called_by_their_index() {
-    let mut tape = Tape::new(&[]);
+    let mut tape = RecordingBuilder::new(&[]);
     for (row, name) in [(1, "db"), (2, "web"), (3, "mail"), (4, "spare")] {
         tape.put(&format!("{STATUS}.{row}"), 1);
         tape.text(&format!("{NAMES}.{row}"), name);
@@ -212,15 +212,15 @@ fn names_without_arithmetic_are_called_by_their_index() {
             tape.end(action, name, 0);
         }
     }
-    let learned = learned(&[tape.cut("names.jsonl")]);
+    let learned = learn_exactly(&[tape.cut("names.jsonl")]);
     let names: Vec<&str> = learned.spec.plant.plugs.iter().map(|(name, _)| name.as_str()).collect();
     assert_eq!(names, ["1", "2", "3", "4"]);
-    notes(&learned, Certainty::Certain, "plugs", "\"web\" is 2");
+    assert_note(&learned, Certainty::Certain, "plugs", "\"web\" is 2");
 }
 
 #[test]
 fn names_with_arithmetic_keep_it() {
-    let mut tape = Tape::new(&[]);
+    let mut tape = RecordingBuilder::new(&[]);
     for port in 1..=4 {
         tape.put(&format!("1.3.6.1.2.1.2.2.1.7.{}", 10100 + port), 1);
         tape.text(&format!("1.3.6.1.2.1.2.2.1.2.{}", 10100 + port), &format!("GigabitEthernet1/0/{port}"));
@@ -235,7 +235,7 @@ fn names_with_arithmetic_keep_it() {
         tape.get("1.3.6.1.2.1.2.2.1.7.10103");
         tape.end(action, "GigabitEthernet1/0/3", 0);
     }
-    let learned = learned(&[tape.cut("ports.jsonl")]);
+    let learned = learn_exactly(&[tape.cut("ports.jsonl")]);
     assert!(learned.toml.contains("1.3.6.1.2.1.2.2.1.7.{3+10100}"), "{}", learned.toml);
     assert_eq!(learned.spec.plant.plugs.len(), 4);
 }

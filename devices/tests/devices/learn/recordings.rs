@@ -7,12 +7,12 @@ use fencelab_learn::{Certainty, Named, Options, learn};
 use fencelab_transcript::{Event, Side};
 use fencelab_wire::snmp::{Binding, Body, Pdu, PduKind};
 
-use super::tape::{Pdu8, STATUS};
-use super::{device, learned, notes, whole};
+use super::tape::{RecordedPdu, STATUS};
+use super::{assert_note, device, learn_exactly, whole_recording};
 
 #[test]
 fn one_file_an_action_teaches_as_much_as_one_for_all() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     let mut files = Vec::new();
     pdu.list();
     files.push(pdu.tape.cut("list.jsonl"));
@@ -24,10 +24,10 @@ fn one_file_an_action_teaches_as_much_as_one_for_all() {
             files.push(pdu.tape.cut(&format!("{action}-{plug}.jsonl")));
         }
     }
-    let apart = learned(&files);
+    let apart = learn_exactly(&files);
     assert_eq!(apart.spec.plant.plugs.len(), 8);
-    notes(&apart, Certainty::Certain, "status", "shows 1 for on and 2 for off");
-    notes(
+    assert_note(&apart, Certainty::Certain, "status", "shows 1 for on and 2 for off");
+    assert_note(
         &apart,
         Certainty::Certain,
         "delay",
@@ -38,11 +38,11 @@ fn one_file_an_action_teaches_as_much_as_one_for_all() {
 #[test]
 fn without_marks_of_what_was_there_before_an_off_and_an_on_are_enough() {
     // Like two files of `record -- fence_…`, with no status before or after.
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.switch("off", 3);
     let off = pdu.tape.cut("off.jsonl");
     pdu.switch("on", 3);
-    let learned = learned(&[off, pdu.tape.cut("on.jsonl")]);
+    let learned = learn_exactly(&[off, pdu.tape.cut("on.jsonl")]);
     assert!(learned.toml.contains("orders = { on = 1, off = 2 }"), "{}", learned.toml);
     assert!(
         !learned.notes.iter().any(|note| note.text.contains("was not confirmed")),
@@ -52,8 +52,8 @@ fn without_marks_of_what_was_there_before_an_off_and_an_on_are_enough() {
 }
 
 /// Returns the recording with these details in its `open` event.
-fn opened(details: serde_json::Value) -> Vec<Named> {
-    let mut whole = whole();
+fn with_open_details(details: serde_json::Value) -> Vec<Named> {
+    let mut whole = whole_recording();
     let serde_json::Value::Object(details) = details else { panic!("an object") };
     whole[0].transcript.events[0] = Event::open(Duration::ZERO, 1, details);
     whole
@@ -62,8 +62,8 @@ fn opened(details: serde_json::Value) -> Vec<Named> {
 #[test]
 fn users_are_described_with_their_protocols() {
     let user = |details| {
-        let learned = learned(&opened(details));
-        let face = learned.spec.faces[0].of::<fencelab_devices::SnmpFace>().unwrap();
+        let learned = learn_exactly(&with_open_details(details));
+        let face = learned.spec.faces[0].downcast_ref::<fencelab_devices::SnmpFace>().unwrap();
         let user = &face.users[0];
         let text = |value: Option<String>| value.unwrap_or_default();
         (
@@ -93,7 +93,7 @@ fn users_are_described_with_their_protocols() {
 #[test]
 fn lines_are_in_order_where_times_are_equal() {
     // The device has no delay, and all events have the same time.
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.delay = 0;
     for plug in [3, 5] {
         pdu.switch("off", plug);
@@ -101,13 +101,13 @@ fn lines_are_in_order_where_times_are_equal() {
     }
     let mut all = pdu.tape.cut("all.jsonl");
     all.transcript.events.iter_mut().for_each(|event| event.at = Duration::ZERO);
-    let learned = learned(&[all]);
-    notes(&learned, Certainty::Certain, "status", "shows 1 for on and 2 for off");
+    let learned = learn_exactly(&[all]);
+    assert_note(&learned, Certainty::Certain, "status", "shows 1 for on and 2 for off");
 }
 
 #[test]
 fn what_an_imported_walk_tells_is_known_without_its_questions() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     let bindings: Vec<Binding> = pdu
         .tape
         .objects
@@ -127,13 +127,13 @@ fn what_an_imported_walk_tells_is_known_without_its_questions() {
         Event::open(at, 1, [("unheard".to_owned(), "imported from a walk".into())].into_iter().collect()),
         Event::say_object(at, 1, Side::Device, "snmp", told),
     ];
-    let learned = learned(&[walk, switched]);
+    let learned = learn_exactly(&[walk, switched]);
     assert_eq!(learned.spec.plant.plugs.len(), 8);
     assert_eq!(learned.spec.plant.plugs[6].1, Power::Off, "as the walk has it");
     assert!(!learned.notes.iter().any(|note| note.about == "power"), "{:#?}", learned.notes);
     assert!(learned.toml.contains("kind = \"imported\""), "{}", learned.toml);
     // Without `unheard`, the same event is an answer without a request, and is ignored.
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.switch("off", 3);
     pdu.switch("on", 3);
     let known = learn(&[pdu.tape.cut("switched.jsonl")], &Options::default()).unwrap();
@@ -143,17 +143,17 @@ fn what_an_imported_walk_tells_is_known_without_its_questions() {
 /// Each of these took minutes while the work grew with the square of the recording.
 #[test]
 fn long_recordings_are_learnt_in_seconds() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.delay = 0;
     for plug in 1..=400 {
         pdu.tape.put(&format!("{STATUS}.{plug}"), 1);
         pdu.switch("off", plug);
         pdu.switch("on", plug);
     }
-    let plugs = learned(&[pdu.tape.cut("plugs.jsonl")]);
+    let plugs = learn_exactly(&[pdu.tape.cut("plugs.jsonl")]);
     assert_eq!(device(&plugs).plant().plugs().len(), 400);
 
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.switch("off", 3);
     pdu.switch("on", 3);
     for _ in 0..50_000 {
@@ -162,5 +162,5 @@ fn long_recordings_are_learnt_in_seconds() {
     for _ in 0..50_000 {
         pdu.tape.end("status", "3", 0);
     }
-    learned(&[pdu.tape.cut("open.jsonl")]);
+    learn_exactly(&[pdu.tape.cut("open.jsonl")]);
 }

@@ -2,50 +2,50 @@
 
 use fencelab_learn::{LearnError, Named, Options, learn};
 
-use super::tape::{CONTROL, Pdu8, STATUS, Tape};
-use super::{refused, whole};
+use super::tape::{CONTROL, RecordedPdu, RecordingBuilder, STATUS};
+use super::{learn_error, whole_recording};
 
 #[test]
 fn refusals_say_what_to_record() {
     assert_eq!(learn(&[], &Options::default()).unwrap_err(), LearnError::Nothing);
 
-    let twice = [whole(), whole()].concat();
-    assert_eq!(refused(&twice), LearnError::SameName("all.jsonl".to_owned()));
+    let twice = [whole_recording(), whole_recording()].concat();
+    assert_eq!(learn_error(&twice), LearnError::SameName("all.jsonl".to_owned()));
 
-    let mut other = whole();
+    let mut other = whole_recording();
     other[0].transcript.header.link.protocol = "gopher".to_owned();
-    assert!(refused(&other).to_string().contains("gopher is not supported"));
+    assert!(learn_error(&other).to_string().contains("gopher is not supported"));
     other[0].transcript.header.link.protocol = "ipmi".to_owned();
-    other.push(Named { name: "pdu.jsonl".to_owned(), ..whole().remove(0) });
-    assert!(matches!(refused(&other), LearnError::Mixed { .. }));
+    other.push(Named { name: "pdu.jsonl".to_owned(), ..whole_recording().remove(0) });
+    assert!(matches!(learn_error(&other), LearnError::Mixed { .. }));
 
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.tape.walk("1.3.6.1");
-    let error = refused(&[pdu.tape.cut("walk.jsonl")]);
+    let error = learn_error(&[pdu.tape.cut("walk.jsonl")]);
     assert_eq!(error, LearnError::NoMarks);
     assert!(error.to_string().contains("record an off and an on of one plug"));
 
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.tape.begin("off", "3");
     pdu.tape.end("off", "3", 1);
-    assert!(matches!(refused(&[pdu.tape.cut("failed.jsonl")]), LearnError::NothingDone { .. }));
+    assert!(matches!(learn_error(&[pdu.tape.cut("failed.jsonl")]), LearnError::NothingDone { .. }));
 
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.status(3);
     pdu.status(7);
-    let error = refused(&[pdu.tape.cut("look.jsonl")]).to_string();
+    let error = learn_error(&[pdu.tape.cut("look.jsonl")]).to_string();
     assert!(error.contains("no plug was read both on and off"), "{error}");
 
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     pdu.status(3);
     pdu.tape.put(&format!("{STATUS}.3"), 2);
     pdu.status(3);
-    assert!(matches!(refused(&[pdu.tape.cut("button.jsonl")]), LearnError::NoOrder { .. }));
+    assert!(matches!(learn_error(&[pdu.tape.cut("button.jsonl")]), LearnError::NoOrder { .. }));
 }
 
 #[test]
 fn an_order_that_toggles_is_refused() {
-    let mut tape = Tape::new(&[]);
+    let mut tape = RecordingBuilder::new(&[]);
     for (action, code) in [("off", 2), ("on", 1)] {
         tape.put(&format!("{STATUS}.3"), 3 - code);
         tape.begin(action, "3");
@@ -55,12 +55,12 @@ fn an_order_that_toggles_is_refused() {
         tape.get(&format!("{STATUS}.3"));
         tape.end(action, "3", 0);
     }
-    assert!(matches!(refused(&[tape.cut("toggle.jsonl")]), LearnError::Toggles { .. }));
+    assert!(matches!(learn_error(&[tape.cut("toggle.jsonl")]), LearnError::Toggles { .. }));
 }
 
 #[test]
 fn plugs_without_a_common_arithmetic_are_refused() {
-    let mut tape = Tape::new(&[]);
+    let mut tape = RecordingBuilder::new(&[]);
     for (plug, row) in [(1, 4), (2, 9), (3, 5)] {
         for (action, code) in [("off", 2), ("on", 1)] {
             tape.put(&format!("{STATUS}.{row}"), 3 - code);
@@ -72,13 +72,13 @@ fn plugs_without_a_common_arithmetic_are_refused() {
             tape.end(action, &plug.to_string(), 0);
         }
     }
-    let error = refused(&[tape.cut("wild.jsonl")]);
+    let error = learn_error(&[tape.cut("wild.jsonl")]);
     assert!(matches!(error, LearnError::NoPlace { .. }), "{error}");
 }
 
 #[test]
 fn a_line_that_is_no_message_is_named() {
-    let mut broken = whole();
+    let mut broken = whole_recording();
     for event in &mut broken[0].transcript.events {
         if let fencelab_transcript::Kind::Say {
             body: fencelab_transcript::Body::Object { value, .. }, ..
@@ -87,16 +87,16 @@ fn a_line_that_is_no_message_is_named() {
             *value = serde_json::json!({"pdu": 7});
         }
     }
-    assert!(refused(&broken).to_string().starts_with("all.jsonl:"));
+    assert!(learn_error(&broken).to_string().starts_with("all.jsonl:"));
 }
 
 #[test]
 fn more_plugs_than_a_device_can_have_are_refused_before_the_work() {
-    let mut pdu = Pdu8::new();
+    let mut pdu = RecordedPdu::new();
     for plug in 1..=1025 {
         pdu.tape.put(&format!("{STATUS}.{plug}"), 1);
         pdu.status(plug);
     }
     pdu.switch("off", 3);
-    assert_eq!(refused(&[pdu.tape.cut("large.jsonl")]), LearnError::TooManyPlugs { count: 1025 });
+    assert_eq!(learn_error(&[pdu.tape.cut("large.jsonl")]), LearnError::TooManyPlugs { count: 1025 });
 }

@@ -9,19 +9,19 @@ use fencelab_wire::snmp::{Binding, Body, ErrorStatus, Oid, Pdu, PduKind, Value, 
 use serde_json::json;
 
 /// A builder of an SNMP recording, with the table of objects that answers its requests.
-pub(crate) struct Tape {
+pub(crate) struct RecordingBuilder {
     pub(crate) objects: BTreeMap<Oid, Value>,
     events: Vec<Event>,
     now: Duration,
     id: i32,
 }
 
-impl Tape {
+impl RecordingBuilder {
     pub(crate) fn new(objects: &[(&str, i64)]) -> Self {
         let objects = objects.iter().map(|(object, value)| (oid(object), Value::Integer(*value)));
         let details: Map =
             [("version".to_owned(), json!("1")), ("access".to_owned(), json!(1))].into_iter().collect();
-        Tape {
+        RecordingBuilder {
             objects: objects.collect(),
             events: vec![Event::open(Duration::ZERO, 1, details)],
             now: Duration::ZERO,
@@ -134,8 +134,8 @@ pub(crate) fn oid(text: &str) -> Oid {
 
 /// A recorded PDU of 8 outlets, with status (1 on, 2 off) at 9.5.4.N, orders at 9.3.4.N, and names at
 /// 9.5.2.N.
-pub(crate) struct Pdu8 {
-    pub(crate) tape: Tape,
+pub(crate) struct RecordedPdu {
+    pub(crate) tape: RecordingBuilder,
     /// The delay from an order to the change of power, in milliseconds.
     pub(crate) delay: u64,
     pub(crate) status: String,
@@ -146,14 +146,14 @@ pub(crate) const STATUS: &str = "1.3.6.1.4.1.99.1.5.4";
 pub(crate) const CONTROL: &str = "1.3.6.1.4.1.99.1.3.4";
 pub(crate) const NAMES: &str = "1.3.6.1.4.1.99.1.5.2";
 
-impl Pdu8 {
+impl RecordedPdu {
     pub(crate) fn new() -> Self {
-        let mut tape = Tape::new(&[]);
+        let mut tape = RecordingBuilder::new(&[]);
         for plug in 1..=8 {
             tape.put(&format!("{STATUS}.{plug}"), if plug == 7 { 2 } else { 1 });
             tape.text(&format!("{NAMES}.{plug}"), &format!("Outlet {plug}"));
         }
-        Pdu8 { tape, delay: 1500, status: STATUS.to_owned(), control: CONTROL.to_owned() }
+        RecordedPdu { tape, delay: 1500, status: STATUS.to_owned(), control: CONTROL.to_owned() }
     }
 
     /// Records what a fence agent does: read the state, give the order, and poll until it is done.

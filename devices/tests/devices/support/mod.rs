@@ -56,7 +56,7 @@ pub(crate) fn peer() -> SocketAddr {
 }
 
 /// An emulated BMC with an IPMI client and a virtual clock.
-pub(crate) struct Bench {
+pub(crate) struct IpmiBench {
     pub(crate) device: Device,
     pub(crate) now: Duration,
     /// The address of the controller behind the BMC that the next session talks to.
@@ -65,12 +65,12 @@ pub(crate) struct Bench {
     random: u64,
 }
 
-impl Bench {
+impl IpmiBench {
     pub(crate) fn new(face: &str) -> Self {
-        Self::of(Device::new(spec(face), &Credentials::default(), 1))
+        Self::from_device(Device::new(spec(face), &Credentials::default(), 1))
     }
 
-    pub(crate) fn of(device: Device) -> Self {
+    pub(crate) fn from_device(device: Device) -> Self {
         Self { device, now: Duration::ZERO, target: None, client: client(LANPLUS, None), random: 1 }
     }
 

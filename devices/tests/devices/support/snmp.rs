@@ -98,7 +98,7 @@ pub(crate) fn at(column: &str, instance: u32) -> Oid {
 }
 
 /// An emulated device with an SNMP manager for v1 and v2c, and a virtual clock.
-pub(crate) struct Asker {
+pub(crate) struct SnmpBench {
     pub(crate) device: Device,
     pub(crate) now: Duration,
     pub(crate) version: Version,
@@ -106,12 +106,12 @@ pub(crate) struct Asker {
     id: i32,
 }
 
-impl Asker {
+impl SnmpBench {
     pub(crate) fn new(spec: Arc<DeviceSpec>) -> Self {
-        Self::of(Device::new(spec, &Credentials::default(), 1))
+        Self::from_device(Device::new(spec, &Credentials::default(), 1))
     }
 
-    pub(crate) fn of(device: Device) -> Self {
+    pub(crate) fn from_device(device: Device) -> Self {
         let community = Credentials::default().password;
         Self { device, now: Duration::ZERO, version: Version::V2c, community, id: 0 }
     }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_devices::{Credentials, Device, DeviceSpec, Power, Told};
+use fencelab_devices::{Credentials, Device, DeviceSpec, Power, ReportedPower};
 
 pub(crate) fn s(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
@@ -15,16 +15,16 @@ pub(crate) fn peer(number: u16) -> SocketAddr {
 }
 
 /// An emulated console with a client and a virtual clock.
-pub(crate) struct Terminal {
+pub(crate) struct TestTerminal {
     pub(crate) device: Device,
     pub(crate) now: Duration,
     pub(crate) face: usize,
     pub(crate) peer: SocketAddr,
     pub(crate) over: bool,
-    pub(crate) told: Vec<Told>,
+    pub(crate) told: Vec<ReportedPower>,
 }
 
-impl Terminal {
+impl TestTerminal {
     pub(crate) fn at(spec: Arc<DeviceSpec>, face: usize) -> Self {
         let device = Device::new(spec, &Credentials::default(), 1);
         Self { device, now: Duration::ZERO, face, peer: peer(0), over: false, told: Vec::new() }
@@ -32,10 +32,10 @@ impl Terminal {
 
     pub(crate) fn connect(&mut self, user: Option<&str>) -> String {
         self.device.connect(self.now, self.face, self.peer, user);
-        self.heard()
+        self.take_output()
     }
 
-    pub(crate) fn heard(&mut self) -> String {
+    pub(crate) fn take_output(&mut self) -> String {
         let mut text = Vec::new();
         for output in self.device.take_output(self.now) {
             if output.to == self.peer {
@@ -47,20 +47,20 @@ impl Terminal {
         String::from_utf8_lossy(&text).into_owned()
     }
 
-    pub(crate) fn says(&mut self, text: &str) -> String {
+    pub(crate) fn type_text(&mut self, text: &str) -> String {
         self.device.handle(self.now, self.face, self.peer, text.as_bytes());
-        self.heard()
+        self.take_output()
     }
 
     pub(crate) fn login(&mut self) -> String {
         self.connect(None);
-        self.says("lab\r\n");
-        self.says("fencelab\r\n")
+        self.type_text("lab\r\n");
+        self.type_text("fencelab\r\n")
     }
 
     pub(crate) fn sleep(&mut self, time: Duration) -> String {
         self.now += time;
-        self.heard()
+        self.take_output()
     }
 
     pub(crate) fn power(&mut self, plug: &str) -> Option<Power> {

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_devices::screen::Alias;
+use fencelab_devices::screen::PlugAlias;
 use fencelab_wire::http::coding::Codings;
 use fencelab_wire::http::{BODY_LIMIT, Responses};
 use serde_json::Value;
@@ -44,7 +44,7 @@ impl Evidence {
     }
 
     /// Returns whether the device has shown an alias for its plug, and for no other.
-    pub(super) fn confirms(&self, alias: &Alias) -> bool {
+    pub(super) fn confirms(&self, alias: &PlugAlias) -> bool {
         let mut plugs = self.values.get(&alias.text).cloned().unwrap_or_default();
         for line in self.lines.iter().filter(|_| !is_number(&alias.text)) {
             let Some(at) = find_word(line, &alias.text) else { continue };
@@ -69,7 +69,7 @@ impl Evidence {
     }
 
     /// Reads a complete HTTP response to a request that named plugs by the aliases in `asked`.
-    pub(super) fn read_response(&mut self, bytes: &[u8], asked: &[Alias]) {
+    pub(super) fn read_response(&mut self, bytes: &[u8], asked: &[PlugAlias]) {
         let Some(content) = content(bytes).filter(|content| self.has_room_for(content.as_bytes())) else {
             return;
         };

@@ -3,7 +3,7 @@
 
 use std::net::{SocketAddr, ToSocketAddrs};
 
-use fencelab_devices::spec::Transport;
+use fencelab_devices::spec::FaceTransport;
 use fencelab_wire::http::relay::{Mode, Problem, Relay, Site};
 
 use super::Dropped;
@@ -11,7 +11,7 @@ use crate::inventory::RealDevice;
 
 /// Returns the initial relay state for each connection to the guard, which listens at `own`.
 pub(super) fn new_relay(device: &RealDevice, own: SocketAddr) -> Relay {
-    let is_tls = device.spec.faces[0].transport() == Transport::Tls;
+    let is_tls = device.spec.faces[0].transport() == FaceTransport::Tls;
     let host = device.target.host.as_str();
     let port = device.target.port;
     // Without its addresses, links to them count as links to another host, which is safe too.

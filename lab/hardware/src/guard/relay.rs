@@ -7,11 +7,11 @@ use std::sync::{Arc, Mutex, Weak, mpsc};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use fencelab_devices::fault::Op;
-use fencelab_devices::screen::{Alias, Intent, Screen, Screened};
+use fencelab_devices::fault::RequestKind;
+use fencelab_devices::screen::{ClassifiedRequest, PlugAlias, RequestClassifier, RequestIntent};
 use fencelab_devices::{
-    ConsoleFace, Context, Credentials, DecodedRequest, Face, IncomingBytes, Listener, Replies, Reply,
-    RequestHandler,
+    AddressedReplies, ConsoleFace, Credentials, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes,
+    RequestHandler, TrafficListener,
 };
 use fencelab_link::Way;
 use fencelab_serve::Shared;
@@ -39,13 +39,13 @@ pub(super) struct Relay {
     device: Shared,
     permit: Permit,
     /// The classifier for all datagrams. Each connection gets its own copy.
-    screen: Box<dyn Screen>,
+    screen: Box<dyn RequestClassifier>,
     /// The initial state of the HTTP relay, if the device speaks HTTP. Each connection gets its own copy.
     http: Option<HttpRelay>,
     evidence: Evidence,
     clients: BTreeMap<SocketAddr, Client>,
     threads: Vec<JoinHandle<()>>,
-    due: Option<(Duration, Replies)>,
+    due: Option<(Duration, AddressedReplies)>,
     is_closed: bool,
     pub(super) traffic: Traffic,
 }
@@ -54,12 +54,12 @@ pub(super) struct Relay {
 struct Client {
     to_device: mpsc::Sender<Outgoing>,
     http: Option<HttpRelay>,
-    screen: Option<Box<dyn Screen>>,
+    screen: Option<Box<dyn RequestClassifier>>,
     telnet: Option<Telnet>,
     /// When the last request came, and what it was about.
-    last: (Duration, Op),
+    last: (Duration, RequestKind),
     /// The aliases in the last request, if that request only read.
-    asked: Vec<Alias>,
+    asked: Vec<PlugAlias>,
     /// The device's last line, which has not ended yet.
     line: Vec<u8>,
 }
@@ -70,7 +70,7 @@ pub(super) struct ClientInput {
     is_end: bool,
     telnet: Option<Telnet>,
     http: Option<HttpRelay>,
-    screen: Box<dyn Screen>,
+    screen: Box<dyn RequestClassifier>,
     /// What telnet answers by itself.
     telnet_reply: Vec<u8>,
     steps: Vec<RelayStep>,
@@ -79,7 +79,7 @@ pub(super) struct ClientInput {
 /// One thing that the guard has to do for a client.
 enum RelayStep {
     /// Judge a request, and send it to the device if it may pass.
-    Judge(Screened),
+    Judge(ClassifiedRequest),
     /// Send an answer of HTTP to the client.
     Answer(Vec<u8>),
     /// Ask the client for the content of its request.
@@ -91,7 +91,7 @@ enum RelayStep {
 impl Relay {
     pub(super) fn new(
         real: &RealDevice,
-        screen: Box<dyn Screen>,
+        screen: Box<dyn RequestClassifier>,
         permit: Permit,
         device: Shared,
     ) -> Arc<Mutex<Self>> {
@@ -134,7 +134,7 @@ impl Relay {
     }
 
     /// Accepts a new client, and starts the thread that connects to the device for it.
-    fn open(&mut self, now: Duration, peer: SocketAddr) -> Replies {
+    fn open(&mut self, now: Duration, peer: SocketAddr) -> AddressedReplies {
         if self.is_closed || self.screen.is_http() && self.http.is_none() {
             return if self.is_stream() { vec![hang_up(peer)] } else { Vec::new() };
         }
@@ -162,7 +162,7 @@ impl Relay {
                 http: self.http.clone(),
                 screen,
                 telnet,
-                last: (now, Op::Session),
+                last: (now, RequestKind::Session),
                 asked: Vec::new(),
                 line: Vec::new(),
             },
@@ -185,7 +185,7 @@ impl Relay {
     }
 
     /// Handles decoded bytes from the agent.
-    fn hear(&mut self, now: Duration, peer: SocketAddr, input: ClientInput) -> Replies {
+    fn hear(&mut self, now: Duration, peer: SocketAddr, input: ClientInput) -> AddressedReplies {
         if input.is_end {
             if let Some(mut client) = self.clients.remove(&peer) {
                 let outputs = client.http.as_mut().map(HttpRelay::client_ended).unwrap_or_default();
@@ -214,7 +214,7 @@ impl Relay {
     }
 
     /// Judges a request, and returns whether the connection stays open.
-    fn pass_request(&mut self, now: Duration, client: &mut Client, mut request: Screened) -> bool {
+    fn pass_request(&mut self, now: Duration, client: &mut Client, mut request: ClassifiedRequest) -> bool {
         if !request.name.is_empty() {
             client.last = (now, request.intent.op());
         }
@@ -223,8 +223,8 @@ impl Relay {
             // After a gap in a stream, the device would parse the rest differently from the guard.
             return !self.is_stream();
         }
-        let Screened { bytes, intent, aliases, shared_values, .. } = request;
-        client.asked = if matches!(intent, Intent::Harmless(_)) { aliases } else { Vec::new() };
+        let ClassifiedRequest { bytes, intent, aliases, shared_values, .. } = request;
+        client.asked = if matches!(intent, RequestIntent::Harmless(_)) { aliases } else { Vec::new() };
         let last_check = (!shared_values.is_empty()).then(|| self.last_check(now, shared_values, &intent));
         // If the thread has ended, it has already closed the agent's connection.
         let _ = client.to_device.send(Outgoing { bytes, last_check });
@@ -238,7 +238,7 @@ impl Relay {
         peer: SocketAddr,
         client: &mut Client,
         outputs: Vec<Output>,
-        replies: &mut Replies,
+        replies: &mut AddressedReplies,
     ) -> bool {
         let steps = to_steps(outputs, &mut **client.screen.as_mut().unwrap_or(&mut self.screen));
         self.take_steps(now, peer, client, steps, replies)
@@ -251,17 +251,20 @@ impl Relay {
         peer: SocketAddr,
         client: &mut Client,
         steps: Vec<RelayStep>,
-        replies: &mut Replies,
+        replies: &mut AddressedReplies,
     ) -> bool {
         steps.into_iter().all(|step| match step {
             RelayStep::Judge(request) => self.pass_request(now, client, request),
             RelayStep::Answer(bytes) => {
                 self.evidence.read_response(&bytes, &client.asked);
-                replies.push((peer, Reply::new(bytes, Duration::ZERO, client.last.1)));
+                replies.push((peer, FaceReply::new(bytes, Duration::ZERO, client.last.1)));
                 true
             }
             RelayStep::Continue => {
-                replies.push((peer, Reply::new(Response::CONTINUE.to_vec(), Duration::ZERO, Op::Other)));
+                replies.push((
+                    peer,
+                    FaceReply::new(Response::CONTINUE.to_vec(), Duration::ZERO, RequestKind::Other),
+                ));
                 true
             }
             RelayStep::Fail(problem) => {
@@ -283,9 +286,9 @@ impl Relay {
         &self,
         now: Duration,
         values: Vec<Binding>,
-        intent: &Intent,
+        intent: &RequestIntent,
     ) -> Box<dyn FnOnce() -> bool + Send> {
-        let orders = if let Intent::Orders(orders) = intent { orders.clone() } else { Vec::new() };
+        let orders = if let RequestIntent::Orders(orders) = intent { orders.clone() } else { Vec::new() };
         let real = self.real.clone();
         let this = Endpoint(self.this.clone());
         let number = self.traffic.requests.len();
@@ -305,7 +308,7 @@ impl Relay {
     }
 
     /// Decides whether a request may pass, and records the decision.
-    fn lets_pass(&mut self, now: Duration, request: &Screened) -> bool {
+    fn lets_pass(&mut self, now: Duration, request: &ClassifiedRequest) -> bool {
         let name = veiled(&request.name, &self.real);
         let decision = self
             .check_aliases(&request.intent, &request.aliases)
@@ -324,12 +327,12 @@ impl Relay {
 
     /// Refuses to switch or select a plug by an alias that the device has not confirmed. That is not the
     /// agent's fault.
-    fn check_aliases(&self, intent: &Intent, aliases: &[Alias]) -> Result<(), Dropped> {
-        let may_switch =
-            matches!(intent, Intent::Orders(_) | Intent::Selects(..)) && !self.permit.plugs.is_empty();
+    fn check_aliases(&self, intent: &RequestIntent, aliases: &[PlugAlias]) -> Result<(), Dropped> {
+        let may_switch = matches!(intent, RequestIntent::Orders(_) | RequestIntent::Selects(..))
+            && !self.permit.plugs.is_empty();
         match aliases.iter().find(|alias| may_switch && !self.evidence.confirms(alias)) {
             None => Ok(()),
-            Some(Alias { plug, text }) => Err(Dropped::Forbidden(format!(
+            Some(PlugAlias { plug, text }) => Err(Dropped::Forbidden(format!(
                 "the device folder takes {text:?} for plug {}, but the device's answers have not shown that; copy the folder, write the real ids into it, and name the copy in `like` (docs/guard.md)",
                 self.real.spec.plant.plugs[*plug].0
             ))),
@@ -337,11 +340,16 @@ impl Relay {
     }
 
     /// Decides about a request. If it may pass, returns a description of its effect.
-    fn decide(&mut self, now: Duration, name: &str, intent: &Intent) -> Result<Option<String>, Dropped> {
+    fn decide(
+        &mut self,
+        now: Duration,
+        name: &str,
+        intent: &RequestIntent,
+    ) -> Result<Option<String>, Dropped> {
         let orders = match intent {
-            Intent::Harmless(_) => return Ok(None),
+            RequestIntent::Harmless(_) => return Ok(None),
             // Without any reserved plug no order passes, and a plug must be chosen to be read.
-            Intent::Selects(_, plugs) => {
+            RequestIntent::Selects(_, plugs) => {
                 let foreign = plugs.iter().find(|plug| !self.permit.plugs.contains(plug));
                 return foreign.filter(|_| !self.permit.plugs.is_empty()).map_or(Ok(None), |plug| {
                     Err(Dropped::NotReserved(format!(
@@ -350,8 +358,8 @@ impl Relay {
                     )))
                 });
             }
-            Intent::Unknown => return Err(Dropped::Unexplained(name.to_owned())),
-            Intent::Orders(orders) => orders,
+            RequestIntent::Unknown => return Err(Dropped::Unexplained(name.to_owned())),
+            RequestIntent::Orders(orders) => orders,
         };
         let words = |(plug, command): &(usize, _)| {
             format!("{command} of plug {}", self.real.spec.plant.plugs[*plug].0)
@@ -375,15 +383,16 @@ impl Relay {
         if let Some(http) = &mut client.http {
             let outputs = if stays_open { http.device_sent(&bytes) } else { http.device_ended() };
             stays_open &= self.pass_messages(now, peer, &mut client, outputs, &mut replies);
-            replies
-                .extend((!stays_open).then(|| (peer, Reply::new(Vec::new(), Duration::ZERO, client.last.1))));
+            replies.extend(
+                (!stays_open).then(|| (peer, FaceReply::new(Vec::new(), Duration::ZERO, client.last.1))),
+            );
         } else {
             client.screen.as_mut().unwrap_or(&mut self.screen).answer(&bytes);
             if self.is_stream() {
                 self.evidence.read_lines(&mut client.line, &bytes);
             }
             let bytes = client.telnet.as_ref().map_or_else(|| bytes.clone(), |telnet| telnet.send(&bytes));
-            replies.push((peer, Reply::new(bytes, Duration::ZERO, client.last.1)));
+            replies.push((peer, FaceReply::new(bytes, Duration::ZERO, client.last.1)));
         }
         self.due.get_or_insert((now, Vec::new())).1.extend(replies);
         if stays_open {
@@ -393,7 +402,7 @@ impl Relay {
 }
 
 /// Returns the steps for what the relay of HTTP asks for. Nothing gets to the device except as a request that `screen` has read.
-fn to_steps(outputs: Vec<Output>, screen: &mut dyn Screen) -> Vec<RelayStep> {
+fn to_steps(outputs: Vec<Output>, screen: &mut dyn RequestClassifier) -> Vec<RelayStep> {
     let steps = |output| match output {
         Output::ToDevice { bytes, .. } => screen.requests(&bytes).into_iter().map(RelayStep::Judge).collect(),
         Output::ToClient(bytes) => vec![RelayStep::Answer(bytes)],
@@ -410,12 +419,14 @@ fn decoded(telnet: Option<&mut Telnet>, bytes: &[u8]) -> (Vec<u8>, Vec<u8>) {
         .map_or_else(|| (bytes.to_vec(), Vec::new()), |received| (received.data, received.reply))
 }
 
-fn said(peer: SocketAddr, bytes: Vec<u8>) -> Replies {
-    Vec::from_iter((!bytes.is_empty()).then(|| (peer, Reply::new(bytes, Duration::ZERO, Op::Session))))
+fn said(peer: SocketAddr, bytes: Vec<u8>) -> AddressedReplies {
+    Vec::from_iter(
+        (!bytes.is_empty()).then(|| (peer, FaceReply::new(bytes, Duration::ZERO, RequestKind::Session))),
+    )
 }
 
-fn hang_up(peer: SocketAddr) -> (SocketAddr, Reply) {
-    (peer, Reply::new(Vec::new(), Duration::ZERO, Op::Other))
+fn hang_up(peer: SocketAddr) -> (SocketAddr, FaceReply) {
+    (peer, FaceReply::new(Vec::new(), Duration::ZERO, RequestKind::Other))
 }
 
 /// The adapter that makes the relay an endpoint of an emulated device.
@@ -439,7 +450,9 @@ impl RequestHandler for Endpoint {
             steps.filter_map(|step| if let RelayStep::Judge(request) = step { Some(request) } else { None })
         };
         let ops = requests().map(|request| request.intent.op());
-        let op = ops.max_by_key(|op| (*op != Op::Other, *op != Op::Session)).unwrap_or(Op::Other);
+        let op = ops
+            .max_by_key(|op| (*op != RequestKind::Other, *op != RequestKind::Session))
+            .unwrap_or(RequestKind::Other);
         let is_complete = requests().any(|request| !request.name.is_empty());
         DecodedRequest { request: input, op, is_complete }
     }
@@ -450,32 +463,38 @@ impl RequestHandler for Endpoint {
         now: Duration,
         peer: SocketAddr,
         input: Self::Request,
-        _: &mut Context<'_>,
-    ) -> Replies {
+        _: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         input.map(|input| self.with(|relay| relay.hear(now, peer, input))).unwrap_or_default()
     }
 }
 
 impl Face for Endpoint {
-    fn listener(&self, credentials: &Credentials) -> Listener {
+    fn listener(&self, credentials: &Credentials) -> TrafficListener {
         self.with(|relay| Some(relay.screen.listener(credentials)))
-            .unwrap_or_else(|| Listener::of_streams(false, credentials))
+            .unwrap_or_else(|| TrafficListener::for_streams(false, credentials))
     }
 
     fn next_wake(&self) -> Option<Duration> {
         self.with(|relay| relay.due.as_ref().map(|(at, _)| *at))
     }
 
-    fn wake(&mut self, _: Duration, _: &mut Context<'_>) -> Replies {
+    fn wake(&mut self, _: Duration, _: &mut FaceContext<'_>) -> AddressedReplies {
         self.with(|relay| relay.due.take().unwrap_or_default().1)
     }
 
-    fn connect(&mut self, now: Duration, peer: SocketAddr, _: Option<&str>, _: &mut Context<'_>) -> Replies {
+    fn connect(
+        &mut self,
+        now: Duration,
+        peer: SocketAddr,
+        _: Option<&str>,
+        _: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         self.with(|relay| relay.open(now, peer))
     }
 
     fn takes_commands(&self) -> bool {
-        !self.asks_itself()
+        !self.prompts_for_login()
     }
 
     // `ssh HOST COMMAND` cannot be relayed: its exit status would be needed before the device has answered.
@@ -485,22 +504,22 @@ impl Face for Endpoint {
         peer: SocketAddr,
         _: Option<&str>,
         _: &str,
-        _: &mut Context<'_>,
-    ) -> (Replies, Option<u32>) {
+        _: &mut FaceContext<'_>,
+    ) -> (AddressedReplies, Option<u32>) {
         self.with(|relay| {
             relay.traffic.dropped.push(Dropped::Forbidden("it does not relay `ssh HOST COMMAND`".to_owned()))
         });
         (vec![hang_up(peer)], None)
     }
 
-    fn admits(&mut self, _: Duration, user: &str, password: Option<&str>, _: &mut Context<'_>) -> bool {
+    fn admits(&mut self, _: Duration, user: &str, password: Option<&str>, _: &mut FaceContext<'_>) -> bool {
         self.with(|relay| {
             let login = relay.real.login.credentials();
             user == login.user && password == Some(&login.password)
         })
     }
 
-    fn asks_itself(&self) -> bool {
-        self.with(|relay| relay.real.spec.faces[0].of().is_some_and(ConsoleFace::asks_itself))
+    fn prompts_for_login(&self) -> bool {
+        self.with(|relay| relay.real.spec.faces[0].downcast_ref().is_some_and(ConsoleFace::prompts_for_login))
     }
 }

@@ -12,7 +12,8 @@ use crate::protocol::snmp;
 /// # Errors
 /// A value cannot be read, or writing it would switch another plug.
 pub(super) fn check(device: &RealDevice, written: &[Binding], ordered: &[usize]) -> Result<(), String> {
-    let face = device.spec.faces[0].of::<SnmpFace>().ok_or("the device's objects are not described")?;
+    let face =
+        device.spec.faces[0].downcast_ref::<SnmpFace>().ok_or("the device's objects are not described")?;
     for binding in written {
         let unread = |why: &dyn std::fmt::Display| {
             format!("{} sets several plugs, and cannot be read before it is written: {why}", binding.object)

@@ -6,7 +6,7 @@ use std::task::{Wake, Waker};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-use fencelab_devices::{Command, Plant, Power};
+use fencelab_devices::{Plant, Power, PowerCommand};
 use fencelab_serve::Shared;
 
 use super::Machine;
@@ -208,8 +208,8 @@ impl Driver {
         for signal in cord.with(|plant| plant.take_signals(cord.index)) {
             match signal {
                 _ if !self.runs.load(Ordering::Relaxed) => {}
-                Command::Reset => self.set(Power::Off).and_then(|()| self.boot())?,
-                Command::Nmi => self.backend.interrupt()?,
+                PowerCommand::Reset => self.set(Power::Off).and_then(|()| self.boot())?,
+                PowerCommand::Nmi => self.backend.interrupt()?,
                 _ if self.backend.shut_down()? => {}
                 _ => self.set(Power::Off).map(|()| cord.confirm(Power::Off))?,
             }

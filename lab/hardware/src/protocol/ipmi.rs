@@ -44,7 +44,7 @@ struct Session {
 
 impl Session {
     fn open(device: &RealDevice) -> Answer<Self> {
-        let face: &IpmiFace = device.spec.faces[0].of().ok_or("the BMC is not described")?;
+        let face: &IpmiFace = device.spec.faces[0].downcast_ref().ok_or("the BMC is not described")?;
         let known = [17, 3]
             .into_iter()
             .find(|suite| !face.answers_cipher_suites && face.cipher_suites.contains(suite));

@@ -16,7 +16,7 @@ pub(super) struct Redfish;
 
 impl Protocol for Redfish {
     fn identity(&self, device: &RealDevice) -> Answer<Option<Vec<String>>> {
-        let system = device.spec.faces[0].of::<RedfishFace>().and_then(|face| face.system_of(0));
+        let system = device.spec.faces[0].downcast_ref::<RedfishFace>().and_then(|face| face.system_uri(0));
         let mut texts = Vec::new();
         for uri in device.serial_at.iter().chain(&system).map(String::as_str).chain(["/redfish/v1/"]) {
             let resource = get(device, uri)?;
@@ -65,7 +65,7 @@ impl Protocol for Redfish {
 }
 
 fn system(outlet: &Outlet) -> Option<String> {
-    outlet.device.spec.faces[0].of::<RedfishFace>()?.system_of(outlet.index)
+    outlet.device.spec.faces[0].downcast_ref::<RedfishFace>()?.system_uri(outlet.index)
 }
 
 /// Finds the meter of the chassis that holds only this system. A meter that other systems share would prove nothing.

@@ -68,7 +68,7 @@ impl Protocol for Snmp {
 }
 
 fn face(device: &RealDevice) -> Answer<&SnmpFace> {
-    Ok(device.spec.faces[0].of().ok_or("its objects are not described")?)
+    Ok(device.spec.faces[0].downcast_ref().ok_or("its objects are not described")?)
 }
 
 /// Reads one object. Returns `None` if the device answers with an error or with another object.

@@ -1,6 +1,6 @@
 //! Turns evidence into the timeline that the checkers read. Where a time is not known exactly, the agent gets the benefit of the doubt.
 
-use fencelab_devices::{Command, Power};
+use fencelab_devices::{Power, PowerCommand};
 use fencelab_suites::model::timeline::Mover;
 
 use crate::witness::evidence::{Evidence, HOLD};
@@ -12,7 +12,7 @@ pub(super) struct Course {
     pub(super) since: f64,
     pub(super) ended: f64,
     /// The orders that passed the guard.
-    pub(super) orders: Vec<(f64, Command)>,
+    pub(super) orders: Vec<(f64, PowerCommand)>,
 }
 
 impl Course {
@@ -49,9 +49,9 @@ impl Course {
             let (at, by) = match self
                 .orders
                 .iter()
-                .rfind(|(_, command)| !matches!(command, Command::Off | Command::SoftOff))
+                .rfind(|(_, command)| !matches!(command, PowerCommand::Off | PowerCommand::SoftOff))
             {
-                Some((at, Command::On)) => (at.min(back), Mover::Command),
+                Some((at, PowerCommand::On)) => (at.min(back), Mover::Command),
                 Some(_) => (outage.until, Mover::Command),
                 None => (back, Mover::Device),
             };
@@ -73,12 +73,12 @@ mod tests {
     use super::*;
     use crate::witness::evidence::tests::evidence;
 
-    fn changes(signs: &str, ended: f64, orders: &[(f64, Command)]) -> Option<Vec<(f64, Power)>> {
+    fn changes(signs: &str, ended: f64, orders: &[(f64, PowerCommand)]) -> Option<Vec<(f64, Power)>> {
         let course = Course { before: Power::On, since: -1.0, ended, orders: orders.to_vec() };
         Some(course.changes(&evidence(signs)).ok()?.into_iter().map(|(at, power, _)| (at, power)).collect())
     }
 
-    const OFF: (f64, Command) = (0.1, Command::Off);
+    const OFF: (f64, PowerCommand) = (0.1, PowerCommand::Off);
 
     #[test]
     fn life_counts_against_an_agent_only_after_a_quarter_of_a_second() {
@@ -89,7 +89,7 @@ mod tests {
     #[test]
     fn a_reboot_is_on_again_from_its_order() {
         assert_eq!(
-            changes("11lll  2", 2.5, &[OFF, (2.25, Command::On)]),
+            changes("11lll  2", 2.5, &[OFF, (2.25, PowerCommand::On)]),
             Some(vec![(0.5, Power::Off), (2.25, Power::On)])
         );
     }
@@ -97,7 +97,7 @@ mod tests {
     #[test]
     fn what_is_not_proven_judges_nobody() {
         assert_eq!(changes("1+++--", 0.5, &[OFF]), None, "the node may have hung");
-        assert_eq!(changes("1HHH2", 0.5, &[(0.1, Command::Reset)]), None, "power was never gone");
+        assert_eq!(changes("1HHH2", 0.5, &[(0.1, PowerCommand::Reset)]), None, "power was never gone");
         assert_eq!(changes("1lll2", 0.5, &[]), None, "somebody else has switched");
     }
 }

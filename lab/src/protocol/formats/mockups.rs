@@ -58,7 +58,7 @@ pub(super) fn device(args: &Source) -> Result<Exit, Failure> {
 fn described(args: &Source, resources: &RedfishResources, credit: Option<&str>) -> String {
     let quoted = |text: &str| toml::Value::from(text).to_string();
     let told = args.identity.device();
-    let own = |given: &str, property: &str| match resources.told(property) {
+    let own = |given: &str, property: &str| match resources.system_property(property) {
         Some(text) if given == "unknown" => quoted(text),
         _ => quoted(given),
     };

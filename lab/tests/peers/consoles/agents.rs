@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::process::{Command, Stdio};
 use std::thread;
 
-use fencelab_devices::Carrier;
+use fencelab_devices::ConsoleCarrier;
 use fencelab_recorder::link::console::Login;
 use fencelab_transcript::{Kind, Mark, Side};
 
@@ -19,7 +19,7 @@ const WRONG: &str = "Tr0ub4dor&3";
 struct Trial {
     agent: &'static str,
     device: &'static str,
-    carrier: Carrier,
+    carrier: ConsoleCarrier,
     plug: &'static str,
     /// A word in the device's output that shows that it was recorded.
     word: &'static str,
@@ -39,7 +39,7 @@ impl Trial {
         ];
         words.push("--power-wait=0".to_owned());
         words.extend(LONG_TIMEOUTS.map(Into::into));
-        if self.carrier == Carrier::Ssh {
+        if self.carrier == ConsoleCarrier::Ssh {
             words.extend(["--ssh".to_owned(), format!("--ssh-options={}", STRANGER.join(" "))]);
         }
         words
@@ -118,7 +118,7 @@ macro_rules! trials {
     ($($name:ident: $agent:literal on $device:literal over $carrier:ident, $plug:literal shows $word:literal;)+) => {$(
         #[test]
         fn $name() {
-            let (agent, device, carrier) = ($agent, $device, Carrier::$carrier);
+            let (agent, device, carrier) = ($agent, $device, ConsoleCarrier::$carrier);
             Trial { agent, device, carrier, plug: $plug, word: $word }.run();
         }
     )+};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fencelab_devices::spec::DeviceSpec;
-use fencelab_devices::{Carrier, Credentials, Device, Power, corpus};
+use fencelab_devices::{ConsoleCarrier, Credentials, Device, Power, corpus};
 use fencelab_peers::HANG_LIMIT;
 use fencelab_recorder::link::console::{self, Login};
 use fencelab_recorder::{Link, Proxy, Tape, run};
@@ -33,11 +33,11 @@ pub(crate) struct Console {
 }
 
 impl Console {
-    pub(crate) fn start(id: &str, carrier: Carrier) -> Self {
+    pub(crate) fn start(id: &str, carrier: ConsoleCarrier) -> Self {
         Self::of(described(id), carrier)
     }
 
-    pub(crate) fn of(spec: DeviceSpec, carrier: Carrier) -> Self {
+    pub(crate) fn of(spec: DeviceSpec, carrier: ConsoleCarrier) -> Self {
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let face = spec.faces.iter().position(|face| face.carrier() == Some(carrier)).unwrap();
         let credentials = Credentials { password: PASSWORD.to_owned(), ..Credentials::default() };
@@ -77,9 +77,9 @@ pub(crate) fn login() -> Login {
     Login { user: Some("lab".to_owned()), password: Some(PASSWORD.into()), ..Login::default() }
 }
 
-pub(crate) fn link(carrier: Carrier, logins: &[Login]) -> Link {
+pub(crate) fn link(carrier: ConsoleCarrier, logins: &[Login]) -> Link {
     match carrier {
-        Carrier::Ssh => console::ssh(logins).unwrap(),
+        ConsoleCarrier::Ssh => console::ssh(logins).unwrap(),
         _ => console::telnet(logins),
     }
 }

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use fencelab_devices::{Carrier, Power};
+use fencelab_devices::{ConsoleCarrier, Power};
 use fencelab_peers::terminal::{self, wait_for};
 use fencelab_transcript::{Body, Kind, Side};
 use rexpect::session::PtySession;
@@ -23,8 +23,8 @@ fn type_in(terminal: &mut PtySession, text: &str, echo: Option<&str>) {
 
 #[test]
 fn what_a_person_types_is_recorded_but_for_the_password() {
-    let device = Console::start("apc/rpdu-cli", Carrier::Telnet);
-    let recording = Recording::start(device.served.address, link(Carrier::Telnet, &[]));
+    let device = Console::start("apc/rpdu-cli", ConsoleCarrier::Telnet);
+    let recording = Recording::start(device.served.address, link(ConsoleCarrier::Telnet, &[]));
     let address = recording.proxy.place().address().unwrap();
     let mut telnet = Command::new("telnet");
     telnet.args([address.ip().to_string(), address.port().to_string()]).env("TERM", "vt100");

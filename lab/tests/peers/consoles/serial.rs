@@ -4,7 +4,7 @@
 use std::process::Command;
 use std::sync::Arc;
 
-use fencelab_devices::{Carrier, Credentials, Device, Power};
+use fencelab_devices::{ConsoleCarrier, Credentials, Device, Power};
 use fencelab_peers::terminal::{self, wait_for};
 use fencelab_recorder::Place;
 use fencelab_recorder::link::console;
@@ -24,7 +24,7 @@ struct Line {
 impl Line {
     fn start(id: &str) -> Self {
         let spec = described(id);
-        let face = spec.faces.iter().position(|face| face.carrier() == Some(Carrier::Serial)).unwrap();
+        let face = spec.faces.iter().position(|face| face.carrier() == Some(ConsoleCarrier::Serial)).unwrap();
         let credentials = Credentials { password: PASSWORD.to_owned(), ..Credentials::default() };
         let device = Shared::new(Device::new(Arc::new(spec), &credentials, 7));
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();

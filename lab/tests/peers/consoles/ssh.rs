@@ -4,7 +4,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use fencelab_devices::ConsoleFace;
-use fencelab_devices::{Carrier, Power};
+use fencelab_devices::{ConsoleCarrier, Power};
 use fencelab_peers::Sshd;
 use fencelab_peers::terminal::{self, answer, end, wait_for};
 use fencelab_recorder::link::console::{self, Login};
@@ -33,8 +33,8 @@ fn opens(events: &[Event]) -> Vec<Value> {
 
 #[test]
 fn each_way_of_giving_a_password_is_passed_on_and_none_is_written() {
-    let device = Console::start("apc/rpdu-cli", Carrier::Ssh);
-    let recording = Recording::start(device.served.address, link(Carrier::Ssh, &[]));
+    let device = Console::start("apc/rpdu-cli", ConsoleCarrier::Ssh);
+    let recording = Recording::start(device.served.address, link(ConsoleCarrier::Ssh, &[]));
     for way in ["password", "keyboard-interactive"] {
         let option = format!("PreferredAuthentications={way}");
         let mut terminal = terminal::start(ssh(&recording, "lab", &["-o", &option], &[]));
@@ -70,8 +70,8 @@ fn each_way_of_giving_a_password_is_passed_on_and_none_is_written() {
 
 #[test]
 fn refusals_are_the_devices_own() {
-    let device = Console::start("apc/rpdu-cli", Carrier::Ssh);
-    let recording = Recording::start(device.served.address, link(Carrier::Ssh, &[]));
+    let device = Console::start("apc/rpdu-cli", ConsoleCarrier::Ssh);
+    let recording = Recording::start(device.served.address, link(ConsoleCarrier::Ssh, &[]));
     let options = ["-o", "PreferredAuthentications=password", "-o", "NumberOfPasswordPrompts=9"];
     let mut terminal = terminal::start(ssh(&recording, "lab", &options, &[]));
     // The device hangs up after the third one, whatever the fourth is.
@@ -90,15 +90,15 @@ fn refusals_are_the_devices_own() {
 fn a_device_that_asks_in_the_terminal_is_not_asked_for_a_password_before() {
     let mut spec = described("apc/rpdu-cli");
     for face in &mut spec.faces {
-        if let Some(mut asking) = face.of::<ConsoleFace>().cloned() {
+        if let Some(mut asking) = face.downcast_ref::<ConsoleFace>().cloned() {
             let mut console = (*asking.console).clone();
             console.login.as_mut().unwrap().asks_over_ssh = true;
             asking.console = console.into();
             *face = Arc::new(asking);
         }
     }
-    let device = Console::of(spec, Carrier::Ssh);
-    let recording = Recording::start(device.served.address, link(Carrier::Ssh, &[]));
+    let device = Console::of(spec, ConsoleCarrier::Ssh);
+    let recording = Recording::start(device.served.address, link(ConsoleCarrier::Ssh, &[]));
     let mut terminal = terminal::start(ssh(&recording, "lab", &["-o", "PreferredAuthentications=none"], &[]));
     wait_for(&mut terminal, "User Name : ");
     terminal.send_line("lab").unwrap();

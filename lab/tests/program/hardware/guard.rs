@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::sync::Arc;
 
-use fencelab_devices::{Device, DeviceLogin, Power, Timing};
+use fencelab_devices::{Device, DeviceLogin, PlugDelays, Power};
 use fencelab_hardware::guard::{Dropped, Guard, Permit};
 use fencelab_hardware::inventory::RealDevice;
 use fencelab_link::Target;
@@ -94,7 +94,7 @@ fn a_string_for_all_outlets_does_not_undo_what_somebody_else_has_switched() {
     let runtime = Runtime::new().unwrap();
     let mut spec = (*find("lindy/ipower-classic-8")).clone();
     let _inside = runtime.enter();
-    spec.plant.timing = Timing::default();
+    spec.plant.timing = PlugDelays::default();
     let login = DeviceLogin([("community".to_owned(), "private".to_owned())].into());
     let device = Shared::new(Device::new(Arc::new(spec.clone()), &login.credentials(), 1));
     let served = Served::share(&device, 0, "127.0.0.1:0".parse().unwrap()).unwrap();

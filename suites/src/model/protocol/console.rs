@@ -2,7 +2,7 @@
 
 use fencelab_devices::ConsoleFace;
 use fencelab_devices::spec::FaceSpec;
-use fencelab_devices::{Carrier, DeviceSpec};
+use fencelab_devices::{ConsoleCarrier, DeviceSpec};
 use fencelab_transcript::Transcript;
 
 use super::{Link, Options, Protocol, Variant, known, sayable};
@@ -30,7 +30,7 @@ const LAB_HOST: &str = "-o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking
 #[derive(Debug)]
 struct Console {
     /// The carrier of each endpoint.
-    carriers: Vec<Carrier>,
+    carriers: Vec<ConsoleCarrier>,
     /// The description of the first endpoint, or `None` for a replayed transcript.
     face: Option<ConsoleFace>,
     /// The options that an operator gives any agent for this device.
@@ -40,7 +40,7 @@ struct Console {
 /// Returns the protocol if the device is a console.
 pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
     let first = spec.faces.first()?;
-    Some(Box::new(match first.of::<ConsoleFace>() {
+    Some(Box::new(match first.downcast_ref::<ConsoleFace>() {
         Some(face) => Console {
             carriers: spec.faces.iter().filter_map(|face| face.carrier()).collect(),
             face: Some(face.clone()),
@@ -63,12 +63,12 @@ impl Protocol for Console {
 
     fn face(&self, spec: &DeviceSpec, options: &Options) -> usize {
         let is_secure = SECURE.iter().any(|key| options.get(*key).is_some_and(|value| value == "1"));
-        let carrier = if is_secure { Carrier::Ssh } else { Carrier::Telnet };
+        let carrier = if is_secure { ConsoleCarrier::Ssh } else { ConsoleCarrier::Telnet };
         spec.faces.iter().position(|face| face.carrier() == Some(carrier)).unwrap_or(0)
     }
 
     fn host(&self, face: Option<&dyn FaceSpec>, address: &str) -> (String, String) {
-        match face.and_then(|face| face.of()) {
+        match face.and_then(|face| face.downcast_ref()) {
             Some(face) => host(face, address),
             None => (address.to_owned(), address.to_owned()),
         }
@@ -98,13 +98,16 @@ impl Protocol for Console {
 
 /// Returns the options for each carrier that this agent supports, in the device's order. If it supports none,
 /// returns those for the first carrier.
-fn ways(carriers: &[Carrier], metadata: &Advert) -> Vec<Options> {
+fn ways(carriers: &[ConsoleCarrier], metadata: &Advert) -> Vec<Options> {
     let has = |key: &str| metadata.parameters.contains_key(key);
-    let can = |carrier: &&Carrier| match carrier {
-        Carrier::Telnet => has(TELNET_PATH),
-        Carrier::Ssh => SECURE.iter().any(|key| has(key)),
-        Carrier::Tls => has(TLS_PATH),
-        Carrier::Serial | Carrier::PortServer | Carrier::Http | Carrier::Https => false,
+    let can = |carrier: &&ConsoleCarrier| match carrier {
+        ConsoleCarrier::Telnet => has(TELNET_PATH),
+        ConsoleCarrier::Ssh => SECURE.iter().any(|key| has(key)),
+        ConsoleCarrier::Tls => has(TLS_PATH),
+        ConsoleCarrier::Serial
+        | ConsoleCarrier::PortServer
+        | ConsoleCarrier::Http
+        | ConsoleCarrier::Https => false,
     };
     let mut ways: Vec<Options> =
         carriers.iter().filter(can).map(|carrier| options(*carrier, metadata)).collect();
@@ -115,7 +118,7 @@ fn ways(carriers: &[Carrier], metadata: &Advert) -> Vec<Options> {
 }
 
 /// Returns the other carriers, each as a change of the usual options.
-fn variants(carriers: &[Carrier], metadata: &Advert) -> Vec<Variant> {
+fn variants(carriers: &[ConsoleCarrier], metadata: &Advert) -> Vec<Variant> {
     let others = ways(carriers, metadata).into_iter().skip(1);
     let known = || ALWAYS_SAID.iter().filter(|key| metadata.parameters.contains_key(**key));
     others.map(|way| known().map(|key| (*key, way.get(*key).cloned())).collect()).collect()
@@ -123,12 +126,12 @@ fn variants(carriers: &[Carrier], metadata: &Advert) -> Vec<Variant> {
 
 /// Returns the options that select a carrier. For SSH they include the lab's options for OpenSSH and the
 /// agent's default ones, except those that OpenSSH has dropped.
-fn options(carrier: Carrier, metadata: &Advert) -> Options {
+fn options(carrier: ConsoleCarrier, metadata: &Advert) -> Options {
     let mut options = Options::new();
-    if carrier == Carrier::Tls {
+    if carrier == ConsoleCarrier::Tls {
         options.insert(TLS_INSECURE.to_owned(), "1".to_owned());
     }
-    if carrier != Carrier::Ssh {
+    if carrier != ConsoleCarrier::Ssh {
         return options;
     }
     options.extend(SECURE.iter().map(|key| ((*key).to_owned(), "1".to_owned())));
@@ -144,11 +147,11 @@ fn options(carrier: Carrier, metadata: &Advert) -> Options {
 fn host(face: &ConsoleFace, address: &str) -> (String, String) {
     let line = face.console.line;
     match face.carrier {
-        Carrier::Serial => {
+        ConsoleCarrier::Serial => {
             let path = format!("/dev/line/{address}");
             (path.clone(), format!("{path},{line}"))
         }
-        Carrier::PortServer => (address.to_owned(), format!("rfc2217://{address},{line}")),
+        ConsoleCarrier::PortServer => (address.to_owned(), format!("rfc2217://{address},{line}")),
         _ => (address.to_owned(), address.to_owned()),
     }
 }
@@ -159,7 +162,7 @@ fn wrong_logins(face: &ConsoleFace) -> Vec<Login> {
         Some(login) if login.user.is_some() => vec![Login::WrongPassword, Login::UnknownUser],
         // The console asks only for a password.
         Some(_) => vec![Login::WrongPassword],
-        None if face.carrier == Carrier::Ssh || is_by_command(face) => {
+        None if face.carrier == ConsoleCarrier::Ssh || is_by_command(face) => {
             vec![Login::WrongPassword, Login::UnknownUser]
         }
         None => Vec::new(),

@@ -18,14 +18,14 @@ struct Http {
 /// Returns the protocol if the device speaks HTTP, whether it is described or replayed.
 pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
     let first = spec.faces.first()?;
-    let is_recorded = first.of::<fencelab_devices::ReplayFace>().is_some();
-    let face = first.of::<HttpFace>();
+    let is_recorded = first.downcast_ref::<fencelab_devices::ReplayFace>().is_some();
+    let face = first.downcast_ref::<HttpFace>();
     if face.is_none() && !(is_recorded && ["http", "https", "redfish"].contains(&first.protocol())) {
         return None;
     }
     Some(Box::new(Http {
         configured: super::configured(spec),
-        asks_who: face.is_none_or(HttpFace::asks_who),
+        asks_who: face.is_none_or(HttpFace::requires_login),
     }))
 }
 

@@ -22,7 +22,7 @@ struct Ipmi(Option<Arc<IpmiFace>>);
 pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
     let face = spec.faces.first()?;
     // A replayed transcript has no description.
-    (face.protocol() == "ipmi").then(|| -> Link { Box::new(Ipmi(face.share())) })
+    (face.protocol() == "ipmi").then(|| -> Link { Box::new(Ipmi(face.downcast_arc())) })
 }
 
 /// Returns the protocol of a BMC without a description.

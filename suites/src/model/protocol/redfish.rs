@@ -21,9 +21,9 @@ struct Redfish {
 
 /// Returns the protocol if the device is a Redfish service.
 pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
-    let face: Arc<RedfishFace> = spec.faces.first()?.share()?;
+    let face: Arc<RedfishFace> = spec.faces.first()?.downcast_arc()?;
     let plugs = spec.plant.plugs.iter().enumerate();
-    let systems = plugs.filter_map(|(plug, (name, _))| Some((name.clone(), face.system_of(plug)?)));
+    let systems = plugs.filter_map(|(plug, (name, _))| Some((name.clone(), face.system_uri(plug)?)));
     Some(Box::new(Redfish { systems: systems.collect() }))
 }
 

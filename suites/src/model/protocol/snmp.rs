@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::SnmpFace;
-use fencelab_devices::User;
+use fencelab_devices::SnmpV3User;
 use fencelab_transcript::Map;
 
 use super::{Credentials, Link, Options, Protocol, USER, Variant, password, sayable};
@@ -48,7 +48,7 @@ struct Snmp(Option<Arc<SnmpFace>>);
 pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
     let face = spec.faces.first()?;
     // A replayed transcript has no description.
-    (face.protocol() == "snmp").then(|| -> Link { Box::new(Snmp(face.share())) })
+    (face.protocol() == "snmp").then(|| -> Link { Box::new(Snmp(face.downcast_arc())) })
 }
 
 impl Protocol for Snmp {
@@ -116,7 +116,7 @@ fn sessions(face: &SnmpFace, version: &str) -> Vec<Options> {
 }
 
 /// Returns the options for each security level that a user may use, the highest first.
-fn levels(user: &User) -> Vec<Options> {
+fn levels(user: &SnmpV3User) -> Vec<Options> {
     let mut levels = Vec::new();
     let least = user.level.to_string();
     let base = || {

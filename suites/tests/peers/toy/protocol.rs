@@ -4,12 +4,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_devices::fault::Op;
-use fencelab_devices::screen::{Intent, Screen, Screened};
-use fencelab_devices::spec::{Claim, FaceSpec, PlantSpec};
+use fencelab_devices::fault::RequestKind;
+use fencelab_devices::screen::{ClassifiedRequest, RequestClassifier, RequestIntent};
+use fencelab_devices::spec::{FaceSpec, PlantSpec, PowerClaim};
 use fencelab_devices::{
-    Command, Context, Credentials, DecodedRequest, DeviceLogin, DeviceSpec, DynFace, Face, IncomingBytes,
-    Listener, Power, Random, Replies, Reply, RequestHandler,
+    AddressedReplies, Credentials, DecodedRequest, DeviceLogin, DeviceSpec, DynFace, Face, FaceContext,
+    FaceReply, IncomingBytes, Power, PowerCommand, RandomSource, RequestHandler, TrafficListener,
 };
 use fencelab_recorder::link::{DatagramProtocol, Datagrams, Link, Protocol, Session, Taps};
 use fencelab_transcript::scan::Scan;
@@ -36,21 +36,21 @@ impl FaceSpec for Toy {
         String::from("nc -u {host} {port}")
     }
 
-    fn open(self: Arc<Self>, _: &DeviceSpec, _: &Credentials, _: Random<'_>) -> Box<dyn DynFace> {
+    fn open(self: Arc<Self>, _: &DeviceSpec, _: &Credentials, _: RandomSource<'_>) -> Box<dyn DynFace> {
         Box::new(Open { recorded: self.0.as_ref().map(lines) })
     }
 
-    fn screen(self: Arc<Self>, plant: &PlantSpec, _: &DeviceLogin) -> Option<Box<dyn Screen>> {
+    fn screen(self: Arc<Self>, plant: &PlantSpec, _: &DeviceLogin) -> Option<Box<dyn RequestClassifier>> {
         Some(Box::new(ToyScreen(plant.clone())))
     }
 
-    fn claims(&self, _: &PlantSpec, dialogue: &[Event]) -> Vec<Claim> {
+    fn claims(&self, _: &PlantSpec, dialogue: &[Event]) -> Vec<PowerClaim> {
         let claim = |event: &Event| {
             let said = line(event).filter(|(side, _)| *side == Side::Device)?.1;
             let (plug, word) = said.split_once(' ')?;
             let power = if word == "on" { Power::On } else { Power::Off };
             let is_state = ["on", "off"].contains(&word);
-            is_state.then(|| Claim { at: event.at, plug: plug.into(), power: Some(power), again: false })
+            is_state.then(|| PowerClaim { at: event.at, plug: plug.into(), power: Some(power), again: false })
         };
         dialogue.iter().filter_map(claim).collect()
     }
@@ -65,7 +65,7 @@ struct Open {
 /// A decoded request, for the endpoint and for the guard.
 #[derive(PartialEq)]
 struct ToyRequest {
-    op: Op,
+    op: RequestKind,
     plug: String,
 }
 
@@ -73,9 +73,9 @@ impl ToyRequest {
     fn decode(bytes: &[u8]) -> Option<Self> {
         let (word, plug) = std::str::from_utf8(bytes).ok()?.split_once(' ')?;
         let op = match word {
-            "status" => Op::Status,
-            "on" => Op::Command(Command::On),
-            "off" => Op::Command(Command::Off),
+            "status" => RequestKind::Status,
+            "on" => RequestKind::Command(PowerCommand::On),
+            "off" => RequestKind::Command(PowerCommand::Off),
             _ => return None,
         };
         Some(Self { op, plug: plug.to_owned() })
@@ -87,7 +87,7 @@ impl RequestHandler for Open {
 
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
         let request = ToyRequest::decode(input.bytes);
-        let op = request.as_ref().map_or(Op::Other, |request| request.op);
+        let op = request.as_ref().map_or(RequestKind::Other, |request| request.op);
         DecodedRequest::complete(request, op)
     }
 
@@ -96,8 +96,8 @@ impl RequestHandler for Open {
         now: Duration,
         peer: SocketAddr,
         request: Self::Request,
-        context: &mut Context<'_>,
-    ) -> Replies {
+        context: &mut FaceContext<'_>,
+    ) -> AddressedReplies {
         let Some(request) = request else { return Vec::new() };
         let answer = match &mut self.recorded {
             Some(lines) => match (lines.pop(), lines.pop()) {
@@ -110,20 +110,20 @@ impl RequestHandler for Open {
             },
             None => answer(now, &request, context),
         };
-        vec![(peer, Reply::new(answer.into_bytes(), Duration::ZERO, request.op))]
+        vec![(peer, FaceReply::new(answer.into_bytes(), Duration::ZERO, request.op))]
     }
 }
 
 impl Face for Open {
-    fn listener(&self, _: &Credentials) -> Listener {
-        Listener::Datagrams(Box::new(Ear))
+    fn listener(&self, _: &Credentials) -> TrafficListener {
+        TrafficListener::Datagrams(Box::new(Ear))
     }
 }
 
-fn answer(now: Duration, ToyRequest { op, plug }: &ToyRequest, context: &mut Context<'_>) -> String {
+fn answer(now: Duration, ToyRequest { op, plug }: &ToyRequest, context: &mut FaceContext<'_>) -> String {
     match (op, context.plant().index(plug)) {
         (_, None) => format!("{plug} unknown"),
-        (Op::Command(command), Some(index)) => {
+        (RequestKind::Command(command), Some(index)) => {
             context.order(now, index, *command);
             format!("{plug} ok")
         }
@@ -135,19 +135,20 @@ fn answer(now: Duration, ToyRequest { op, plug }: &ToyRequest, context: &mut Con
 #[derive(Clone)]
 struct ToyScreen(PlantSpec);
 
-impl Screen for ToyScreen {
-    fn requests(&mut self, bytes: &[u8]) -> Vec<Screened> {
-        let intent = ToyRequest::decode(bytes)
-            .map_or(Intent::Unknown, |request| Intent::of(request.op, self.0.index(&request.plug)));
-        vec![Screened::new(bytes.to_vec(), String::from_utf8_lossy(bytes).into_owned(), intent)]
+impl RequestClassifier for ToyScreen {
+    fn requests(&mut self, bytes: &[u8]) -> Vec<ClassifiedRequest> {
+        let intent = ToyRequest::decode(bytes).map_or(RequestIntent::Unknown, |request| {
+            RequestIntent::for_plug(request.op, self.0.index(&request.plug))
+        });
+        vec![ClassifiedRequest::new(bytes.to_vec(), String::from_utf8_lossy(bytes).into_owned(), intent)]
     }
 
-    fn copy(&self) -> Box<dyn Screen> {
+    fn copy(&self) -> Box<dyn RequestClassifier> {
         Box::new(self.clone())
     }
 
-    fn listener(&self, _: &Credentials) -> Listener {
-        Listener::Datagrams(Box::new(Ear))
+    fn listener(&self, _: &Credentials) -> TrafficListener {
+        TrafficListener::Datagrams(Box::new(Ear))
     }
 }
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_agents::Invocation;
-use fencelab_devices::{Carrier, Credentials, Device, DeviceSpec, Fault, Power, corpus};
+use fencelab_devices::{ConsoleCarrier, Credentials, Device, DeviceSpec, Fault, Power, corpus};
 use fencelab_link::memory::{MemoryWorld, Peer};
 use fencelab_link::{Way, World};
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Speaker, Transcript};
@@ -72,14 +72,19 @@ pub(crate) struct Seen {
 }
 
 /// Returns the endpoint that uses this carrier.
-pub(crate) fn face_over(spec: &DeviceSpec, carrier: Carrier) -> Option<usize> {
+pub(crate) fn face_over(spec: &DeviceSpec, carrier: ConsoleCarrier) -> Option<usize> {
     spec.faces.iter().position(|face| face.carrier() == Some(carrier))
 }
 
 impl Bench {
     /// Creates a bench that reaches the device over `carrier`. The agent gets the operator's options from the
     /// description `options`.
-    pub(crate) fn new(spec: &Arc<DeviceSpec>, carrier: Carrier, agent: &str, options: &DeviceSpec) -> Self {
+    pub(crate) fn new(
+        spec: &Arc<DeviceSpec>,
+        carrier: ConsoleCarrier,
+        agent: &str,
+        options: &DeviceSpec,
+    ) -> Self {
         let bench = Self::unheard(spec, carrier, agent, options);
         {
             let device = &mut bench.peer.borrow_mut().device;
@@ -92,14 +97,14 @@ impl Bench {
     /// Creates the same bench without recording.
     pub(crate) fn unheard(
         spec: &Arc<DeviceSpec>,
-        carrier: Carrier,
+        carrier: ConsoleCarrier,
         agent: &str,
         options: &DeviceSpec,
     ) -> Self {
         let device = Device::new(Arc::clone(spec), &Credentials::default(), 5);
         let face = face_over(spec, carrier).unwrap_or_else(|| panic!("{}: no {}", spec.id, carrier.name()));
         let mut told = String::new();
-        if carrier == Carrier::Ssh {
+        if carrier == ConsoleCarrier::Ssh {
             told.push_str("ssh=1\n");
         }
         told.extend(options.options.iter().map(|(key, value)| format!("{key}={value}\n")));
@@ -147,7 +152,7 @@ impl Bench {
     }
 
     /// Returns where the requests to a replay differed from the recording.
-    pub(crate) fn divergences(&self) -> Vec<fencelab_devices::replay::Divergence> {
+    pub(crate) fn divergences(&self) -> Vec<fencelab_devices::replay::ReplayDivergence> {
         self.peer.borrow().device.divergences().to_vec()
     }
 

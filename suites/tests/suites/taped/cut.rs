@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use fencelab_devices::fault::{Fault, FaultKind};
-use fencelab_devices::{Carrier, DeviceSpec, Power};
+use fencelab_devices::{ConsoleCarrier, DeviceSpec, Power};
 use fencelab_transcript::{Body, Kind, Side, Transcript};
 
 use super::bench::{Bench, consoles, with_each};
@@ -50,7 +50,7 @@ fn replayed(
 fn every_place(share: usize) {
     let mine: Vec<_> = consoles().into_iter().skip(share).step_by(SHARES).collect();
     with_each(&mine, |spec| {
-        let carrier = spec.faces[0].carrier().unwrap_or(Carrier::Telnet);
+        let carrier = spec.faces[0].carrier().unwrap_or(ConsoleCarrier::Telnet);
         let plugs: Vec<_> = spec.plant.plugs.iter().filter(|(_, power)| *power == Power::On).collect();
         let plug = plugs.get(plugs.len() / 2).map(|(plug, _)| plug.as_str());
         let asked = ACTIONS.map(|action| (action, plug));

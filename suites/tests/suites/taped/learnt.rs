@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use fencelab_devices::{Carrier, DeviceSpec};
+use fencelab_devices::{ConsoleCarrier, DeviceSpec};
 use fencelab_learn::{Learned, Named, Options, learn};
 
 use super::bench::{Bench, Seen, consoles, face_over, with_each};
@@ -63,9 +63,13 @@ fn agent_of(spec: &DeviceSpec) -> &str {
     spec.agents.first().map_or("", String::as_str)
 }
 
-fn way_of(spec: &DeviceSpec) -> Carrier {
-    let over_ssh = agent_of(spec).ends_with("_ssh") && face_over(spec, Carrier::Ssh).is_some();
-    if over_ssh || face_over(spec, Carrier::Telnet).is_none() { Carrier::Ssh } else { Carrier::Telnet }
+fn way_of(spec: &DeviceSpec) -> ConsoleCarrier {
+    let over_ssh = agent_of(spec).ends_with("_ssh") && face_over(spec, ConsoleCarrier::Ssh).is_some();
+    if over_ssh || face_over(spec, ConsoleCarrier::Telnet).is_none() {
+        ConsoleCarrier::Ssh
+    } else {
+        ConsoleCarrier::Telnet
+    }
 }
 
 /// Returns the plugs that are recorded: the first and the last.

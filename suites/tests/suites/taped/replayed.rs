@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use fencelab_devices::{Carrier, DeviceSpec};
+use fencelab_devices::{ConsoleCarrier, DeviceSpec};
 use fencelab_suites::{Plan, Suite, run_plan};
 use fencelab_transcript::Transcript;
 
@@ -14,9 +14,10 @@ fn agent_of(spec: &DeviceSpec) -> &str {
 
 /// Returns the carriers over which a built-in agent reaches a console. Agents with SSH in their name use no
 /// other.
-fn ways(spec: &DeviceSpec) -> impl Iterator<Item = Carrier> {
-    let knows = |carrier: &Carrier| *carrier == Carrier::Ssh || !agent_of(spec).ends_with("_ssh");
-    [Carrier::Telnet, Carrier::Ssh]
+fn ways(spec: &DeviceSpec) -> impl Iterator<Item = ConsoleCarrier> {
+    let knows =
+        |carrier: &ConsoleCarrier| *carrier == ConsoleCarrier::Ssh || !agent_of(spec).ends_with("_ssh");
+    [ConsoleCarrier::Telnet, ConsoleCarrier::Ssh]
         .into_iter()
         .filter(knows)
         .filter(|carrier| face_over(spec, *carrier).is_some())
@@ -99,7 +100,7 @@ fn the_regression_suite_takes_consoles_and_finds_a_changed_verdict() {
     let text = std::fs::read_to_string(spec.folder.path.join("device.toml")).unwrap();
     let text = text.replace("provenance =", "evidence = [\"telnet.jsonl\", \"ssh.jsonl\"]\nprovenance =");
     std::fs::write(folder.path().join("device.toml"), text).unwrap();
-    for (way, name) in [(Carrier::Telnet, "telnet.jsonl"), (Carrier::Ssh, "ssh.jsonl")] {
+    for (way, name) in [(ConsoleCarrier::Telnet, "telnet.jsonl"), (ConsoleCarrier::Ssh, "ssh.jsonl")] {
         let actions = [("status", Some("3")), ("off", Some("3")), ("on", Some("3")), ("list", None)];
         let (tape, _) = Bench::new(&spec, way, "fence_apc", &spec).tape(&actions);
         std::fs::write(folder.path().join(name), tape.canonical()).unwrap();

@@ -12,45 +12,45 @@ use fencelab_wire::http::{Named, values};
 use serde_json::Value;
 
 use crate::plant::Power;
-use crate::replay::marks::Marks;
+use crate::replay::marks::MarkedPlugs;
 
 /// A console transcript, prepared for replay.
 #[derive(Debug, Default)]
-pub struct Script {
+pub struct ConsoleScript {
     /// The sessions, in the order in which they began.
-    pub sessions: Vec<Session>,
+    pub sessions: Vec<ConsoleRecording>,
     /// What the marks say about the plugs.
-    pub marks: Marks,
+    pub marks: MarkedPlugs,
     /// The marked action that is running.
-    action: Option<Action>,
+    action: Option<MarkedAction>,
     /// Whether the user name is in an attribute, as in RIBCL.
     names_users: bool,
 }
 
 /// A recorded console session: the client's keystrokes and the device's output.
 #[derive(Debug, Default)]
-pub struct Session {
+pub struct ConsoleRecording {
     number: u32,
     /// The user that the carrier authenticated, if it does so.
     pub user: Option<String>,
     /// The keys that the client pressed.
-    pub strokes: Vec<Stroke>,
+    pub strokes: Vec<RecordedKeystroke>,
     /// What the device sent.
-    pub said: Vec<Said>,
+    pub said: Vec<RecordedOutput>,
     /// The changes of power: after which number of keystrokes, of which plug, and to which states.
     pub moves: Vec<(usize, String, Vec<Power>)>,
     /// The number of keystrokes after which the device disconnected.
     pub hung_up: Option<usize>,
     /// Whether the client disconnected.
     left: bool,
-    keys: Keys,
+    keys: KeyDecoder,
     /// When the client last sent something.
     heard: Duration,
 }
 
 /// A piece of output of the recorded device.
 #[derive(Debug)]
-pub struct Said {
+pub struct RecordedOutput {
     /// The number of keystrokes before it.
     pub after: usize,
     /// What was sent.
@@ -61,18 +61,18 @@ pub struct Said {
 
 /// A key that the client pressed, with its time and its line in the transcript.
 #[derive(Clone, Copy, Debug)]
-pub struct Stroke {
+pub struct RecordedKeystroke {
     /// The line of the transcript, from 1.
     pub line: usize,
     /// When it was pressed.
     pub at: Duration,
     /// What was pressed.
-    pub key: Key,
+    pub key: ReplayKey,
 }
 
 /// A key, as the replay compares it.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Key {
+pub enum ReplayKey {
     /// An ordinary byte.
     Byte(u8),
     /// The end of a line: CR, LF, CR LF or CR NUL.
@@ -85,18 +85,18 @@ pub enum Key {
 
 /// A decoder from bytes to keys, which treats all line endings as one key.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Keys {
+pub(crate) struct KeyDecoder {
     after_cr: bool,
 }
 
-impl Keys {
+impl KeyDecoder {
     /// Returns the key for a byte, or `None` if the byte belongs to the previous key.
-    pub(crate) fn press(&mut self, byte: u8) -> Option<Key> {
+    pub(crate) fn press(&mut self, byte: u8) -> Option<ReplayKey> {
         let after_cr = std::mem::replace(&mut self.after_cr, byte == b'\r');
         match byte {
             b'\n' | 0 if after_cr => None,
-            b'\r' | b'\n' => Some(Key::Enter),
-            byte => Some(Key::Byte(byte)),
+            b'\r' | b'\n' => Some(ReplayKey::Enter),
+            byte => Some(ReplayKey::Byte(byte)),
         }
     }
 }
@@ -104,15 +104,15 @@ impl Keys {
 /// A marked action: its plug, the states that it leads to, and the lines that the client sent during it, each
 /// as session, keystroke count and text.
 #[derive(Debug)]
-struct Action {
+struct MarkedAction {
     plug: String,
     brings: Vec<Power>,
     lines: Vec<(usize, usize, String)>,
 }
 
-impl Script {
+impl ConsoleScript {
     /// Prepares a transcript. Events outside any session and messages of other protocols are ignored.
-    pub fn of(transcript: &Transcript) -> Self {
+    pub fn from_transcript(transcript: &Transcript) -> Self {
         let mut script = Self { names_users: transcript.header.link.protocol == "tls", ..Self::default() };
         for (index, event) in transcript.events.iter().enumerate() {
             // The header is line 1.
@@ -128,7 +128,9 @@ impl Script {
     /// Counts the lines that the client completed, except the last of each session. It is chance whether a
     /// goodbye arrives when the client disconnects at once.
     pub(crate) fn lines(&self) -> usize {
-        let of = |session: &Session| session.strokes.iter().filter(|stroke| stroke.key == Key::Enter).count();
+        let of = |session: &ConsoleRecording| {
+            session.strokes.iter().filter(|stroke| stroke.key == ReplayKey::Enter).count()
+        };
         self.sessions.iter().map(|session| of(session).saturating_sub(1)).sum()
     }
 
@@ -143,21 +145,26 @@ impl Script {
                     Side::Device => session.hung_up = Some(session.strokes.len()),
                 }
             }
-            Kind::Say { from, body } => self.say(line, event, *from, body),
+            Kind::Say { from, body } => self.add_data(line, event, *from, body),
             _ => {}
         }
     }
 
-    fn session(&mut self, number: u32) -> Option<&mut Session> {
+    fn session(&mut self, number: u32) -> Option<&mut ConsoleRecording> {
         self.sessions.iter_mut().find(|session| session.number == number)
     }
 
     fn open(&mut self, event: &Event, details: &Map) {
         let user = details.get("user").and_then(Value::as_str).map(str::to_owned);
-        self.sessions.push(Session { number: event.session, user, heard: event.at, ..Session::default() });
+        self.sessions.push(ConsoleRecording {
+            number: event.session,
+            user,
+            heard: event.at,
+            ..ConsoleRecording::default()
+        });
     }
 
-    fn say(&mut self, line: usize, event: &Event, from: Side, body: &Body) {
+    fn add_data(&mut self, line: usize, event: &Event, from: Side, body: &Body) {
         let Some(place) = self.sessions.iter().position(|session| session.number == event.session) else {
             return;
         };
@@ -166,20 +173,21 @@ impl Script {
         match (from, body) {
             (Side::Agent, Body::Text(text)) => {
                 session.heard = event.at;
-                session.typed(line, &if self.names_users { without_users(text) } else { text.clone() });
+                session.add_input(line, &if self.names_users { without_users(text) } else { text.clone() });
             }
             (Side::Agent, Body::Hex(bytes)) => {
                 session.heard = event.at;
-                bytes.0.iter().for_each(|byte| session.pressed(line, *byte));
+                bytes.0.iter().for_each(|byte| session.add_key(line, *byte));
             }
-            (Side::Device, Body::Text(text)) => session.heard_back(event.at, text.clone().into_bytes()),
-            (Side::Device, Body::Hex(bytes)) => session.heard_back(event.at, bytes.to_lossy()),
+            (Side::Device, Body::Text(text)) => session.add_output(event.at, text.clone().into_bytes()),
+            (Side::Device, Body::Hex(bytes)) => session.add_output(event.at, bytes.to_lossy()),
             (_, Body::Object { .. }) => {}
         }
         let Some(action) = &mut self.action else { return };
-        let is_end = |at: &usize| session.strokes.get(*at).is_some_and(|stroke| stroke.key == Key::Enter);
+        let is_end =
+            |at: &usize| session.strokes.get(*at).is_some_and(|stroke| stroke.key == ReplayKey::Enter);
         let ends = (before..session.strokes.len()).filter(is_end);
-        action.lines.extend(ends.map(|at| (place, at + 1, session.text(session.line_of(at)))));
+        action.lines.extend(ends.map(|at| (place, at + 1, session.text(session.line_around(at)))));
     }
 
     fn mark(&mut self, mark: &Mark) {
@@ -188,14 +196,14 @@ impl Script {
         }
         self.marks.take(mark);
         let ended = self.action.take().filter(|_| mark.phase == Mark::END && mark.exit == Some(0));
-        for (session, after, powers) in ended.iter().flat_map(Action::orders) {
+        for (session, after, powers) in ended.iter().flat_map(MarkedAction::orders) {
             let plug = ended.as_ref().map(|action| action.plug.clone()).unwrap_or_default();
             if let Some(session) = self.sessions.get_mut(session) {
                 session.moves.push((after, plug, powers));
             }
         }
         let running = self.marks.running.clone();
-        self.action = running.map(|(plug, brings)| Action { plug, brings, lines: Vec::new() });
+        self.action = running.map(|(plug, brings)| MarkedAction { plug, brings, lines: Vec::new() });
     }
 }
 
@@ -210,7 +218,7 @@ fn without_users(text: &str) -> String {
     masked
 }
 
-impl Action {
+impl MarkedAction {
     /// Returns the lines that switch the plug, which a transcript does not mark. An agent reads the state,
     /// gives the order, and reads again. So an order is a line that was not sent before, followed by one that
     /// was. If there is no such line, the last line is taken.
@@ -233,32 +241,33 @@ impl Action {
     }
 }
 
-impl Session {
+impl ConsoleRecording {
     /// Adds text that the client sent. Consecutive masks are the keys of one secret, with the device's own
     /// mask characters between them.
-    fn typed(&mut self, line: usize, text: &str) {
+    fn add_input(&mut self, line: usize, text: &str) {
         for (index, part) in text.split(PLACEHOLDER).enumerate() {
-            if index > 0 && self.strokes.last().is_none_or(|stroke| stroke.key != Key::Secret) {
-                self.strokes.push(Stroke { line, at: self.heard, key: Key::Secret });
+            if index > 0 && self.strokes.last().is_none_or(|stroke| stroke.key != ReplayKey::Secret) {
+                self.strokes.push(RecordedKeystroke { line, at: self.heard, key: ReplayKey::Secret });
             }
-            part.bytes().for_each(|byte| self.pressed(line, Some(byte)));
+            part.bytes().for_each(|byte| self.add_key(line, Some(byte)));
         }
     }
 
-    fn pressed(&mut self, line: usize, byte: Option<u8>) {
-        let key = byte.map_or(Some(Key::Masked), |byte| self.keys.press(byte));
+    fn add_key(&mut self, line: usize, byte: Option<u8>) {
+        let key = byte.map_or(Some(ReplayKey::Masked), |byte| self.keys.press(byte));
         let at = self.heard;
-        self.strokes.extend(key.map(|key| Stroke { line, at, key }));
+        self.strokes.extend(key.map(|key| RecordedKeystroke { line, at, key }));
     }
 
-    fn heard_back(&mut self, at: Duration, bytes: Vec<u8>) {
+    fn add_output(&mut self, at: Duration, bytes: Vec<u8>) {
         let delay = at.saturating_sub(self.heard);
-        self.said.push(Said { after: self.strokes.len(), bytes, delay });
+        self.said.push(RecordedOutput { after: self.strokes.len(), bytes, delay });
     }
 
     /// Returns the keystrokes of the line that contains this one, without the line ending.
-    pub(crate) fn line_of(&self, at: usize) -> Range<usize> {
-        let ends = |index: &usize| self.strokes.get(*index).is_some_and(|stroke| stroke.key == Key::Enter);
+    pub(crate) fn line_around(&self, at: usize) -> Range<usize> {
+        let ends =
+            |index: &usize| self.strokes.get(*index).is_some_and(|stroke| stroke.key == ReplayKey::Enter);
         let from = (0..at).rev().find(ends).map_or(0, |end| end + 1);
         let to = (at..self.strokes.len()).find(ends).unwrap_or(self.strokes.len());
         from..to
@@ -269,10 +278,10 @@ impl Session {
         let mut bytes = Vec::new();
         for stroke in self.strokes.get(strokes).unwrap_or_default() {
             match stroke.key {
-                Key::Byte(byte) => bytes.push(byte),
-                Key::Secret => bytes.extend_from_slice(PLACEHOLDER.as_bytes()),
-                Key::Masked => bytes.push(b'*'),
-                Key::Enter => {}
+                ReplayKey::Byte(byte) => bytes.push(byte),
+                ReplayKey::Secret => bytes.extend_from_slice(PLACEHOLDER.as_bytes()),
+                ReplayKey::Masked => bytes.push(b'*'),
+                ReplayKey::Enter => {}
             }
         }
         String::from_utf8_lossy(&bytes).into_owned()
@@ -286,31 +295,31 @@ impl Session {
 
     fn secrets(&self) -> impl DoubleEndedIterator<Item = usize> {
         let places = self.strokes.iter().enumerate();
-        places.filter(|(_, stroke)| stroke.key == Key::Secret).map(|(at, _)| at)
+        places.filter(|(_, stroke)| stroke.key == ReplayKey::Secret).map(|(at, _)| at)
     }
 
     /// Returns whether the device prompted for the login itself, which shows as a secret in one of the first
     /// two lines.
-    pub fn asked_itself(&self) -> bool {
+    pub fn prompted_for_login(&self) -> bool {
         let before =
-            |at: usize| self.strokes.iter().take(at).filter(|stroke| stroke.key == Key::Enter).count();
+            |at: usize| self.strokes.iter().take(at).filter(|stroke| stroke.key == ReplayKey::Enter).count();
         self.secrets().next().is_some_and(|at| before(at) < 2)
     }
 
     /// Returns the secret with which the client logged in: the last one, if the client sent anything after
     /// that line.
-    pub fn accepted(&self) -> Option<usize> {
+    pub fn accepted_secret(&self) -> Option<usize> {
         let last = self.secrets().next_back()?;
-        (self.line_of(last).end + 1 < self.strokes.len()).then_some(last)
+        (self.line_around(last).end + 1 < self.strokes.len()).then_some(last)
     }
 
     /// Returns the line with the user name: the one before the first secret, if nothing was sent before it.
     pub(crate) fn name(&self) -> Option<Range<usize>> {
         let secret = self.secrets().next()?;
         let end = secret.checked_sub(1)?;
-        let name = self.line_of(end);
-        let silent = |stroke: &Stroke| stroke.key == Key::Enter;
+        let name = self.line_around(end);
+        let silent = |stroke: &RecordedKeystroke| stroke.key == ReplayKey::Enter;
         let first = self.strokes.iter().take(name.start).all(silent);
-        (self.line_of(secret).start == secret && first && !name.is_empty()).then_some(name)
+        (self.line_around(secret).start == secret && first && !name.is_empty()).then_some(name)
     }
 }

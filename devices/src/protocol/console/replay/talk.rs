@@ -6,20 +6,20 @@ use fencelab_transcript::redact::PLACEHOLDER;
 
 use crate::credentials::Credentials;
 use crate::interpreter::session::StreamEnd;
-use crate::protocol::console::replay::script::{Key, Keys, Session};
+use crate::protocol::console::replay::script::{ConsoleRecording, KeyDecoder, ReplayKey};
 
 /// How long the replay waits for the rest of a line that deviates.
 const REST_OF_LINE: Duration = Duration::from_secs(1);
 
 /// A connection to a replayed console, with its position in the recorded session.
 #[derive(Clone, Debug)]
-pub(super) struct Talk {
+pub(super) struct ReplayConnection {
     pub(super) number: u32,
     /// The recorded session, by its index.
     pub(super) session: usize,
     /// The number of keystrokes that have arrived.
     pub(super) at: usize,
-    keys: Keys,
+    keys: KeyDecoder,
     /// The line so far.
     pub(super) typed: Vec<u8>,
     /// Where the secret in it begins.
@@ -35,7 +35,7 @@ pub(super) struct Talk {
 
 /// The result of comparing one key with the recording.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Heard {
+pub(super) enum KeyComparison {
     /// As recorded, so far.
     Right,
     /// As recorded, to the end of a line.
@@ -46,13 +46,13 @@ pub(super) enum Heard {
     AstrayLine,
 }
 
-impl Talk {
+impl ReplayConnection {
     pub(super) fn new(number: u32, session: usize, negotiates: bool) -> Self {
         Self {
             number,
             session,
             at: 0,
-            keys: Keys::default(),
+            keys: KeyDecoder::default(),
             typed: Vec::new(),
             secret_from: None,
             is_other_name: false,
@@ -63,46 +63,47 @@ impl Talk {
     }
 
     /// Returns whether the next input is a secret.
-    pub(super) fn awaits_secret(&self, session: &Session) -> bool {
-        session.strokes.get(self.at).is_some_and(|stroke| stroke.key == Key::Secret)
+    pub(super) fn awaits_secret(&self, session: &ConsoleRecording) -> bool {
+        session.strokes.get(self.at).is_some_and(|stroke| stroke.key == ReplayKey::Secret)
     }
 
     /// Compares the next byte with the recording.
-    pub(super) fn hear(
+    pub(super) fn handle_byte(
         &mut self,
         now: Duration,
         byte: u8,
-        session: &Session,
+        session: &ConsoleRecording,
         login: &Credentials,
-    ) -> Option<Heard> {
+    ) -> Option<KeyComparison> {
         let key = self.keys.press(byte)?;
-        let is_line = key == Key::Enter;
+        let is_line = key == ReplayKey::Enter;
         let is_right = self.astray.is_none() && self.follows(key, session, login);
-        if let Key::Byte(byte) = key {
+        if let ReplayKey::Byte(byte) = key {
             self.typed.push(byte);
         }
         if !is_right {
             self.astray.get_or_insert(now.saturating_add(REST_OF_LINE));
         }
         Some(match (is_right, is_line) {
-            (true, true) => Heard::Line,
-            (true, false) => Heard::Right,
-            (false, true) => Heard::AstrayLine,
-            (false, false) => Heard::Astray,
+            (true, true) => KeyComparison::Line,
+            (true, false) => KeyComparison::Right,
+            (false, true) => KeyComparison::AstrayLine,
+            (false, false) => KeyComparison::Astray,
         })
     }
 
     /// Advances in the session if the key is the recorded one, and returns whether it is.
-    fn follows(&mut self, key: Key, session: &Session, login: &Credentials) -> bool {
+    fn follows(&mut self, key: ReplayKey, session: &ConsoleRecording, login: &Credentials) -> bool {
         let recorded = |at: usize| session.strokes.get(at).map(|stroke| stroke.key);
         match recorded(self.at) {
-            Some(Key::Secret) => {
+            Some(ReplayKey::Secret) => {
                 let from = *self.secret_from.get_or_insert(self.typed.len());
                 if recorded(self.at + 1) != Some(key) {
-                    return key != Key::Enter;
+                    return key != ReplayKey::Enter;
                 }
                 let secret = self.typed.get(from..).unwrap_or_default();
-                let is_right = session.accepted() != Some(self.at) || secret == login.password.as_bytes();
+                let is_right =
+                    session.accepted_secret() != Some(self.at) || secret == login.password.as_bytes();
                 if is_right {
                     self.at += 2;
                     self.secret_from = None;
@@ -111,7 +112,7 @@ impl Talk {
                 }
                 is_right
             }
-            Some(Key::Masked) if key != Key::Enter => {
+            Some(ReplayKey::Masked) if key != ReplayKey::Enter => {
                 self.at += 1;
                 true
             }
@@ -119,18 +120,18 @@ impl Talk {
                 self.at += 1;
                 true
             }
-            _ => self.names(key, session, login),
+            _ => self.accept_lab_user(key, session, login),
         }
     }
 
     /// Accepts the lab's user name in place of the recorded one.
-    fn names(&mut self, key: Key, session: &Session, login: &Credentials) -> bool {
+    fn accept_lab_user(&mut self, key: ReplayKey, session: &ConsoleRecording, login: &Credentials) -> bool {
         let Some(name) = session.name().filter(|name| (name.start..=name.end).contains(&self.at)) else {
             return false;
         };
         let user = login.user.as_bytes();
         match key {
-            Key::Byte(byte) => {
+            ReplayKey::Byte(byte) => {
                 self.is_other_name =
                     user.strip_prefix(self.typed.as_slice()).is_some_and(|rest| rest.first() == Some(&byte));
                 self.is_other_name
@@ -145,7 +146,7 @@ impl Talk {
     }
 
     /// Returns the line so far without any secret, for messages.
-    pub(super) fn shown(&self, login: &Credentials) -> String {
+    pub(super) fn redacted_line(&self, login: &Credentials) -> String {
         if self.secret_from.is_some() {
             return "another password".to_owned();
         }

@@ -3,15 +3,17 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::position::{Menus, Positions, Typed};
+use super::position::{ClientText, MenuModel, MenuPositions};
 use super::words;
 use crate::credentials::Credentials;
-use crate::face::Listener;
-use crate::fault::Op;
-use crate::interpreter::described::{Console, Enter, Input, Mode, Pager, Text, Trigger};
+use crate::face::TrafficListener;
+use crate::fault::RequestKind;
+use crate::interpreter::described::{
+    CommandTrigger, ConsoleMode, ConsoleSpec, ConsoleText, EnterKey, InputUnit, PagerSpec,
+};
 use crate::protocol::console::ConsoleFace;
-use crate::screen::{Intent, Screen, Screened};
-use crate::spec::{Carrier, PlantSpec};
+use crate::screen::{ClassifiedRequest, RequestClassifier, RequestIntent};
+use crate::spec::{ConsoleCarrier, PlantSpec};
 
 /// Agents send these whether or not a device knows them. The first ends a session, and the second starts the shell of an iLO.
 const HABITS: [&str; 2] = ["quit", "SMCLP"];
@@ -22,26 +24,26 @@ const ANSWER_MAX: usize = 1 << 18;
 
 /// The classifier of one connection to a console.
 #[derive(Clone)]
-pub(in crate::protocol::console) struct Lines {
+pub(in crate::protocol::console) struct ConsoleClassifier {
     face: Arc<ConsoleFace>,
     plant: Arc<PlantSpec>,
     credentials: Credentials,
     line: Vec<u8>,
     is_after_cr: bool,
-    session: Session,
+    session: LoginProgress,
     /// What the device has sent since the last request.
     answer: Vec<u8>,
     /// The echo with which the answer to the last request begins. Anything before it answers earlier requests.
     echo: Option<Vec<u8>>,
-    positions: Positions,
+    positions: MenuPositions,
     /// Where the device is if it has refused a request whose answer has not been seen yet.
-    if_refused: Positions,
+    if_refused: MenuPositions,
     last_choice: LastChoice,
 }
 
 /// The progress of the login on a guarded connection.
 #[derive(Clone, Copy, Eq, PartialEq)]
-enum Session {
+enum LoginProgress {
     /// The user and the password may be sent.
     Login,
     /// Commands have been sent without a password, as at a serial line where somebody is still logged in.
@@ -59,24 +61,24 @@ enum LastChoice {
 }
 
 /// The name and the intent of a complete request.
-type Request = (String, Intent);
+type NamedIntent = (String, RequestIntent);
 
 /// Returns the request for bytes between lines, which have no name.
-fn filler() -> Request {
-    (String::new(), Intent::Harmless(Op::Other))
+fn filler() -> NamedIntent {
+    (String::new(), RequestIntent::Harmless(RequestKind::Other))
 }
 
 fn contains(text: &[u8], part: &[u8]) -> bool {
     !part.is_empty() && text.windows(part.len()).any(|window| window == part)
 }
 
-impl Lines {
+impl ConsoleClassifier {
     pub(in crate::protocol::console) fn new(
         face: Arc<ConsoleFace>,
         plant: &PlantSpec,
         credentials: Credentials,
     ) -> Self {
-        let has_login = face.console.login.is_some() && face.asks_itself();
+        let has_login = face.console.login.is_some() && face.prompts_for_login();
         // A serial console stays in the menu in which its last user has left it.
         let modes = if has_login && face.carrier.is_line() { face.console.modes.len() } else { 1 };
         Self {
@@ -85,11 +87,11 @@ impl Lines {
             credentials,
             line: Vec::new(),
             is_after_cr: false,
-            session: if has_login { Session::Login } else { Session::Open },
+            session: if has_login { LoginProgress::Login } else { LoginProgress::Open },
             answer: Vec::new(),
             echo: None,
-            positions: Positions::at(0..modes),
-            if_refused: Positions::default(),
+            positions: MenuPositions::at(0..modes),
+            if_refused: MenuPositions::default(),
             last_choice: LastChoice::Never,
         }
     }
@@ -107,7 +109,7 @@ impl Lines {
     }
 
     /// Returns whether the answer holds one of the error messages of the description.
-    fn has_refused(&self, console: &Console) -> bool {
+    fn has_refused(&self, console: &ConsoleSpec) -> bool {
         let commands = self.if_refused.modes(console).flat_map(|mode| &mode.commands);
         let absent = commands.filter(|command| command.go.is_some()).map(|command| &command.absent);
         let messages = absent.chain(console.errors.iter().map(|(_, text)| text));
@@ -116,26 +118,26 @@ impl Lines {
     }
 
     /// Returns whether the answer may be the one to an accepted choice. Some devices refuse by repeating their prompt.
-    fn has_accepted(&self, console: &Console) -> bool {
+    fn has_accepted(&self, console: &ConsoleSpec) -> bool {
         let answer = self.own_answer();
         let is_menu_due = self.positions.modes(console).any(|mode| mode.text.is_some());
         if is_menu_due { answer.contains(&b'\n') || answer.contains(&b'\r') } else { !answer.is_empty() }
     }
 
     /// Adds the positions that the answer to the last request leaves possible.
-    fn read_answer(&mut self, console: &Console) {
+    fn read_answer(&mut self, console: &ConsoleSpec) {
         if self.last_choice == LastChoice::LastRequest && !self.has_accepted(console)
             || self.has_refused(console)
         {
             self.positions.add(&self.if_refused);
         }
         if !self.own_answer().is_empty() {
-            self.if_refused = Positions::default();
+            self.if_refused = MenuPositions::default();
         }
     }
 
     /// Takes one byte. Returns the name and the intent of what has been typed, if that is complete.
-    fn typed(&mut self, byte: u8, console: &Console) -> Option<Request> {
+    fn handle_byte(&mut self, byte: u8, console: &ConsoleSpec) -> Option<NamedIntent> {
         let is_after_cr = std::mem::replace(&mut self.is_after_cr, byte == b'\r');
         self.line.push(byte);
         // A telnet client offers its options even to a device that does not negotiate.
@@ -147,13 +149,14 @@ impl Lines {
         }
         let is_end = matches!(
             (byte, console.enter),
-            (b'\r', Enter::Any | Enter::Cr | Enter::Each) | (b'\n', Enter::Any | Enter::Lf | Enter::Each)
+            (b'\r', EnterKey::Any | EnterKey::Cr | EnterKey::Each)
+                | (b'\n', EnterKey::Any | EnterKey::Lf | EnterKey::Each)
         );
         if self.line.len() == 1 {
             let is_ignored = match console.enter {
-                Enter::Any => is_after_cr && matches!(byte, b'\n' | 0),
-                Enter::Cr => matches!(byte, b'\n' | 0),
-                Enter::Each | Enter::Lf => is_after_cr && byte == 0,
+                EnterKey::Any => is_after_cr && matches!(byte, b'\n' | 0),
+                EnterKey::Cr => matches!(byte, b'\n' | 0),
+                EnterKey::Each | EnterKey::Lf => is_after_cr && byte == 0,
             };
             if is_ignored {
                 return Some(filler());
@@ -164,80 +167,80 @@ impl Lines {
             }
         }
         if self.line.len() > LINE_MAX {
-            return Some(("a line that is too long".to_owned(), Intent::Unknown));
+            return Some(("a line that is too long".to_owned(), RequestIntent::Unknown));
         }
-        let takes_keys = self.session != Session::Login
-            && self.positions.modes(console).all(|mode| mode.input == Input::Key);
+        let takes_keys = self.session != LoginProgress::Login
+            && self.positions.modes(console).all(|mode| mode.input == InputUnit::Key);
         (is_end || takes_keys).then(|| self.whole_line(is_end, console))
     }
 
     /// Returns the request that a key is by itself at the beginning of a line.
-    fn first_key(&mut self, byte: u8, is_end: bool, console: &Console) -> Option<Request> {
+    fn first_key(&mut self, byte: u8, is_end: bool, console: &ConsoleSpec) -> Option<NamedIntent> {
         let key = self.positions.modes(console).find_map(|mode| key_name(mode, byte));
         if let Some(name) = key.filter(|_| !is_end) {
-            return Some((name.to_owned(), self.advance(Typed::Key(byte), console)));
+            return Some((name.to_owned(), self.advance(ClientText::Key(byte), console)));
         }
-        let turns_page = |pager: &Pager| {
+        let turns_page = |pager: &PagerSpec| {
             self.shows(&pager.prompt) && (pager.quit == Some(byte) || b" \r\n\x1b".contains(&byte))
         };
         if self.positions.modes(console).all(|mode| mode.pager.as_ref().is_some_and(turns_page)) {
-            return Some(("next page".to_owned(), Intent::Harmless(Op::Other)));
+            return Some(("next page".to_owned(), RequestIntent::Harmless(RequestKind::Other)));
         }
         // Ctrl-C and Ctrl-U discard a line, and there is none yet.
-        let takes_lines = self.positions.modes(console).all(|mode| mode.input == Input::Line);
+        let takes_lines = self.positions.modes(console).all(|mode| mode.input == InputUnit::Line);
         (matches!(byte, 3 | 21) && takes_lines).then(filler)
     }
 
-    fn whole_line(&mut self, is_end: bool, console: &Console) -> Request {
+    fn whole_line(&mut self, is_end: bool, console: &ConsoleSpec) -> NamedIntent {
         let Ok(line) = String::from_utf8(self.line.clone()) else {
-            return ("a line that is not UTF-8".to_owned(), Intent::Unknown);
+            return ("a line that is not UTF-8".to_owned(), RequestIntent::Unknown);
         };
         let line = line.trim_end_matches(['\r', '\n']);
         if self.login(line, console) {
-            return ("login".to_owned(), Intent::Harmless(Op::Session));
+            return ("login".to_owned(), RequestIntent::Harmless(RequestKind::Session));
         }
         let name = format!("`{line}`");
         let modes = || self.positions.modes(console);
         let logs_in = modes().flat_map(|mode| &mode.commands).any(|command| {
-            command.login && matches!(&command.on, Trigger::Line(pattern) if pattern.is_match(line))
+            command.login && matches!(&command.on, CommandTrigger::Line(pattern) if pattern.is_match(line))
         });
         let text = if logs_in { line.replace(&self.credentials.password, "") } else { line.to_owned() };
         let has_key = modes().any(|mode| line.bytes().any(|byte| key_name(mode, byte).is_some()));
         if words::has_special_characters(&text) || has_key {
-            return (name, Intent::Unknown);
+            return (name, RequestIntent::Unknown);
         }
         // A pager takes the first keys of a line, and leaves the rest to be a command.
-        let may_page = |pager: &Pager| self.shows(&pager.prompt) || self.own_answer().is_empty();
+        let may_page = |pager: &PagerSpec| self.shows(&pager.prompt) || self.own_answer().is_empty();
         let is_paged = modes().filter_map(|mode| mode.pager.as_ref()).any(may_page);
         let plant = Arc::clone(&self.plant);
         let before = self.positions.clone();
-        let menus = Menus { console, plant: &plant };
+        let menus = MenuModel { console, plant: &plant };
         let mut rests = line.char_indices().skip(1).map(|(at, _)| &line[at..]);
         if is_paged && rests.any(|rest| menus.has_consequences(&before, rest)) {
-            return (name, Intent::Unknown);
+            return (name, RequestIntent::Unknown);
         }
         let is_habit = HABITS.contains(&line)
             && self.last_choice == LastChoice::Never
             && !menus.has_consequences(&before, line);
-        let intent = match self.advance(Typed::Text(line), console) {
-            Intent::Unknown if is_habit => {
+        let intent = match self.advance(ClientText::Text(line), console) {
+            RequestIntent::Unknown if is_habit => {
                 self.positions = before.clone();
-                Intent::Harmless(Op::Session)
+                RequestIntent::Harmless(RequestKind::Session)
             }
             intent => intent,
         };
         if is_paged {
             self.positions.add(&before);
             if !line.is_empty() {
-                self.positions.add(&menus.step(&before, Typed::Text("")).next);
+                self.positions.add(&menus.step(&before, ClientText::Text("")).next);
             }
         }
         self.echo = (console.echo && is_end && !line.is_empty()).then(|| line.into());
         (name, intent)
     }
 
-    fn advance(&mut self, typed: Typed<'_>, console: &Console) -> Intent {
-        let step = Menus { console, plant: &self.plant }.step(&self.positions, typed);
+    fn advance(&mut self, typed: ClientText<'_>, console: &ConsoleSpec) -> RequestIntent {
+        let step = MenuModel { console, plant: &self.plant }.step(&self.positions, typed);
         self.if_refused.add(&self.positions);
         self.positions = step.next;
         self.last_choice = match self.last_choice {
@@ -245,53 +248,57 @@ impl Lines {
             LastChoice::Never => LastChoice::Never,
             LastChoice::LastRequest | LastChoice::Earlier => LastChoice::Earlier,
         };
-        if self.session == Session::Login || step.ends && self.face.carrier.is_line() {
-            self.session = Session::Resumed;
+        if self.session == LoginProgress::Login || step.ends && self.face.carrier.is_line() {
+            self.session = LoginProgress::Resumed;
         }
         step.intent
     }
 
     /// Recognises the user and the password by their values. Anything else could be a command to a device that has not asked.
-    fn login(&mut self, line: &str, console: &Console) -> bool {
+    fn login(&mut self, line: &str, console: &ConsoleSpec) -> bool {
         let Some(login) = &console.login else { return false };
         let is_asked = [&login.user, &login.password]
             .into_iter()
-            .any(|prompt| matches!(prompt, Some(Text::Plain(prompt)) if self.shows(prompt)));
+            .any(|prompt| matches!(prompt, Some(ConsoleText::Plain(prompt)) if self.shows(prompt)));
         let Credentials { user, password, .. } = &self.credentials;
-        let is_due =
-            self.session == Session::Login || is_asked && (self.session != Session::Open || !line.is_empty());
+        let is_due = self.session == LoginProgress::Login
+            || is_asked && (self.session != LoginProgress::Open || !line.is_empty());
         if !is_due || !["", user, password].contains(&line) {
             return false;
         }
         if line == password && !line.is_empty() {
-            if self.session != Session::Open && (is_asked || !self.face.carrier.is_line()) {
-                (self.positions, self.if_refused) = (Positions::default(), Positions::default());
+            if self.session != LoginProgress::Open && (is_asked || !self.face.carrier.is_line()) {
+                (self.positions, self.if_refused) = (MenuPositions::default(), MenuPositions::default());
             }
-            self.positions.add(&Positions::at([0]));
-            self.session = Session::Open;
+            self.positions.add(&MenuPositions::at([0]));
+            self.session = LoginProgress::Open;
         }
         true
     }
 }
 
 /// Returns the name of the command of a mode that this key is.
-fn key_name(mode: &Mode, byte: u8) -> Option<&str> {
-    let command = mode.commands.iter().find(|command| matches!(command.on, Trigger::Key(key) if key == byte));
+fn key_name(mode: &ConsoleMode, byte: u8) -> Option<&str> {
+    let command =
+        mode.commands.iter().find(|command| matches!(command.on, CommandTrigger::Key(key) if key == byte));
     command.map(|command| command.name.as_str())
 }
 
-impl Screen for Lines {
-    fn requests(&mut self, bytes: &[u8]) -> Vec<Screened> {
+impl RequestClassifier for ConsoleClassifier {
+    fn requests(&mut self, bytes: &[u8]) -> Vec<ClassifiedRequest> {
         let console = Arc::clone(&self.face.console);
         let complete = |byte: &u8| {
-            let (name, intent) = self.typed(*byte, &console)?;
+            let (name, intent) = self.handle_byte(*byte, &console)?;
             if !name.is_empty() {
                 self.answer.clear();
                 self.echo.take_if(|echo| !self.line.starts_with(echo));
             }
             let aliases = console
                 .aliases(&self.plant, String::from_utf8_lossy(&self.line).trim_end_matches(['\r', '\n']));
-            Some(Screened { aliases, ..Screened::new(std::mem::take(&mut self.line), name, intent) })
+            Some(ClassifiedRequest {
+                aliases,
+                ..ClassifiedRequest::new(std::mem::take(&mut self.line), name, intent)
+            })
         };
         bytes.iter().filter_map(complete).collect()
     }
@@ -303,13 +310,13 @@ impl Screen for Lines {
         }
     }
 
-    fn copy(&self) -> Box<dyn Screen> {
+    fn copy(&self) -> Box<dyn RequestClassifier> {
         Box::new(self.clone())
     }
 
-    fn listener(&self, credentials: &Credentials) -> Listener {
-        Listener::of_streams(
-            self.face.carrier == Carrier::Telnet && self.face.console.negotiates,
+    fn listener(&self, credentials: &Credentials) -> TrafficListener {
+        TrafficListener::for_streams(
+            self.face.carrier == ConsoleCarrier::Telnet && self.face.console.negotiates,
             credentials,
         )
     }

@@ -6,19 +6,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::words;
-use crate::fault::Op;
-use crate::interpreter::described::{Command, Console, Input, Mode, Trigger};
-use crate::interpreter::effect::{Effect, Switch};
-use crate::screen::Intent;
+use crate::fault::RequestKind;
+use crate::interpreter::described::{CommandTrigger, ConsoleCommand, ConsoleMode, ConsoleSpec, InputUnit};
+use crate::interpreter::effect::{PowerEffect, SwitchOrder};
+use crate::screen::RequestIntent;
 use crate::spec::PlantSpec;
 
 /// The modes in which the device may be, by their index.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Positions(BTreeMap<usize, Choice>);
+pub(super) struct MenuPositions(BTreeMap<usize, PlugChoice>);
 
 /// The plugs that have been chosen on the way to a mode.
 #[derive(Clone, Debug, Default)]
-struct Choice {
+struct PlugChoice {
     /// The plugs that an order without a plug may reach.
     plugs: BTreeSet<usize>,
     /// Whether a plug has been named. If not, such an order may reach any.
@@ -27,13 +27,13 @@ struct Choice {
     is_judged: bool,
 }
 
-impl Positions {
+impl MenuPositions {
     /// Returns these modes, with no plug chosen.
     pub(super) fn at(modes: impl IntoIterator<Item = usize>) -> Self {
-        Self(modes.into_iter().map(|mode| (mode, Choice::default())).collect())
+        Self(modes.into_iter().map(|mode| (mode, PlugChoice::default())).collect())
     }
 
-    pub(super) fn modes<'a>(&self, console: &'a Console) -> impl Iterator<Item = &'a Mode> {
+    pub(super) fn modes<'a>(&self, console: &'a ConsoleSpec) -> impl Iterator<Item = &'a ConsoleMode> {
         self.0.keys().filter_map(|mode| console.mode(*mode))
     }
 
@@ -41,7 +41,7 @@ impl Positions {
         other.0.iter().for_each(|(mode, choice)| self.insert(*mode, choice.clone()));
     }
 
-    fn insert(&mut self, mode: usize, choice: Choice) {
+    fn insert(&mut self, mode: usize, choice: PlugChoice) {
         let known = self.0.entry(mode).or_insert_with(|| choice.clone());
         known.plugs.extend(choice.plugs);
         known.has_plug &= choice.has_plug;
@@ -51,7 +51,7 @@ impl Positions {
 
 /// A complete input of the client: a line or a key.
 #[derive(Clone, Copy)]
-pub(super) enum Typed<'a> {
+pub(super) enum ClientText<'a> {
     /// A line without its end, or a character in a mode of keys.
     Text(&'a str),
     /// A control character that is a command.
@@ -59,35 +59,40 @@ pub(super) enum Typed<'a> {
 }
 
 /// The possible effect of one input: its intent, and the positions that it leads to.
-pub(super) struct Step {
-    pub(super) intent: Intent,
+pub(super) struct MenuStep {
+    pub(super) intent: RequestIntent,
     /// Where the device may be afterwards.
-    pub(super) next: Positions,
+    pub(super) next: MenuPositions,
     /// Whether it chooses a plug for the lines that follow.
     pub(super) chooses: bool,
     /// Whether it ends the session.
     pub(super) ends: bool,
 }
 
-impl Step {
-    fn new(intent: Intent) -> Self {
-        Self { intent, next: Positions::default(), chooses: false, ends: false }
+impl MenuStep {
+    fn new(intent: RequestIntent) -> Self {
+        Self { intent, next: MenuPositions::default(), chooses: false, ends: false }
     }
 
-    fn staying(mode: usize, choice: &Choice) -> Self {
-        Self { next: Positions([(mode, choice.clone())].into()), ..Self::new(Intent::Harmless(Op::Other)) }
+    fn staying(mode: usize, choice: &PlugChoice) -> Self {
+        Self {
+            next: MenuPositions([(mode, choice.clone())].into()),
+            ..Self::new(RequestIntent::Harmless(RequestKind::Other))
+        }
     }
 
     /// Returns the step that may be either of the two.
     fn or(mut self, other: Self) -> Self {
         self.next.add(&other.next);
         let intent = match (self.intent, other.intent) {
-            (Intent::Harmless(op @ Op::Command(_)), Intent::Harmless(_))
-            | (Intent::Harmless(_), Intent::Harmless(op @ Op::Command(_))) => Intent::Harmless(op),
+            (RequestIntent::Harmless(op @ RequestKind::Command(_)), RequestIntent::Harmless(_))
+            | (RequestIntent::Harmless(_), RequestIntent::Harmless(op @ RequestKind::Command(_))) => {
+                RequestIntent::Harmless(op)
+            }
             // The same order in two positions is still one order.
-            (Intent::Orders(one), Intent::Orders(mut other)) => {
+            (RequestIntent::Orders(one), RequestIntent::Orders(mut other)) => {
                 other.retain(|order| !one.contains(order));
-                Intent::Orders([one, other].concat())
+                RequestIntent::Orders([one, other].concat())
             }
             (one, other) => one.and(other),
         };
@@ -102,14 +107,14 @@ impl Step {
 
 /// A console's description together with its plugs, for working out what an input does.
 #[derive(Clone, Copy)]
-pub(super) struct Menus<'a> {
-    pub(super) console: &'a Console,
+pub(super) struct MenuModel<'a> {
+    pub(super) console: &'a ConsoleSpec,
     pub(super) plant: &'a PlantSpec,
 }
 
-impl<'a> Menus<'a> {
+impl<'a> MenuModel<'a> {
     /// Returns what may happen if this is typed in any of the positions.
-    pub(super) fn step(self, positions: &Positions, typed: Typed<'_>) -> Step {
+    pub(super) fn step(self, positions: &MenuPositions, typed: ClientText<'_>) -> MenuStep {
         let is_question = |mode| self.console.mode(mode).is_some_and(|mode| mode.confirms().is_some());
         let steps: Vec<_> = positions
             .0
@@ -122,77 +127,93 @@ impl<'a> Menus<'a> {
         let is_answer = is_explained_in(true);
         let is_command = is_explained_in(false);
         // A client answers a question that the device has skipped, or goes on because it knows that none is asked.
-        let complete = |(mode, choice, step): (usize, &Choice, Option<Step>)| match step {
+        let complete = |(mode, choice, step): (usize, &PlugChoice, Option<MenuStep>)| match step {
             Some(step) => step,
             None if is_question(mode) && is_command => self.ignored(mode, choice, typed),
             None if !is_question(mode) && is_answer => self.ignored(mode, choice, typed),
-            None => Step::new(Intent::Unknown),
+            None => MenuStep::new(RequestIntent::Unknown),
         };
-        steps.into_iter().map(complete).reduce(Step::or).unwrap_or_else(|| Step::new(Intent::Unknown))
+        steps
+            .into_iter()
+            .map(complete)
+            .reduce(MenuStep::or)
+            .unwrap_or_else(|| MenuStep::new(RequestIntent::Unknown))
     }
 
     /// Returns whether this is a command that switches, chooses a plug or leaves the mode in any of the positions.
-    pub(super) fn has_consequences(self, positions: &Positions, text: &str) -> bool {
-        let mut commands = positions.modes(self.console).filter_map(|mode| find(mode, Typed::Text(text)));
+    pub(super) fn has_consequences(self, positions: &MenuPositions, text: &str) -> bool {
+        let mut commands =
+            positions.modes(self.console).filter_map(|mode| find(mode, ClientText::Text(text)));
         commands.any(|(command, _)| command.orders.is_some() || command.go.is_some())
     }
 
     /// Returns the step for a line that is meant for another position.
-    fn ignored(self, index: usize, choice: &Choice, typed: Typed<'_>) -> Step {
-        let (Some(mode), Typed::Text(text)) = (self.console.mode(index), typed) else {
-            return Step::new(Intent::Unknown);
+    fn ignored(self, index: usize, choice: &PlugChoice, typed: ClientText<'_>) -> MenuStep {
+        let (Some(mode), ClientText::Text(text)) = (self.console.mode(index), typed) else {
+            return MenuStep::new(RequestIntent::Unknown);
         };
-        if mode.input == Input::Key {
+        if mode.input == InputUnit::Key {
             let mut keys = text.matches(|_| true).chain(["\r"]);
-            let is_ignored = keys.all(|key| find(mode, Typed::Text(key)).is_none());
-            return if is_ignored { Step::staying(index, choice) } else { Step::new(Intent::Unknown) };
+            let is_ignored = keys.all(|key| find(mode, ClientText::Text(key)).is_none());
+            return if is_ignored {
+                MenuStep::staying(index, choice)
+            } else {
+                MenuStep::new(RequestIntent::Unknown)
+            };
         }
         match find(mode, typed) {
-            None => Step::staying(index, choice),
+            None => MenuStep::staying(index, choice),
             Some((command, plug)) => self.command(index, choice, command, plug),
         }
     }
 
     /// Returns what this does in one position, or `None` if the description does not explain it there.
-    fn explain(self, index: usize, choice: &Choice, typed: Typed<'_>) -> Option<Step> {
+    fn explain(self, index: usize, choice: &PlugChoice, typed: ClientText<'_>) -> Option<MenuStep> {
         let mode = self.console.mode(index)?;
-        let Typed::Text(text) = typed else {
+        let ClientText::Text(text) = typed else {
             return find(mode, typed).map(|(command, _)| self.command(index, choice, command, None));
         };
         // An empty line is the key Enter, and a longer one is no single key.
         let text = match (mode.input, text.len()) {
-            (Input::Key, 0) => "\r",
-            (Input::Key, 2..) => return None,
+            (InputUnit::Key, 0) => "\r",
+            (InputUnit::Key, 2..) => return None,
             _ => text,
         };
-        let Some((command, plug)) = find(mode, Typed::Text(text)) else {
-            return text.trim().is_empty().then(|| Step::staying(index, choice));
+        let Some((command, plug)) = find(mode, ClientText::Text(text)) else {
+            return text.trim().is_empty().then(|| MenuStep::staying(index, choice));
         };
-        let Trigger::Line(pattern) = &command.on else { return None };
+        let CommandTrigger::Line(pattern) = &command.on else { return None };
         let is_query = |inner| {
-            let step = self.explain(index, choice, Typed::Text(inner));
-            step.is_some_and(|step| matches!(step.intent, Intent::Harmless(_)))
+            let step = self.explain(index, choice, ClientText::Text(inner));
+            step.is_some_and(|step| matches!(step.intent, RequestIntent::Harmless(_)))
         };
         let is_value = |word: &String| {
-            self.console.op_of(command) != Op::Other
+            self.console.request_kind(command) != RequestKind::Other
                 && words::is_plain_value(word)
                 && self.plug(word.trim_matches(['"', '\''])).is_none()
         };
         let is_exact = command.login
             || words::substitutions(text).all(is_query)
-                && (mode.input == Input::Key || words::free_words(pattern, text).iter().all(is_value));
+                && (mode.input == InputUnit::Key || words::free_words(pattern, text).iter().all(is_value));
         is_exact.then(|| self.command(index, choice, command, plug))
     }
 
     fn plug(self, name: &str) -> Option<usize> {
-        self.console.index_of(name, self.plant.plugs.iter().map(|(name, _)| name.as_str()))
+        self.console.find_plug(name, self.plant.plugs.iter().map(|(name, _)| name.as_str()))
     }
 
-    fn command(self, mode: usize, choice: &Choice, command: &'a Command, name: Option<&str>) -> Step {
+    fn command(
+        self,
+        mode: usize,
+        choice: &PlugChoice,
+        command: &'a ConsoleCommand,
+        name: Option<&str>,
+    ) -> MenuStep {
         let effect = self.console.effect(command);
-        let op = self.console.op_of(command);
+        let op = self.console.request_kind(command);
         let plug = name.and_then(|name| self.plug(name));
-        let chooses = name.is_some() && (command.go.is_some() || op == Op::Other && command.say.is_none());
+        let chooses =
+            name.is_some() && (command.go.is_some() || op == RequestKind::Other && command.say.is_none());
         // The emulator remembers every plug that is named, and a real device only one that is chosen.
         let mut plugs = if chooses { BTreeSet::new() } else { choice.plugs.clone() };
         match plug {
@@ -200,45 +221,50 @@ impl<'a> Menus<'a> {
             plug => plugs.extend(plug),
         }
         let has_plug = choice.has_plug || name.is_some();
-        let orders = |Switch { order, all }| {
+        let orders = |SwitchOrder { order, all }| {
             let every = 0..self.plant.plugs.len();
             let targets: Vec<usize> = match plug {
                 Some(plug) if !all => vec![plug],
                 None if !all && has_plug => plugs.iter().copied().collect(),
                 _ => every.collect(),
             };
-            Intent::Orders(targets.into_iter().map(|plug| (plug, order)).collect())
+            RequestIntent::Orders(targets.into_iter().map(|plug| (plug, order)).collect())
         };
         let intent = match (effect, plug) {
-            (Effect::Unsafe | Effect::Contradictory | Effect::Undeclared, _) => Intent::Unknown,
-            (Effect::Harmless, Some(plug)) if chooses => Intent::Selects(op, vec![plug]),
-            (Effect::Harmless, _) if !chooses => Intent::Harmless(op),
+            (PowerEffect::Unsafe | PowerEffect::Contradictory | PowerEffect::Undeclared, _) => {
+                RequestIntent::Unknown
+            }
+            (PowerEffect::Harmless, Some(plug)) if chooses => RequestIntent::Selects(op, vec![plug]),
+            (PowerEffect::Harmless, _) if !chooses => RequestIntent::Harmless(op),
             // It may be a list, a range or a group.
-            (_, None) if name.is_some() => Intent::Unknown,
-            (Effect::Switches(switch), _) if !choice.is_judged => orders(switch),
-            (Effect::Asks(switch), _) => orders(switch),
-            (Effect::Switches(_) | Effect::Harmless, _) => Intent::Harmless(op),
+            (_, None) if name.is_some() => RequestIntent::Unknown,
+            (PowerEffect::Switches(switch), _) if !choice.is_judged => orders(switch),
+            (PowerEffect::Asks(switch), _) => orders(switch),
+            (PowerEffect::Switches(_) | PowerEffect::Harmless, _) => RequestIntent::Harmless(op),
         };
-        let mut next = Positions::default();
+        let mut next = MenuPositions::default();
         let target = command.go.unwrap_or(mode);
-        let is_asked = matches!(effect, Effect::Asks(_));
+        let is_asked = matches!(effect, PowerEffect::Asks(_));
         if is_asked {
             let answers = self.console.mode(target).into_iter().flat_map(|question| &question.commands);
             for after in answers.filter(|answer| answer.orders.is_some()).filter_map(|answer| answer.go) {
-                next.insert(after, Choice { plugs: plugs.clone(), has_plug, is_judged: false });
+                next.insert(after, PlugChoice { plugs: plugs.clone(), has_plug, is_judged: false });
             }
         }
         let stays_judged = choice.is_judged && target == mode && name.is_none();
-        next.insert(target, Choice { plugs, has_plug, is_judged: is_asked || stays_judged });
-        Step { intent, next, chooses, ends: command.ends }
+        next.insert(target, PlugChoice { plugs, has_plug, is_judged: is_asked || stays_judged });
+        MenuStep { intent, next, chooses, ends: command.ends }
     }
 }
 
 /// Returns the command of a mode that this is, with the name that it gives as the plug.
-fn find<'m, 't>(mode: &'m Mode, typed: Typed<'t>) -> Option<(&'m Command, Option<&'t str>)> {
+fn find<'m, 't>(
+    mode: &'m ConsoleMode,
+    typed: ClientText<'t>,
+) -> Option<(&'m ConsoleCommand, Option<&'t str>)> {
     let (index, captures) = match typed {
-        Typed::Key(key) => mode.find_command(Some(key), None)?,
-        Typed::Text(text) => mode.find_command(None, Some(text))?,
+        ClientText::Key(key) => mode.find_command(Some(key), None)?,
+        ClientText::Text(text) => mode.find_command(None, Some(text))?,
     };
     Some((
         &mode.commands[index],

@@ -14,22 +14,22 @@ use fencelab_wire::http::relay::Site;
 use fencelab_wire::http::{Request, Requests, Response, Responses, essence};
 
 use crate::plant::Power;
-use crate::replay::marks::Marks;
+use crate::replay::marks::MarkedPlugs;
 
 /// An HTTP transcript, prepared for replay.
 #[derive(Debug, Default)]
-pub struct Script {
+pub struct HttpScript {
     /// The requests and their answers, in the order in which they were asked.
-    pub exchanges: Vec<Exchange>,
+    pub exchanges: Vec<HttpExchange>,
     /// What the marks say about the plugs.
-    pub(super) marks: Marks,
+    pub(super) marks: MarkedPlugs,
     /// The first exchange of the marked action that is running.
     action: Option<usize>,
 }
 
 /// A recorded HTTP request and its answer.
 #[derive(Debug)]
-pub struct Exchange {
+pub struct HttpExchange {
     /// The line of the transcript, from 1.
     pub line: usize,
     /// When it was asked.
@@ -47,16 +47,16 @@ pub struct Exchange {
     pub(super) moves: Option<(String, Vec<Power>)>,
 }
 
-impl Script {
+impl HttpScript {
     /// Finds the exchanges in a transcript.
-    pub fn of(transcript: &Transcript) -> Self {
+    pub fn from_transcript(transcript: &Transcript) -> Self {
         let mut script = Self::default();
         // The current exchange of each session.
         let mut open: HashMap<u32, usize> = HashMap::new();
         for (index, event) in transcript.events.iter().enumerate() {
             match &event.kind {
                 // The header is line 1.
-                Kind::Say { from, body } => script.say(index + 2, event, *from, body, &mut open),
+                Kind::Say { from, body } => script.add_data(index + 2, event, *from, body, &mut open),
                 Kind::Close(Side::Device) => {
                     let last = open.remove(&event.session).and_then(|last| script.exchanges.get_mut(last));
                     if let Some(last) = last {
@@ -70,7 +70,14 @@ impl Script {
         script
     }
 
-    fn say(&mut self, line: usize, event: &Event, from: Side, body: &Body, open: &mut HashMap<u32, usize>) {
+    fn add_data(
+        &mut self,
+        line: usize,
+        event: &Event,
+        from: Side,
+        body: &Body,
+        open: &mut HashMap<u32, usize>,
+    ) {
         let bytes = match body {
             Body::Text(text) => text.clone().into_bytes(),
             Body::Hex(bytes) => bytes.to_lossy(),
@@ -89,7 +96,7 @@ impl Script {
             (Side::Agent, Some(last)) if last.answer.is_empty() => last.asked.extend(bytes),
             (Side::Agent, _) => {
                 open.insert(event.session, self.exchanges.len());
-                self.exchanges.push(Exchange {
+                self.exchanges.push(HttpExchange {
                     line,
                     at: event.at,
                     asked: bytes,
@@ -115,27 +122,27 @@ impl Script {
         let begun = self.action.replace(self.exchanges.len());
         let is_done = mark.phase == Mark::END && mark.exit == Some(0);
         if let (Some((plug, brings)), Some(begun)) = (before.filter(|_| is_done), begun) {
-            self.moved(begun, &plug, &brings);
+            self.find_orders(begun, &plug, &brings);
         }
     }
 
     /// Finds the orders of a successful action. They are the last requests that were meant to change
     /// something, one for each change of power. If all requests only read, the last one is taken.
-    fn moved(&mut self, begun: usize, plug: &str, brings: &[Power]) {
+    fn find_orders(&mut self, begun: usize, plug: &str, brings: &[Power]) {
         let orders: Vec<usize> = (begun..self.exchanges.len())
-            .filter(|at| self.exchanges.get(*at).is_some_and(Exchange::is_order))
+            .filter(|at| self.exchanges.get(*at).is_some_and(HttpExchange::is_order))
             .collect();
         let each = orders.len().checked_sub(brings.len()).and_then(|start| orders.get(start..));
         if let Some(each) = each {
             for (at, power) in each.iter().zip(brings) {
-                self.moves(*at, plug, vec![*power]);
+                self.set_changes(*at, plug, vec![*power]);
             }
         } else if let Some(at) = orders.last().copied().or(self.exchanges.len().checked_sub(1)) {
-            self.moves(at, plug, brings.to_vec());
+            self.set_changes(at, plug, brings.to_vec());
         }
     }
 
-    fn moves(&mut self, at: usize, plug: &str, powers: Vec<Power>) {
+    fn set_changes(&mut self, at: usize, plug: &str, powers: Vec<Power>) {
         if let Some(exchange) = self.exchanges.get_mut(at) {
             exchange.moves = Some((plug.to_owned(), powers));
         }
@@ -169,9 +176,9 @@ fn without_boundary(content: &[u8]) -> Vec<u8> {
         .collect()
 }
 
-impl Exchange {
+impl HttpExchange {
     /// Returns the method and the target.
-    pub(super) fn words(&self) -> (&str, &str) {
+    pub(super) fn method_and_target(&self) -> (&str, &str) {
         let line = self.asked.split(|byte| *byte == b'\r').next().unwrap_or_default();
         let mut words = std::str::from_utf8(line).unwrap_or_default().split(' ');
         (words.next().unwrap_or_default(), words.next().unwrap_or_default())
@@ -216,7 +223,7 @@ impl Exchange {
         let content = self.content();
         let logs_in =
             Finder::new(Syntax::Data).find(&content).iter().any(|field| field.kind == NameKind::Password);
-        !logs_in && !matches!(self.words().0, "GET" | "HEAD" | "DELETE" | "OPTIONS")
+        !logs_in && !matches!(self.method_and_target().0, "GET" | "HEAD" | "DELETE" | "OPTIONS")
     }
 
     /// Returns whether a request with this content equals the recorded one, apart from the login. The masker
@@ -227,7 +234,7 @@ impl Exchange {
             recorded == essence(asked)
                 || recorded == essence(&apply(asked, &masker.edits(asked, None), PLACEHOLDER))
         };
-        let (method, target) = self.words();
+        let (method, target) = self.method_and_target();
         method == request.method
             && is_same(target.as_bytes(), request.target.as_bytes())
             && (self.is_omitted || is_same(&without_boundary(&self.content()), &without_boundary(content)))
@@ -244,7 +251,7 @@ mod tests {
     use super::*;
 
     fn is_same(recorded: &str, asked: &str) -> bool {
-        let exchange = Exchange {
+        let exchange = HttpExchange {
             line: 2,
             at: Duration::ZERO,
             asked: format!("POST / HTTP/1.1\r\nContent-Length: {}\r\n\r\n{recorded}", recorded.len())

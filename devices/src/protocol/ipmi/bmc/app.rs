@@ -3,10 +3,10 @@
 use fencelab_wire::ipmi::Completion;
 use fencelab_wire::ipmi::command::number;
 
-use crate::protocol::ipmi::bmc::builtin::{Answer, Asked, Memory};
+use crate::protocol::ipmi::bmc::builtin::{BmcSettings, CommandInput, CommandResult};
 
 /// Answers an App command, or returns `None` if it is not known here.
-pub(super) fn answer(asked: &Asked<'_>, memory: &mut Memory) -> Option<Answer> {
+pub(super) fn answer(asked: &CommandInput<'_>, memory: &mut BmcSettings) -> Option<CommandResult> {
     Some(match asked.id.cmd {
         number::GET_DEVICE_ID => Ok(device_id(asked)),
         // Cold and warm reset are acknowledged. Their effect on sessions is handled elsewhere.
@@ -42,7 +42,7 @@ pub(super) fn answer(asked: &Asked<'_>, memory: &mut Memory) -> Option<Answer> {
 }
 
 /// Get Device ID (§20.1).
-fn device_id(asked: &Asked<'_>) -> Vec<u8> {
+fn device_id(asked: &CommandInput<'_>) -> Vec<u8> {
     let id = &asked.face.device_id;
     let bcd = |number: u8| (number / 10) << 4 | (number % 10);
     let [m0, m1, m2, _] = id.manufacturer.to_le_bytes();
@@ -57,9 +57,9 @@ fn device_id(asked: &Asked<'_>) -> Vec<u8> {
 
 /// Answers a command about a channel. Only channel 1 is known here, and 0x0e means the current one.
 fn channel(
-    asked: &Asked<'_>,
+    asked: &CommandInput<'_>,
     answer: impl FnOnce(&crate::protocol::ipmi::described::IpmiFace) -> Vec<u8>,
-) -> Answer {
+) -> CommandResult {
     match asked.data.first().map(|byte| byte & 0x0f) {
         None => Err(Completion::LENGTH_INVALID),
         Some(0x01 | 0x0e) => {
@@ -76,7 +76,7 @@ fn channel(
 }
 
 /// Get User Access (§22.27).
-fn user_access(asked: &Asked<'_>) -> Answer {
+fn user_access(asked: &CommandInput<'_>) -> CommandResult {
     let Some(id) = asked.data.get(1).map(|byte| usize::from(byte & 0x3f)) else {
         return Err(Completion::LENGTH_INVALID);
     };
@@ -97,7 +97,7 @@ fn user_access(asked: &Asked<'_>) -> Answer {
 }
 
 /// Get User Name (§22.29). The lab's own user is called `lab` here whatever its name in the run.
-fn user_name(asked: &Asked<'_>) -> Answer {
+fn user_name(asked: &CommandInput<'_>) -> CommandResult {
     let Some(id) = asked.data.first().map(|byte| usize::from(byte & 0x3f)) else {
         return Err(Completion::LENGTH_INVALID);
     };
@@ -107,7 +107,7 @@ fn user_name(asked: &Asked<'_>) -> Answer {
 }
 
 /// Get LAN Configuration Parameters (§23.2), the few that clients print. Set is refused: nothing is configured here.
-pub(super) fn transport(asked: &Asked<'_>) -> Option<Answer> {
+pub(super) fn transport(asked: &CommandInput<'_>) -> Option<CommandResult> {
     if asked.id.cmd != number::GET_LAN_CONFIGURATION_PARAMETERS {
         return None;
     }

@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use fencelab_wire::ipmi::{Completion, NetFn, Request, Response};
 
-use crate::face::Context;
-use crate::plant::Command;
-use crate::protocol::ipmi::bmc::{Bmc, Controller, app, chassis, storage};
+use crate::face::FaceContext;
+use crate::plant::PowerCommand;
+use crate::protocol::ipmi::bmc::{Bmc, IpmbController, app, chassis, storage};
 use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::described::IpmiFace;
 
 /// The settings that some commands change and others read back.
 #[derive(Clone, Debug)]
-pub(super) struct Memory {
+pub(super) struct BmcSettings {
     pub(super) guid: [u8; 16],
     /// Power restore policy, if it was set (IPMI 2.0 table 28-8).
     pub(super) policy: Option<u8>,
@@ -32,7 +32,7 @@ pub(super) struct Memory {
     pub(super) sel_clock: u32,
 }
 
-impl Memory {
+impl BmcSettings {
     pub(super) fn new(guid: [u8; 16]) -> Self {
         Self {
             guid,
@@ -50,7 +50,7 @@ impl Memory {
 }
 
 /// The inputs of a built-in command handler.
-pub(super) struct Asked<'a> {
+pub(super) struct CommandInput<'a> {
     pub(super) now: Duration,
     pub(super) face: &'a IpmiFace,
     pub(super) id: CommandId,
@@ -60,7 +60,7 @@ pub(super) struct Asked<'a> {
 }
 
 /// The result of a command handler: the data, or an error's completion code.
-pub(super) type Answer = Result<Vec<u8>, Completion>;
+pub(super) type CommandResult = Result<Vec<u8>, Completion>;
 
 impl Bmc {
     /// Returns the built-in answer, and the order to carry out unless a rule or a fault changes the answer.
@@ -70,11 +70,11 @@ impl Bmc {
         face: &IpmiFace,
         id: CommandId,
         request: &Request,
-        context: &mut Context<'_>,
-    ) -> (Response, Option<Command>) {
-        let Controller { plug, memory, .. } = &mut self.controller;
+        context: &mut FaceContext<'_>,
+    ) -> (Response, Option<PowerCommand>) {
+        let IpmbController { plug, memory, .. } = &mut self.controller;
         let plug = *plug;
-        let asked = Asked { now, face, id, plug, data: &request.data };
+        let asked = CommandInput { now, face, id, plug, data: &request.data };
         let recorded = face.recorded.answer(request);
         let mut command = None;
         // Handlers that depend on state win over recorded answers, and build on them where they can.

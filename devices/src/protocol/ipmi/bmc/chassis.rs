@@ -5,9 +5,9 @@ use std::time::Duration;
 use fencelab_wire::ipmi::command::{chassis::PowerState, number};
 use fencelab_wire::ipmi::{Completion, Response};
 
-use crate::face::Context;
-use crate::plant::{Command, Plant, Power};
-use crate::protocol::ipmi::bmc::builtin::{Answer, Asked, Memory};
+use crate::face::FaceContext;
+use crate::plant::{Plant, Power, PowerCommand};
+use crate::protocol::ipmi::bmc::builtin::{BmcSettings, CommandInput, CommandResult};
 use crate::protocol::ipmi::bmc::op;
 use crate::protocol::ipmi::commands::CommandId;
 
@@ -16,12 +16,12 @@ const POLICY: u8 = 0x60;
 
 /// Answers a chassis command, or returns `None` if it is not known here.
 pub(super) fn answer(
-    asked: &Asked<'_>,
-    memory: &mut Memory,
-    context: &mut Context<'_>,
-    command: &mut Option<Command>,
+    asked: &CommandInput<'_>,
+    memory: &mut BmcSettings,
+    context: &mut FaceContext<'_>,
+    command: &mut Option<PowerCommand>,
     recorded: Option<&Response>,
-) -> Option<Answer> {
+) -> Option<CommandResult> {
     let data = asked.data;
     Some(match asked.id.cmd {
         // Get Chassis Capabilities: nothing special, all devices at the BMC's address.
@@ -34,7 +34,7 @@ pub(super) fn answer(
                 None if data.is_empty() => Err(Completion::LENGTH_INVALID),
                 None => Err(Completion::INVALID_FIELD),
                 // §28.3 recommends this code where nothing would happen.
-                Some(Command::Cycle | Command::Reset | Command::Nmi) if off => {
+                Some(PowerCommand::Cycle | PowerCommand::Reset | PowerCommand::Nmi) if off => {
                     Err(Completion::NOT_IN_PRESENT_STATE)
                 }
                 Some(asked_for) => {
@@ -46,7 +46,7 @@ pub(super) fn answer(
             }
         }
         number::CHASSIS_RESET => {
-            *command = Some(Command::Reset);
+            *command = Some(PowerCommand::Reset);
             Ok(Vec::new())
         }
         number::CHASSIS_IDENTIFY => identify(asked, memory),
@@ -79,7 +79,12 @@ fn power(plant: &Plant, plug: usize) -> Power {
     plant.plugs().get(plug).map_or(Power::Off, |plug| plug.power())
 }
 
-fn status(asked: &Asked<'_>, memory: &Memory, plant: &Plant, recorded: Option<&Response>) -> Answer {
+fn status(
+    asked: &CommandInput<'_>,
+    memory: &BmcSettings,
+    plant: &Plant,
+    recorded: Option<&Response>,
+) -> CommandResult {
     let recorded = recorded.filter(|response| response.completion.is_ok() && response.data.len() >= 3);
     let mut data =
         recorded.map_or_else(|| asked.face.chassis_status.clone(), |response| response.data.clone());
@@ -106,7 +111,7 @@ fn set_bit(data: &mut [u8], power: Power) {
 }
 
 /// Get ACPI Power State (§20.7): S0/D0 or S5/D3, of unknown depth.
-pub(super) fn acpi(plant: &Plant, plug: usize) -> Answer {
+pub(super) fn acpi(plant: &Plant, plug: usize) -> CommandResult {
     Ok(acpi_bytes(power(plant, plug)))
 }
 
@@ -131,7 +136,7 @@ pub(super) fn show_power(id: CommandId, power: Power, response: &mut Response) {
 
 /// Chassis Identify (§28.5). The default is 15 s, 0 switches it off, and bit 0 of byte 2 keeps it on
 /// permanently.
-fn identify(asked: &Asked<'_>, memory: &mut Memory) -> Answer {
+fn identify(asked: &CommandInput<'_>, memory: &mut BmcSettings) -> CommandResult {
     let force = asked.data.get(1).is_some_and(|byte| byte & 1 == 1);
     let seconds = asked.data.first().copied().unwrap_or(15);
     memory.identify_until = match (force, seconds) {
@@ -143,7 +148,7 @@ fn identify(asked: &Asked<'_>, memory: &mut Memory) -> Answer {
 }
 
 /// Set System Boot Options (§28.12): parameter and its data; a parameter without data only locks it.
-fn set_boot_options(data: &[u8], memory: &mut Memory) -> Answer {
+fn set_boot_options(data: &[u8], memory: &mut BmcSettings) -> CommandResult {
     let Some((parameter, value)) = data.split_first() else { return Err(Completion::LENGTH_INVALID) };
     let parameter = parameter & 0x7f;
     // Table 28-14: parameters 0 to 7 are the standard's; values are short.
@@ -159,7 +164,7 @@ fn set_boot_options(data: &[u8], memory: &mut Memory) -> Answer {
 }
 
 /// Returns whether the requested parameter was set in this run.
-fn is_set(data: &[u8], memory: &Memory) -> bool {
+fn is_set(data: &[u8], memory: &BmcSettings) -> bool {
     memory
         .boot_options
         .iter()
@@ -167,7 +172,7 @@ fn is_set(data: &[u8], memory: &Memory) -> bool {
 }
 
 /// Get System Boot Options (§28.13).
-fn boot_options(data: &[u8], memory: &Memory) -> Answer {
+fn boot_options(data: &[u8], memory: &BmcSettings) -> CommandResult {
     let Some(parameter) = data.first().map(|byte| byte & 0x7f) else {
         return Err(Completion::LENGTH_INVALID);
     };

@@ -6,27 +6,27 @@ use fencelab_wire::ipmi::bridge::{Carried, PRIMARY_IPMB};
 use fencelab_wire::ipmi::server::Ticket;
 use fencelab_wire::ipmi::{Body, Completion, Request};
 
-use crate::face::Context;
-use crate::face::exchange::Exchange;
-use crate::protocol::ipmi::bmc::{Asker, Bmc, Outcome, op, refusal, rules};
+use crate::face::FaceContext;
+use crate::face::exchange::RequestProgress;
+use crate::protocol::ipmi::bmc::{Bmc, IpmiOutcome, IpmiRequester, op, refusal, rules};
 use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::described::IpmiFace;
-use crate::rule::Answer;
+use crate::rule::RuleAnswer;
 
 /// The completion code of Send Message if no controller has the address (IPMI 2.0 §22.7).
 const NO_ACKNOWLEDGEMENT: Completion = Completion(0x83);
 
 impl Bmc {
     /// Forwards the request in a Send Message. The BMC acknowledges it, and then the node's answer follows.
-    pub(super) fn pass_on(
+    pub(super) fn forward(
         &mut self,
         now: Duration,
         spec: &IpmiFace,
         ticket: Ticket,
         request: &Request,
-        asker: Asker,
-        context: &mut Context<'_>,
-    ) -> Vec<(Ticket, Outcome)> {
+        asker: IpmiRequester,
+        context: &mut FaceContext<'_>,
+    ) -> Vec<(Ticket, IpmiOutcome)> {
         let carried = Carried::parse(&request.data).and_then(|carried| match carried.channel {
             PRIMARY_IPMB => Ok(carried),
             _ => Err(Completion::INVALID_FIELD),
@@ -37,13 +37,13 @@ impl Bmc {
             return self.send(now, spec, ticket, request, carried, asker, context);
         };
         // While the node handles the request, its rules, settings and plug replace the BMC's.
-        self.trade_places(node);
+        self.swap_controller(node);
         let said = self.send(now, spec, ticket, request, carried, asker, context);
-        self.trade_places(node);
+        self.swap_controller(node);
         said
     }
 
-    fn trade_places(&mut self, node: usize) {
+    fn swap_controller(&mut self, node: usize) {
         if let Some(node) = self.nodes.get_mut(node) {
             std::mem::swap(&mut self.controller, node);
         }
@@ -58,30 +58,30 @@ impl Bmc {
         ticket: Ticket,
         request: &Request,
         carried: Result<Carried, Completion>,
-        asker: Asker,
-        context: &mut Context<'_>,
-    ) -> Vec<(Ticket, Outcome)> {
+        asker: IpmiRequester,
+        context: &mut FaceContext<'_>,
+    ) -> Vec<(Ticket, IpmiOutcome)> {
         let id = CommandId::SEND_MESSAGE;
-        let mut exchange = Exchange::new(now, op::of(request));
+        let mut exchange = RequestProgress::new(now, op::request_kind(request));
         if let Some(refused) = refusal(id, request, asker) {
-            return vec![(ticket, Outcome::new(refused, exchange))];
+            return vec![(ticket, IpmiOutcome::new(refused, exchange))];
         }
         let mut response =
             request.answer(carried.as_ref().err().copied().unwrap_or(Completion::OK), Vec::new());
         let mut is_passed_on = true;
         if let Some(rule) = self.command_rule(spec, id, request, &mut exchange, context) {
             is_passed_on = rule.done;
-            if let Answer::Say(say) = &rule.answer {
+            if let RuleAnswer::Say(say) = &rule.answer {
                 rules::apply(say, spec, id, &mut response);
             }
         }
         is_passed_on &= exchange.is_answered && response.completion.is_ok();
-        let sent = Outcome::new(response, exchange);
+        let sent = IpmiOutcome::new(response, exchange);
         let Ok(Carried { message, is_tracked, .. }) = carried else { return vec![(ticket, sent)] };
         let (Body::Request(request), true) = (&message.body, is_passed_on) else {
             return vec![(ticket, sent)];
         };
-        let mut answered = self.command(now, spec, op::of(request), request, asker, context);
+        let mut answered = self.command(now, spec, op::request_kind(request), request, asker, context);
         answered.exchange.delay = answered.exchange.delay.saturating_add(sent.exchange.delay);
         if !is_tracked {
             answered.response = None;

@@ -9,7 +9,7 @@ use crate::protocol::ipmi::commands::CommandId;
 
 /// The first request of an IPMI login.
 #[derive(Debug)]
-pub(crate) enum Opening {
+pub(crate) enum SessionOpening {
     /// RMCP+ Open Session Request (IPMI 2.0 §13.17).
     Plus(open_session::Request),
     /// Activate Session of IPMI 1.5 (§22.17).
@@ -19,7 +19,7 @@ pub(crate) enum Opening {
 /// Activate Session: no session slot available (IPMI 2.0 table 22-21).
 const NO_SLOT: u8 = 0x81;
 
-impl Opening {
+impl SessionOpening {
     /// Returns the opening that a packet of RMCP+ is, if it is one.
     pub(crate) fn from_v20(packet: &rmcpplus::Packet<'_>) -> Option<Self> {
         if packet.kind != PayloadType::OpenSessionRequest || packet.encrypted {
@@ -65,7 +65,7 @@ impl Opening {
 /// bytes 6 to 9), which the sessions leave zero. Any other datagram stays as it is.
 pub(crate) fn with_oem(datagram: Vec<u8>, asked: Option<CommandId>, (id, aux): (u32, u8)) -> Vec<u8> {
     if (id, aux) == (0, 0)
-        || asked != Some(CommandId::of(NetFn::APP, number::GET_CHANNEL_AUTHENTICATION_CAPABILITIES))
+        || asked != Some(CommandId::from_netfn(NetFn::APP, number::GET_CHANNEL_AUTHENTICATION_CAPABILITIES))
     {
         return datagram;
     }

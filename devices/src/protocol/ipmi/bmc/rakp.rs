@@ -6,33 +6,33 @@ use std::time::Duration;
 use fencelab_wire::ipmi::rakp::{Rakp1, Rakp2, Rakp34};
 use fencelab_wire::ipmi::rmcpplus::{Packet, PayloadType, status};
 
-use crate::face::{Context, Reply};
-use crate::fault::Op;
+use crate::face::{FaceContext, FaceReply};
+use crate::fault::RequestKind;
 use crate::protocol::ipmi::bmc::Bmc;
 use crate::protocol::ipmi::described::IpmiFace;
-use crate::protocol::ipmi::described::Matched;
-use crate::rule::Answer;
+use crate::protocol::ipmi::described::MatchedMessage;
+use crate::rule::RuleAnswer;
 
 /// A RAKP 1 or RAKP 3 message of a client.
 #[derive(Debug)]
-pub(crate) struct Step {
-    what: Matched,
+pub(crate) struct RakpRequest {
+    what: MatchedMessage,
     tag: u8,
     /// The BMC's id of the session.
     session: u32,
 }
 
-impl Step {
+impl RakpRequest {
     /// Returns the step that a packet is, if it is one.
     pub(crate) fn from_packet(packet: &Packet<'_>) -> Option<Self> {
         match packet.kind {
             PayloadType::Rakp1 => {
                 let Rakp1 { tag, bmc: session, .. } = Rakp1::parse(packet.payload)?;
-                Some(Self { what: Matched::Rakp1, tag, session })
+                Some(Self { what: MatchedMessage::Rakp1, tag, session })
             }
             PayloadType::Rakp3 => {
                 let Rakp34 { tag, id: session, .. } = Rakp34::parse(packet.payload)?;
-                Some(Self { what: Matched::Rakp3, tag, session })
+                Some(Self { what: MatchedMessage::Rakp3, tag, session })
             }
             _ => None,
         }
@@ -43,7 +43,7 @@ impl Step {
         let tag = self.tag;
         let reserved = [0; 2];
         let code = Vec::new();
-        let (kind, payload) = if self.what == Matched::Rakp1 {
+        let (kind, payload) = if self.what == MatchedMessage::Rakp1 {
             (PayloadType::Rakp2, Rakp2 { tag, status, reserved, console, proof: None, code }.emit())
         } else {
             (PayloadType::Rakp4, Rakp34 { tag, status, reserved, id: console, code }.emit())
@@ -58,19 +58,19 @@ impl Bmc {
         &mut self,
         now: Duration,
         spec: &IpmiFace,
-        step: &Step,
-        context: &mut Context<'_>,
-    ) -> Option<Vec<Reply>> {
+        step: &RakpRequest,
+        context: &mut FaceContext<'_>,
+    ) -> Option<Vec<FaceReply>> {
         let console = self.server.console_of(step.session)?;
         let rule = self.rule(now, spec, step.what, context)?;
         self.forget(now, rule.resets, context);
         Some(match &rule.answer {
-            Answer::Silence => Vec::new(),
-            Answer::Say(say) => {
+            RuleAnswer::Silence => Vec::new(),
+            RuleAnswer::Say(say) => {
                 // A client that is refused has to start the login again.
                 self.server.abandon(step.session);
                 let status = say.fields.completion.unwrap_or(status::NO_RESOURCES);
-                vec![Reply::new(step.refusal(status, console), say.delay, Op::Session)]
+                vec![FaceReply::new(step.refusal(status, console), say.delay, RequestKind::Session)]
             }
         })
     }

@@ -2,16 +2,18 @@
 
 use fencelab_wire::ipmi::{Completion, Request, Response};
 
-use crate::face::control::{Lie, others_power};
+use crate::face::control::{FalseReport, others_power};
 use crate::fault::FaultKind;
-use crate::plant::{Command, Plant};
+use crate::plant::{Plant, PowerCommand};
 use crate::protocol::ipmi::bmc::chassis;
 use crate::protocol::ipmi::commands::CommandId;
-use crate::protocol::ipmi::described::{Appearance, Asked, Fields, IpmiFace, Matched, completion};
-use crate::rule::{Look, Meaning, Say};
+use crate::protocol::ipmi::described::{
+    IpmiAppearance, IpmiChange, IpmiFace, IpmiMatch, MatchedMessage, completion,
+};
+use crate::rule::{AnswerChange, StateMeaning, WireState};
 
 /// Returns whether a rule matches this request.
-pub(super) fn is_about(asked: &Asked, what: Matched, request: Option<&Request>) -> bool {
+pub(super) fn is_about(asked: &IpmiMatch, what: MatchedMessage, request: Option<&Request>) -> bool {
     if asked.what != what {
         return false;
     }
@@ -22,7 +24,7 @@ pub(super) fn is_about(asked: &Asked, what: Matched, request: Option<&Request>) 
 }
 
 /// Changes an answer as a rule says.
-pub(super) fn apply(say: &Say<Fields>, face: &IpmiFace, id: CommandId, response: &mut Response) {
+pub(super) fn apply(say: &AnswerChange<IpmiChange>, face: &IpmiFace, id: CommandId, response: &mut Response) {
     if let Some(look) = say.state.and_then(|index| face.states.get(index)) {
         show(look, id, response);
     }
@@ -42,7 +44,7 @@ pub(super) fn apply(say: &Say<Fields>, face: &IpmiFace, id: CommandId, response:
 }
 
 /// Changes an answer to show a documented state, if the state has an appearance for this command.
-fn show(look: &Look<Appearance>, id: CommandId, response: &mut Response) -> bool {
+fn show(look: &WireState<IpmiAppearance>, id: CommandId, response: &mut Response) -> bool {
     let Some(appearance) = look.seen.iter().find(|appearance| appearance.command == id) else {
         return false;
     };
@@ -53,46 +55,46 @@ fn show(look: &Look<Appearance>, id: CommandId, response: &mut Response) -> bool
 }
 
 /// Applies faults to an answer about power, and to a power command.
-pub(super) fn lie(
-    lies: &[Lie],
+pub(super) fn apply_false_reports(
+    lies: &[FalseReport],
     face: &IpmiFace,
     id: CommandId,
     (plant, plug): (&Plant, usize),
     response: &mut Response,
-    command: &mut Option<Command>,
+    command: &mut Option<PowerCommand>,
 ) {
     for lie in lies {
         match lie {
-            Lie::Absent => {
+            FalseReport::Absent => {
                 fail(response, Completion::NOT_PRESENT);
                 *command = None;
             }
-            Lie::Stale(then) => {
+            FalseReport::Stale(then) => {
                 let name = plant.plugs().get(plug).map(crate::plant::Plug::name).unwrap_or_default();
                 if let Some(power) = plant.power_at(name, *then) {
                     chassis::show_power(id, power, response);
                 }
             }
-            Lie::State(name) => {
+            FalseReport::State(name) => {
                 let look = face.states.iter().find(|look| look.state.name == *name);
                 if !look.is_some_and(|look| show(look, id, response)) {
                     fail(response, Completion::NO_RESPONSE);
                 }
             }
-            Lie::Unknown => {
-                let mut neither = face.states.iter().filter(|look| look.state.means == Meaning::Neither);
+            FalseReport::Unknown => {
+                let mut neither = face.states.iter().filter(|look| look.state.means == StateMeaning::Neither);
                 if !neither.any(|look| show(look, id, response)) {
                     fail(response, Completion::NO_RESPONSE);
                 }
             }
-            Lie::Number(number) => {
+            FalseReport::Number(number) => {
                 // Both status commands have the power in byte 1.
                 if let (Some(byte), [low, ..]) = (response.data.first_mut(), number.to_le_bytes()) {
                     *byte = low;
                 }
             }
-            Lie::Empty => fail(response, Completion::OK),
-            Lie::Others => {
+            FalseReport::Empty => fail(response, Completion::OK),
+            FalseReport::Others => {
                 if let Some(power) = others_power(plant, plug) {
                     chassis::show_power(id, power, response);
                 }
@@ -106,7 +108,11 @@ pub(super) fn lie(
 const DATA_LIMIT: usize = 240;
 
 /// Applies faults to any answer, and to a power command.
-pub(super) fn change(faults: &[FaultKind], response: &mut Response, command: &mut Option<Command>) {
+pub(super) fn apply_answer_faults(
+    faults: &[FaultKind],
+    response: &mut Response,
+    command: &mut Option<PowerCommand>,
+) {
     for fault in faults {
         match fault {
             FaultKind::ErrorWithBody(name) => {

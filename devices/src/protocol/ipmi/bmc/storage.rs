@@ -7,14 +7,18 @@ use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::sdr::Repository;
 
 use crate::plant::{Plant, Power};
-use crate::protocol::ipmi::bmc::builtin::{Answer, Asked, Memory};
+use crate::protocol::ipmi::bmc::builtin::{BmcSettings, CommandInput, CommandResult};
 use crate::protocol::ipmi::bmc::inventory;
 
 /// The number of most recent changes that the SEL shows.
 const SEL_LIMIT: usize = 512;
 
 /// Answers a storage or sensor command, or returns `None` if it is not known here.
-pub(super) fn answer(asked: &Asked<'_>, memory: &mut Memory, plant: &Plant) -> Option<Answer> {
+pub(super) fn answer(
+    asked: &CommandInput<'_>,
+    memory: &mut BmcSettings,
+    plant: &Plant,
+) -> Option<CommandResult> {
     if asked.id.netfn == NetFn::SENSOR.0 {
         return sensor(asked);
     }
@@ -76,12 +80,12 @@ fn length(length: usize) -> [u8; 2] {
     u16::try_from(length).unwrap_or(u16::MAX).to_le_bytes()
 }
 
-fn sel_time(memory: &Memory, seconds: u64) -> u32 {
+fn sel_time(memory: &BmcSettings, seconds: u64) -> u32 {
     memory.sel_clock.wrapping_add(u32::try_from(seconds).unwrap_or(u32::MAX))
 }
 
 /// Read FRU Data (§34.2): FRU id, offset, count; the answer is the count and the bytes.
-fn read_fru(data: &[u8], image: &[u8]) -> Answer {
+fn read_fru(data: &[u8], image: &[u8]) -> CommandResult {
     let Some(&[fru, low, high, count]) = data.first_chunk() else { return Err(Completion::LENGTH_INVALID) };
     if fru != 0 {
         return Err(Completion::NOT_PRESENT);
@@ -96,7 +100,7 @@ fn read_fru(data: &[u8], image: &[u8]) -> Answer {
 }
 
 /// Get SDR and Get SEL Entry: reservation, record, offset, count; the answer is the next record and the bytes.
-fn read_record(data: &[u8], records: &Repository, memory: &Memory) -> Answer {
+fn read_record(data: &[u8], records: &Repository, memory: &BmcSettings) -> CommandResult {
     let Some(&[r0, r1, id0, id1, offset, count]) = data.first_chunk() else {
         return Err(Completion::LENGTH_INVALID);
     };
@@ -111,7 +115,7 @@ fn read_record(data: &[u8], records: &Repository, memory: &Memory) -> Answer {
 
 /// Returns the plug's timeline as SEL entries (§32.1). Each is a power unit event with the sensor-specific
 /// offset 0, "power off", which is deasserted at power-on.
-fn sel(memory: &Memory, plant: &Plant, plug: usize) -> Repository {
+fn sel(memory: &BmcSettings, plant: &Plant, plug: usize) -> Repository {
     let name = plant.plugs().get(plug).map(crate::plant::Plug::name);
     let own = plant.timeline().iter().filter(|change| Some(change.plug.as_str()) == name);
     let kept = own.filter(|change| memory.sel_cleared.is_none_or(|cleared| change.at > cleared));
@@ -126,7 +130,7 @@ fn sel(memory: &Memory, plant: &Plant, plug: usize) -> Repository {
 }
 
 /// Sensor commands (§35) about the one generated sensor.
-fn sensor(asked: &Asked<'_>) -> Option<Answer> {
+fn sensor(asked: &CommandInput<'_>) -> Option<CommandResult> {
     let known = |answer: Vec<u8>| match asked.data.first() {
         None => Err(Completion::LENGTH_INVALID),
         Some(&inventory::SENSOR) => Ok(answer),

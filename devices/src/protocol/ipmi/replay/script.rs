@@ -13,29 +13,29 @@ use crate::protocol::ipmi::commands::CommandId;
 
 /// An IPMI transcript, prepared for replay.
 #[derive(Debug, Default)]
-pub struct Script {
+pub struct IpmiScript {
     /// The sessions that had a command or were refused, in the order in which they were opened.
-    pub sessions: Vec<Session>,
+    pub sessions: Vec<IpmiRecording>,
     /// Exchanges outside any session.
-    pub outside: Vec<Exchange>,
+    pub outside: Vec<IpmiExchange>,
     /// Users that logged in.
     pub users: Vec<String>,
 }
 
 /// A recorded IPMI session.
 #[derive(Debug, Default)]
-pub struct Session {
+pub struct IpmiRecording {
     /// Its number in the transcript.
     pub number: u32,
     /// The status code of Open Session or the completion code of Activate Session that refused it.
     pub refused: Option<u8>,
     /// Its requests and answers.
-    pub exchanges: Vec<Exchange>,
+    pub exchanges: Vec<IpmiExchange>,
 }
 
 /// A recorded IPMI request and its answer.
 #[derive(Debug)]
-pub struct Exchange {
+pub struct IpmiExchange {
     /// The line of the request, from 1.
     pub line: usize,
     /// What was asked.
@@ -52,18 +52,18 @@ pub struct Exchange {
 }
 
 /// Unpacks a request for a controller behind the BMC into its address and the enclosed message.
-fn carried(request: &Request) -> Option<(u8, u8, LanMessage)> {
+fn enclosed_request(request: &Request) -> Option<(u8, u8, LanMessage)> {
     let carried = Carried::parse(&request.data).ok().filter(|_| Carried::is_in(request))?;
     Some((carried.channel, carried.message.rs_addr, carried.message))
 }
 
-impl Exchange {
+impl IpmiExchange {
     /// Returns whether this is the recorded request. The bytes are compared, including a reservation id,
     /// because the replay hands out the recorded one. Only the sequence number of an enclosed message is
     /// ignored, because the client chooses it.
-    pub(super) fn is(&self, request: &Request) -> bool {
+    pub(super) fn matches_request(&self, request: &Request) -> bool {
         self.request == *request
-            || match (carried(&self.request), carried(request)) {
+            || match (enclosed_request(&self.request), enclosed_request(request)) {
                 (Some((channel, address, recorded)), Some((other, at, message))) => {
                     (channel, address, recorded.body) == (other, at, message.body)
                 }
@@ -72,10 +72,10 @@ impl Exchange {
     }
 }
 
-impl Script {
+impl IpmiScript {
     /// Prepares a transcript. Events that are not IPMI messages, such as opaque datagrams and marks, are
     /// ignored.
-    pub fn of(transcript: &Transcript) -> Self {
+    pub fn from_transcript(transcript: &Transcript) -> Self {
         let mut script = Self::default();
         for (index, event) in transcript.events.iter().enumerate() {
             // The header is line 1.
@@ -126,7 +126,7 @@ impl Script {
                         let at = event.at;
                         let answer = None;
                         let carried = None;
-                        exchanges.push(Exchange { line, request, seq, tries: 1, at, answer, carried });
+                        exchanges.push(IpmiExchange { line, request, seq, tries: 1, at, answer, carried });
                     }
                 }
             }
@@ -140,14 +140,14 @@ impl Script {
                     }
                     return;
                 }
-                let asked = |exchange: &&mut Exchange| {
+                let asked = |exchange: &&mut IpmiExchange| {
                     exchange.seq == seq
                         && exchange.answer.is_none()
                         && exchange.request.command == response.command
                         && exchange.request.netfn.response() == response.netfn
                 };
-                let passed_on = |exchange: &&mut Exchange| {
-                    let asked = carried(&exchange.request).filter(|_| exchange.carried.is_none());
+                let passed_on = |exchange: &&mut IpmiExchange| {
+                    let asked = enclosed_request(&exchange.request).filter(|_| exchange.carried.is_none());
                     asked.is_some_and(|(_, address, message)| {
                         let (netfn, command, _) = message.command();
                         (address, message.seq) == (rs_addr, seq)
@@ -165,15 +165,15 @@ impl Script {
         }
     }
 
-    fn exchanges(&mut self, session: u32) -> &mut Vec<Exchange> {
+    fn exchanges(&mut self, session: u32) -> &mut Vec<IpmiExchange> {
         if session == 0 { &mut self.outside } else { &mut self.session(session).exchanges }
     }
 
-    fn session(&mut self, number: u32) -> &mut Session {
+    fn session(&mut self, number: u32) -> &mut IpmiRecording {
         let index = match self.sessions.iter().position(|session| session.number == number) {
             Some(index) => index,
             None => {
-                self.sessions.push(Session { number, ..Session::default() });
+                self.sessions.push(IpmiRecording { number, ..IpmiRecording::default() });
                 self.sessions.len() - 1
             }
         };

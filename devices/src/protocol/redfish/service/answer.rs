@@ -87,6 +87,6 @@ pub(super) fn usual_message(status: u16) -> &'static str {
 }
 
 /// Returns a redirect that keeps the method and the content (RFC 9110, 15.4.9).
-pub(super) fn moved() -> Response {
+pub(super) fn redirect() -> Response {
     common(Response::new(308)).with("Location", format!("{ROOT}/"))
 }

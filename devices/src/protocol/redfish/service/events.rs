@@ -3,15 +3,15 @@
 use fencelab_wire::http::Response;
 use serde_json::Value;
 
-use super::{Service, answer, located, not_allowed};
-use crate::protocol::redfish::tree::{self, SUBSCRIPTIONS, Tree};
+use super::{RedfishService, answer, not_allowed, with_location};
+use crate::protocol::redfish::tree::{self, ResourceTree, SUBSCRIPTIONS};
 
-impl Service {
+impl RedfishService {
     /// Handles a request about event subscriptions. They are stored, but no event is ever sent.
     pub(super) fn subscribe(&mut self, method: &str, path: &str, body: Option<Value>) -> Response {
         /// The maximum number of subscriptions.
         const COUNT_MAX: usize = 64;
-        let known = |tree: &Tree| tree.keys().filter(|uri| uri.starts_with(SUBSCRIPTIONS)).count();
+        let known = |tree: &ResourceTree| tree.keys().filter(|uri| uri.starts_with(SUBSCRIPTIONS)).count();
         match (method, body) {
             ("POST", Some(Value::Object(mut wanted)))
                 if path == SUBSCRIPTIONS && known(&self.tree) <= COUNT_MAX =>
@@ -31,7 +31,7 @@ impl Service {
                 let shown = tree::resource(&uri, kind, &id, "Subscription", wanted.into());
                 self.tree.insert(uri.clone(), shown.clone());
                 self.list_subscriptions();
-                located(answer::resource(201, &shown), &shown)
+                with_location(answer::resource(201, &shown), &shown)
             }
             ("POST", _) if path == SUBSCRIPTIONS => answer::error(400, "MalformedJSON"),
             ("DELETE", _) if path != SUBSCRIPTIONS && self.tree.remove(path).is_some() => {

@@ -7,10 +7,10 @@ use fencelab_wire::http::Request;
 use serde_json::{Value, json};
 
 use crate::credentials::Credentials;
-use crate::face::Random;
+use crate::face::RandomSource;
 use crate::protocol::redfish::described::{RedfishFace, WrongLogins};
 use crate::protocol::redfish::tree::{
-    ACCOUNTS, ROLE_PRIVILEGES, ROLES, SESSIONS, Tree, collection, link, resource,
+    ACCOUNTS, ROLE_PRIVILEGES, ROLES, ResourceTree, SESSIONS, collection, link, resource,
 };
 
 /// The least number of characters of a new password.
@@ -19,9 +19,9 @@ pub(in crate::protocol::redfish) const PASSWORD_LENGTH: usize = 8;
 const ACCOUNT_LIMIT: usize = 16;
 
 /// Accounts and sessions of one service.
-pub(super) struct Logins {
-    accounts: Vec<Account>,
-    sessions: Vec<Session>,
+pub(super) struct AccountStore {
+    accounts: Vec<RedfishAccount>,
+    sessions: Vec<RedfishSession>,
     /// The number of the last account and of the last session.
     last: (u32, u32),
     changes: u32,
@@ -36,7 +36,7 @@ pub(super) struct Logins {
 
 /// A user account of a Redfish service.
 #[derive(Clone)]
-struct Account {
+struct RedfishAccount {
     id: String,
     user: String,
     password: String,
@@ -47,14 +47,14 @@ struct Account {
 }
 
 /// An open Redfish session.
-struct Session {
+struct RedfishSession {
     id: String,
     user: String,
     token: String,
     last_used: Duration,
 }
 
-impl std::fmt::Debug for Logins {
+impl std::fmt::Debug for AccountStore {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let users: Vec<&str> = self.accounts.iter().map(|account| account.user.as_str()).collect();
         f.debug_struct("Logins").field("users", &users).field("sessions", &self.sessions.len()).finish()
@@ -63,7 +63,7 @@ impl std::fmt::Debug for Logins {
 
 /// The reason why a login or a change is refused.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(super) enum Denied {
+pub(super) enum DenialReason {
     /// No user has this password.
     Unknown,
     /// There is no more room.
@@ -80,11 +80,11 @@ pub(super) enum Denied {
 
 /// The authenticated user of a request.
 #[derive(Debug)]
-pub(super) struct User {
+pub(super) struct AuthenticatedUser {
     role: String,
 }
 
-impl User {
+impl AuthenticatedUser {
     /// Returns whether the user's role has this privilege.
     pub(super) fn may(&self, privilege: &str) -> bool {
         let mut roles = ROLE_PRIVILEGES.iter();
@@ -92,9 +92,9 @@ impl User {
     }
 }
 
-impl Logins {
+impl AccountStore {
     pub(super) fn new(credentials: &Credentials, face: &RedfishFace) -> Self {
-        let account = Account {
+        let account = RedfishAccount {
             id: "1".to_owned(),
             user: credentials.user.clone(),
             password: credentials.password.clone(),
@@ -117,7 +117,7 @@ impl Logins {
     }
 
     /// Authenticates a request by its session token, or by name and password.
-    pub(super) fn user(&mut self, now: Duration, request: &Request) -> Option<User> {
+    pub(super) fn user(&mut self, now: Duration, request: &Request) -> Option<AuthenticatedUser> {
         self.expire(now);
         let name = match request.headers.get("x-auth-token") {
             Some(token) => {
@@ -131,12 +131,13 @@ impl Logins {
             }
         };
         let account = self.accounts.iter().find(|account| account.user == name)?;
-        Some(User { role: account.role.clone() })
+        Some(AuthenticatedUser { role: account.role.clone() })
     }
 
-    fn account(&mut self, now: Duration, name: &str, password: &str) -> Option<&Account> {
-        let fits =
-            |account: &&Account| account.enabled && account.user == name && account.password == password;
+    fn account(&mut self, now: Duration, name: &str, password: &str) -> Option<&RedfishAccount> {
+        let fits = |account: &&RedfishAccount| {
+            account.enabled && account.user == name && account.password == password
+        };
         if now < self.locked_until {
             return None;
         }
@@ -176,49 +177,52 @@ impl Logins {
         &mut self,
         now: Duration,
         body: &Value,
-        random: Random<'_>,
-    ) -> Result<(Value, String), Denied> {
-        let text = |key: &str| body.get(key).and_then(Value::as_str).ok_or(Denied::Invalid);
-        let user =
-            self.account(now, text("UserName")?, text("Password")?).ok_or(Denied::Unknown)?.user.clone();
+        random: RandomSource<'_>,
+    ) -> Result<(Value, String), DenialReason> {
+        let text = |key: &str| body.get(key).and_then(Value::as_str).ok_or(DenialReason::Invalid);
+        let user = self
+            .account(now, text("UserName")?, text("Password")?)
+            .ok_or(DenialReason::Unknown)?
+            .user
+            .clone();
         self.expire(now);
         if self.sessions.len() >= self.limit {
-            return Err(Denied::Full);
+            return Err(DenialReason::Full);
         }
         let mut token = [0; 16];
         random(&mut token);
         let token = fencelab_base::hex::encode(&token);
         self.last.1 += 1;
         let id = self.last.1.to_string();
-        let session = Session { id, user, token: token.clone(), last_used: now };
-        let shown = session.shown();
+        let session = RedfishSession { id, user, token: token.clone(), last_used: now };
+        let shown = session.to_resource();
         self.sessions.push(session);
         Ok((shown, token))
     }
 
     /// Ends a session.
-    pub(super) fn log_out(&mut self, id: &str) -> Result<(), Denied> {
+    pub(super) fn log_out(&mut self, id: &str) -> Result<(), DenialReason> {
         let before = self.sessions.len();
         self.sessions.retain(|session| session.id != id);
-        if self.sessions.len() < before { Ok(()) } else { Err(Denied::Missing) }
+        if self.sessions.len() < before { Ok(()) } else { Err(DenialReason::Missing) }
     }
 
     /// Creates an account, and returns its resource.
-    pub(super) fn add(&mut self, body: &Value) -> Result<Value, Denied> {
-        let text = |key: &str| body.get(key).and_then(Value::as_str).ok_or(Denied::Invalid);
+    pub(super) fn add(&mut self, body: &Value) -> Result<Value, DenialReason> {
+        let text = |key: &str| body.get(key).and_then(Value::as_str).ok_or(DenialReason::Invalid);
         let user = text("UserName")?;
         let password = text("Password")?;
         let role = text("RoleId")?;
         let is_known = self.accounts.iter().any(|account| account.user == user);
         if user.is_empty() || is_known || password.len() < PASSWORD_LENGTH || !is_role(role) {
-            return Err(Denied::Invalid);
+            return Err(DenialReason::Invalid);
         }
         if self.accounts.len() >= ACCOUNT_LIMIT {
-            return Err(Denied::Full);
+            return Err(DenialReason::Full);
         }
         self.last.0 += 1;
         self.changes += 1;
-        let account = Account {
+        let account = RedfishAccount {
             id: self.last.0.to_string(),
             user: user.to_owned(),
             password: password.to_owned(),
@@ -226,14 +230,15 @@ impl Logins {
             enabled: body.get("Enabled").and_then(Value::as_bool).unwrap_or(true),
             change: self.changes,
         };
-        let shown = account.shown();
+        let shown = account.to_resource();
         self.accounts.push(account);
         Ok(shown)
     }
 
     /// Changes an account, and returns its resource.
-    pub(super) fn change(&mut self, id: &str, body: &Value) -> Result<Value, Denied> {
-        let account = self.accounts.iter_mut().find(|account| account.id == id).ok_or(Denied::Missing)?;
+    pub(super) fn change(&mut self, id: &str, body: &Value) -> Result<Value, DenialReason> {
+        let account =
+            self.accounts.iter_mut().find(|account| account.id == id).ok_or(DenialReason::Missing)?;
         // Annotations change nothing.
         let wanted = body.as_object().into_iter().flatten().filter(|(key, _)| !key.contains('@'));
         let mut changed = account.clone();
@@ -249,7 +254,7 @@ impl Logins {
                 ("Enabled", Value::Bool(enabled)) => changed.enabled = *enabled,
                 ("Locked", Value::Bool(false)) => {}
                 ("UserName" | "Password" | "RoleId" | "Enabled" | "Locked", _) => {
-                    return Err(Denied::Invalid);
+                    return Err(DenialReason::Invalid);
                 }
                 _ => {
                     read_only = Some(key.clone());
@@ -259,12 +264,12 @@ impl Logins {
             count += 1;
         }
         if count == 0 {
-            return Err(read_only.map_or(Denied::Nothing, Denied::ReadOnly));
+            return Err(read_only.map_or(DenialReason::Nothing, DenialReason::ReadOnly));
         }
         self.changes += 1;
         changed.change = self.changes;
         *account = changed;
-        let mut shown = account.shown();
+        let mut shown = account.to_resource();
         if let (Some(property), Some(shown)) = (read_only, shown.as_object_mut()) {
             let info = super::answer::info("PropertyNotWritable", Some(&property));
             shown.insert("@Message.ExtendedInfo".to_owned(), json!([info]));
@@ -273,20 +278,20 @@ impl Logins {
     }
 
     /// Removes an account and its sessions.
-    pub(super) fn remove(&mut self, id: &str) -> Result<(), Denied> {
-        let place = self.accounts.iter().position(|account| account.id == id).ok_or(Denied::Missing)?;
+    pub(super) fn remove(&mut self, id: &str) -> Result<(), DenialReason> {
+        let place = self.accounts.iter().position(|account| account.id == id).ok_or(DenialReason::Missing)?;
         let account = self.accounts.remove(place);
         self.sessions.retain(|session| session.user != account.user);
         Ok(())
     }
 
     /// Returns the current resources of the accounts and sessions.
-    pub(super) fn resources(&mut self, now: Duration) -> Tree {
+    pub(super) fn resources(&mut self, now: Duration) -> ResourceTree {
         self.expire(now);
-        let sessions = self.sessions.iter().map(Session::shown);
-        let all: Vec<Value> = sessions.chain(self.accounts.iter().map(Account::shown)).collect();
+        let sessions = self.sessions.iter().map(RedfishSession::to_resource);
+        let all: Vec<Value> = sessions.chain(self.accounts.iter().map(RedfishAccount::to_resource)).collect();
         let address = |resource: &Value| Some(resource.get("@odata.id")?.as_str()?.to_owned());
-        let mut tree: Tree =
+        let mut tree: ResourceTree =
             all.into_iter().filter_map(|resource| Some((address(&resource)?, resource))).collect();
         let below = |uri: &str| -> Vec<String> {
             tree.keys().filter(|known| known.starts_with(uri)).cloned().collect()
@@ -299,15 +304,15 @@ impl Logins {
     }
 }
 
-impl Session {
-    fn shown(&self) -> Value {
+impl RedfishSession {
+    fn to_resource(&self) -> Value {
         let uri = format!("{SESSIONS}/{}", self.id);
         resource(&uri, "Session.v1_5_0.Session", &self.id, "Session", json!({"UserName": self.user}))
     }
 }
 
-impl Account {
-    fn shown(&self) -> Value {
+impl RedfishAccount {
+    fn to_resource(&self) -> Value {
         let more = json!({
             "@odata.etag": format!("\"{}-{}\"", self.id, self.change),
             "UserName": self.user,

@@ -3,19 +3,19 @@
 use fencelab_wire::http::Response;
 use serde_json::Value;
 
-use super::{About, Service, answer};
-use crate::face::control::{Lie, others_power};
+use super::{RedfishService, RedfishTarget, answer};
+use crate::face::control::{FalseReport, others_power};
 use crate::fault::FaultKind;
-use crate::plant::{Command, Plant, Power};
+use crate::plant::{Plant, Power, PowerCommand};
 use crate::protocol::http::faults::HTTP_ERRORS;
-use crate::protocol::redfish::described::{RedfishFace, ResetType, Shown};
+use crate::protocol::redfish::described::{RedfishAppearance, RedfishFace, ResetType};
 use crate::protocol::redfish::tree;
-use crate::rule::{Look, Meaning};
+use crate::rule::{StateMeaning, WireState};
 
 const POWER_STATE: &str = "PowerState";
 
 /// Returns the current `PowerState` of a system.
-pub(super) fn now(face: &RedfishFace, system: usize, plant: &Plant) -> Value {
+pub(super) fn current_power(face: &RedfishFace, system: usize, plant: &Plant) -> Value {
     let plug = face.systems.get(system).and_then(|system| plant.plugs().get(system.plug?));
     let Some(plug) = plug else { return word(Power::Off).into() };
     let is_turning = face.shows_turning && plug.is_turning();
@@ -72,7 +72,7 @@ pub(super) fn order(
     system: usize,
     reset: Result<ResetType, &str>,
     plant: &Plant,
-) -> (Response, Option<Command>) {
+) -> (Response, Option<PowerCommand>) {
     let reset = match reset {
         Ok(reset) => reset,
         Err(message) => return (answer::error(400, message), None),
@@ -80,10 +80,10 @@ pub(super) fn order(
     let plug = face.systems.get(system).and_then(|system| plant.plugs().get(system.plug?));
     // There is nothing that could be switched.
     let Some(plug) = plug else { return (answer::error(400, "InvalidOperationForSystemState"), None) };
-    let button = if plug.power() == Power::On { Command::SoftOff } else { Command::On };
+    let button = if plug.power() == Power::On { PowerCommand::SoftOff } else { PowerCommand::On };
     let command = match reset.command.unwrap_or(button) {
         // Restarting a system that is off switches it on.
-        Command::Reset | Command::Cycle if plug.power() == Power::Off => Command::On,
+        PowerCommand::Reset | PowerCommand::Cycle if plug.power() == Power::Off => PowerCommand::On,
         command => command,
     };
     (answer::common(Response::new(204)), Some(command))
@@ -91,23 +91,23 @@ pub(super) fn order(
 
 /// Returns the power that an answer reports for a system, or `None` if it is neither on nor off or is about
 /// another system.
-pub(super) fn told(face: &RedfishFace, body: &Value, system: Option<usize>) -> Option<Power> {
+pub(super) fn reported_power(face: &RedfishFace, body: &Value, system: Option<usize>) -> Option<Power> {
     let uri = tree::system(face.systems.get(system?)?);
     if body.get("@odata.id").is_some_and(|id| *id != uri) {
         return None;
     }
-    let shown = Shown(body.get(POWER_STATE).cloned());
+    let shown = RedfishAppearance(body.get(POWER_STATE).cloned());
     let look = face.states.iter().find(|look| look.seen.contains(&shown))?;
     match look.state.means {
-        Meaning::On => Some(Power::On),
-        Meaning::Off => Some(Power::Off),
-        Meaning::Neither => None,
+        StateMeaning::On => Some(Power::On),
+        StateMeaning::Off => Some(Power::Off),
+        StateMeaning::Neither => None,
     }
 }
 
 /// Makes an answer look like a documented state.
-pub(super) fn show_in(response: &mut Response, look: &Look<Shown>) {
-    let Some(Shown(value)) = look.seen.first() else { return };
+pub(super) fn show_in(response: &mut Response, look: &WireState<RedfishAppearance>) {
+    let Some(RedfishAppearance(value)) = look.seen.first() else { return };
     rewrite(response, |resource| {
         match value {
             Some(value) => resource.insert(POWER_STATE.to_owned(), value.clone()),
@@ -136,44 +136,44 @@ fn status(name: &str) -> Option<u16> {
     HTTP_ERRORS.iter().find(|known| **known == name)?.rsplit('-').next()?.parse().ok()
 }
 
-impl Service {
+impl RedfishService {
     /// Applies a fault to an answer about power, and to an order.
-    pub(super) fn lie(
+    pub(super) fn apply_false_report(
         &self,
-        lie: &Lie,
+        lie: &FalseReport,
         plug: Option<usize>,
         plant: &Plant,
         response: &mut Response,
-        command: &mut Option<Command>,
+        command: &mut Option<PowerCommand>,
     ) {
         let say = |response: &mut Response, value: Value| {
             rewrite(response, |resource| drop(resource.insert(POWER_STATE.to_owned(), value)));
         };
         let known = plug.and_then(|plug| plant.plugs().get(plug));
         match lie {
-            Lie::Absent => {
+            FalseReport::Absent => {
                 *response = answer::error(404, "ResourceMissingAtURI");
                 *command = None;
             }
-            Lie::Stale(then) => {
+            FalseReport::Stale(then) => {
                 if let Some(power) = known.and_then(|plug| plant.power_at(plug.name(), *then)) {
                     say(response, word(power).into());
                 }
             }
-            Lie::State(name) => {
+            FalseReport::State(name) => {
                 if let Some(look) = self.face.states.iter().find(|look| look.state.name == *name) {
                     show_in(response, look);
                 }
             }
-            Lie::Unknown => {
+            FalseReport::Unknown => {
                 let mut states = self.face.states.iter();
-                if let Some(look) = states.find(|look| look.state.means == Meaning::Neither) {
+                if let Some(look) = states.find(|look| look.state.means == StateMeaning::Neither) {
                     show_in(response, look);
                 }
             }
-            Lie::Number(number) => say(response, (*number).into()),
-            Lie::Empty => response.body.clear(),
-            Lie::Others => {
+            FalseReport::Number(number) => say(response, (*number).into()),
+            FalseReport::Empty => response.body.clear(),
+            FalseReport::Others => {
                 if let Some(power) = plug.and_then(|plug| others_power(plant, plug)) {
                     say(response, word(power).into());
                 }
@@ -182,13 +182,13 @@ impl Service {
     }
 
     /// Applies a fault to any answer.
-    pub(super) fn change(
+    pub(super) fn apply_answer_fault(
         &self,
         fault: &FaultKind,
-        about: About,
+        about: RedfishTarget,
         plant: &Plant,
         response: &mut Response,
-        command: &mut Option<Command>,
+        command: &mut Option<PowerCommand>,
     ) {
         match fault {
             FaultKind::ErrorWithBody(name) => {
@@ -203,7 +203,7 @@ impl Service {
                 let resource =
                     self.face.systems.get(other).and_then(|other| self.tree.get(&tree::system(other)));
                 if let Some(mut resource) = resource.cloned().filter(|_| response.status == 200) {
-                    show(&mut resource, now(&self.face, other, plant));
+                    show(&mut resource, current_power(&self.face, other, plant));
                     response.body = resource.to_string().into_bytes();
                 }
             }

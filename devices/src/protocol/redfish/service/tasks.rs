@@ -15,9 +15,9 @@ const TASKS_MAX: usize = 32;
 
 /// The tasks of a Redfish service: the plug of each, by task number.
 #[derive(Debug, Default)]
-pub(super) struct Tasks(BTreeMap<u64, usize>);
+pub(super) struct TaskStore(BTreeMap<u64, usize>);
 
-impl Tasks {
+impl TaskStore {
     /// Starts a task for an order, and returns the answer to that order.
     pub(super) fn start(&mut self, plug: usize) -> Response {
         let id = self.0.last_key_value().map_or(1, |(last, _)| last + 1);

@@ -5,42 +5,45 @@ use std::time::Duration;
 use fencelab_wire::snmp::usm::Counter;
 use fencelab_wire::snmp::{Binding, Distortion, ErrorStatus, Oid, Pdu, PduKind, Value, Version};
 
-use crate::face::Context;
-use crate::face::control::{Doing, Lie, others_power};
-use crate::face::exchange::Exchange;
+use crate::face::FaceContext;
+use crate::face::control::{FalseReport, OrderHandling, others_power};
+use crate::face::exchange::RequestProgress;
 use crate::fault::FaultKind;
-use crate::plant::{Command, Plant, Plug};
-use crate::protocol::snmp::agent::read::{Said, number_in_place, value_if};
-use crate::protocol::snmp::agent::{Outcome, SnmpAgent};
+use crate::plant::{Plant, Plug, PowerCommand};
+use crate::protocol::snmp::agent::read::{AnswerBinding, number_in_place, value_if};
+use crate::protocol::snmp::agent::{SnmpAgent, SnmpOutcome};
 use crate::protocol::snmp::described::SnmpFace;
-use crate::protocol::snmp::described::{About, Asked, Asking, Cell, Content, Failure, Kind, Look, Row};
-use crate::rule::{Answer, Meaning};
+use crate::protocol::snmp::described::{
+    InstanceRow, ObjectContent, ObjectSelector, ObjectType, SnmpFailure, SnmpMatch, SnmpRequestType,
+    SnmpState, ValueSource,
+};
+use crate::rule::{RuleAnswer, StateMeaning};
 
 /// The result of applying the rules to one binding.
-pub(super) enum Verdict {
+pub(super) enum RuleResult {
     /// No rule applies.
     None,
     /// A rule applies, and has changed the binding.
-    Rule { doing: Doing, moves: Option<Command>, is_silent: bool },
+    Rule { doing: OrderHandling, moves: Option<PowerCommand>, is_silent: bool },
 }
 
 impl SnmpAgent {
     /// Applies the rules to the bindings that were read. Returns `false` if nothing is to be answered.
-    pub(super) fn obey(
+    pub(super) fn apply_rules(
         &self,
         spec: &SnmpFace,
         pdu: &Pdu,
-        said: &mut [Said],
-        context: &mut Context<'_>,
-        exchange: &mut Exchange,
+        said: &mut [AnswerBinding],
+        context: &mut FaceContext<'_>,
+        exchange: &mut RequestProgress,
     ) -> bool {
         let mut is_answered = true;
         for one in said {
-            if let Verdict::Rule { doing, moves, is_silent } =
+            if let RuleResult::Rule { doing, moves, is_silent } =
                 self.rule_for(spec, pdu, one, None, context, exchange)
             {
                 is_answered &= !is_silent;
-                if let (Some(command), Some((_, [plug, ..]))) = (moves, described(spec, one.row)) {
+                if let (Some(command), Some((_, [plug, ..]))) = (moves, described_object(spec, one.row)) {
                     exchange.switch(*plug, command, doing, context);
                 }
             }
@@ -53,23 +56,23 @@ impl SnmpAgent {
         &self,
         spec: &SnmpFace,
         pdu: &Pdu,
-        said: &mut Said,
+        said: &mut AnswerBinding,
         written: Option<&Value>,
-        context: &mut Context<'_>,
-        exchange: &mut Exchange,
-    ) -> Verdict {
-        let about = described(spec, said.row);
+        context: &mut FaceContext<'_>,
+        exchange: &mut RequestProgress,
+    ) -> RuleResult {
+        let about = described_object(spec, said.row);
         let plug = match about {
             Some((_, [plug])) => Some(*plug),
             _ => None,
         };
-        let matches = |asked: &Asked| is_about(asked, pdu.kind, about, &said.object, written);
+        let matches = |asked: &SnmpMatch| is_about(asked, pdu.kind, about, &said.object, written);
         let Some(rule) = exchange.find_rule(&spec.rules, plug, context, matches) else {
-            return Verdict::None;
+            return RuleResult::None;
         };
         let is_silent = match &rule.answer {
-            Answer::Silence => true,
-            Answer::Say(say) => {
+            RuleAnswer::Silence => true,
+            RuleAnswer::Say(say) => {
                 if let Some(look) = say.state.and_then(|index| spec.states.get(index)) {
                     show(spec, look, about, said);
                 }
@@ -81,35 +84,44 @@ impl SnmpAgent {
                 false
             }
         };
-        Verdict::Rule { doing: Doing::of(Some(rule)), moves: rule.moves, is_silent }
+        RuleResult::Rule { doing: OrderHandling::from_rule(Some(rule)), moves: rule.moves, is_silent }
     }
 
     /// Changes the bindings to give a false answer about power.
-    pub(super) fn tell(&self, spec: &SnmpFace, lie: &Lie, plant: &Plant, said: &mut [Said]) {
-        let general = Failure::Error(ErrorStatus::GEN_ERR);
+    pub(super) fn apply_false_report(
+        &self,
+        spec: &SnmpFace,
+        lie: &FalseReport,
+        plant: &Plant,
+        said: &mut [AnswerBinding],
+    ) {
+        let general = SnmpFailure::Error(ErrorStatus::GEN_ERR);
         for one in said {
-            let (Some(row), Some(about)) = (one.row, described(spec, one.row)) else { continue };
+            let (Some(row), Some(about)) = (one.row, described_object(spec, one.row)) else { continue };
             let index = about.0;
-            let Some(object) = spec.objects.get(index).filter(|object| object.tells_power()) else {
+            let Some(object) = spec.objects.get(index).filter(|object| object.shows_power()) else {
                 continue;
             };
             match lie {
-                Lie::Absent => one.value = Err(spec.errors.no_such.unwrap_or(Failure::NoSuchInstance)),
-                Lie::Stale(then) => {
+                FalseReport::Absent => {
+                    one.value = Err(spec.errors.no_such.unwrap_or(SnmpFailure::NoSuchInstance))
+                }
+                FalseReport::Stale(then) => {
                     let power_then = |plug| plant.power_at(plant.plugs().get(plug).map(Plug::name)?, *then);
                     put(one, value_if(spec, row, power_then));
                 }
-                Lie::Others => put(one, value_if(spec, row, |plug| others_power(plant, plug))),
-                Lie::Number(number) => put(one, number_in_place(spec, row, *number)),
-                Lie::Empty => one.value = Ok(nothing(object.kind)),
-                Lie::State(name) => {
+                FalseReport::Others => put(one, value_if(spec, row, |plug| others_power(plant, plug))),
+                FalseReport::Number(number) => put(one, number_in_place(spec, row, *number)),
+                FalseReport::Empty => one.value = Ok(empty_value(object.kind)),
+                FalseReport::State(name) => {
                     let look = spec.states.iter().find(|look| look.state.name == *name);
                     if !look.is_some_and(|look| show(spec, look, Some(about), one)) {
                         one.value = Err(general);
                     }
                 }
-                Lie::Unknown => {
-                    let mut neither = spec.states.iter().filter(|look| look.state.means == Meaning::Neither);
+                FalseReport::Unknown => {
+                    let mut neither =
+                        spec.states.iter().filter(|look| look.state.means == StateMeaning::Neither);
                     if !neither.any(|look| show(spec, look, Some(about), one)) {
                         one.value = Err(general);
                     }
@@ -120,46 +132,46 @@ impl SnmpAgent {
 }
 
 /// Sets the value of a binding, if there is one.
-fn put(said: &mut Said, value: Option<Value>) {
+fn put(said: &mut AnswerBinding, value: Option<Value>) {
     if let Some(value) = value {
         said.value = Ok(value);
     }
 }
 
 /// Returns a valid value without content: an empty string, or NULL for any other type.
-fn nothing(kind: Kind) -> Value {
+fn empty_value(kind: ObjectType) -> Value {
     match kind {
-        Kind::Octets => Value::OctetString(Vec::new()),
+        ObjectType::Octets => Value::OctetString(Vec::new()),
         _ => Value::Null,
     }
 }
 
 /// Returns the index of the described object of a row, and its plugs.
-fn described(spec: &SnmpFace, row: Option<usize>) -> Option<(usize, &[usize])> {
+fn described_object(spec: &SnmpFace, row: Option<usize>) -> Option<(usize, &[usize])> {
     match &spec.table.row(row?)?.cell {
-        Cell::Described { object, plugs, .. } => Some((*object, plugs)),
+        ValueSource::Described { object, plugs, .. } => Some((*object, plugs)),
         _ => None,
     }
 }
 
 fn is_about(
-    asked: &Asked,
+    asked: &SnmpMatch,
     kind: PduKind,
     about: Option<(usize, &[usize])>,
     oid: &Oid,
     written: Option<&Value>,
 ) -> bool {
     let request = match kind {
-        PduKind::Get => Asking::Get,
-        PduKind::Set => Asking::Set,
-        _ => Asking::Walk,
+        PduKind::Get => SnmpRequestType::Get,
+        PduKind::Set => SnmpRequestType::Set,
+        _ => SnmpRequestType::Walk,
     };
     !asked.datagram
         && asked.request.is_none_or(|wanted| wanted == request)
         && match &asked.object {
             None => true,
-            Some(About::Object(index)) => about.is_some_and(|(object, _)| object == *index),
-            Some(About::Subtree(subtree)) => oid.starts_with(subtree),
+            Some(ObjectSelector::Object(index)) => about.is_some_and(|(object, _)| object == *index),
+            Some(ObjectSelector::Subtree(subtree)) => oid.starts_with(subtree),
         }
         && (asked.plugs.is_empty()
             || about.is_some_and(|(_, plugs)| plugs.iter().any(|plug| asked.plugs.contains(plug))))
@@ -168,12 +180,17 @@ fn is_about(
 
 /// Changes a binding to show a documented state, if the state has an appearance for this object. In a string
 /// with the states of several plugs, a single element is used for every plug.
-fn show(spec: &SnmpFace, look: &Look, about: Option<(usize, &[usize])>, said: &mut Said) -> bool {
+fn show(
+    spec: &SnmpFace,
+    look: &SnmpState,
+    about: Option<(usize, &[usize])>,
+    said: &mut AnswerBinding,
+) -> bool {
     let Some((object, plugs)) = about else { return false };
     let Some(seen) = look.seen.iter().find(|seen| seen.object == object) else { return false };
     said.value = seen.shown.clone();
     let content = spec.objects.get(object).map(|object| &object.content);
-    if let (Some(Content::Each(each)), Ok(Value::OctetString(element))) = (content, &seen.shown)
+    if let (Some(ObjectContent::Each(each)), Ok(Value::OctetString(element))) = (content, &seen.shown)
         && let Ok(element) = std::str::from_utf8(element)
         && !each.separator.is_empty()
         && !element.contains(&each.separator)
@@ -186,10 +203,10 @@ fn show(spec: &SnmpFace, look: &Look, about: Option<(usize, &[usize])>, said: &m
 
 /// Returns the error that a fault gives the whole answer: that of `error-with-body` if `with_body` is set, or
 /// else that of `error`.
-pub(super) fn error(faults: &[FaultKind], with_body: bool) -> Option<Failure> {
+pub(super) fn error(faults: &[FaultKind], with_body: bool) -> Option<SnmpFailure> {
     faults.iter().find_map(|fault| match fault {
-        FaultKind::Error(name) if !with_body => Failure::by_name(name),
-        FaultKind::ErrorWithBody(name) if with_body => Failure::by_name(name),
+        FaultKind::Error(name) if !with_body => SnmpFailure::by_name(name),
+        FaultKind::ErrorWithBody(name) if with_body => SnmpFailure::by_name(name),
         _ => None,
     })
 }
@@ -202,8 +219,8 @@ impl SnmpAgent {
         spec: &SnmpFace,
         now: Duration,
         plant: &Plant,
-        said: &mut Vec<Said>,
-        outcome: &mut Outcome,
+        said: &mut Vec<AnswerBinding>,
+        outcome: &mut SnmpOutcome,
     ) {
         match fault {
             FaultKind::Malformed(number) => {
@@ -214,7 +231,7 @@ impl SnmpAgent {
                 for one in said {
                     match self.neighbours(now, spec, one.row, plant).next() {
                         Some(other) => *one = other,
-                        None => one.object = counted_up(&one.object),
+                        None => one.object = incremented_oid(&one.object),
                     }
                 }
             }
@@ -237,7 +254,7 @@ impl SnmpAgent {
                 }
                 let last = said.last().and_then(|one| one.row);
                 let others = self.neighbours(now, spec, last, plant);
-                let others: Vec<Said> = others.take(usize::from(*length)).collect();
+                let others: Vec<AnswerBinding> = others.take(usize::from(*length)).collect();
                 said.extend(others);
             }
             _ => {}
@@ -251,10 +268,10 @@ impl SnmpAgent {
         spec: &'a SnmpFace,
         row: Option<usize>,
         plant: &'a Plant,
-    ) -> impl Iterator<Item = Said> + 'a {
-        let own = described(spec, row);
-        let is_neighbour = move |(index, other): &(usize, &Row)| {
-            let Cell::Described { object, plugs, .. } = &other.cell else { return false };
+    ) -> impl Iterator<Item = AnswerBinding> + 'a {
+        let own = described_object(spec, row);
+        let is_neighbour = move |(index, other): &(usize, &InstanceRow)| {
+            let ValueSource::Described { object, plugs, .. } = &other.cell else { return false };
             own.is_some_and(|(wanted, mine)| wanted == *object && **plugs != *mine) && Some(*index) != row
         };
         let rows = spec.table.rows();
@@ -263,20 +280,20 @@ impl SnmpAgent {
         let around = numbered.clone().skip(from).chain(numbered.take(from));
         around.filter(is_neighbour).filter_map(move |(index, row)| {
             let value = self.value(now, index, plant)?;
-            Some(Said { object: row.oid.clone(), row: Some(index), value: Ok(value) })
+            Some(AnswerBinding { object: row.oid.clone(), row: Some(index), value: Ok(value) })
         })
     }
 }
 
 /// Returns the octets of a binding's value.
-fn octets(said: &mut Said) -> Option<&mut Vec<u8>> {
+fn octets(said: &mut AnswerBinding) -> Option<&mut Vec<u8>> {
     match &mut said.value {
         Ok(Value::OctetString(octets)) => Some(octets),
         _ => None,
     }
 }
 
-fn counted_up(oid: &Oid) -> Oid {
+fn incremented_oid(oid: &Oid) -> Oid {
     let mut arcs = oid.as_arcs().to_vec();
     if let Some(last) = arcs.last_mut() {
         *last = last.wrapping_add(1);
@@ -308,13 +325,13 @@ pub(super) fn refused(version: Version, pdu: &Pdu) -> Option<Pdu> {
 }
 
 /// Builds the response PDU for this version.
-pub(super) fn respond(version: Version, pdu: &Pdu, said: Vec<Said>) -> Pdu {
+pub(super) fn respond(version: Version, pdu: &Pdu, said: Vec<AnswerBinding>) -> Pdu {
     let is_old = version == Version::V1;
     let failed = said.iter().enumerate().find_map(|(place, one)| {
         let failure = one.value.as_ref().err()?;
         let status = match failure {
-            Failure::Error(status) if is_old => old(*status),
-            Failure::Error(status) => *status,
+            SnmpFailure::Error(status) if is_old => to_v1_error(*status),
+            SnmpFailure::Error(status) => *status,
             _ if is_old => ErrorStatus::NO_SUCH_NAME,
             // There are no exceptions in the answer to a Set.
             _ if pdu.kind == PduKind::Set => ErrorStatus::NO_CREATION,
@@ -325,7 +342,7 @@ pub(super) fn respond(version: Version, pdu: &Pdu, said: Vec<Said>) -> Pdu {
     if let Some((place, status)) = failed {
         return pdu.refusal(status, index(pdu, place));
     }
-    let binding = |one: Said| {
+    let binding = |one: AnswerBinding| {
         let value = match one.value {
             Ok(value) => value,
             Err(failure) => failure.exception().unwrap_or(Value::Null),
@@ -336,9 +353,9 @@ pub(super) fn respond(version: Version, pdu: &Pdu, said: Vec<Said>) -> Pdu {
 }
 
 /// Sets an error in a response that keeps its content.
-pub(super) fn blame(version: Version, failure: Failure, response: &mut Pdu) {
-    let Failure::Error(status) = failure else { return };
-    response.error = if version == Version::V1 { old(status) } else { status };
+pub(super) fn set_error(version: Version, failure: SnmpFailure, response: &mut Pdu) {
+    let SnmpFailure::Error(status) = failure else { return };
+    response.error = if version == Version::V1 { to_v1_error(status) } else { status };
     response.index = i32::from(!response.bindings.is_empty());
 }
 
@@ -353,7 +370,7 @@ fn index(pdu: &Pdu, place: usize) -> i32 {
 }
 
 /// Maps an error to those of v1 (RFC 3584 §4.4).
-fn old(status: ErrorStatus) -> ErrorStatus {
+fn to_v1_error(status: ErrorStatus) -> ErrorStatus {
     match status {
         ErrorStatus::WRONG_VALUE
         | ErrorStatus::WRONG_ENCODING

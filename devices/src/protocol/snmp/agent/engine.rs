@@ -7,7 +7,7 @@ use crate::credentials::Credentials;
 use crate::protocol::snmp::described::SnmpFace;
 
 /// Returns an engine id in the format with enterprise-specific octets (RFC 3411 §5, format 5).
-pub(super) fn made_id(enterprise: u32, seed: [u8; 8]) -> Vec<u8> {
+pub(super) fn generate_engine_id(enterprise: u32, seed: [u8; 8]) -> Vec<u8> {
     let [first, rest @ ..] = enterprise.to_be_bytes();
     let mut id = vec![first | 0x80];
     id.extend(rest);

@@ -5,26 +5,28 @@ use std::time::Duration;
 
 use fencelab_wire::snmp::{Oid, Pdu, PduKind, Value, Version};
 
-use crate::face::Context;
-use crate::face::exchange::Exchange;
-use crate::fault::Op;
+use crate::face::FaceContext;
+use crate::face::exchange::RequestProgress;
+use crate::fault::RequestKind;
 use crate::plant::{Plant, Power};
-use crate::protocol::snmp::agent::{Asker, SnmpAgent};
+use crate::protocol::snmp::agent::{SnmpAgent, SnmpRequester};
 use crate::protocol::snmp::described::SnmpFace;
-use crate::protocol::snmp::described::{Access, Cell, Content, Failure, Object, Shows, Table};
+use crate::protocol::snmp::described::{
+    AccessRights, InstanceTable, ObjectContent, PowerCodes, SnmpFailure, SnmpObject, ValueSource,
+};
 
 /// One binding of an answer that is being built.
 #[derive(Clone, Debug)]
-pub(super) struct Said {
+pub(super) struct AnswerBinding {
     pub(super) object: Oid,
     /// The row that it is about, if there is one.
     pub(super) row: Option<usize>,
-    pub(super) value: Result<Value, Failure>,
+    pub(super) value: Result<Value, SnmpFailure>,
 }
 
 impl SnmpFace {
     /// Returns what a request that only reads is about. The endpoint and the guard both ask this.
-    pub(crate) fn query_op(&self, pdu: &Pdu) -> Op {
+    pub(crate) fn query_op(&self, pdu: &Pdu) -> RequestKind {
         let row = |object: &Oid| match pdu.kind {
             PduKind::Get => self.table.find(object),
             PduKind::GetNext | PduKind::GetBulk => Some(self.table.after(object)),
@@ -32,18 +34,22 @@ impl SnmpFace {
         };
         let about_power =
             |object: &Oid| match row(object).and_then(|row| self.table.row(row)).map(|row| &row.cell) {
-                Some(Cell::Described { object, .. }) => {
-                    self.objects.get(*object).is_some_and(Object::tells_power)
+                Some(ValueSource::Described { object, .. }) => {
+                    self.objects.get(*object).is_some_and(SnmpObject::shows_power)
                 }
                 _ => false,
             };
-        if pdu.bindings.iter().any(|binding| about_power(&binding.object)) { Op::Status } else { Op::Other }
+        if pdu.bindings.iter().any(|binding| about_power(&binding.object)) {
+            RequestKind::Status
+        } else {
+            RequestKind::Other
+        }
     }
 }
 
 impl SnmpAgent {
     /// Returns the kind of a request, such as whether it reads the power of a plug.
-    pub(super) fn op(&self, pdu: &Pdu, plant: &Plant) -> Op {
+    pub(super) fn op(&self, pdu: &Pdu, plant: &Plant) -> RequestKind {
         if pdu.kind == PduKind::Set { self.set_op(pdu, plant) } else { self.spec.query_op(pdu) }
     }
 
@@ -51,21 +57,21 @@ impl SnmpAgent {
     pub(super) fn answer_bindings(
         &mut self,
         spec: &SnmpFace,
-        asker: Asker<'_>,
+        asker: SnmpRequester<'_>,
         pdu: &Pdu,
         max_size: usize,
-        context: &mut Context<'_>,
-        exchange: &mut Exchange,
-    ) -> Option<Vec<Said>> {
+        context: &mut FaceContext<'_>,
+        exchange: &mut RequestProgress,
+    ) -> Option<Vec<AnswerBinding>> {
         if pdu.kind == PduKind::Set {
             return self.write(spec, asker, pdu, context, exchange);
         }
         let mut said = self.read(exchange.now, spec, asker, pdu, max_size, context.plant);
-        if !spec.rules.is_empty() && !self.obey(spec, pdu, &mut said, context, exchange) {
+        if !spec.rules.is_empty() && !self.apply_rules(spec, pdu, &mut said, context, exchange) {
             return None;
         }
         for lie in exchange.lies(context) {
-            self.tell(spec, &lie, context.plant, &mut said);
+            self.apply_false_report(spec, &lie, context.plant, &mut said);
         }
         Some(said)
     }
@@ -74,11 +80,11 @@ impl SnmpAgent {
         &self,
         now: Duration,
         spec: &SnmpFace,
-        asker: Asker<'_>,
+        asker: SnmpRequester<'_>,
         pdu: &Pdu,
         max_size: usize,
         plant: &Plant,
-    ) -> Vec<Said> {
+    ) -> Vec<AnswerBinding> {
         let asked = pdu.bindings.iter().map(|binding| &binding.object);
         match pdu.kind {
             PduKind::Get => asked.map(|object| self.get(now, spec, asker, object, plant)).collect(),
@@ -93,11 +99,18 @@ impl SnmpAgent {
         }
     }
 
-    fn get(&self, now: Duration, spec: &SnmpFace, asker: Asker<'_>, object: &Oid, plant: &Plant) -> Said {
-        let row = spec.table.find(object).filter(|row| is_seen(&spec.table, *row, asker));
+    fn get(
+        &self,
+        now: Duration,
+        spec: &SnmpFace,
+        asker: SnmpRequester<'_>,
+        object: &Oid,
+        plant: &Plant,
+    ) -> AnswerBinding {
+        let row = spec.table.find(object).filter(|row| is_visible(&spec.table, *row, asker));
         let value = row.and_then(|row| self.value(now, row, plant));
         let value = value.ok_or_else(|| missing(spec, object));
-        Said { object: object.clone(), row, value }
+        AnswerBinding { object: object.clone(), row, value }
     }
 
     /// Returns the next instance that the sender may see, from a row on.
@@ -105,18 +118,20 @@ impl SnmpAgent {
         &self,
         now: Duration,
         spec: &SnmpFace,
-        asker: Asker<'_>,
+        asker: SnmpRequester<'_>,
         object: &Oid,
         from: usize,
         plant: &Plant,
-    ) -> Said {
-        let found = next_seen(&spec.table, from, asker).and_then(|index| {
+    ) -> AnswerBinding {
+        let found = next_visible(&spec.table, from, asker).and_then(|index| {
             let row = spec.table.row(index)?;
             Some((index, row.oid.clone(), self.value(now, index, plant)?))
         });
         match found {
-            Some((index, object, value)) => Said { object, row: Some(index), value: Ok(value) },
-            None => Said { object: object.clone(), row: None, value: Err(Failure::EndOfMibView) },
+            Some((index, object, value)) => AnswerBinding { object, row: Some(index), value: Ok(value) },
+            None => {
+                AnswerBinding { object: object.clone(), row: None, value: Err(SnmpFailure::EndOfMibView) }
+            }
         }
     }
 
@@ -124,14 +139,14 @@ impl SnmpAgent {
         &self,
         now: Duration,
         spec: &SnmpFace,
-        asker: Asker<'_>,
+        asker: SnmpRequester<'_>,
         pdu: &Pdu,
         max_size: usize,
         plant: &Plant,
-    ) -> Vec<Said> {
+    ) -> Vec<AnswerBinding> {
         let once = pdu.non_repeaters().min(pdu.bindings.len());
         let (once, repeated) = pdu.bindings.split_at(once);
-        let mut said: Vec<Said> = once
+        let mut said: Vec<AnswerBinding> = once
             .iter()
             .map(|binding| {
                 let from = spec.table.after(&binding.object);
@@ -175,26 +190,26 @@ pub(super) fn value(
 ) -> Option<Value> {
     let row = spec.table.row(index)?;
     Some(match &row.cell {
-        Cell::Recorded => row.value.clone(),
-        Cell::Kept => written.get(&index).unwrap_or(&row.value).clone(),
-        Cell::UpTime => Value::TimeTicks(ticks(now.saturating_sub(started))),
-        Cell::Described { object, plugs, .. } => {
-            if let (Some(Object { watts: Some(unit), kind, .. }), [plug]) =
+        ValueSource::Recorded => row.value.clone(),
+        ValueSource::Kept => written.get(&index).unwrap_or(&row.value).clone(),
+        ValueSource::UpTime => Value::TimeTicks(ticks(now.saturating_sub(started))),
+        ValueSource::Described { object, plugs, .. } => {
+            if let (Some(SnmpObject { watts: Some(unit), kind, .. }), [plug]) =
                 (spec.objects.get(*object), &**plugs)
             {
                 let watts = plant.plugs().get(*plug)?.watts();
-                return Some(kind.of_number((f64::from(watts) / unit).round() as i64));
+                return Some(kind.value_from_number((f64::from(watts) / unit).round() as i64));
             }
             match spec.objects.get(*object).map(|object| &object.content) {
-                Some(Content::Power(shows)) => {
+                Some(ObjectContent::Power(shows)) => {
                     let plug = plugs.first().copied().unwrap_or_default();
                     code(shows, plant, plug)
                 }
-                Some(Content::Each(each)) => {
+                Some(ObjectContent::Each(each)) => {
                     let powers = plugs.iter().map(|plug| power(plant, *plug));
                     Value::OctetString(each.text(powers).into_bytes())
                 }
-                Some(Content::Fixed) | None => written.get(&index).unwrap_or(&row.value).clone(),
+                Some(ObjectContent::Fixed) | None => written.get(&index).unwrap_or(&row.value).clone(),
             }
         }
     })
@@ -206,32 +221,32 @@ pub(super) fn value_if(
     index: usize,
     power_of: impl Fn(usize) -> Option<Power>,
 ) -> Option<Value> {
-    let Cell::Described { object, plugs, .. } = &spec.table.row(index)?.cell else { return None };
+    let ValueSource::Described { object, plugs, .. } = &spec.table.row(index)?.cell else { return None };
     match &spec.objects.get(*object)?.content {
-        Content::Power(shows) => {
+        ObjectContent::Power(shows) => {
             let power = power_of(*plugs.first()?)?;
             Some(if power == Power::On { shows.on.clone() } else { shows.off.clone() })
         }
-        Content::Each(each) => {
+        ObjectContent::Each(each) => {
             let powers: Option<Vec<Power>> = plugs.iter().map(|plug| power_of(*plug)).collect();
             Some(Value::OctetString(each.text(powers?.into_iter()).into_bytes()))
         }
-        Content::Fixed => None,
+        ObjectContent::Fixed => None,
     }
 }
 
 /// Returns a value with this number instead of the power codes. It has the object's type, and in a string it
 /// stands for each plug.
 pub(super) fn number_in_place(spec: &SnmpFace, index: usize, number: i64) -> Option<Value> {
-    let Cell::Described { object, plugs, .. } = &spec.table.row(index)?.cell else { return None };
+    let ValueSource::Described { object, plugs, .. } = &spec.table.row(index)?.cell else { return None };
     let object = spec.objects.get(*object)?;
     match &object.content {
-        Content::Power(_) => Some(object.kind.of_number(number)),
-        Content::Each(each) => {
+        ObjectContent::Power(_) => Some(object.kind.value_from_number(number)),
+        ObjectContent::Each(each) => {
             let elements = vec![number.to_string(); plugs.len()];
             Some(Value::OctetString(elements.join(&each.separator).into_bytes()))
         }
-        Content::Fixed => None,
+        ObjectContent::Fixed => None,
     }
 }
 
@@ -244,7 +259,7 @@ pub(super) fn power(plant: &Plant, plug: usize) -> Power {
     plant.plugs().get(plug).map_or(Power::Off, crate::plant::Plug::power)
 }
 
-fn code(shows: &Shows, plant: &Plant, plug: usize) -> Value {
+fn code(shows: &PowerCodes, plant: &Plant, plug: usize) -> Value {
     let turning = |code: &Option<Value>| {
         let turns = plant.plugs().get(plug).is_some_and(crate::plant::Plug::is_turning);
         code.clone().filter(|_| turns)
@@ -256,36 +271,40 @@ fn code(shows: &Shows, plant: &Plant, plug: usize) -> Value {
 }
 
 /// Returns the failure for an instance that does not exist.
-pub(super) fn missing(spec: &SnmpFace, object: &Oid) -> Failure {
+pub(super) fn missing(spec: &SnmpFace, object: &Oid) -> SnmpFailure {
     spec.errors.no_such.unwrap_or_else(|| {
-        if spec.table.has_object_of(object) { Failure::NoSuchInstance } else { Failure::NoSuchObject }
+        if spec.table.has_object_for(object) {
+            SnmpFailure::NoSuchInstance
+        } else {
+            SnmpFailure::NoSuchObject
+        }
     })
 }
 
 /// Returns whether the sender may see a row. v1 has no Counter64 (RFC 3584 §4.2.2.1).
-pub(super) fn is_seen(table: &Table, row: usize, asker: Asker<'_>) -> bool {
+pub(super) fn is_visible(table: &InstanceTable, row: usize, asker: SnmpRequester<'_>) -> bool {
     let Some(row) = table.row(row) else { return false };
     let is_known = asker.version != Version::V1 || !matches!(row.value, Value::Counter64(_));
     is_known && asker.access.sees(&row.oid)
 }
 
 /// Returns the first row from `from` on that the sender may see. Hidden subtrees are skipped as a whole.
-fn next_seen(table: &Table, mut from: usize, asker: Asker<'_>) -> Option<usize> {
+fn next_visible(table: &InstanceTable, mut from: usize, asker: SnmpRequester<'_>) -> Option<usize> {
     loop {
         let row = table.row(from)?;
-        if is_seen(table, from, asker) {
+        if is_visible(table, from, asker) {
             return Some(from);
         }
         from = match leap(asker.access, &row.oid) {
-            Leap::Step => from + 1,
-            Leap::To(oid) => table.rows().partition_point(|row| row.oid < oid).max(from + 1),
-            Leap::End => return None,
+            WalkSkip::Step => from + 1,
+            WalkSkip::To(oid) => table.rows().partition_point(|row| row.oid < oid).max(from + 1),
+            WalkSkip::End => return None,
         };
     }
 }
 
 /// The place at which a walk continues after a row that the sender may not see.
-enum Leap {
+enum WalkSkip {
     /// To the next row.
     Step,
     /// To the first row that is not before this.
@@ -294,27 +313,27 @@ enum Leap {
     End,
 }
 
-fn leap(access: &Access, oid: &Oid) -> Leap {
+fn leap(access: &AccessRights, oid: &Oid) -> WalkSkip {
     if let Some(hidden) = access.hides.iter().find(|subtree| oid.starts_with(subtree)) {
         // The first identifier after a subtree is its root with the last arc incremented.
         let mut arcs = hidden.as_arcs().to_vec();
         while let Some(last) = arcs.pop() {
             if let Some(next) = last.checked_add(1) {
                 arcs.push(next);
-                return Leap::To(Oid::from(arcs));
+                return WalkSkip::To(Oid::from(arcs));
             }
         }
-        return Leap::End;
+        return WalkSkip::End;
     }
     if access.view.is_empty() || access.view.iter().any(|subtree| oid.starts_with(subtree)) {
-        return Leap::Step;
+        return WalkSkip::Step;
     }
     let ahead = access.view.iter().filter(|subtree| *subtree > oid).min();
-    ahead.map_or(Leap::End, |subtree| Leap::To(subtree.clone()))
+    ahead.map_or(WalkSkip::End, |subtree| WalkSkip::To(subtree.clone()))
 }
 
 /// Returns a lower bound on the encoded size of a binding.
-fn least_size(said: &Said) -> usize {
+fn least_size(said: &AnswerBinding) -> usize {
     let value = match &said.value {
         Ok(Value::OctetString(octets) | Value::Opaque(octets)) => octets.len(),
         Ok(Value::ObjectId(object)) => object.as_arcs().len(),

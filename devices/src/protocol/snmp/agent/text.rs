@@ -6,7 +6,7 @@ use std::fmt::Write;
 use fencelab_wire::snmp::{Binding, Oid, Pdu, PduKind, Value, body};
 
 use crate::protocol::snmp::described::SnmpFace;
-use crate::protocol::snmp::described::{Cell, Content, Object};
+use crate::protocol::snmp::described::{ObjectContent, SnmpObject, ValueSource};
 
 /// The number of bindings that are listed. Further ones are only counted, because a walk has thousands.
 const NAMED: usize = 4;
@@ -18,7 +18,7 @@ pub(crate) fn request(spec: &SnmpFace, pdu: &Pdu) -> String {
     }
     let is_set = pdu.kind == PduKind::Set;
     list(&mut text, &pdu.bindings, |text, binding| {
-        let (name, object) = named(spec, &binding.object);
+        let (name, object) = label_and_object(spec, &binding.object);
         text.push_str(&name);
         if is_set {
             text.push_str(" = ");
@@ -39,12 +39,12 @@ pub(super) fn response(spec: &SnmpFace, pdu: &Pdu) -> String {
     }
     let mut text = if pdu.kind == PduKind::Report { "report".to_owned() } else { "ok".to_owned() };
     list(&mut text, &pdu.bindings, |text, binding| {
-        let (name, object) = named(spec, &binding.object);
+        let (name, object) = label_and_object(spec, &binding.object);
         let _ = write!(text, "{name} = ");
         push_value(text, &binding.value);
         let meaning = match object.map(|object| &object.content) {
-            Some(Content::Power(shows)) if shows.on == binding.value => " (on)",
-            Some(Content::Power(shows)) if shows.off == binding.value => " (off)",
+            Some(ObjectContent::Power(shows)) if shows.on == binding.value => " (on)",
+            Some(ObjectContent::Power(shows)) if shows.off == binding.value => " (off)",
             _ => "",
         };
         text.push_str(meaning);
@@ -63,11 +63,13 @@ fn list(text: &mut String, bindings: &[Binding], mut push: impl FnMut(&mut Strin
 }
 
 /// Returns the label and the object of an instance.
-fn named<'a>(spec: &'a SnmpFace, oid: &Oid) -> (Cow<'a, str>, Option<&'a Object>) {
+fn label_and_object<'a>(spec: &'a SnmpFace, oid: &Oid) -> (Cow<'a, str>, Option<&'a SnmpObject>) {
     let row = spec.table.find(oid).and_then(|index| spec.table.row(index));
     match row.map(|row| &row.cell) {
-        Some(Cell::Described { object, label, .. }) => (Cow::Borrowed(label), spec.objects.get(*object)),
-        Some(Cell::UpTime) => (Cow::Borrowed("sysUpTime.0"), None),
+        Some(ValueSource::Described { object, label, .. }) => {
+            (Cow::Borrowed(label), spec.objects.get(*object))
+        }
+        Some(ValueSource::UpTime) => (Cow::Borrowed("sysUpTime.0"), None),
         _ => (Cow::Owned(oid.to_string()), None),
     }
 }

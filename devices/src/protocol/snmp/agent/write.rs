@@ -2,29 +2,29 @@
 
 use fencelab_wire::snmp::{Binding, ErrorStatus, Pdu, Value};
 
-use crate::face::Context;
-use crate::face::control::{Doing, Lie};
-use crate::face::exchange::Exchange;
-use crate::fault::Op;
-use crate::plant::{Command, Plant, Power};
-use crate::protocol::snmp::agent::alter::Verdict;
-use crate::protocol::snmp::agent::read::{Said, is_seen, missing, power};
-use crate::protocol::snmp::agent::{Asker, SnmpAgent};
+use crate::face::FaceContext;
+use crate::face::control::{FalseReport, OrderHandling};
+use crate::face::exchange::RequestProgress;
+use crate::fault::RequestKind;
+use crate::plant::{Plant, Power, PowerCommand};
+use crate::protocol::snmp::agent::alter::RuleResult;
+use crate::protocol::snmp::agent::read::{AnswerBinding, is_visible, missing, power};
+use crate::protocol::snmp::agent::{SnmpAgent, SnmpRequester};
 use crate::protocol::snmp::described::SnmpFace;
-use crate::protocol::snmp::described::{Cell, Content, Each, Failure, Object};
+use crate::protocol::snmp::described::{ObjectContent, PowerString, SnmpFailure, SnmpObject, ValueSource};
 
 /// The effect of one binding of a Set: orders for plugs, and a value to store.
 #[derive(Debug, Default)]
-struct Deed {
-    orders: Vec<(usize, Command)>,
+struct WriteEffect {
+    orders: Vec<(usize, PowerCommand)>,
     keep: Option<Value>,
 }
 
 /// An effect that has passed the checks, with its row and the rule's handling of its orders.
-struct Planned {
+struct PlannedWrite {
     row: Option<usize>,
-    deed: Deed,
-    doing: Doing,
+    deed: WriteEffect,
+    doing: OrderHandling,
 }
 
 impl SnmpAgent {
@@ -32,37 +32,39 @@ impl SnmpAgent {
     pub(super) fn write(
         &mut self,
         spec: &SnmpFace,
-        asker: Asker<'_>,
+        asker: SnmpRequester<'_>,
         pdu: &Pdu,
-        context: &mut Context<'_>,
-        exchange: &mut Exchange,
-    ) -> Option<Vec<Said>> {
+        context: &mut FaceContext<'_>,
+        exchange: &mut RequestProgress,
+    ) -> Option<Vec<AnswerBinding>> {
         let lies = exchange.lies(context);
-        let is_absent = lies.iter().any(|lie| matches!(lie, Lie::Absent));
+        let is_absent = lies.iter().any(|lie| matches!(lie, FalseReport::Absent));
         let mut said = Vec::new();
         let mut planned = Vec::new();
         let mut is_answered = true;
         for binding in &pdu.bindings {
-            let row = spec.table.find(&binding.object).filter(|row| is_seen(&spec.table, *row, asker));
-            let checked = if is_absent && exchange.op != Op::Other {
-                Err(Failure::NoSuchInstance)
+            let row = spec.table.find(&binding.object).filter(|row| is_visible(&spec.table, *row, asker));
+            let checked = if is_absent && exchange.op != RequestKind::Other {
+                Err(SnmpFailure::NoSuchInstance)
             } else {
                 check(spec, asker, binding, row, context.plant)
             };
-            let mut plan = Planned { row, deed: Deed::default(), doing: Doing::default() };
-            let mut one = Said { object: binding.object.clone(), row, value: Ok(binding.value.clone()) };
+            let mut plan =
+                PlannedWrite { row, deed: WriteEffect::default(), doing: OrderHandling::default() };
+            let mut one =
+                AnswerBinding { object: binding.object.clone(), row, value: Ok(binding.value.clone()) };
             match checked {
                 Ok(deed) => plan.deed = deed,
                 Err(failure) => one.value = Err(failure),
             }
             if !spec.rules.is_empty() {
                 match self.rule_for(spec, pdu, &mut one, Some(&binding.value), context, exchange) {
-                    Verdict::None => {}
-                    Verdict::Rule { doing, moves, is_silent } => {
+                    RuleResult::None => {}
+                    RuleResult::Rule { doing, moves, is_silent } => {
                         plan.doing = doing;
                         is_answered &= !is_silent;
                         if is_silent || one.value.is_err() {
-                            plan.deed = Deed::default();
+                            plan.deed = WriteEffect::default();
                         }
                         if let Some(command) = moves {
                             plan.deed.orders = plugs(spec, row).iter().map(|plug| (*plug, command)).collect();
@@ -82,9 +84,9 @@ impl SnmpAgent {
                 continue;
             }
             for (plug, command) in plan.deed.orders {
-                let order = Op::Command(command);
+                let order = RequestKind::Command(command);
                 if !fails {
-                    context.rules.acknowledged(exchange.now, order, plug);
+                    context.rules.note_order(exchange.now, order, plug);
                 }
                 exchange.switch_as(order, plug, command, plan.doing, context);
             }
@@ -98,24 +100,24 @@ impl SnmpAgent {
     }
 
     /// Returns the kind of a Set, for the scope of faults.
-    pub(super) fn set_op(&self, pdu: &Pdu, plant: &Plant) -> Op {
+    pub(super) fn set_op(&self, pdu: &Pdu, plant: &Plant) -> RequestKind {
         let table = &self.spec.table;
-        let mut op = Op::Other;
+        let mut op = RequestKind::Other;
         for binding in &pdu.bindings {
             let Some(row) = table.find(&binding.object).and_then(|index| table.row(index)) else { continue };
-            let Cell::Described { object, plugs, .. } = &row.cell else { continue };
+            let ValueSource::Described { object, plugs, .. } = &row.cell else { continue };
             let Some(object) = self.spec.objects.get(*object).filter(|object| object.moves_power()) else {
                 continue;
             };
-            match deed(object, plugs, &binding.value, plant) {
+            match write_effect(object, plugs, &binding.value, plant) {
                 Ok(deed) => match deed.orders.first() {
-                    Some((_, command)) => return Op::Command(*command),
+                    Some((_, command)) => return RequestKind::Command(*command),
                     // The value is accepted but switches nothing: it is a string without changes, or one of
                     // `accepts`.
-                    None if matches!(object.content, Content::Each(_)) => op = Op::Control,
+                    None if matches!(object.content, ObjectContent::Each(_)) => op = RequestKind::Control,
                     None => {}
                 },
-                Err(_) => op = Op::Control,
+                Err(_) => op = RequestKind::Control,
             }
         }
         op
@@ -124,7 +126,7 @@ impl SnmpAgent {
 
 fn plugs(spec: &SnmpFace, row: Option<usize>) -> &[usize] {
     match row.and_then(|row| spec.table.row(row)).map(|row| &row.cell) {
-        Some(Cell::Described { plugs, .. }) => plugs,
+        Some(ValueSource::Described { plugs, .. }) => plugs,
         _ => &[],
     }
 }
@@ -132,59 +134,71 @@ fn plugs(spec: &SnmpFace, row: Option<usize>) -> &[usize] {
 /// Checks that a binding can be written, in the order of RFC 3416 §4.2.5, and returns its effect.
 fn check(
     spec: &SnmpFace,
-    asker: Asker<'_>,
+    asker: SnmpRequester<'_>,
     binding: &Binding,
     row: Option<usize>,
     plant: &Plant,
-) -> Result<Deed, Failure> {
+) -> Result<WriteEffect, SnmpFailure> {
     if !asker.access.write {
-        return Err(spec.errors.no_access.unwrap_or(Failure::Error(ErrorStatus::NO_ACCESS)));
+        return Err(spec.errors.no_access.unwrap_or(SnmpFailure::Error(ErrorStatus::NO_ACCESS)));
     }
     let row = row.and_then(|row| spec.table.row(row));
     let row = row.ok_or_else(|| missing(spec, &binding.object))?;
-    let read_only = || spec.errors.read_only.unwrap_or(Failure::Error(ErrorStatus::NOT_WRITABLE));
-    if row.cell == Cell::Kept {
+    let read_only = || spec.errors.read_only.unwrap_or(SnmpFailure::Error(ErrorStatus::NOT_WRITABLE));
+    if row.cell == ValueSource::Kept {
         let is_fit = binding.value.tag() == row.value.tag();
         let keep = Some(binding.value.clone());
         return if is_fit {
-            Ok(Deed { keep, ..Deed::default() })
+            Ok(WriteEffect { keep, ..WriteEffect::default() })
         } else {
-            Err(Failure::Error(ErrorStatus::WRONG_TYPE))
+            Err(SnmpFailure::Error(ErrorStatus::WRONG_TYPE))
         };
     }
-    let Cell::Described { object, plugs, .. } = &row.cell else { return Err(read_only()) };
+    let ValueSource::Described { object, plugs, .. } = &row.cell else { return Err(read_only()) };
     let object = spec.objects.get(*object).filter(|object| object.takes_writes()).ok_or_else(read_only)?;
-    deed(object, plugs, &binding.value, plant).map_err(|failure| match (failure, spec.errors.wrong_value) {
-        (Failure::Error(ErrorStatus::WRONG_VALUE), Some(own)) => own,
-        _ => failure,
+    write_effect(object, plugs, &binding.value, plant).map_err(|failure| {
+        match (failure, spec.errors.wrong_value) {
+            (SnmpFailure::Error(ErrorStatus::WRONG_VALUE), Some(own)) => own,
+            _ => failure,
+        }
     })
 }
 
 /// Returns the effect of writing a value.
-fn deed(object: &Object, plugs: &[usize], value: &Value, plant: &Plant) -> Result<Deed, Failure> {
+fn write_effect(
+    object: &SnmpObject,
+    plugs: &[usize],
+    value: &Value,
+    plant: &Plant,
+) -> Result<WriteEffect, SnmpFailure> {
     if !object.kind.fits(value) {
-        return Err(Failure::Error(ErrorStatus::WRONG_TYPE));
+        return Err(SnmpFailure::Error(ErrorStatus::WRONG_TYPE));
     }
-    let wrong = Failure::Error(ErrorStatus::WRONG_VALUE);
-    if let Content::Each(each) = &object.content {
+    let wrong = SnmpFailure::Error(ErrorStatus::WRONG_VALUE);
+    if let ObjectContent::Each(each) = &object.content {
         let orders = changes(each, plugs, value, plant).ok_or(wrong)?;
-        return Ok(Deed { orders, keep: None });
+        return Ok(WriteEffect { orders, keep: None });
     }
     let keep = object.writable.then(|| value.clone());
     if let Some((_, command)) = object.orders.iter().find(|(known, _)| known == value) {
         let orders = plugs.iter().map(|plug| (*plug, *command)).collect();
-        return Ok(Deed { orders, keep });
+        return Ok(WriteEffect { orders, keep });
     }
     let takes_any = object.writable && object.orders.is_empty() && object.accepts.is_empty();
     if takes_any || object.accepts.contains(value) {
-        return Ok(Deed { orders: Vec::new(), keep });
+        return Ok(WriteEffect { orders: Vec::new(), keep });
     }
     Err(wrong)
 }
 
 /// Returns the orders in a string of all plugs, which are those whose element differs from their power.
 /// Returns `None` if the value is not such a string.
-fn changes(each: &Each, plugs: &[usize], value: &Value, plant: &Plant) -> Option<Vec<(usize, Command)>> {
+fn changes(
+    each: &PowerString,
+    plugs: &[usize],
+    value: &Value,
+    plant: &Plant,
+) -> Option<Vec<(usize, PowerCommand)>> {
     let Value::OctetString(octets) = value else { return None };
     let elements = each.elements(std::str::from_utf8(octets).ok()?);
     if elements.len() != plugs.len() {
@@ -193,8 +207,8 @@ fn changes(each: &Each, plugs: &[usize], value: &Value, plant: &Plant) -> Option
     let mut orders = Vec::new();
     for (plug, element) in plugs.iter().zip(elements) {
         let (wanted, command) = match element {
-            element if element == each.on => (Power::On, Command::On),
-            element if element == each.off => (Power::Off, Command::Off),
+            element if element == each.on => (Power::On, PowerCommand::On),
+            element if element == each.off => (Power::Off, PowerCommand::Off),
             _ => return None,
         };
         if power(plant, *plug) != wanted {

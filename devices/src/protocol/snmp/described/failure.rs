@@ -7,7 +7,7 @@ use fencelab_wire::snmp::{ErrorStatus, Value};
 /// A failure in place of a value: an error of the whole request, or an exception in one binding (RFC 3416
 /// §3).
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Failure {
+pub enum SnmpFailure {
     /// The request fails.
     Error(ErrorStatus),
     /// There is no such object type; in v1 noSuchName.
@@ -18,13 +18,13 @@ pub enum Failure {
     EndOfMibView,
 }
 
-const EXCEPTIONS: [(&str, Failure); 3] = [
-    ("no-such-object", Failure::NoSuchObject),
-    ("no-such-instance", Failure::NoSuchInstance),
-    ("end-of-mib-view", Failure::EndOfMibView),
+const EXCEPTIONS: [(&str, SnmpFailure); 3] = [
+    ("no-such-object", SnmpFailure::NoSuchObject),
+    ("no-such-instance", SnmpFailure::NoSuchInstance),
+    ("end-of-mib-view", SnmpFailure::EndOfMibView),
 ];
 
-impl Failure {
+impl SnmpFailure {
     /// Finds a failure by its name.
     #[must_use]
     pub fn by_name(name: &str) -> Option<Self> {

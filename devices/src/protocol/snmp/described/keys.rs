@@ -7,15 +7,15 @@ use fencelab_wire::Secret;
 use fencelab_wire::snmp::usm;
 
 use crate::credentials::Credentials;
-use crate::protocol::snmp::described::User;
+use crate::protocol::snmp::described::SnmpV3User;
 
 /// A cache of an endpoint's users with their keys, for each set of credentials.
 #[derive(Debug, Default)]
-pub(crate) struct Keys(Mutex<Vec<(Credentials, Vec<usm::User>)>>);
+pub(crate) struct KeyCache(Mutex<Vec<(Credentials, Vec<usm::User>)>>);
 
-impl Keys {
+impl KeyCache {
     /// Returns the users for these credentials. The copies share their keys.
-    pub(crate) fn users(&self, users: &[User], credentials: &Credentials) -> Vec<usm::User> {
+    pub(crate) fn users(&self, users: &[SnmpV3User], credentials: &Credentials) -> Vec<usm::User> {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, users)) = kept.iter().find(|(known, _)| known == credentials) {
             return users.clone();

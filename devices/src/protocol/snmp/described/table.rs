@@ -5,8 +5,8 @@ use fencelab_wire::snmp::{Oid, Value};
 
 /// All object instances of an SNMP endpoint, in lexicographic order.
 #[derive(Debug, Default)]
-pub struct Table {
-    rows: Vec<Row>,
+pub struct InstanceTable {
+    rows: Vec<InstanceRow>,
     /// The subtrees of the described objects, in order. A missing instance may still belong to an object that
     /// exists.
     prefixes: Vec<Oid>,
@@ -14,18 +14,18 @@ pub struct Table {
 
 /// One object instance in the table.
 #[derive(Clone, Debug)]
-pub struct Row {
+pub struct InstanceRow {
     /// Its identifier.
     pub oid: Oid,
     /// Its value, unless `cell` gives another.
     pub value: Value,
     /// The source of its value.
-    pub cell: Cell,
+    pub cell: ValueSource,
 }
 
 /// The source of an instance's value.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Cell {
+pub enum ValueSource {
     /// It was recorded, and is constant.
     Recorded,
     /// It was recorded, and keeps what is written to it.
@@ -43,9 +43,9 @@ pub enum Cell {
     },
 }
 
-impl Table {
+impl InstanceTable {
     /// Builds a table from rows in any order. Of rows with the same identifier, the first is kept.
-    pub fn new(mut rows: Vec<Row>, mut prefixes: Vec<Oid>) -> Self {
+    pub fn new(mut rows: Vec<InstanceRow>, mut prefixes: Vec<Oid>) -> Self {
         rows.sort_by(|a, b| a.oid.cmp(&b.oid));
         rows.dedup_by(|later, earlier| later.oid == earlier.oid);
         rows.shrink_to_fit();
@@ -56,13 +56,13 @@ impl Table {
 
     /// Returns all rows.
     #[must_use]
-    pub fn rows(&self) -> &[Row] {
+    pub fn rows(&self) -> &[InstanceRow] {
         &self.rows
     }
 
     /// Returns the row at an index.
     #[must_use]
-    pub fn row(&self, index: usize) -> Option<&Row> {
+    pub fn row(&self, index: usize) -> Option<&InstanceRow> {
         self.rows.get(index)
     }
 
@@ -85,7 +85,7 @@ impl Table {
     /// or has another instance in the table. It is then answered with noSuchInstance and not noSuchObject
     /// (RFC 3416 §4.2.1).
     #[must_use]
-    pub fn has_object_of(&self, oid: &Oid) -> bool {
+    pub fn has_object_for(&self, oid: &Oid) -> bool {
         let arcs = oid.as_arcs();
         // A prefix of `oid`, if there is one, sorts before it.
         let before = self.prefixes.partition_point(|prefix| prefix <= oid);
@@ -125,13 +125,13 @@ impl Table {
 mod tests {
     use super::*;
 
-    fn table(oids: &[&str], prefixes: &[&str]) -> Table {
+    fn table(oids: &[&str], prefixes: &[&str]) -> InstanceTable {
         let oid = |text: &&str| text.parse::<Oid>().unwrap();
         let rows = oids
             .iter()
-            .map(|text| Row { oid: oid(text), value: Value::Null, cell: Cell::Recorded })
+            .map(|text| InstanceRow { oid: oid(text), value: Value::Null, cell: ValueSource::Recorded })
             .collect();
-        Table::new(rows, prefixes.iter().map(oid).collect())
+        InstanceTable::new(rows, prefixes.iter().map(oid).collect())
     }
 
     #[test]
@@ -159,7 +159,7 @@ mod tests {
             ("1.3.9.5", false),
             ("1.4", false),
         ] {
-            assert_eq!(table.has_object_of(&text.parse().unwrap()), instance, "{text}");
+            assert_eq!(table.has_object_for(&text.parse().unwrap()), instance, "{text}");
         }
     }
 }

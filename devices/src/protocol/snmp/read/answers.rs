@@ -6,25 +6,26 @@ use fencelab_transcript::{Body, Kind, Side, Transcript};
 use fencelab_wire::snmp::{PduKind, body, walk};
 
 use crate::error::Error;
-use crate::protocol::snmp::described::{Cell, Row};
+use crate::protocol::snmp::described::{InstanceRow, ValueSource};
 use crate::spec::lower::{file_here, transcript};
-use crate::spec::place::Place;
-use crate::spec::raw::Text;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::SpannedText;
 
 /// The maximum size of a walk. The largest known one, of a whole chassis switch, is a tenth of it.
 const WALK_LIMIT: u64 = 256 << 20;
 
 /// Adds the rows of one file; lines that cannot be read are only noted.
 pub(super) fn add(
-    name: &Text,
-    rows: &mut Vec<Row>,
+    name: &SpannedText,
+    rows: &mut Vec<InstanceRow>,
     skipped: &mut Vec<(String, usize, String)>,
-    place: &Place<'_>,
+    place: &SpecSource<'_>,
 ) -> Result<(), Error> {
     let lower = name.get_ref().to_ascii_lowercase();
     let read = match lower.rsplit_once('.').map(|(_, ending)| ending) {
         Some("jsonl") => {
-            return heard(&transcript(name, place)?, rows).map_err(|what| place.error(name, what, None));
+            return add_transcript_rows(&transcript(name, place)?, rows)
+                .map_err(|what| place.error(name, what, None));
         }
         Some("snmprec") => walk::snmprec,
         Some("walk" | "snmpwalk" | "txt") => walk::snmpwalk,
@@ -49,18 +50,18 @@ pub(super) fn add(
     let recorded = walk.entries.into_iter().filter(|entry| !entry.value.is_exception());
     rows.extend(recorded.map(|entry| {
         let kept = cell(walk.writable.contains(&entry.object));
-        Row { oid: entry.object, value: entry.value, cell: kept }
+        InstanceRow { oid: entry.object, value: entry.value, cell: kept }
     }));
     Ok(())
 }
 
-fn cell(is_writable: bool) -> Cell {
-    if is_writable { Cell::Kept } else { Cell::Recorded }
+fn cell(is_writable: bool) -> ValueSource {
+    if is_writable { ValueSource::Kept } else { ValueSource::Recorded }
 }
 
 /// Adds the values that a device returned in a transcript. The answer to a Set is skipped, because it only
 /// repeats the request.
-fn heard(transcript: &Transcript, rows: &mut Vec<Row>) -> Result<(), String> {
+fn add_transcript_rows(transcript: &Transcript, rows: &mut Vec<InstanceRow>) -> Result<(), String> {
     let mut asked: HashMap<(u32, i32), PduKind> = HashMap::new();
     let mut writable: HashSet<&str> = HashSet::new();
     for event in &transcript.events {
@@ -86,7 +87,7 @@ fn heard(transcript: &Transcript, rows: &mut Vec<Row>) -> Result<(), String> {
                     continue;
                 }
                 let told = pdu.bindings.iter().filter(|binding| !binding.value.is_exception());
-                rows.extend(told.map(|binding| Row {
+                rows.extend(told.map(|binding| InstanceRow {
                     oid: binding.object.clone(),
                     value: binding.value.clone(),
                     cell: cell(writable.contains(binding.object.to_string().as_str())),

@@ -7,21 +7,23 @@ use fencelab_wire::snmp::{Oid, Value};
 use toml::Spanned;
 
 use crate::error::{Error, suggest};
-use crate::plant::{Command, Power};
-use crate::protocol::snmp::described::{Cell, Content, Each, Kind, Object, Row, Shows};
+use crate::plant::{Power, PowerCommand};
+use crate::protocol::snmp::described::{
+    InstanceRow, ObjectContent, ObjectType, PowerCodes, PowerString, SnmpObject, ValueSource,
+};
 use crate::protocol::snmp::read::{kind, one_value, value};
 use crate::protocol::snmp::written as raw;
 use crate::spec::PlantSpec;
 use crate::spec::lower::not_empty;
-use crate::spec::pattern::{Of, Pattern};
-use crate::spec::place::Place;
+use crate::spec::pattern::{PatternInput, PlugPattern};
+use crate::spec::place::SpecSource;
 use crate::spec::text::WordOrNumber;
 
 /// A `[[face.snmp.object]]` entry with its position in the file.
-type RawObject = Spanned<raw::Object>;
+type RawObject = Spanned<raw::RawSnmpObject>;
 
 /// The identifier and the plugs of an instance that is being built.
-struct Instance {
+struct ObjectInstance {
     oid: Oid,
     plugs: Vec<usize>,
 }
@@ -30,9 +32,9 @@ struct Instance {
 pub(super) fn objects(
     raw: &[RawObject],
     plant: &PlantSpec,
-    place: &Place<'_>,
-) -> Result<(Vec<Object>, Vec<Row>), Error> {
-    let mut objects: Vec<Object> = Vec::new();
+    place: &SpecSource<'_>,
+) -> Result<(Vec<SnmpObject>, Vec<InstanceRow>), Error> {
+    let mut objects: Vec<SnmpObject> = Vec::new();
     let mut rows = Vec::new();
     let mut seen: HashMap<Oid, usize> = HashMap::new();
     for (index, raw) in raw.iter().enumerate() {
@@ -42,7 +44,7 @@ pub(super) fn objects(
         {
             return Err(place.error(name, format!("the object `{}` is defined twice", object.name), None));
         }
-        let plugs = chosen(raw.get_ref(), plant, place)?;
+        let plugs = object_plugs(raw.get_ref(), plant, place)?;
         for instance in instances(raw.get_ref(), &object, &plugs, plant, place)? {
             if let Some(other) = seen.insert(instance.oid.clone(), index) {
                 let line = objects.get(other).map_or("this object", |other| other.name.as_str());
@@ -59,12 +61,12 @@ pub(super) fn objects(
     Ok((objects, rows))
 }
 
-fn object(raw: &raw::Object, place: &Place<'_>) -> Result<Object, Error> {
-    let pattern = |text: &crate::spec::raw::Text| {
-        Pattern::parse(text.get_ref().trim()).map_err(|what| place.error(text, what, None))
+fn object(raw: &raw::RawSnmpObject, place: &SpecSource<'_>) -> Result<SnmpObject, Error> {
+    let pattern = |text: &crate::spec::raw::SpannedText| {
+        PlugPattern::parse(text.get_ref().trim()).map_err(|what| place.error(text, what, None))
     };
     let oid = pattern(&raw.oid)?;
-    let (kind, is_hex) = kind_of(raw, place)?;
+    let (kind, is_hex) = infer_type(raw, place)?;
     let shows =
         raw.shows.as_ref().map(|shows| self::shows(shows.get_ref(), kind, is_hex, place)).transpose()?;
     let orders = orders(raw, kind, is_hex, place)?;
@@ -96,10 +98,10 @@ fn object(raw: &raw::Object, place: &Place<'_>) -> Result<Object, Error> {
                     Some(mend),
                 ));
             }
-            Content::Power(shows)
+            ObjectContent::Power(shows)
         }
-        (None, Some(at)) => Content::Each(each(at, raw, kind, place)?),
-        (None, None) => Content::Fixed,
+        (None, Some(at)) => ObjectContent::Each(each(at, raw, kind, place)?),
+        (None, None) => ObjectContent::Fixed,
     };
     let name = match &raw.name {
         Some(name) => not_empty(name, place)?,
@@ -113,30 +115,35 @@ fn object(raw: &raw::Object, place: &Place<'_>) -> Result<Object, Error> {
         return Err(place.error(watts, "the watts of one unit must be above 0", None));
     }
     let watts = raw.watts.as_ref().map(|watts| *watts.get_ref());
-    Ok(Object { watts, name, oid, prefix, kind, content, orders, accepts, writable, source })
+    Ok(SnmpObject { watts, name, oid, prefix, kind, content, orders, accepts, writable, source })
 }
 
 /// Returns the object's `type`, or infers it from the other keys.
-fn kind_of(raw: &raw::Object, place: &Place<'_>) -> Result<(Kind, bool), Error> {
+fn infer_type(raw: &raw::RawSnmpObject, place: &SpecSource<'_>) -> Result<(ObjectType, bool), Error> {
     if let Some(text) = &raw.kind {
         return kind(text, place);
     }
     let is_text = matches!(&raw.value, Some(at) if matches!(at.get_ref(), WordOrNumber::Word(_)))
         && raw.orders.is_none();
     let octets = raw.each.is_some() || raw.names.is_some() || is_text;
-    Ok((if octets { Kind::Octets } else { Kind::Integer }, false))
+    Ok((if octets { ObjectType::Octets } else { ObjectType::Integer }, false))
 }
 
 /// Returns whether a value is the keyword `"last"`. For a text object without `orders` it is an ordinary
 /// text.
-fn is_last(written: &WordOrNumber, orders: &[(Value, Command)], kind: Kind) -> bool {
+fn is_last(written: &WordOrNumber, orders: &[(Value, PowerCommand)], kind: ObjectType) -> bool {
     matches!(written, WordOrNumber::Word(word) if word == "last")
-        && (kind != Kind::Octets || !orders.is_empty())
+        && (kind != ObjectType::Octets || !orders.is_empty())
 }
 
-fn shows(raw: &raw::Shows, kind: Kind, is_hex: bool, place: &Place<'_>) -> Result<Shows, Error> {
-    let read = |at: &raw::Written| value(at, kind, is_hex, place);
-    let shows = Shows {
+fn shows(
+    raw: &raw::RawSnmpPowerCodes,
+    kind: ObjectType,
+    is_hex: bool,
+    place: &SpecSource<'_>,
+) -> Result<PowerCodes, Error> {
+    let read = |at: &raw::RawSnmpValue| value(at, kind, is_hex, place);
+    let shows = PowerCodes {
         on: read(&raw.on)?,
         off: read(&raw.off)?,
         turning_on: raw.turning_on.as_ref().map(read).transpose()?,
@@ -149,23 +156,23 @@ fn shows(raw: &raw::Shows, kind: Kind, is_hex: bool, place: &Place<'_>) -> Resul
 }
 
 fn orders(
-    raw: &raw::Object,
-    kind: Kind,
+    raw: &raw::RawSnmpObject,
+    kind: ObjectType,
     is_hex: bool,
-    place: &Place<'_>,
-) -> Result<Vec<(Value, Command)>, Error> {
+    place: &SpecSource<'_>,
+) -> Result<Vec<(Value, PowerCommand)>, Error> {
     let Some(at) = &raw.orders else { return Ok(Vec::new()) };
     let table = at.get_ref();
     let all = [
-        (&table.on, Command::On),
-        (&table.off, Command::Off),
-        (&table.cycle, Command::Cycle),
-        (&table.reset, Command::Reset),
-        (&table.nmi, Command::Nmi),
-        (&table.soft_off, Command::SoftOff),
-        (&table.cancel, Command::Cancel),
+        (&table.on, PowerCommand::On),
+        (&table.off, PowerCommand::Off),
+        (&table.cycle, PowerCommand::Cycle),
+        (&table.reset, PowerCommand::Reset),
+        (&table.nmi, PowerCommand::Nmi),
+        (&table.soft_off, PowerCommand::SoftOff),
+        (&table.cancel, PowerCommand::Cancel),
     ];
-    let mut orders: Vec<(Value, Command)> = Vec::new();
+    let mut orders: Vec<(Value, PowerCommand)> = Vec::new();
     for (values, command) in all {
         let Some(at) = values else { continue };
         for written in &at.get_ref().0 {
@@ -183,10 +190,15 @@ fn orders(
     Ok(orders)
 }
 
-fn each(at: &Spanned<raw::Each>, raw: &raw::Object, kind: Kind, place: &Place<'_>) -> Result<Each, Error> {
+fn each(
+    at: &Spanned<raw::RawSnmpPlugString>,
+    raw: &raw::RawSnmpObject,
+    kind: ObjectType,
+    place: &SpecSource<'_>,
+) -> Result<PowerString, Error> {
     let each = at.get_ref();
     let separator = each.separator.clone().unwrap_or_else(|| ",".to_owned());
-    if kind != Kind::Octets || raw.orders.is_some() || raw.accepts.is_some() {
+    if kind != ObjectType::Octets || raw.orders.is_some() || raw.accepts.is_some() {
         let what = "`each` is for a type = \"string\" without `orders` and `accepts`";
         return Err(place.error(at, what, Some("writable = true lets it be written".to_owned())));
     }
@@ -198,13 +210,13 @@ fn each(at: &Spanned<raw::Each>, raw: &raw::Object, kind: Kind, place: &Place<'_
     if separator.is_empty() && each.on.len() != each.off.len() {
         return Err(place.error(at, "without a separator both elements need the same length", None));
     }
-    Ok(Each { on: each.on.clone(), off: each.off.clone(), separator })
+    Ok(PowerString { on: each.on.clone(), off: each.off.clone(), separator })
 }
 
 /// Returns the subtree of all instances: the identifier up to its first placeholder, or that of a scalar
 /// without its final 0.
-fn prefix(raw: &raw::Object, pattern: &Pattern, place: &Place<'_>) -> Result<Oid, Error> {
-    let before = pattern.before();
+fn prefix(raw: &raw::RawSnmpObject, pattern: &PlugPattern, place: &SpecSource<'_>) -> Result<Oid, Error> {
+    let before = pattern.prefix();
     let text = if pattern.is_constant() {
         before.strip_suffix(".0").unwrap_or(before)
     } else {
@@ -217,27 +229,31 @@ fn prefix(raw: &raw::Object, pattern: &Pattern, place: &Place<'_>) -> Result<Oid
 }
 
 /// Returns the indexes of the object's plugs, in the device's order.
-fn chosen(raw: &raw::Object, plant: &PlantSpec, place: &Place<'_>) -> Result<Vec<usize>, Error> {
+fn object_plugs(
+    raw: &raw::RawSnmpObject,
+    plant: &PlantSpec,
+    place: &SpecSource<'_>,
+) -> Result<Vec<usize>, Error> {
     let Some(names) = &raw.plugs else { return Ok((0..plant.plugs.len()).collect()) };
     names.iter().map(|name| plug(name, name.get_ref(), plant, place)).collect()
 }
 
 fn instances(
-    raw: &raw::Object,
-    object: &Object,
+    raw: &raw::RawSnmpObject,
+    object: &SnmpObject,
     plugs: &[usize],
     plant: &PlantSpec,
-    place: &Place<'_>,
-) -> Result<Vec<Instance>, Error> {
+    place: &SpecSource<'_>,
+) -> Result<Vec<ObjectInstance>, Error> {
     let read = |text: &str| -> Result<Oid, Error> {
         text.parse().map_err(|error| place.error(&raw.oid, format!("{error}"), None))
     };
-    let is_each = matches!(object.content, Content::Each(_));
+    let is_each = matches!(object.content, ObjectContent::Each(_));
     if object.oid.is_constant() {
-        let oid = read(object.oid.before())?;
-        let about_power = object.tells_power() || object.moves_power();
+        let oid = read(object.oid.prefix())?;
+        let about_power = object.shows_power() || object.moves_power();
         // One order may switch a group of plugs, but it must say which.
-        let is_group = raw.plugs.is_some() && !object.tells_power();
+        let is_group = raw.plugs.is_some() && !object.shows_power();
         if about_power && !is_each && !is_group && plugs.len() != 1 {
             let mend = "put {plug} into the oid, or name the plugs that are switched together, for example \
                         plugs = [\"1\", \"2\"]"
@@ -246,12 +262,12 @@ fn instances(
             return Err(place.error(&raw.oid, what, Some(mend)));
         }
         let plugs = if about_power || raw.plugs.is_some() { plugs.to_vec() } else { Vec::new() };
-        return Ok(vec![Instance { oid, plugs }]);
+        return Ok(vec![ObjectInstance { oid, plugs }]);
     }
-    let mut instances: Vec<Instance> = Vec::new();
+    let mut instances: Vec<ObjectInstance> = Vec::new();
     let mut known: HashMap<Oid, usize> = HashMap::new();
     for index in plugs {
-        let Some(of) = of(*index, plugs, plant) else { continue };
+        let Some(of) = pattern_input(*index, plugs, plant) else { continue };
         let text = object.oid.expand(of).map_err(|what| place.error(&raw.oid, what, None))?;
         let oid = read(&text)?;
         match known.get(&oid).and_then(|other| instances.get_mut(*other)) {
@@ -263,7 +279,7 @@ fn instances(
             }
             None => {
                 known.insert(oid.clone(), instances.len());
-                instances.push(Instance { oid, plugs: vec![*index] });
+                instances.push(ObjectInstance { oid, plugs: vec![*index] });
             }
         }
     }
@@ -271,30 +287,36 @@ fn instances(
 }
 
 /// Returns the plug at an index, as patterns see it.
-fn of<'a>(index: usize, chosen: &[usize], plant: &'a PlantSpec) -> Option<Of<'a>> {
+fn pattern_input<'a>(index: usize, chosen: &[usize], plant: &'a PlantSpec) -> Option<PatternInput<'a>> {
     let (plug, _) = plant.plugs.get(index)?;
-    Some(Of { plug, place: index + 1, count: chosen.len() })
+    Some(PatternInput { plug, place: index + 1, count: chosen.len() })
 }
 
-fn row(raw: &raw::Object, object: &Object, index: usize, instance: Instance, value: Value) -> Row {
-    let Instance { oid, plugs } = instance;
+fn row(
+    raw: &raw::RawSnmpObject,
+    object: &SnmpObject,
+    index: usize,
+    instance: ObjectInstance,
+    value: Value,
+) -> InstanceRow {
+    let ObjectInstance { oid, plugs } = instance;
     let below = oid.below(&object.prefix).unwrap_or_default();
     let suffix: String = below.iter().map(|arc| format!(".{arc}")).collect();
     let label = if raw.name.is_some() { format!("{}{suffix}", object.name) } else { oid.to_string() };
-    let cell = Cell::Described { object: index, plugs: plugs.into(), label: label.into() };
-    Row { oid, value, cell }
+    let cell = ValueSource::Described { object: index, plugs: plugs.into(), label: label.into() };
+    InstanceRow { oid, value, cell }
 }
 
 /// Returns the initial value of an instance.
 fn initial(
-    raw: &raw::Object,
-    object: &Object,
+    raw: &raw::RawSnmpObject,
+    object: &SnmpObject,
     chosen: &[usize],
     plug: Option<usize>,
     plant: &PlantSpec,
-    place: &Place<'_>,
+    place: &SpecSource<'_>,
 ) -> Result<Value, Error> {
-    let (_, is_hex) = kind_of(raw, place)?;
+    let (_, is_hex) = infer_type(raw, place)?;
     if let Some(at) = &raw.names {
         let names = at.get_ref();
         let which = plug.and_then(|index| chosen.iter().position(|other| *other == index));
@@ -312,17 +334,17 @@ fn initial(
     }
     match &raw.value {
         Some(at) if !is_last(at.get_ref(), &object.orders, object.kind) => {
-            let expanded = |pattern: Result<Pattern, String>, of: Of<'_>| {
+            let expanded = |pattern: Result<PlugPattern, String>, of: PatternInput<'_>| {
                 let text = pattern.and_then(|pattern| pattern.expand(of));
                 text.map(WordOrNumber::Word).map_err(|what| place.error(at, what, None))
             };
-            let written = match (at.get_ref(), plug.and_then(|index| of(index, chosen, plant))) {
-                (WordOrNumber::Word(text), Some(of)) => expanded(Pattern::parse(text), of)?,
+            let written = match (at.get_ref(), plug.and_then(|index| pattern_input(index, chosen, plant))) {
+                (WordOrNumber::Word(text), Some(of)) => expanded(PlugPattern::parse(text), of)?,
                 // A text that is about no plug stays as it is, including its brackets, unless it counts the
                 // plugs.
-                (WordOrNumber::Word(text), None) => match Pattern::parse(text) {
+                (WordOrNumber::Word(text), None) => match PlugPattern::parse(text) {
                     Ok(pattern) if pattern.counts() => {
-                        expanded(Ok(pattern), Of { plug: "", place: 0, count: chosen.len() })?
+                        expanded(Ok(pattern), PatternInput { plug: "", place: 0, count: chosen.len() })?
                     }
                     _ => WordOrNumber::Word(text.clone()),
                 },
@@ -336,32 +358,32 @@ fn initial(
         _ => {
             // Before the first write, it shows the order that leads to the current power.
             let power = plug.and_then(|index| plant.plugs.get(index)).map_or(Power::On, |(_, power)| *power);
-            let wanted = if power == Power::On { Command::On } else { Command::Off };
+            let wanted = if power == Power::On { PowerCommand::On } else { PowerCommand::Off };
             let order = object.orders.iter().find(|(_, command)| *command == wanted);
             Ok(order.map_or_else(|| empty(object.kind), |(value, _)| value.clone()))
         }
     }
 }
 
-fn empty(kind: Kind) -> Value {
+fn empty(kind: ObjectType) -> Value {
     match kind {
-        Kind::Integer => Value::Integer(0),
-        Kind::Octets => Value::OctetString(Vec::new()),
-        Kind::ObjectId => Value::ObjectId(Oid::from([0, 0])),
-        Kind::IpAddress => Value::IpAddress([0; 4]),
-        Kind::Counter => Value::Counter32(0),
-        Kind::Gauge => Value::Gauge32(0),
-        Kind::Ticks => Value::TimeTicks(0),
-        Kind::Opaque => Value::Opaque(Vec::new()),
-        Kind::Counter64 => Value::Counter64(0),
+        ObjectType::Integer => Value::Integer(0),
+        ObjectType::Octets => Value::OctetString(Vec::new()),
+        ObjectType::ObjectId => Value::ObjectId(Oid::from([0, 0])),
+        ObjectType::IpAddress => Value::IpAddress([0; 4]),
+        ObjectType::Counter => Value::Counter32(0),
+        ObjectType::Gauge => Value::Gauge32(0),
+        ObjectType::Ticks => Value::TimeTicks(0),
+        ObjectType::Opaque => Value::Opaque(Vec::new()),
+        ObjectType::Counter64 => Value::Counter64(0),
     }
 }
 
 /// Finds an object by its name.
 pub(super) fn by_name(
-    text: &crate::spec::raw::Text,
-    objects: &[Object],
-    place: &Place<'_>,
+    text: &crate::spec::raw::SpannedText,
+    objects: &[SnmpObject],
+    place: &SpecSource<'_>,
 ) -> Result<usize, Error> {
     objects.iter().position(|object| object.name == *text.get_ref()).ok_or_else(|| {
         let mend = suggest(text.get_ref(), objects.iter().map(|object| object.name.as_str()));

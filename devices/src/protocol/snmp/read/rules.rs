@@ -4,24 +4,26 @@ use fencelab_wire::snmp::Value;
 use toml::Spanned;
 
 use crate::error::Error;
-use crate::protocol::snmp::described::{About, Appearance, Asked, Asking, Fields, Object};
+use crate::protocol::snmp::described::{
+    ObjectSelector, SnmpAppearance, SnmpChange, SnmpMatch, SnmpObject, SnmpRequestType,
+};
 use crate::protocol::snmp::read::object::by_name;
 use crate::protocol::snmp::read::{failure, one_value, value};
 use crate::protocol::snmp::written as raw;
-use crate::rule::Answer;
+use crate::rule::RuleAnswer;
 use crate::spec::PlantSpec;
 use crate::spec::lower::plugs;
-use crate::spec::lower::rule::Dialect;
+use crate::spec::lower::rule::RuleDialect;
 use crate::spec::lower::word;
-use crate::spec::place::Place;
-use crate::spec::raw::Text;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::SpannedText;
 use crate::spec::text::WordOrNumber;
 
 pub(super) fn appearance(
-    raw: &raw::Seen,
-    objects: &[Object],
-    place: &Place<'_>,
-) -> Result<Appearance, Error> {
+    raw: &raw::RawSnmpAppearance,
+    objects: &[SnmpObject],
+    place: &SpecSource<'_>,
+) -> Result<SnmpAppearance, Error> {
     let object = by_name(&raw.object, objects, place)?;
     let kind = objects.get(object).map(|object| object.kind);
     let shown = match (&raw.value, &raw.error, kind) {
@@ -32,33 +34,38 @@ pub(super) fn appearance(
             return Err(place.error(&raw.object, "an appearance has a value or an error", Some(mend)));
         }
     };
-    Ok(Appearance { object, shown })
+    Ok(SnmpAppearance { object, shown })
 }
 
 /// The parser of the SNMP-specific keys in rules.
-pub(super) struct Snmp<'a> {
-    pub(super) objects: &'a [Object],
+pub(super) struct SnmpDialect<'a> {
+    pub(super) objects: &'a [SnmpObject],
     pub(super) plant: &'a PlantSpec,
 }
 
-impl Snmp<'_> {
-    fn about(&self, text: &Text, place: &Place<'_>) -> Result<About, Error> {
+impl SnmpDialect<'_> {
+    fn about(&self, text: &SpannedText, place: &SpecSource<'_>) -> Result<ObjectSelector, Error> {
         match text.get_ref().parse() {
             Ok(subtree) if !self.objects.iter().any(|object| object.name == *text.get_ref()) => {
-                Ok(About::Subtree(subtree))
+                Ok(ObjectSelector::Subtree(subtree))
             }
-            _ => by_name(text, self.objects, place).map(About::Object),
+            _ => by_name(text, self.objects, place).map(ObjectSelector::Object),
         }
     }
 
-    fn object(&self, about: Option<&About>) -> Option<&Object> {
+    fn object(&self, about: Option<&ObjectSelector>) -> Option<&SnmpObject> {
         match about {
-            Some(About::Object(index)) => self.objects.get(*index),
+            Some(ObjectSelector::Object(index)) => self.objects.get(*index),
             _ => None,
         }
     }
 
-    fn values(&self, raw: &raw::On, about: Option<&About>, place: &Place<'_>) -> Result<Vec<Value>, Error> {
+    fn values(
+        &self,
+        raw: &raw::RawSnmpCondition,
+        about: Option<&ObjectSelector>,
+        place: &SpecSource<'_>,
+    ) -> Result<Vec<Value>, Error> {
         let Some(at) = &raw.value else { return Ok(Vec::new()) };
         let Some(object) = self.object(about) else {
             let mend = "name a described object whose type the value has".to_owned();
@@ -71,37 +78,47 @@ impl Snmp<'_> {
     }
 }
 
-impl Dialect for Snmp<'_> {
-    type On = raw::On;
-    type Answer = raw::Answer;
-    type Match = Asked;
-    type Fields = Fields;
+impl RuleDialect for SnmpDialect<'_> {
+    type On = raw::RawSnmpCondition;
+    type Answer = raw::RawSnmpAnswer;
+    type Match = SnmpMatch;
+    type Fields = SnmpChange;
 
     const ANSWER: &'static str = "{ error = \"gen-err\" }";
 
-    fn matching(&self, at: &Spanned<raw::On>, place: &Place<'_>) -> Result<Asked, Error> {
+    fn matching(
+        &self,
+        at: &Spanned<raw::RawSnmpCondition>,
+        place: &SpecSource<'_>,
+    ) -> Result<SnmpMatch, Error> {
         let raw = at.get_ref();
         let object = raw.object.as_ref().map(|text| self.about(text, place)).transpose()?;
-        let words = [("get", Asking::Get), ("walk", Asking::Walk), ("set", Asking::Set)];
+        let words =
+            [("get", SnmpRequestType::Get), ("walk", SnmpRequestType::Walk), ("set", SnmpRequestType::Set)];
         let mut request = raw.request.as_ref().map(|text| word(text, &words, place)).transpose()?;
         let values = self.values(raw, object.as_ref(), place)?;
         if let (Some(at), false) = (&raw.value, values.is_empty()) {
-            if request.is_some_and(|request| request != Asking::Set) {
+            if request.is_some_and(|request| request != SnmpRequestType::Set) {
                 let mend = "leave `value` out, or use request = \"set\"".to_owned();
                 return Err(place.error(at, "`value` is what is written", Some(mend)));
             }
-            request = Some(Asking::Set);
+            request = Some(SnmpRequestType::Set);
         }
         let plugs = plugs(raw.plug.as_ref(), self.plant, place)?;
         let datagram = object.is_none() && request.is_none() && plugs.is_empty();
-        Ok(Asked { datagram, object, request, values, plugs })
+        Ok(SnmpMatch { datagram, object, request, values, plugs })
     }
 
-    fn common(answer: &raw::Answer) -> (Option<&Text>, Option<&Text>) {
+    fn common(answer: &raw::RawSnmpAnswer) -> (Option<&SpannedText>, Option<&SpannedText>) {
         (answer.state.as_ref(), answer.delay.as_ref())
     }
 
-    fn fields(&self, answer: &raw::Answer, asked: &Asked, place: &Place<'_>) -> Result<Fields, Error> {
+    fn fields(
+        &self,
+        answer: &raw::RawSnmpAnswer,
+        asked: &SnmpMatch,
+        place: &SpecSource<'_>,
+    ) -> Result<SnmpChange, Error> {
         let value = match &answer.value {
             None => None,
             Some(at) => match self.object(asked.object.as_ref()) {
@@ -116,17 +133,17 @@ impl Dialect for Snmp<'_> {
         if let (Some(text), Some(_)) = (&answer.error, &value) {
             return Err(place.error(text, "an answer is a value or an error, not both", None));
         }
-        Ok(Fields { error, value })
+        Ok(SnmpChange { error, value })
     }
 
     fn check(
         &self,
-        on: &Spanned<raw::On>,
-        asked: &Asked,
-        answer: &Answer<Fields>,
-        place: &Place<'_>,
+        on: &Spanned<raw::RawSnmpCondition>,
+        asked: &SnmpMatch,
+        answer: &RuleAnswer<SnmpChange>,
+        place: &SpecSource<'_>,
     ) -> Result<(), Error> {
-        if asked.datagram && *answer != Answer::Silence {
+        if asked.datagram && *answer != RuleAnswer::Silence {
             let mend = "name an `object` or a `request`, or answer with \"silence\"".to_owned();
             return Err(place.error(on, "a rule for every datagram can only be silent", Some(mend)));
         }

@@ -5,22 +5,22 @@ use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, UnknownName};
 use toml::Spanned;
 
 use crate::error::Error;
-use crate::protocol::snmp::described::{Access, Community, User};
+use crate::protocol::snmp::described::{AccessRights, SnmpCommunity, SnmpV3User};
 use crate::protocol::snmp::read::subtrees;
 use crate::protocol::snmp::written as raw;
 use crate::spec::lower::{bytes, not_empty, word};
-use crate::spec::place::Place;
-use crate::spec::raw::Text;
+use crate::spec::place::SpecSource;
+use crate::spec::raw::SpannedText;
 
 /// Parses a name that the codec knows, such as that of an algorithm.
-fn named<T>(text: &Text, place: &Place<'_>) -> Result<T, Error>
+fn parse_name<T>(text: &SpannedText, place: &SpecSource<'_>) -> Result<T, Error>
 where
     T: std::str::FromStr<Err = UnknownName>,
 {
     text.get_ref().parse().map_err(|error| place.error(text, format!("{error}"), None))
 }
 
-pub(super) fn versions(raw: Option<&[Text]>, place: &Place<'_>) -> Result<Vec<Version>, Error> {
+pub(super) fn versions(raw: Option<&[SpannedText]>, place: &SpecSource<'_>) -> Result<Vec<Version>, Error> {
     let words = [("1", Version::V1), ("2c", Version::V2c), ("3", Version::V3)];
     match raw {
         None => Ok(words.map(|(_, version)| version).to_vec()),
@@ -29,14 +29,14 @@ pub(super) fn versions(raw: Option<&[Text]>, place: &Place<'_>) -> Result<Vec<Ve
 }
 
 pub(super) fn communities(
-    raw: Option<&[raw::Community]>,
-    place: &Place<'_>,
-) -> Result<Vec<Community>, Error> {
+    raw: Option<&[raw::RawSnmpCommunity]>,
+    place: &SpecSource<'_>,
+) -> Result<Vec<SnmpCommunity>, Error> {
     let Some(raw) = raw else {
-        let access = Access { write: true, ..Access::default() };
-        return Ok(vec![Community { name: "lab".to_owned(), access }]);
+        let access = AccessRights { write: true, ..AccessRights::default() };
+        return Ok(vec![SnmpCommunity { name: "lab".to_owned(), access }]);
     };
-    let mut communities: Vec<Community> = Vec::new();
+    let mut communities: Vec<SnmpCommunity> = Vec::new();
     for community in raw {
         let name = not_empty(&community.name, place)?;
         if communities.iter().any(|other| other.name == name) {
@@ -49,22 +49,25 @@ pub(super) fn communities(
         // A community that does not need the lab's password may only read by default.
         let write = access(community.access.as_ref(), name == "lab", place)?;
         let access = view(write, community.view.as_deref(), &community.hides, place)?;
-        communities.push(Community { name, access });
+        communities.push(SnmpCommunity { name, access });
     }
     Ok(communities)
 }
 
-pub(super) fn users(raw: Option<&[raw::User]>, place: &Place<'_>) -> Result<Vec<User>, Error> {
+pub(super) fn users(
+    raw: Option<&[raw::RawSnmpUser]>,
+    place: &SpecSource<'_>,
+) -> Result<Vec<SnmpV3User>, Error> {
     let Some(raw) = raw else {
-        return Ok(vec![User {
+        return Ok(vec![SnmpV3User {
             name: "lab".to_owned(),
             auth: Some(AuthProtocol::Sha1),
             privacy: Some(PrivProtocol::Aes128),
             level: Level::NoAuthNoPriv,
-            access: Access { write: true, ..Access::default() },
+            access: AccessRights { write: true, ..AccessRights::default() },
         }]);
     };
-    let mut users: Vec<User> = Vec::new();
+    let mut users: Vec<SnmpV3User> = Vec::new();
     for user in raw {
         let name = not_empty(&user.name, place)?;
         if name.len() > 32 {
@@ -73,9 +76,10 @@ pub(super) fn users(raw: Option<&[raw::User]>, place: &Place<'_>) -> Result<Vec<
         if users.iter().any(|other| other.name == name) {
             return Err(place.error(&user.name, format!("the user `{name}` is defined twice"), None));
         }
-        let auth: Option<AuthProtocol> = user.auth.as_ref().map(|text| named(text, place)).transpose()?;
+        let auth: Option<AuthProtocol> =
+            user.auth.as_ref().map(|text| parse_name(text, place)).transpose()?;
         let privacy: Option<PrivProtocol> =
-            user.privacy.as_ref().map(|text| named(text, place)).transpose()?;
+            user.privacy.as_ref().map(|text| parse_name(text, place)).transpose()?;
         if let (Some(text), None) = (&user.privacy, auth) {
             let mend = "name an `auth` protocol, too".to_owned();
             return Err(place.error(text, "privacy without authentication", Some(mend)));
@@ -85,31 +89,37 @@ pub(super) fn users(raw: Option<&[raw::User]>, place: &Place<'_>) -> Result<Vec<
             (Some(_), None) => Level::AuthNoPriv,
             (Some(_), Some(_)) => Level::AuthPriv,
         };
-        let level: Level = user.level.as_ref().map_or(Ok(Level::NoAuthNoPriv), |text| named(text, place))?;
+        let level: Level =
+            user.level.as_ref().map_or(Ok(Level::NoAuthNoPriv), |text| parse_name(text, place))?;
         if let (Some(text), true) = (&user.level, level > most) {
             let mend = "give the user `auth` and `privacy` for it".to_owned();
             return Err(place.error(text, "a level that the user cannot have", Some(mend)));
         }
         let write = access(user.access.as_ref(), true, place)?;
         let access = view(write, user.view.as_deref(), &user.hides, place)?;
-        users.push(User { name, auth, privacy, level, access });
+        users.push(SnmpV3User { name, auth, privacy, level, access });
     }
     Ok(users)
 }
 
-fn access(text: Option<&Text>, default: bool, place: &Place<'_>) -> Result<bool, Error> {
+fn access(text: Option<&SpannedText>, default: bool, place: &SpecSource<'_>) -> Result<bool, Error> {
     text.map_or(Ok(default), |text| word(text, &[("read", false), ("write", true)], place))
 }
 
-fn view(write: bool, view: Option<&[Text]>, hides: &[Text], place: &Place<'_>) -> Result<Access, Error> {
-    Ok(Access {
+fn view(
+    write: bool,
+    view: Option<&[SpannedText]>,
+    hides: &[SpannedText],
+    place: &SpecSource<'_>,
+) -> Result<AccessRights, Error> {
+    Ok(AccessRights {
         write,
         view: view.map_or(Ok(Vec::new()), |view| subtrees(view, place))?,
         hides: subtrees(hides, place)?,
     })
 }
 
-pub(super) fn engine_id(text: &Text, place: &Place<'_>) -> Result<Vec<u8>, Error> {
+pub(super) fn engine_id(text: &SpannedText, place: &SpecSource<'_>) -> Result<Vec<u8>, Error> {
     let id = bytes(text, place)?;
     if (5..=32).contains(&id.len()) {
         return Ok(id);
@@ -118,7 +128,7 @@ pub(super) fn engine_id(text: &Text, place: &Place<'_>) -> Result<Vec<u8>, Error
 }
 
 /// Checks the maximum message size, which is at least 484 bytes (RFC 3412 §6.3).
-pub(super) fn max_size(raw: Option<&Spanned<u32>>, place: &Place<'_>) -> Result<usize, Error> {
+pub(super) fn max_size(raw: Option<&Spanned<u32>>, place: &SpecSource<'_>) -> Result<usize, Error> {
     match raw {
         None => Ok(1472),
         Some(size) if (484..=65_507).contains(size.get_ref()) => {

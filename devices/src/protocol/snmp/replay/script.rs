@@ -9,23 +9,23 @@ use fencelab_wire::snmp::{Pdu, PduKind, Version, body};
 use serde_json::Value;
 
 use crate::plant::Power;
-use crate::replay::marks::Marks;
+use crate::replay::marks::MarkedPlugs;
 
 /// An SNMP transcript, prepared for replay.
 #[derive(Debug, Default)]
-pub(super) struct Script {
-    pub(super) exchanges: Vec<Exchange>,
+pub(super) struct SnmpScript {
+    pub(super) exchanges: Vec<SnmpExchange>,
     /// The versions that were used.
     pub(super) versions: Vec<Version>,
     /// The users that sent requests, with their protocols.
     pub(super) users: Vec<(String, Option<AuthProtocol>, Option<PrivProtocol>)>,
     /// What the marks say about the plugs.
-    pub(super) marks: Marks,
+    pub(super) marks: MarkedPlugs,
 }
 
 /// A recorded SNMP request and its answer.
 #[derive(Debug)]
-pub(super) struct Exchange {
+pub(super) struct SnmpExchange {
     /// The line of the request, from 1.
     pub(super) line: usize,
     pub(super) request: Pdu,
@@ -37,18 +37,18 @@ pub(super) struct Exchange {
     pub(super) moves: Option<(String, Power)>,
 }
 
-impl Exchange {
+impl SnmpExchange {
     /// Returns whether this is the recorded request. The request id is ignored, because it differs each time.
-    pub(super) fn is(&self, request: &Pdu) -> bool {
+    pub(super) fn matches_request(&self, request: &Pdu) -> bool {
         let Pdu { kind, request_id: _, error, index, bindings } = request;
         let own = &self.request;
         own.kind == *kind && own.error == *error && own.index == *index && own.bindings == *bindings
     }
 }
 
-impl Script {
+impl SnmpScript {
     /// Prepares a transcript. Reports, traps and opaque datagrams are ignored.
-    pub(super) fn of(transcript: &Transcript) -> Self {
+    pub(super) fn from_transcript(transcript: &Transcript) -> Self {
         let mut script = Self::default();
         for (index, event) in transcript.events.iter().enumerate() {
             // The header is line 1.
@@ -98,21 +98,21 @@ impl Script {
             return;
         }
         // A request with the same id and bytes is a retransmission.
-        let is_again = |last: &Exchange| last.session == event.session && last.request == *pdu;
+        let is_again = |last: &SnmpExchange| last.session == event.session && last.request == *pdu;
         if self.exchanges.last().is_some_and(is_again) {
             return;
         }
         let request = pdu.clone();
         let session = event.session;
         let at = event.at;
-        self.exchanges.push(Exchange { line, request, session, at, answer: None, moves: None });
+        self.exchanges.push(SnmpExchange { line, request, session, at, answer: None, moves: None });
     }
 
     fn answer(&mut self, event: &Event, pdu: &Pdu) {
         if pdu.kind != PduKind::Response {
             return;
         }
-        let asked = |exchange: &&mut Exchange| {
+        let asked = |exchange: &&mut SnmpExchange| {
             exchange.session == event.session
                 && exchange.request.request_id == pdu.request_id
                 && exchange.answer.is_none()

@@ -3,21 +3,21 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use fencelab_devices::spec::Labels;
+use fencelab_devices::spec::DeviceLabels;
 use fencelab_devices::{DeviceLogin, DeviceSpec};
 use fencelab_wire::http::Response;
 
 use super::*;
 
-fn alias(text: &str) -> Alias {
-    Alias { plug: 1, text: text.to_owned() }
+fn alias(text: &str) -> PlugAlias {
+    PlugAlias { plug: 1, text: text.to_owned() }
 }
 
 fn evidence() -> Evidence {
     Evidence::new(["node1", "node2"].map(str::to_owned).into())
 }
 
-fn after(contents: &[&str], asked: &[Alias]) -> Evidence {
+fn after(contents: &[&str], asked: &[PlugAlias]) -> Evidence {
     let mut evidence = evidence();
     for content in contents {
         let response = Response { body: content.as_bytes().to_vec(), ..Response::new(200) };
@@ -96,7 +96,7 @@ fn ids_addresses_and_verified_names_are_no_aliases() {
         ("raritan/dominion-px-clp", "set /system1/outlet2 powerState=off\r", None),
     ] {
         let corpus = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../transcripts/corpus"));
-        let labels = Labels { serial: None, names: [(0, "verified".to_owned())].into() };
+        let labels = DeviceLabels { serial: None, names: [(0, "verified".to_owned())].into() };
         let spec = DeviceSpec::load(&corpus.join(device)).unwrap().labelled(&labels);
         let mut screen = Arc::clone(&spec.faces[0]).screen(&spec.plant, &DeviceLogin::default()).unwrap();
         let screened = screen.requests(request.as_bytes()).remove(0);

@@ -7,7 +7,7 @@ use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use fencelab_devices::{Carrier, Credentials, Device, Fault, Power};
+use fencelab_devices::{ConsoleCarrier, Credentials, Device, Fault, Power};
 use fencelab_peers::HANG_LIMIT;
 use fencelab_serve::Served;
 
@@ -105,7 +105,7 @@ pub(super) fn observe(
 fn serve(agent: &Agent, row: &Row, options: &Options) -> Served {
     let spec = agent.spec();
     let is_ssh = options.get("ssh").is_some_and(|value| value == "1");
-    let carrier = if is_ssh { Carrier::Ssh } else { Carrier::Telnet };
+    let carrier = if is_ssh { ConsoleCarrier::Ssh } else { ConsoleCarrier::Telnet };
     let face = match agent.name.as_str() {
         "xvm" => 1,
         _ => spec.faces.iter().position(|face| face.carrier() == Some(carrier)).unwrap_or(0),
