@@ -14,23 +14,26 @@ mod write;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use self::answers::Answers;
-use self::model::{Command, Does, Found, Login, Mode, PLUG, Powers};
-use self::read::Read;
-use self::steps::Steps;
-use self::template::{Fill, Piece};
-use crate::device::{Learned, Named, Options, Proof};
+use self::answers::AnswerSet;
+use self::model::{ConsoleModel, KnownPowers, LearnedCommand, LearnedLogin, LearnedMode, OrderEffect, PLUG};
+use self::read::ConsoleEvidence;
+use self::steps::ClassifiedSteps;
+use self::template::{TemplatePiece, TextPadding};
+use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
 use crate::error::LearnError;
-use crate::note::{Certainty, Note};
-use crate::story::Wish;
-use crate::truth::{Truth, Witness};
+use crate::note::{Certainty, LearnNote};
+use crate::story::ActionGoal;
+use crate::truth::{PlugEvidence, PowerKnowledge};
 use fencelab_devices::Credentials;
 use fencelab_devices::Power;
 use fencelab_devices::protocol::console::replay::script::ConsoleScript;
 use fencelab_devices::spec::DeviceSpec;
 
 /// Learns a device from console transcripts.
-pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
+pub(crate) fn learn(
+    transcripts: &[NamedTranscript],
+    options: &LearnOptions,
+) -> Result<LearnedDevice, LearnError> {
     let read = read::read(transcripts)?;
     // First assume that the prompt identifies the mode. If that draft does not reproduce the recordings, also
     // use the screen above the prompt, as menus need, and keep the draft with fewer differences.
@@ -49,7 +52,10 @@ pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned,
 }
 
 /// Types the recorded lines at a described console, and compares the answers.
-pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
+pub(crate) fn check(
+    spec: &Arc<DeviceSpec>,
+    transcripts: &[NamedTranscript],
+) -> Result<EvidenceCheck, LearnError> {
     let mut read = read::read(transcripts)?;
     for visit in &mut read.visits {
         // The step before the password is the user name, and the lab's user has another name than the
@@ -63,7 +69,7 @@ pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Pro
             return Err(LearnError::Unspoken { device: spec.id.clone(), protocol });
         }
     }
-    let starts: Vec<Powers> = transcripts
+    let starts: Vec<KnownPowers> = transcripts
         .iter()
         .map(|named| ConsoleScript::from_transcript(&named.transcript).marks.plugs().into_iter().collect())
         .collect();
@@ -72,11 +78,11 @@ pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Pro
 
 /// Writes a draft, and checks it against the recordings.
 fn draft(
-    read: &Read,
+    read: &ConsoleEvidence,
     screens: bool,
-    transcripts: &[Named],
-    options: &Options,
-) -> Result<Learned, LearnError> {
+    transcripts: &[NamedTranscript],
+    options: &LearnOptions,
+) -> Result<LearnedDevice, LearnError> {
     let steps = steps::steps(read, screens)?;
     let mut found = find(read, &steps)?;
     let text = |files: bool| write::write(read, &found, transcripts, options, files);
@@ -85,29 +91,29 @@ fn draft(
     let toml = text(true);
     let mut notes = std::mem::take(&mut found.notes);
     notes.sort_by_key(|note| note.certainty);
-    Ok(Learned { toml, recorded: None, notes, proof, spec })
+    Ok(LearnedDevice { toml, recorded: None, notes, proof, spec })
 }
 
 /// Analyses the recorded steps, and returns everything that the draft needs.
-fn find(read: &Read, steps: &Steps<'_>) -> Result<Found, LearnError> {
+fn find(read: &ConsoleEvidence, steps: &ClassifiedSteps<'_>) -> Result<ConsoleModel, LearnError> {
     let mut notes = Vec::new();
-    teaches(read, steps)?;
+    check_learnable(read, steps)?;
     let story = timing::story(read, steps);
     // The true state of each plug at each line of each recording.
-    let truths: Vec<BTreeMap<&String, Truth>> = story
+    let truths: Vec<BTreeMap<&String, PowerKnowledge>> = story
         .iter()
         .map(|recording| {
-            let witness = Witness::new(recording);
+            let witness = PlugEvidence::new(recording);
             steps.plugs.iter().map(|plug| (plug, witness.truth(plug))).collect()
         })
         .collect();
-    let powers = |file: usize, line: usize| -> Powers {
+    let powers = |file: usize, line: usize| -> KnownPowers {
         let truths = truths.get(file).into_iter().flatten();
         truths.filter_map(|(plug, truth)| Some(((*plug).clone(), truth.at(line)?.0))).collect()
     };
     let begins = read.acts.iter().map(|acts| acts.first().map_or(0, |act| act.begin));
     let starts = begins.enumerate().map(|(file, line)| powers(file, line)).collect();
-    let mut answers = Answers::of(read, steps, &powers);
+    let mut answers = AnswerSet::from_steps(read, steps, &powers);
     let words = answers.words().ok_or_else(|| no_status(steps))?;
     answers.tables(&words, &mut notes);
     let plugs = answers.plugs(steps, &mut notes);
@@ -118,41 +124,46 @@ fn find(read: &Read, steps: &Steps<'_>) -> Result<Found, LearnError> {
         [Power::Off, Power::On].map(|power| timing::delay(story.clone(), steps, &answers, power, &mut notes));
     note_orders(steps, &mut notes);
     notes.push(
-        Note::new(Certainty::Certain, "status", format!("`{}` means on, `{}` means off", words.0, words.1))
-            .seen(answers.witnesses()),
+        LearnNote::new(
+            Certainty::Certain,
+            "status",
+            format!("`{}` means on, `{}` means off", words.0, words.1),
+        )
+        .with_evidence(answers.witnesses()),
     );
     if !steps.single && steps.plugs.len() == 1 {
         let text = "one plug was recorded; the others are expected to be named in the same way. Record a second one to be sure";
-        notes.push(Note::new(Certainty::Likely, "plugs", text));
+        notes.push(LearnNote::new(Certainty::Likely, "plugs", text));
     }
     let tables = answers.into_tables();
     let turning = [turning_off, turning_on];
-    Ok(Found { plugs, starts, words, turning, login, welcome, tables, modes, off, on, notes })
+    Ok(ConsoleModel { plugs, starts, words, turning, login, welcome, tables, modes, off, on, notes })
 }
 
 /// Refuses recordings from which nothing can be learnt.
-fn teaches(read: &Read, steps: &Steps<'_>) -> Result<(), LearnError> {
-    let acts = || read.acts.iter().flatten().filter(|act| act.wish != Wish::Other);
+fn check_learnable(read: &ConsoleEvidence, steps: &ClassifiedSteps<'_>) -> Result<(), LearnError> {
+    let acts = || read.acts.iter().flatten().filter(|act| act.wish != ActionGoal::Other);
     let Some(first) = acts().next() else { return Err(LearnError::NoMarks) };
-    let looked = |exit| acts().any(|act| act.wish == Wish::Look && act.exit == Some(exit));
-    if !acts().any(crate::story::Act::done) && !looked(2) {
+    let looked = |exit| acts().any(|act| act.wish == ActionGoal::Look && act.exit == Some(exit));
+    if !acts().any(crate::story::AgentAction::has_succeeded) && !looked(2) {
         return Err(LearnError::NothingDone { place: first.place.clone() });
     }
     if steps.typed.iter().all(|typed| typed.orders.is_none()) {
-        let act = acts().find(|act| matches!(act.wish, Wish::Power(_) | Wish::Cycle)).unwrap_or(first);
+        let act =
+            acts().find(|act| matches!(act.wish, ActionGoal::Power(_) | ActionGoal::Cycle)).unwrap_or(first);
         let plug = act.plug.clone().or(steps.plugs.first().cloned()).unwrap_or_default();
         return Err(LearnError::NoOrder { plug, place: act.place.clone() });
     }
     Ok(())
 }
 
-fn no_status(steps: &Steps<'_>) -> LearnError {
+fn no_status(steps: &ClassifiedSteps<'_>) -> LearnError {
     let why = "no line of an answer differs with the power alone".to_owned();
     LearnError::NoStatus { plug: steps.plugs.first().cloned().unwrap_or_default(), why }
 }
 
 /// Finds the login prompts and the users who logged in.
-fn login(read: &Read, notes: &mut Vec<Note>) -> Option<Login> {
+fn login(read: &ConsoleEvidence, notes: &mut Vec<LearnNote>) -> Option<LearnedLogin> {
     let asked: Vec<_> = read.visits.iter().filter(|visit| !visit.login.is_empty()).collect();
     let Some(first) = asked.first() else {
         let over_ssh = read.visits.iter().all(|visit| visit.carrier == fencelab_devices::ConsoleCarrier::Ssh);
@@ -161,11 +172,17 @@ fn login(read: &Read, notes: &mut Vec<Note>) -> Option<Login> {
         } else {
             "the device did not ask for a login"
         };
-        notes.push(Note::new(Certainty::Unknown, "login", text));
+        notes.push(LearnNote::new(Certainty::Unknown, "login", text));
         let greeting = String::new();
         let user = Some("login: ".to_owned());
         let password = "Password: ".to_owned();
-        return over_ssh.then(|| Login { greeting, user, password, mask: String::new(), names: Vec::new() });
+        return over_ssh.then(|| LearnedLogin {
+            greeting,
+            user,
+            password,
+            mask: String::new(),
+            names: Vec::new(),
+        });
     };
     let (greeting, question) = read::split(&first.greeting);
     let mask = first.login.last().and_then(|step| step.mask).map(String::from).unwrap_or_default();
@@ -182,25 +199,30 @@ fn login(read: &Read, notes: &mut Vec<Note>) -> Option<Login> {
     names.dedup();
     let places = asked.iter().filter_map(|visit| visit.login.first()).map(|step| &step.place);
     let text = "the device asks for a login; what it says to a wrong password is not known";
-    notes.push(Note::new(Certainty::Certain, "login", text).seen(places));
-    Some(Login { greeting: greeting.to_owned(), user, password, mask, names })
+    notes.push(LearnNote::new(Certainty::Certain, "login", text).with_evidence(places));
+    Some(LearnedLogin { greeting: greeting.to_owned(), user, password, mask, names })
 }
 
 /// Returns one mode for each prompt, with its commands in the order of their first appearance.
-fn modes(read: &Read, steps: &Steps<'_>, answers: &Answers<'_>, notes: &mut Vec<Note>) -> Vec<Mode> {
-    let mut modes: Vec<Mode> = steps
+fn modes(
+    read: &ConsoleEvidence,
+    steps: &ClassifiedSteps<'_>,
+    answers: &AnswerSet<'_>,
+    notes: &mut Vec<LearnNote>,
+) -> Vec<LearnedMode> {
+    let mut modes: Vec<LearnedMode> = steps
         .prompts
         .iter()
         .map(|prompt| {
-            let parts = prompt.text.split(PLUG).map(|part| Piece::Text(part.to_owned()));
+            let parts = prompt.text.split(PLUG).map(|part| TemplatePiece::Text(part.to_owned()));
             let mut line = Vec::new();
             for (index, part) in parts.enumerate() {
                 if index > 0 {
-                    line.push(Piece::Plug(Fill::No));
+                    line.push(TemplatePiece::Plug(TextPadding::No));
                 }
                 line.push(part);
             }
-            Mode { prompt: line, commands: Vec::new() }
+            LearnedMode { prompt: line, commands: Vec::new() }
         })
         .collect();
     for answer in &answers.all {
@@ -214,7 +236,8 @@ fn modes(read: &Read, steps: &Steps<'_>, answers: &Answers<'_>, notes: &mut Vec<
             continue;
         }
         let go = typed.next.filter(|next| *next != typed.at);
-        let same = |other: &&steps::Typed<'_>| (other.at, &other.pattern) == (typed.at, &typed.pattern);
+        let same =
+            |other: &&steps::ClassifiedStep<'_>| (other.at, &other.pattern) == (typed.at, &typed.pattern);
         let others: Vec<_> =
             steps.typed.iter().filter(same).filter(|other| other.next != typed.next).collect();
         if let Some(other) = others.first() {
@@ -223,15 +246,15 @@ fn modes(read: &Read, steps: &Steps<'_>, answers: &Answers<'_>, notes: &mut Vec<
                 typed.step.typed
             );
             notes.push(
-                Note::new(Certainty::Unknown, "prompts", text).seen([&typed.step.place, &other.step.place]),
+                LearnNote::new(Certainty::Unknown, "prompts", text)
+                    .with_evidence([&typed.step.place, &other.step.place]),
             );
         }
         let orders = steps.typed.iter().filter(same).find_map(|typed| typed.orders);
-        let is_read_only =
-            steps.typed.iter().filter(same).any(|typed| {
-                steps::act(read, typed.file, typed.step).is_some_and(|act| act.wish == Wish::Look)
-            });
-        let command = Command {
+        let is_read_only = steps.typed.iter().filter(same).any(|typed| {
+            steps::act(read, typed.file, typed.step).is_some_and(|act| act.wish == ActionGoal::Look)
+        });
+        let command = LearnedCommand {
             pattern: typed.pattern.clone(),
             say: answer.parts.clone(),
             orders,
@@ -248,26 +271,29 @@ fn modes(read: &Read, steps: &Steps<'_>, answers: &Answers<'_>, notes: &mut Vec<
                 "the answer to `{}` changes for another reason than the power; the draft gives the first one",
                 typed.step.typed
             );
-            notes.push(Note::new(Certainty::Unknown, "answers", text).seen([&typed.step.place, place]));
+            notes.push(
+                LearnNote::new(Certainty::Unknown, "answers", text).with_evidence([&typed.step.place, place]),
+            );
         }
     }
     modes
 }
 
-fn note_orders(steps: &Steps<'_>, notes: &mut Vec<Note>) {
-    for does in [Does::Off, Does::On, Does::Cycle] {
+fn note_orders(steps: &ClassifiedSteps<'_>, notes: &mut Vec<LearnNote>) {
+    for does in [OrderEffect::Off, OrderEffect::On, OrderEffect::Cycle] {
         let orders: Vec<_> = steps.typed.iter().filter(|typed| typed.orders == Some(does)).collect();
         match (orders.first(), does) {
             (Some(order), _) => {
                 let at = steps.prompts.get(order.at).map_or("", |prompt| prompt.text.as_str());
-                let text = format!("`{}` at the prompt `{}` {}", order.step.typed, at.trim(), does.words());
+                let text =
+                    format!("`{}` at the prompt `{}` {}", order.step.typed, at.trim(), does.describe());
                 let places = orders.iter().map(|order| &order.step.place);
-                notes.push(Note::new(Certainty::Certain, "orders", text).seen(places));
+                notes.push(LearnNote::new(Certainty::Certain, "orders", text).with_evidence(places));
             }
-            (None, Does::Cycle) => {}
+            (None, OrderEffect::Cycle) => {}
             (None, _) => {
                 let text = format!("no power {} was recorded, so the draft cannot do it", does.name());
-                notes.push(Note::new(Certainty::Unknown, "orders", text));
+                notes.push(LearnNote::new(Certainty::Unknown, "orders", text));
             }
         }
     }

@@ -5,11 +5,11 @@ use std::fmt::Write as _;
 
 pub(crate) use fencelab_devices::spec::toml_text::{list, quoted};
 
-use crate::device::{Named, Options, evidence_name};
+use crate::device::{LearnOptions, NamedTranscript, evidence_name};
 use crate::escape::escape_controls;
 
 /// Returns the start of the file, up to the heading of the table `[device]`.
-pub(crate) fn head(transcripts: &[Named]) -> String {
+pub(crate) fn head(transcripts: &[NamedTranscript]) -> String {
     let names: Vec<&str> = transcripts.iter().map(|named| evidence_name(&named.name)).collect();
     format!(
         "# Written by `fencelab learn` from {}.\n\
@@ -23,8 +23,8 @@ pub(crate) fn head(transcripts: &[Named]) -> String {
 /// evidence. `usual` is the agent to list if none was recorded.
 pub(crate) fn device(
     text: &mut String,
-    transcripts: &[Named],
-    options: &Options,
+    transcripts: &[NamedTranscript],
+    options: &LearnOptions,
     files: bool,
     usual: Option<&str>,
 ) {

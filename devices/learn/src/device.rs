@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use fencelab_transcript::Transcript;
 
-use super::difference::Difference;
-use super::note::Note;
+use super::difference::AnswerDifference;
+use super::note::LearnNote;
 use fencelab_devices::spec::DeviceSpec;
 
 /// A transcript and the file name by which notes and the description call it.
 #[derive(Clone, Debug)]
-pub struct Named {
+pub struct NamedTranscript {
     /// A file name without folder, such as `off.jsonl`.
     pub name: String,
     /// Its content.
@@ -22,7 +22,7 @@ pub struct Named {
 /// Facts that the user adds to the recordings. By default they are taken from the header of the first
 /// transcript.
 #[derive(Clone, Debug, Default)]
-pub struct Options {
+pub struct LearnOptions {
     /// The usual name of the vendor.
     pub vendor: Option<String>,
     /// The usual name of the model.
@@ -33,15 +33,15 @@ pub struct Options {
 
 /// A learnt device: its draft, the notes about it, and the result of checking it.
 #[derive(Clone, Debug)]
-pub struct Learned {
+pub struct LearnedDevice {
     /// The text of `device.toml`.
     pub toml: String,
     /// The name and the text of a file of recorded data that the description refers to.
     pub recorded: Option<(&'static str, String)>,
     /// What was and was not found, with the certain notes first.
-    pub notes: Vec<Note>,
+    pub notes: Vec<LearnNote>,
     /// The comparison of the device's answers with the recordings.
-    pub proof: Proof,
+    pub proof: EvidenceCheck,
     /// The learnt device.
     pub spec: Arc<DeviceSpec>,
 }
@@ -51,18 +51,18 @@ pub const RECORDED: &str = "recorded.snmprec";
 
 /// The result of sending every recorded request to a device in virtual time, and comparing the answers.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Proof {
+pub struct EvidenceCheck {
     /// The number of requests that were sent.
     pub asked: usize,
     /// The number of requests that were answered as recorded.
     pub agreed: usize,
     /// The requests that were answered differently.
-    pub differences: Vec<Difference>,
+    pub differences: Vec<AnswerDifference>,
     /// Sentences that say what was not compared, and why.
     pub excluded: Vec<String>,
 }
 
-impl Proof {
+impl EvidenceCheck {
     /// Returns whether every recorded order is accepted and every recorded power is shown. Other differences
     /// are only remarks.
     #[must_use]
@@ -71,12 +71,12 @@ impl Proof {
     }
 }
 
-impl Learned {
+impl LearnedDevice {
     /// Writes the device's folder: the description, the recorded objects, and the transcripts as its evidence.
     ///
     /// # Errors
     /// The folder holds a device already, or cannot be written.
-    pub fn write(&self, folder: &Path, transcripts: &[Named]) -> io::Result<()> {
+    pub fn write(&self, folder: &Path, transcripts: &[NamedTranscript]) -> io::Result<()> {
         if holds_device(folder) {
             let what = format!("{} holds a device already", folder.display());
             return Err(io::Error::new(io::ErrorKind::AlreadyExists, what));
@@ -89,7 +89,7 @@ impl Learned {
     ///
     /// # Errors
     /// The folder cannot be written. It is then unchanged.
-    pub fn replace(&self, folder: &Path, transcripts: &[Named]) -> io::Result<()> {
+    pub fn replace(&self, folder: &Path, transcripts: &[NamedTranscript]) -> io::Result<()> {
         let texts: Vec<String> = transcripts.iter().map(|named| named.transcript.canonical()).collect();
         let names = transcripts.iter().map(|named| evidence_name(&named.name));
         let mut files: Vec<(&str, &[u8])> = names.zip(texts.iter().map(String::as_bytes)).collect();

@@ -5,14 +5,14 @@ use std::fmt;
 use similar::{ChangeTag, TextDiff};
 
 use crate::escape::escape_controls;
-use crate::story::Place;
+use crate::story::EvidenceLine;
 
 /// A request that the device answers differently from the recording. It is shown as a sentence, or for longer
 /// texts as the differing lines of a diff.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-pub struct Difference {
+pub struct AnswerDifference {
     /// The request's line.
-    pub place: Place,
+    pub place: EvidenceLine,
     /// What was asked.
     pub request: String,
     /// The recorded answer.
@@ -26,18 +26,18 @@ pub struct Difference {
 /// The maximum number of differing lines that are shown.
 const LINES_MAX: usize = 12;
 
-impl fmt::Display for Difference {
+impl fmt::Display for AnswerDifference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { place, request, recorded, learnt, .. } = self;
         if !recorded.contains('\n') && !learnt.contains('\n') {
-            let [recorded, learnt] = [recorded, learnt].map(|text| shown(text));
+            let [recorded, learnt] = [recorded, learnt].map(|text| printable(text));
             return write!(
                 f,
                 "{place}: {}: recorded is {recorded}, the emulated device answers {learnt}",
-                shown(request)
+                printable(request)
             );
         }
-        write!(f, "{place}: the answer to `{}` differs (- recorded, + emulated)", shown(request))?;
+        write!(f, "{place}: the answer to `{}` differs (- recorded, + emulated)", printable(request))?;
         let changes = changes(recorded, learnt);
         for (sign, line) in changes.iter().take(LINES_MAX) {
             write!(f, "\n    {sign} {line}")?;
@@ -58,13 +58,13 @@ pub(crate) fn changes(recorded: &str, learnt: &str) -> Vec<(char, String)> {
             ChangeTag::Insert => '+',
             ChangeTag::Equal => return None,
         };
-        Some((sign, shown(change.value().trim_end_matches('\n'))))
+        Some((sign, printable(change.value().trim_end_matches('\n'))))
     });
     changes.collect()
 }
 
 /// Escapes a device's text, so that a terminal does not act on it.
-fn shown(text: &str) -> String {
+fn printable(text: &str) -> String {
     if text.is_empty() {
         return "nothing".to_owned();
     }
@@ -76,10 +76,10 @@ mod tests {
     use super::*;
 
     fn difference(recorded: &str, learnt: &str) -> String {
-        let place = Place { file: "off.jsonl".into(), line: 12 };
+        let place = EvidenceLine { file: "off.jsonl".into(), line: 12 };
         let recorded = recorded.to_owned();
         let learnt = learnt.to_owned();
-        Difference { place, request: "1".to_owned(), recorded, learnt, power: false }.to_string()
+        AnswerDifference { place, request: "1".to_owned(), recorded, learnt, power: false }.to_string()
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The errors of learning, each of which says what to record instead.
 
-use crate::story::Place;
+use crate::story::EvidenceLine;
 use fencelab_devices::spec::PLUG_LIMIT;
 
 /// The reason why nothing was learnt. Its message says what is missing and how to record it.
@@ -66,7 +66,7 @@ pub enum LearnError {
     #[error("{place}: {what}; `fencelab lint` says what a transcript may hold")]
     Unreadable {
         /// The line.
-        place: Place,
+        place: EvidenceLine,
         /// What is wrong.
         what: String,
     },
@@ -82,7 +82,7 @@ pub enum LearnError {
     )]
     NothingDone {
         /// The first marked action.
-        place: Place,
+        place: EvidenceLine,
     },
     /// Nothing that was read differs between on and off.
     #[error(
@@ -104,7 +104,7 @@ pub enum LearnError {
         /// The plug.
         plug: String,
         /// The action.
-        place: Place,
+        place: EvidenceLine,
     },
     /// The same request switches off and on.
     #[error(
@@ -114,9 +114,9 @@ pub enum LearnError {
         /// What is written.
         request: String,
         /// Where it switched off.
-        off: Place,
+        off: EvidenceLine,
         /// Where it switched on.
-        on: Place,
+        on: EvidenceLine,
     },
     /// The recordings do not show how an object's identifier depends on the plug.
     #[error(
@@ -130,7 +130,7 @@ pub enum LearnError {
         /// What was tried.
         why: String,
         /// Where it was asked for.
-        place: Place,
+        place: EvidenceLine,
     },
     /// More plugs than a device can have.
     #[error(

@@ -4,21 +4,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::story::{Exchange, Place, Story, Wish};
-use crate::truth::{Truth, Witness};
+use crate::story::{ActionGoal, EvidenceLine, FieldExchange, FieldRecordings};
+use crate::truth::{PlugEvidence, PowerKnowledge};
 use fencelab_devices::Power;
 
 /// The values that a field showed while a plug's power was known, each with the first line that shows it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Shown {
+pub(crate) struct ObservedValues {
     /// While it was on, according to the marks.
-    pub(crate) on: BTreeMap<String, Place>,
+    pub(crate) on: BTreeMap<String, EvidenceLine>,
     /// While it was off.
-    pub(crate) off: BTreeMap<String, Place>,
+    pub(crate) off: BTreeMap<String, EvidenceLine>,
     /// While it is only presumed to have been on.
-    pub(crate) maybe_on: BTreeMap<String, Place>,
+    pub(crate) maybe_on: BTreeMap<String, EvidenceLine>,
     /// While it is only presumed to have been off.
-    pub(crate) maybe_off: BTreeMap<String, Place>,
+    pub(crate) maybe_off: BTreeMap<String, EvidenceLine>,
     /// Whether a status, on, off or reboot of this plug asked for the field by name, which means that an
     /// agent relies on it.
     pub(crate) asked: bool,
@@ -26,31 +26,31 @@ pub(crate) struct Shown {
 
 /// The values of a field that follows a plug's power, for on and for off.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Follows {
-    pub(crate) on: BTreeMap<String, Place>,
-    pub(crate) off: BTreeMap<String, Place>,
+pub(crate) struct PowerValues {
+    pub(crate) on: BTreeMap<String, EvidenceLine>,
+    pub(crate) off: BTreeMap<String, EvidenceLine>,
     /// Whether both powers were known from marks. Otherwise one was presumed.
     pub(crate) told: bool,
 }
 
-impl Shown {
+impl ObservedValues {
     /// Returns whether the field was seen both while the plug was on and while it was off.
-    fn is_of_both(&self) -> bool {
+    fn covers_both_powers(&self) -> bool {
         let [on, off] = [[&self.on, &self.maybe_on], [&self.off, &self.maybe_off]];
         on.iter().any(|values| !values.is_empty()) && off.iter().any(|values| !values.is_empty())
     }
 
     /// Returns the values for on and off, if the field shows different ones for the two.
-    pub(crate) fn follows(&self) -> Option<Follows> {
-        let apart = |on: &BTreeMap<String, Place>, off: &BTreeMap<String, Place>| {
+    pub(crate) fn follows(&self) -> Option<PowerValues> {
+        let apart = |on: &BTreeMap<String, EvidenceLine>, off: &BTreeMap<String, EvidenceLine>| {
             !on.is_empty() && !off.is_empty() && on.keys().all(|value| !off.contains_key(value))
         };
         if apart(&self.on, &self.off) {
-            return Some(Follows { on: self.on.clone(), off: self.off.clone(), told: true });
+            return Some(PowerValues { on: self.on.clone(), off: self.off.clone(), told: true });
         }
         let on = if self.on.is_empty() { &self.maybe_on } else { &self.on };
         let off = if self.off.is_empty() { &self.maybe_off } else { &self.off };
-        (apart(on, off) && (self.on.is_empty() || self.off.is_empty())).then(|| Follows {
+        (apart(on, off) && (self.on.is_empty() || self.off.is_empty())).then(|| PowerValues {
             on: on.clone(),
             off: off.clone(),
             told: false,
@@ -59,42 +59,42 @@ impl Shown {
 }
 
 /// An index of every reading of every field, in the order of the recordings.
-pub(crate) struct Looks<'a, K> {
-    story: &'a Story<K>,
-    witnesses: Vec<Witness<'a, K>>,
+pub(crate) struct ReadingIndex<'a, K> {
+    story: &'a FieldRecordings<K>,
+    witnesses: Vec<PlugEvidence<'a, K>>,
     /// For each reading of a field: the index of the recording, the line, and the value.
-    fields: BTreeMap<&'a K, Vec<(usize, &'a Place, &'a String)>>,
+    fields: BTreeMap<&'a K, Vec<(usize, &'a EvidenceLine, &'a String)>>,
 }
 
-impl<'a, K: Clone + Ord> Looks<'a, K> {
-    pub(crate) fn of(story: &'a Story<K>) -> Self {
+impl<'a, K: Clone + Ord> ReadingIndex<'a, K> {
+    pub(crate) fn new(story: &'a FieldRecordings<K>) -> Self {
         let mut fields: BTreeMap<&K, Vec<_>> = BTreeMap::new();
         for (file, recording) in story.iter().enumerate() {
             for exchange in &recording.exchanges {
-                for (field, value) in seen_in(exchange) {
+                for (field, value) in fields_read(exchange) {
                     fields.entry(field).or_default().push((file, &exchange.place, value));
                 }
             }
         }
-        Self { story, witnesses: story.iter().map(Witness::new).collect(), fields }
+        Self { story, witnesses: story.iter().map(PlugEvidence::new).collect(), fields }
     }
 
     /// Returns the fields that a plug's actions asked for, and those that were seen both while it was on and
     /// while it was off. No other field can follow the plug, and a table of all plugs and all fields would be
     /// large.
-    pub(crate) fn shown(&self, plug: &str) -> BTreeMap<K, Shown> {
+    pub(crate) fn observed_values(&self, plug: &str) -> BTreeMap<K, ObservedValues> {
         let truths = self.truths(plug);
         let named =
             self.witnesses.iter().flat_map(|witness| witness.exchanges_on(plug)).filter(|it| it.named);
-        let asked: BTreeSet<&K> = named.flat_map(seen_in).map(|(field, _)| field).collect();
+        let asked: BTreeSet<&K> = named.flat_map(fields_read).map(|(field, _)| field).collect();
         // A plug spends most of the time in one state, so the readings in the other one are few.
         let [on, off] = [Power::On, Power::Off].map(|power| self.during(&truths, power));
-        let length = |during: &[&[Exchange<K>]]| during.iter().map(|some| some.len()).sum::<usize>();
+        let length = |during: &[&[FieldExchange<K>]]| during.iter().map(|some| some.len()).sum::<usize>();
         let shorter = if length(&on) < length(&off) { on } else { off };
-        let seen = shorter.into_iter().flatten().flat_map(seen_in).map(|(field, _)| field);
+        let seen = shorter.into_iter().flatten().flat_map(fields_read).map(|(field, _)| field);
         let fields: BTreeSet<&K> = seen.chain(asked.iter().copied()).collect();
         let shown = fields.into_iter().map(|field| {
-            let mut shown = Shown { asked: asked.contains(field), ..Shown::default() };
+            let mut shown = ObservedValues { asked: asked.contains(field), ..ObservedValues::default() };
             for (file, place, value) in self.fields.get(field).into_iter().flatten() {
                 let values = match truths.get(*file).and_then(|truth| truth.at(place.line)) {
                     Some((Power::On, true)) => &mut shown.on,
@@ -109,26 +109,26 @@ impl<'a, K: Clone + Ord> Looks<'a, K> {
             }
             (field.clone(), shown)
         });
-        shown.filter(|(_, shown)| shown.asked || shown.is_of_both()).collect()
+        shown.filter(|(_, shown)| shown.asked || shown.covers_both_powers()).collect()
     }
 
     /// Returns the number of fields that were seen while a plug was known to be on, and to be off.
-    pub(crate) fn seen(&self, plug: &str) -> [usize; 2] {
+    pub(crate) fn count_fields(&self, plug: &str) -> [usize; 2] {
         let truths = self.truths(plug);
         [Power::On, Power::Off].map(|power| {
-            let told = |(file, place, _): &(usize, &Place, &String)| {
+            let told = |(file, place, _): &(usize, &EvidenceLine, &String)| {
                 truths.get(*file).is_some_and(|truth| truth.at(place.line) == Some((power, true)))
             };
             self.fields.values().filter(|looks| looks.iter().any(told)).count()
         })
     }
 
-    fn truths(&self, plug: &str) -> Vec<Truth> {
+    fn truths(&self, plug: &str) -> Vec<PowerKnowledge> {
         self.witnesses.iter().map(|witness| witness.truth(plug)).collect()
     }
 
     /// Returns the exchanges during which a plug had this power. Exchanges are sorted by line.
-    fn during(&self, truths: &[Truth], power: Power) -> Vec<&'a [Exchange<K>]> {
+    fn during(&self, truths: &[PowerKnowledge], power: Power) -> Vec<&'a [FieldExchange<K>]> {
         let mut during = Vec::new();
         for (recording, truth) in self.story.iter().zip(truths) {
             let before =
@@ -142,31 +142,31 @@ impl<'a, K: Clone + Ord> Looks<'a, K> {
 
 /// Returns the fields that an exchange reads. The answer to a write does not count, because it only repeats
 /// the written value.
-fn seen_in<K>(exchange: &Exchange<K>) -> impl Iterator<Item = &(K, String)> {
+fn fields_read<K>(exchange: &FieldExchange<K>) -> impl Iterator<Item = &(K, String)> {
     exchange.told.iter().filter(|_| exchange.wrote.is_empty())
 }
 
 /// An order that the device accepted during a successful action.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Order<K> {
+pub(crate) struct AcceptedOrder<K> {
     pub(crate) plug: String,
-    pub(crate) does: Does,
+    pub(crate) does: OrderEffect,
     pub(crate) field: K,
     pub(crate) value: String,
-    pub(crate) place: Place,
+    pub(crate) place: EvidenceLine,
     /// Whether the action wrote no other field.
     pub(crate) alone: bool,
 }
 
 /// The effect of a recorded order.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) enum Does {
+pub(crate) enum OrderEffect {
     On,
     Off,
     Cycle,
 }
 
-impl Does {
+impl OrderEffect {
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::On => "on",
@@ -176,7 +176,7 @@ impl Does {
     }
 
     /// Returns the effect as the end of a sentence.
-    pub(crate) fn words(self) -> &'static str {
+    pub(crate) fn describe(self) -> &'static str {
         match self {
             Self::On => "switches a plug on",
             Self::Off => "switches a plug off",
@@ -184,7 +184,7 @@ impl Does {
         }
     }
 
-    fn of(power: Power) -> Self {
+    fn from_power(power: Power) -> Self {
         match power {
             Power::On => Self::On,
             Power::Off => Self::Off,
@@ -193,12 +193,12 @@ impl Does {
 }
 
 /// Returns the orders of all actions that succeeded.
-pub(crate) fn orders<K: Clone + Ord>(story: &Story<K>) -> Vec<Order<K>> {
+pub(crate) fn orders<K: Clone + Ord>(story: &FieldRecordings<K>) -> Vec<AcceptedOrder<K>> {
     let mut orders = Vec::new();
     for recording in story {
-        for (act, own) in recording.acts.iter().zip(recording.of_acts()) {
-            let (Some(plug), true) = (&act.plug, act.done()) else { continue };
-            let sent: Vec<(&K, &String, &Place)> = own
+        for (act, own) in recording.acts.iter().zip(recording.exchanges_by_action()) {
+            let (Some(plug), true) = (&act.plug, act.has_succeeded()) else { continue };
+            let sent: Vec<(&K, &String, &EvidenceLine)> = own
                 .iter()
                 .filter_map(|index| recording.exchanges.get(*index))
                 .filter(|exchange| exchange.accepted)
@@ -214,16 +214,16 @@ pub(crate) fn orders<K: Clone + Ord>(story: &Story<K>) -> Vec<Order<K>> {
             };
             for (field, value, place) in &sent {
                 let does = match act.wish {
-                    Wish::Power(power) => Does::of(power),
+                    ActionGoal::Power(power) => OrderEffect::from_power(power),
                     // In a reboot, two orders to one field are off and on. A single one is the device's own
                     // cycle.
-                    Wish::Cycle if fields.len() == 1 && values.len() == 1 => Does::Cycle,
-                    Wish::Cycle if fields.len() == 1 && values.len() == 2 => {
-                        if values.first() == Some(value) { Does::Off } else { Does::On }
+                    ActionGoal::Cycle if fields.len() == 1 && values.len() == 1 => OrderEffect::Cycle,
+                    ActionGoal::Cycle if fields.len() == 1 && values.len() == 2 => {
+                        if values.first() == Some(value) { OrderEffect::Off } else { OrderEffect::On }
                     }
-                    Wish::Cycle | Wish::Look | Wish::Other => continue,
+                    ActionGoal::Cycle | ActionGoal::Look | ActionGoal::Other => continue,
                 };
-                orders.push(Order {
+                orders.push(AcceptedOrder {
                     plug: plug.clone(),
                     does,
                     field: (*field).clone(),
@@ -240,35 +240,35 @@ pub(crate) fn orders<K: Clone + Ord>(story: &Story<K>) -> Vec<Order<K>> {
 /// The bounds on the delay from an order to the change of power. The change comes after every reading of the
 /// old power, and no later than any reading of the new one.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct Delay {
+pub(crate) struct DelayBounds {
     /// The latest reading, measured from the order, that did not show the new power yet.
-    pub(crate) after: Option<(Duration, Place)>,
+    pub(crate) after: Option<(Duration, EvidenceLine)>,
     /// The earliest reading of the new power.
-    pub(crate) within: Option<(Duration, Place)>,
+    pub(crate) within: Option<(Duration, EvidenceLine)>,
 }
 
 /// The values that were shown during a change and mean neither on nor off.
-pub(crate) type OnTheWay = Vec<(String, Place)>;
+pub(crate) type TransientValues = Vec<(String, EvidenceLine)>;
 
 /// Returns the delay of all orders to `power`. `status` names the field that shows a plug's power, and
 /// `reads` returns the meaning of a value.
 pub(crate) fn delay<K: Clone + Ord>(
-    story: &Story<K>,
+    story: &FieldRecordings<K>,
     power: Power,
     is_order: &dyn Fn(&str, &K, &str) -> bool,
     status: &dyn Fn(&str, &K) -> bool,
     reads: &dyn Fn(&str) -> Option<Power>,
-) -> (Delay, OnTheWay) {
-    let mut delay = Delay::default();
+) -> (DelayBounds, TransientValues) {
+    let mut delay = DelayBounds::default();
     let mut on_the_way = Vec::new();
     for recording in story {
-        for (act, own) in recording.acts.iter().zip(recording.of_acts()) {
-            let Some(plug) = act.plug.as_deref().filter(|_| act.done()) else { continue };
+        for (act, own) in recording.acts.iter().zip(recording.exchanges_by_action()) {
+            let Some(plug) = act.plug.as_deref().filter(|_| act.has_succeeded()) else { continue };
             let own = own.into_iter().filter_map(|index| Some((index, recording.exchanges.get(index)?)));
             let order = own.filter(|(_, exchange)| exchange.accepted).find(|(_, exchange)| {
                 exchange.wrote.iter().any(|(field, value)| is_order(plug, field, value))
             });
-            let Some((order, Exchange { at: sent, .. })) = order else { continue };
+            let Some((order, FieldExchange { at: sent, .. })) = order else { continue };
             // Until the next write, the plug is switching to this power or has reached it.
             let later = recording.exchanges.iter().skip(order + 1).take_while(|other| other.wrote.is_empty());
             let mut arrived = false;
@@ -302,10 +302,10 @@ pub(crate) fn delay<K: Clone + Ord>(
     (delay, on_the_way)
 }
 
-impl Delay {
+impl DelayBounds {
     /// Returns a round value between the bounds, or `None` if they contradict each other. It is zero if the
     /// old power was never read.
-    pub(crate) fn chosen(&self) -> Option<Duration> {
+    pub(crate) fn estimate(&self) -> Option<Duration> {
         let Some((low, _)) = &self.after else { return Some(Duration::ZERO) };
         let Some((high, _)) = &self.within else { return Some(*low + Duration::from_millis(1)) };
         if low >= high {
@@ -326,7 +326,7 @@ impl Delay {
 }
 
 /// Formats a time in seconds, to the millisecond.
-pub(crate) fn words(time: Duration) -> String {
+pub(crate) fn format_seconds(time: Duration) -> String {
     let text = format!("{:.3}", time.as_secs_f64());
     format!("{} s", text.trim_end_matches('0').trim_end_matches('.'))
 }
@@ -335,8 +335,8 @@ pub(crate) fn words(time: Duration) -> String {
 mod tests {
     use super::*;
 
-    fn at(millis: u64) -> Option<(Duration, Place)> {
-        Some((Duration::from_millis(millis), Place { file: "a".into(), line: 1 }))
+    fn at(millis: u64) -> Option<(Duration, EvidenceLine)> {
+        Some((Duration::from_millis(millis), EvidenceLine { file: "a".into(), line: 1 }))
     }
 
     #[test]
@@ -351,8 +351,8 @@ mod tests {
             (at(400), None, Some(401)),
             (at(400), at(400), None),
         ] {
-            let delay = Delay { after, within };
-            assert_eq!(delay.chosen(), chosen.map(Duration::from_millis), "{delay:?}");
+            let delay = DelayBounds { after, within };
+            assert_eq!(delay.estimate(), chosen.map(Duration::from_millis), "{delay:?}");
         }
     }
 }

@@ -13,43 +13,49 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::description;
-use crate::device::{Learned, Named, Options, Proof};
-use crate::difference::Difference;
+use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
+use crate::difference::AnswerDifference;
 use crate::error::LearnError;
-use crate::http::exchange::{Asker, Heard, Recording};
-use crate::note::{Certainty, Note};
-use crate::story::{Act, Wish, acts};
+use crate::http::exchange::{HttpRecording, HttpReplayClient, ParsedExchange};
+use crate::note::{Certainty, LearnNote};
+use crate::story::{ActionGoal, AgentAction, acts};
 use fencelab_devices::HttpFace;
 use fencelab_devices::Power;
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Credentials, Device};
 
 /// An HTTP recording with its marked actions.
-struct Marked {
-    recording: Recording,
-    acts: Vec<Act>,
+struct MarkedRecording {
+    recording: HttpRecording,
+    acts: Vec<AgentAction>,
 }
 
-impl Marked {
-    fn of(named: &Named) -> Self {
-        Self { recording: Recording::of(named), acts: acts(&named.name.as_str().into(), &named.transcript) }
+impl MarkedRecording {
+    fn from_transcript(named: &NamedTranscript) -> Self {
+        Self {
+            recording: HttpRecording::from_transcript(named),
+            acts: acts(&named.name.as_str().into(), &named.transcript),
+        }
     }
 
     /// Returns each action with its exchanges.
-    fn actions(&self) -> impl Iterator<Item = (&Act, &[Heard])> {
+    fn actions(&self) -> impl Iterator<Item = (&AgentAction, &[ParsedExchange])> {
         let heard = &self.recording.heard;
         let from = move |line| heard.partition_point(|heard| heard.place.line < line);
         self.acts.iter().map(move |act| (act, &heard[from(act.begin)..from(act.end)]))
     }
 }
 
-fn plug_of(act: &Act) -> &str {
+fn plug_name(act: &AgentAction) -> &str {
     act.plug.as_deref().unwrap_or("system")
 }
 
-pub(super) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
-    let recordings: Vec<Marked> = transcripts.iter().map(Marked::of).collect();
-    let mut notes = vec![Note::new(
+pub(super) fn learn(
+    transcripts: &[NamedTranscript],
+    options: &LearnOptions,
+) -> Result<LearnedDevice, LearnError> {
+    let recordings: Vec<MarkedRecording> = transcripts.iter().map(MarkedRecording::from_transcript).collect();
+    let mut notes = vec![LearnNote::new(
         Certainty::Unknown,
         "login",
         "the draft checks passwords, but not tokens and cookies",
@@ -65,30 +71,33 @@ pub(super) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned,
     let spec = DeviceSpec::parse(Path::new("device.toml"), &written(false), Path::new("."))
         .map_err(LearnError::Broken)?;
     notes.sort_by_key(|note| note.certainty);
-    Ok(Learned { toml: written(true), recorded: None, notes, proof: check(&spec, transcripts)?, spec })
+    Ok(LearnedDevice { toml: written(true), recorded: None, notes, proof: check(&spec, transcripts)?, spec })
 }
 
 /// Sends each recorded request to a device, and compares the answers.
-pub(super) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
+pub(super) fn check(
+    spec: &Arc<DeviceSpec>,
+    transcripts: &[NamedTranscript],
+) -> Result<EvidenceCheck, LearnError> {
     let unspoken = || LearnError::Unspoken { device: spec.id.clone(), protocol: "HTTP".to_owned() };
     let (index, face) = spec.endpoint::<HttpFace>().ok_or_else(unspoken)?;
     let words = &face.console.words;
     let states =
         |text: &str| -> Vec<Power> { plugs::tokens(text).filter_map(|token| words.meaning(token)).collect() };
-    let mut proof = Proof::default();
+    let mut proof = EvidenceCheck::default();
     let mut left_out = 0;
-    for marked in transcripts.iter().map(Marked::of) {
+    for marked in transcripts.iter().map(MarkedRecording::from_transcript) {
         left_out += marked.recording.missing;
         let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
         // The first action on each plug shows its initial power.
         for (act, heard) in marked.actions().collect::<Vec<_>>().into_iter().rev() {
             let power = match (act.wish, act.exit) {
-                (Wish::Power(wanted), _) if plugs::change(heard).is_some() => wanted.opposite(),
-                (Wish::Power(wanted), _) => wanted,
-                (Wish::Look, Some(2)) => Power::Off,
+                (ActionGoal::Power(wanted), _) if plugs::change(heard).is_some() => wanted.opposite(),
+                (ActionGoal::Power(wanted), _) => wanted,
+                (ActionGoal::Look, Some(2)) => Power::Off,
                 _ => Power::On,
             };
-            device.plant_mut().set(Duration::ZERO, plug_of(act), power);
+            device.plant_mut().set(Duration::ZERO, plug_name(act), power);
         }
         // Each order takes a different time on a device, so the states that an agent sees while it waits may
         // differ.
@@ -96,7 +105,7 @@ pub(super) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Pro
             .actions()
             .filter_map(|(_, heard)| plugs::change(heard).map(|(first, last)| &heard[first + 1..last]));
         let waiting: BTreeSet<usize> = waits.flatten().map(|heard| heard.place.line).collect();
-        let mut asker = Asker::new(device, index);
+        let mut asker = HttpReplayClient::new(device, index);
         for heard in &marked.recording.heard {
             let learnt = asker.ask(heard);
             if heard.response.status == 401 {
@@ -119,7 +128,7 @@ pub(super) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Pro
                     && !asker.is_turning()
                     && !waiting.contains(&heard.place.line);
             let request = format!("{} {}", heard.request.method, heard.request.target);
-            proof.differences.push(Difference {
+            proof.differences.push(AnswerDifference {
                 place: heard.place.clone(),
                 request,
                 recorded,

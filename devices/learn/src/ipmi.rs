@@ -13,62 +13,68 @@ mod write;
 use std::path::Path;
 use std::sync::Arc;
 
-use self::access::Access;
-use self::power::History;
-use self::write::{Delays, Found};
-use crate::device::{Learned, Named, Options, Proof};
+use self::access::BmcAccess;
+use self::power::PowerHistory;
+use self::write::{BmcModel, OrderDelays};
+use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
 use crate::error::LearnError;
-use crate::note::{Certainty, Note};
+use crate::note::{Certainty, LearnNote};
 use crate::timing;
 use fencelab_devices::IpmiFace;
 use fencelab_devices::protocol::ipmi::recorded::RecordedAnswers;
 use fencelab_devices::spec::DeviceSpec;
 
 /// Learns a device from IPMI transcripts.
-pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
+pub(crate) fn learn(
+    transcripts: &[NamedTranscript],
+    options: &LearnOptions,
+) -> Result<LearnedDevice, LearnError> {
     let recordings = read::read(transcripts)?;
     let mut notes = Vec::new();
-    let access = Access::of(&recordings, &mut notes);
-    let history = History::of(&recordings);
+    let access = BmcAccess::from_recordings(&recordings, &mut notes);
+    let history = PowerHistory::from_recordings(&recordings);
     let mut rules = rules::orders(&history, &mut notes);
     rules.extend(rules::others(&recordings, &mut notes));
     let delays = write::delays(&history);
     describe(&history, &delays, &mut notes);
     let shapes = write::has_shapes(&history);
-    let found = Found { access: &access, history: &history, rules: &rules, delays: &delays, shapes };
+    let found = BmcModel { access: &access, history: &history, rules: &rules, delays: &delays, shapes };
     let spec = spec(&write::write(&found, transcripts, options, false), transcripts)?;
     let proof = proof::prove(&spec, &recordings, &history);
     notes.sort_by_key(|note| note.certainty);
     let toml = write::write(&found, transcripts, options, true);
-    Ok(Learned { toml, recorded: None, notes, proof, spec })
+    Ok(LearnedDevice { toml, recorded: None, notes, proof, spec })
 }
 
 /// Sends the recorded commands to a described device, and compares the answers.
-pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
+pub(crate) fn check(
+    spec: &Arc<DeviceSpec>,
+    transcripts: &[NamedTranscript],
+) -> Result<EvidenceCheck, LearnError> {
     if spec.endpoint::<IpmiFace>().is_none() {
         return Err(LearnError::Unspoken { device: spec.id.clone(), protocol: "ipmi".to_owned() });
     }
     let recordings = read::read(transcripts)?;
-    let history = History::of(&recordings);
+    let history = PowerHistory::from_recordings(&recordings);
     Ok(proof::prove(spec, &recordings, &history))
 }
 
 /// Adds notes on what was learnt about power, and on what is missing.
-fn describe(history: &History, delays: &Delays, notes: &mut Vec<Note>) {
+fn describe(history: &PowerHistory, delays: &OrderDelays, notes: &mut Vec<LearnNote>) {
     let statuses = history.statuses.iter().filter(|status| status.answer.is_ok()).map(|status| &status.place);
     if history.statuses.is_empty() {
         let text = "nobody asked for the power (Get Chassis Status); record `ipmitool … power status`";
-        notes.push(Note::new(Certainty::Unknown, "status", text));
+        notes.push(LearnNote::new(Certainty::Unknown, "status", text));
     } else {
         let text = "the chassis status says whether the power is on";
-        notes.push(Note::new(Certainty::Certain, "status", text).seen(statuses));
+        notes.push(LearnNote::new(Certainty::Certain, "status", text).with_evidence(statuses));
     }
     for (code, place) in history.refusals() {
         let meaning = fencelab_wire::ipmi::Completion(code).meaning();
         let text = format!(
             "the chassis status was refused at times: {meaning} (0x{code:02x}); when is not known, and the draft does not do it"
         );
-        notes.push(Note::new(Certainty::Unknown, "status", text).seen([place]));
+        notes.push(LearnNote::new(Certainty::Unknown, "status", text).with_evidence([place]));
     }
     for (what, delay) in [
         ("switching off", &delays.off),
@@ -84,13 +90,13 @@ fn describe(history: &History, delays: &Delays, notes: &mut Vec<Note>) {
                 "no power {action} was recorded; the draft does at once what the specification says. Record \
                  `ipmitool … power {action}` and then `ipmitool … power status`"
             );
-            notes.push(Note::new(Certainty::Unknown, "orders", text));
+            notes.push(LearnNote::new(Certainty::Unknown, "orders", text));
         }
     }
 }
 
 /// Loads the draft as a device. The recorded answers are added directly, because they are not in a file yet.
-fn spec(toml: &str, transcripts: &[Named]) -> Result<Arc<DeviceSpec>, LearnError> {
+fn spec(toml: &str, transcripts: &[NamedTranscript]) -> Result<Arc<DeviceSpec>, LearnError> {
     let parsed =
         DeviceSpec::parse(Path::new("device.toml"), toml, Path::new(".")).map_err(LearnError::Broken)?;
     let mut recorded = RecordedAnswers::default();

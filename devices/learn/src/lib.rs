@@ -30,11 +30,11 @@ use std::sync::Arc;
 use fencelab_devices::protocol::console::replay as console_replay;
 use fencelab_devices::spec::DeviceSpec;
 
-pub use device::{Learned, Named, Options, Proof, RECORDED, holds_device};
-pub use difference::Difference;
+pub use device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript, RECORDED, holds_device};
+pub use difference::AnswerDifference;
 pub use error::LearnError;
-pub use note::{Certainty, Note};
-pub use story::Place;
+pub use note::{Certainty, LearnNote};
+pub use story::EvidenceLine;
 
 use device::evidence_name;
 
@@ -42,7 +42,7 @@ use device::evidence_name;
 ///
 /// # Errors
 /// Nothing can be learnt. The error says which recording is missing.
-pub fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
+pub fn learn(transcripts: &[NamedTranscript], options: &LearnOptions) -> Result<LearnedDevice, LearnError> {
     if transcripts.is_empty() {
         return Err(LearnError::Nothing);
     }
@@ -59,31 +59,31 @@ pub fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnE
 ///
 /// # Errors
 /// The transcripts cannot be read, or the device does not speak their protocol.
-pub fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
+pub fn check(spec: &Arc<DeviceSpec>, transcripts: &[NamedTranscript]) -> Result<EvidenceCheck, LearnError> {
     (learner(transcripts)?.check)(spec, transcripts)
 }
 
 /// The functions that learn and check the devices of one protocol.
-struct Learner {
+struct ProtocolLearner {
     /// The names of the protocol in the headers of transcripts.
     names: &'static [&'static str],
     /// Learns a device from its transcripts.
-    learn: fn(&[Named], &Options) -> Result<Learned, LearnError>,
+    learn: fn(&[NamedTranscript], &LearnOptions) -> Result<LearnedDevice, LearnError>,
     /// Sends the recorded requests to a device, and compares the answers.
-    check: fn(&Arc<DeviceSpec>, &[Named]) -> Result<Proof, LearnError>,
+    check: fn(&Arc<DeviceSpec>, &[NamedTranscript]) -> Result<EvidenceCheck, LearnError>,
 }
 
-const LEARNERS: &[Learner] = &[
-    Learner { names: &["ipmi"], learn: ipmi::learn, check: ipmi::check },
-    Learner { names: &["snmp"], learn: snmp::learn, check: snmp::check },
-    Learner { names: console_replay::NAMES, learn: console::learn, check: console::check },
-    Learner { names: &["redfish"], learn: redfish::learn, check: redfish::check },
-    Learner { names: &["https", "http"], learn: http::learn, check: http::check },
+const LEARNERS: &[ProtocolLearner] = &[
+    ProtocolLearner { names: &["ipmi"], learn: ipmi::learn, check: ipmi::check },
+    ProtocolLearner { names: &["snmp"], learn: snmp::learn, check: snmp::check },
+    ProtocolLearner { names: console_replay::NAMES, learn: console::learn, check: console::check },
+    ProtocolLearner { names: &["redfish"], learn: redfish::learn, check: redfish::check },
+    ProtocolLearner { names: &["https", "http"], learn: http::learn, check: http::check },
 ];
 
 /// Returns the learner of the protocol that all transcripts speak.
-fn learner(transcripts: &[Named]) -> Result<&'static Learner, LearnError> {
-    let mut common: Option<&'static Learner> = None;
+fn learner(transcripts: &[NamedTranscript]) -> Result<&'static ProtocolLearner, LearnError> {
+    let mut common: Option<&'static ProtocolLearner> = None;
     for named in transcripts {
         let file = named.name.clone();
         let protocol = named.transcript.header.link.protocol.clone();

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::story::Place;
+use crate::story::EvidenceLine;
 
 /// The confidence of the learner in a note.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
@@ -28,7 +28,7 @@ impl fmt::Display for Certainty {
 /// A statement about something that was learnt, or could not be. It is shown as `likely: TEXT (FILE:LINE,
 /// …)`.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Note {
+pub struct LearnNote {
     /// How certain it is.
     pub certainty: Certainty,
     /// What it is about: `status`, `orders`, `plugs`, `delay` …
@@ -36,18 +36,18 @@ pub struct Note {
     /// What was found, and why it is believed.
     pub text: String,
     /// The first few lines that show it.
-    pub evidence: Vec<Place>,
+    pub evidence: Vec<EvidenceLine>,
 }
 
 /// The maximum number of lines that a note cites.
 const EVIDENCE_MAX: usize = 4;
 
-impl Note {
+impl LearnNote {
     pub(crate) fn new(certainty: Certainty, about: &'static str, text: impl Into<String>) -> Self {
         Self { certainty, about, text: text.into(), evidence: Vec::new() }
     }
 
-    pub(crate) fn seen<'a>(mut self, places: impl IntoIterator<Item = &'a Place>) -> Self {
+    pub(crate) fn with_evidence<'a>(mut self, places: impl IntoIterator<Item = &'a EvidenceLine>) -> Self {
         for place in places {
             if self.evidence.len() < EVIDENCE_MAX && !self.evidence.contains(place) {
                 self.evidence.push(place.clone());
@@ -57,7 +57,7 @@ impl Note {
     }
 }
 
-impl fmt::Display for Note {
+impl fmt::Display for LearnNote {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.certainty, self.text)?;
         let places: Vec<String> = self.evidence.iter().map(ToString::to_string).collect();

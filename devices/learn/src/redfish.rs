@@ -13,11 +13,11 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::description;
-use crate::device::{Learned, Named, Options, Proof};
+use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript};
 use crate::error::LearnError;
-use crate::follow::Delay;
-use crate::http::exchange::Recording;
-use crate::note::{Certainty, Note};
+use crate::follow::DelayBounds;
+use crate::http::exchange::HttpRecording;
+use crate::note::{Certainty, LearnNote};
 use crate::timing;
 use fencelab_devices::RedfishFace;
 use fencelab_devices::RedfishResources;
@@ -34,15 +34,18 @@ const TIMED: [(&str, PowerCommand, Power, &str); 3] = [
 ];
 
 /// Learns a device from Redfish transcripts.
-pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
-    let recordings: Vec<Recording> = transcripts.iter().map(Recording::of).collect();
+pub(crate) fn learn(
+    transcripts: &[NamedTranscript],
+    options: &LearnOptions,
+) -> Result<LearnedDevice, LearnError> {
+    let recordings: Vec<HttpRecording> = transcripts.iter().map(HttpRecording::from_transcript).collect();
     let Some(resources) = RedfishResources::new(resources(&recordings)) else {
         return Err(LearnError::NoSystem);
     };
     let mut notes = Vec::new();
     let machines: Vec<&str> = resources.machines().collect();
     let text = format!("{} resources were read; the machines are {}", resources.count(), machines.join(", "));
-    notes.push(Note::new(Certainty::Certain, "resources", text));
+    notes.push(LearnNote::new(Certainty::Certain, "resources", text));
     let mut delays = String::new();
     for (key, command, power, what) in TIMED {
         let Some(delay) = delay(&recordings, command, power) else {
@@ -50,7 +53,7 @@ pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned,
                 let text = format!(
                     "no power {key} was recorded, and the draft obeys at once; record `fence_redfish --action={key}`"
                 );
-                notes.push(Note::new(Certainty::Unknown, "orders", text));
+                notes.push(LearnNote::new(Certainty::Unknown, "orders", text));
             }
             continue;
         };
@@ -62,7 +65,7 @@ pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned,
         );
         notes.push(timing::note(what, &delay));
     }
-    let options = named(options, transcripts, &resources);
+    let options = with_identity(options, transcripts, &resources);
     let written = |files: bool| {
         let mut text = description::head(transcripts);
         description::device(&mut text, transcripts, &options, files, Some("fence_redfish"));
@@ -72,20 +75,23 @@ pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned,
     let proof = proof::prove(&spec, &recordings);
     notes.sort_by_key(|note| note.certainty);
     let recorded = Some((RedfishResources::FILE, resources.file()));
-    Ok(Learned { toml: written(true), recorded, notes, proof, spec })
+    Ok(LearnedDevice { toml: written(true), recorded, notes, proof, spec })
 }
 
 /// Sends the recorded requests to a described device, and compares the answers.
-pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
+pub(crate) fn check(
+    spec: &Arc<DeviceSpec>,
+    transcripts: &[NamedTranscript],
+) -> Result<EvidenceCheck, LearnError> {
     if spec.endpoint::<RedfishFace>().is_none() {
         return Err(LearnError::Unspoken { device: spec.id.clone(), protocol: "redfish".to_owned() });
     }
-    let recordings: Vec<Recording> = transcripts.iter().map(Recording::of).collect();
+    let recordings: Vec<HttpRecording> = transcripts.iter().map(HttpRecording::from_transcript).collect();
     Ok(proof::prove(spec, &recordings))
 }
 
 /// Returns each resource as it was first read.
-fn resources(recordings: &[Recording]) -> BTreeMap<String, Value> {
+fn resources(recordings: &[HttpRecording]) -> BTreeMap<String, Value> {
     let mut resources = BTreeMap::new();
     for heard in recordings.iter().flat_map(|recording| &recording.heard) {
         if let Some(resource) = heard.resource() {
@@ -96,12 +102,16 @@ fn resources(recordings: &[Recording]) -> BTreeMap<String, Value> {
 }
 
 /// Takes the vendor and the model from the system's resource if the recordings do not name them.
-fn named(options: &Options, transcripts: &[Named], resources: &RedfishResources) -> Options {
+fn with_identity(
+    options: &LearnOptions,
+    transcripts: &[NamedTranscript],
+    resources: &RedfishResources,
+) -> LearnOptions {
     let known = transcripts.iter().any(|named| named.transcript.header.device.vendor != "unknown");
     let told = |given: &Option<String>, property: &str| {
         given.clone().or_else(|| resources.system_property(property).filter(|_| !known).map(str::to_owned))
     };
-    Options {
+    LearnOptions {
         vendor: told(&options.vendor, "Manufacturer"),
         model: told(&options.model, "Model"),
         firmware: options.firmware.clone(),
@@ -109,16 +119,16 @@ fn named(options: &Options, transcripts: &[Named], resources: &RedfishResources)
 }
 
 /// Returns the delay from an order to the resulting power, or `None` if the order was never given.
-fn delay(recordings: &[Recording], command: PowerCommand, power: Power) -> Option<Delay> {
+fn delay(recordings: &[HttpRecording], command: PowerCommand, power: Power) -> Option<DelayBounds> {
     let mut delay = None;
     for recording in recordings {
         for (index, order) in recording.heard.iter().enumerate() {
             let given = order.order().filter(|(_, given)| *given == command && order.is_accepted());
             let Some((system, _)) = given else { continue };
-            let delay = delay.get_or_insert_with(Delay::default);
+            let delay = delay.get_or_insert_with(DelayBounds::default);
             let later = recording.heard.iter().skip(index + 1).take_while(|other| other.order().is_none());
             for look in later {
-                let Some(shown) = look.power_of(&system) else { continue };
+                let Some(shown) = look.reported_power(&system) else { continue };
                 let since = (look.at.saturating_sub(order.at), look.place.clone());
                 let is_over = shown == Some(power);
                 let (bound, is_better): (_, fn(_, _) -> bool) = match is_over {

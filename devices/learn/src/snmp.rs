@@ -20,20 +20,23 @@ use std::sync::Arc;
 
 use fencelab_wire::snmp::Oid;
 
-use self::index::Name;
-use self::model::{Found, Plug, Spot};
-use self::read::{Field, Read};
-use crate::device::{Learned, Named, Options, Proof, RECORDED};
+use self::index::PlugName;
+use self::model::{FieldLocation, SnmpModel, SnmpPlug};
+use self::read::{SnmpEvidence, SnmpField};
+use crate::device::{EvidenceCheck, LearnOptions, LearnedDevice, NamedTranscript, RECORDED};
 use crate::error::LearnError;
 use crate::follow;
-use crate::follow::{Looks, Shown};
-use crate::note::{Certainty, Note};
-use crate::story::{Act, Wish};
+use crate::follow::{ObservedValues, ReadingIndex};
+use crate::note::{Certainty, LearnNote};
+use crate::story::{ActionGoal, AgentAction};
 use fencelab_devices::Power;
 use fencelab_devices::spec::DeviceSpec;
 
 /// Learns a device from SNMP transcripts.
-pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned, LearnError> {
+pub(crate) fn learn(
+    transcripts: &[NamedTranscript],
+    options: &LearnOptions,
+) -> Result<LearnedDevice, LearnError> {
     let read = read::read(transcripts)?;
     let mut found = find(&read)?;
     let written = write::write(&read, &found, transcripts, options);
@@ -41,19 +44,22 @@ pub(crate) fn learn(transcripts: &[Named], options: &Options) -> Result<Learned,
     let proof = proof::prove(&spec, &read, transcripts)?;
     let mut notes = std::mem::take(&mut found.notes);
     notes.sort_by_key(|note| note.certainty);
-    Ok(Learned { toml: written.toml, recorded: Some((RECORDED, written.recorded)), notes, proof, spec })
+    Ok(LearnedDevice { toml: written.toml, recorded: Some((RECORDED, written.recorded)), notes, proof, spec })
 }
 
 /// Sends the recorded requests to a described device, and compares the answers.
-pub(crate) fn check(spec: &Arc<DeviceSpec>, transcripts: &[Named]) -> Result<Proof, LearnError> {
+pub(crate) fn check(
+    spec: &Arc<DeviceSpec>,
+    transcripts: &[NamedTranscript],
+) -> Result<EvidenceCheck, LearnError> {
     proof::prove(spec, &read::read(transcripts)?, transcripts)
 }
 
 /// The values that each field showed for each plug, by the plug's name in the recordings.
-pub(crate) type ShownByPlug = BTreeMap<String, BTreeMap<Field, Shown>>;
+pub(crate) type ValuesByPlug = BTreeMap<String, BTreeMap<SnmpField, ObservedValues>>;
 
-fn find(read: &Read) -> Result<Found, LearnError> {
-    let shown = marked(read)?;
+fn find(read: &SnmpEvidence) -> Result<SnmpModel, LearnError> {
+    let shown = observe_marked_plugs(read)?;
     let orders = follow::orders(&read.story);
     let mut notes = Vec::new();
     let (naming, status) = status::primary(read, &shown, &orders, &mut notes)?;
@@ -66,7 +72,7 @@ fn find(read: &Read) -> Result<Found, LearnError> {
     let mut taken = objects(&status.spot, &plugs);
     let orders = objects(&control.spot, &plugs);
     if control.spot != status.spot && (!taken.is_disjoint(&orders) || control.spot.parted) {
-        let what = status.spot.template.words();
+        let what = status.spot.template.describe();
         return Err(control::no_place(&control, format!("it overlaps {what}, which reports the power")));
     }
     if orders.len() < plugs.len() && !control.spot.parted {
@@ -83,52 +89,54 @@ fn find(read: &Read) -> Result<Found, LearnError> {
     }
     all.insert(0, status);
     control::readback(read, &all, &plugs, &mut control, &mut notes);
-    mirror::unexplained(&shown, &all, &control, &plugs, read, &mut notes);
+    mirror::note_unexplained(&shown, &all, &control, &plugs, read, &mut notes);
     general(read, &mut notes);
-    let name = Name::of(plugs.first().map_or("", |plug| plug.name.as_str()));
-    Ok(Found { name, plugs, status: all, control, off, on, neither, notes })
+    let name = PlugName::parse(plugs.first().map_or("", |plug| plug.name.as_str()));
+    Ok(SnmpModel { name, plugs, status: all, control, off, on, neither, notes })
 }
 
 /// Returns the objects of all plugs.
-fn objects(spot: &Spot, plugs: &[Plug]) -> BTreeSet<Oid> {
+fn objects(spot: &FieldLocation, plugs: &[SnmpPlug]) -> BTreeSet<Oid> {
     plugs.iter().filter_map(|plug| Some(spot.field(&plug.numbers)?.object)).collect()
 }
 
 /// Returns the observed values for every plug that a marked action is about.
-fn marked(read: &Read) -> Result<ShownByPlug, LearnError> {
-    let acts =
-        || read.story.iter().flat_map(|recording| &recording.acts).filter(|act| act.wish != Wish::Other);
+fn observe_marked_plugs(read: &SnmpEvidence) -> Result<ValuesByPlug, LearnError> {
+    let acts = || {
+        read.story.iter().flat_map(|recording| &recording.acts).filter(|act| act.wish != ActionGoal::Other)
+    };
     let plugs: BTreeSet<&String> = acts()
         .flat_map(|act| act.plug.iter().chain(act.before.iter().chain(&act.after).map(|(plug, _)| plug)))
         .collect();
     let Some(first) = acts().find(|act| act.plug.is_some()) else { return Err(LearnError::NoMarks) };
-    let known =
-        |act: &Act| act.done() || (act.wish == Wish::Look && act.exit == Some(2)) || !act.after.is_empty();
+    let known = |act: &AgentAction| {
+        act.has_succeeded() || (act.wish == ActionGoal::Look && act.exit == Some(2)) || !act.after.is_empty()
+    };
     if !acts().any(known) {
         return Err(LearnError::NothingDone { place: first.place.clone() });
     }
     LearnError::limit(plugs.len())?;
-    let looks = Looks::of(&read.story);
-    Ok(plugs.into_iter().map(|plug| (plug.clone(), looks.shown(plug))).collect())
+    let looks = ReadingIndex::new(&read.story);
+    Ok(plugs.into_iter().map(|plug| (plug.clone(), looks.observed_values(plug))).collect())
 }
 
 /// Adds notes about the device as a whole.
-fn general(read: &Read, notes: &mut Vec<Note>) {
+fn general(read: &SnmpEvidence, notes: &mut Vec<LearnNote>) {
     let access = &read.access;
     if !access.versions.is_empty() {
         let versions = access.versions.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
         let text = format!(
             "SNMP version {versions} was recorded; whether the device speaks others is not known, but the draft does"
         );
-        notes.push(Note::new(Certainty::Unknown, "access", text));
+        notes.push(LearnNote::new(Certainty::Unknown, "access", text));
     }
     if !access.contexts.is_empty() {
         let contexts = access.contexts.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
         let text = format!("the device was asked in the SNMP contexts {contexts}; the draft answers in any");
-        notes.push(Note::new(Certainty::Unknown, "access", text));
+        notes.push(LearnNote::new(Certainty::Unknown, "access", text));
     }
     for (object, value, error, place) in read.refused.iter().take(8) {
         let text = format!("writing {value} to {object} was refused ({error}); why is not known");
-        notes.push(Note::new(Certainty::Unknown, "orders", text).seen([place]));
+        notes.push(LearnNote::new(Certainty::Unknown, "orders", text).with_evidence([place]));
     }
 }

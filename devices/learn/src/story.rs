@@ -12,14 +12,14 @@ use fencelab_devices::Power;
 
 /// A line of a recording that is cited as evidence. It is shown as `file:line`.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub struct Place {
+pub struct EvidenceLine {
     /// The recording's name.
     pub file: Arc<str>,
     /// The line in its canonical form (the header is line 1).
     pub line: usize,
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for EvidenceLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.file, self.line)
     }
@@ -27,7 +27,7 @@ impl fmt::Display for Place {
 
 /// The goal of a marked action for its plug.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Wish {
+pub(crate) enum ActionGoal {
     /// To have this power afterwards.
     Power(Power),
     /// To be off, then on.
@@ -40,9 +40,9 @@ pub(crate) enum Wish {
 
 /// An action of an agent, such as `off`, between its begin and end marks.
 #[derive(Clone, Debug)]
-pub(crate) struct Act {
+pub(crate) struct AgentAction {
     pub(crate) plug: Option<String>,
-    pub(crate) wish: Wish,
+    pub(crate) wish: ActionGoal,
     /// The line of its begin mark. Lines give an order even where times are equal.
     pub(crate) begin: usize,
     /// The line of its end mark, or the last line if there is none.
@@ -50,15 +50,15 @@ pub(crate) struct Act {
     pub(crate) exit: Option<i32>,
     pub(crate) before: Vec<(String, Power)>,
     pub(crate) after: Vec<(String, Power)>,
-    pub(crate) place: Place,
+    pub(crate) place: EvidenceLine,
 }
 
-impl Act {
+impl AgentAction {
     /// Returns whether the action is known to have reached its goal.
-    pub(crate) fn done(&self) -> bool {
+    pub(crate) fn has_succeeded(&self) -> bool {
         let told = |plug: &String| self.after.iter().find(|(name, _)| name == plug).map(|(_, power)| *power);
         match (self.exit, self.wish, self.plug.as_ref().and_then(told)) {
-            (_, Wish::Power(wanted), Some(found)) => wanted == found,
+            (_, ActionGoal::Power(wanted), Some(found)) => wanted == found,
             (exit, ..) => exit == Some(0),
         }
     }
@@ -67,11 +67,11 @@ impl Act {
 /// A request and its answer, reduced to the fields that they write and report. `K` is the protocol's name for
 /// a field.
 #[derive(Clone, Debug)]
-pub(crate) struct Exchange<K> {
+pub(crate) struct FieldExchange<K> {
     /// When it was asked.
     pub(crate) at: Duration,
     /// The request's line.
-    pub(crate) place: Place,
+    pub(crate) place: EvidenceLine,
     /// The marked action in which it was asked, by its index.
     pub(crate) act: Option<usize>,
     /// Whether it named the fields that it wanted, and did not just come upon them in a walk.
@@ -86,14 +86,14 @@ pub(crate) struct Exchange<K> {
 
 /// One recording in the common model: its exchanges and its marked actions.
 #[derive(Clone, Debug)]
-pub(crate) struct Recording<K> {
-    pub(crate) acts: Vec<Act>,
-    pub(crate) exchanges: Vec<Exchange<K>>,
+pub(crate) struct FieldRecording<K> {
+    pub(crate) acts: Vec<AgentAction>,
+    pub(crate) exchanges: Vec<FieldExchange<K>>,
 }
 
-impl<K> Recording<K> {
+impl<K> FieldRecording<K> {
     /// Returns the indexes of the exchanges of each marked action.
-    pub(crate) fn of_acts(&self) -> Vec<Vec<usize>> {
+    pub(crate) fn exchanges_by_action(&self) -> Vec<Vec<usize>> {
         let mut own = vec![Vec::new(); self.acts.len()];
         for (index, exchange) in self.exchanges.iter().enumerate() {
             if let Some(own) = exchange.act.and_then(|act| own.get_mut(act)) {
@@ -105,23 +105,23 @@ impl<K> Recording<K> {
 }
 
 /// All recordings in the common model. Each has its own clock.
-pub(crate) type Story<K> = Vec<Recording<K>>;
+pub(crate) type FieldRecordings<K> = Vec<FieldRecording<K>>;
 
 /// Returns the marked actions of a transcript, in the order in which they began.
-pub(crate) fn acts(name: &Arc<str>, transcript: &Transcript) -> Vec<Act> {
+pub(crate) fn acts(name: &Arc<str>, transcript: &Transcript) -> Vec<AgentAction> {
     let over = transcript.events.len() + 2;
-    let mut acts: Vec<Act> = Vec::new();
+    let mut acts: Vec<AgentAction> = Vec::new();
     // The open actions, by the action and the plug that an end mark names.
     let mut open: HashMap<(&str, Option<&str>), Vec<usize>> = HashMap::new();
     for (index, event) in transcript.events.iter().enumerate() {
         let Event { kind: Kind::Mark(mark), .. } = event else { continue };
         let line = index + 2;
-        let place = Place { file: Arc::clone(name), line };
+        let place = EvidenceLine { file: Arc::clone(name), line };
         if mark.phase == Mark::BEGIN {
             let Some(action) = &mark.action else { continue };
             open.entry((action.as_str(), mark.plug.as_deref())).or_default().push(acts.len());
-            acts.push(Act {
-                wish: wish(action),
+            acts.push(AgentAction {
+                wish: parse_goal(action),
                 plug: mark.plug.clone(),
                 begin: line,
                 end: over,
@@ -146,11 +146,11 @@ pub(crate) fn acts(name: &Arc<str>, transcript: &Transcript) -> Vec<Act> {
 
 /// A map from the lines of a transcript to its marked actions.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Lines(Vec<(usize, Option<usize>)>);
+pub(crate) struct ActionIndex(Vec<(usize, Option<usize>)>);
 
-impl Lines {
+impl ActionIndex {
     /// Builds the map from actions in the order in which they began.
-    pub(crate) fn of(acts: &[Act]) -> Self {
+    pub(crate) fn new(acts: &[AgentAction]) -> Self {
         let begins = acts.iter().enumerate().map(|(index, act)| (act.begin, index, true));
         // The line of the end mark still belongs to the action.
         let ends = acts.iter().enumerate().map(|(index, act)| (act.end + 1, index, false));
@@ -176,13 +176,13 @@ impl Lines {
     }
 }
 
-fn wish(action: &str) -> Wish {
+fn parse_goal(action: &str) -> ActionGoal {
     match action {
-        "off" | "disable" => Wish::Power(Power::Off),
-        "on" | "enable" => Wish::Power(Power::On),
-        "reboot" | "cycle" => Wish::Cycle,
-        "status" => Wish::Look,
-        _ => Wish::Other,
+        "off" | "disable" => ActionGoal::Power(Power::Off),
+        "on" | "enable" => ActionGoal::Power(Power::On),
+        "reboot" | "cycle" => ActionGoal::Cycle,
+        "status" => ActionGoal::Look,
+        _ => ActionGoal::Other,
     }
 }
 

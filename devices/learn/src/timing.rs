@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::follow::{Delay, words};
-use crate::note::{Certainty, Note};
+use crate::follow::{DelayBounds, format_seconds};
+use crate::note::{Certainty, LearnNote};
 use fencelab_devices::Power;
 use fencelab_devices::duration;
 
@@ -17,39 +17,44 @@ pub(crate) fn switching(power: Power) -> &'static str {
 
 /// Returns the value for the draft. If the bounds contradict each other it is the longest wait, because an
 /// agent that copes with that copes with the others.
-pub(crate) fn value(delay: &Delay) -> Duration {
+pub(crate) fn value(delay: &DelayBounds) -> Duration {
     let longest =
         || delay.after.as_ref().map_or(Duration::ZERO, |(time, _)| *time + Duration::from_millis(1));
-    delay.chosen().unwrap_or_else(longest)
+    delay.estimate().unwrap_or_else(longest)
 }
 
 /// Returns a sentence about the delay, and its certainty.
-pub(crate) fn sentence(what: &str, delay: &Delay) -> (Certainty, String) {
+pub(crate) fn sentence(what: &str, delay: &DelayBounds) -> (Certainty, String) {
     match (&delay.after, &delay.within) {
         (None, None) => {
             (Certainty::Unknown, format!("how long {what} takes is not known: nobody looked after the order"))
         }
-        (None, Some((within, _))) => (Certainty::Likely, format!("{what} takes at most {}", words(*within))),
-        (Some((after, _)), None) => {
-            (Certainty::Unknown, format!("{what} takes longer than {}: nobody looked later", words(*after)))
+        (None, Some((within, _))) => {
+            (Certainty::Likely, format!("{what} takes at most {}", format_seconds(*within)))
         }
-        (Some((after, _)), Some((within, _))) if delay.chosen().is_some() => {
-            (Certainty::Certain, format!("{what} takes between {} and {}", words(*after), words(*within)))
-        }
+        (Some((after, _)), None) => (
+            Certainty::Unknown,
+            format!("{what} takes longer than {}: nobody looked later", format_seconds(*after)),
+        ),
+        (Some((after, _)), Some((within, _))) if delay.estimate().is_some() => (
+            Certainty::Certain,
+            format!("{what} takes between {} and {}", format_seconds(*after), format_seconds(*within)),
+        ),
         (Some((after, _)), Some((within, _))) => (
             Certainty::Unknown,
             format!(
                 "{what} varies: once it took longer than {}, once at most {}",
-                words(*after),
-                words(*within)
+                format_seconds(*after),
+                format_seconds(*within)
             ),
         ),
     }
 }
 
 /// Returns a note about the delay, with the value that the draft uses.
-pub(crate) fn note(what: &str, delay: &Delay) -> Note {
+pub(crate) fn note(what: &str, delay: &DelayBounds) -> LearnNote {
     let (certainty, text) = sentence(what, delay);
     let text = format!("{text}; the draft uses {}", duration::format(value(delay)));
-    Note::new(certainty, "delay", text).seen(delay.after.iter().chain(&delay.within).map(|(_, place)| place))
+    LearnNote::new(certainty, "delay", text)
+        .with_evidence(delay.after.iter().chain(&delay.within).map(|(_, place)| place))
 }

@@ -4,23 +4,23 @@
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
-use crate::story::{Act, Exchange, Recording, Wish};
+use crate::story::{ActionGoal, AgentAction, FieldExchange, FieldRecording};
 use fencelab_devices::Power;
 
 /// A known power, and whether a mark or an exit code stated it. Otherwise it is only presumed, because an
 /// agent that sends an order has found the other power.
-type Known = Option<(Power, bool)>;
+type KnownPower = Option<(Power, bool)>;
 
 /// The known power of one plug over the lines of a recording.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Truth {
+pub(crate) struct PowerKnowledge {
     /// What is known from each line until the next entry.
-    from: BTreeMap<usize, Known>,
+    from: BTreeMap<usize, KnownPower>,
 }
 
-impl Truth {
+impl PowerKnowledge {
     /// Returns the power at a line, and whether it was stated.
-    pub(crate) fn at(&self, line: usize) -> Known {
+    pub(crate) fn at(&self, line: usize) -> KnownPower {
         *self.from.range(..=line).next_back()?.1
     }
 
@@ -34,7 +34,7 @@ impl Truth {
     }
 
     /// Sets what is known for a range of lines, replacing what was known before.
-    fn learn(&mut self, from: usize, until: usize, known: Known) {
+    fn learn(&mut self, from: usize, until: usize, known: KnownPower) {
         if from >= until {
             return;
         }
@@ -49,8 +49,8 @@ impl Truth {
 }
 
 /// An index of a recording by plug, from which one plug's power is worked out without looking at the others.
-pub(crate) struct Witness<'a, K> {
-    recording: &'a Recording<K>,
+pub(crate) struct PlugEvidence<'a, K> {
+    recording: &'a FieldRecording<K>,
     /// The exchanges of each action.
     own: Vec<Vec<usize>>,
     /// The actions that say something about each plug.
@@ -60,8 +60,8 @@ pub(crate) struct Witness<'a, K> {
     moves: HashMap<Option<&'a str>, Vec<usize>>,
 }
 
-impl<'a, K> Witness<'a, K> {
-    pub(crate) fn new(recording: &'a Recording<K>) -> Self {
+impl<'a, K> PlugEvidence<'a, K> {
+    pub(crate) fn new(recording: &'a FieldRecording<K>) -> Self {
         let mut about: HashMap<&str, Vec<usize>> = HashMap::new();
         for (index, act) in recording.acts.iter().enumerate() {
             let told = act.before.iter().chain(&act.after).map(|(plug, _)| plug);
@@ -78,20 +78,20 @@ impl<'a, K> Witness<'a, K> {
             moves.entry(act.and_then(|act| act.plug.as_deref())).or_default().push(exchange.place.line);
         }
         moves.values_mut().for_each(|lines| lines.sort_unstable());
-        Self { recording, own: recording.of_acts(), about, moves }
+        Self { recording, own: recording.exchanges_by_action(), about, moves }
     }
 
     /// Works out the power of a plug from the marks.
-    pub(crate) fn truth(&self, plug: &str) -> Truth {
+    pub(crate) fn truth(&self, plug: &str) -> PowerKnowledge {
         let moves: Vec<&Vec<usize>> =
             [None, Some(plug)].iter().filter_map(|plug| self.moves.get(plug)).collect();
         let next = |line: usize| {
             moves.iter().filter_map(|lines| lines.get(lines.partition_point(|at| *at <= line))).min()
         };
         let first = moves.iter().filter_map(|lines| lines.first()).min();
-        let mut truth = Truth::default();
+        let mut truth = PowerKnowledge::default();
         let mut last: Option<(usize, Power)> = None;
-        for (from, to, power) in self.told(plug) {
+        for (from, to, power) in self.stated_ranges(plug) {
             // Nothing has switched the plug since the recording began, so it had this power from the start.
             let from = if last.is_none() && first.is_none_or(|at| *at > from) { 0 } else { from };
             let until = next(to).copied().unwrap_or(usize::MAX);
@@ -102,7 +102,7 @@ impl<'a, K> Witness<'a, K> {
             truth.learn(from, until, Some((power, true)));
             last = Some((until, power));
         }
-        for (from, to, power) in self.presumed(plug) {
+        for (from, to, power) in self.presumed_ranges(plug) {
             if truth.at(from).is_none() && truth.at(to).is_none() {
                 truth.learn(from, to, Some((power, false)));
             }
@@ -111,19 +111,19 @@ impl<'a, K> Witness<'a, K> {
     }
 
     /// Returns the exchanges of the actions that read or switch a plug.
-    pub(crate) fn exchanges_on(&self, plug: &str) -> impl Iterator<Item = &'a Exchange<K>> {
+    pub(crate) fn exchanges_on(&self, plug: &str) -> impl Iterator<Item = &'a FieldExchange<K>> {
         let own = self.acts(plug).filter(move |(_, act)| act.plug.as_deref() == Some(plug));
-        own.filter(|(_, act)| act.wish != Wish::Other).flat_map(|(index, _)| self.exchanges(index))
+        own.filter(|(_, act)| act.wish != ActionGoal::Other).flat_map(|(index, _)| self.exchanges(index))
     }
 
     /// Returns the actions that say something about a plug, with their index.
-    fn acts(&self, plug: &str) -> impl Iterator<Item = (usize, &'a Act)> {
+    fn acts(&self, plug: &str) -> impl Iterator<Item = (usize, &'a AgentAction)> {
         let about = self.about.get(plug).map(Vec::as_slice).unwrap_or_default();
         about.iter().filter_map(|index| Some((*index, self.recording.acts.get(*index)?)))
     }
 
     /// Returns the ranges of lines for which a mark or an exit code states the power.
-    fn told(&self, plug: &str) -> Vec<(usize, usize, Power)> {
+    fn stated_ranges(&self, plug: &str) -> Vec<(usize, usize, Power)> {
         let mut told = Vec::new();
         for (index, act) in self.acts(plug) {
             let of = |powers: &[(String, Power)]| {
@@ -134,15 +134,15 @@ impl<'a, K> Witness<'a, K> {
             }
             let own = act.plug.as_deref() == Some(plug);
             let by_exit = match (act.wish, act.exit) {
-                (Wish::Look, Some(0)) if own => Some(Power::On),
-                (Wish::Look, Some(2)) if own => Some(Power::Off),
-                (Wish::Power(power), _) if own && act.done() => Some(power),
+                (ActionGoal::Look, Some(0)) if own => Some(Power::On),
+                (ActionGoal::Look, Some(2)) if own => Some(Power::Off),
+                (ActionGoal::Power(power), _) if own && act.has_succeeded() => Some(power),
                 _ => None,
             };
             match (of(&act.after).or(by_exit), act.wish) {
-                (Some(power), Wish::Look) if own => told.push((act.begin, act.end, power)),
+                (Some(power), ActionGoal::Look) if own => told.push((act.begin, act.end, power)),
                 (Some(power), _) => {
-                    told.push((if own { self.concluded(index, act) } else { act.end }, act.end, power))
+                    told.push((if own { self.conclusion_line(index, act) } else { act.end }, act.end, power))
                 }
                 (None, _) => {}
             }
@@ -152,7 +152,7 @@ impl<'a, K> Witness<'a, K> {
     }
 
     /// Returns the line from which an action's final state holds: its last reading after its last order.
-    fn concluded(&self, index: usize, act: &Act) -> usize {
+    fn conclusion_line(&self, index: usize, act: &AgentAction) -> usize {
         let ordered = self.exchanges(index).any(|exchange| !exchange.wrote.is_empty());
         let look =
             self.exchanges(index).next_back().filter(|last| last.wrote.is_empty() && !last.told.is_empty());
@@ -164,20 +164,20 @@ impl<'a, K> Witness<'a, K> {
     }
 
     /// Returns the exchanges of an action.
-    fn exchanges(&self, act: usize) -> impl DoubleEndedIterator<Item = &'a Exchange<K>> {
+    fn exchanges(&self, act: usize) -> impl DoubleEndedIterator<Item = &'a FieldExchange<K>> {
         let own = self.own.get(act).map(Vec::as_slice).unwrap_or_default();
         own.iter().filter_map(|index| self.recording.exchanges.get(*index))
     }
 
     /// Returns the ranges in which the power is presumed: from the begin of an action until its order, the
     /// plug had the opposite power.
-    fn presumed(&self, plug: &str) -> Vec<(usize, usize, Power)> {
-        let own = self.acts(plug).filter(|(_, act)| act.plug.as_deref() == Some(plug) && act.done());
+    fn presumed_ranges(&self, plug: &str) -> Vec<(usize, usize, Power)> {
+        let own = self.acts(plug).filter(|(_, act)| act.plug.as_deref() == Some(plug) && act.has_succeeded());
         own.filter_map(|(index, act)| {
             let power = match act.wish {
-                Wish::Power(power) => power.opposite(),
+                ActionGoal::Power(power) => power.opposite(),
                 // A reboot does not show in which state the agent found the plug.
-                Wish::Cycle | Wish::Look | Wish::Other => return None,
+                ActionGoal::Cycle | ActionGoal::Look | ActionGoal::Other => return None,
             };
             let order =
                 self.exchanges(index).find(|exchange| !exchange.wrote.is_empty() && exchange.accepted)?;

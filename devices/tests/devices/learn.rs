@@ -9,29 +9,29 @@ pub(crate) mod tape;
 use std::time::Duration;
 
 use fencelab_devices::{Credentials, Device};
-use fencelab_learn::{Certainty, LearnError, Learned, Named, Options, learn};
+use fencelab_learn::{Certainty, LearnError, LearnOptions, LearnedDevice, NamedTranscript, learn};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::{Binding, Body, Message, Pdu, PduKind, Value, Version};
 
 use tape::{CONTROL, NAMES, RecordedPdu, STATUS, oid};
 
 /// Learns a device, and asserts that it reproduces all recordings.
-fn learn_exactly(transcripts: &[Named]) -> Learned {
-    let learned = learn(transcripts, &Options::default()).unwrap_or_else(|error| panic!("{error}"));
+fn learn_exactly(transcripts: &[NamedTranscript]) -> LearnedDevice {
+    let learned = learn(transcripts, &LearnOptions::default()).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(learned.proof.differences, [], "{}\n{:#?}", learned.toml, learned.notes);
     assert!(learned.proof.asked > 0 && learned.proof.asked == learned.proof.agreed);
     learned
 }
 
 /// Returns the error of learning, which must fail.
-fn learn_error(transcripts: &[Named]) -> LearnError {
-    match learn(transcripts, &Options::default()) {
+fn learn_error(transcripts: &[NamedTranscript]) -> LearnError {
+    match learn(transcripts, &LearnOptions::default()) {
         Err(error) => error,
         Ok(learned) => panic!("was learnt:\n{}\n{:#?}", learned.toml, learned.notes),
     }
 }
 
-fn has_note(learned: &Learned, certainty: Certainty, about: &str, part: &str) -> bool {
+fn has_note(learned: &LearnedDevice, certainty: Certainty, about: &str, part: &str) -> bool {
     learned
         .notes
         .iter()
@@ -40,7 +40,7 @@ fn has_note(learned: &Learned, certainty: Certainty, about: &str, part: &str) ->
 
 /// Asserts that there is a note with this certainty, subject and text.
 #[track_caller]
-fn assert_note(learned: &Learned, certainty: Certainty, about: &str, part: &str) {
+fn assert_note(learned: &LearnedDevice, certainty: Certainty, about: &str, part: &str) {
     assert!(has_note(learned, certainty, about, part), "{part}: {:#?}", learned.notes);
 }
 
@@ -62,12 +62,12 @@ fn get(device: &mut Device, at: u64, object: &str) -> Value {
     ask(device, at, PduKind::Get, object, Value::Null).bindings[0].value.clone()
 }
 
-fn device(learned: &Learned) -> Device {
+fn device(learned: &LearnedDevice) -> Device {
     Device::new(learned.spec.clone(), &Credentials::default(), 7)
 }
 
 /// Returns a complete recording: a list, status queries, and an off and an on for two plugs.
-fn whole_recording() -> Vec<Named> {
+fn whole_recording() -> Vec<NamedTranscript> {
     let mut pdu = RecordedPdu::new();
     pdu.list();
     pdu.status(3);

@@ -1,7 +1,7 @@
 //! Checks that learning from a damaged recording ends with a device or an error, and never panics.
 
 use crate::learn::tape::{RecordedPdu, RecordingBuilder};
-use fencelab_learn::{Named, Options, learn};
+use fencelab_learn::{LearnOptions, NamedTranscript, learn};
 use fencelab_transcript::{Body, Event, Kind};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -86,7 +86,7 @@ fn apply_damage(events: &mut Vec<Event>, at: usize, harm: EventDamage) {
 }
 
 /// Returns recordings of a PDU with a column, and of one with a single text for all plugs.
-fn recordings() -> Vec<Named> {
+fn recordings() -> Vec<NamedTranscript> {
     let mut pdu = RecordedPdu::new();
     pdu.list();
     for plug in [3, 5] {
@@ -144,7 +144,7 @@ proptest! {
                 event.at = last;
             }
         }
-        match learn(&named, &Options::default()) {
+        match learn(&named, &LearnOptions::default()) {
             Ok(learned) => {
                 prop_assert_eq!(learned.proof.asked, learned.proof.agreed + learned.proof.differences.len());
                 prop_assert!(!learned.notes.is_empty());

@@ -3,24 +3,24 @@
 use std::path::Path;
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
-use fencelab_learn::{Certainty, LearnError, Learned, Named, Options, check, learn};
+use fencelab_learn::{Certainty, LearnError, LearnOptions, LearnedDevice, NamedTranscript, check, learn};
 use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Transcript};
 use support::{IpmiBench, LAN, LANPLUS, ms};
 
 use crate::support;
 
-fn learned(transcripts: &[Named]) -> Learned {
-    let learned = learn(transcripts, &Options::default()).unwrap_or_else(|error| panic!("{error}"));
+fn learned(transcripts: &[NamedTranscript]) -> LearnedDevice {
+    let learned = learn(transcripts, &LearnOptions::default()).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(learned.proof.differences, [], "{}\n{:#?}", learned.toml, learned.notes);
     assert!(learned.proof.asked > 0 && learned.proof.asked == learned.proof.agreed);
     learned
 }
 
 /// Returns the transcripts of a device in the corpus.
-fn corpus(device: &str) -> Vec<Named> {
+fn corpus(device: &str) -> Vec<NamedTranscript> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus").join(device);
     let spec = DeviceSpec::load(&folder).unwrap_or_else(|error| panic!("{error}"));
-    let named = |name: &String| Named {
+    let named = |name: &String| NamedTranscript {
         name: name.clone(),
         transcript: spec.folder.transcript(name).unwrap_or_else(|error| panic!("{error}")),
     };
@@ -28,10 +28,10 @@ fn corpus(device: &str) -> Vec<Named> {
 }
 
 /// Returns the traffic of a device as a transcript.
-fn tape(bench: &mut IpmiBench) -> Named {
+fn tape(bench: &mut IpmiBench) -> NamedTranscript {
     let header = Header::new(DeviceIdentity::new("unknown", "unknown"), LinkInfo::new("ipmi", "udp", 623));
     let transcript = Transcript { header, events: bench.device.take_events() };
-    Named { name: "bmc.jsonl".to_owned(), transcript }
+    NamedTranscript { name: "bmc.jsonl".to_owned(), transcript }
 }
 
 fn recorded(face: &str) -> IpmiBench {
@@ -145,6 +145,6 @@ source = "this test"
 #[test]
 fn a_recording_without_a_command_teaches_nothing() {
     let mut bench = recorded("");
-    let error = learn(&[tape(&mut bench)], &Options::default()).unwrap_err();
+    let error = learn(&[tape(&mut bench)], &LearnOptions::default()).unwrap_err();
     assert_eq!(error, LearnError::NoCommands { file: "bmc.jsonl".to_owned() });
 }

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
-use fencelab_learn::{Named, Options, learn};
+use fencelab_learn::{LearnOptions, NamedTranscript, learn};
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Side, Transcript};
 use proptest::prelude::*;
 
@@ -312,8 +312,8 @@ proptest! {
             device.handle(Duration::ZERO, 0, peer, &bytes);
             device.take_output(Duration::ZERO);
         }
-        let named = Named { name: "any.jsonl".to_owned(), transcript };
-        if let Ok(learned) = learn(&[named], &Options::default()) {
+        let named = NamedTranscript { name: "any.jsonl".to_owned(), transcript };
+        if let Ok(learned) = learn(&[named], &LearnOptions::default()) {
             prop_assert!(learned.proof.asked >= learned.proof.agreed);
         }
     }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::Args;
-use fencelab_learn::{self as learn, LearnError, Learned, Named, Options};
+use fencelab_learn::{self as learn, LearnError, LearnOptions, LearnedDevice, NamedTranscript};
 
 use crate::exit::{Exit, Failure, OrExit};
 use crate::input;
@@ -55,14 +55,15 @@ pub(crate) fn run(args: LearnArgs) -> Result<Exit, Failure> {
             format!("{folder} holds a device already; give another folder, or --force to replace the device");
         return Err(Failure::new(Exit::Refused, words));
     }
-    let mut named: Vec<Named> = args.files.iter().map(|file| read(file)).collect::<Result<_, _>>()?;
+    let mut named: Vec<NamedTranscript> =
+        args.files.iter().map(|file| read(file)).collect::<Result<_, _>>()?;
     for hint in sort(&mut named) {
         tell(hint);
     }
     let vendor = args.vendor.clone();
     let model = args.model.clone();
     let firmware = args.firmware.clone();
-    let learned = learn::learn(&named, &Options { vendor, model, firmware })
+    let learned = learn::learn(&named, &LearnOptions { vendor, model, firmware })
         .map_err(|error| Failure::new(Exit::Input, with_commands(&error, &named)))?;
     learned
         .replace(&args.output, &named)
@@ -72,12 +73,12 @@ pub(crate) fn run(args: LearnArgs) -> Result<Exit, Failure> {
 }
 
 /// Reads a transcript, or imports a walk in another format as one.
-fn read(file: &Path) -> Result<Named, Failure> {
+fn read(file: &Path) -> Result<NamedTranscript, Failure> {
     let is_transcript = file.extension().is_some_and(|extension| extension == "jsonl")
         || file.is_file() && input::events(file).is_ok();
     let transcript =
         if is_transcript { input::transcript(file)? } else { crate::protocol::formats::to_learn_from(file)? };
-    Ok(Named {
+    Ok(NamedTranscript {
         name: format!("{}.jsonl", file.file_stem().unwrap_or_default().to_string_lossy()),
         transcript,
     })
@@ -85,11 +86,13 @@ fn read(file: &Path) -> Result<Named, Failure> {
 
 /// Sorts recordings by their time: what a device shows depends on what was done before. Those without a time keep their
 /// place, and a hint says so.
-fn sort(named: &mut [Named]) -> Vec<String> {
-    let time = |named: &Named| named.transcript.header.captured.as_ref()?.parse::<jiff::Timestamp>().ok();
+fn sort(named: &mut [NamedTranscript]) -> Vec<String> {
+    let time =
+        |named: &NamedTranscript| named.transcript.header.captured.as_ref()?.parse::<jiff::Timestamp>().ok();
     let places: Vec<usize> =
         named.iter().enumerate().filter(|(_, named)| time(named).is_some()).map(|(place, _)| place).collect();
-    let mut dated: Vec<Named> = places.iter().filter_map(|place| named.get(*place).cloned()).collect();
+    let mut dated: Vec<NamedTranscript> =
+        places.iter().filter_map(|place| named.get(*place).cloned()).collect();
     dated.sort_by_key(time);
     for (place, recording) in places.iter().zip(dated) {
         if let Some(slot) = named.get_mut(*place) {
@@ -100,14 +103,14 @@ fn sort(named: &mut [Named]) -> Vec<String> {
         return Vec::new();
     }
     let undated = named.iter().enumerate().filter(|(_, named)| time(named).is_none());
-    let hint = |(place, named): (usize, &Named)| {
+    let hint = |(place, named): (usize, &NamedTranscript)| {
         format!("{} does not say when it was recorded, and is taken as number {}", named.name, place + 1)
     };
     undated.map(hint).collect()
 }
 
 /// Describes an error, and adds the commands that make the missing recordings.
-fn with_commands(error: &LearnError, named: &[Named]) -> String {
+fn with_commands(error: &LearnError, named: &[NamedTranscript]) -> String {
     let missing = matches!(
         error,
         LearnError::NoMarks
@@ -130,7 +133,7 @@ fn with_commands(error: &LearnError, named: &[Named]) -> String {
 }
 
 /// Prints what was learnt, how sure that is, and how the learnt device answers what was recorded.
-fn report(folder: &Path, learned: &Learned) -> Result<Exit, Failure> {
+fn report(folder: &Path, learned: &LearnedDevice) -> Result<Exit, Failure> {
     for note in &learned.notes {
         output::line(note)?;
     }
@@ -141,7 +144,7 @@ fn report(folder: &Path, learned: &Learned) -> Result<Exit, Failure> {
     let (grave, remarks): (Vec<_>, Vec<_>) =
         proof.differences.iter().partition(|difference| difference.power);
     // The same difference is shown once, with the number of times that it occurs.
-    let mut shown: Vec<(&str, &learn::Difference, usize)> = Vec::new();
+    let mut shown: Vec<(&str, &learn::AnswerDifference, usize)> = Vec::new();
     let mut known: BTreeMap<(&str, &str, &str), usize> = BTreeMap::new();
     for (word, differences) in [("wrong", &grave), ("differs", &remarks)] {
         for difference in differences {
@@ -181,18 +184,19 @@ mod tests {
 
     use super::*;
 
-    fn recording(name: &str, captured: Option<&str>) -> Named {
+    fn recording(name: &str, captured: Option<&str>) -> NamedTranscript {
         let mut header =
             Header::new(DeviceIdentity::new("unknown", "unknown"), LinkInfo::new("snmp", "udp", 161));
         header.captured = captured.map(str::to_owned);
-        Named {
+        NamedTranscript {
             name: name.to_owned(),
             transcript: fencelab_transcript::Transcript { header, events: Vec::new() },
         }
     }
 
     fn sorted(recordings: &[(&str, Option<&str>)]) -> (Vec<String>, usize) {
-        let mut named: Vec<Named> = recordings.iter().map(|(name, at)| recording(name, *at)).collect();
+        let mut named: Vec<NamedTranscript> =
+            recordings.iter().map(|(name, at)| recording(name, *at)).collect();
         let hints = sort(&mut named).len();
         (named.into_iter().map(|named| named.name).collect(), hints)
     }

@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use fencelab_devices::{DeviceSpec, Power};
-use fencelab_learn::{self as learn, Named};
+use fencelab_learn::{self as learn, NamedTranscript};
 use fencelab_transcript::{Event, Kind, Mark, Transcript};
 
 use crate::check::needs_contact;
@@ -212,7 +212,7 @@ fn check(spec: &Arc<DeviceSpec>, name: &str, troubles: &mut Vec<String>) -> Cell
         .transcript(name)
         .map_err(|error| error.to_string())
         .and_then(|transcript| {
-            learn::check(spec, &[Named { name: name.to_owned(), transcript }])
+            learn::check(spec, &[NamedTranscript { name: name.to_owned(), transcript }])
                 .map_err(|error| error.to_string())
         })
         .and_then(|proof| if proof.asked > 0 { Ok(proof) } else { Err("it holds no request".to_owned()) });

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use fencelab_agents::Invocation;
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power, corpus};
-use fencelab_learn::{Certainty, LearnError, Learned, Named, Note, Options, learn};
+use fencelab_learn::{Certainty, LearnError, LearnNote, LearnOptions, LearnedDevice, NamedTranscript, learn};
 use fencelab_link::memory::{MemoryWorld, Peer};
 use fencelab_link::{World, live::LiveWorld};
 use fencelab_peers::{HANG_LIMIT, captures};
@@ -136,22 +136,23 @@ fn recorded_plugs(spec: &DeviceSpec) -> Vec<String> {
 }
 
 /// Records list, and status, off and on of some plugs, and learns from that.
-fn relearn(spec: &Arc<DeviceSpec>, agent: &str, version: &'static str, plugs: &[String]) -> Learned {
+fn relearn(spec: &Arc<DeviceSpec>, agent: &str, version: &'static str, plugs: &[String]) -> LearnedDevice {
     let mut actions: Vec<(&str, Option<&str>)> = vec![("list", None)];
     for plug in plugs {
         actions
             .extend(["status", "off", "status", "on", "status"].map(|action| (action, Some(plug.as_str()))));
     }
     let transcript = Bench::new(spec, agent, version).tape(&actions);
-    let named = Named { name: "recording.jsonl".to_owned(), transcript };
-    let learned = learn(&[named], &Options::default()).unwrap_or_else(|error| panic!("{}: {error}", spec.id));
+    let named = NamedTranscript { name: "recording.jsonl".to_owned(), transcript };
+    let learned =
+        learn(&[named], &LearnOptions::default()).unwrap_or_else(|error| panic!("{}: {error}", spec.id));
     assert_eq!(learned.proof.differences, [], "{}: {}", spec.id, learned.toml);
     assert!(learned.proof.asked >= 12, "{}", spec.id);
     learned
 }
 
 /// Compares all actions of the agent on both devices, for every `step`-th plug.
-fn compare(spec: &Arc<DeviceSpec>, learned: &Learned, agent: &str, version: &'static str, step: usize) {
+fn compare(spec: &Arc<DeviceSpec>, learned: &LearnedDevice, agent: &str, version: &'static str, step: usize) {
     let mut original = Bench::new(spec, agent, version);
     let mut copy = Bench::new(&learned.spec, agent, version);
     let mut both = |action: &str, plug: Option<&str>| {
@@ -248,7 +249,7 @@ fn one_plug_teaches_all_or_is_all_that_is_claimed() {
 }
 
 /// Compares both devices for the one plug that was recorded.
-fn compare_one(spec: &Arc<DeviceSpec>, learned: &Learned, agent: &str, plug: &str) {
+fn compare_one(spec: &Arc<DeviceSpec>, learned: &LearnedDevice, agent: &str, plug: &str) {
     let mut original = Bench::new(spec, agent, "2c");
     let mut copy = Bench::new(&learned.spec, agent, "2c");
     for action in ["status", "off", "off", "status", "on", "status"] {
@@ -274,7 +275,7 @@ fn learn_from_walk(path: &Path, last_name: &str) {
     let mut options = walk::Options::new(fencelab_recorder::link::snmp::link(vec![]));
     options.device = Some(DeviceIdentity::new("APC", "AP7902B"));
     let imported = walk::import("walk.snmprec", &bytes, &options).unwrap();
-    let walk = Named { name: "walk.jsonl".to_owned(), transcript: imported.transcript };
+    let walk = NamedTranscript { name: "walk.jsonl".to_owned(), transcript: imported.transcript };
 
     // The walk and a few rules, which the learner does not see, stand in for the real device.
     let folder = tempfile::tempdir().unwrap();
@@ -282,12 +283,18 @@ fn learn_from_walk(path: &Path, last_name: &str) {
     let table = DeviceSpec::parse(Path::new("device.toml"), BEHIND_THE_WALK, folder.path()).unwrap();
     let agent = "fence_apc_snmp";
     let outlet = [("status", Some("2")), ("off", Some("2")), ("on", Some("2"))];
-    let recording =
-        Named { name: "outlet-2.jsonl".to_owned(), transcript: Bench::new(&table, agent, "1").tape(&outlet) };
+    let recording = NamedTranscript {
+        name: "outlet-2.jsonl".to_owned(),
+        transcript: Bench::new(&table, agent, "1").tape(&outlet),
+    };
 
     // The walk alone can be read, not learnt from.
-    assert_eq!(learn(std::slice::from_ref(&walk), &Options::default()).unwrap_err(), LearnError::NoMarks);
-    let learned = learn(&[walk, recording], &Options::default()).unwrap_or_else(|error| panic!("{error}"));
+    assert_eq!(
+        learn(std::slice::from_ref(&walk), &LearnOptions::default()).unwrap_err(),
+        LearnError::NoMarks
+    );
+    let learned =
+        learn(&[walk, recording], &LearnOptions::default()).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(learned.proof.differences, [], "{}", learned.toml);
     assert!(learned.proof.asked > lines * 9 / 10, "{}", learned.proof.asked);
     assert_eq!(learned.spec.vendor, "APC");
@@ -319,7 +326,7 @@ fn learn_from_walk(path: &Path, last_name: &str) {
     // notes that as likely.
     let rpdu = "1.3.6.1.4.1.318.1.1.12.3.5.1.1.4";
     assert!(learned.toml.contains(&format!("{rpdu}.{{plug}}")), "{}", learned.toml);
-    let likely = |note: &Note| note.certainty == Certainty::Likely && note.text.contains(rpdu);
+    let likely = |note: &LearnNote| note.certainty == Certainty::Likely && note.text.contains(rpdu);
     assert!(learned.notes.iter().any(likely), "{:#?}", learned.notes);
 }
 
@@ -394,8 +401,8 @@ fn what_the_proxy_recorded_teaches_every_dialect() {
     });
     with_all(|spec, agent| {
         let (_, transcript) = recorded.iter().find(|(id, _)| *id == spec.id).unwrap();
-        let named = Named { name: "proxy.jsonl".to_owned(), transcript: transcript.clone() };
-        let learned = learn(&[named], &Options::default()).unwrap_or_else(|error| panic!("{error}"));
+        let named = NamedTranscript { name: "proxy.jsonl".to_owned(), transcript: transcript.clone() };
+        let learned = learn(&[named], &LearnOptions::default()).unwrap_or_else(|error| panic!("{error}"));
         assert_eq!(learned.proof.differences, [], "{}", learned.toml);
         // The timing of polls depends on the machine, so the delays differ. The result of every action must
         // be the same.
@@ -440,8 +447,8 @@ orders = { on = 1, off = 2 }
 fn a_recording_that_the_description_does_not_fit_is_no_silent_pass() {
     let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/pyghmi/fakebmc");
     let tape = Transcript::load(&corpus.join("power.jsonl")).unwrap();
-    let tapes = [Named { name: "power.jsonl".to_owned(), transcript: tape }];
-    let learned = learn(&tapes, &Options::default()).unwrap();
+    let tapes = [NamedTranscript { name: "power.jsonl".to_owned(), transcript: tape }];
+    let learned = learn(&tapes, &LearnOptions::default()).unwrap();
     let folder = tempfile::tempdir().unwrap();
     learned.write(folder.path(), &tapes).unwrap();
     let regression = || {

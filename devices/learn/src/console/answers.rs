@@ -2,22 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use crate::console::model::{Powers, Table};
-use crate::console::read::{Read, split};
-use crate::console::steps::{Steps, Typed};
+use crate::console::model::{KnownPowers, PlugTable};
+use crate::console::read::{ConsoleEvidence, split};
+use crate::console::steps::{ClassifiedStep, ClassifiedSteps};
 use crate::console::tables;
 use crate::console::template;
-use crate::console::template::{Instance, Part, Piece};
-use crate::note::{Certainty, Note};
-use crate::story::Place;
+use crate::console::template::{AnswerPart, AnswerSample, TemplatePiece};
+use crate::note::{Certainty, LearnNote};
+use crate::story::EvidenceLine;
 use fencelab_devices::Power;
 
 /// The recorded answers to all commands of a console, and the tables of plugs in them.
-pub(super) struct Answers<'a> {
-    pub(super) all: Vec<Answer<'a>>,
-    welcome: Vec<(Powers, &'a str)>,
-    welcome_parts: Vec<Part>,
-    tables: Vec<Table>,
+pub(super) struct AnswerSet<'a> {
+    pub(super) all: Vec<CommandAnswer<'a>>,
+    welcome: Vec<(KnownPowers, &'a str)>,
+    welcome_parts: Vec<AnswerPart>,
+    tables: Vec<PlugTable>,
     /// The plugs of all tables, with their power when they were first listed.
     listed: Vec<(String, Power)>,
     plugs: Vec<String>,
@@ -25,23 +25,23 @@ pub(super) struct Answers<'a> {
 }
 
 /// The recorded answers to one command at one prompt, and the template that explains them.
-pub(super) struct Answer<'a> {
-    pub(super) first: &'a Typed<'a>,
-    said: Vec<(&'a Typed<'a>, Powers)>,
-    pub(super) parts: Vec<Part>,
+pub(super) struct CommandAnswer<'a> {
+    pub(super) first: &'a ClassifiedStep<'a>,
+    said: Vec<(&'a ClassifiedStep<'a>, KnownPowers)>,
+    pub(super) parts: Vec<AnswerPart>,
     /// The line of an answer that the template does not explain.
-    pub(super) unexplained: Option<Place>,
+    pub(super) unexplained: Option<EvidenceLine>,
 }
 
-impl<'a> Answer<'a> {
-    fn text(typed: &Typed<'a>) -> &'a str {
+impl<'a> CommandAnswer<'a> {
+    fn text(typed: &ClassifiedStep<'a>) -> &'a str {
         if typed.step.ends { &typed.step.said } else { typed.step.text() }
     }
 
-    fn instances(&self) -> Vec<Instance<'_>> {
+    fn instances(&self) -> Vec<AnswerSample<'_>> {
         self.said
             .iter()
-            .map(|(typed, powers)| Instance::new(typed.plug.as_deref(), powers, Self::text(typed)))
+            .map(|(typed, powers)| AnswerSample::new(typed.plug.as_deref(), powers, Self::text(typed)))
             .collect()
     }
 
@@ -51,17 +51,21 @@ impl<'a> Answer<'a> {
     }
 }
 
-impl<'a> Answers<'a> {
-    pub(super) fn of(read: &'a Read, steps: &'a Steps<'a>, powers: &dyn Fn(usize, usize) -> Powers) -> Self {
+impl<'a> AnswerSet<'a> {
+    pub(super) fn from_steps(
+        read: &'a ConsoleEvidence,
+        steps: &'a ClassifiedSteps<'a>,
+        powers: &dyn Fn(usize, usize) -> KnownPowers,
+    ) -> Self {
         let mut places: BTreeMap<(usize, &str), usize> = BTreeMap::new();
-        let mut all: Vec<Answer<'a>> = Vec::new();
+        let mut all: Vec<CommandAnswer<'a>> = Vec::new();
         for typed in &steps.typed {
             let known = powers(typed.file, typed.step.place.line);
             let next = all.len();
             let place = *places.entry((typed.at, typed.pattern.as_str())).or_insert(next);
             match all.get_mut(place) {
                 Some(answer) => answer.said.push((typed, known)),
-                None => all.push(Answer {
+                None => all.push(CommandAnswer {
                     first: typed,
                     said: vec![(typed, known)],
                     parts: Vec::new(),
@@ -90,10 +94,10 @@ impl<'a> Answers<'a> {
             single: steps.single,
         };
         let own = answers.single.then(|| answers.plugs.first().cloned()).flatten();
-        let instances: Vec<Instance<'_>> = answers
+        let instances: Vec<AnswerSample<'_>> = answers
             .welcome
             .iter()
-            .map(|(powers, text)| Instance::new(own.as_deref(), powers, text))
+            .map(|(powers, text)| AnswerSample::new(own.as_deref(), powers, text))
             .collect();
         answers.welcome_parts = explain(&instances, steps.single).0;
         answers
@@ -102,11 +106,11 @@ impl<'a> Answers<'a> {
     /// Finds the words for on and off in the answers about one plug, or else in a list of plugs.
     pub(super) fn words(&self) -> Option<(String, String)> {
         let pieces = self.all.iter().flat_map(|answer| &answer.parts).filter_map(|part| match part {
-            Part::Line(line) => Some(line),
-            Part::Rows(_) | Part::Row(_) => None,
+            AnswerPart::Line(line) => Some(line),
+            AnswerPart::Rows(_) | AnswerPart::Row(_) => None,
         });
         let own = pieces.flatten().find_map(|piece| match piece {
-            Piece::Power { on, off } => word(on, off),
+            TemplatePiece::Power { on, off } => word(on, off),
             _ => None,
         });
         own.or_else(|| {
@@ -117,13 +121,13 @@ impl<'a> Answers<'a> {
     }
 
     /// Finds the lists of plugs.
-    pub(super) fn tables(&mut self, words: &(String, String), notes: &mut Vec<Note>) {
+    pub(super) fn tables(&mut self, words: &(String, String), notes: &mut Vec<LearnNote>) {
         if self.single {
             return;
         }
-        let mut found: Vec<(Option<usize>, tables::Rows)> = Vec::new();
-        let welcome: Vec<Instance<'_>> =
-            self.welcome.iter().map(|(powers, text)| Instance::new(None, powers, text)).collect();
+        let mut found: Vec<(Option<usize>, tables::RowBlock)> = Vec::new();
+        let welcome: Vec<AnswerSample<'_>> =
+            self.welcome.iter().map(|(powers, text)| AnswerSample::new(None, powers, text)).collect();
         let rows = tables::find(&welcome, &self.plugs, Some(words));
         found.extend(rows.into_iter().map(|rows| (None, rows)));
         for (index, answer) in self.all.iter().enumerate() {
@@ -153,19 +157,22 @@ impl<'a> Answers<'a> {
                 None => Some(&mut self.welcome_parts),
             };
             if let Some(parts) = parts.filter(|parts| parts.len() >= last) {
-                parts.splice(rows.first..last, [Part::Rows(table)]);
+                parts.splice(rows.first..last, [AnswerPart::Rows(table)]);
             }
             if let Some(answer) = index.and_then(|index| self.all.get_mut(index)) {
                 answer.unexplained = None;
                 let text = format!("`{}` lists {} plugs", answer.first.step.typed, rows.rows.len());
-                notes.push(Note::new(Certainty::Certain, "plugs", text).seen([&answer.first.step.place]));
+                notes.push(
+                    LearnNote::new(Certainty::Certain, "plugs", text)
+                        .with_evidence([&answer.first.step.place]),
+                );
             }
         }
         self.rows();
     }
 
     /// Converts rows into a table of the device's plugs. Returns `None` if they are in another order.
-    fn table(&self, rows: &tables::Rows) -> Option<Table> {
+    fn table(&self, rows: &tables::RowBlock) -> Option<PlugTable> {
         let first = rows.rows.first()?;
         let from = self.listed.iter().position(|(name, _)| *name == first.name)?;
         let plugs = from..from + rows.rows.len();
@@ -173,12 +180,12 @@ impl<'a> Answers<'a> {
         if !names.eq(rows.rows.iter().map(|row| &row.name)) {
             return None;
         }
-        let column = |text: fn(&tables::Row) -> &String| {
+        let column = |text: fn(&tables::PlugRow) -> &String| {
             let texts = rows.rows.iter().map(text).cloned();
             let blank = std::iter::repeat_n(String::new(), from);
             blank.chain(texts).chain(std::iter::repeat(String::new())).take(self.listed.len()).collect()
         };
-        Some(Table {
+        Some(PlugTable {
             before: column(|row| &row.before),
             behind: column(|row| &row.behind),
             plugs,
@@ -198,13 +205,13 @@ impl<'a> Answers<'a> {
                     let plug = typed.plug.as_ref();
                     let place = plug.and_then(|plug| names.iter().position(|name| *name == plug));
                     let power = plug.and_then(|plug| powers.get(plug)).copied();
-                    (place, power, Answer::text(typed).split_inclusive('\n').collect())
+                    (place, power, CommandAnswer::text(typed).split_inclusive('\n').collect())
                 })
                 .collect();
             for (index, part) in answer.parts.iter_mut().enumerate() {
-                let Part::Line(line) = part else { continue };
-                let power = line.iter().any(|piece| matches!(piece, Piece::Power { .. }));
-                let is_row = |table: &Table| {
+                let AnswerPart::Line(line) = part else { continue };
+                let power = line.iter().any(|piece| matches!(piece, TemplatePiece::Power { .. }));
+                let is_row = |table: &PlugTable| {
                     lines.iter().all(|(place, power, lines)| match (place, power, lines.get(index)) {
                         (Some(place), Some(power), Some(line)) => {
                             table.plugs.contains(place) && table.row(*place, *power) == **line
@@ -214,14 +221,18 @@ impl<'a> Answers<'a> {
                     })
                 };
                 if let Some(table) = self.tables.iter().position(is_row).filter(|_| power) {
-                    *part = Part::Row(table);
+                    *part = AnswerPart::Row(table);
                 }
             }
         }
     }
 
     /// Returns all plugs with their initial power.
-    pub(super) fn plugs(&self, steps: &Steps<'_>, notes: &mut Vec<Note>) -> Vec<(String, Power)> {
+    pub(super) fn plugs(
+        &self,
+        steps: &ClassifiedSteps<'_>,
+        notes: &mut Vec<LearnNote>,
+    ) -> Vec<(String, Power)> {
         let start = |plug: &String| {
             let said = self.all.iter().flat_map(|answer| &answer.said);
             let earliest = said
@@ -232,7 +243,7 @@ impl<'a> Answers<'a> {
         if self.listed.is_empty() {
             if !steps.single {
                 let text = "whether there are more plugs is not known; record a list";
-                notes.push(Note::new(Certainty::Unknown, "plugs", text));
+                notes.push(LearnNote::new(Certainty::Unknown, "plugs", text));
             }
             return steps.plugs.iter().map(|plug| (plug.clone(), start(plug).unwrap_or(Power::On))).collect();
         }
@@ -240,9 +251,10 @@ impl<'a> Answers<'a> {
     }
 
     /// Returns what the answer to a step shows for a plug: on, off, or another word.
-    pub(super) fn shows(&self, typed: &Typed<'_>, plug: &str) -> Option<String> {
-        let same =
-            |answer: &&Answer<'_>| (answer.first.at, &answer.first.pattern) == (typed.at, &typed.pattern);
+    pub(super) fn shows(&self, typed: &ClassifiedStep<'_>, plug: &str) -> Option<String> {
+        let same = |answer: &&CommandAnswer<'_>| {
+            (answer.first.at, &answer.first.pattern) == (typed.at, &typed.pattern)
+        };
         let answer = self.all.iter().find(same)?;
         let text = if typed.step.ends { typed.step.said.as_str() } else { typed.step.text() };
         let lines: Vec<&str> = text.split_inclusive('\n').collect();
@@ -251,22 +263,25 @@ impl<'a> Answers<'a> {
         let mut at = 0;
         for part in &answer.parts {
             let told = match part {
-                Part::Line(line) if own => lines.get(at).and_then(|said| template::shown(line, plug, said)),
-                Part::Row(table) if own => {
-                    let table = self.tables.get(*table)?;
-                    lines
-                        .get(at)
-                        .and_then(|said| Some(told(table.shown(place?, said)?, &table.on, &table.off)))
+                AnswerPart::Line(line) if own => {
+                    lines.get(at).and_then(|said| template::extract_power(line, plug, said))
                 }
-                Part::Rows(table) => {
+                AnswerPart::Row(table) if own => {
+                    let table = self.tables.get(*table)?;
+                    lines.get(at).and_then(|said| {
+                        Some(normalize_power(table.power_word(place?, said)?, &table.on, &table.off))
+                    })
+                }
+                AnswerPart::Rows(table) => {
                     let table = self.tables.get(*table)?;
                     let row = place.filter(|place| table.plugs.contains(place));
                     let said = row.and_then(|row| lines.get(at + row - table.plugs.start));
                     at += table.plugs.len() - 1;
-                    row.zip(said)
-                        .and_then(|(row, said)| Some(told(table.shown(row, said)?, &table.on, &table.off)))
+                    row.zip(said).and_then(|(row, said)| {
+                        Some(normalize_power(table.power_word(row, said)?, &table.on, &table.off))
+                    })
                 }
-                Part::Line(_) | Part::Row(_) => None,
+                AnswerPart::Line(_) | AnswerPart::Row(_) => None,
             };
             at += 1;
             if told.is_some() {
@@ -277,10 +292,10 @@ impl<'a> Answers<'a> {
     }
 
     /// Returns the lines of the recordings that show power.
-    pub(super) fn witnesses(&self) -> impl Iterator<Item = &Place> {
-        let tells = |part: &Part| match part {
-            Part::Line(line) => line.iter().any(|piece| matches!(piece, Piece::Power { .. })),
-            Part::Rows(_) | Part::Row(_) => true,
+    pub(super) fn witnesses(&self) -> impl Iterator<Item = &EvidenceLine> {
+        let tells = |part: &AnswerPart| match part {
+            AnswerPart::Line(line) => line.iter().any(|piece| matches!(piece, TemplatePiece::Power { .. })),
+            AnswerPart::Rows(_) | AnswerPart::Row(_) => true,
         };
         self.all
             .iter()
@@ -288,17 +303,17 @@ impl<'a> Answers<'a> {
             .map(|answer| &answer.first.step.place)
     }
 
-    pub(super) fn welcome(&self) -> Vec<Part> {
+    pub(super) fn welcome(&self) -> Vec<AnswerPart> {
         self.welcome_parts.clone()
     }
 
-    pub(super) fn into_tables(self) -> Vec<Table> {
+    pub(super) fn into_tables(self) -> Vec<PlugTable> {
         self.tables
     }
 }
 
 /// Maps a shown word to `on` or `off`. Any other word is returned as it is.
-pub(super) fn told(shown: &str, on: &str, off: &str) -> String {
+pub(super) fn normalize_power(shown: &str, on: &str, off: &str) -> String {
     match shown.trim() {
         shown if shown == on.trim() => "on",
         shown if shown == off.trim() => "off",
@@ -315,16 +330,16 @@ fn word(on: &str, off: &str) -> Option<(String, String)> {
 }
 
 /// Returns the template of an answer, and the index of a sample that it does not explain.
-fn explain(instances: &[Instance<'_>], single: bool) -> (Vec<Part>, Option<usize>) {
+fn explain(instances: &[AnswerSample<'_>], single: bool) -> (Vec<AnswerPart>, Option<usize>) {
     let split: Vec<Vec<&str>> =
         instances.iter().map(|instance| instance.text.split_inclusive('\n').collect()).collect();
     let Some(count) = split.first().map(Vec::len) else { return (Vec::new(), None) };
     let mut wrong = split.iter().position(|lines| lines.len() != count);
     let parts = (0..count).map(|index| {
         let alike = instances.iter().zip(&split).filter(|(_, lines)| lines.len() == count);
-        let lines: Vec<(Instance<'_>, &str)> = alike
+        let lines: Vec<(AnswerSample<'_>, &str)> = alike
             .filter_map(|(instance, lines)| {
-                Some((Instance { unnamed: single, ..instance.clone() }, *lines.get(index)?))
+                Some((AnswerSample { unnamed: single, ..instance.clone() }, *lines.get(index)?))
             })
             .collect();
         let (line, explained) = template::line(&lines);
@@ -333,7 +348,7 @@ fn explain(instances: &[Instance<'_>], single: bool) -> (Vec<Part>, Option<usize
             let differs = split.iter().position(|lines| lines.get(index) != first);
             wrong = wrong.or(differs);
         }
-        Part::Line(line)
+        AnswerPart::Line(line)
     });
     (parts.collect(), wrong)
 }

@@ -2,35 +2,35 @@
 
 use std::collections::BTreeMap;
 
-use crate::console::template::{Line, Part};
-use crate::follow::Delay;
-use crate::note::Note;
-use crate::story::Place;
+use crate::console::template::{AnswerPart, LineTemplate};
+use crate::follow::DelayBounds;
+use crate::note::LearnNote;
+use crate::story::EvidenceLine;
 use fencelab_devices::Power;
 
 /// Everything that was learnt about a console.
 #[derive(Debug)]
-pub(super) struct Found {
+pub(super) struct ConsoleModel {
     /// The names of the plugs, with their initial power.
     pub(super) plugs: Vec<(String, Power)>,
     /// The known powers at the start of each recording.
-    pub(super) starts: Vec<Powers>,
+    pub(super) starts: Vec<KnownPowers>,
     /// The words for on and off.
     pub(super) words: (String, String),
     /// The words that are shown while a plug switches off, and while it switches on.
     pub(super) turning: [Option<String>; 2],
-    pub(super) login: Option<Login>,
-    pub(super) welcome: Vec<Part>,
-    pub(super) tables: Vec<Table>,
-    pub(super) modes: Vec<Mode>,
-    pub(super) off: Delay,
-    pub(super) on: Delay,
-    pub(super) notes: Vec<Note>,
+    pub(super) login: Option<LearnedLogin>,
+    pub(super) welcome: Vec<AnswerPart>,
+    pub(super) tables: Vec<PlugTable>,
+    pub(super) modes: Vec<LearnedMode>,
+    pub(super) off: DelayBounds,
+    pub(super) on: DelayBounds,
+    pub(super) notes: Vec<LearnNote>,
 }
 
 /// The learnt prompts and users of a console's login.
 #[derive(Clone, Debug)]
-pub(super) struct Login {
+pub(super) struct LearnedLogin {
     /// The text before the first prompt.
     pub(super) greeting: String,
     pub(super) user: Option<String>,
@@ -41,7 +41,7 @@ pub(super) struct Login {
 
 /// A learnt list of plugs: the text before and after the power in each plug's row.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(super) struct Table {
+pub(super) struct PlugTable {
     /// The indexes of the plugs that have a row in it.
     pub(super) plugs: std::ops::Range<usize>,
     pub(super) before: Vec<String>,
@@ -51,10 +51,10 @@ pub(super) struct Table {
     pub(super) off: String,
 }
 
-impl Table {
+impl PlugTable {
     /// Returns the word between the fixed texts of a row. Padding is ignored, because a third word may be
     /// longer than those for on and off.
-    pub(super) fn shown<'a>(&self, index: usize, line: &'a str) -> Option<&'a str> {
+    pub(super) fn power_word<'a>(&self, index: usize, line: &'a str) -> Option<&'a str> {
         let rest = line.strip_prefix(self.before.get(index)?.trim_end())?;
         Some(rest.trim_end().strip_suffix(self.behind.get(index)?.trim())?.trim())
     }
@@ -69,30 +69,30 @@ impl Table {
 
 /// A learnt mode: a prompt, and the commands that were typed at it.
 #[derive(Debug)]
-pub(super) struct Mode {
-    pub(super) prompt: Line,
-    pub(super) commands: Vec<Command>,
+pub(super) struct LearnedMode {
+    pub(super) prompt: LineTemplate,
+    pub(super) commands: Vec<LearnedCommand>,
 }
 
 /// A learnt console command, with its answer and its effect.
 #[derive(Debug)]
-pub(super) struct Command {
+pub(super) struct LearnedCommand {
     /// What was typed, with [`PLUG`] in the place of the plug.
     pub(super) pattern: String,
-    pub(super) say: Vec<Part>,
-    pub(super) orders: Option<Does>,
+    pub(super) say: Vec<AnswerPart>,
+    pub(super) orders: Option<OrderEffect>,
     /// Whether it was recorded in an action that only reads, such as `status`.
     pub(super) is_read_only: bool,
     /// The index of the mode that it leads to, if that is another one.
     pub(super) go: Option<usize>,
     pub(super) ends: bool,
-    pub(super) place: Place,
+    pub(super) place: EvidenceLine,
 }
 
 /// The placeholder for the plug in a typed line.
 pub(super) const PLUG: char = '\u{0}';
 
-pub(super) use crate::follow::Does;
+pub(super) use crate::follow::OrderEffect;
 
 /// The known power of each plug at one moment.
-pub(super) type Powers = BTreeMap<String, Power>;
+pub(super) type KnownPowers = BTreeMap<String, Power>;

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
 
-use crate::console::model::Powers;
-use crate::console::read::{Read, Step, Visit};
-use crate::device::Proof;
-use crate::difference::Difference;
+use crate::console::model::KnownPowers;
+use crate::console::read::{ConsoleEvidence, DialogueStep, ParsedSession};
+use crate::device::EvidenceCheck;
+use crate::difference::AnswerDifference;
 use crate::difference::changes;
 use crate::error::LearnError;
-use crate::story::Place;
+use crate::story::EvidenceLine;
 use fencelab_devices::ConsoleFace;
 use fencelab_devices::spec::{DeviceSpec, FaceSpec};
 use fencelab_devices::{Credentials, Device};
@@ -24,8 +24,8 @@ pub(super) fn spec(toml: &str) -> Result<Arc<DeviceSpec>, LearnError> {
 }
 
 /// Types the recorded lines, and compares the answers. Each recording starts with its known powers.
-pub(super) fn prove(spec: &Arc<DeviceSpec>, read: &Read, starts: &[Powers]) -> Proof {
-    let mut proof = Proof::default();
+pub(super) fn prove(spec: &Arc<DeviceSpec>, read: &ConsoleEvidence, starts: &[KnownPowers]) -> EvidenceCheck {
+    let mut proof = EvidenceCheck::default();
     let words = spec.endpoint::<ConsoleFace>().map(|(_, face)| face.console.words.clone());
     let words = words.map(|words| [words.on, words.off]).unwrap_or_default();
     for (file, powers) in starts.iter().enumerate() {
@@ -34,7 +34,7 @@ pub(super) fn prove(spec: &Arc<DeviceSpec>, read: &Read, starts: &[Powers]) -> P
             device.plant_mut().set(Duration::ZERO, plug, *power);
         }
         let mut typist =
-            Typist { device, read, words: &words, proof: &mut proof, now: Duration::ZERO, count: 0 };
+            ConsoleVerifier { device, read, words: &words, proof: &mut proof, now: Duration::ZERO, count: 0 };
         for visit in read.visits.iter().filter(|visit| visit.file == file) {
             typist.visit(visit);
         }
@@ -43,28 +43,28 @@ pub(super) fn prove(spec: &Arc<DeviceSpec>, read: &Read, starts: &[Powers]) -> P
 }
 
 /// A client that types recorded sessions at an emulated console, and collects the differences.
-struct Typist<'a> {
+struct ConsoleVerifier<'a> {
     device: Device,
-    read: &'a Read,
+    read: &'a ConsoleEvidence,
     /// The words for on and off.
     words: &'a [String; 2],
-    proof: &'a mut Proof,
+    proof: &'a mut EvidenceCheck,
     now: Duration,
     count: u16,
 }
 
-impl Typist<'_> {
-    fn visit(&mut self, visit: &Visit) {
+impl ConsoleVerifier<'_> {
+    fn visit(&mut self, visit: &ParsedSession) {
         self.count = self.count.wrapping_add(1);
         let peer = SocketAddr::from(([127, 0, 0, 1], self.count));
         let carrier = |face: &Arc<dyn FaceSpec>| face.carrier() == Some(visit.carrier);
         let Some(face) = self.device.spec().faces.iter().position(carrier) else { return };
-        let steps: Vec<&Step> = visit.login.iter().chain(&visit.steps).collect();
+        let steps: Vec<&DialogueStep> = visit.login.iter().chain(&visit.steps).collect();
         let first = steps.first().map_or(self.now, |step| step.at);
         self.now = self.now.max(first);
         let user = (!self.device.prompts_for_login(face)).then_some("lab");
         self.device.connect(self.now, face, peer, user);
-        let greeting = self.heard(face, self.now);
+        let greeting = self.take_text(face, self.now);
         self.compare(&visit.opened, "a connection", &visit.greeting, &greeting);
         for (index, step) in steps.iter().enumerate() {
             self.now = self.now.max(step.at);
@@ -79,8 +79,8 @@ impl Typist<'_> {
             self.device.handle(self.now, face, peer, &bytes);
             // Output that has not arrived when the next line is typed counts as too late.
             let until = steps.get(index + 1).map_or(self.now, |next| next.at.max(self.now));
-            let said = self.heard(face, until);
-            let said = if self.read.manner.echo { unechoed(step, &said) } else { said };
+            let said = self.take_text(face, until);
+            let said = if self.read.manner.echo { without_echo(step, &said) } else { said };
             // It is chance whether a goodbye arrives when the agent disconnects at once.
             let is_last = index + 1 == steps.len() && !step.ends;
             let heard = if is_last && said.starts_with(&step.said) { &step.said } else { &said };
@@ -89,7 +89,7 @@ impl Typist<'_> {
         self.device.handle(self.now, face, peer, &[]);
     }
 
-    fn heard(&mut self, face: usize, until: Duration) -> String {
+    fn take_text(&mut self, face: usize, until: Duration) -> String {
         let mut bytes = Vec::new();
         for output in self.device.take_output_for(until, face) {
             bytes.extend(output.bytes);
@@ -102,7 +102,7 @@ impl Typist<'_> {
     }
 
     /// Returns whether the lines that differ have different words for the power.
-    fn tells_power(&self, recorded: &str, learnt: &str) -> bool {
+    fn differs_in_power(&self, recorded: &str, learnt: &str) -> bool {
         let changes = changes(recorded, learnt);
         let count = |sign: char, word: &String| {
             let own = changes.iter().filter(|(side, _)| *side == sign);
@@ -111,7 +111,7 @@ impl Typist<'_> {
         self.words.iter().any(|word| !word.is_empty() && count('-', word) != count('+', word))
     }
 
-    fn compare(&mut self, place: &Place, request: &str, recorded: &str, learnt: &str) {
+    fn compare(&mut self, place: &EvidenceLine, request: &str, recorded: &str, learnt: &str) {
         self.proof.asked += 1;
         if recorded == learnt {
             self.proof.agreed += 1;
@@ -119,18 +119,18 @@ impl Typist<'_> {
         }
         // What is shown while a plug is switching depends on the timing.
         let turning = self.device.plant().plugs().iter().any(fencelab_devices::Plug::is_turning);
-        self.proof.differences.push(Difference {
+        self.proof.differences.push(AnswerDifference {
             place: place.clone(),
             request: request.to_owned(),
             recorded: recorded.to_owned(),
             learnt: learnt.to_owned(),
-            power: !turning && self.tells_power(recorded, learnt),
+            power: !turning && self.differs_in_power(recorded, learnt),
         });
     }
 }
 
 /// Removes the echo from an answer, or the mask characters after a password.
-fn unechoed(step: &Step, said: &str) -> String {
+fn without_echo(step: &DialogueStep, said: &str) -> String {
     if step.typed == PLACEHOLDER {
         return said.split_once('\n').map_or(said, |(_, rest)| rest).to_owned();
     }

@@ -5,27 +5,27 @@ use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
 
-use crate::device::Named;
+use crate::device::NamedTranscript;
 use crate::error::LearnError;
 use crate::story;
-use crate::story::{Act, Lines, Place};
+use crate::story::{ActionIndex, AgentAction, EvidenceLine};
 use fencelab_devices::protocol::console::replay::script::{ConsoleRecording, ConsoleScript, ReplayKey};
 use fencelab_devices::spec::ConsoleCarrier;
 
 /// The parsed console transcripts.
 #[derive(Debug, Default)]
-pub(super) struct Read {
+pub(super) struct ConsoleEvidence {
     /// The carriers of the console, in order of appearance.
     pub(super) carriers: Vec<ConsoleCarrier>,
-    pub(super) visits: Vec<Visit>,
+    pub(super) visits: Vec<ParsedSession>,
     /// The marked actions of each transcript.
-    pub(super) acts: Vec<Vec<Act>>,
-    pub(super) manner: Manner,
+    pub(super) acts: Vec<Vec<AgentAction>>,
+    pub(super) manner: LineStyle,
 }
 
 /// The line ending and the echo of a recorded console.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Manner {
+pub(super) struct LineStyle {
     /// The line ending.
     pub(super) eol: &'static str,
     /// Whether input is echoed.
@@ -34,22 +34,22 @@ pub(super) struct Manner {
 
 /// One recorded console session, as a list of steps.
 #[derive(Debug)]
-pub(super) struct Visit {
+pub(super) struct ParsedSession {
     /// The transcript, by its index.
     pub(super) file: usize,
     pub(super) carrier: ConsoleCarrier,
-    pub(super) opened: Place,
+    pub(super) opened: EvidenceLine,
     /// The output before the first input.
     pub(super) greeting: String,
     /// The steps of the login. It is empty if the device did not prompt for one.
-    pub(super) login: Vec<Step>,
-    pub(super) steps: Vec<Step>,
+    pub(super) login: Vec<DialogueStep>,
+    pub(super) steps: Vec<DialogueStep>,
 }
 
 /// One input at a console and its answer. Line endings are normalised to LF.
 #[derive(Debug)]
-pub(super) struct Step {
-    pub(super) place: Place,
+pub(super) struct DialogueStep {
+    pub(super) place: EvidenceLine,
     pub(super) at: Duration,
     pub(super) act: Option<usize>,
     /// The line, or the control character.
@@ -62,7 +62,7 @@ pub(super) struct Step {
     pub(super) ends: bool,
 }
 
-impl Step {
+impl DialogueStep {
     /// Returns the answer without its last line, which is the prompt.
     pub(super) fn text(&self) -> &str {
         split(&self.said).0
@@ -80,8 +80,8 @@ pub(super) fn split(said: &str) -> (&str, &str) {
 }
 
 /// Reads all transcripts.
-pub(super) fn read(transcripts: &[Named]) -> Result<Read, LearnError> {
-    let mut read = Read::default();
+pub(super) fn read(transcripts: &[NamedTranscript]) -> Result<ConsoleEvidence, LearnError> {
+    let mut read = ConsoleEvidence::default();
     for (file, named) in transcripts.iter().enumerate() {
         let name: Arc<str> = Arc::from(named.name.as_str());
         let Some(carrier) = ConsoleCarrier::from_protocol(&named.transcript.header.link.protocol) else {
@@ -91,7 +91,7 @@ pub(super) fn read(transcripts: &[Named]) -> Result<Read, LearnError> {
             read.carriers.push(carrier);
         }
         let acts = story::acts(&name, &named.transcript);
-        let lines = Lines::of(&acts);
+        let lines = ActionIndex::new(&acts);
         for session in ConsoleScript::from_transcript(&named.transcript).sessions {
             let visit = visit(file, carrier, &name, &lines, &session);
             if !visit.steps.is_empty() || !visit.login.is_empty() {
@@ -100,8 +100,8 @@ pub(super) fn read(transcripts: &[Named]) -> Result<Read, LearnError> {
         }
         read.acts.push(acts);
     }
-    read.manner = manner(&read.visits);
-    let Manner { eol, echo } = read.manner;
+    read.manner = detect_line_style(&read.visits);
+    let LineStyle { eol, echo } = read.manner;
     for visit in &mut read.visits {
         visit.greeting = visit.greeting.replace(eol, "\n");
         for step in visit.login.iter_mut().chain(&mut visit.steps) {
@@ -118,7 +118,7 @@ pub(super) fn read(transcripts: &[Named]) -> Result<Read, LearnError> {
 }
 
 /// Removes the echo from an answer. After a password, the echo consists of mask characters.
-fn unecho(step: &mut Step) {
+fn unecho(step: &mut DialogueStep) {
     let echo = format!("{}\n", step.typed);
     if step.typed == PLACEHOLDER
         && let Some((masks, rest)) = step.said.split_once('\n')
@@ -139,24 +139,24 @@ fn unecho(step: &mut Step) {
 /// The possible line endings. Longer ones come first, so that they are found first.
 const ENDS: [&str; 4] = ["\r\r\n", "\r\n", "\n\r", "\n"];
 
-fn manner(visits: &[Visit]) -> Manner {
+fn detect_line_style(visits: &[ParsedSession]) -> LineStyle {
     let all = || visits.iter().flat_map(|visit| &visit.steps);
     let count = |end: &str| all().map(|step| step.said.matches(end).count()).sum::<usize>();
     // The line ending is the one that nearly all lines have.
     let eol = ENDS.into_iter().find(|end| 10 * count(end) >= 9 * count("\n")).unwrap_or("\n");
     let lines = || all().filter(|step| !step.typed.is_empty() && !step.said.is_empty());
     let echoed = lines().filter(|step| step.said.starts_with(&format!("{}{eol}", step.typed)));
-    Manner { eol, echo: 2 * echoed.count() > lines().count() }
+    LineStyle { eol, echo: 2 * echoed.count() > lines().count() }
 }
 
 fn visit(
     file: usize,
     carrier: ConsoleCarrier,
     name: &Arc<str>,
-    lines: &Lines,
+    lines: &ActionIndex,
     session: &ConsoleRecording,
-) -> Visit {
-    let place = |line: usize| Place { file: Arc::clone(name), line };
+) -> ParsedSession {
+    let place = |line: usize| EvidenceLine { file: Arc::clone(name), line };
     let said = |from: usize, to: usize| -> String {
         let before = |stroke: usize| session.said.partition_point(|said| said.after < stroke);
         let here = session.said.get(before(from)..before(to)).unwrap_or_default();
@@ -175,7 +175,7 @@ fn visit(
         let next = at + 1;
         let typed = control.unwrap_or_else(|| session.text(from..at));
         let ends = session.hung_up == Some(next);
-        steps.push(Step {
+        steps.push(DialogueStep {
             place: place(stroke.line),
             at: stroke.at,
             act: lines.act(stroke.line),
@@ -194,5 +194,5 @@ fn visit(
     });
     let rest = steps.split_off(login);
     let opened = session.strokes.first().map_or(1, |stroke| stroke.line);
-    Visit { file, carrier, opened: place(opened), greeting: said(0, 1), login: steps, steps: rest }
+    ParsedSession { file, carrier, opened: place(opened), greeting: said(0, 1), login: steps, steps: rest }
 }

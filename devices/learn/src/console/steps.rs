@@ -3,20 +3,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::console::model::{Does, PLUG};
-use crate::console::read::{Read, Step, split};
+use crate::console::model::{OrderEffect, PLUG};
+use crate::console::read::{ConsoleEvidence, DialogueStep, split};
 use crate::console::template;
 use crate::error::LearnError;
-use crate::story::{Act, Wish};
+use crate::story::{ActionGoal, AgentAction};
 use fencelab_devices::Power;
 
 /// A recorded step, with its prompt, its plug and its order.
 #[derive(Debug)]
-pub(super) struct Typed<'a> {
+pub(super) struct ClassifiedStep<'a> {
     pub(super) file: usize,
     /// Whether it is the first step of its session.
     first: bool,
-    pub(super) step: &'a Step,
+    pub(super) step: &'a DialogueStep,
     /// The index of the prompt at which it was typed. `next` is that of the prompt that followed.
     pub(super) at: usize,
     pub(super) next: Option<usize>,
@@ -24,15 +24,15 @@ pub(super) struct Typed<'a> {
     pub(super) pattern: String,
     /// The plug that it is about, which is named in it or in an earlier line.
     pub(super) plug: Option<String>,
-    pub(super) orders: Option<Does>,
+    pub(super) orders: Option<OrderEffect>,
 }
 
 /// All classified steps of the recordings, with their prompts.
 #[derive(Debug)]
-pub(super) struct Steps<'a> {
+pub(super) struct ClassifiedSteps<'a> {
     /// The distinct prompts. The first is the one after the login.
-    pub(super) prompts: Vec<Prompt>,
-    pub(super) typed: Vec<Typed<'a>>,
+    pub(super) prompts: Vec<ModePrompt>,
+    pub(super) typed: Vec<ClassifiedStep<'a>>,
     /// Whether there is a single plug, which is never named.
     pub(super) single: bool,
     /// Plugs that marks name.
@@ -42,7 +42,7 @@ pub(super) struct Steps<'a> {
 /// A prompt with a placeholder for the plug, and the title of the screen above it if that is needed to
 /// identify the mode.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(super) struct Prompt {
+pub(super) struct ModePrompt {
     screen: Option<String>,
     pub(super) text: String,
 }
@@ -52,21 +52,21 @@ pub(super) const UNNAMED: &str = "system";
 
 /// Classifies all steps. With `screens`, the first line of the last output also identifies the mode, as menus
 /// need.
-pub(super) fn steps(read: &Read, screens: bool) -> Result<Steps<'_>, LearnError> {
+pub(super) fn steps(read: &ConsoleEvidence, screens: bool) -> Result<ClassifiedSteps<'_>, LearnError> {
     let mut known = BTreeSet::new();
     let marked = read.acts.iter().flatten().filter_map(|act| act.plug.as_ref());
     let mut plugs: Vec<String> = marked.filter(|plug| known.insert(*plug)).cloned().collect();
     LearnError::limit(plugs.len())?;
     let all = || read.visits.iter().flat_map(|visit| visit.steps.iter().map(move |step| (visit.file, step)));
-    let names = |(file, step): &(usize, &Step)| {
+    let names = |(file, step): &(usize, &DialogueStep)| {
         let plug = act(read, *file, step).and_then(|act| act.plug.as_deref());
-        plug.is_some_and(|plug| template::has(&step.typed, plug))
+        plug.is_some_and(|plug| template::mentions_plug(&step.typed, plug))
     };
     let single = plugs.is_empty() || (plugs.len() == 1 && !all().any(|step| names(&step)));
     if plugs.is_empty() {
         plugs.push(UNNAMED.to_owned());
     }
-    let mut steps = Steps { prompts: Vec::new(), typed: Vec::new(), single, plugs };
+    let mut steps = ClassifiedSteps { prompts: Vec::new(), typed: Vec::new(), single, plugs };
     steps.walk(read, screens);
     steps.name();
     orders(read, &mut steps)?;
@@ -74,16 +74,20 @@ pub(super) fn steps(read: &Read, screens: bool) -> Result<Steps<'_>, LearnError>
 }
 
 /// Returns the marked action during which a step was typed.
-pub(super) fn act<'a>(read: &'a Read, file: usize, step: &Step) -> Option<&'a Act> {
+pub(super) fn act<'a>(
+    read: &'a ConsoleEvidence,
+    file: usize,
+    step: &DialogueStep,
+) -> Option<&'a AgentAction> {
     read.acts.get(file)?.get(step.act?)
 }
 
 /// The plugs for which each text was seen at each prompt. A text that is the same for two plugs names
 /// neither.
 #[derive(Default)]
-struct General(BTreeMap<(usize, String), BTreeSet<Option<String>>>);
+struct TextUsage(BTreeMap<(usize, String), BTreeSet<Option<String>>>);
 
-impl General {
+impl TextUsage {
     fn note(&mut self, at: usize, text: &str, plug: Option<&str>) {
         self.0.entry((at, text.to_owned())).or_default().insert(plug.map(str::to_owned));
     }
@@ -94,13 +98,13 @@ impl General {
     }
 }
 
-impl<'a> Steps<'a> {
+impl<'a> ClassifiedSteps<'a> {
     /// Follows each session from prompt to prompt.
-    fn walk(&mut self, read: &'a Read, screens: bool) {
+    fn walk(&mut self, read: &'a ConsoleEvidence, screens: bool) {
         let all =
             || read.visits.iter().flat_map(|visit| visit.steps.iter().map(move |step| (visit.file, step)));
-        let plug = |file: usize, step: &Step| act(read, file, step).and_then(|act| act.plug.clone());
-        let mut general = General::default();
+        let plug = |file: usize, step: &DialogueStep| act(read, file, step).and_then(|act| act.plug.clone());
+        let mut general = TextUsage::default();
         for (file, step) in all() {
             let plug = plug(file, step);
             general.note(0, step.prompt(), plug.as_deref());
@@ -119,7 +123,7 @@ impl<'a> Steps<'a> {
                     self.prompt(screen.clone(), general.pattern(0, step.prompt(), own.as_deref()))
                 });
                 let pattern = step.typed.clone();
-                self.typed.push(Typed {
+                self.typed.push(ClassifiedStep {
                     file: visit.file,
                     first: visit.steps.first().is_some_and(|first| std::ptr::eq(first, step)),
                     step,
@@ -136,7 +140,7 @@ impl<'a> Steps<'a> {
 
     /// Replaces the plug in each input by a placeholder, and remembers it for the inputs that follow.
     fn name(&mut self) {
-        let mut general = General::default();
+        let mut general = TextUsage::default();
         for typed in &self.typed {
             general.note(typed.at, &typed.step.typed, typed.plug.as_deref());
         }
@@ -154,7 +158,7 @@ impl<'a> Steps<'a> {
     }
 
     fn prompt(&mut self, screen: Option<String>, text: String) -> usize {
-        let prompt = Prompt { screen, text };
+        let prompt = ModePrompt { screen, text };
         let known = self.prompts.iter().position(|known| *known == prompt);
         known.unwrap_or_else(|| {
             self.prompts.push(prompt);
@@ -174,31 +178,33 @@ fn title(text: &str) -> Option<String> {
 }
 
 /// The identity of a command: the index of its prompt, and its pattern.
-type Key = (usize, String);
+type CommandKey = (usize, String);
 
 /// Finds the orders. An order is typed in actions that switch a plug, and never in those that only read. An
 /// off is never typed to switch on, and the reverse. If more such lines follow, as in a confirmation, the
 /// last one that is not empty is the order.
-fn orders(read: &Read, steps: &mut Steps<'_>) -> Result<(), LearnError> {
-    let wish = |typed: &Typed<'_>| act(read, typed.file, typed.step).map(|act| (act.wish, act.done()));
-    let mut sets: [BTreeSet<Key>; 4] = Default::default();
+fn orders(read: &ConsoleEvidence, steps: &mut ClassifiedSteps<'_>) -> Result<(), LearnError> {
+    let wish = |typed: &ClassifiedStep<'_>| {
+        act(read, typed.file, typed.step).map(|act| (act.wish, act.has_succeeded()))
+    };
+    let mut sets: [BTreeSet<CommandKey>; 4] = Default::default();
     let [looks, offs, ons, cycles] = &mut sets;
     for typed in &steps.typed {
         let key = (typed.at, typed.pattern.clone());
         match wish(typed) {
-            Some((Wish::Power(Power::Off), true)) => offs.insert(key),
-            Some((Wish::Power(Power::On), true)) => ons.insert(key),
-            Some((Wish::Cycle, true)) => cycles.insert(key),
-            Some((Wish::Look | Wish::Other, _)) | None => looks.insert(key),
+            Some((ActionGoal::Power(Power::Off), true)) => offs.insert(key),
+            Some((ActionGoal::Power(Power::On), true)) => ons.insert(key),
+            Some((ActionGoal::Cycle, true)) => cycles.insert(key),
+            Some((ActionGoal::Look | ActionGoal::Other, _)) | None => looks.insert(key),
             Some(_) => false,
         };
     }
     // A line that leads to the same prompt as in a reading action is only navigation, even from another
     // prompt.
-    let leads = |typed: &&Typed<'_>| looks.contains(&(typed.at, typed.pattern.clone()));
+    let leads = |typed: &&ClassifiedStep<'_>| looks.contains(&(typed.at, typed.pattern.clone()));
     let ways: BTreeSet<(&str, Option<usize>)> =
         steps.typed.iter().filter(leads).map(|typed| (typed.pattern.as_str(), typed.next)).collect();
-    let others: Vec<Key> = steps
+    let others: Vec<CommandKey> = steps
         .typed
         .iter()
         .filter(|typed| ways.contains(&(typed.pattern.as_str(), typed.next)))
@@ -217,13 +223,17 @@ fn orders(read: &Read, steps: &mut Steps<'_>) -> Result<(), LearnError> {
         let Some(typed) = steps.typed.get(index) else { break };
         let key = (typed.at, typed.pattern.clone());
         let does = match wish(typed) {
-            Some((Wish::Power(Power::Off), true)) if offs.contains(&key) && !ons.contains(&key) => Does::Off,
-            Some((Wish::Power(Power::On), true)) if ons.contains(&key) && !offs.contains(&key) => Does::On,
-            Some((Wish::Cycle, true)) if cycles.contains(&key) => {
+            Some((ActionGoal::Power(Power::Off), true)) if offs.contains(&key) && !ons.contains(&key) => {
+                OrderEffect::Off
+            }
+            Some((ActionGoal::Power(Power::On), true)) if ons.contains(&key) && !offs.contains(&key) => {
+                OrderEffect::On
+            }
+            Some((ActionGoal::Cycle, true)) if cycles.contains(&key) => {
                 match (offs.contains(&key), ons.contains(&key)) {
-                    (true, false) => Does::Off,
-                    (false, true) => Does::On,
-                    _ => Does::Cycle,
+                    (true, false) => OrderEffect::Off,
+                    (false, true) => OrderEffect::On,
+                    _ => OrderEffect::Cycle,
                 }
             }
             _ => {
@@ -237,7 +247,7 @@ fn orders(read: &Read, steps: &mut Steps<'_>) -> Result<(), LearnError> {
             steps.typed.get(at).is_some_and(|typed| {
                 let key = (typed.at, typed.pattern.clone());
                 // The other half of a reboot is an order of its own.
-                let other = does != Does::Cycle && offs.contains(&key) != ons.contains(&key);
+                let other = does != OrderEffect::Cycle && offs.contains(&key) != ons.contains(&key);
                 typed.file == file && typed.step.act == act && !looks.contains(&key) && !other
             })
         };
@@ -257,11 +267,11 @@ fn orders(read: &Read, steps: &mut Steps<'_>) -> Result<(), LearnError> {
     Ok(())
 }
 
-fn toggles(read: &Read, steps: &Steps<'_>, both: &BTreeSet<Key>) -> LearnError {
+fn toggles(read: &ConsoleEvidence, steps: &ClassifiedSteps<'_>, both: &BTreeSet<CommandKey>) -> LearnError {
     let of = |power: Power| {
         let typed = steps.typed.iter().find(|typed| {
             both.contains(&(typed.at, typed.pattern.clone()))
-                && act(read, typed.file, typed.step).is_some_and(|act| act.wish == Wish::Power(power))
+                && act(read, typed.file, typed.step).is_some_and(|act| act.wish == ActionGoal::Power(power))
         });
         typed.map(|typed| (typed.step.place.clone(), typed.step.typed.clone()))
     };

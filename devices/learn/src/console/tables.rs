@@ -2,12 +2,12 @@
 //! read in the same way.
 
 use crate::console::template;
-use crate::console::template::{Instance, Piece};
+use crate::console::template::{AnswerSample, TemplatePiece};
 use fencelab_devices::Power;
 
 /// The layout of a known plug's row: where its name and its power are.
 #[derive(Debug)]
-struct Anchor {
+struct RowLayout {
     line: usize,
     /// The index of the word that names the plug, the text before the name in that word, and the character
     /// after the name.
@@ -20,10 +20,10 @@ struct Anchor {
 
 /// Consecutive rows of plugs in an answer.
 #[derive(Clone, Debug)]
-pub(super) struct Rows {
+pub(super) struct RowBlock {
     /// The index of the first row's line.
     pub(super) first: usize,
-    pub(super) rows: Vec<Row>,
+    pub(super) rows: Vec<PlugRow>,
     /// The word for on, with its padding.
     pub(super) on: String,
     pub(super) off: String,
@@ -31,7 +31,7 @@ pub(super) struct Rows {
 
 /// One plug's row in a list.
 #[derive(Clone, Debug)]
-pub(super) struct Row {
+pub(super) struct PlugRow {
     pub(super) name: String,
     pub(super) power: Power,
     pub(super) before: String,
@@ -40,13 +40,13 @@ pub(super) struct Row {
 
 /// Finds the rows in answers about all plugs. `words` are the known words for on and off.
 pub(super) fn find(
-    instances: &[Instance<'_>],
+    instances: &[AnswerSample<'_>],
     plugs: &[String],
     words: Option<&(String, String)>,
-) -> Vec<Rows> {
+) -> Vec<RowBlock> {
     let known = instances.iter().find(|instance| !instance.powers.is_empty()).or(instances.first());
     let lines: Vec<&str> = known.map_or_else(Vec::new, |known| known.text.split_inclusive('\n').collect());
-    let mut found: Vec<Rows> = Vec::new();
+    let mut found: Vec<RowBlock> = Vec::new();
     for plug in plugs {
         if found.iter().flat_map(|rows| &rows.rows).any(|row| row.name == *plug) {
             continue;
@@ -62,7 +62,7 @@ pub(super) fn find(
 }
 
 /// Returns the words of a line with their offsets.
-fn words_of(line: &str) -> Vec<(usize, &str)> {
+fn split_words(line: &str) -> Vec<(usize, &str)> {
     let mut from = 0;
     let words = line.split_whitespace().map(|word| {
         let start = from + line.get(from..).and_then(|rest| rest.find(word)).unwrap_or_default();
@@ -72,33 +72,34 @@ fn words_of(line: &str) -> Vec<(usize, &str)> {
     words.collect()
 }
 
-impl Anchor {
+impl RowLayout {
     fn new(line: usize, text: &str, plug: &str, at: usize, on: &str, off: &str) -> Option<Self> {
-        let words = words_of(text);
-        let (name, (_, word)) = words.iter().enumerate().find(|(_, (_, word))| template::has(word, plug))?;
+        let words = split_words(text);
+        let (name, (_, word)) =
+            words.iter().enumerate().find(|(_, (_, word))| template::mentions_plug(word, plug))?;
         let inside = word.find(plug)?;
         let before = word.get(..inside).unwrap_or_default().to_owned();
         let end = word.get(inside + plug.len()..).and_then(|rest| rest.chars().next());
         let shows = [on, off].into_iter().find(|shows| text.get(at..at + shows.len()) == Some(*shows))?;
-        let behind = words_of(text.get(at + shows.len()..)?).len();
+        let behind = split_words(text.get(at + shows.len()..)?).len();
         let on = on.to_owned();
         let off = off.to_owned();
         Some(Self { line, name: (name, before, end), behind, on, off })
     }
 
     /// Returns the rows around the known one. A single row is not a list.
-    fn rows(&self, lines: &[&str]) -> Option<Rows> {
+    fn rows(&self, lines: &[&str]) -> Option<RowBlock> {
         let parsed = |index: usize| lines.get(index).and_then(|line| self.parse(line));
         parsed(self.line)?;
         let before = (0..self.line).rev().take_while(|index| parsed(*index).is_some()).count();
         let first = self.line - before;
-        let rows: Vec<Row> = (first..).map_while(parsed).collect();
-        (rows.len() > 1).then(|| Rows { first, rows, on: self.on.clone(), off: self.off.clone() })
+        let rows: Vec<PlugRow> = (first..).map_while(parsed).collect();
+        (rows.len() > 1).then(|| RowBlock { first, rows, on: self.on.clone(), off: self.off.clone() })
     }
 
-    fn parse(&self, line: &str) -> Option<Row> {
+    fn parse(&self, line: &str) -> Option<PlugRow> {
         let (index, before, end) = &self.name;
-        let words = words_of(line);
+        let words = split_words(line);
         let name = words.get(*index)?.1.strip_prefix(before.as_str())?;
         let name = end.map_or(Some(name), |end| name.split_once(end).map(|(name, _)| name))?;
         let found =
@@ -110,7 +111,7 @@ impl Anchor {
                     let to = *at + shows.len();
                     is_edge(bytes.get(to))
                         && is_edge(from.checked_sub(1).and_then(|at| bytes.get(at)))
-                        && words_of(line.get(to..).unwrap_or_default()).len() == self.behind
+                        && split_words(line.get(to..).unwrap_or_default()).len() == self.behind
                 };
                 let at = line.match_indices(shows.as_str()).map(|(at, _)| at).find(fits)?;
                 Some((at, shows.len(), power))
@@ -119,7 +120,7 @@ impl Anchor {
         if name.is_empty() {
             return None;
         }
-        Some(Row {
+        Some(PlugRow {
             name: name.to_owned(),
             power,
             before: line.get(..at)?.to_owned(),
@@ -129,7 +130,7 @@ impl Anchor {
 }
 
 /// Finds the line that differs when this plug is on and when it is off.
-fn by_contrast(instances: &[Instance<'_>], plug: &str) -> Option<Anchor> {
+fn by_contrast(instances: &[AnswerSample<'_>], plug: &str) -> Option<RowLayout> {
     let of = |power: Power| {
         let known = instances.iter().filter(move |instance| instance.powers.get(plug) == Some(&power));
         known.map(|instance| instance.text.split_inclusive('\n').collect::<Vec<_>>())
@@ -141,12 +142,14 @@ fn by_contrast(instances: &[Instance<'_>], plug: &str) -> Option<Anchor> {
                 let mut at = 0;
                 for piece in &pieces {
                     match piece {
-                        Piece::Power { on, off } if !on.trim().is_empty() && !off.trim().is_empty() => {
-                            if let Some(anchor) = Anchor::new(line, a, plug, at, on, off) {
+                        TemplatePiece::Power { on, off }
+                            if !on.trim().is_empty() && !off.trim().is_empty() =>
+                        {
+                            if let Some(anchor) = RowLayout::new(line, a, plug, at, on, off) {
                                 return Some(anchor);
                             }
                         }
-                        Piece::Text(text) => at += text.len(),
+                        TemplatePiece::Text(text) => at += text.len(),
                         _ => {}
                     }
                 }
@@ -157,15 +160,15 @@ fn by_contrast(instances: &[Instance<'_>], plug: &str) -> Option<Anchor> {
 }
 
 /// Finds the line that names this plug and shows its power in known words.
-fn by_words(instances: &[Instance<'_>], plug: &str, words: &(String, String)) -> Option<Anchor> {
+fn by_words(instances: &[AnswerSample<'_>], plug: &str, words: &(String, String)) -> Option<RowLayout> {
     let (on, off) = words;
     let instance = instances.iter().find(|instance| instance.powers.contains_key(plug))?;
     let shows = if instance.powers.get(plug) == Some(&Power::On) { on } else { off };
     instance.text.split_inclusive('\n').enumerate().find_map(|(line, text)| {
         let is_word = |(_, word): &&(usize, &str)| word.trim_matches(|c: char| !c.is_alphanumeric()) == shows;
-        let all = words_of(text);
+        let all = split_words(text);
         let (start, word) = all.iter().rev().find(is_word)?;
         let at = start + word.find(shows.as_str())?;
-        Anchor::new(line, text, plug, at, on, off)
+        RowLayout::new(line, text, plug, at, on, off)
     })
 }

@@ -1,13 +1,13 @@
 //! Finds the template of several answers: the text that stays the same, and the parts that depend on the
 //! plug.
 
-use crate::console::model::{PLUG, Powers};
+use crate::console::model::{KnownPowers, PLUG};
 use fencelab_devices::Power;
 
 /// A part of an answer's template: a line, or rows of a table.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(super) enum Part {
-    Line(Line),
+pub(super) enum AnswerPart {
+    Line(LineTemplate),
     /// All rows of the table at this index.
     Rows(usize),
     /// The row of the chosen plug, in the table at this index.
@@ -15,14 +15,14 @@ pub(super) enum Part {
 }
 
 /// The template of one line, including its line ending.
-pub(super) type Line = Vec<Piece>;
+pub(super) type LineTemplate = Vec<TemplatePiece>;
 
 /// A piece of a line's template: fixed text, the plug's name, or its power.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(super) enum Piece {
+pub(super) enum TemplatePiece {
     Text(String),
     /// The plug's name, with padding.
-    Plug(Fill),
+    Plug(TextPadding),
     /// One text while the plug is on, another while it is off.
     Power {
         on: String,
@@ -32,13 +32,13 @@ pub(super) enum Piece {
 
 /// The padding of a text with spaces: its alignment and its width.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Fill {
+pub(super) enum TextPadding {
     No,
     Left(usize),
     Right(usize),
 }
 
-impl Fill {
+impl TextPadding {
     pub(super) fn apply(self, text: &str) -> String {
         match self {
             Self::No => text.to_owned(),
@@ -50,17 +50,17 @@ impl Fill {
 
 /// One recorded sample of an answer, with the powers at that moment.
 #[derive(Clone, Debug)]
-pub(super) struct Instance<'a> {
+pub(super) struct AnswerSample<'a> {
     /// The plug that it is about, if it is about one.
     pub(super) plug: Option<&'a str>,
-    pub(super) powers: &'a Powers,
+    pub(super) powers: &'a KnownPowers,
     pub(super) text: &'a str,
     /// Whether the device has a single plug, which is never named.
     pub(super) unnamed: bool,
 }
 
-impl<'a> Instance<'a> {
-    pub(super) fn new(plug: Option<&'a str>, powers: &'a Powers, text: &'a str) -> Self {
+impl<'a> AnswerSample<'a> {
+    pub(super) fn new(plug: Option<&'a str>, powers: &'a KnownPowers, text: &'a str) -> Self {
         Self { plug, powers, text, unnamed: false }
     }
 
@@ -75,41 +75,43 @@ impl<'a> Instance<'a> {
 }
 
 /// Renders the template of a line for a plug.
-pub(super) fn render(line: &Line, plug: &str, power: Option<Power>) -> String {
+pub(super) fn render(line: &LineTemplate, plug: &str, power: Option<Power>) -> String {
     line.iter()
         .map(|piece| match piece {
-            Piece::Text(text) => text.clone(),
-            Piece::Plug(fill) => fill.apply(plug),
-            Piece::Power { on, off } => if power == Some(Power::Off) { off } else { on }.clone(),
+            TemplatePiece::Text(text) => text.clone(),
+            TemplatePiece::Plug(fill) => fill.apply(plug),
+            TemplatePiece::Power { on, off } => if power == Some(Power::Off) { off } else { on }.clone(),
         })
         .collect()
 }
 
 /// Returns what a recorded line has in the place of the power, or `None` if the template has no power.
-pub(super) fn shown(line: &Line, plug: &str, said: &str) -> Option<String> {
-    let place = line.iter().position(|piece| matches!(piece, Piece::Power { .. }))?;
+pub(super) fn extract_power(line: &LineTemplate, plug: &str, said: &str) -> Option<String> {
+    let place = line.iter().position(|piece| matches!(piece, TemplatePiece::Power { .. }))?;
     let (before, rest) = line.split_at(place);
-    let Some((Piece::Power { on, off }, behind)) = rest.split_first() else { return None };
+    let Some((TemplatePiece::Power { on, off }, behind)) = rest.split_first() else { return None };
     let before = render(&before.to_vec(), plug, None);
     let behind = render(&behind.to_vec(), plug, None);
     let shown = said.strip_prefix(before.as_str())?.strip_suffix(behind.as_str())?;
-    Some(crate::console::answers::told(shown, on, off))
+    Some(crate::console::answers::normalize_power(shown, on, off))
 }
 
 /// Returns the template of these lines, and whether it explains all of them. The fallback is the first line
 /// as fixed text.
-pub(super) fn line(lines: &[(Instance<'_>, &str)]) -> (Line, bool) {
+pub(super) fn line(lines: &[(AnswerSample<'_>, &str)]) -> (LineTemplate, bool) {
     let Some((first, text)) = lines.first() else { return (Vec::new(), true) };
-    let literal = vec![Piece::Text((*text).to_owned())];
-    let explains = |line: &Line| {
-        let tells = line.iter().any(|piece| matches!(piece, Piece::Power { .. }));
+    let literal = vec![TemplatePiece::Text((*text).to_owned())];
+    let explains = |line: &LineTemplate| {
+        let tells = line.iter().any(|piece| matches!(piece, TemplatePiece::Power { .. }));
         lines.iter().all(|(instance, text)| {
             // While a plug is switching, its line may show anything.
             (tells && instance.power().is_none())
                 || render(line, instance.plug.unwrap_or_default(), instance.power()) == *text
         })
     };
-    if explains(&literal) && !first.name().is_some_and(|plug| several(lines) == 1 && has(text, plug)) {
+    if explains(&literal)
+        && !first.name().is_some_and(|plug| count_plugs(lines) == 1 && mentions_plug(text, plug))
+    {
         return (literal, true);
     }
     let named = first.name().map_or_else(Vec::new, |plug| with_plug(text, plug));
@@ -135,7 +137,7 @@ pub(super) fn line(lines: &[(Instance<'_>, &str)]) -> (Line, bool) {
 }
 
 /// Returns the number of distinct plugs that these samples are about.
-fn several(lines: &[(Instance<'_>, &str)]) -> usize {
+fn count_plugs(lines: &[(AnswerSample<'_>, &str)]) -> usize {
     let mut plugs: Vec<_> = lines.iter().map(|(instance, _)| instance.plug).collect();
     plugs.sort_unstable();
     plugs.dedup();
@@ -144,7 +146,7 @@ fn several(lines: &[(Instance<'_>, &str)]) -> usize {
 
 /// Builds a template from the texts for on and off: the common prefix, the differing words, and the common
 /// suffix.
-pub(super) fn contrast(on: &str, off: &str) -> Line {
+pub(super) fn contrast(on: &str, off: &str) -> LineTemplate {
     let before = on.bytes().zip(off.bytes()).take_while(|(a, b)| a == b).count();
     let most = on.len().min(off.len()) - before;
     let behind = on.bytes().rev().zip(off.bytes().rev()).take_while(|(a, b)| a == b).count().min(most);
@@ -164,20 +166,20 @@ pub(super) fn contrast(on: &str, off: &str) -> Line {
     }
     let part = |text: &str| text.get(start..at(text, end)).unwrap_or_default().to_owned();
     let mut line = vec![
-        Piece::Text(on.get(..start).unwrap_or_default().to_owned()),
-        Piece::Power { on: part(on), off: part(off) },
-        Piece::Text(on.get(at(on, end)..).unwrap_or_default().to_owned()),
+        TemplatePiece::Text(on.get(..start).unwrap_or_default().to_owned()),
+        TemplatePiece::Power { on: part(on), off: part(off) },
+        TemplatePiece::Text(on.get(at(on, end)..).unwrap_or_default().to_owned()),
     ];
-    line.retain(|piece| *piece != Piece::Text(String::new()));
+    line.retain(|piece| *piece != TemplatePiece::Text(String::new()));
     line
 }
 
 /// Returns the possible ways to put the plug's name into the texts around its power.
-fn named_around(line: &Line, plug: &str) -> Vec<Line> {
-    let mut ways: Vec<Line> = vec![Vec::new()];
+fn named_around(line: &LineTemplate, plug: &str) -> Vec<LineTemplate> {
+    let mut ways: Vec<LineTemplate> = vec![Vec::new()];
     for piece in line {
         let options = match piece {
-            Piece::Text(text) => {
+            TemplatePiece::Text(text) => {
                 let mut options = vec![vec![piece.clone()]];
                 options.extend(with_plug(text, plug).into_iter().rev());
                 options
@@ -197,7 +199,7 @@ fn named_around(line: &Line, plug: &str) -> Vec<Line> {
 const WAYS_MAX: usize = 256;
 
 /// Returns whether a text names a plug.
-pub(super) fn has(text: &str, plug: &str) -> bool {
+pub(super) fn mentions_plug(text: &str, plug: &str) -> bool {
     places(text, plug).next().is_some()
 }
 
@@ -227,17 +229,17 @@ fn places<'a>(text: &'a str, plug: &'a str) -> impl Iterator<Item = usize> + 'a 
 }
 
 /// Returns the possible ways to put the plug's name into a text, the likeliest first.
-fn with_plug(text: &str, plug: &str) -> Vec<Line> {
+fn with_plug(text: &str, plug: &str) -> Vec<LineTemplate> {
     let found: Vec<usize> = places(text, plug).take(4).collect();
-    let mut ways: Vec<(usize, Line)> = vec![(0, Vec::new())];
+    let mut ways: Vec<(usize, LineTemplate)> = vec![(0, Vec::new())];
     for at in found {
         let end = at + plug.len();
         let blanks_before = text.get(..at).map_or(0, |text| text.len() - text.trim_end_matches(' ').len());
         let behind = text.get(end..).unwrap_or_default();
         let blanks_behind = behind.len() - behind.trim_start_matches(' ').len();
-        let no = (at, end, Fill::No);
-        let right = (at - blanks_before, end, Fill::Right(plug.len() + blanks_before));
-        let left = (at, end + blanks_behind, Fill::Left(plug.len() + blanks_behind));
+        let no = (at, end, TextPadding::No);
+        let right = (at - blanks_before, end, TextPadding::Right(plug.len() + blanks_before));
+        let left = (at, end + blanks_behind, TextPadding::Left(plug.len() + blanks_behind));
         let fills = match (blanks_before, blanks_behind) {
             (0, 0) => vec![no],
             (_, 0) if at == blanks_before => vec![right, no],
@@ -250,8 +252,8 @@ fn with_plug(text: &str, plug: &str) -> Vec<Line> {
         for (from, to, fill) in fills {
             for (done, way) in ways.iter().filter(|(done, _)| *done <= from) {
                 let mut way = way.clone();
-                way.push(Piece::Text(text.get(*done..from).unwrap_or_default().to_owned()));
-                way.push(Piece::Plug(fill));
+                way.push(TemplatePiece::Text(text.get(*done..from).unwrap_or_default().to_owned()));
+                way.push(TemplatePiece::Plug(fill));
                 next.push((to, way));
             }
         }
@@ -259,9 +261,9 @@ fn with_plug(text: &str, plug: &str) -> Vec<Line> {
         ways = next;
     }
     let named = ways.into_iter().map(|(done, mut way)| {
-        way.push(Piece::Text(text.get(done..).unwrap_or_default().to_owned()));
-        way.retain(|piece| *piece != Piece::Text(String::new()));
+        way.push(TemplatePiece::Text(text.get(done..).unwrap_or_default().to_owned()));
+        way.retain(|piece| *piece != TemplatePiece::Text(String::new()));
         way
     });
-    named.filter(|way| way.iter().any(|piece| matches!(piece, Piece::Plug(_)))).collect()
+    named.filter(|way| way.iter().any(|piece| matches!(piece, TemplatePiece::Plug(_)))).collect()
 }

@@ -1,31 +1,31 @@
 //! Measures how long a console's orders take.
 
-use crate::console::answers::Answers;
-use crate::console::read::Read;
-use crate::console::steps::Steps;
+use crate::console::answers::AnswerSet;
+use crate::console::read::ConsoleEvidence;
+use crate::console::steps::ClassifiedSteps;
 use crate::follow;
-use crate::follow::{Delay, Does};
-use crate::note::{Certainty, Note};
-use crate::story::{Act, Exchange, Recording, Story, Wish};
+use crate::follow::{DelayBounds, OrderEffect};
+use crate::note::{Certainty, LearnNote};
+use crate::story::{ActionGoal, AgentAction, FieldExchange, FieldRecording, FieldRecordings};
 use crate::timing;
 use fencelab_devices::Power;
 
 /// Converts each step into an exchange of the common model, in which an order is a write to its plug.
-pub(super) fn story(read: &Read, steps: &Steps<'_>) -> Story<String> {
-    let named = |act: &Act| {
+pub(super) fn story(read: &ConsoleEvidence, steps: &ClassifiedSteps<'_>) -> FieldRecordings<String> {
+    let named = |act: &AgentAction| {
         let mut act = act.clone();
-        if steps.single && act.plug.is_none() && act.wish != Wish::Other {
+        if steps.single && act.plug.is_none() && act.wish != ActionGoal::Other {
             act.plug = steps.plugs.first().cloned();
         }
         act
     };
-    let recording = |(file, acts): (usize, &Vec<Act>)| {
+    let recording = |(file, acts): (usize, &Vec<AgentAction>)| {
         let own = steps.typed.iter().filter(|typed| typed.file == file);
         let exchanges = own.map(|typed| {
             let act = typed.step.act.and_then(|act| acts.get(act));
             let plug = act.and_then(|act| act.plug.clone()).or_else(|| typed.plug.clone());
             let wrote = typed.orders.zip(plug).map(|(does, plug)| (plug, does.name().to_owned()));
-            Exchange {
+            FieldExchange {
                 at: typed.step.at,
                 place: typed.step.place.clone(),
                 act: typed.step.act,
@@ -35,19 +35,19 @@ pub(super) fn story(read: &Read, steps: &Steps<'_>) -> Story<String> {
                 told: Vec::new(),
             }
         });
-        Recording { acts: acts.iter().map(named).collect(), exchanges: exchanges.collect() }
+        FieldRecording { acts: acts.iter().map(named).collect(), exchanges: exchanges.collect() }
     };
     read.acts.iter().enumerate().map(recording).collect()
 }
 
 /// Returns the delay from an order to the new power, and the word that is shown in between.
 pub(super) fn delay(
-    mut story: Story<String>,
-    steps: &Steps<'_>,
-    answers: &Answers<'_>,
+    mut story: FieldRecordings<String>,
+    steps: &ClassifiedSteps<'_>,
+    answers: &AnswerSet<'_>,
     power: Power,
-    notes: &mut Vec<Note>,
-) -> (Delay, Option<String>) {
+    notes: &mut Vec<LearnNote>,
+) -> (DelayBounds, Option<String>) {
     for (file, recording) in story.iter_mut().enumerate() {
         let own = steps.typed.iter().filter(|typed| typed.file == file);
         for (exchange, typed) in recording.exchanges.iter_mut().zip(own) {
@@ -56,7 +56,7 @@ pub(super) fn delay(
             exchange.told = shown.collect();
         }
     }
-    let wanted = if power == Power::On { Does::On } else { Does::Off };
+    let wanted = if power == Power::On { OrderEffect::On } else { OrderEffect::Off };
     let is_order = |_: &str, _: &String, value: &str| value == wanted.name();
     let reads = |value: &str| match value {
         "on" => Some(Power::On),
@@ -69,7 +69,7 @@ pub(super) fn delay(
     let turning = on_the_way.first().map(|(word, _)| word.clone());
     if let Some((word, place)) = on_the_way.first() {
         let text = format!("the status is `{word}` while the plug is {}", timing::switching(power));
-        notes.push(Note::new(Certainty::Likely, "delay", text).seen([place]));
+        notes.push(LearnNote::new(Certainty::Likely, "delay", text).with_evidence([place]));
     }
     (delay, turning)
 }

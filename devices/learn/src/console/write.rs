@@ -2,27 +2,27 @@
 
 use std::fmt::Write as _;
 
-use crate::console::model::{Command, Found, Mode, PLUG, Table};
-use crate::console::read::Read;
-use crate::console::template::{Fill, Line, Part, Piece};
+use crate::console::model::{ConsoleModel, LearnedCommand, LearnedMode, PLUG, PlugTable};
+use crate::console::read::ConsoleEvidence;
+use crate::console::template::{AnswerPart, LineTemplate, TemplatePiece, TextPadding};
 use crate::description;
 use crate::description::{list, quoted};
-use crate::device::{Named, Options};
+use crate::device::{LearnOptions, NamedTranscript};
 use crate::escape::escape_controls;
-use crate::follow::Does;
+use crate::follow::OrderEffect;
 use crate::timing;
 use fencelab_devices::Power;
 use fencelab_devices::duration;
 
 /// Returns the text of the draft. With `files`, it names the transcripts as evidence.
 pub(super) fn write(
-    read: &Read,
-    found: &Found,
-    transcripts: &[Named],
-    options: &Options,
+    read: &ConsoleEvidence,
+    found: &ConsoleModel,
+    transcripts: &[NamedTranscript],
+    options: &LearnOptions,
     files: bool,
 ) -> String {
-    let writer = Writer { found };
+    let writer = ConsoleWriter { found };
     let mut text = description::head(transcripts);
     description::device(&mut text, transcripts, options, files, None);
     text.push_str("\n[plant]\n");
@@ -35,11 +35,11 @@ pub(super) fn write(
 }
 
 /// The writer of a console's draft.
-struct Writer<'a> {
-    found: &'a Found,
+struct ConsoleWriter<'a> {
+    found: &'a ConsoleModel,
 }
 
-impl Writer<'_> {
+impl ConsoleWriter<'_> {
     fn plant(&self, text: &mut String) {
         text.push_str("plugs = [\n");
         for (plug, power) in &self.found.plugs {
@@ -58,7 +58,7 @@ impl Writer<'_> {
         let _ = writeln!(text, "delay = {{ {} }}", parts.join(", "));
     }
 
-    fn face(&self, text: &mut String, read: &Read) {
+    fn face(&self, text: &mut String, read: &ConsoleEvidence) {
         let found = self.found;
         let carriers: Vec<&str> = read.carriers.iter().map(|carrier| carrier.name()).collect();
         let _ = writeln!(text, "\n[face.console]\nover = [{}]", list(carriers));
@@ -77,7 +77,7 @@ impl Writer<'_> {
         if let Some(login) = found.login.as_ref().filter(|login| !login.greeting.is_empty()) {
             let _ = writeln!(text, "greeting = {}", quoted(&literal(&login.greeting)));
         }
-        let welcome = self.say(&found.welcome, "plug");
+        let welcome = self.answer_template(&found.welcome, "plug");
         if !welcome.is_empty() {
             let _ = writeln!(text, "welcome = {}", block(&welcome));
         }
@@ -114,7 +114,7 @@ impl Writer<'_> {
         }
     }
 
-    fn mode(&self, text: &mut String, index: usize, mode: &Mode) {
+    fn mode(&self, text: &mut String, index: usize, mode: &LearnedMode) {
         let prompt: String = mode.prompt.iter().map(|piece| self.piece(piece, "plug")).collect();
         let _ = writeln!(text, "\n[[face.console.mode]]\nname = {}", quoted(&name(index)));
         let _ = writeln!(text, "prompt = {}", quoted(&prompt));
@@ -126,7 +126,7 @@ impl Writer<'_> {
         }
     }
 
-    fn command(&self, text: &mut String, command: &Command) {
+    fn command(&self, text: &mut String, command: &LearnedCommand) {
         text.push_str("\n[[face.console.mode.command]]\n");
         match key(&command.pattern) {
             Some(key) => {
@@ -136,21 +136,21 @@ impl Writer<'_> {
                 let _ = writeln!(text, "match = {}", quoted(&self.pattern(&command.pattern)));
             }
         }
-        let say = self.say(&command.say, "plug");
+        let say = self.answer_template(&command.say, "plug");
         if !say.is_empty() {
             let _ = writeln!(text, "say = {}", block(&say));
         }
         if let Some(orders) = command.orders {
             let name = match orders {
-                Does::Off => "off",
-                Does::On => "on",
-                Does::Cycle => "cycle",
+                OrderEffect::Off => "off",
+                OrderEffect::On => "on",
+                OrderEffect::Cycle => "cycle",
             };
             let _ = writeln!(text, "orders = \"{name}\"");
         }
-        let confirms = |mode: &Mode| {
+        let confirms = |mode: &LearnedMode| {
             let mut orders = mode.commands.iter().filter(|command| command.orders.is_some());
-            let is_answer = |order: &Command| order.go.is_some() && !order.pattern.contains(PLUG);
+            let is_answer = |order: &LearnedCommand| order.go.is_some() && !order.pattern.contains(PLUG);
             orders.next().is_some_and(is_answer) && orders.next().is_none()
         };
         // A line that leads to a confirmation counts as its order.
@@ -188,13 +188,13 @@ impl Writer<'_> {
         text.trim().to_owned()
     }
 
-    fn say(&self, parts: &[Part], plug: &str) -> String {
+    fn answer_template(&self, parts: &[AnswerPart], plug: &str) -> String {
         let mut text = String::new();
         for part in parts {
             match part {
-                Part::Line(line) => text.push_str(&self.line(line, plug)),
-                Part::Row(table) => text.push_str(&self.row(*table, plug)),
-                Part::Rows(table) => {
+                AnswerPart::Line(line) => text.push_str(&self.line(line, plug)),
+                AnswerPart::Row(table) => text.push_str(&self.row(*table, plug)),
+                AnswerPart::Rows(table) => {
                     let part =
                         self.found.tables.get(*table).map(|table| table.plugs.clone()).unwrap_or_default();
                     let all = part == (0..self.found.plugs.len());
@@ -214,22 +214,24 @@ impl Writer<'_> {
     }
 
     fn row(&self, index: usize, plug: &str) -> String {
-        let Some(Table { behind, on, off, .. }) = self.found.tables.get(index) else { return String::new() };
+        let Some(PlugTable { behind, on, off, .. }) = self.found.tables.get(index) else {
+            return String::new();
+        };
         let number = index + 1;
         let end = if behind.iter().all(|text| text.is_empty() || text.ends_with('\n')) { "\n" } else { "" };
         let shows = self.power(on, off, plug);
         format!("{{{{ {plug}.before{number} }}}}{shows}{{{{ {plug}.behind{number} }}}}{end}")
     }
 
-    fn line(&self, line: &Line, plug: &str) -> String {
+    fn line(&self, line: &LineTemplate, plug: &str) -> String {
         line.iter().map(|piece| self.piece(piece, plug)).collect()
     }
 
-    fn piece(&self, piece: &Piece, plug: &str) -> String {
+    fn piece(&self, piece: &TemplatePiece, plug: &str) -> String {
         match piece {
-            Piece::Text(text) => literal(text),
-            Piece::Plug(fill) => format!("{{{{ {plug}.id{} }}}}", filled(*fill)),
-            Piece::Power { on, off } => self.power(on, off, plug),
+            TemplatePiece::Text(text) => literal(text),
+            TemplatePiece::Plug(fill) => format!("{{{{ {plug}.id{} }}}}", padding_filter(*fill)),
+            TemplatePiece::Power { on, off } => self.power(on, off, plug),
         }
     }
 
@@ -237,9 +239,9 @@ impl Writer<'_> {
     fn power(&self, on: &str, off: &str, plug: &str) -> String {
         let words = (self.found.words.0.as_str(), self.found.words.1.as_str());
         let width = on.len();
-        for fill in [Fill::No, Fill::Left(width), Fill::Right(width)] {
+        for fill in [TextPadding::No, TextPadding::Left(width), TextPadding::Right(width)] {
             if fill.apply(words.0) == on && fill.apply(words.1) == off {
-                return format!("{{{{ {plug}.shows{} }}}}", filled(fill));
+                return format!("{{{{ {plug}.shows{} }}}}", padding_filter(fill));
             }
         }
         let quoted = |text: &str| {
@@ -249,11 +251,11 @@ impl Writer<'_> {
     }
 }
 
-fn filled(fill: Fill) -> String {
+fn padding_filter(fill: TextPadding) -> String {
     match fill {
-        Fill::No => String::new(),
-        Fill::Left(width) => format!("|left({width})"),
-        Fill::Right(width) => format!("|right({width})"),
+        TextPadding::No => String::new(),
+        TextPadding::Left(width) => format!("|left({width})"),
+        TextPadding::Right(width) => format!("|right({width})"),
     }
 }
 

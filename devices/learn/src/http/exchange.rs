@@ -8,8 +8,8 @@ use data_encoding::BASE64;
 use fencelab_wire::http::relay::{Site, make_relative};
 use fencelab_wire::http::{self, Headers, Request, Response, Responses, values};
 
-use crate::device::Named;
-use crate::story::Place;
+use crate::device::NamedTranscript;
+use crate::story::EvidenceLine;
 use fencelab_devices::Plug;
 use fencelab_devices::protocol::http::replay::script::HttpScript;
 use fencelab_devices::spec::FaceTransport;
@@ -19,27 +19,27 @@ use fencelab_devices::{Credentials, Device};
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The complete HTTP exchanges of one transcript.
-pub(crate) struct Recording {
+pub(crate) struct HttpRecording {
     /// The exchanges, in the order of their requests.
-    pub(crate) heard: Vec<Heard>,
+    pub(crate) heard: Vec<ParsedExchange>,
     /// The number of requests without a complete answer, or with masked content.
     pub(crate) missing: usize,
 }
 
 /// A recorded HTTP request and its response, both parsed.
-pub(crate) struct Heard {
-    pub(crate) place: Place,
+pub(crate) struct ParsedExchange {
+    pub(crate) place: EvidenceLine,
     pub(crate) at: Duration,
     pub(crate) request: Request,
     pub(crate) response: Response,
 }
 
-impl Recording {
-    pub(crate) fn of(named: &Named) -> Self {
+impl HttpRecording {
+    pub(crate) fn from_transcript(named: &NamedTranscript) -> Self {
         let file: Arc<str> = named.name.as_str().into();
         let exchanges = HttpScript::from_transcript(&named.transcript).exchanges;
         let count = exchanges.len();
-        let heard: Vec<Heard> = exchanges
+        let heard: Vec<ParsedExchange> = exchanges
             .iter()
             .filter_map(|exchange| {
                 let (request, mut response) = exchange.parts()?;
@@ -48,8 +48,8 @@ impl Recording {
                 {
                     make_links_relative(&mut response, &site);
                 }
-                let place = Place { file: Arc::clone(&file), line: exchange.line };
-                Some(Heard { place, at: exchange.at, request, response })
+                let place = EvidenceLine { file: Arc::clone(&file), line: exchange.line };
+                Some(ParsedExchange { place, at: exchange.at, request, response })
             })
             .collect();
         Self { missing: count - heard.len(), heard }
@@ -66,14 +66,14 @@ fn make_links_relative(response: &mut Response, site: &Site) {
 }
 
 /// An HTTP client of an emulated device, in virtual time.
-pub(crate) struct Asker {
+pub(crate) struct HttpReplayClient {
     pub(crate) device: Device,
     /// The index of the HTTP endpoint.
     index: usize,
     asked: u16,
 }
 
-impl Asker {
+impl HttpReplayClient {
     pub(crate) fn new(device: Device, index: usize) -> Self {
         Self { device, index, asked: 0 }
     }
@@ -84,7 +84,7 @@ impl Asker {
     }
 
     /// Sends a recorded request at its recorded time, as the lab's user, over a new connection.
-    pub(crate) fn ask(&mut self, heard: &Heard) -> Option<Response> {
+    pub(crate) fn ask(&mut self, heard: &ParsedExchange) -> Option<Response> {
         self.asked = self.asked.wrapping_add(1);
         let peer = SocketAddr::from(([192, 0, 2, 1], self.asked));
         let Credentials { user, password, .. } = Credentials::default();

@@ -2,25 +2,25 @@
 
 use std::collections::HashMap;
 
-use super::{Marked, plug_of};
+use super::{MarkedRecording, plug_name};
 use crate::error::LearnError;
-use crate::follow::Delay;
-use crate::http::exchange::Heard;
-use crate::note::{Certainty, Note};
-use crate::story::Wish;
+use crate::follow::DelayBounds;
+use crate::http::exchange::ParsedExchange;
+use crate::note::{Certainty, LearnNote};
+use crate::story::ActionGoal;
 use fencelab_devices::Power;
 use fencelab_devices::protocol::http::line;
 
 /// The requests that read and switch one plug of an HTTP device.
-pub(super) struct Plug<'a> {
+pub(super) struct HttpPlug<'a> {
     pub(super) name: &'a str,
     /// The request for its state while it is on, and while it is off.
-    pub(super) status: [&'a Heard; 2],
+    pub(super) status: [&'a ParsedExchange; 2],
     /// The index of the token in the answer that is the state.
     pub(super) token: usize,
     /// That token for on and for off.
     pub(super) words: [&'a str; 2],
-    pub(super) orders: Vec<(Power, &'a Heard, Delay)>,
+    pub(super) orders: Vec<(Power, &'a ParsedExchange, DelayBounds)>,
 }
 
 /// Splits a text into words and what is between them.
@@ -34,12 +34,12 @@ pub(super) fn tokens(mut text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-pub(super) fn content(heard: &Heard) -> &str {
+pub(super) fn content(heard: &ParsedExchange) -> &str {
     std::str::from_utf8(&heard.response.body).unwrap_or_default()
 }
 
 /// Finds the last request whose answer changes, and returns the indexes of its first and its last occurrence.
-pub(super) fn change(heard: &[Heard]) -> Option<(usize, usize)> {
+pub(super) fn change(heard: &[ParsedExchange]) -> Option<(usize, usize)> {
     let first: HashMap<String, usize> =
         heard.iter().enumerate().rev().map(|(at, it)| (line(&it.request), at)).collect();
     let mut pairs = heard.iter().enumerate().rev().map(|(last, it)| (first[&line(&it.request)], last));
@@ -47,22 +47,25 @@ pub(super) fn change(heard: &[Heard]) -> Option<(usize, usize)> {
 }
 
 /// Returns the plugs that were switched.
-pub(super) fn find<'a>(recordings: &'a [Marked], notes: &mut Vec<Note>) -> Result<Vec<Plug<'a>>, LearnError> {
-    let actions = || recordings.iter().flat_map(Marked::actions);
+pub(super) fn find<'a>(
+    recordings: &'a [MarkedRecording],
+    notes: &mut Vec<LearnNote>,
+) -> Result<Vec<HttpPlug<'a>>, LearnError> {
+    let actions = || recordings.iter().flat_map(MarkedRecording::actions);
     let (first_act, _) = actions().next().ok_or(LearnError::NoMarks)?;
     // A request that different actions make is not an order. A reboot makes both orders.
-    let mut made_by: HashMap<String, Wish> = HashMap::new();
-    for (act, heard) in actions().filter(|(act, _)| act.wish != Wish::Cycle) {
+    let mut made_by: HashMap<String, ActionGoal> = HashMap::new();
+    for (act, heard) in actions().filter(|(act, _)| act.wish != ActionGoal::Cycle) {
         for heard in heard {
             let known = made_by.entry(line(&heard.request)).or_insert(act.wish);
-            *known = if *known == act.wish { act.wish } else { Wish::Other };
+            *known = if *known == act.wish { act.wish } else { ActionGoal::Other };
         }
     }
-    let mut plugs: Vec<Plug<'_>> = Vec::new();
-    for (act, heard) in actions().filter(|(act, _)| act.done()) {
-        let is_order = |heard: &Heard| made_by.get(&line(&heard.request)) == Some(&act.wish);
-        let Wish::Power(power) = act.wish else { continue };
-        let Some(new) = Plug::switched(plug_of(act), power, heard, is_order) else { continue };
+    let mut plugs: Vec<HttpPlug<'_>> = Vec::new();
+    for (act, heard) in actions().filter(|(act, _)| act.has_succeeded()) {
+        let is_order = |heard: &ParsedExchange| made_by.get(&line(&heard.request)) == Some(&act.wish);
+        let ActionGoal::Power(power) = act.wish else { continue };
+        let Some(new) = HttpPlug::from_action(plug_name(act), power, heard, is_order) else { continue };
         if let Some(known) = plugs.iter_mut().find(|known| known.name == new.name) {
             if known.orders.iter().all(|(known, ..)| *known != power) {
                 known.orders.extend(new.orders);
@@ -74,35 +77,36 @@ pub(super) fn find<'a>(recordings: &'a [Marked], notes: &mut Vec<Note>) -> Resul
                 "plug {} is left out: it shares its status request with another plug, or shows other words",
                 new.name
             );
-            notes.push(Note::new(Certainty::Unknown, "plugs", text).seen([&act.place]));
+            notes.push(LearnNote::new(Certainty::Unknown, "plugs", text).with_evidence([&act.place]));
         } else {
             let text = format!(
                 "plug {} shows {:?} when it is on and {:?} when it is off",
                 new.name, new.words[0], new.words[1]
             );
             notes.push(
-                Note::new(Certainty::Likely, "status", text).seen(new.status.map(|heard| &heard.place)),
+                LearnNote::new(Certainty::Likely, "status", text)
+                    .with_evidence(new.status.map(|heard| &heard.place)),
             );
             plugs.push(new);
         }
     }
     if plugs.is_empty() {
         let why = "no request was repeated around an order with another answer".to_owned();
-        return Err(LearnError::NoStatus { plug: plug_of(first_act).to_owned(), why });
+        return Err(LearnError::NoStatus { plug: plug_name(first_act).to_owned(), why });
     }
     Ok(plugs)
 }
 
-impl<'a> Plug<'a> {
+impl<'a> HttpPlug<'a> {
     /// Reads one action that brought a plug to `power`.
-    fn switched(
+    fn from_action(
         name: &'a str,
         power: Power,
-        heard: &'a [Heard],
-        is_order: impl Fn(&Heard) -> bool,
+        heard: &'a [ParsedExchange],
+        is_order: impl Fn(&ParsedExchange) -> bool,
     ) -> Option<Self> {
         let (first, last) = change(heard)?;
-        let is_status = |other: &&Heard| line(&other.request) == line(&heard[first].request);
+        let is_status = |other: &&ParsedExchange| line(&other.request) == line(&heard[first].request);
         let candidates = heard[first..last].iter().filter(|other| !is_status(other) && is_order(other));
         let order = candidates.min_by_key(|order| order.request.method == "GET")?;
         let status =
@@ -114,7 +118,7 @@ impl<'a> Plug<'a> {
         // A word is more likely to be the state than a number such as the uptime.
         let (token, (on, off)) =
             differing.min_by_key(|(_, (on, _))| on.contains(|letter: char| letter.is_ascii_digit()))?;
-        let mut delay = Delay::default();
+        let mut delay = DelayBounds::default();
         for look in heard.iter().filter(is_status).filter(|look| look.place.line > order.place.line) {
             let since = Some((look.at.saturating_sub(order.at), look.place.clone()));
             if tokens(content(look)).nth(token) == Some(if power == Power::On { on } else { off }) {

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, HashSet};
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_wire::http::{Named, values};
 
-use super::Marked;
-use super::plugs::{Plug, content, tokens};
+use super::MarkedRecording;
+use super::plugs::{HttpPlug, content, tokens};
 use crate::description::{list, quoted};
-use crate::follow::Delay;
-use crate::http::exchange::Heard;
-use crate::note::{Certainty, Note};
+use crate::follow::DelayBounds;
+use crate::http::exchange::ParsedExchange;
+use crate::note::{Certainty, LearnNote};
 use crate::timing;
 use fencelab_devices::Power;
 use fencelab_devices::duration;
@@ -22,14 +22,14 @@ const TRANSIENT: [&str; 6] =
 
 /// Returns the two tables. `plugs` must not be empty.
 pub(super) fn tables(
-    recordings: &[Marked],
-    plugs: &[Plug<'_>],
+    recordings: &[MarkedRecording],
+    plugs: &[HttpPlug<'_>],
     is_plain: bool,
-    notes: &mut Vec<Note>,
+    notes: &mut Vec<LearnNote>,
 ) -> String {
     let names: Vec<String> = plugs.iter().map(|plug| format!("{{ name = {} }}", quoted(plug.name))).collect();
     let mut text = format!("\n[plant]\nplugs = [{}]\n", names.join(", "));
-    let mut requests = Requests::default();
+    let mut requests = RequestTables::default();
     requests.add_for_each("status", plugs, |plug| {
         Some((plug.status[0], format!("say = {}\n", quoted(&status(plug)))))
     });
@@ -38,7 +38,7 @@ pub(super) fn tables(
             plugs.iter().map(|plug| plug.orders.iter().find(|(brings, ..)| *brings == power)).collect();
         if orders.iter().any(Option::is_some) {
             let delays = || orders.iter().flatten().map(|(_, _, delay)| delay.clone());
-            let delay = &Delay {
+            let delay = &DelayBounds {
                 after: delays().filter_map(|delay| delay.after).max_by_key(|(time, _)| *time),
                 within: delays().filter_map(|delay| delay.within).min_by_key(|(time, _)| *time),
             };
@@ -46,7 +46,7 @@ pub(super) fn tables(
             notes.push(timing::note(timing::switching(power), delay));
         }
         for (plug, _) in plugs.iter().zip(&orders).filter(|(_, order)| order.is_none()) {
-            notes.push(Note::new(
+            notes.push(LearnNote::new(
                 Certainty::Unknown,
                 "orders",
                 format!("no {power} of plug {} was recorded", plug.name),
@@ -54,13 +54,13 @@ pub(super) fn tables(
         }
         requests.add_for_each(&power.to_string(), plugs, |plug| {
             let (_, order, _) = plug.orders.iter().find(|(brings, ..)| *brings == power)?;
-            Some((*order, format!("orders = \"{power}\"\n{}", say(order))))
+            Some((*order, format!("orders = \"{power}\"\n{}", answer_template(order))))
         });
     }
     // The last answer counts, because a client may wait for a job to end.
     for heard in recordings.iter().flat_map(|marked| marked.recording.heard.iter().rev()) {
         if heard.response.status != 401 {
-            requests.add(heard, None, &say(heard));
+            requests.add(heard, None, &answer_template(heard));
         }
     }
     let [on, off] = plugs[0].words.map(quoted);
@@ -73,7 +73,7 @@ pub(super) fn tables(
 
 /// The text of the `[[face.http.request]]` tables, while it is being built.
 #[derive(Default)]
-struct Requests {
+struct RequestTables {
     /// The lines that say by which token each kind of request names each plug.
     columns: String,
     tables: String,
@@ -81,13 +81,13 @@ struct Requests {
     has_login: bool,
 }
 
-impl Requests {
+impl RequestTables {
     /// Adds one kind of request for each plug that has it. `of` returns the request and its last lines.
     fn add_for_each<'a>(
         &mut self,
         kind: &str,
-        plugs: &[Plug<'a>],
-        of: impl Fn(&Plug<'a>) -> Option<(&'a Heard, String)>,
+        plugs: &[HttpPlug<'a>],
+        of: impl Fn(&HttpPlug<'a>) -> Option<(&'a ParsedExchange, String)>,
     ) {
         let mut column = Vec::new();
         for plug in plugs {
@@ -114,7 +114,7 @@ impl Requests {
     }
 
     /// Adds a request unless it is known. `plug` is the token in it that names a plug.
-    fn add(&mut self, heard: &Heard, plug: Option<&str>, rest: &str) {
+    fn add(&mut self, heard: &ParsedExchange, plug: Option<&str>, rest: &str) {
         let line = line(&heard.request);
         if !self.known.insert(pattern(&line, None)) {
             return;
@@ -168,12 +168,12 @@ fn pattern(line: &str, mut plug: Option<&str>) -> String {
     pattern + &escape(line.get(end..).unwrap_or_default())
 }
 
-fn say(heard: &Heard) -> String {
+fn answer_template(heard: &ParsedExchange) -> String {
     format!("say = {}\n", quoted(&literal(content(heard))))
 }
 
 /// Returns the template of the answer that shows the state.
-fn status(plug: &Plug<'_>) -> String {
+fn status(plug: &HttpPlug<'_>) -> String {
     let [on, off] = plug.status.map(|heard| {
         let parts = tokens(content(heard)).enumerate();
         parts

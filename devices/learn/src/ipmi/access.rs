@@ -7,9 +7,9 @@ use fencelab_wire::ipmi::cipher_suite::{Suite, ids_in_records};
 use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::command::{Payload as _, app::DeviceId};
 
-use crate::ipmi::read::{Login, Recording};
-use crate::note::{Certainty, Note};
-use crate::story::Place;
+use crate::ipmi::read::{IpmiEvidence, RecordedLogin};
+use crate::note::{Certainty, LearnNote};
+use crate::story::EvidenceLine;
 use fencelab_devices::protocol::ipmi::commands::CommandId;
 
 /// Get Channel Authentication Capabilities (IPMI 2.0 §22.13).
@@ -41,7 +41,7 @@ const MAKERS: [(u32, &str); 12] = [
 
 /// The learnt identity and login settings of a BMC. `None` and empty lists mean unknown.
 #[derive(Default)]
-pub(super) struct Access {
+pub(super) struct BmcAccess {
     pub(super) v15: bool,
     pub(super) v20: bool,
     pub(super) auth_types: Option<Vec<&'static str>>,
@@ -57,8 +57,8 @@ pub(super) struct Access {
     pub(super) device_id: Option<DeviceId>,
 }
 
-impl Access {
-    pub(super) fn of(recordings: &[Recording], notes: &mut Vec<Note>) -> Self {
+impl BmcAccess {
+    pub(super) fn from_recordings(recordings: &[IpmiEvidence], notes: &mut Vec<LearnNote>) -> Self {
         let pings = recordings
             .iter()
             .fold((0, 0), |sum, recording| (sum.0 + recording.pings.0, sum.1 + recording.pings.1));
@@ -73,7 +73,7 @@ impl Access {
         access.capabilities(recordings, notes);
         access.cipher_suites(recordings, notes);
         if !access.answers_ping {
-            notes.push(Note::new(Certainty::Likely, "sessions", "the presence ping is not answered"));
+            notes.push(LearnNote::new(Certainty::Likely, "sessions", "the presence ping is not answered"));
         }
         access
     }
@@ -92,13 +92,13 @@ impl Access {
         (high < 10 && low < 10).then(|| format!("{}.{high}{low}", id.firmware_major & 0x7f))
     }
 
-    fn identity(&mut self, recordings: &[Recording], notes: &mut Vec<Note>) {
+    fn identity(&mut self, recordings: &[IpmiEvidence], notes: &mut Vec<LearnNote>) {
         let found = answers(recordings, DEVICE_ID)
             .find_map(|(_, data, place)| Some((DeviceId::parse(data).ok()?, place)));
         let Some((id, place)) = found else {
             let text =
                 "nobody asked for the device's identity (Get Device ID); record `ipmitool … mc info` for it";
-            notes.push(Note::new(Certainty::Unknown, "identity", text));
+            notes.push(LearnNote::new(Certainty::Unknown, "identity", text));
             return;
         };
         let maker = id.manufacturer_id();
@@ -109,10 +109,10 @@ impl Access {
         let firmware = self.firmware().map(|version| format!(", firmware {version}")).unwrap_or_default();
         let product = self.device_id.as_ref().map(|id| id.product).unwrap_or_default();
         let text = format!("{maker}, product 0x{product:04x}{firmware}");
-        notes.push(Note::new(Certainty::Certain, "identity", text).seen([&place]));
+        notes.push(LearnNote::new(Certainty::Certain, "identity", text).with_evidence([&place]));
     }
 
-    fn capabilities(&mut self, recordings: &[Recording], notes: &mut Vec<Note>) {
+    fn capabilities(&mut self, recordings: &[IpmiEvidence], notes: &mut Vec<LearnNote>) {
         let logins = || {
             recordings
                 .iter()
@@ -120,7 +120,7 @@ impl Access {
         };
         self.v15 = logins().any(|(_, login)| login.is_v15);
         self.v20 = logins().any(|(_, login)| !login.is_v15);
-        let mut places: Vec<Place> = Vec::new();
+        let mut places: Vec<EvidenceLine> = Vec::new();
         for (asked, data, place) in answers(recordings, CAPABILITIES) {
             let &[channel, types, state, versions, i0, i1, i2, aux, ..] = data else { continue };
             // The BMC reports its versions only to a client that asks for them.
@@ -149,13 +149,13 @@ impl Access {
         };
         let certainty = if places.is_empty() { Certainty::Likely } else { Certainty::Certain };
         notes.push(
-            Note::new(certainty, "sessions", format!("the device takes sessions of {versions}"))
-                .seen(&places),
+            LearnNote::new(certainty, "sessions", format!("the device takes sessions of {versions}"))
+                .with_evidence(&places),
         );
     }
 
-    fn cipher_suites(&mut self, recordings: &[Recording], notes: &mut Vec<Note>) {
-        let mut parts: Vec<(u8, &[u8], Place)> = answers(recordings, CIPHER_SUITES)
+    fn cipher_suites(&mut self, recordings: &[IpmiEvidence], notes: &mut Vec<LearnNote>) {
+        let mut parts: Vec<(u8, &[u8], EvidenceLine)> = answers(recordings, CIPHER_SUITES)
             .filter_map(|(asked, data, place)| match asked {
                 // The list is read by suite, not by algorithm, in parts of 16 bytes.
                 [_, _, index] if index & 0x80 != 0 => Some((index & 0x3f, data.get(1..)?, place)),
@@ -166,7 +166,7 @@ impl Access {
         parts.dedup_by_key(|(index, ..)| *index);
         let records: Vec<u8> = parts.iter().flat_map(|(_, records, _)| *records).copied().collect();
         let listed = ids_in_records(&records);
-        let used: Vec<(u8, Place)> = recordings
+        let used: Vec<(u8, EvidenceLine)> = recordings
             .iter()
             .flat_map(|recording| recording.logins.iter().map(move |login| (recording, login)))
             .filter_map(|(recording, login)| Some((login.cipher?, recording.place(login.line))))
@@ -179,7 +179,8 @@ impl Access {
         if !listed.is_empty() {
             let text = format!("the device lists the cipher suites {all}");
             notes.push(
-                Note::new(Certainty::Certain, "sessions", text).seen(parts.iter().map(|(.., place)| place)),
+                LearnNote::new(Certainty::Certain, "sessions", text)
+                    .with_evidence(parts.iter().map(|(.., place)| place)),
             );
         } else if !opened.is_empty() {
             let text = format!(
@@ -187,12 +188,14 @@ impl Access {
                  does not. Record `ipmitool … channel getciphers ipmi` for the list"
             );
             notes.push(
-                Note::new(Certainty::Unknown, "sessions", text).seen(used.iter().map(|(_, place)| place)),
+                LearnNote::new(Certainty::Unknown, "sessions", text)
+                    .with_evidence(used.iter().map(|(_, place)| place)),
             );
         }
         let asked = || {
-            let outside = |recording: &'_ Recording| {
-                let asks = recording.script.outside.iter().filter(|exchange| is(exchange, CIPHER_SUITES));
+            let outside = |recording: &'_ IpmiEvidence| {
+                let asks =
+                    recording.script.outside.iter().filter(|exchange| is_command(exchange, CIPHER_SUITES));
                 asks.map(|exchange| (recording.place(exchange.line), exchange.answer.is_some()))
                     .collect::<Vec<_>>()
             };
@@ -203,20 +206,20 @@ impl Access {
             self.answers_suites = Some(answers);
             if !answers {
                 let text = "the device does not answer the question for its cipher suites, for which ipmitool waits 14 s";
-                let places: Vec<Place> = asked().map(|(place, _)| place).collect();
-                notes.push(Note::new(Certainty::Certain, "sessions", text).seen(&places));
+                let places: Vec<EvidenceLine> = asked().map(|(place, _)| place).collect();
+                notes.push(LearnNote::new(Certainty::Certain, "sessions", text).with_evidence(&places));
             }
         }
     }
 
     /// Returns whether the emulation supports all of these cipher suites.
-    pub(super) fn is_speakable(suites: &[u8]) -> bool {
+    pub(super) fn is_supported(suites: &[u8]) -> bool {
         suites.iter().all(|id| Suite::from_id(*id).is_some_and(Suite::is_supported))
     }
 }
 
 /// Returns whether an exchange is this command.
-pub(super) fn is(
+pub(super) fn is_command(
     exchange: &fencelab_devices::protocol::ipmi::replay::script::IpmiExchange,
     id: CommandId,
 ) -> bool {
@@ -224,10 +227,10 @@ pub(super) fn is(
 }
 
 /// Returns the data of every successful answer to a command, with the data of its request.
-fn answers(recordings: &[Recording], id: CommandId) -> impl Iterator<Item = (&[u8], &[u8], Place)> {
+fn answers(recordings: &[IpmiEvidence], id: CommandId) -> impl Iterator<Item = (&[u8], &[u8], EvidenceLine)> {
     recordings.iter().flat_map(move |recording| {
         recording.exchanges().into_iter().filter_map(move |exchange| {
-            let (response, _) = exchange.answer.as_ref().filter(|_| is(exchange, id))?;
+            let (response, _) = exchange.answer.as_ref().filter(|_| is_command(exchange, id))?;
             let good = response.completion.is_ok();
             good.then(|| {
                 (exchange.request.data.as_slice(), response.data.as_slice(), recording.place(exchange.line))
@@ -237,6 +240,6 @@ fn answers(recordings: &[Recording], id: CommandId) -> impl Iterator<Item = (&[u
 }
 
 /// Returns how a recorded session was opened.
-pub(super) fn login(recording: &Recording, session: u32) -> Option<&Login> {
+pub(super) fn login(recording: &IpmiEvidence, session: u32) -> Option<&RecordedLogin> {
     recording.logins.iter().find(|login| login.session == session)
 }

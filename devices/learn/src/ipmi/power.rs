@@ -6,9 +6,9 @@ use std::time::Duration;
 use fencelab_wire::ipmi::Completion;
 
 use crate::follow;
-use crate::follow::Delay;
-use crate::ipmi::read::Recording;
-use crate::story::{self, Act, Exchange, Place, Story, Wish};
+use crate::follow::DelayBounds;
+use crate::ipmi::read::IpmiEvidence;
+use crate::story::{self, ActionGoal, AgentAction, EvidenceLine, FieldExchange, FieldRecordings};
 use fencelab_devices::Power;
 use fencelab_devices::protocol::ipmi::commands::CommandId;
 
@@ -20,7 +20,7 @@ pub(super) const SOFT_OFF: u8 = 5;
 
 /// The recorded answer to a Chassis Control.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(super) enum Outcome {
+pub(super) enum ControlAnswer {
     /// This completion code.
     Code(u8),
     /// No answer, however often it was sent.
@@ -29,19 +29,19 @@ pub(super) enum Outcome {
 
 /// A recorded Chassis Control.
 #[derive(Clone, Debug)]
-pub(super) struct Order {
-    pub(super) place: Place,
+pub(super) struct ControlOrder {
+    pub(super) place: EvidenceLine,
     pub(super) value: u8,
     /// The power when it was given, if it is known.
     pub(super) before: Option<Power>,
-    pub(super) outcome: Outcome,
+    pub(super) outcome: ControlAnswer,
     /// The last power that was seen before the next order.
     pub(super) after: Option<Power>,
 }
 
-impl Order {
+impl ControlOrder {
     pub(super) fn is_refused(&self) -> bool {
-        !matches!(self.outcome, Outcome::Code(0) | Outcome::Silence)
+        !matches!(self.outcome, ControlAnswer::Code(0) | ControlAnswer::Silence)
     }
 
     /// Returns whether the ordered power was seen afterwards.
@@ -52,25 +52,25 @@ impl Order {
 
 /// A recorded answer to Get Chassis Status.
 #[derive(Clone, Debug)]
-pub(super) struct Status {
-    pub(super) place: Place,
+pub(super) struct StatusReading {
+    pub(super) place: EvidenceLine,
     /// The completion code, or the data.
     pub(super) answer: Result<Vec<u8>, u8>,
 }
 
 /// The orders and the status readings of all IPMI recordings.
 #[derive(Default)]
-pub(super) struct History {
-    pub(super) orders: Vec<Order>,
-    pub(super) statuses: Vec<Status>,
+pub(super) struct PowerHistory {
+    pub(super) orders: Vec<ControlOrder>,
+    pub(super) statuses: Vec<StatusReading>,
     /// The power at the start of each recording, if it is known.
     pub(super) starts: Vec<Option<Power>>,
-    story: Story<Field>,
+    story: FieldRecordings<IpmiField>,
 }
 
 /// The two fields that IPMI has in the common model of exchanges.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-enum Field {
+enum IpmiField {
     Control,
     Power,
 }
@@ -92,23 +92,23 @@ pub(super) fn leads_to(value: u8) -> Option<Power> {
     }
 }
 
-impl History {
-    pub(super) fn of(recordings: &[Recording]) -> Self {
+impl PowerHistory {
+    pub(super) fn from_recordings(recordings: &[IpmiEvidence]) -> Self {
         let mut history = Self::default();
         for recording in recordings {
-            let mut teller = Teller::new(recording, &mut history);
-            teller.tell();
+            let mut teller = HistoryBuilder::new(recording, &mut history);
+            teller.read_all();
         }
         history
     }
 
     /// Returns the first chassis status that was seen with this power.
-    pub(super) fn shape(&self, power: Power) -> Option<(&[u8], &Place)> {
+    pub(super) fn shape(&self, power: Power) -> Option<(&[u8], &EvidenceLine)> {
         self.shapes(power).next()
     }
 
     /// Returns the completion codes with which the chassis status was refused, each with its first line.
-    pub(super) fn refusals(&self) -> BTreeMap<u8, &Place> {
+    pub(super) fn refusals(&self) -> BTreeMap<u8, &EvidenceLine> {
         let mut refusals = BTreeMap::new();
         for status in &self.statuses {
             if let Err(code) = status.answer {
@@ -123,17 +123,18 @@ impl History {
         self.shapes(power).any(|(data, _)| self.shape(power).is_some_and(|(first, _)| first != data))
     }
 
-    fn shapes(&self, power: Power) -> impl Iterator<Item = (&[u8], &Place)> {
+    fn shapes(&self, power: Power) -> impl Iterator<Item = (&[u8], &EvidenceLine)> {
         let good =
             self.statuses.iter().filter_map(|status| Some((status.answer.as_deref().ok()?, &status.place)));
         good.filter(move |(data, _)| power_in(data) == Some(power))
     }
 
     /// Returns the delay from an order to the power that it leads to.
-    pub(super) fn delay(&self, value: u8, power: Power) -> Delay {
+    pub(super) fn delay(&self, value: u8, power: Power) -> DelayBounds {
         let wanted = value.to_string();
-        let is_order = |_: &str, field: &Field, value: &str| *field == Field::Control && value == wanted;
-        let is_status = |_: &str, field: &Field| *field == Field::Power;
+        let is_order =
+            |_: &str, field: &IpmiField, value: &str| *field == IpmiField::Control && value == wanted;
+        let is_status = |_: &str, field: &IpmiField| *field == IpmiField::Power;
         let reads = |value: &str| match value {
             "on" => Some(Power::On),
             "off" => Some(Power::Off),
@@ -143,18 +144,20 @@ impl History {
     }
 
     /// Returns the delay from a power cycle until the power is back.
-    pub(super) fn cycle(&self) -> Delay {
-        let mut delay = Delay::default();
+    pub(super) fn cycle(&self) -> DelayBounds {
+        let mut delay = DelayBounds::default();
         for told in &self.story {
             for (index, order) in told.exchanges.iter().enumerate() {
                 if !order.accepted || !order.wrote.iter().any(|(_, value)| *value == CYCLE.to_string()) {
                     continue;
                 }
                 let looks = || told.exchanges.iter().skip(index + 1).take_while(|look| look.wrote.is_empty());
-                let shows =
-                    |look: &&Exchange<Field>, power: &str| look.told.iter().any(|(_, told)| told == power);
+                let shows = |look: &&FieldExchange<IpmiField>, power: &str| {
+                    look.told.iter().any(|(_, told)| told == power)
+                };
                 let Some(off) = looks().position(|look| shows(&look, "off")) else { continue };
-                let since = |look: &Exchange<Field>| (look.at.saturating_sub(order.at), look.place.clone());
+                let since =
+                    |look: &FieldExchange<IpmiField>| (look.at.saturating_sub(order.at), look.place.clone());
                 let back = looks().skip(off).find(|look| shows(look, "on")).map(since);
                 let gone = looks().skip(off).take_while(|look| shows(look, "off")).last().map(since);
                 delay.after = delay.after.max(gone);
@@ -169,10 +172,10 @@ impl History {
 }
 
 /// A reader that adds one recording to the power history.
-struct Teller<'a> {
-    recording: &'a Recording,
-    history: &'a mut History,
-    told: story::Recording<Field>,
+struct HistoryBuilder<'a> {
+    recording: &'a IpmiEvidence,
+    history: &'a mut PowerHistory,
+    told: story::FieldRecording<IpmiField>,
     known: Option<Power>,
     /// The order whose effect is being watched.
     last: Option<usize>,
@@ -181,17 +184,17 @@ struct Teller<'a> {
     silent: Vec<(usize, usize)>,
 }
 
-impl<'a> Teller<'a> {
-    fn new(recording: &'a Recording, history: &'a mut History) -> Self {
-        let told = story::Recording { acts: Vec::new(), exchanges: Vec::new() };
+impl<'a> HistoryBuilder<'a> {
+    fn new(recording: &'a IpmiEvidence, history: &'a mut PowerHistory) -> Self {
+        let told = story::FieldRecording { acts: Vec::new(), exchanges: Vec::new() };
         Self { recording, history, told, known: None, last: None, start: None, silent: Vec::new() }
     }
 
-    fn tell(&mut self) {
+    fn read_all(&mut self) {
         let mut marks = self.recording.marks.iter().peekable();
         for exchange in self.recording.exchanges() {
             while let Some((line, at, power)) = marks.next_if(|(line, ..)| *line < exchange.line) {
-                self.saw(*line, *at, *power);
+                self.note_power(*line, *at, *power);
             }
             let request = &exchange.request;
             match (CommandId { netfn: request.netfn.0, cmd: request.command }, &exchange.answer) {
@@ -199,9 +202,9 @@ impl<'a> Teller<'a> {
                     let is_ok = response.completion.is_ok();
                     let answer = if is_ok { Ok(response.data.clone()) } else { Err(response.completion.0) };
                     let place = self.recording.place(exchange.line);
-                    self.history.statuses.push(Status { place, answer });
+                    self.history.statuses.push(StatusReading { place, answer });
                     if let Some(power) = power_in(&response.data).filter(|_| is_ok) {
-                        self.saw(exchange.line, exchange.at, power);
+                        self.note_power(exchange.line, exchange.at, power);
                     }
                 }
                 // A refusal for lack of privilege says nothing about switching.
@@ -209,32 +212,34 @@ impl<'a> Teller<'a> {
                     if response.completion == Completion::INSUFFICIENT_PRIVILEGE => {}
                 (CommandId::CHASSIS_CONTROL, answer) => {
                     let outcome = match answer {
-                        Some((response, _)) => Outcome::Code(response.completion.0),
-                        None => Outcome::Silence,
+                        Some((response, _)) => ControlAnswer::Code(response.completion.0),
+                        None => ControlAnswer::Silence,
                     };
                     let value = request.data.first().copied().unwrap_or_default() & 0x0f;
-                    self.ordered(exchange.line, exchange.at, value, outcome);
+                    self.note_order(exchange.line, exchange.at, value, outcome);
                 }
                 _ => {}
             }
         }
         for (line, at, power) in marks {
-            self.saw(*line, *at, *power);
+            self.note_power(*line, *at, *power);
         }
         // Only later readings show whether an unanswered order was carried out.
         for (order, exchange) in std::mem::take(&mut self.silent) {
-            let done = self.history.orders.get(order).is_some_and(Order::is_done);
+            let done = self.history.orders.get(order).is_some_and(ControlOrder::is_done);
             if let Some(exchange) = self.told.exchanges.get_mut(exchange) {
                 exchange.accepted = done;
             }
         }
-        let told =
-            std::mem::replace(&mut self.told, story::Recording { acts: Vec::new(), exchanges: Vec::new() });
+        let told = std::mem::replace(
+            &mut self.told,
+            story::FieldRecording { acts: Vec::new(), exchanges: Vec::new() },
+        );
         self.history.story.push(told);
         self.history.starts.push(self.start);
     }
 
-    fn saw(&mut self, line: usize, at: Duration, power: Power) {
+    fn note_power(&mut self, line: usize, at: Duration, power: Power) {
         if self.last.is_none() {
             self.start = self.start.or(Some(power));
         }
@@ -242,11 +247,11 @@ impl<'a> Teller<'a> {
         if let Some(order) = self.last.and_then(|last| self.history.orders.get_mut(last)) {
             order.after = Some(power);
         }
-        let told = vec![(Field::Power, power.to_string())];
+        let told = vec![(IpmiField::Power, power.to_string())];
         self.exchange(line, at, None, Vec::new(), told);
     }
 
-    fn ordered(&mut self, line: usize, at: Duration, value: u8, outcome: Outcome) {
+    fn note_order(&mut self, line: usize, at: Duration, value: u8, outcome: ControlAnswer) {
         let place = self.recording.place(line);
         let before = self.known;
         if self.last.is_none() && before.is_none() {
@@ -258,17 +263,17 @@ impl<'a> Teller<'a> {
             };
         }
         self.last = Some(self.history.orders.len());
-        self.history.orders.push(Order { place: place.clone(), value, before, outcome, after: None });
-        if !matches!(outcome, Outcome::Code(0) | Outcome::Silence) {
+        self.history.orders.push(ControlOrder { place: place.clone(), value, before, outcome, after: None });
+        if !matches!(outcome, ControlAnswer::Code(0) | ControlAnswer::Silence) {
             return;
         }
         // An order that changes nothing says nothing about how long a change takes.
         let changes = value == CYCLE || before.is_none() || before != leads_to(value);
         let act = changes.then_some(self.told.acts.len());
         if changes {
-            self.told.acts.push(Act {
+            self.told.acts.push(AgentAction {
                 plug: Some(PLUG.to_owned()),
-                wish: Wish::Other,
+                wish: ActionGoal::Other,
                 begin: line,
                 end: line,
                 exit: Some(0),
@@ -278,12 +283,12 @@ impl<'a> Teller<'a> {
             });
         }
         self.known = None;
-        if outcome == Outcome::Silence
+        if outcome == ControlAnswer::Silence
             && let Some(order) = self.last
         {
             self.silent.push((order, self.told.exchanges.len()));
         }
-        self.exchange(line, at, act, vec![(Field::Control, value.to_string())], Vec::new());
+        self.exchange(line, at, act, vec![(IpmiField::Control, value.to_string())], Vec::new());
     }
 
     fn exchange(
@@ -291,10 +296,10 @@ impl<'a> Teller<'a> {
         line: usize,
         at: Duration,
         act: Option<usize>,
-        wrote: Vec<(Field, String)>,
-        told: Vec<(Field, String)>,
+        wrote: Vec<(IpmiField, String)>,
+        told: Vec<(IpmiField, String)>,
     ) {
         let place = self.recording.place(line);
-        self.told.exchanges.push(Exchange { at, place, act, named: true, accepted: true, wrote, told });
+        self.told.exchanges.push(FieldExchange { at, place, act, named: true, accepted: true, wrote, told });
     }
 }

@@ -11,13 +11,13 @@ use fencelab_wire::ipmi::{Body, Completion, LanMessage, Request, Response, rmcp,
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
-use crate::device::Proof;
-use crate::difference::Difference;
+use crate::device::EvidenceCheck;
+use crate::difference::AnswerDifference;
 use crate::ipmi::access;
-use crate::ipmi::access::{Access, CAPABILITIES, CIPHER_SUITES};
+use crate::ipmi::access::{BmcAccess, CAPABILITIES, CIPHER_SUITES};
 use crate::ipmi::power;
-use crate::ipmi::power::History;
-use crate::ipmi::read::Recording;
+use crate::ipmi::power::PowerHistory;
+use crate::ipmi::read::IpmiEvidence;
 use fencelab_devices::IpmiFace;
 use fencelab_devices::protocol::ipmi::commands::{CommandId, command_name};
 use fencelab_devices::protocol::ipmi::replay::script::IpmiExchange;
@@ -27,20 +27,29 @@ use fencelab_devices::{Credentials, Device};
 
 /// Sends the recorded commands, and compares the answers. Each recording starts with the power that it first
 /// shows.
-pub(crate) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording], history: &History) -> Proof {
-    let mut proof = Proof::default();
-    let mut excluded = Excluded::default();
+pub(crate) fn prove(
+    spec: &Arc<DeviceSpec>,
+    recordings: &[IpmiEvidence],
+    history: &PowerHistory,
+) -> EvidenceCheck {
+    let mut proof = EvidenceCheck::default();
+    let mut excluded = IpmiExclusions::default();
     let Some((index, face)) = spec.endpoint::<IpmiFace>() else { return proof };
-    let varied = varied(recordings);
+    let varied = varying_requests(recordings);
     for (recording, start) in recordings.iter().zip(&history.starts) {
         let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 1);
         let plug = device.plant().plugs().first().map(|plug| plug.name().to_owned());
         if let (Some(plug), Some(power)) = (plug, start) {
             device.plant_mut().set(Duration::ZERO, &plug, *power);
         }
-        let asker =
-            Asker { device, index, now: Duration::ZERO, client: None, random: ChaCha8Rng::seed_from_u64(1) };
-        let mut replay = Replay {
+        let asker = IpmiReplayClient {
+            device,
+            index,
+            now: Duration::ZERO,
+            client: None,
+            random: ChaCha8Rng::seed_from_u64(1),
+        };
+        let mut replay = IpmiVerifier {
             asker,
             face: &face,
             recording,
@@ -51,24 +60,24 @@ pub(crate) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording], history: &
         };
         replay.run();
     }
-    proof.excluded = excluded.words();
+    proof.excluded = excluded.into_sentences();
     proof
 }
 
 /// The identity of a request: its command and its data, without a reservation id.
-type Asked = (CommandId, Vec<u8>);
+type RequestIdentity = (CommandId, Vec<u8>);
 
-fn asked(request: &Request) -> Asked {
+fn request_identity(request: &Request) -> RequestIdentity {
     (CommandId { netfn: request.netfn.0, cmd: request.command }, request.data.clone())
 }
 
 /// Returns the requests whose answers changed during the recordings, such as sensors, clocks and states.
-fn varied(recordings: &[Recording]) -> BTreeSet<Asked> {
-    let mut answers: BTreeMap<Asked, &Response> = BTreeMap::new();
+fn varying_requests(recordings: &[IpmiEvidence]) -> BTreeSet<RequestIdentity> {
+    let mut answers: BTreeMap<RequestIdentity, &Response> = BTreeMap::new();
     let mut varied = BTreeSet::new();
-    for exchange in recordings.iter().flat_map(Recording::exchanges) {
+    for exchange in recordings.iter().flat_map(IpmiEvidence::exchanges) {
         let Some((response, _)) = &exchange.answer else { continue };
-        let key = asked(&exchange.request);
+        let key = request_identity(&exchange.request);
         if answers.insert(key.clone(), response).is_some_and(|last| last != response) {
             varied.insert(key);
         }
@@ -78,7 +87,7 @@ fn varied(recordings: &[Recording]) -> BTreeSet<Asked> {
 
 /// The counts of the IPMI exchanges that were not compared, by reason.
 #[derive(Default)]
-struct Excluded {
+struct IpmiExclusions {
     varied: BTreeSet<String>,
     unanswered: usize,
     unopened: usize,
@@ -88,8 +97,8 @@ struct Excluded {
     status: bool,
 }
 
-impl Excluded {
-    fn words(self) -> Vec<String> {
+impl IpmiExclusions {
+    fn into_sentences(self) -> Vec<String> {
         let mut words = Vec::new();
         if !self.varied.is_empty() {
             let names = self.varied.into_iter().collect::<Vec<_>>().join(", ");
@@ -119,17 +128,17 @@ impl Excluded {
 }
 
 /// The comparison of one IPMI recording with an emulated BMC.
-struct Replay<'a> {
-    asker: Asker,
+struct IpmiVerifier<'a> {
+    asker: IpmiReplayClient,
     face: &'a IpmiFace,
-    recording: &'a Recording,
-    history: &'a History,
-    varied: &'a BTreeSet<Asked>,
-    proof: &'a mut Proof,
-    excluded: &'a mut Excluded,
+    recording: &'a IpmiEvidence,
+    history: &'a PowerHistory,
+    varied: &'a BTreeSet<RequestIdentity>,
+    proof: &'a mut EvidenceCheck,
+    excluded: &'a mut IpmiExclusions,
 }
 
-impl Replay<'_> {
+impl IpmiVerifier<'_> {
     fn run(&mut self) {
         let script = &self.recording.script;
         let outside = script.outside.iter().map(|exchange| (0, exchange));
@@ -140,7 +149,7 @@ impl Replay<'_> {
         let mut all: Vec<(u32, &IpmiExchange)> = outside.chain(inside).collect();
         all.sort_by_key(|(_, exchange)| exchange.line);
         for (session, exchange) in all {
-            let (id, _) = asked(&exchange.request);
+            let (id, _) = request_identity(&exchange.request);
             // Each login is made afresh, so its challenges differ.
             let is_login = id.is_session_layer() && ![CAPABILITIES, CIPHER_SUITES].contains(&id);
             if !is_login {
@@ -157,7 +166,7 @@ impl Replay<'_> {
         }
         self.asker.now = self.asker.now.max(exchange.at);
         let learnt = if session == 0 {
-            Ok(self.asker.outside(&exchange.request))
+            Ok(self.asker.ask_sessionless(&exchange.request))
         } else {
             let Some(login) = access::login(self.recording, session) else {
                 self.excluded.unopened += 1;
@@ -167,7 +176,7 @@ impl Replay<'_> {
                 _ if login.is_v15 => Interface::Lan { auth: None },
                 cipher => Interface::LanPlus { cipher },
             };
-            self.asker.open(session, interface).map(|()| self.asker.inside(&exchange.request))
+            self.asker.open(session, interface).map(|()| self.asker.ask_in_session(&exchange.request))
         };
         let same = match (recorded, &learnt) {
             (Some(recorded), Ok(Some(learnt))) => self.same(exchange, recorded, learnt),
@@ -183,11 +192,13 @@ impl Replay<'_> {
             self.proof.agreed += 1;
             return;
         }
-        let (id, _) = asked(&exchange.request);
+        let (id, _) = request_identity(&exchange.request);
         let power = learnt.is_err()
             || match (id, recorded, &learnt) {
                 // An order that the real device refused only sometimes is not an error of the description.
-                (CommandId::CHASSIS_CONTROL, ..) => !self.varied.contains(&asked(&exchange.request)),
+                (CommandId::CHASSIS_CONTROL, ..) => {
+                    !self.varied.contains(&request_identity(&exchange.request))
+                }
                 (CommandId::CHASSIS_STATUS, Some(recorded), Ok(learnt)) if recorded.completion.is_ok() => {
                     let learnt = learnt.as_ref().and_then(|response| power::power_in(&response.data));
                     !self.asker.is_turning() && power::power_in(&recorded.data) != learnt
@@ -196,7 +207,7 @@ impl Replay<'_> {
             };
         let words =
             |response: Option<&Response>| response.map_or_else(|| "no answer".to_owned(), response_text);
-        self.proof.differences.push(Difference {
+        self.proof.differences.push(AnswerDifference {
             place: self.recording.place(exchange.line),
             request: request_text(&exchange.request),
             recorded: words(recorded),
@@ -212,7 +223,7 @@ impl Replay<'_> {
         if recorded.data == learnt.data {
             return true;
         }
-        let key = asked(&exchange.request);
+        let key = request_identity(&exchange.request);
         match key.0 {
             CAPABILITIES => {
                 // Byte 2, bits 0 and 5: users with an empty password, and a key of the BMC. The lab has neither.
@@ -228,7 +239,7 @@ impl Replay<'_> {
                 same
             }
             CIPHER_SUITES => {
-                let speakable = Access::is_speakable(&self.face.cipher_suites);
+                let speakable = BmcAccess::is_supported(&self.face.cipher_suites);
                 self.excluded.suites |= !speakable;
                 !speakable
             }
@@ -249,7 +260,7 @@ impl Replay<'_> {
 }
 
 /// An IPMI client of an emulated device, in virtual time.
-struct Asker {
+struct IpmiReplayClient {
     device: Device,
     /// The index of the IPMI endpoint.
     index: usize,
@@ -262,7 +273,7 @@ struct Asker {
 /// A client waits this long for an answer.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-impl Asker {
+impl IpmiReplayClient {
     /// Returns whether the plug is switching, so that its state depends on the timing.
     fn is_turning(&self) -> bool {
         self.device.plant().plugs().iter().any(fencelab_devices::Plug::is_turning)
@@ -286,7 +297,7 @@ impl Asker {
     }
 
     /// Sends a request outside any session.
-    fn outside(&mut self, request: &Request) -> Option<Response> {
+    fn ask_sessionless(&mut self, request: &Request) -> Option<Response> {
         let message = LanMessage::request(1, request.clone()).emit();
         let datagram = session::Packet::sessionless(&message).emit();
         self.exchange(&datagram, |bytes| {
@@ -325,7 +336,7 @@ impl Asker {
         Ok(())
     }
 
-    fn inside(&mut self, request: &Request) -> Option<Response> {
+    fn ask_in_session(&mut self, request: &Request) -> Option<Response> {
         let (session, mut client) = self.client.take()?;
         let mut random = self.random.clone();
         let datagram = client.request(request, &mut |buffer| random.fill_bytes(buffer));

@@ -7,18 +7,18 @@ use std::time::Duration;
 use fencelab_transcript::{Body, Event, Kind, Map, Side, Transcript};
 use serde_json::Value;
 
-use crate::device::Named;
+use crate::device::NamedTranscript;
 use crate::error::LearnError;
 use crate::story;
-use crate::story::Place;
+use crate::story::EvidenceLine;
 use fencelab_devices::Power;
 use fencelab_devices::protocol::ipmi::replay::script::{IpmiExchange, IpmiScript};
 
 /// One parsed IPMI transcript.
-pub(super) struct Recording {
+pub(super) struct IpmiEvidence {
     pub(super) name: Arc<str>,
     pub(super) script: IpmiScript,
-    pub(super) logins: Vec<Login>,
+    pub(super) logins: Vec<RecordedLogin>,
     /// The power according to the marks, each with its line and time.
     pub(super) marks: Vec<(usize, Duration, Power)>,
     /// The number of presence pings, and the number that were answered.
@@ -31,7 +31,7 @@ pub(super) struct Recording {
 
 /// The way in which a recorded IPMI session was opened.
 #[derive(Clone, Debug)]
-pub(super) struct Login {
+pub(super) struct RecordedLogin {
     pub(super) session: u32,
     pub(super) line: usize,
     pub(super) is_v15: bool,
@@ -39,8 +39,8 @@ pub(super) struct Login {
     pub(super) auth: Option<String>,
 }
 
-impl Recording {
-    pub(super) fn of(name: &str, transcript: &Transcript) -> Self {
+impl IpmiEvidence {
+    pub(super) fn from_transcript(name: &str, transcript: &Transcript) -> Self {
         let name: Arc<str> = Arc::from(name);
         let mut recording = Self {
             script: IpmiScript::from_transcript(transcript),
@@ -54,7 +54,7 @@ impl Recording {
         let mut asked_privilege = None;
         for (index, event) in transcript.events.iter().enumerate() {
             match &event.kind {
-                Kind::Open(details) => recording.opened(index + 2, event, details),
+                Kind::Open(details) => recording.note_session(index + 2, event, details),
                 Kind::Say { from, body: Body::Object { protocol, value } } if protocol == "asf" => {
                     match (from, value.get("type").and_then(Value::as_str)) {
                         (Side::Agent, Some("ping")) => recording.pings.0 += 1,
@@ -71,13 +71,13 @@ impl Recording {
         recording
     }
 
-    fn opened(&mut self, line: usize, event: &Event, details: &Map) {
+    fn note_session(&mut self, line: usize, event: &Event, details: &Map) {
         if details.contains_key("error") {
             return;
         }
         let text = |key: &str| details.get(key).and_then(Value::as_str);
         let cipher = details.get("cipher").and_then(Value::as_u64).and_then(|id| u8::try_from(id).ok());
-        self.logins.push(Login {
+        self.logins.push(RecordedLogin {
             session: event.session,
             line,
             is_v15: text("version") == Some("1.5"),
@@ -111,8 +111,8 @@ impl Recording {
         }
     }
 
-    pub(super) fn place(&self, line: usize) -> Place {
-        Place { file: Arc::clone(&self.name), line }
+    pub(super) fn place(&self, line: usize) -> EvidenceLine {
+        EvidenceLine { file: Arc::clone(&self.name), line }
     }
 
     /// Returns every command with its answer, inside and outside sessions, sorted by line.
@@ -125,9 +125,11 @@ impl Recording {
 }
 
 /// Reads all transcripts.
-pub(super) fn read(transcripts: &[Named]) -> Result<Vec<Recording>, LearnError> {
-    let recordings: Vec<Recording> =
-        transcripts.iter().map(|named| Recording::of(&named.name, &named.transcript)).collect();
+pub(super) fn read(transcripts: &[NamedTranscript]) -> Result<Vec<IpmiEvidence>, LearnError> {
+    let recordings: Vec<IpmiEvidence> = transcripts
+        .iter()
+        .map(|named| IpmiEvidence::from_transcript(&named.name, &named.transcript))
+        .collect();
     if recordings.iter().all(|recording| recording.script.sessions.is_empty()) {
         let file = transcripts.first().map(|named| named.name.clone()).unwrap_or_default();
         return Err(LearnError::NoCommands { file });

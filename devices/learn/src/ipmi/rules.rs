@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use fencelab_wire::ipmi::Completion;
 
 use crate::ipmi::power;
-use crate::ipmi::power::{History, Order, Outcome};
-use crate::ipmi::read::Recording;
-use crate::note::{Certainty, Note};
-use crate::story::Place;
+use crate::ipmi::power::{ControlAnswer, ControlOrder, PowerHistory};
+use crate::ipmi::read::IpmiEvidence;
+use crate::note::{Certainty, LearnNote};
+use crate::story::EvidenceLine;
 use fencelab_devices::Power;
 use fencelab_devices::duration;
 use fencelab_devices::protocol::ipmi::commands::{CommandId, command_name};
@@ -17,14 +17,14 @@ use fencelab_devices::protocol::ipmi::replay::script::IpmiExchange;
 
 /// An IPMI rule of the draft, as pieces of TOML.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(super) struct Rule {
+pub(super) struct DraftRule {
     /// The inside of `on`.
     pub(super) on: String,
     /// The value of `answer`.
     pub(super) answer: String,
     /// More keys, each with its value.
     pub(super) more: Vec<String>,
-    pub(super) source: Place,
+    pub(super) source: EvidenceLine,
 }
 
 /// Returns the name of an order in `device.toml`.
@@ -34,13 +34,13 @@ fn word(value: u8) -> String {
 }
 
 /// Returns the name of an order in a sentence.
-fn named(value: u8) -> String {
+fn describe_order(value: u8) -> String {
     format!("the order {}", word(value).trim_matches('"'))
 }
 
 /// Returns what an emulated BMC answers to an order without a rule.
-fn usual(value: u8, before: Option<Power>) -> Outcome {
-    Outcome::Code(match (value, before) {
+fn usual(value: u8, before: Option<Power>) -> ControlAnswer {
+    ControlAnswer::Code(match (value, before) {
         (power::CYCLE..=4, Some(Power::Off)) => Completion::NOT_IN_PRESENT_STATE.0,
         (0..=power::SOFT_OFF, _) => 0,
         _ => Completion::INVALID_FIELD.0,
@@ -48,18 +48,18 @@ fn usual(value: u8, before: Option<Power>) -> Outcome {
 }
 
 /// Returns rules for the orders that were not answered as usual.
-pub(super) fn orders(history: &History, notes: &mut Vec<Note>) -> Vec<Rule> {
-    let mut groups: BTreeMap<(u8, Option<bool>), Vec<&Order>> = BTreeMap::new();
+pub(super) fn orders(history: &PowerHistory, notes: &mut Vec<LearnNote>) -> Vec<DraftRule> {
+    let mut groups: BTreeMap<(u8, Option<bool>), Vec<&ControlOrder>> = BTreeMap::new();
     for order in &history.orders {
         groups.entry((order.value, order.before.map(|power| power == Power::On))).or_default().push(order);
     }
-    let mut rules: Vec<(u8, Option<Power>, Rule)> = Vec::new();
+    let mut rules: Vec<(u8, Option<Power>, DraftRule)> = Vec::new();
     for ((value, _), orders) in groups {
         let Some(first) = orders.first() else { continue };
         let before = first.before;
         // A datagram may be lost, so one answer is enough to show that the device answers this order.
-        let answered = orders.iter().find(|order| order.outcome != Outcome::Silence).unwrap_or(first);
-        let odd: Vec<&Place> = orders
+        let answered = orders.iter().find(|order| order.outcome != ControlAnswer::Silence).unwrap_or(first);
+        let odd: Vec<&EvidenceLine> = orders
             .iter()
             .filter(|order| order.outcome != answered.outcome)
             .map(|order| &order.place)
@@ -67,9 +67,9 @@ pub(super) fn orders(history: &History, notes: &mut Vec<Note>) -> Vec<Rule> {
         if !odd.is_empty() {
             let text = format!(
                 "{} was not always answered in the same way; the first answer is described",
-                named(value)
+                describe_order(value)
             );
-            notes.push(Note::new(Certainty::Unknown, "orders", text).seen(odd));
+            notes.push(LearnNote::new(Certainty::Unknown, "orders", text).with_evidence(odd));
         }
         if answered.outcome == usual(value, before) {
             continue;
@@ -77,14 +77,16 @@ pub(super) fn orders(history: &History, notes: &mut Vec<Note>) -> Vec<Rule> {
         let rule = rule(answered, history);
         let when = before.map(|power| format!(" while the power is {power}")).unwrap_or_default();
         let what = match answered.outcome {
-            Outcome::Silence => "is not answered".to_owned(),
-            Outcome::Code(0) if answered.is_done() => "is accepted and switches the power on".to_owned(),
-            Outcome::Code(0) => "is accepted and does nothing".to_owned(),
-            Outcome::Code(code) => format!("is refused: {} (0x{code:02x})", Completion(code).meaning()),
+            ControlAnswer::Silence => "is not answered".to_owned(),
+            ControlAnswer::Code(0) if answered.is_done() => {
+                "is accepted and switches the power on".to_owned()
+            }
+            ControlAnswer::Code(0) => "is accepted and does nothing".to_owned(),
+            ControlAnswer::Code(code) => format!("is refused: {} (0x{code:02x})", Completion(code).meaning()),
         };
         notes.push(
-            Note::new(Certainty::Certain, "orders", format!("{}{when} {what}", named(value)))
-                .seen(orders.iter().map(|order| &order.place)),
+            LearnNote::new(Certainty::Certain, "orders", format!("{}{when} {what}", describe_order(value)))
+                .with_evidence(orders.iter().map(|order| &order.place)),
         );
         // The same behaviour for on and off needs only one rule.
         let twin = rules.iter_mut().find(|(other, power, twin)| {
@@ -103,35 +105,36 @@ pub(super) fn orders(history: &History, notes: &mut Vec<Note>) -> Vec<Rule> {
     rules.into_iter().map(|(.., rule)| rule).collect()
 }
 
-fn rule(order: &Order, history: &History) -> Rule {
+fn rule(order: &ControlOrder, history: &PowerHistory) -> DraftRule {
     let mut on = format!("command = \"chassis-control\", value = {}", word(order.value));
     if let Some(power) = order.before {
         on.push_str(&format!(", while-power = \"{power}\""));
     }
     let mut more = Vec::new();
     let answer = match order.outcome {
-        Outcome::Silence => "\"silence\"".to_owned(),
-        Outcome::Code(code) => format!("{{ completion = 0x{code:02X} }}"),
+        ControlAnswer::Silence => "\"silence\"".to_owned(),
+        ControlAnswer::Code(code) => format!("{{ completion = 0x{code:02X} }}"),
     };
-    if matches!(order.outcome, Outcome::Code(0) | Outcome::Silence) {
+    if matches!(order.outcome, ControlAnswer::Code(0) | ControlAnswer::Silence) {
         match order.after.filter(|_| order.is_done()) {
             Some(power) => {
                 more.push(format!("moves = \"{power}\""));
-                let delay = history.delay(order.value, power).chosen().unwrap_or_default();
+                let delay = history.delay(order.value, power).estimate().unwrap_or_default();
                 more.push(format!("done-after = \"{}\"", duration::format(delay)));
             }
-            None if order.outcome == Outcome::Code(0) => more.push("done = false".to_owned()),
+            None if order.outcome == ControlAnswer::Code(0) => more.push("done = false".to_owned()),
             None => {}
         }
     }
-    Rule { on, answer, more, source: order.place.clone() }
+    DraftRule { on, answer, more, source: order.place.clone() }
 }
 
 /// Returns rules for chassis commands that the device always refuses or never answers, since an emulated BMC
 /// would answer them itself. For other commands the recorded refusal is served. Silence matters because it
 /// costs each client a timeout.
-pub(super) fn others(recordings: &[Recording], notes: &mut Vec<Note>) -> Vec<Rule> {
-    let mut commands: BTreeMap<CommandId, Vec<(Outcome, &IpmiExchange, Place)>> = BTreeMap::new();
+pub(super) fn others(recordings: &[IpmiEvidence], notes: &mut Vec<LearnNote>) -> Vec<DraftRule> {
+    let mut commands: BTreeMap<CommandId, Vec<(ControlAnswer, &IpmiExchange, EvidenceLine)>> =
+        BTreeMap::new();
     for recording in recordings {
         for exchange in recording.script.sessions.iter().flat_map(|session| &session.exchanges) {
             let id = CommandId { netfn: exchange.request.netfn.0, cmd: exchange.request.command };
@@ -139,10 +142,10 @@ pub(super) fn others(recordings: &[Recording], notes: &mut Vec<Note>) -> Vec<Rul
                 continue;
             }
             let outcome = match &exchange.answer {
-                Some((response, _)) => Outcome::Code(response.completion.0),
+                Some((response, _)) => ControlAnswer::Code(response.completion.0),
                 // A request that was sent only once may have been lost.
                 None if exchange.tries == 1 => continue,
-                None => Outcome::Silence,
+                None => ControlAnswer::Silence,
             };
             commands.entry(id).or_default().push((outcome, exchange, recording.place(exchange.line)));
         }
@@ -157,16 +160,19 @@ pub(super) fn others(recordings: &[Recording], notes: &mut Vec<Note>) -> Vec<Rul
         };
         let Some((first, ..)) = answers.first() else { continue };
         let alike = answers.iter().all(|(outcome, ..)| outcome == first);
-        if *first == Outcome::Silence && alike {
+        if *first == ControlAnswer::Silence && alike {
             let text = format!("{name} is not answered, however often it is sent");
             notes.push(
-                Note::new(Certainty::Certain, "answers", text).seen(answers.iter().map(|(.., place)| place)),
+                LearnNote::new(Certainty::Certain, "answers", text)
+                    .with_evidence(answers.iter().map(|(.., place)| place)),
             );
         }
         for (outcome, exchange, place) in &answers {
             let answer = match outcome {
-                Outcome::Silence if alike => "\"silence\"".to_owned(),
-                Outcome::Code(code) if *code != 0 && (id.netfn == 0 || id == CommandId::ACPI_POWER_STATE) => {
+                ControlAnswer::Silence if alike => "\"silence\"".to_owned(),
+                ControlAnswer::Code(code)
+                    if *code != 0 && (id.netfn == 0 || id == CommandId::ACPI_POWER_STATE) =>
+                {
                     format!("{{ completion = 0x{code:02X} }}")
                 }
                 _ => continue,
@@ -176,8 +182,8 @@ pub(super) fn others(recordings: &[Recording], notes: &mut Vec<Note>) -> Vec<Rul
                 true => format!("command = {command}"),
                 false => format!("command = {command}, data = \"{data}\""),
             };
-            let rule = Rule { on, answer, more: Vec::new(), source: place.clone() };
-            if !rules.iter().any(|known: &Rule| known.on == rule.on) {
+            let rule = DraftRule { on, answer, more: Vec::new(), source: place.clone() };
+            if !rules.iter().any(|known: &DraftRule| known.on == rule.on) {
                 rules.push(rule);
             }
         }

@@ -6,41 +6,41 @@ use std::time::Duration;
 
 use crate::description;
 use crate::description::quoted;
-use crate::device::{Named, Options, evidence_name};
+use crate::device::{LearnOptions, NamedTranscript, evidence_name};
 use crate::escape::escape_controls;
-use crate::follow::Delay;
-use crate::ipmi::access::Access;
+use crate::follow::DelayBounds;
+use crate::ipmi::access::BmcAccess;
 use crate::ipmi::power;
-use crate::ipmi::power::{History, PLUG};
-use crate::ipmi::rules::Rule;
+use crate::ipmi::power::{PLUG, PowerHistory};
+use crate::ipmi::rules::DraftRule;
 use crate::timing;
 use fencelab_base::hex;
 use fencelab_devices::Power;
 use fencelab_devices::duration;
 
 /// Everything that was learnt about a BMC.
-pub(super) struct Found<'a> {
-    pub(super) access: &'a Access,
-    pub(super) history: &'a History,
-    pub(super) rules: &'a [Rule],
-    pub(super) delays: &'a Delays,
+pub(super) struct BmcModel<'a> {
+    pub(super) access: &'a BmcAccess,
+    pub(super) history: &'a PowerHistory,
+    pub(super) rules: &'a [DraftRule],
+    pub(super) delays: &'a OrderDelays,
     /// Whether the power changes more than one bit of the chassis status.
     pub(super) shapes: bool,
 }
 
 /// The delays of the orders that were recorded.
-pub(super) struct Delays {
-    pub(super) off: Option<Delay>,
-    pub(super) on: Option<Delay>,
-    pub(super) cycle: Option<Delay>,
-    pub(super) soft_off: Option<Delay>,
+pub(super) struct OrderDelays {
+    pub(super) off: Option<DelayBounds>,
+    pub(super) on: Option<DelayBounds>,
+    pub(super) cycle: Option<DelayBounds>,
+    pub(super) soft_off: Option<DelayBounds>,
 }
 
-impl Delays {
+impl OrderDelays {
     /// Returns each delay's key, value and comment.
-    fn written(&self) -> Vec<(&'static str, Duration, String)> {
-        let value = |delay: &Option<Delay>| delay.as_ref().map(timing::value).unwrap_or_default();
-        let comment = |what: &str, delay: &Delay| timing::sentence(what, delay).1;
+    fn entries(&self) -> Vec<(&'static str, Duration, String)> {
+        let value = |delay: &Option<DelayBounds>| delay.as_ref().map(timing::value).unwrap_or_default();
+        let comment = |what: &str, delay: &DelayBounds| timing::sentence(what, delay).1;
         let mut written = Vec::new();
         for (key, what, delay) in [
             ("off", "switching off", &self.off),
@@ -59,7 +59,12 @@ impl Delays {
 }
 
 /// Returns the text of the draft. Without `files`, it names no file of the device's folder.
-pub(super) fn write(found: &Found<'_>, transcripts: &[Named], options: &Options, files: bool) -> String {
+pub(super) fn write(
+    found: &BmcModel<'_>,
+    transcripts: &[NamedTranscript],
+    options: &LearnOptions,
+    files: bool,
+) -> String {
     let mut text = description::head(transcripts);
     let mut options = options.clone();
     let headers = || transcripts.iter().map(|named| &named.transcript.header.device);
@@ -90,10 +95,10 @@ pub(super) fn write(found: &Found<'_>, transcripts: &[Named], options: &Options,
     text
 }
 
-fn plant(text: &mut String, found: &Found<'_>) {
+fn plant(text: &mut String, found: &BmcModel<'_>) {
     let start = found.history.starts.iter().flatten().next().copied().unwrap_or(Power::On);
     let _ = writeln!(text, "\n[plant]\nplugs = [{{ name = \"{PLUG}\", power = \"{start}\" }}]");
-    let delays = found.delays.written();
+    let delays = found.delays.entries();
     for (.., comment) in &delays {
         let _ = writeln!(text, "# {}.", escape_controls(comment));
     }
@@ -104,7 +109,7 @@ fn plant(text: &mut String, found: &Found<'_>) {
     }
 }
 
-fn access(text: &mut String, access: &Access) {
+fn access(text: &mut String, access: &BmcAccess) {
     let versions = [("1.5", access.v15), ("2.0", access.v20)];
     let versions = versions.iter().filter(|(_, is_spoken)| *is_spoken).map(|(version, _)| *version);
     let _ = writeln!(text, "versions = [{}]", description::list(versions));
@@ -156,7 +161,7 @@ fn access(text: &mut String, access: &Access) {
 }
 
 /// Writes states for a chassis status that differs in more than the power bit, or that was refused.
-fn states(text: &mut String, history: &History, shapes: bool) {
+fn states(text: &mut String, history: &PowerHistory, shapes: bool) {
     let refusals = history.refusals();
     if !shapes && refusals.is_empty() {
         return;
@@ -192,7 +197,7 @@ fn states(text: &mut String, history: &History, shapes: bool) {
 }
 
 /// Returns whether on and off differ in more than one bit.
-pub(super) fn has_shapes(history: &History) -> bool {
+pub(super) fn has_shapes(history: &PowerHistory) -> bool {
     let without_power = |power| {
         let (data, _) = history.shape(power)?;
         let mut data = data.to_vec();
@@ -204,10 +209,10 @@ pub(super) fn has_shapes(history: &History) -> bool {
 }
 
 /// Measures the delay of each kind of Chassis Control.
-pub(super) fn delays(history: &History) -> Delays {
+pub(super) fn delays(history: &PowerHistory) -> OrderDelays {
     let given = |value: u8| history.orders.iter().any(|order| order.value == value && !order.is_refused());
     let delay = |value: u8, power: Power| given(value).then(|| history.delay(value, power));
-    Delays {
+    OrderDelays {
         off: delay(power::OFF, Power::Off),
         on: delay(power::ON, Power::On),
         cycle: given(power::CYCLE).then(|| history.cycle()),

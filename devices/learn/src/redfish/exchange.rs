@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-use crate::http::exchange::Heard;
+use crate::http::exchange::ParsedExchange;
 use fencelab_devices::protocol::redfish::described::RESETS;
 use fencelab_devices::{Power, PowerCommand};
 
-impl Heard {
+impl ParsedExchange {
     /// Returns the path of the request, without the query and a trailing slash.
     pub(super) fn address(&self) -> &str {
         let target = self.request.target.split('?').next().unwrap_or_default();
@@ -36,7 +36,7 @@ impl Heard {
     }
 
     /// Returns the power that the answer reports for a system. `Some(None)` means neither on nor off.
-    pub(super) fn power_of(&self, system: &str) -> Option<Option<Power>> {
+    pub(super) fn reported_power(&self, system: &str) -> Option<Option<Power>> {
         let resource = self.resource().filter(|_| self.address() == system)?;
         Some(match resource.get("PowerState")?.as_str()? {
             "On" => Some(Power::On),

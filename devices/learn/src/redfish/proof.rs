@@ -7,9 +7,9 @@ use std::time::Duration;
 use fencelab_wire::http::Response;
 use serde_json::Value;
 
-use crate::device::Proof;
-use crate::difference::Difference;
-use crate::http::exchange::{Asker, Heard, Recording};
+use crate::device::EvidenceCheck;
+use crate::difference::AnswerDifference;
+use crate::http::exchange::{HttpRecording, HttpReplayClient, ParsedExchange};
 use fencelab_devices::RedfishFace;
 use fencelab_devices::protocol::redfish::system_address;
 use fencelab_devices::spec::DeviceSpec;
@@ -17,10 +17,10 @@ use fencelab_devices::{Credentials, Device};
 
 /// Sends the recorded requests, and compares the answers. Each recording starts with the power that it first
 /// shows.
-pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording]) -> Proof {
-    let mut proof = Proof::default();
+pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[HttpRecording]) -> EvidenceCheck {
+    let mut proof = EvidenceCheck::default();
     let Some((index, face)) = spec.endpoint::<RedfishFace>() else { return proof };
-    let varied = varied(recordings);
+    let varied = varying_resources(recordings);
     let mut logins = 0;
     let mut missing = 0;
     for recording in recordings {
@@ -29,13 +29,13 @@ pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording]) -> Proof {
         for (plug, system) in
             face.systems.iter().filter_map(|system| Some((system.plug?, system_address(system))))
         {
-            let shown = recording.heard.iter().find_map(|heard| heard.power_of(&system)).flatten();
+            let shown = recording.heard.iter().find_map(|heard| heard.reported_power(&system)).flatten();
             let name = device.plant().plugs().get(plug).map(|plug| plug.name().to_owned());
             if let (Some(name), Some(power)) = (name, shown) {
                 device.plant_mut().set(Duration::ZERO, &name, power);
             }
         }
-        let mut asker = Asker::new(device, index);
+        let mut asker = HttpReplayClient::new(device, index);
         for heard in &recording.heard {
             // The draft has users and sessions of its own.
             let is_login =
@@ -46,7 +46,7 @@ pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording]) -> Proof {
             }
             let learnt = asker.ask(heard);
             proof.asked += 1;
-            match compared(heard, learnt.as_ref(), &varied, asker.is_turning()) {
+            match compare_answers(heard, learnt.as_ref(), &varied, asker.is_turning()) {
                 None => proof.agreed += 1,
                 Some(difference) => proof.differences.push(difference),
             }
@@ -68,7 +68,7 @@ pub(super) fn prove(spec: &Arc<DeviceSpec>, recordings: &[Recording]) -> Proof {
 }
 
 /// Returns the resources that changed during the recordings in more than their power.
-fn varied(recordings: &[Recording]) -> BTreeSet<String> {
+fn varying_resources(recordings: &[HttpRecording]) -> BTreeSet<String> {
     let mut known: BTreeMap<&str, Value> = BTreeMap::new();
     let mut varied = BTreeSet::new();
     for heard in recordings.iter().flat_map(|recording| &recording.heard) {
@@ -88,15 +88,15 @@ fn without_power(mut resource: Value) -> Value {
 }
 
 /// Compares the emulated answer with the recorded one, and returns the difference.
-fn compared(
-    heard: &Heard,
+fn compare_answers(
+    heard: &ParsedExchange,
     learnt: Option<&Response>,
     varied: &BTreeSet<String>,
     is_turning: bool,
-) -> Option<Difference> {
+) -> Option<AnswerDifference> {
     let differs = |recorded: String, learnt: String, power: bool| {
         let request = format!("{} {}", heard.request.method, heard.request.target);
-        Some(Difference { place: heard.place.clone(), request, recorded, learnt, power })
+        Some(AnswerDifference { place: heard.place.clone(), request, recorded, learnt, power })
     };
     let words = |status: u16| format!("status {status}");
     let is_order = heard.order().is_some();

@@ -3,27 +3,27 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::snmp::index;
-use crate::snmp::index::{Fit, Name, NoFit};
-use crate::snmp::read::Field;
-use crate::snmp::table::{Table, common};
+use crate::snmp::index::{NoFit, PlugName, TemplateFit};
+use crate::snmp::read::SnmpField;
+use crate::snmp::table::{ObservedObjects, common};
 
 /// The number of arcs that objects must have in common to belong together.
 const COMMON_MIN: usize = 6;
 
 /// The mapping from the name of a plug to the numbers in its objects' identifiers.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) enum Naming {
+pub(crate) enum PlugNumbering {
     /// The numbers in its name.
     Numbers,
     /// The names are free text, and a table gives the index of each.
     Index(BTreeMap<String, Vec<u32>>),
 }
 
-impl Naming {
+impl PlugNumbering {
     pub(crate) fn numbers(&self, plug: &str) -> Vec<u32> {
         match self {
-            Self::Numbers => Name::of(plug).numbers,
-            Self::Index(map) => map.get(plug).cloned().unwrap_or_else(|| Name::of(plug).numbers),
+            Self::Numbers => PlugName::parse(plug).numbers,
+            Self::Index(map) => map.get(plug).cloned().unwrap_or_else(|| PlugName::parse(plug).numbers),
         }
     }
 
@@ -39,12 +39,15 @@ impl Naming {
 }
 
 /// Returns the arcs of a field's object, followed by the number of its part.
-pub(crate) fn arcs(field: &Field) -> Vec<u32> {
+pub(crate) fn arcs(field: &SnmpField) -> Vec<u32> {
     field.object.as_arcs().iter().copied().chain(field.part).collect()
 }
 
 /// Returns, for each plug, the candidate that is most like `base`.
-pub(crate) fn gather(base: &(String, Field), others: &BTreeMap<String, Vec<Field>>) -> Vec<(String, Field)> {
+pub(crate) fn gather(
+    base: &(String, SnmpField),
+    others: &BTreeMap<String, Vec<SnmpField>>,
+) -> Vec<(String, SnmpField)> {
     let own = arcs(&base.1);
     let mut pairs = vec![base.clone()];
     for (plug, fields) in others.iter().filter(|(plug, _)| **plug != base.0) {
@@ -59,7 +62,11 @@ pub(crate) fn gather(base: &(String, Field), others: &BTreeMap<String, Vec<Field
 }
 
 /// Finds the template for these plugs and their objects.
-pub(crate) fn fit(naming: &Naming, pairs: &[(String, Field)], table: &Table) -> Result<Fit, NoFit> {
+pub(crate) fn fit(
+    naming: &PlugNumbering,
+    pairs: &[(String, SnmpField)],
+    table: &ObservedObjects,
+) -> Result<TemplateFit, NoFit> {
     let parted = pairs.first().is_some_and(|(_, field)| field.part.is_some());
     let numbered: Vec<(Vec<u32>, Vec<u32>)> =
         pairs.iter().map(|(plug, field)| (naming.numbers(plug), arcs(field))).collect();
@@ -67,16 +74,22 @@ pub(crate) fn fit(naming: &Naming, pairs: &[(String, Field)], table: &Table) -> 
 }
 
 /// Finds a way to read the plugs' names under which the objects have a template.
-pub(crate) fn name(pairs: &[(String, Field)], table: &Table) -> Result<(Naming, Fit), NoFit> {
-    let wordy: BTreeSet<&str> =
-        pairs.iter().map(|(plug, _)| plug.as_str()).filter(|plug| !Name::of(plug).is_plain()).collect();
+pub(crate) fn name(
+    pairs: &[(String, SnmpField)],
+    table: &ObservedObjects,
+) -> Result<(PlugNumbering, TemplateFit), NoFit> {
+    let wordy: BTreeSet<&str> = pairs
+        .iter()
+        .map(|(plug, _)| plug.as_str())
+        .filter(|plug| !PlugName::parse(plug).is_plain())
+        .collect();
     let listed = (!wordy.is_empty()).then(|| table.column_of_texts(&wordy)).flatten();
-    let plain = || fit(&Naming::Numbers, pairs, table).map(|fit| (Naming::Numbers, fit));
+    let plain = || fit(&PlugNumbering::Numbers, pairs, table).map(|fit| (PlugNumbering::Numbers, fit));
     let Some(rows) = listed else { return plain() };
     let index = |plug: &str| rows.get(plug).and_then(|arcs| arcs.last()).copied();
-    let ends = |(plug, field): &(String, Field)| match index(plug) {
+    let ends = |(plug, field): &(String, SnmpField)| match index(plug) {
         Some(index) => field.part.is_none() && field.object.as_arcs().last() == Some(&index),
-        None => Name::of(plug).is_plain(),
+        None => PlugName::parse(plug).is_plain(),
     };
     if !pairs.iter().all(ends) {
         return plain();
@@ -84,11 +97,11 @@ pub(crate) fn name(pairs: &[(String, Field)], table: &Table) -> Result<(Naming, 
     // Use all rows whose names have the same form, each with the object that it would have.
     let all_wordy = wordy.len() == pairs.len();
     if let (Some((plug, field)), true) = (pairs.first(), all_wordy) {
-        let shape = Name::of(plug).around;
+        let shape = PlugName::parse(plug).around;
         let prefix = field.object.as_arcs().split_last().map_or(&[][..], |(_, prefix)| prefix);
         let alike: Vec<(Vec<u32>, Vec<u32>)> = rows
             .iter()
-            .map(|(text, arcs)| (Name::of(text), arcs))
+            .map(|(text, arcs)| (PlugName::parse(text), arcs))
             .filter(|(name, _)| name.around == shape && !name.numbers.is_empty())
             .filter_map(|(name, arcs)| Some((name.numbers, [prefix, &[*arcs.last()?]].concat())))
             .collect();
@@ -97,10 +110,10 @@ pub(crate) fn name(pairs: &[(String, Field)], table: &Table) -> Result<(Naming, 
         {
             // These are all the plugs, so a number that is the same in all of them needs no arc.
             fit.doubts.clear();
-            return Ok((Naming::Numbers, fit));
+            return Ok((PlugNumbering::Numbers, fit));
         }
     }
     let map = pairs.iter().filter_map(|(plug, _)| Some((plug.clone(), vec![index(plug)?])));
-    let naming = Naming::Index(map.collect());
+    let naming = PlugNumbering::Index(map.collect());
     fit(&naming, pairs, table).map(|fit| (naming, fit))
 }

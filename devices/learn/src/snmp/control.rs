@@ -3,37 +3,37 @@
 use std::collections::BTreeMap;
 
 use crate::error::LearnError;
-use crate::follow::{Does, Order};
-use crate::note::{Certainty, Note};
+use crate::follow::{AcceptedOrder, OrderEffect};
+use crate::note::{Certainty, LearnNote};
 use crate::snmp::columns;
-use crate::snmp::columns::Naming;
-use crate::snmp::index::{Arc, Fit, Template};
-use crate::snmp::model::{Control, Plug, Readback, Spot, Status};
-use crate::snmp::read::{Field, Read};
-use crate::story::{Place, Wish};
+use crate::snmp::columns::PlugNumbering;
+use crate::snmp::index::{OidTemplate, TemplateArc, TemplateFit};
+use crate::snmp::model::{ControlObject, ControlReadback, FieldLocation, SnmpPlug, StatusObject};
+use crate::snmp::read::{SnmpEvidence, SnmpField};
+use crate::story::{ActionGoal, EvidenceLine};
 
 /// Finds the object that orders are written to, and what each value does.
 pub(crate) fn control(
-    read: &Read,
-    naming: &Naming,
-    orders: &[Order<Field>],
-    status: &Status,
-    notes: &mut Vec<Note>,
-) -> Result<Control, LearnError> {
-    let Some(base) = orders.iter().min_by_key(|order| (!order.alone, order.does != Does::Off)) else {
+    read: &SnmpEvidence,
+    naming: &PlugNumbering,
+    orders: &[AcceptedOrder<SnmpField>],
+    status: &StatusObject,
+    notes: &mut Vec<LearnNote>,
+) -> Result<ControlObject, LearnError> {
+    let Some(base) = orders.iter().min_by_key(|order| (!order.alone, order.does != OrderEffect::Off)) else {
         return Err(no_order(read));
     };
-    let mut fields: BTreeMap<String, Vec<Field>> = BTreeMap::new();
+    let mut fields: BTreeMap<String, Vec<SnmpField>> = BTreeMap::new();
     for order in orders {
         fields.entry(order.plug.clone()).or_default().push(order.field.clone());
     }
     let pairs = columns::gather(&(base.plug.clone(), base.field.clone()), &fields);
     let fit = place(read, naming, base, &pairs, status)?;
-    let spot = Spot { template: fit.template.clone(), parted: base.field.part.is_some() };
-    let own = |plug: &str, field: &Field| spot.field(&naming.numbers(plug)).as_ref() == Some(field);
+    let spot = FieldLocation { template: fit.template.clone(), parted: base.field.part.is_some() };
+    let own = |plug: &str, field: &SnmpField| spot.field(&naming.numbers(plug)).as_ref() == Some(field);
 
-    let mut taken: BTreeMap<Does, Vec<(String, Place)>> = BTreeMap::new();
-    let mut others: Vec<&Order<Field>> = Vec::new();
+    let mut taken: BTreeMap<OrderEffect, Vec<(String, EvidenceLine)>> = BTreeMap::new();
+    let mut others: Vec<&AcceptedOrder<SnmpField>> = Vec::new();
     for order in orders {
         if !own(&order.plug, &order.field) {
             others.push(order);
@@ -47,13 +47,13 @@ pub(crate) fn control(
     toggles(&taken, &fit.template)?;
     // If a reboot sent only the value for off, that value is an off. The device did not switch the plug on
     // again by itself.
-    let plain: Vec<String> = [Does::On, Does::Off]
+    let plain: Vec<String> = [OrderEffect::On, OrderEffect::Off]
         .iter()
         .filter_map(|does| taken.get(does))
         .flatten()
         .map(|(code, _)| code.clone())
         .collect();
-    if let Some(cycle) = taken.get_mut(&Does::Cycle) {
+    if let Some(cycle) = taken.get_mut(&OrderEffect::Cycle) {
         cycle.retain(|(code, _)| !plain.contains(code));
     }
     taken.retain(|_, codes| !codes.is_empty());
@@ -63,8 +63,8 @@ pub(crate) fn control(
         doubts.push("one plug was recorded".to_owned());
     }
     let certainty = if doubts.is_empty() { Certainty::Certain } else { Certainty::Likely };
-    let control = Control {
-        accepts: accepted(read, &spot, &taken),
+    let control = ControlObject {
+        accepts: accepted_values(read, &spot, &taken),
         spot,
         orders: taken,
         value: None,
@@ -75,9 +75,10 @@ pub(crate) fn control(
     Ok(control)
 }
 
-fn no_order(read: &Read) -> LearnError {
+fn no_order(read: &SnmpEvidence) -> LearnError {
     let acts = || read.story.iter().flat_map(|recording| &recording.acts);
-    let moving = acts().find(|act| act.plug.is_some() && matches!(act.wish, Wish::Power(_) | Wish::Cycle));
+    let moving =
+        acts().find(|act| act.plug.is_some() && matches!(act.wish, ActionGoal::Power(_) | ActionGoal::Cycle));
     match moving.or(acts().find(|act| act.plug.is_some())) {
         Some(act) => {
             LearnError::NoOrder { plug: act.plug.clone().unwrap_or_default(), place: act.place.clone() }
@@ -89,19 +90,20 @@ fn no_order(read: &Read) -> LearnError {
 /// Finds where the plug's number is in the control object. One plug alone says little, so the index of the
 /// status object is used then.
 fn place(
-    read: &Read,
-    naming: &Naming,
-    base: &Order<Field>,
-    pairs: &[(String, Field)],
-    status: &Status,
-) -> Result<Fit, LearnError> {
+    read: &SnmpEvidence,
+    naming: &PlugNumbering,
+    base: &AcceptedOrder<SnmpField>,
+    pairs: &[(String, SnmpField)],
+    status: &StatusObject,
+) -> Result<TemplateFit, LearnError> {
     // If orders go to the status object, its template and its certainty apply to them, too.
-    let own =
-        |(plug, field): &(String, Field)| status.spot.field(&naming.numbers(plug)).as_ref() == Some(field);
+    let own = |(plug, field): &(String, SnmpField)| {
+        status.spot.field(&naming.numbers(plug)).as_ref() == Some(field)
+    };
     if status.spot.template.first_place().is_some() && pairs.iter().all(own) {
         let certain = status.certainty == Certainty::Certain;
         let doubts = if certain { vec![] } else { vec![status.doubt.clone()] };
-        return Ok(Fit { template: status.spot.template.clone(), certain, doubts });
+        return Ok(TemplateFit { template: status.spot.template.clone(), certain, doubts });
     }
     if pairs.len() == 1 {
         let numbers = naming.numbers(&base.plug);
@@ -116,11 +118,11 @@ fn place(
                 "one plug was ordered; at the place of the status stands another number, taken to count in step with it"
             };
             let doubts = if certain { vec![] } else { vec![doubt.to_owned()] };
-            return Ok(Fit { template, certain, doubts });
+            return Ok(TemplateFit { template, certain, doubts });
         }
         if status.spot.template.first_place().is_none() {
-            let template = Template { arcs: arcs.into_iter().map(Arc::Fixed).collect() };
-            return Ok(Fit { template, certain: false, doubts: vec![] });
+            let template = OidTemplate { arcs: arcs.into_iter().map(TemplateArc::Fixed).collect() };
+            return Ok(TemplateFit { template, certain: false, doubts: vec![] });
         }
     }
     columns::fit(naming, pairs, &read.table).map_err(|why| LearnError::NoPlace {
@@ -134,32 +136,35 @@ fn place(
 /// Applies the status template to another object, aligning the two at their ends. Also returns whether the
 /// offsets are exactly those of the status. They may differ by a little, for a control table that counts from
 /// another start.
-fn transplant(status: &Template, arcs: &[u32], numbers: &[u32]) -> Option<(Template, bool)> {
+fn transplant(status: &OidTemplate, arcs: &[u32], numbers: &[u32]) -> Option<(OidTemplate, bool)> {
     const FEW: i64 = 2;
     let shift = i64::try_from(arcs.len()).ok()? - i64::try_from(status.arcs.len()).ok()?;
-    let mut template = Template { arcs: arcs.iter().copied().map(Arc::Fixed).collect() };
+    let mut template = OidTemplate { arcs: arcs.iter().copied().map(TemplateArc::Fixed).collect() };
     let mut moved = false;
     let mut exact = true;
     for (at, arc) in status.arcs.iter().enumerate() {
-        let Arc::Number { k, offset } = *arc else { continue };
+        let TemplateArc::Number { k, offset } = *arc else { continue };
         let at = usize::try_from(i64::try_from(at).ok()? + shift).ok()?;
         let found = i64::from(*arcs.get(at)?) - i64::from(*numbers.get(k)?);
         if (found - offset).abs() > FEW {
             return None;
         }
         exact &= found == offset;
-        *template.arcs.get_mut(at)? = Arc::Number { k, offset: found };
+        *template.arcs.get_mut(at)? = TemplateArc::Number { k, offset: found };
         moved = true;
     }
     (moved && template.instance(numbers).as_deref() == Some(arcs)).then_some((template, exact))
 }
 
-fn toggles(taken: &BTreeMap<Does, Vec<(String, Place)>>, template: &Template) -> Result<(), LearnError> {
-    for (off, off_place) in taken.get(&Does::Off).into_iter().flatten() {
-        for (on, on_place) in taken.get(&Does::On).into_iter().flatten() {
+fn toggles(
+    taken: &BTreeMap<OrderEffect, Vec<(String, EvidenceLine)>>,
+    template: &OidTemplate,
+) -> Result<(), LearnError> {
+    for (off, off_place) in taken.get(&OrderEffect::Off).into_iter().flatten() {
+        for (on, on_place) in taken.get(&OrderEffect::On).into_iter().flatten() {
             if on == off {
                 return Err(LearnError::Toggles {
-                    request: format!("{} = {on}", template.words()),
+                    request: format!("{} = {on}", template.describe()),
                     off: off_place.clone(),
                     on: on_place.clone(),
                 });
@@ -173,8 +178,12 @@ fn toggles(taken: &BTreeMap<Does, Vec<(String, Place)>>, template: &Template) ->
 const NUMBERS_MAX: usize = 16;
 
 /// Returns the values that were accepted outside any action that shows their effect.
-fn accepted(read: &Read, spot: &Spot, taken: &BTreeMap<Does, Vec<(String, Place)>>) -> Vec<(String, Place)> {
-    let mut accepts: Vec<(String, Place)> = Vec::new();
+fn accepted_values(
+    read: &SnmpEvidence,
+    spot: &FieldLocation,
+    taken: &BTreeMap<OrderEffect, Vec<(String, EvidenceLine)>>,
+) -> Vec<(String, EvidenceLine)> {
+    let mut accepts: Vec<(String, EvidenceLine)> = Vec::new();
     let writes =
         read.story.iter().flat_map(|recording| &recording.exchanges).filter(|exchange| exchange.accepted);
     for exchange in writes {
@@ -190,26 +199,26 @@ fn accepted(read: &Read, spot: &Spot, taken: &BTreeMap<Does, Vec<(String, Place)
     accepts
 }
 
-fn note(control: &Control, others: &[&Order<Field>], notes: &mut Vec<Note>) {
-    let object = control.spot.template.words();
+fn note(control: &ControlObject, others: &[&AcceptedOrder<SnmpField>], notes: &mut Vec<LearnNote>) {
+    let object = control.spot.template.describe();
     for (does, codes) in &control.orders {
         for (code, place) in codes {
-            let mut text = format!("writing {code} to {object} {}", does.words());
+            let mut text = format!("writing {code} to {object} {}", does.describe());
             if !control.doubt.is_empty() {
                 text.push_str(&format!(" ({})", control.doubt));
             }
-            notes.push(Note::new(control.certainty, "orders", text).seen([place]));
+            notes.push(LearnNote::new(control.certainty, "orders", text).with_evidence([place]));
         }
     }
-    for does in [Does::Off, Does::On] {
+    for does in [OrderEffect::Off, OrderEffect::On] {
         if !control.orders.contains_key(&does) {
             let text = format!("no power {does} was recorded, so the draft cannot do it", does = does.name());
-            notes.push(Note::new(Certainty::Unknown, "orders", text));
+            notes.push(LearnNote::new(Certainty::Unknown, "orders", text));
         }
     }
     for (code, place) in &control.accepts {
         let text = format!("{object} accepts {code}, but what that does is not known");
-        notes.push(Note::new(Certainty::Unknown, "orders", text).seen([place]));
+        notes.push(LearnNote::new(Certainty::Unknown, "orders", text).with_evidence([place]));
     }
     for order in others {
         let text = format!(
@@ -219,28 +228,28 @@ fn note(control: &Control, others: &[&Order<Field>], notes: &mut Vec<Note>) {
             order.plug,
             order.does.name()
         );
-        notes.push(Note::new(Certainty::Unknown, "orders", text).seen([&order.place]));
+        notes.push(LearnNote::new(Certainty::Unknown, "orders", text).with_evidence([&order.place]));
     }
 }
 
 /// Returns the error for orders whose dependence on the plug cannot be described.
-pub(crate) fn no_place(control: &Control, why: String) -> LearnError {
+pub(crate) fn no_place(control: &ControlObject, why: String) -> LearnError {
     let place = control.orders.values().flatten().map(|(_, place)| place.clone()).next();
     LearnError::NoPlace {
         plug: "N".to_owned(),
-        object: control.spot.template.words(),
+        object: control.spot.template.describe(),
         why,
-        place: place.unwrap_or_else(|| Place { file: "".into(), line: 0 }),
+        place: place.unwrap_or_else(|| EvidenceLine { file: "".into(), line: 0 }),
     }
 }
 
 /// Finds what the control object returns when it is read, if it does not report power.
 pub(crate) fn readback(
-    read: &Read,
-    status: &[Status],
-    plugs: &[Plug],
-    control: &mut Control,
-    notes: &mut Vec<Note>,
+    read: &SnmpEvidence,
+    status: &[StatusObject],
+    plugs: &[SnmpPlug],
+    control: &mut ControlObject,
+    notes: &mut Vec<LearnNote>,
 ) {
     if status.iter().any(|status| status.spot == control.spot) || control.spot.parted {
         return;
@@ -249,7 +258,7 @@ pub(crate) fn readback(
         .iter()
         .filter_map(|plug| read.table.objects.get(&control.spot.field(&plug.numbers)?.object))
         .collect();
-    let object = control.spot.template.words();
+    let object = control.spot.template.describe();
     let codes: std::collections::BTreeSet<String> =
         seen.iter().map(|seen| crate::snmp::read::code(&seen.first)).collect();
     let places = || seen.iter().map(|seen| &seen.place);
@@ -257,18 +266,18 @@ pub(crate) fn readback(
         [] => {
             let text =
                 format!("what {object} shows when it is read is not known; the draft shows the last order");
-            control.value = Some(Readback::Last);
-            notes.push(Note::new(Certainty::Unknown, "read-back", text));
+            control.value = Some(ControlReadback::Last);
+            notes.push(LearnNote::new(Certainty::Unknown, "read-back", text));
         }
         [code] if !seen.iter().any(|seen| seen.changed) => {
-            control.value = Some(Readback::Same((*code).clone()));
+            control.value = Some(ControlReadback::Same((*code).clone()));
             let text = format!("{object} always shows {code}");
-            notes.push(Note::new(Certainty::Likely, "read-back", text).seen(places()));
+            notes.push(LearnNote::new(Certainty::Likely, "read-back", text).with_evidence(places()));
         }
         _ => {
-            control.value = Some(Readback::Last);
+            control.value = Some(ControlReadback::Last);
             let text = format!("{object} does not follow the power; the draft shows what was written last");
-            notes.push(Note::new(Certainty::Likely, "read-back", text).seen(places()));
+            notes.push(LearnNote::new(Certainty::Likely, "read-back", text).with_evidence(places()));
         }
     }
 }

@@ -2,11 +2,11 @@
 
 use std::fmt::Write as _;
 
-use crate::snmp::table::Table;
+use crate::snmp::table::ObservedObjects;
 
 /// One arc of an identifier's template: a constant, or a number of the plug's name.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Arc {
+pub(crate) enum TemplateArc {
     Fixed(u32),
     /// The `k`-th number in the plug's name, from 0, plus an offset.
     Number {
@@ -17,14 +17,14 @@ pub(crate) enum Arc {
 
 /// An object identifier with placeholders for the numbers of a plug.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Template {
-    pub(crate) arcs: Vec<Arc>,
+pub(crate) struct OidTemplate {
+    pub(crate) arcs: Vec<TemplateArc>,
 }
 
 /// A template that fits the recordings, with the doubts about it.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Fit {
-    pub(crate) template: Template,
+pub(crate) struct TemplateFit {
+    pub(crate) template: OidTemplate,
     /// Whether several plugs confirm it, so that nothing is assumed.
     pub(crate) certain: bool,
     pub(crate) doubts: Vec<String>,
@@ -35,7 +35,7 @@ pub(crate) type NoFit = String;
 
 /// A plug's name, split into its numbers and the text around them.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) struct Name {
+pub(crate) struct PlugName {
     pub(crate) numbers: Vec<u32>,
     /// The texts around the numbers, of which there is one more than numbers.
     pub(crate) around: Vec<String>,
@@ -43,9 +43,9 @@ pub(crate) struct Name {
     widths: Vec<usize>,
 }
 
-impl Name {
+impl PlugName {
     /// Splits a name as the placeholders of `device.toml` do: every run of digits is a number.
-    pub(crate) fn of(name: &str) -> Self {
+    pub(crate) fn parse(name: &str) -> Self {
         let mut numbers = Vec::new();
         let mut around = vec![String::new()];
         let mut widths = Vec::new();
@@ -83,10 +83,10 @@ impl Name {
     }
 }
 
-impl Template {
+impl OidTemplate {
     /// Returns the identifier for the plug with these numbers.
     pub(crate) fn instance(&self, numbers: &[u32]) -> Option<Vec<u32>> {
-        self.arcs.iter().map(|arc| arc.of(numbers)).collect()
+        self.arcs.iter().map(|arc| arc.evaluate(numbers)).collect()
     }
 
     /// Returns the plug's numbers in an identifier. Those without an arc are `None`.
@@ -97,9 +97,9 @@ impl Template {
         let mut numbers = vec![None; count];
         for (arc, found) in self.arcs.iter().zip(arcs) {
             match *arc {
-                Arc::Fixed(number) if number != *found => return None,
-                Arc::Fixed(_) => {}
-                Arc::Number { k, offset } => {
+                TemplateArc::Fixed(number) if number != *found => return None,
+                TemplateArc::Fixed(_) => {}
+                TemplateArc::Number { k, offset } => {
                     let number = u32::try_from(i64::from(*found) - offset).ok()?;
                     let place = numbers.get_mut(k)?;
                     if place.is_some_and(|other| other != number) {
@@ -114,32 +114,32 @@ impl Template {
 
     /// Returns the index of the first arc that depends on the plug.
     pub(crate) fn first_place(&self) -> Option<usize> {
-        self.arcs.iter().position(|arc| matches!(arc, Arc::Number { .. }))
+        self.arcs.iter().position(|arc| matches!(arc, TemplateArc::Number { .. }))
     }
 
     /// Returns whether any arc depends on the `k`-th number.
     pub(crate) fn places(&self, k: usize) -> bool {
-        self.arcs.iter().any(|arc| matches!(arc, Arc::Number { k: other, .. } if *other == k))
+        self.arcs.iter().any(|arc| matches!(arc, TemplateArc::Number { k: other, .. } if *other == k))
     }
 
     /// Formats the template for `device.toml`. `plain` is set if the plug's name is one number.
     pub(crate) fn text(&self, plain: bool) -> String {
         let arcs = self.arcs.iter().map(|arc| match *arc {
-            Arc::Fixed(number) => number.to_string(),
-            Arc::Number { offset: 0, .. } if plain => "{plug}".to_owned(),
-            Arc::Number { k, offset: 0 } => format!("{{{}}}", k + 1),
-            Arc::Number { k, offset } => format!("{{{}{offset:+}}}", k + 1),
+            TemplateArc::Fixed(number) => number.to_string(),
+            TemplateArc::Number { offset: 0, .. } if plain => "{plug}".to_owned(),
+            TemplateArc::Number { k, offset: 0 } => format!("{{{}}}", k + 1),
+            TemplateArc::Number { k, offset } => format!("{{{}{offset:+}}}", k + 1),
         });
         arcs.collect::<Vec<_>>().join(".")
     }
 
     /// Formats the template for a sentence.
-    pub(crate) fn words(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         self.text(!self.places(1) && !self.places(2))
     }
 }
 
-impl Arc {
+impl TemplateArc {
     /// Returns the value of the arc, if it does not depend on the plug.
     pub(crate) fn fixed(&self) -> Option<u32> {
         match self {
@@ -149,11 +149,11 @@ impl Arc {
     }
 
     /// Formats arcs for `device.toml`.
-    pub(crate) fn text_of(arcs: &[Self]) -> String {
-        Template { arcs: arcs.to_vec() }.text(false)
+    pub(crate) fn format_arcs(arcs: &[Self]) -> String {
+        OidTemplate { arcs: arcs.to_vec() }.text(false)
     }
 
-    fn of(self, numbers: &[u32]) -> Option<u32> {
+    fn evaluate(self, numbers: &[u32]) -> Option<u32> {
         match self {
             Self::Fixed(number) => Some(number),
             Self::Number { k, offset } => u32::try_from(i64::from(*numbers.get(k)?) + offset).ok(),
@@ -163,18 +163,22 @@ impl Arc {
 
 /// Finds the template that fits all pairs of a plug's numbers and an identifier. `sure_last` is set if the
 /// last arc is known to depend on the plug, as the position in a string does.
-pub(crate) fn fit(pairs: &[(Vec<u32>, Vec<u32>)], table: &Table, sure_last: bool) -> Result<Fit, NoFit> {
+pub(crate) fn fit(
+    pairs: &[(Vec<u32>, Vec<u32>)],
+    table: &ObservedObjects,
+    sure_last: bool,
+) -> Result<TemplateFit, NoFit> {
     let Some((numbers, arcs)) = pairs.first() else { return Err("no object is about a plug".to_owned()) };
     if pairs.iter().any(|(n, a)| n.len() != numbers.len() || a.len() != arcs.len()) {
         return Err("the plugs' names or objects are not of one kind".to_owned());
     }
-    let template = Template { arcs: arcs.iter().copied().map(Arc::Fixed).collect() };
-    let mut fitting = Fitting {
+    let template = OidTemplate { arcs: arcs.iter().copied().map(TemplateArc::Fixed).collect() };
+    let mut fitting = TemplateSearch {
         pairs,
         arcs,
         table,
         sure_last,
-        fit: Fit { template, certain: pairs.len() > 1, doubts: vec![] },
+        fit: TemplateFit { template, certain: pairs.len() > 1, doubts: vec![] },
     };
     fitting.varying()?;
     for k in (0..numbers.len()).rev() {
@@ -192,16 +196,16 @@ pub(crate) fn fit(pairs: &[(Vec<u32>, Vec<u32>)], table: &Table, sure_last: bool
 }
 
 /// The state of the search for a template.
-struct Fitting<'a> {
+struct TemplateSearch<'a> {
     pairs: &'a [(Vec<u32>, Vec<u32>)],
     /// The identifier of the first pair.
     arcs: &'a [u32],
-    table: &'a Table,
+    table: &'a ObservedObjects,
     sure_last: bool,
-    fit: Fit,
+    fit: TemplateFit,
 }
 
-impl Fitting<'_> {
+impl TemplateSearch<'_> {
     /// Explains each arc that differs between plugs by a number of the name.
     fn varying(&mut self) -> Result<(), NoFit> {
         for (at, first) in self.arcs.iter().enumerate() {
@@ -220,7 +224,7 @@ impl Fitting<'_> {
             let plain = fitting.iter().filter(|(_, offset)| *offset == 0).count();
             if fitting.len() > 1 && plain != 1 {
                 self.fit.certain = false;
-                self.doubts(format!("arc {} could as well be another number of the plug's name", at + 1));
+                self.add_doubt(format!("arc {} could as well be another number of the plug's name", at + 1));
             }
             self.set(at, k, offset);
         }
@@ -231,12 +235,12 @@ impl Fitting<'_> {
     /// can show it.
     fn constant(&mut self, k: usize, number: u32) -> Result<(), NoFit> {
         let last = self.arcs.len().saturating_sub(1);
-        if self.sure_last && matches!(self.fit.template.arcs.last(), Some(Arc::Fixed(_))) {
+        if self.sure_last && matches!(self.fit.template.arcs.last(), Some(TemplateArc::Fixed(_))) {
             self.set(last, k, i64::from(self.arcs.last().copied().unwrap_or_default()) - i64::from(number));
             self.fit.certain = false;
             return Ok(());
         }
-        let free = |at: &usize| matches!(self.fit.template.arcs.get(*at), Some(Arc::Fixed(_)));
+        let free = |at: &usize| matches!(self.fit.template.arcs.get(*at), Some(TemplateArc::Fixed(_)));
         // An index has few arcs, and those up to the enterprise number are not among them.
         let places: Vec<usize> =
             (self.arcs.len().saturating_sub(6).max(7)..self.arcs.len()).rev().filter(free).collect();
@@ -251,7 +255,7 @@ impl Fitting<'_> {
                     self.set(*at, k, 0);
                     self.fit.certain = false;
                 }
-                [] => self.doubts(format!(
+                [] => self.add_doubt(format!(
                     "the {} number of the plug's name is {number} in all that was recorded; where it stands is not known",
                     nth(k)
                 )),
@@ -273,10 +277,10 @@ impl Fitting<'_> {
             ));
         }
         if equal.len() > 1 {
-            self.doubts(format!("{} arcs are the plug's number; the last of them was taken", equal.len()));
+            self.add_doubt(format!("{} arcs are the plug's number; the last of them was taken", equal.len()));
         }
         if rows(at) < 2 {
-            self.doubts("no other row of the table was recorded".to_owned());
+            self.add_doubt("no other row of the table was recorded".to_owned());
         }
         self.set(at, k, 0);
         Ok(())
@@ -298,11 +302,11 @@ impl Fitting<'_> {
 
     fn set(&mut self, at: usize, k: usize, offset: i64) {
         if let Some(arc) = self.fit.template.arcs.get_mut(at) {
-            *arc = Arc::Number { k, offset };
+            *arc = TemplateArc::Number { k, offset };
         }
     }
 
-    fn doubts(&mut self, doubt: String) {
+    fn add_doubt(&mut self, doubt: String) {
         self.fit.doubts.push(doubt);
     }
 }
@@ -315,25 +319,25 @@ fn nth(k: usize) -> &'static str {
 mod tests {
     use super::*;
 
-    fn table(objects: &[&str]) -> Table {
-        let seen = |line| crate::snmp::table::Seen {
+    fn table(objects: &[&str]) -> ObservedObjects {
+        let seen = |line| crate::snmp::table::ObservedObject {
             first: fencelab_wire::snmp::Value::Integer(1),
-            place: crate::story::Place { file: "a".into(), line },
+            place: crate::story::EvidenceLine { file: "a".into(), line },
             changed: false,
             restless: false,
             drifted: false,
         };
         let objects = objects.iter().enumerate().map(|(line, text)| (text.parse().unwrap(), seen(line)));
-        Table { objects: objects.collect() }
+        ObservedObjects { objects: objects.collect() }
     }
 
     fn arcs(text: &str) -> Vec<u32> {
         text.split('.').map(|arc| arc.parse().unwrap()).collect()
     }
 
-    fn fitted(pairs: &[(&str, &str)], table: &Table) -> Result<Fit, NoFit> {
+    fn fitted(pairs: &[(&str, &str)], table: &ObservedObjects) -> Result<TemplateFit, NoFit> {
         let pairs: Vec<_> =
-            pairs.iter().map(|(name, object)| (Name::of(name).numbers, arcs(object))).collect();
+            pairs.iter().map(|(name, object)| (PlugName::parse(name).numbers, arcs(object))).collect();
         fit(&pairs, table, false)
     }
 
@@ -349,11 +353,11 @@ mod tests {
             ("web", vec![], false),
             ("", vec![], false),
         ] {
-            let parsed = Name::of(name);
+            let parsed = PlugName::parse(name);
             assert_eq!((parsed.numbers.clone(), parsed.is_plain()), (numbers.clone(), plain), "{name}");
             assert_eq!(parsed.with(&numbers), name);
         }
-        assert_eq!(Name::of("fc1/3").with(&[2, 4]), "fc2/4");
+        assert_eq!(PlugName::parse("fc1/3").with(&[2, 4]), "fc2/4");
     }
 
     #[test]
@@ -376,7 +380,7 @@ mod tests {
             assert_eq!(fit.template.text(false), text);
             assert!(fit.certain && fit.doubts.is_empty(), "{fit:?}");
             for (name, object) in pairs {
-                let numbers = Name::of(name).numbers;
+                let numbers = PlugName::parse(name).numbers;
                 assert_eq!(fit.template.instance(&numbers), Some(arcs(object)));
                 let read = fit.template.read(&arcs(object), numbers.len()).unwrap();
                 assert_eq!(read.into_iter().flatten().collect::<Vec<_>>(), numbers);

@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use fencelab_wire::snmp::Oid;
 
-use crate::note::{Certainty, Note};
-use crate::snmp::ShownByPlug;
-use crate::snmp::columns::Naming;
-use crate::snmp::index::{Arc, Template};
-use crate::snmp::model::{Control, Plug, Spot, Status};
-use crate::snmp::read::{Field, Read, code};
+use crate::note::{Certainty, LearnNote};
+use crate::snmp::ValuesByPlug;
+use crate::snmp::columns::PlugNumbering;
+use crate::snmp::index::{OidTemplate, TemplateArc};
+use crate::snmp::model::{ControlObject, FieldLocation, SnmpPlug, StatusObject};
+use crate::snmp::read::{SnmpEvidence, SnmpField, code};
 use crate::snmp::status::is_state;
-use crate::story::Place;
+use crate::story::EvidenceLine;
 use fencelab_devices::Power;
 
 /// The minimum number of rows with each power in a single walk. With fewer, a match could be chance.
@@ -20,16 +20,16 @@ const ROWS_MIN: usize = 2;
 
 /// Returns all columns besides the first that show the power of every plug.
 pub(crate) fn mirrors(
-    read: &Read,
-    naming: &Naming,
-    shown: &ShownByPlug,
-    status: &Status,
-    control: &Control,
-    plugs: &[Plug],
-    notes: &mut Vec<Note>,
-) -> Vec<Status> {
+    read: &SnmpEvidence,
+    naming: &PlugNumbering,
+    shown: &ValuesByPlug,
+    status: &StatusObject,
+    control: &ControlObject,
+    plugs: &[SnmpPlug],
+    notes: &mut Vec<LearnNote>,
+) -> Vec<StatusObject> {
     if let Some(plug) = &status.only {
-        return of_one(read, shown, status, plug, notes);
+        return mirrors_for_one_plug(read, shown, status, plug, notes);
     }
     let template = &status.spot.template;
     let place = template.first_place().filter(|_| !status.spot.parted);
@@ -39,14 +39,15 @@ pub(crate) fn mirrors(
     let fixed: Vec<(usize, u32)> =
         index.iter().enumerate().filter_map(|(at, arc)| Some((at, arc.fixed()?))).collect();
     let own: Vec<u32> = prefix.iter().filter_map(|arc| arc.fixed()).collect();
-    let mut spots: Vec<Spot> = read
+    let mut spots: Vec<FieldLocation> = read
         .table
         .columns(index.len(), &fixed)
         .into_iter()
         .filter(|column| column.prefix != own)
         .map(|column| {
-            let arcs = column.prefix.iter().copied().map(Arc::Fixed).chain(index.iter().copied()).collect();
-            Spot { template: Template { arcs }, parted: false }
+            let arcs =
+                column.prefix.iter().copied().map(TemplateArc::Fixed).chain(index.iter().copied()).collect();
+            FieldLocation { template: OidTemplate { arcs }, parted: false }
         })
         .collect();
     // The object that takes orders may count its rows in another way.
@@ -58,14 +59,14 @@ pub(crate) fn mirrors(
         let Some(mirror) = mirror(read, naming, shown, plugs, spot) else { continue };
         let mut text = format!(
             "{} also shows {} for on and {} for off",
-            mirror.spot.template.words(),
+            mirror.spot.template.describe(),
             mirror.on,
             mirror.off
         );
         if !mirror.doubt.is_empty() {
             text = format!("{text} ({})", mirror.doubt);
         }
-        notes.push(Note::new(mirror.certainty, "status", text).seen(&mirror.places));
+        notes.push(LearnNote::new(mirror.certainty, "status", text).with_evidence(&mirror.places));
         mirrors.push(mirror);
     }
     mirrors
@@ -73,16 +74,17 @@ pub(crate) fn mirrors(
 
 /// Returns the other objects that follow one plug and that its actions asked for. It is used if the plug's
 /// arc is unknown.
-fn of_one(
-    read: &Read,
-    shown: &ShownByPlug,
-    status: &Status,
+fn mirrors_for_one_plug(
+    read: &SnmpEvidence,
+    shown: &ValuesByPlug,
+    status: &StatusObject,
     plug: &str,
-    notes: &mut Vec<Note>,
-) -> Vec<Status> {
+    notes: &mut Vec<LearnNote>,
+) -> Vec<StatusObject> {
     let mut others = Vec::new();
     for (field, values) in shown.get(plug).into_iter().flatten() {
-        let arcs: Vec<Arc> = crate::snmp::columns::arcs(field).into_iter().map(Arc::Fixed).collect();
+        let arcs: Vec<TemplateArc> =
+            crate::snmp::columns::arcs(field).into_iter().map(TemplateArc::Fixed).collect();
         let follows =
             values.follows().filter(|follows| values.asked && follows.told && is_state(read, field));
         let Some(follows) = follows.filter(|_| field.part.is_none() && arcs != status.spot.template.arcs)
@@ -94,9 +96,9 @@ fn of_one(
             continue;
         };
         let text = format!("{} also shows {on} for on and {off} for off", field.object);
-        notes.push(Note::new(Certainty::Certain, "status", text).seen([a, b]));
-        others.push(Status {
-            spot: Spot { template: Template { arcs }, parted: false },
+        notes.push(LearnNote::new(Certainty::Certain, "status", text).with_evidence([a, b]));
+        others.push(StatusObject {
+            spot: FieldLocation { template: OidTemplate { arcs }, parted: false },
             on: on.clone(),
             off: off.clone(),
             also: vec![],
@@ -109,16 +111,22 @@ fn of_one(
     others
 }
 
-fn mirror(read: &Read, naming: &Naming, shown: &ShownByPlug, plugs: &[Plug], spot: Spot) -> Option<Status> {
+fn mirror(
+    read: &SnmpEvidence,
+    naming: &PlugNumbering,
+    shown: &ValuesByPlug,
+    plugs: &[SnmpPlug],
+    spot: FieldLocation,
+) -> Option<StatusObject> {
     let field = |numbers: &[u32]| spot.field(numbers).filter(|field| is_state(read, field));
-    let fields: Vec<(&Plug, Field)> =
+    let fields: Vec<(&SnmpPlug, SnmpField)> =
         plugs.iter().filter_map(|plug| Some((plug, field(&plug.numbers)?))).collect();
     if fields.len() < plugs.len() {
         return None;
     }
     // The evidence from the recorded actions.
     let mut codes: Option<(String, String)> = None;
-    let mut places: Vec<Place> = Vec::new();
+    let mut places: Vec<EvidenceLine> = Vec::new();
     for (plug, values) in shown {
         let Some(values) = field(&naming.numbers(plug)).and_then(|field| values.get(&field)) else {
             continue;
@@ -166,17 +174,17 @@ fn mirror(read: &Read, naming: &Naming, shown: &ShownByPlug, plugs: &[Plug], spo
             _ => return None,
         },
     };
-    Some(Status { spot, on, off, also: vec![], certainty, doubt, places, only: None })
+    Some(StatusObject { spot, on, off, also: vec![], certainty, doubt, places, only: None })
 }
 
 /// Adds notes about other objects that changed and are in no column of plugs.
-pub(crate) fn unexplained(
-    shown: &ShownByPlug,
-    status: &[Status],
-    control: &Control,
-    plugs: &[Plug],
-    read: &Read,
-    notes: &mut Vec<Note>,
+pub(crate) fn note_unexplained(
+    shown: &ValuesByPlug,
+    status: &[StatusObject],
+    control: &ControlObject,
+    plugs: &[SnmpPlug],
+    read: &SnmpEvidence,
+    notes: &mut Vec<LearnNote>,
 ) {
     let spots = || status.iter().map(|status| &status.spot).chain([&control.spot]);
     let described: BTreeSet<Oid> = plugs
@@ -184,16 +192,16 @@ pub(crate) fn unexplained(
         .flat_map(|plug| spots().filter_map(|spot| Some(spot.field(&plug.numbers)?.object)))
         .chain(read.written.keys().cloned())
         .collect();
-    let follows = |field: &Field| {
+    let follows = |field: &SnmpField| {
         let (plug, values) = shown.iter().find_map(|(plug, fields)| {
             Some((plug, fields.get(field)?.follows().filter(|follows| follows.told)?))
         })?;
-        let of = |codes: &BTreeMap<String, Place>| codes.keys().cloned().collect::<Vec<_>>().join("/");
+        let of = |codes: &BTreeMap<String, EvidenceLine>| codes.keys().cloned().collect::<Vec<_>>().join("/");
         Some(format!(" ({} while {plug} is on, {} while off)", of(&values.on), of(&values.off)))
     };
     let mut changed = Vec::new();
     for (object, seen) in &read.table.objects {
-        let field = Field { object: object.clone(), part: None };
+        let field = SnmpField { object: object.clone(), part: None };
         if seen.changed && !seen.drifted && !described.contains(object) && is_state(read, &field) {
             changed.push((field, &seen.place));
         }
@@ -201,7 +209,7 @@ pub(crate) fn unexplained(
     if changed.is_empty() {
         return;
     }
-    let words = |field: &Field| format!("{}{}", field.object, follows(field).unwrap_or_default());
+    let words = |field: &SnmpField| format!("{}{}", field.object, follows(field).unwrap_or_default());
     let some: Vec<String> = changed.iter().take(4).map(|(field, _)| words(field)).collect();
     let more = changed.len().saturating_sub(some.len());
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
@@ -209,5 +217,8 @@ pub(crate) fn unexplained(
         "some objects changed for no known reason; the draft keeps their first values: {}{more}",
         some.join(", ")
     );
-    notes.push(Note::new(Certainty::Unknown, "objects", text).seen(changed.iter().map(|(_, place)| *place)));
+    notes.push(
+        LearnNote::new(Certainty::Unknown, "objects", text)
+            .with_evidence(changed.iter().map(|(_, place)| *place)),
+    );
 }

@@ -4,39 +4,39 @@ use std::collections::BTreeMap;
 
 use fencelab_wire::snmp::Oid;
 
-use crate::follow::{Delay, Does};
-use crate::note::{Certainty, Note};
-use crate::snmp::index::{Name, Template};
-use crate::story::Place;
+use crate::follow::{DelayBounds, OrderEffect};
+use crate::note::{Certainty, LearnNote};
+use crate::snmp::index::{OidTemplate, PlugName};
+use crate::story::EvidenceLine;
 use fencelab_devices::Power;
 
 /// Everything that was learnt about an SNMP device.
 #[derive(Debug)]
-pub(crate) struct Found {
+pub(crate) struct SnmpModel {
     /// The form of the plugs' names.
-    pub(crate) name: Name,
-    pub(crate) plugs: Vec<Plug>,
+    pub(crate) name: PlugName,
+    pub(crate) plugs: Vec<SnmpPlug>,
     /// The objects that report power. The one that agents use comes first.
-    pub(crate) status: Vec<Status>,
-    pub(crate) control: Control,
-    pub(crate) off: Timing,
-    pub(crate) on: Timing,
+    pub(crate) status: Vec<StatusObject>,
+    pub(crate) control: ControlObject,
+    pub(crate) off: SwitchTiming,
+    pub(crate) on: SwitchTiming,
     /// Values of the first status object that are neither on nor off.
-    pub(crate) neither: Vec<(String, Place)>,
-    pub(crate) notes: Vec<Note>,
+    pub(crate) neither: Vec<(String, EvidenceLine)>,
+    pub(crate) notes: Vec<LearnNote>,
 }
 
 /// The measured delay of one kind of order, and the value that is shown meanwhile.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Timing {
-    pub(crate) delay: Delay,
+pub(crate) struct SwitchTiming {
+    pub(crate) delay: DelayBounds,
     /// The value of the first status object during the change, if it is always the same.
     pub(crate) on_the_way: Option<String>,
 }
 
 /// A plug of a learnt SNMP device.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Plug {
+pub(crate) struct SnmpPlug {
     pub(crate) name: String,
     pub(crate) numbers: Vec<u32>,
     /// Its power at the start of the first recording, or on if that is unknown.
@@ -46,38 +46,38 @@ pub(crate) struct Plug {
 
 /// The location of each plug's value: an object of its own, or a part of a text.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Spot {
+pub(crate) struct FieldLocation {
     /// The template of the object and, if `parted`, of the number of the part after it.
-    pub(crate) template: Template,
+    pub(crate) template: OidTemplate,
     pub(crate) parted: bool,
 }
 
-impl Spot {
+impl FieldLocation {
     /// Returns the field of the plug with these numbers.
-    pub(crate) fn field(&self, numbers: &[u32]) -> Option<crate::snmp::read::Field> {
+    pub(crate) fn field(&self, numbers: &[u32]) -> Option<crate::snmp::read::SnmpField> {
         let mut arcs = self.template.instance(numbers)?;
         let part = if self.parted { Some(arcs.pop()?) } else { None };
-        Some(crate::snmp::read::Field { object: Oid::from(arcs), part })
+        Some(crate::snmp::read::SnmpField { object: Oid::from(arcs), part })
     }
 }
 
 /// A learnt object that reports power, with its codes.
 #[derive(Clone, Debug)]
-pub(crate) struct Status {
-    pub(crate) spot: Spot,
+pub(crate) struct StatusObject {
+    pub(crate) spot: FieldLocation,
     pub(crate) on: String,
     pub(crate) off: String,
     /// Other values that stand for a power.
-    pub(crate) also: Vec<(String, Power, Place)>,
+    pub(crate) also: Vec<(String, Power, EvidenceLine)>,
     pub(crate) certainty: Certainty,
     /// Why it is not certain.
     pub(crate) doubt: String,
-    pub(crate) places: Vec<Place>,
+    pub(crate) places: Vec<EvidenceLine>,
     /// The only plug that it is about, if its identifier has no arc for the plug.
     pub(crate) only: Option<String>,
 }
 
-impl Status {
+impl StatusObject {
     /// Returns the power that a value stands for.
     pub(crate) fn reads(&self, value: &str) -> Option<Power> {
         match value {
@@ -90,20 +90,20 @@ impl Status {
 
 /// The learnt object that takes orders, with the value for each.
 #[derive(Clone, Debug)]
-pub(crate) struct Control {
-    pub(crate) spot: Spot,
-    pub(crate) orders: BTreeMap<Does, Vec<(String, Place)>>,
+pub(crate) struct ControlObject {
+    pub(crate) spot: FieldLocation,
+    pub(crate) orders: BTreeMap<OrderEffect, Vec<(String, EvidenceLine)>>,
     /// The values that were accepted and whose effect is unknown.
-    pub(crate) accepts: Vec<(String, Place)>,
+    pub(crate) accepts: Vec<(String, EvidenceLine)>,
     /// What it returns when it is read, if it does not report power.
-    pub(crate) value: Option<Readback>,
+    pub(crate) value: Option<ControlReadback>,
     pub(crate) certainty: Certainty,
     pub(crate) doubt: String,
 }
 
 /// The value that the control object returns when it is read.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) enum Readback {
+pub(crate) enum ControlReadback {
     /// What was written last.
     Last,
     /// Always this.

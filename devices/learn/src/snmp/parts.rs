@@ -11,13 +11,13 @@ const WORDS_MAX: usize = 5;
 
 /// A text value that was split into a list.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct List {
+pub(crate) struct ValueList {
     pub(crate) separator: String,
     pub(crate) parts: Vec<String>,
 }
 
 /// Splits a value if it is a list.
-pub(crate) fn split(value: &Value) -> Option<List> {
+pub(crate) fn split(value: &Value) -> Option<ValueList> {
     let Value::OctetString(bytes) = value else { return None };
     let text = std::str::from_utf8(bytes).ok()?;
     let separator =
@@ -26,7 +26,7 @@ pub(crate) fn split(value: &Value) -> Option<List> {
     let words: BTreeSet<&str> = parts.iter().map(String::as_str).collect();
     let short = parts.iter().all(|part| !part.is_empty() && part.len() <= WORD_MAX);
     (short && parts.len() <= PARTS_MAX && words.len() <= WORDS_MAX)
-        .then(|| List { separator: separator.to_owned(), parts })
+        .then(|| ValueList { separator: separator.to_owned(), parts })
 }
 
 #[cfg(test)]

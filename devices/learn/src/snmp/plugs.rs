@@ -2,22 +2,22 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::note::{Certainty, Note};
-use crate::snmp::ShownByPlug;
-use crate::snmp::columns::Naming;
-use crate::snmp::index::{Arc, Name};
-use crate::snmp::model::{Plug, Status};
+use crate::note::{Certainty, LearnNote};
+use crate::snmp::ValuesByPlug;
+use crate::snmp::columns::PlugNumbering;
+use crate::snmp::index::{PlugName, TemplateArc};
+use crate::snmp::model::{SnmpPlug, StatusObject};
 use crate::snmp::parts;
-use crate::snmp::read::{Field, Read, code};
+use crate::snmp::read::{SnmpEvidence, SnmpField, code};
 use crate::snmp::table::common;
-use crate::story::Place;
+use crate::story::EvidenceLine;
 use fencelab_devices::Power;
 
 /// The maximum number of rows in a table of plugs.
 const PLUGS_MAX: usize = 4096;
 
 /// The rows of one column, as the numbers of the plugs that they may stand for.
-struct Rows {
+struct ColumnRows {
     /// The name of the column, for notes.
     column: String,
     /// Whether it is the column of the status object.
@@ -28,16 +28,16 @@ struct Rows {
 }
 
 /// The status values of rows that are not plugs.
-pub(crate) type NoPlugs = Vec<(String, Place)>;
+pub(crate) type NonPlugValues = Vec<(String, EvidenceLine)>;
 
 /// Returns all plugs in the order of their numbers, and the values of the rows that are not plugs.
 pub(crate) fn plugs(
-    read: &Read,
-    naming: &Naming,
-    status: &Status,
-    shown: &ShownByPlug,
-    notes: &mut Vec<Note>,
-) -> (Vec<Plug>, NoPlugs) {
+    read: &SnmpEvidence,
+    naming: &PlugNumbering,
+    status: &StatusObject,
+    shown: &ValuesByPlug,
+    notes: &mut Vec<LearnNote>,
+) -> (Vec<SnmpPlug>, NonPlugValues) {
     let known = || shown.iter().filter(|(plug, _)| status.only.as_ref().is_none_or(|only| only == *plug));
     let shape = shape(known().map(|(plug, _)| naming.canonical(plug)));
     let mut numbers: BTreeMap<Vec<u32>, String> = BTreeMap::new();
@@ -46,9 +46,9 @@ pub(crate) fn plugs(
         let own = naming.numbers(plug);
         // The action asked for another object than this plug's. So it is a plug of another kind, or none at
         // all.
-        let asked: Vec<&Field> =
+        let asked: Vec<&SnmpField> =
             fields.iter().filter(|(_, values)| values.asked).map(|(field, _)| field).collect();
-        let whole = own.len() == shape.numbers.len() && Name::of(&name).with(&own) == name;
+        let whole = own.len() == shape.numbers.len() && PlugName::parse(&name).with(&own) == name;
         let (certainty, text) = match status.spot.field(&own).filter(|_| whole) {
             Some(field) if asked.is_empty() || asked.contains(&&field) => {
                 let called = shape.with(&own);
@@ -66,7 +66,7 @@ pub(crate) fn plugs(
                 format!("{plug:?} has objects of another kind, so it is no plug of the draft"),
             ),
         };
-        notes.push(Note::new(certainty, "plugs", text));
+        notes.push(LearnNote::new(certainty, "plugs", text));
     }
     let mut all = numbers.clone();
     if status.only.is_none() {
@@ -74,14 +74,14 @@ pub(crate) fn plugs(
         match &rows {
             Some(rows) => {
                 let text = format!("there are {} plugs, the rows of {}", rows.numbers.len(), rows.column);
-                notes.push(Note::new(status.certainty, "plugs", text));
+                notes.push(LearnNote::new(status.certainty, "plugs", text));
             }
             None => {
                 let text = format!(
                     "only {} recorded; for the others record a list, or a walk of the whole table",
                     if numbers.len() == 1 { "one plug was" } else { "these plugs were" }
                 );
-                notes.push(Note::new(Certainty::Unknown, "plugs", text));
+                notes.push(LearnNote::new(Certainty::Unknown, "plugs", text));
             }
         }
         if let Some(rows) = rows {
@@ -91,7 +91,7 @@ pub(crate) fn plugs(
             }
         }
     }
-    let mut absent: BTreeMap<String, (usize, Place)> = BTreeMap::new();
+    let mut absent: BTreeMap<String, (usize, EvidenceLine)> = BTreeMap::new();
     let plug = |(row, name): (Vec<u32>, String)| {
         let first = status.spot.field(&row).and_then(|field| first(read, &field));
         // A row that shows neither on nor off, such as a missing outlet, is not a plug unless an action was
@@ -103,30 +103,33 @@ pub(crate) fn plugs(
             absent.entry(shown).or_insert((0, place)).0 += 1;
             return None;
         }
-        Some(Plug { name, numbers: row, power: Power::On, power_told: false })
+        Some(SnmpPlug { name, numbers: row, power: Power::On, power_told: false })
     };
     let plugs = all.into_iter().filter_map(plug).collect();
     for (shown, (count, place)) in &absent {
         let text = format!(
             "{count} rows show {shown}, which is neither on nor off, so they are no plugs of the draft"
         );
-        notes.push(Note::new(Certainty::Unknown, "plugs", text).seen([place]));
+        notes.push(LearnNote::new(Certainty::Unknown, "plugs", text).with_evidence([place]));
     }
     (plugs, absent.into_iter().map(|(shown, (_, place))| (shown, place)).collect())
 }
 
 /// Returns the form of the plugs' names: plain numbers if any name is plain, or else the most common form.
-fn shape(names: impl Iterator<Item = String>) -> Name {
-    let mut shapes: BTreeMap<Vec<String>, (usize, Name)> = BTreeMap::new();
-    for name in names.map(|name| Name::of(&name)) {
+fn shape(names: impl Iterator<Item = String>) -> PlugName {
+    let mut shapes: BTreeMap<Vec<String>, (usize, PlugName)> = BTreeMap::new();
+    for name in names.map(|name| PlugName::parse(&name)) {
         shapes.entry(name.around.clone()).or_insert((0, name)).0 += 1;
     }
     let best = shapes.into_values().max_by_key(|(count, name)| (name.is_plain(), *count));
-    best.map_or_else(|| Name::of(""), |(_, name)| name)
+    best.map_or_else(|| PlugName::parse(""), |(_, name)| name)
 }
 
 /// Returns the first value of a field.
-pub(crate) fn first(read: &Read, field: &crate::snmp::read::Field) -> Option<(String, Place)> {
+pub(crate) fn first(
+    read: &SnmpEvidence,
+    field: &crate::snmp::read::SnmpField,
+) -> Option<(String, EvidenceLine)> {
     let seen = read.table.objects.get(&field.object)?;
     let value = match field.part {
         None => code(&seen.first),
@@ -137,7 +140,12 @@ pub(crate) fn first(read: &Read, field: &crate::snmp::read::Field) -> Option<(St
 
 /// Returns the column that lists the plugs: that of the status object if it was walked, or else its nearest
 /// neighbour.
-fn best(read: &Read, naming: &Naming, status: &Status, known: &BTreeMap<Vec<u32>, String>) -> Option<Rows> {
+fn best(
+    read: &SnmpEvidence,
+    naming: &PlugNumbering,
+    status: &StatusObject,
+    known: &BTreeMap<Vec<u32>, String>,
+) -> Option<ColumnRows> {
     if let Some(named) = by_name(read, naming, status, known) {
         return Some(named);
     }
@@ -153,13 +161,17 @@ fn best(read: &Read, naming: &Naming, status: &Status, known: &BTreeMap<Vec<u32>
 }
 
 /// Completes a plug's numbers. Those that are not in the identifier are the same for all plugs.
-fn filled(read: Vec<Option<u32>>, known: &BTreeMap<Vec<u32>, String>) -> Option<Vec<u32>> {
+fn complete_numbers(read: Vec<Option<u32>>, known: &BTreeMap<Vec<u32>, String>) -> Option<Vec<u32>> {
     let model = known.keys().next()?;
     let number = |(k, number): (usize, Option<u32>)| number.or_else(|| model.get(k).copied());
     read.into_iter().enumerate().map(number).collect()
 }
 
-fn in_columns(read: &Read, status: &Status, known: &BTreeMap<Vec<u32>, String>) -> Vec<Rows> {
+fn in_columns(
+    read: &SnmpEvidence,
+    status: &StatusObject,
+    known: &BTreeMap<Vec<u32>, String>,
+) -> Vec<ColumnRows> {
     let template = &status.spot.template;
     let count = known.keys().next().map_or(0, Vec::len);
     let Some((prefix, index)) = template.first_place().and_then(|at| template.arcs.split_at_checked(at))
@@ -169,10 +181,10 @@ fn in_columns(read: &Read, status: &Status, known: &BTreeMap<Vec<u32>, String>) 
     let prefix: Vec<u32> = prefix.iter().filter_map(|arc| arc.fixed()).collect();
     let fixed: Vec<(usize, u32)> =
         index.iter().enumerate().filter_map(|(at, arc)| Some((at, arc.fixed()?))).collect();
-    let rows = |column: crate::snmp::table::Column| {
+    let rows = |column: crate::snmp::table::TableColumn| {
         let whole = |tail: &Vec<u32>| template.read(&[prefix.as_slice(), tail].concat(), count);
-        let numbers = column.tails.iter().filter_map(|tail| filled(whole(tail)?, known)).collect();
-        Rows {
+        let numbers = column.tails.iter().filter_map(|tail| complete_numbers(whole(tail)?, known)).collect();
+        ColumnRows {
             column: fencelab_wire::snmp::Oid::from(column.prefix.as_slice()).to_string(),
             own: column.prefix == prefix,
             near: common(&column.prefix, &prefix),
@@ -182,7 +194,11 @@ fn in_columns(read: &Read, status: &Status, known: &BTreeMap<Vec<u32>, String>) 
     read.table.columns(index.len(), &fixed).into_iter().map(rows).collect()
 }
 
-fn in_texts(read: &Read, status: &Status, known: &BTreeMap<Vec<u32>, String>) -> Vec<Rows> {
+fn in_texts(
+    read: &SnmpEvidence,
+    status: &StatusObject,
+    known: &BTreeMap<Vec<u32>, String>,
+) -> Vec<ColumnRows> {
     let template = &status.spot.template;
     let count = known.keys().next().map_or(0, Vec::len);
     let mut numbers = BTreeSet::new();
@@ -190,32 +206,33 @@ fn in_texts(read: &Read, status: &Status, known: &BTreeMap<Vec<u32>, String>) ->
         let Some(list) = parts::split(&seen.first) else { continue };
         for (part, _) in (0..).zip(&list.parts) {
             let arcs: Vec<u32> = object.as_arcs().iter().copied().chain([part]).collect();
-            numbers.extend(template.read(&arcs, count).and_then(|read| filled(read, known)));
+            numbers.extend(template.read(&arcs, count).and_then(|read| complete_numbers(read, known)));
         }
     }
-    let object = Arc::text_of(template.arcs.split_last().map_or(&[][..], |(_, arcs)| arcs));
-    vec![Rows { column: format!("the text in {object}"), own: true, near: 0, numbers }]
+    let object = TemplateArc::format_arcs(template.arcs.split_last().map_or(&[][..], |(_, arcs)| arcs));
+    vec![ColumnRows { column: format!("the text in {object}"), own: true, near: 0, numbers }]
 }
 
 /// Returns the plugs whose names are in the table: all rows of that column whose names have the same form.
 fn by_name(
-    read: &Read,
-    naming: &Naming,
-    status: &Status,
+    read: &SnmpEvidence,
+    naming: &PlugNumbering,
+    status: &StatusObject,
     known: &BTreeMap<Vec<u32>, String>,
-) -> Option<Rows> {
+) -> Option<ColumnRows> {
     let wordy: BTreeSet<&str> =
-        known.values().map(String::as_str).filter(|name| !Name::of(name).is_plain()).collect();
-    if *naming != Naming::Numbers || wordy.is_empty() || wordy.len() != known.len() {
+        known.values().map(String::as_str).filter(|name| !PlugName::parse(name).is_plain()).collect();
+    if *naming != PlugNumbering::Numbers || wordy.is_empty() || wordy.len() != known.len() {
         return None;
     }
     let rows = read.table.column_of_texts(&wordy)?;
-    let (numbers, shape) = known.iter().next().map(|(numbers, name)| (numbers, Name::of(name).around))?;
+    let (numbers, shape) =
+        known.iter().next().map(|(numbers, name)| (numbers, PlugName::parse(name).around))?;
     let column =
         rows.values().next().and_then(|arcs| arcs.split_last()).map(|(_, prefix)| prefix.to_vec())?;
-    let names = rows.keys().map(|text| Name::of(text)).filter(|name| name.around == shape);
+    let names = rows.keys().map(|text| PlugName::parse(text)).filter(|name| name.around == shape);
     // A number that has no arc in the object cannot differ between plugs.
-    let reachable = |name: &Name| {
+    let reachable = |name: &PlugName| {
         name.numbers
             .iter()
             .zip(numbers)
@@ -224,11 +241,16 @@ fn by_name(
     };
     let numbers = names.filter(reachable).map(|name| name.numbers).collect();
     let column = format!("{} that are named alike", fencelab_wire::snmp::Oid::from(column));
-    Some(Rows { column, own: false, near: 0, numbers })
+    Some(ColumnRows { column, own: false, near: 0, numbers })
 }
 
 /// Sets the power that each plug had when the recordings began.
-pub(crate) fn powers(read: &Read, status: &Status, plugs: &mut [Plug], notes: &mut Vec<Note>) {
+pub(crate) fn powers(
+    read: &SnmpEvidence,
+    status: &StatusObject,
+    plugs: &mut [SnmpPlug],
+    notes: &mut Vec<LearnNote>,
+) {
     let mut silent = Vec::new();
     for plug in plugs {
         let first = status.spot.field(&plug.numbers).and_then(|field| first(read, &field));
@@ -245,6 +267,6 @@ pub(crate) fn powers(read: &Read, status: &Status, plugs: &mut [Plug], notes: &m
             silent.len(),
             few.join(", ")
         );
-        notes.push(Note::new(Certainty::Unknown, "power", text));
+        notes.push(LearnNote::new(Certainty::Unknown, "power", text));
     }
 }

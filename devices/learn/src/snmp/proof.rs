@@ -10,13 +10,13 @@ use fencelab_transcript::{Kind, Side, Transcript};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::{Binding, Body, Message, Oid, Pdu, PduKind, Value, Version};
 
-use crate::device::{Named, Proof};
-use crate::difference::Difference;
+use crate::device::{EvidenceCheck, NamedTranscript};
+use crate::difference::AnswerDifference;
 use crate::error::LearnError;
 use crate::snmp::read;
-use crate::snmp::read::{Read, code};
-use crate::snmp::write::Written;
-use crate::story::Place;
+use crate::snmp::read::{SnmpEvidence, code};
+use crate::snmp::write::SnmpDraft;
+use crate::story::EvidenceLine;
 use fencelab_devices::PowerCommand;
 use fencelab_devices::protocol::snmp::described::{
     InstanceRow, InstanceTable, ObjectContent, SnmpFace, SnmpObject, ValueSource,
@@ -25,7 +25,7 @@ use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{Credentials, Device, Power};
 
 /// Loads the draft as a device.
-pub(crate) fn spec(written: &Written) -> Result<Arc<DeviceSpec>, LearnError> {
+pub(crate) fn spec(written: &SnmpDraft) -> Result<Arc<DeviceSpec>, LearnError> {
     let file = Path::new("device.toml");
     let parsed = DeviceSpec::parse(file, &written.bare, Path::new(".")).map_err(LearnError::Broken)?;
     let mut spec = DeviceSpec::clone(&parsed);
@@ -54,7 +54,11 @@ pub(crate) fn spec(written: &Written) -> Result<Arc<DeviceSpec>, LearnError> {
 
 /// Sends the recorded requests, and compares the answers. Each recording starts with the powers that it first
 /// shows.
-pub(crate) fn prove(spec: &Arc<DeviceSpec>, read: &Read, transcripts: &[Named]) -> Result<Proof, LearnError> {
+pub(crate) fn prove(
+    spec: &Arc<DeviceSpec>,
+    read: &SnmpEvidence,
+    transcripts: &[NamedTranscript],
+) -> Result<EvidenceCheck, LearnError> {
     let face = spec.endpoint::<SnmpFace>();
     let by_community =
         |face: &SnmpFace| face.versions.iter().copied().rfind(|version| *version != Version::V3);
@@ -63,15 +67,15 @@ pub(crate) fn prove(spec: &Arc<DeviceSpec>, read: &Read, transcripts: &[Named]) 
     else {
         return Err(LearnError::Unspoken { device: spec.id.clone(), protocol: "snmp v1 or v2c".to_owned() });
     };
-    let mut proof = Proof::default();
-    let mut excluded = Excluded::default();
+    let mut proof = EvidenceCheck::default();
+    let mut excluded = SnmpExclusions::default();
     for named in transcripts {
         let name: Arc<str> = Arc::from(named.name.as_str());
-        let mut replay = Replay {
+        let mut replay = SnmpVerifier {
             device: Device::new(Arc::clone(spec), &Credentials::default(), 1),
             index,
             version,
-            objects: Objects(&face),
+            objects: PlugObjects(&face),
             read,
             name: &name,
             proof: &mut proof,
@@ -80,13 +84,13 @@ pub(crate) fn prove(spec: &Arc<DeviceSpec>, read: &Read, transcripts: &[Named]) 
         replay.start(&named.transcript);
         replay.transcript(&named.transcript);
     }
-    proof.excluded = excluded.words();
+    proof.excluded = excluded.into_sentences();
     Ok(proof)
 }
 
 /// The counts of the SNMP answers that were not compared, by reason.
 #[derive(Default)]
-struct Excluded {
+struct SnmpExclusions {
     clocks: usize,
     restless: BTreeSet<String>,
     drifted: BTreeSet<String>,
@@ -94,8 +98,8 @@ struct Excluded {
     readers: usize,
 }
 
-impl Excluded {
-    fn words(self) -> Vec<String> {
+impl SnmpExclusions {
+    fn into_sentences(self) -> Vec<String> {
         let mut words = Vec::new();
         if self.clocks > 0 {
             words.push(format!("{} values of clocks and counters: only that they are there", self.clocks));
@@ -117,20 +121,20 @@ impl Excluded {
 }
 
 /// The comparison of one SNMP recording with an emulated device.
-struct Replay<'a> {
+struct SnmpVerifier<'a> {
     device: Device,
     /// The index of the SNMP endpoint.
     index: usize,
     /// The version for requests that were not recorded in version 1.
     version: Version,
-    objects: Objects<'a>,
-    read: &'a Read,
+    objects: PlugObjects<'a>,
+    read: &'a SnmpEvidence,
     name: &'a Arc<str>,
-    proof: &'a mut Proof,
-    excluded: &'a mut Excluded,
+    proof: &'a mut EvidenceCheck,
+    excluded: &'a mut SnmpExclusions,
 }
 
-impl Replay<'_> {
+impl SnmpVerifier<'_> {
     /// Gives every plug the power that this recording first shows. An order before any reading is presumed to
     /// change the power.
     fn start(&mut self, transcript: &Transcript) {
@@ -163,16 +167,16 @@ impl Replay<'_> {
     }
 
     fn transcript(&mut self, transcript: &Transcript) {
-        let mut asked: BTreeMap<(u32, i32), (Place, Pdu, Option<Pdu>)> = BTreeMap::new();
+        let mut asked: BTreeMap<(u32, i32), (EvidenceLine, Pdu, Option<Pdu>)> = BTreeMap::new();
         let mut unheard = BTreeSet::new();
         // v3 answers as v2c does.
         let mut versions: BTreeMap<u32, Version> = BTreeMap::new();
         // The sessions whose community was never allowed to write. The draft is asked with one that is.
         let mut readers = BTreeSet::new();
         for (index, event) in transcript.events.iter().enumerate() {
-            let place = Place { file: Arc::clone(self.name), line: index + 2 };
+            let place = EvidenceLine { file: Arc::clone(self.name), line: index + 2 };
             if let Kind::Open(details) = &event.kind {
-                if read::is_unheard(details) {
+                if read::is_one_sided(details) {
                     unheard.insert(event.session);
                 }
                 let access = details.get("access").and_then(serde_json::Value::as_u64);
@@ -205,7 +209,7 @@ impl Replay<'_> {
                     if let Some((place, request, answer)) = asked.remove(&key) {
                         self.compare(place, &request, &pdu, answer.as_ref());
                     } else if unheard.contains(&event.session) {
-                        self.told(event.at, &place, &pdu);
+                        self.check_walk(event.at, &place, &pdu);
                     }
                 }
                 _ => {}
@@ -215,7 +219,7 @@ impl Replay<'_> {
     }
 
     /// Checks a walk that was imported without its requests, by asking for each object.
-    fn told(&mut self, at: Duration, place: &Place, pdu: &Pdu) {
+    fn check_walk(&mut self, at: Duration, place: &EvidenceLine, pdu: &Pdu) {
         for binding in pdu.bindings.iter().filter(|binding| !binding.value.is_exception()) {
             let request = Pdu::new(PduKind::Get, pdu.request_id, vec![Binding::ask(binding.object.clone())]);
             let answer = self.ask(at, self.version, &request);
@@ -235,17 +239,17 @@ impl Replay<'_> {
         })
     }
 
-    fn compare(&mut self, place: Place, request: &Pdu, recorded: &Pdu, learnt: Option<&Pdu>) {
+    fn compare(&mut self, place: EvidenceLine, request: &Pdu, recorded: &Pdu, learnt: Option<&Pdu>) {
         self.proof.asked += 1;
         if learnt.is_some_and(|learnt| self.same(recorded, learnt)) {
             self.proof.agreed += 1;
             return;
         }
-        self.proof.differences.push(Difference {
+        self.proof.differences.push(AnswerDifference {
             place,
-            request: words(request),
-            recorded: words(recorded),
-            learnt: learnt.map_or_else(|| "no answer".to_owned(), words),
+            request: describe_pdu(request),
+            recorded: describe_pdu(recorded),
+            learnt: learnt.map_or_else(|| "no answer".to_owned(), describe_pdu),
             power: self.misleads(request, recorded, learnt),
         });
     }
@@ -287,7 +291,7 @@ impl Replay<'_> {
             self.excluded.clocks += 1;
             return true;
         }
-        let described = self.objects.described(object).is_some();
+        let described = self.objects.find_object(object).is_some();
         let Some(seen) = self.read.table.objects.get(object).filter(|_| !described) else { return false };
         if seen.restless {
             self.excluded.restless.insert(object.to_string());
@@ -299,11 +303,11 @@ impl Replay<'_> {
 }
 
 /// A view of the described objects that maps values to plugs.
-struct Objects<'a>(&'a SnmpFace);
+struct PlugObjects<'a>(&'a SnmpFace);
 
-impl Objects<'_> {
+impl PlugObjects<'_> {
     /// Returns the described object of an instance, with its plugs.
-    fn described(&self, instance: &Oid) -> Option<(&SnmpObject, &[usize])> {
+    fn find_object(&self, instance: &Oid) -> Option<(&SnmpObject, &[usize])> {
         match &self.0.table.row(self.0.table.find(instance)?)?.cell {
             ValueSource::Described { object, plugs, .. } => Some((self.0.objects.get(*object)?, plugs)),
             ValueSource::Recorded | ValueSource::Kept | ValueSource::UpTime => None,
@@ -312,7 +316,7 @@ impl Objects<'_> {
 
     /// Returns the powers that a value shows.
     fn shows(&self, binding: &Binding) -> Vec<(usize, Power)> {
-        let Some((object, plugs)) = self.described(&binding.object) else { return Vec::new() };
+        let Some((object, plugs)) = self.find_object(&binding.object) else { return Vec::new() };
         let power = |is_on: bool, is_off: bool| match (is_on, is_off) {
             (true, _) => Some(Power::On),
             (_, true) => Some(Power::Off),
@@ -335,14 +339,14 @@ impl Objects<'_> {
 
     /// Returns the order that a written value gives.
     fn orders(&self, binding: &Binding) -> Option<(usize, PowerCommand)> {
-        let (object, plugs) = self.described(&binding.object)?;
+        let (object, plugs) = self.find_object(&binding.object)?;
         let (_, command) = object.orders.iter().find(|(value, _)| *value == binding.value)?;
         Some((*plugs.first()?, *command))
     }
 }
 
 /// Formats a PDU in one line.
-fn words(pdu: &Pdu) -> String {
+fn describe_pdu(pdu: &Pdu) -> String {
     if !pdu.error.is_ok() && pdu.kind == PduKind::Response {
         return format!("{} at {}", pdu.error, pdu.index);
     }

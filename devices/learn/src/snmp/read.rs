@@ -6,24 +6,24 @@ use std::sync::Arc;
 use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
 use fencelab_wire::snmp::{Oid, Pdu, PduKind, Value, body};
 
-use crate::device::Named;
+use crate::device::NamedTranscript;
 use crate::error::LearnError;
 use crate::snmp::parts;
-use crate::snmp::table::{Seen, Table};
+use crate::snmp::table::{ObservedObject, ObservedObjects};
 use crate::story;
-use crate::story::{Exchange, Place, Recording, Story};
+use crate::story::{EvidenceLine, FieldExchange, FieldRecording, FieldRecordings};
 
 /// An SNMP object, or one part of a text such as `1,1,0`, that may hold a plug's power. Parts are counted
 /// from 0.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) struct Field {
+pub(crate) struct SnmpField {
     pub(crate) object: Oid,
     pub(crate) part: Option<u32>,
 }
 
 /// The versions, communities, users and contexts that appear in the recordings.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Access {
+pub(crate) struct SnmpLogins {
     pub(crate) versions: BTreeSet<String>,
     /// Whether anything was written with each community, by its number.
     pub(crate) communities: BTreeMap<u64, bool>,
@@ -34,16 +34,16 @@ pub(crate) struct Access {
 
 /// The parsed SNMP transcripts.
 #[derive(Debug, Default)]
-pub(crate) struct Read {
-    pub(crate) story: Story<Field>,
-    pub(crate) table: Table,
-    pub(crate) access: Access,
+pub(crate) struct SnmpEvidence {
+    pub(crate) story: FieldRecordings<SnmpField>,
+    pub(crate) table: ObservedObjects,
+    pub(crate) access: SnmpLogins,
     /// What separates the parts of an object's text.
     pub(crate) separators: BTreeMap<Oid, String>,
     /// What was last written to an object.
     pub(crate) written: BTreeMap<Oid, Value>,
     /// Writes that were refused: object, value, error.
-    pub(crate) refused: Vec<(Oid, String, String, Place)>,
+    pub(crate) refused: Vec<(Oid, String, String, EvidenceLine)>,
 }
 
 /// Formats a value for codes, rules and notes.
@@ -60,11 +60,11 @@ pub(crate) fn code(value: &Value) -> String {
 }
 
 /// Reads all transcripts.
-pub(crate) fn read(transcripts: &[Named]) -> Result<Read, LearnError> {
-    let mut read = Read::default();
+pub(crate) fn read(transcripts: &[NamedTranscript]) -> Result<SnmpEvidence, LearnError> {
+    let mut read = SnmpEvidence::default();
     for named in transcripts {
         let name: Arc<str> = Arc::from(named.name.as_str());
-        let recording = Reader::new(&mut read, &name, &named.transcript).read(&named.transcript)?;
+        let recording = SnmpParser::new(&mut read, &name, &named.transcript).read(&named.transcript)?;
         read.story.push(recording);
     }
     Ok(read)
@@ -89,19 +89,19 @@ fn is_plain(value: &Value) -> bool {
 }
 
 /// Returns whether an `open` event says that only the device's side was recorded.
-pub(crate) fn is_unheard(details: &fencelab_transcript::Map) -> bool {
+pub(crate) fn is_one_sided(details: &fencelab_transcript::Map) -> bool {
     details.contains_key("unheard")
 }
 
 /// The parser of one SNMP transcript.
-struct Reader<'a> {
-    read: &'a mut Read,
+struct SnmpParser<'a> {
+    read: &'a mut SnmpEvidence,
     name: &'a Arc<str>,
-    acts: Vec<story::Act>,
-    lines: story::Lines,
+    acts: Vec<story::AgentAction>,
+    lines: story::ActionIndex,
     /// Requests without an answer yet, by session and id.
     asked: BTreeMap<(u32, i32), usize>,
-    exchanges: Vec<Exchange<Field>>,
+    exchanges: Vec<FieldExchange<SnmpField>>,
     requests: Vec<Pdu>,
     /// For each object in this recording: its newest value, the number of writes at that time, and the number
     /// of changes since the last write.
@@ -113,13 +113,13 @@ struct Reader<'a> {
     unheard: BTreeSet<u32>,
 }
 
-impl<'a> Reader<'a> {
-    fn new(read: &'a mut Read, name: &'a Arc<str>, transcript: &Transcript) -> Self {
+impl<'a> SnmpParser<'a> {
+    fn new(read: &'a mut SnmpEvidence, name: &'a Arc<str>, transcript: &Transcript) -> Self {
         let acts = story::acts(name, transcript);
         Self {
             read,
             name,
-            lines: story::Lines::of(&acts),
+            lines: story::ActionIndex::new(&acts),
             acts,
             asked: BTreeMap::new(),
             exchanges: Vec::new(),
@@ -131,9 +131,9 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn read(mut self, transcript: &Transcript) -> Result<Recording<Field>, LearnError> {
+    fn read(mut self, transcript: &Transcript) -> Result<FieldRecording<SnmpField>, LearnError> {
         for (index, event) in transcript.events.iter().enumerate() {
-            let place = Place { file: Arc::clone(self.name), line: index + 2 };
+            let place = EvidenceLine { file: Arc::clone(self.name), line: index + 2 };
             if let Kind::Open(details) = &event.kind {
                 self.open(event.session, details);
                 continue;
@@ -147,12 +147,12 @@ impl<'a> Reader<'a> {
                 _ => {}
             }
         }
-        Ok(Recording { acts: self.acts, exchanges: self.exchanges })
+        Ok(FieldRecording { acts: self.acts, exchanges: self.exchanges })
     }
 
     fn open(&mut self, session: u32, details: &fencelab_transcript::Map) {
         let text = |key: &str| details.get(key).and_then(serde_json::Value::as_str).map(str::to_owned);
-        if is_unheard(details) {
+        if is_one_sided(details) {
             self.unheard.insert(session);
         }
         let access = &mut self.read.access;
@@ -166,7 +166,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn request(&mut self, event: &Event, place: Place, pdu: Pdu) {
+    fn request(&mut self, event: &Event, place: EvidenceLine, pdu: Pdu) {
         let key = (event.session, pdu.request_id);
         // This is a retransmission, and only the first request counts.
         let repeated = self.asked.get(&key).is_some_and(|index| self.requests.get(*index) == Some(&pdu));
@@ -174,9 +174,9 @@ impl<'a> Reader<'a> {
             return;
         }
         self.asked.insert(key, self.exchanges.len());
-        let wrote = if pdu.kind == PduKind::Set { self.written(&pdu) } else { Vec::new() };
+        let wrote = if pdu.kind == PduKind::Set { self.written_fields(&pdu) } else { Vec::new() };
         let act = self.lines.act(place.line);
-        self.exchanges.push(Exchange {
+        self.exchanges.push(FieldExchange {
             at: event.at,
             place,
             act,
@@ -189,7 +189,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the fields that a Set writes. In a list, these are only the parts that it changes.
-    fn written(&self, pdu: &Pdu) -> Vec<(Field, String)> {
+    fn written_fields(&self, pdu: &Pdu) -> Vec<(SnmpField, String)> {
         let mut wrote = Vec::new();
         for binding in pdu.bindings.iter().filter(|binding| is_plain(&binding.value)) {
             let old = self.newest.get(&binding.object).map(|(value, ..)| value);
@@ -200,17 +200,18 @@ impl<'a> Reader<'a> {
                     for (part, (new, _)) in
                         (0..).zip(new.parts.iter().zip(&old.parts)).filter(|(_, (new, old))| new != old)
                     {
-                        let field = Field { object: binding.object.clone(), part: Some(part) };
+                        let field = SnmpField { object: binding.object.clone(), part: Some(part) };
                         wrote.push((field, new.clone()));
                     }
                 }
-                _ => wrote.push((Field { object: binding.object.clone(), part: None }, code(&binding.value))),
+                _ => wrote
+                    .push((SnmpField { object: binding.object.clone(), part: None }, code(&binding.value))),
             }
         }
         wrote
     }
 
-    fn answer(&mut self, event: &Event, place: &Place, pdu: &Pdu) {
+    fn answer(&mut self, event: &Event, place: &EvidenceLine, pdu: &Pdu) {
         let asked = self.asked.remove(&(event.session, pdu.request_id));
         if asked.is_none() && self.unheard.contains(&event.session) {
             // Treat it as a step of a walk. The request is unknown, and is not needed.
@@ -252,13 +253,13 @@ impl<'a> Reader<'a> {
         for binding in answered {
             let object = || binding.object.clone();
             if !set {
-                exchange.told.push((Field { object: object(), part: None }, code(&binding.value)));
+                exchange.told.push((SnmpField { object: object(), part: None }, code(&binding.value)));
                 if let Some(list) = parts::split(&binding.value) {
                     self.read.separators.insert(object(), list.separator.clone());
                     exchange.told.extend(
                         (0..)
                             .zip(list.parts)
-                            .map(|(part, text)| (Field { object: object(), part: Some(part) }, text)),
+                            .map(|(part, text)| (SnmpField { object: object(), part: Some(part) }, text)),
                     );
                 }
             }
@@ -274,7 +275,7 @@ impl<'a> Reader<'a> {
             if set {
                 continue;
             }
-            let seen = self.read.table.objects.entry(object()).or_insert_with(|| Seen {
+            let seen = self.read.table.objects.entry(object()).or_insert_with(|| ObservedObject {
                 first: binding.value.clone(),
                 place: place.clone(),
                 changed: false,

@@ -5,32 +5,32 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use fencelab_wire::snmp::{Oid, Value};
 
 use crate::error::LearnError;
-use crate::follow::{Follows, Looks, Order};
-use crate::note::{Certainty, Note};
-use crate::snmp::ShownByPlug;
+use crate::follow::{AcceptedOrder, PowerValues, ReadingIndex};
+use crate::note::{Certainty, LearnNote};
+use crate::snmp::ValuesByPlug;
 use crate::snmp::columns;
-use crate::snmp::columns::Naming;
-use crate::snmp::index::{Arc, Fit, Template};
-use crate::snmp::model::{Spot, Status};
-use crate::snmp::read::{Field, Read};
+use crate::snmp::columns::PlugNumbering;
+use crate::snmp::index::{OidTemplate, TemplateArc, TemplateFit};
+use crate::snmp::model::{FieldLocation, StatusObject};
+use crate::snmp::read::{SnmpEvidence, SnmpField};
 use fencelab_devices::Power;
 
 /// A field that follows a plug's power, and may be its status object.
-struct Follower {
+struct StatusCandidate {
     plug: String,
-    field: Field,
-    follows: Follows,
+    field: SnmpField,
+    follows: PowerValues,
     /// Whether its codes are the same as those of the orders.
     like_orders: bool,
 }
 
 /// Finds the main status object, and how the plugs are numbered.
 pub(crate) fn primary(
-    read: &Read,
-    shown: &ShownByPlug,
-    orders: &[Order<Field>],
-    notes: &mut Vec<Note>,
-) -> Result<(Naming, Status), LearnError> {
+    read: &SnmpEvidence,
+    shown: &ValuesByPlug,
+    orders: &[AcceptedOrder<SnmpField>],
+    notes: &mut Vec<LearnNote>,
+) -> Result<(PlugNumbering, StatusObject), LearnError> {
     let mut followers = followers(read, shown, orders, true);
     if followers.is_empty() {
         followers = self::followers(read, shown, orders, false);
@@ -47,8 +47,10 @@ pub(crate) fn primary(
                      this plug only; record the status of a second one",
                     base.plug, base.field.object
                 );
-                notes.push(Note::new(Certainty::Unknown, "plugs", text).seen(base.follows.on.values()));
-                (Naming::Numbers, fixed(&base.field))
+                notes.push(
+                    LearnNote::new(Certainty::Unknown, "plugs", text).with_evidence(base.follows.on.values()),
+                );
+                (PlugNumbering::Numbers, fixed(&base.field))
             }
             Err(why) => {
                 failed.get_or_insert_with(|| LearnError::NoPlace {
@@ -67,19 +69,24 @@ pub(crate) fn primary(
     Err(failed.unwrap_or_else(|| no_status(read, shown)))
 }
 
-fn fixed(field: &Field) -> Fit {
-    let arcs = columns::arcs(field).into_iter().map(Arc::Fixed).collect();
-    Fit { template: Template { arcs }, certain: false, doubts: Vec::new() }
+fn fixed(field: &SnmpField) -> TemplateFit {
+    let arcs = columns::arcs(field).into_iter().map(TemplateArc::Fixed).collect();
+    TemplateFit { template: OidTemplate { arcs }, certain: false, doubts: Vec::new() }
 }
 
-fn first(follows: &Follows) -> crate::story::Place {
+fn first(follows: &PowerValues) -> crate::story::EvidenceLine {
     let places = follows.on.values().chain(follows.off.values());
-    places.min().cloned().unwrap_or_else(|| crate::story::Place { file: "".into(), line: 0 })
+    places.min().cloned().unwrap_or_else(|| crate::story::EvidenceLine { file: "".into(), line: 0 })
 }
 
 /// Returns all fields that follow a plug. With `asked`, returns only those that its actions asked for by
 /// name.
-fn followers(read: &Read, shown: &ShownByPlug, orders: &[Order<Field>], asked: bool) -> Vec<Follower> {
+fn followers(
+    read: &SnmpEvidence,
+    shown: &ValuesByPlug,
+    orders: &[AcceptedOrder<SnmpField>],
+    asked: bool,
+) -> Vec<StatusCandidate> {
     let mut written: HashMap<&str, BTreeSet<&str>> = HashMap::new();
     for order in orders {
         written.entry(&order.plug).or_default().insert(&order.value);
@@ -93,11 +100,16 @@ fn followers(read: &Read, shown: &ShownByPlug, orders: &[Order<Field>], asked: b
             let like_orders = written.get(plug.as_str()).is_some_and(|values| {
                 values.iter().any(|value| follows.on.contains_key(*value) || follows.off.contains_key(*value))
             });
-            followers.push(Follower { plug: plug.clone(), field: field.clone(), follows, like_orders });
+            followers.push(StatusCandidate {
+                plug: plug.clone(),
+                field: field.clone(),
+                follows,
+                like_orders,
+            });
         }
     }
     // In a list only the parts count, because the whole text follows every plug.
-    let object = |follower: &Follower| (follower.plug.clone(), follower.field.object.clone());
+    let object = |follower: &StatusCandidate| (follower.plug.clone(), follower.field.object.clone());
     let parted: BTreeSet<(String, Oid)> =
         followers.iter().filter(|follower| follower.field.part.is_some()).map(object).collect();
     followers.retain(|follower| follower.field.part.is_some() || !parted.contains(&object(follower)));
@@ -109,7 +121,7 @@ fn followers(read: &Read, shown: &ShownByPlug, orders: &[Order<Field>], asked: b
 }
 
 /// Returns whether a field has a type that can hold a state. Counters and clocks cannot.
-fn is_code(read: &Read, field: &Field) -> bool {
+fn is_code(read: &SnmpEvidence, field: &SnmpField) -> bool {
     read.table.objects.get(&field.object).is_some_and(|seen| {
         matches!(&seen.first, Value::Integer(_) | Value::Gauge32(_))
             || matches!(&seen.first, Value::OctetString(bytes) if bytes.len() <= 16 || field.part.is_some())
@@ -117,14 +129,18 @@ fn is_code(read: &Read, field: &Field) -> bool {
 }
 
 /// Returns whether a field can hold a state and does not change by itself.
-pub(crate) fn is_state(read: &Read, field: &Field) -> bool {
+pub(crate) fn is_state(read: &SnmpEvidence, field: &SnmpField) -> bool {
     is_code(read, field) && read.table.objects.get(&field.object).is_some_and(|seen| !seen.restless)
 }
 
 /// Returns each other plug's candidates for the role of `base`: the fields that follow it, or else those that
 /// its actions asked for.
-fn candidates(followers: &[Follower], shown: &ShownByPlug, base: &Follower) -> BTreeMap<String, Vec<Field>> {
-    let mut own: BTreeMap<&String, Vec<Field>> = BTreeMap::new();
+fn candidates(
+    followers: &[StatusCandidate],
+    shown: &ValuesByPlug,
+    base: &StatusCandidate,
+) -> BTreeMap<String, Vec<SnmpField>> {
+    let mut own: BTreeMap<&String, Vec<SnmpField>> = BTreeMap::new();
     for follower in followers {
         own.entry(&follower.plug).or_default().push(follower.field.clone());
     }
@@ -148,15 +164,15 @@ fn candidates(followers: &[Follower], shown: &ShownByPlug, base: &Follower) -> B
 
 /// Collects the codes for on and off over all plugs.
 fn describe(
-    base: &Follower,
-    followers: &[Follower],
-    pairs: &[(String, Field)],
-    fit: &Fit,
-    shown: &ShownByPlug,
-) -> Status {
-    let paired: BTreeSet<(&String, &Field)> = pairs.iter().map(|(plug, field)| (plug, field)).collect();
+    base: &StatusCandidate,
+    followers: &[StatusCandidate],
+    pairs: &[(String, SnmpField)],
+    fit: &TemplateFit,
+    shown: &ValuesByPlug,
+) -> StatusObject {
+    let paired: BTreeSet<(&String, &SnmpField)> = pairs.iter().map(|(plug, field)| (plug, field)).collect();
     let of_pairs = || followers.iter().filter(|follower| paired.contains(&(&follower.plug, &follower.field)));
-    let most = |which: fn(&Follows) -> &BTreeMap<String, crate::story::Place>| {
+    let most = |which: fn(&PowerValues) -> &BTreeMap<String, crate::story::EvidenceLine>| {
         let mut counts: BTreeMap<&String, usize> = BTreeMap::new();
         of_pairs()
             .flat_map(|follower| which(&follower.follows).keys())
@@ -165,7 +181,7 @@ fn describe(
     };
     let on = most(|follows| &follows.on);
     let off = most(|follows| &follows.off);
-    let mut also: Vec<(String, Power, crate::story::Place)> = Vec::new();
+    let mut also: Vec<(String, Power, crate::story::EvidenceLine)> = Vec::new();
     let mut places = Vec::new();
     for follower in of_pairs() {
         for (codes, power, main) in
@@ -201,8 +217,8 @@ fn describe(
         }
     }
     places.sort();
-    Status {
-        spot: Spot { template: fit.template.clone(), parted: base.field.part.is_some() },
+    StatusObject {
+        spot: FieldLocation { template: fit.template.clone(), parted: base.field.part.is_some() },
         on,
         off,
         also,
@@ -217,33 +233,34 @@ fn describe(
     }
 }
 
-fn note(status: &Status, fit: &Fit, naming: &Naming, notes: &mut Vec<Note>) {
+fn note(status: &StatusObject, fit: &TemplateFit, naming: &PlugNumbering, notes: &mut Vec<LearnNote>) {
     let what = if status.spot.parted { "a part of the text in " } else { "" };
     let mut text =
-        format!("{what}{} shows {} for on and {} for off", fit.template.words(), status.on, status.off);
+        format!("{what}{} shows {} for on and {} for off", fit.template.describe(), status.on, status.off);
     if !status.doubt.is_empty() {
         text.push_str(&format!(" ({})", status.doubt));
     }
-    notes.push(Note::new(status.certainty, "status", text).seen(&status.places));
+    notes.push(LearnNote::new(status.certainty, "status", text).with_evidence(&status.places));
     for (code, power, place) in &status.also {
         let text = format!("it also showed {code} while the power was {power}; the difference is not known");
-        notes.push(Note::new(Certainty::Unknown, "status", text).seen([place]));
+        notes.push(LearnNote::new(Certainty::Unknown, "status", text).with_evidence([place]));
     }
-    if let Naming::Index(map) = naming {
+    if let PlugNumbering::Index(map) = naming {
         let names: Vec<String> =
             map.keys().map(|plug| format!("{plug:?} is {}", naming.canonical(plug))).collect();
         let text = format!(
             "the names of the plugs say nothing about their objects, so the draft calls them by their index: {}",
             names.join(", ")
         );
-        notes.push(Note::new(Certainty::Certain, "plugs", text));
+        notes.push(LearnNote::new(Certainty::Certain, "plugs", text));
     }
 }
 
 /// Returns the error that no status was found, about the plug with the most readings.
-fn no_status(read: &Read, shown: &ShownByPlug) -> LearnError {
-    let looks = Looks::of(&read.story);
-    let seen: Vec<(&String, [usize; 2])> = shown.keys().map(|plug| (plug, looks.seen(plug))).collect();
+fn no_status(read: &SnmpEvidence, shown: &ValuesByPlug) -> LearnError {
+    let looks = ReadingIndex::new(&read.story);
+    let seen: Vec<(&String, [usize; 2])> =
+        shown.keys().map(|plug| (plug, looks.count_fields(plug))).collect();
     let (on, plug) = seen.iter().map(|(plug, [on, _])| (*on, (*plug).clone())).max().unwrap_or_default();
     let (off, other) = seen.iter().map(|(plug, [_, off])| (*off, (*plug).clone())).max().unwrap_or_default();
     let why = match (on, off) {

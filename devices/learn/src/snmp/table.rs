@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_wire::snmp::{Oid, Value};
 
-use crate::story::Place;
+use crate::story::EvidenceLine;
 
 /// The number of arcs up to and including the enterprise number (1.3.6.1.4.1.N). Columns that share no more
 /// are unrelated.
@@ -12,16 +12,16 @@ const ENTERPRISE: usize = 7;
 
 /// All SNMP objects that appear in the recordings.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Table {
-    pub(crate) objects: BTreeMap<Oid, Seen>,
+pub(crate) struct ObservedObjects {
+    pub(crate) objects: BTreeMap<Oid, ObservedObject>,
 }
 
 /// The first value of a recorded object, and how it changed.
 #[derive(Clone, Debug)]
-pub(crate) struct Seen {
+pub(crate) struct ObservedObject {
     /// Its first value.
     pub(crate) first: Value,
-    pub(crate) place: Place,
+    pub(crate) place: EvidenceLine,
     /// Whether it had other values later.
     pub(crate) changed: bool,
     /// Whether it changed although no order was given in between.
@@ -32,12 +32,12 @@ pub(crate) struct Seen {
 
 /// A column of an SNMP table: objects with the same prefix and indexes of the same length.
 #[derive(Clone, Debug)]
-pub(crate) struct Column {
+pub(crate) struct TableColumn {
     pub(crate) prefix: Vec<u32>,
     pub(crate) tails: BTreeSet<Vec<u32>>,
 }
 
-impl Table {
+impl ObservedObjects {
     /// Returns the values of arc `at` in the column that is most like `arcs`, among the objects whose later
     /// arcs are the same.
     pub(crate) fn siblings(&self, arcs: &[u32], at: usize) -> BTreeSet<u32> {
@@ -63,7 +63,7 @@ impl Table {
 
     /// Returns the columns whose index has `length` arcs, with their rows. `fixed` gives the values of some
     /// arcs, by their position in the index.
-    pub(crate) fn columns(&self, length: usize, fixed: &[(usize, u32)]) -> Vec<Column> {
+    pub(crate) fn columns(&self, length: usize, fixed: &[(usize, u32)]) -> Vec<TableColumn> {
         let mut columns: BTreeMap<&[u32], BTreeSet<Vec<u32>>> = BTreeMap::new();
         for object in self.objects.keys() {
             let arcs = object.as_arcs();
@@ -76,7 +76,7 @@ impl Table {
                 columns.entry(prefix).or_default().insert(tail.to_vec());
             }
         }
-        columns.into_iter().map(|(prefix, tails)| Column { prefix: prefix.to_vec(), tails }).collect()
+        columns.into_iter().map(|(prefix, tails)| TableColumn { prefix: prefix.to_vec(), tails }).collect()
     }
 
     /// Finds a column of texts, with an index of one arc, that holds all of these values.

@@ -7,20 +7,20 @@ use fencelab_wire::snmp::{Binding, Oid, Value, walk};
 
 use crate::description;
 use crate::description::quoted;
-use crate::device::{Named, Options, RECORDED};
+use crate::device::{LearnOptions, NamedTranscript, RECORDED};
 use crate::escape::escape_controls;
-use crate::follow::Does;
+use crate::follow::OrderEffect;
 use crate::note::Certainty;
-use crate::snmp::index::{Arc, Name};
-use crate::snmp::model::{Control, Found, Plug, Readback, Spot, Status};
-use crate::snmp::read::{Read, code};
-use crate::story::Place;
+use crate::snmp::index::{PlugName, TemplateArc};
+use crate::snmp::model::{ControlObject, ControlReadback, FieldLocation, SnmpModel, SnmpPlug, StatusObject};
+use crate::snmp::read::{SnmpEvidence, code};
+use crate::story::EvidenceLine;
 use crate::timing;
 use fencelab_devices::Power;
 use fencelab_devices::duration;
 
 /// The texts of an SNMP device's draft.
-pub(crate) struct Written {
+pub(crate) struct SnmpDraft {
     pub(crate) toml: String,
     /// The description without the names of files, which do not exist yet.
     pub(crate) bare: String,
@@ -28,7 +28,12 @@ pub(crate) struct Written {
     pub(crate) entries: Vec<Binding>,
 }
 
-pub(crate) fn write(read: &Read, found: &Found, transcripts: &[Named], options: &Options) -> Written {
+pub(crate) fn write(
+    read: &SnmpEvidence,
+    found: &SnmpModel,
+    transcripts: &[NamedTranscript],
+    options: &LearnOptions,
+) -> SnmpDraft {
     // The described objects get their values from the emulation. All others keep the value that was first
     // seen.
     let entries: Vec<Binding> = read
@@ -37,8 +42,8 @@ pub(crate) fn write(read: &Read, found: &Found, transcripts: &[Named], options: 
         .iter()
         .map(|(object, seen)| Binding { object: object.clone(), value: seen.first.clone() })
         .collect();
-    let writer = Writer { read, found, transcripts, options };
-    Written {
+    let writer = SnmpWriter { read, found, transcripts, options };
+    SnmpDraft {
         toml: writer.text(true),
         bare: writer.text(false),
         recorded: walk::to_snmprec(&entries),
@@ -47,14 +52,14 @@ pub(crate) fn write(read: &Read, found: &Found, transcripts: &[Named], options: 
 }
 
 /// The writer of an SNMP device's draft.
-struct Writer<'a> {
-    read: &'a Read,
-    found: &'a Found,
-    transcripts: &'a [Named],
-    options: &'a Options,
+struct SnmpWriter<'a> {
+    read: &'a SnmpEvidence,
+    found: &'a SnmpModel,
+    transcripts: &'a [NamedTranscript],
+    options: &'a LearnOptions,
 }
 
-impl Writer<'_> {
+impl SnmpWriter<'_> {
     fn text(&self, files: bool) -> String {
         let mut text = description::head(self.transcripts);
         description::device(&mut text, self.transcripts, self.options, files, None);
@@ -75,7 +80,7 @@ impl Writer<'_> {
         if plugs.iter().any(|plug| !plug.power_told) {
             text.push_str("# Plugs whose power was never asked for start on: unknown.\n");
         }
-        match counted(plugs, &self.found.name) {
+        match as_range(plugs, &self.found.name) {
             Some((name, power)) => {
                 let name =
                     if name == "{plug}" { String::new() } else { format!(", name = {}", quoted(&name)) };
@@ -166,16 +171,16 @@ impl Writer<'_> {
         &self,
         text: &mut String,
         name: &str,
-        spot: &Spot,
+        spot: &FieldLocation,
         doubt: &str,
-        places: &[Place],
+        places: &[EvidenceLine],
     ) -> &'static str {
         text.push_str("\n[[face.snmp.object]]");
         if !doubt.is_empty() {
             let _ = write!(text, " # likely: {}", escape_controls(doubt));
         }
         let object = if spot.parted {
-            Arc::text_of(spot.template.arcs.split_last().map_or(&[][..], |(_, arcs)| arcs))
+            TemplateArc::format_arcs(spot.template.arcs.split_last().map_or(&[][..], |(_, arcs)| arcs))
         } else {
             spot.template.text(self.is_plain())
         };
@@ -192,7 +197,14 @@ impl Writer<'_> {
         kind
     }
 
-    fn status(&self, text: &mut String, name: &str, status: &Status, control: Option<&Control>, first: bool) {
+    fn status(
+        &self,
+        text: &mut String,
+        name: &str,
+        status: &StatusObject,
+        control: Option<&ControlObject>,
+        first: bool,
+    ) {
         let doubt = if status.certainty == Certainty::Certain { "" } else { status.doubt.as_str() };
         let kind = self.head(text, name, &status.spot, doubt, &status.places);
         if status.spot.parted {
@@ -222,15 +234,16 @@ impl Writer<'_> {
         }
     }
 
-    fn control(&self, text: &mut String, control: &Control) {
-        let places: Vec<Place> = control.orders.values().flatten().map(|(_, place)| place.clone()).collect();
+    fn control(&self, text: &mut String, control: &ControlObject) {
+        let places: Vec<EvidenceLine> =
+            control.orders.values().flatten().map(|(_, place)| place.clone()).collect();
         let kind = self.head(text, "control", &control.spot, &control.doubt, &places);
         match &control.value {
-            Some(Readback::Same(code)) => {
+            Some(ControlReadback::Same(code)) => {
                 text.push_str("# What stands there was always this: likely.\n");
                 let _ = writeln!(text, "value = {}", literal(kind, code));
             }
-            Some(Readback::Last) => {
+            Some(ControlReadback::Last) => {
                 text.push_str("# What is read from it is not known; the last order stands in.\n");
             }
             None => {}
@@ -247,7 +260,7 @@ impl Writer<'_> {
         for (object, written) in &self.read.written {
             let own = described.contains(object);
             let first = self.read.table.objects.get(object).map_or(written, |seen| &seen.first);
-            let kind = kind_of(first);
+            let kind = type_name(first);
             let value = code(first);
             if own || kind == "hex" || value.contains(['{', '}']) {
                 continue;
@@ -264,7 +277,7 @@ impl Writer<'_> {
     fn states(&self, text: &mut String) {
         let Some(status) = self.found.status.first().filter(|status| !status.spot.parted) else { return };
         let kind = self.kind(&status.spot);
-        let mut states: Vec<(String, &str, &String, &Place)> = Vec::new();
+        let mut states: Vec<(String, &str, &String, &EvidenceLine)> = Vec::new();
         let mut known = BTreeSet::new();
         // A value of another type than the object's is not a state. It was damaged in transit.
         for (code, power, place) in status.also.iter().filter(|(code, ..)| fits(kind, code)) {
@@ -312,17 +325,17 @@ impl Writer<'_> {
         self.found.name.numbers.len() == 1 && self.found.name.around.iter().all(String::is_empty)
     }
 
-    fn kind(&self, spot: &Spot) -> &'static str {
+    fn kind(&self, spot: &FieldLocation) -> &'static str {
         let objects = self.found.plugs.iter().filter_map(|plug| Some(spot.field(&plug.numbers)?.object));
         let value = |object: Oid| {
             self.read.written.get(&object).or(self.read.table.objects.get(&object).map(|seen| &seen.first))
         };
-        objects.filter_map(value).next().map_or("integer", kind_of)
+        objects.filter_map(value).next().map_or("integer", type_name)
     }
 }
 
 /// Returns the name pattern and the power of the plugs, if they are numbered from 1 and all alike.
-fn counted(plugs: &[Plug], name: &Name) -> Option<(String, Power)> {
+fn as_range(plugs: &[SnmpPlug], name: &PlugName) -> Option<(String, Power)> {
     let power = plugs.first()?.power;
     // The last number counts up. Those before it must be the same in all plugs.
     let (_, fixed) = name.numbers.split_last()?;
@@ -344,9 +357,9 @@ fn counted(plugs: &[Plug], name: &Name) -> Option<(String, Power)> {
     (!name.around.iter().any(|around| around.contains(['{', '}']))).then_some((text, power))
 }
 
-fn orders(text: &mut String, kind: &str, control: &Control) {
+fn orders(text: &mut String, kind: &str, control: &ControlObject) {
     let mut parts = Vec::new();
-    for does in [Does::On, Does::Off, Does::Cycle] {
+    for does in [OrderEffect::On, OrderEffect::Off, OrderEffect::Cycle] {
         let Some(codes) = control.orders.get(&does) else { continue };
         let codes: Vec<String> = codes.iter().map(|(code, _)| literal(kind, code)).collect();
         let codes = match codes.as_slice() {
@@ -355,7 +368,7 @@ fn orders(text: &mut String, kind: &str, control: &Control) {
         };
         parts.push(format!("{} = {codes}", does.name()));
     }
-    for does in [Does::On, Does::Off] {
+    for does in [OrderEffect::On, OrderEffect::Off] {
         if !control.orders.contains_key(&does) {
             let _ = writeln!(text, "# No {} was recorded.", does.name());
         }
@@ -369,7 +382,7 @@ fn orders(text: &mut String, kind: &str, control: &Control) {
 }
 
 /// Returns the name of a value's type in `device.toml`.
-fn kind_of(value: &Value) -> &'static str {
+fn type_name(value: &Value) -> &'static str {
     match value {
         Value::Integer(_) => "integer",
         Value::OctetString(bytes) => match std::str::from_utf8(bytes) {

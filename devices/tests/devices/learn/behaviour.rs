@@ -1,6 +1,6 @@
 //! Learning how an SNMP device behaves: its orders, its delays, and values that change for other reasons.
 
-use fencelab_learn::{Certainty, LearnError, Options, learn};
+use fencelab_learn::{Certainty, LearnError, LearnOptions, learn};
 use fencelab_wire::snmp::Value;
 
 use super::tape::{CONTROL, RecordedPdu, RecordingBuilder, STATUS, oid};
@@ -29,7 +29,7 @@ fn values_that_were_taken_or_refused_are_said() {
     }
     pdu.tape.set(&format!("{CONTROL}.3"), 4);
     pdu.tape.refused(&format!("{STATUS}.3"), 2);
-    let learned = learn(&[pdu.tape.cut("odd.jsonl")], &Options::default()).unwrap();
+    let learned = learn(&[pdu.tape.cut("odd.jsonl")], &LearnOptions::default()).unwrap();
     assert_note(&learned, Certainty::Unknown, "orders", "accepts 4");
     assert_note(&learned, Certainty::Unknown, "orders", "was refused (bad-value)");
     // The emulation gives another error than the recorded one, and the check reports that.
@@ -84,7 +84,7 @@ fn delays_that_contradict_each_other_are_said() {
     pdu.delay = 0;
     pdu.switch("off", 5);
     pdu.switch("on", 5);
-    let learned = learn(&[pdu.tape.cut("wild.jsonl")], &Options::default()).unwrap();
+    let learned = learn(&[pdu.tape.cut("wild.jsonl")], &LearnOptions::default()).unwrap();
     assert_note(&learned, Certainty::Unknown, "delay", "varies: once");
     assert!(!learned.proof.differences.is_empty());
 }
@@ -121,7 +121,7 @@ fn what_changes_by_no_rule_is_said() {
         pdu.switch("on", plug);
         pdu.tape.put("1.3.6.1.4.1.99.1.1.0", 8);
     }
-    let learned = learn(&[pdu.tape.cut("count.jsonl")], &Options::default()).unwrap();
+    let learned = learn(&[pdu.tape.cut("count.jsonl")], &LearnOptions::default()).unwrap();
     assert_note(
         &learned,
         Certainty::Unknown,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use fencelab_devices::Power;
-use fencelab_learn::{Certainty, Named, Options, learn};
+use fencelab_learn::{Certainty, LearnOptions, NamedTranscript, learn};
 use fencelab_transcript::{Event, Side};
 use fencelab_wire::snmp::{Binding, Body, Pdu, PduKind};
 
@@ -52,7 +52,7 @@ fn without_marks_of_what_was_there_before_an_off_and_an_on_are_enough() {
 }
 
 /// Returns the recording with these details in its `open` event.
-fn with_open_details(details: serde_json::Value) -> Vec<Named> {
+fn with_open_details(details: serde_json::Value) -> Vec<NamedTranscript> {
     let mut whole = whole_recording();
     let serde_json::Value::Object(details) = details else { panic!("an object") };
     whole[0].transcript.events[0] = Event::open(Duration::ZERO, 1, details);
@@ -136,7 +136,7 @@ fn what_an_imported_walk_tells_is_known_without_its_questions() {
     let mut pdu = RecordedPdu::new();
     pdu.switch("off", 3);
     pdu.switch("on", 3);
-    let known = learn(&[pdu.tape.cut("switched.jsonl")], &Options::default()).unwrap();
+    let known = learn(&[pdu.tape.cut("switched.jsonl")], &LearnOptions::default()).unwrap();
     assert_eq!(known.spec.plant.plugs.len(), 1);
 }
 

@@ -1,13 +1,13 @@
 //! Checks that unusable recordings are refused with a hint on what to record.
 
-use fencelab_learn::{LearnError, Named, Options, learn};
+use fencelab_learn::{LearnError, LearnOptions, NamedTranscript, learn};
 
 use super::tape::{CONTROL, RecordedPdu, RecordingBuilder, STATUS};
 use super::{learn_error, whole_recording};
 
 #[test]
 fn refusals_say_what_to_record() {
-    assert_eq!(learn(&[], &Options::default()).unwrap_err(), LearnError::Nothing);
+    assert_eq!(learn(&[], &LearnOptions::default()).unwrap_err(), LearnError::Nothing);
 
     let twice = [whole_recording(), whole_recording()].concat();
     assert_eq!(learn_error(&twice), LearnError::SameName("all.jsonl".to_owned()));
@@ -16,7 +16,7 @@ fn refusals_say_what_to_record() {
     other[0].transcript.header.link.protocol = "gopher".to_owned();
     assert!(learn_error(&other).to_string().contains("gopher is not supported"));
     other[0].transcript.header.link.protocol = "ipmi".to_owned();
-    other.push(Named { name: "pdu.jsonl".to_owned(), ..whole_recording().remove(0) });
+    other.push(NamedTranscript { name: "pdu.jsonl".to_owned(), ..whole_recording().remove(0) });
     assert!(matches!(learn_error(&other), LearnError::Mixed { .. }));
 
     let mut pdu = RecordedPdu::new();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fencelab_learn::Named;
+use fencelab_learn::NamedTranscript;
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Map, Mark, Side, Transcript};
 use fencelab_wire::snmp::{Binding, Body, ErrorStatus, Oid, Pdu, PduKind, Value, body};
 use serde_json::json;
@@ -116,7 +116,7 @@ impl RecordingBuilder {
         }
     }
 
-    pub(crate) fn cut(&mut self, name: &str) -> Named {
+    pub(crate) fn cut(&mut self, name: &str) -> NamedTranscript {
         let device = DeviceIdentity::new("ACME", "PDU 8");
         let header = Header::new(device, LinkInfo::new("snmp", "udp", 161));
         let events = std::mem::take(&mut self.events);
@@ -124,7 +124,7 @@ impl RecordingBuilder {
             [("version".to_owned(), json!("1")), ("access".to_owned(), json!(1))].into_iter().collect();
         self.now = Duration::ZERO;
         self.events.push(Event::open(Duration::ZERO, 1, details));
-        Named { name: name.to_owned(), transcript: Transcript { header, events } }
+        NamedTranscript { name: name.to_owned(), transcript: Transcript { header, events } }
     }
 }
 

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use fencelab_devices::{ConsoleCarrier, DeviceSpec};
-use fencelab_learn::{Learned, Named, Options, learn};
+use fencelab_learn::{LearnOptions, LearnedDevice, NamedTranscript, learn};
 
 use super::bench::{Bench, Seen, consoles, face_over, with_each};
 
@@ -81,7 +81,7 @@ fn recorded(spec: &DeviceSpec) -> Vec<String> {
     names
 }
 
-fn relearn(spec: &Arc<DeviceSpec>) -> Result<Learned, String> {
+fn relearn(spec: &Arc<DeviceSpec>) -> Result<LearnedDevice, String> {
     let plugs = recorded(spec);
     let mut actions: Vec<(&str, Option<&str>)> = vec![("list", None), ("monitor", None)];
     for plug in &plugs {
@@ -90,12 +90,12 @@ fn relearn(spec: &Arc<DeviceSpec>) -> Result<Learned, String> {
     }
     let (transcript, seen) = Bench::new(spec, way_of(spec), agent_of(spec), spec).tape(&actions);
     assert!(seen[2..].iter().all(|seen| [0, 2].contains(&seen.exit)), "{seen:?}");
-    let named = Named { name: "recording.jsonl".to_owned(), transcript };
-    learn(&[named], &Options::default()).map_err(|error| error.to_string())
+    let named = NamedTranscript { name: "recording.jsonl".to_owned(), transcript };
+    learn(&[named], &LearnOptions::default()).map_err(|error| error.to_string())
 }
 
 /// Compares all actions of the agent on both devices, and returns the first difference.
-fn compare(spec: &Arc<DeviceSpec>, learned: &Learned, learns: Learns) -> Result<(), String> {
+fn compare(spec: &Arc<DeviceSpec>, learned: &LearnedDevice, learns: Learns) -> Result<(), String> {
     let way = way_of(spec);
     let mut original = Bench::new(spec, way, agent_of(spec), spec);
     let mut copy = Bench::new(&learned.spec, way, agent_of(spec), spec);
