@@ -33,7 +33,7 @@ impl fmt::Debug for Credentials {
 }
 
 /// The SNMP community suffix or context that selects one of several devices on a socket (see
-/// `fencelab_serve::Rack`).
+/// `fencelab_serve::SharedSocket`).
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum SharedAddress {
     /// SNMP v1 and v2c: each community is followed by `@` and this name.

@@ -17,7 +17,7 @@ use fencelab_hardware::Store;
 use fencelab_hardware::inventory::Node;
 use fencelab_hardware::machine::Running;
 use fencelab_recorder::Place;
-use fencelab_serve::Shared;
+use fencelab_serve::DeviceHandle;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpListener;
@@ -39,7 +39,7 @@ pub(crate) struct Emulated {
     /// The id, `vendor/model`.
     pub(crate) id: String,
     /// The device itself.
-    pub(crate) shared: Shared,
+    pub(crate) shared: DeviceHandle,
     /// The protocol and the address of each endpoint.
     pub(crate) faces: Vec<(String, Place)>,
     /// Whether it was ever given faults. Only then can it have orders for a neighbouring device.

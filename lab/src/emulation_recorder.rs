@@ -5,7 +5,7 @@ use std::path::Path;
 use fencelab_devices::DeviceSpec;
 use fencelab_recorder::Tape;
 use fencelab_recorder::tape::captured_now;
-use fencelab_serve::Shared;
+use fencelab_serve::DeviceHandle;
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{DeviceIdentity, Header, LinkInfo};
 
@@ -15,7 +15,7 @@ use crate::exit::{Exit, Failure, OrExit};
 /// The writer of a transcript of all traffic between an emulated device and its clients.
 pub(crate) struct OwnTape {
     tape: Tape,
-    device: Shared,
+    device: DeviceHandle,
 }
 
 impl OwnTape {
@@ -24,7 +24,7 @@ impl OwnTape {
         path: &Path,
         force: bool,
         spec: &DeviceSpec,
-        device: &Shared,
+        device: &DeviceHandle,
     ) -> Result<Self, Failure> {
         let Some(face) = spec.faces.first() else {
             return Err(Failure::new(Exit::Input, format!("{} has no endpoint to record", spec.id)));

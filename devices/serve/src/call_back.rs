@@ -7,13 +7,13 @@ use std::sync::Arc;
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::task::{JoinHandle, JoinSet};
 
-use super::stream::{Pump, converse};
-use crate::handle::Shared;
+use super::stream::{StreamPump, converse};
+use crate::handle::DeviceHandle;
 use fencelab_devices::spec::CallBack;
 
 /// Joins the group on the interface that has the address of `bind`.
 pub(super) fn listen(
-    device: &Shared,
+    device: &DeviceHandle,
     face: usize,
     bind: SocketAddr,
     how: CallBack,
@@ -26,7 +26,7 @@ pub(super) fn listen(
     socket.set_nonblocking(true)?;
     let address = SocketAddr::new(bind.ip(), socket.local_addr()?.port());
     let socket = UdpSocket::from_std(socket)?;
-    let pump = Pump::new(device, face);
+    let pump = StreamPump::new(device, face);
     let task = tokio::spawn(async move {
         let receive = async {
             let mut connections = JoinSet::new();
@@ -48,7 +48,7 @@ pub(super) fn listen(
 }
 
 /// Connects to `client`, unless the device refuses the datagram or is already answering its sender.
-async fn answer(pump: Arc<Pump>, sender: SocketAddr, datagram: Vec<u8>, client: SocketAddr) {
+async fn answer(pump: Arc<StreamPump>, sender: SocketAddr, datagram: Vec<u8>, client: SocketAddr) {
     if pump.is_open(sender) {
         return;
     }

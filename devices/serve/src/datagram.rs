@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use fencelab_pty::watched;
 use tokio::io::unix::AsyncFd;
 
-use crate::router::Router;
+use crate::router::DatagramRouter;
 use fencelab_devices::DeviceOutput;
 
 /// The longest datagram that is read: RMCP+ needs less than a kilobyte, a Set of SNMP with a hundred objects a few.
@@ -28,27 +28,27 @@ const WAITING_MAX: usize = 1024;
 /// How long a task polls for the next datagram of a dialogue before it goes to sleep. A client on the same
 /// machine answers within this time, and waking a task takes longer than all the other work together. Only an
 /// endpoint that was addressed twice in a row polls, so busy endpoints do not wait for each other.
-const LOOK: Duration = Duration::from_micros(200);
+const POLL_TIME: Duration = Duration::from_micros(200);
 
 /// The number of the endpoint in this process that received the last datagram.
-static SPOKEN_TO: AtomicUsize = AtomicUsize::new(0);
+static LAST_ADDRESSED: AtomicUsize = AtomicUsize::new(0);
 
 /// The number that the next endpoint gets. 0 stands for none.
 static NEXT_FACE: AtomicUsize = AtomicUsize::new(1);
 
 /// The UDP socket of an endpoint, with the devices behind it.
 #[derive(Debug)]
-pub(super) struct Datagrams {
+pub(super) struct UdpEndpoint {
     pub(super) address: SocketAddr,
     socket: AsyncFd<UdpSocket>,
-    router: Router,
+    router: DatagramRouter,
     face: usize,
     /// It is held from reading a datagram until the device has handled it.
     reading: Mutex<()>,
 }
 
-impl Datagrams {
-    pub(super) fn bind(bind: SocketAddr, router: Router, face: usize) -> io::Result<Arc<Self>> {
+impl UdpEndpoint {
+    pub(super) fn bind(bind: SocketAddr, router: DatagramRouter, face: usize) -> io::Result<Arc<Self>> {
         let socket = UdpSocket::bind(bind)?;
         socket.set_nonblocking(true)?;
         let address = socket.local_addr()?;
@@ -57,7 +57,7 @@ impl Datagrams {
 
     pub(super) async fn run(self: Arc<Self>) {
         let number = NEXT_FACE.fetch_add(1, Ordering::Relaxed);
-        let look = look();
+        let look = poll_time();
         let first = self.router.first();
         loop {
             // Register for changes before reading the wake-up time, so that no change in between is missed.
@@ -79,7 +79,7 @@ impl Datagrams {
             };
             match readable {
                 Some(mut ready) => {
-                    let in_dialogue = SPOKEN_TO.swap(number, Ordering::Relaxed) == number;
+                    let in_dialogue = LAST_ADDRESSED.swap(number, Ordering::Relaxed) == number;
                     if self.answer(TURN, if in_dialogue { look } else { Duration::ZERO }) {
                         ready.clear_ready();
                     }
@@ -142,11 +142,11 @@ impl Datagrams {
 }
 
 /// Returns [`LOOK`], or zero on a single processor, which the client needs more.
-fn look() -> Duration {
+fn poll_time() -> Duration {
     static ALLOWED: OnceLock<Duration> = OnceLock::new();
     *ALLOWED.get_or_init(|| {
         let single = std::thread::available_parallelism().map_or(1, usize::from) < 2;
-        if single { Duration::ZERO } else { LOOK }
+        if single { Duration::ZERO } else { POLL_TIME }
     })
 }
 

@@ -9,39 +9,39 @@ use fencelab_devices::Device;
 use fencelab_devices::spec::FaceTransport;
 use tokio::task::JoinHandle;
 
-use crate::datagram::Datagrams;
-use crate::handle::Shared;
-use crate::router::Router;
+use crate::datagram::UdpEndpoint;
+use crate::handle::DeviceHandle;
+use crate::router::DatagramRouter;
 use crate::{call_back, ssh, stream, tls};
 
 /// One endpoint of a device that is bound to a socket. Dropping it closes the socket.
 #[derive(Debug)]
-pub struct Served {
+pub struct BoundEndpoint {
     /// The address on which it listens.
     pub address: SocketAddr,
     /// The device.
-    pub device: Shared,
+    pub device: DeviceHandle,
     /// The index of the endpoint.
     pub face: usize,
     task: JoinHandle<()>,
-    datagrams: Option<Arc<Datagrams>>,
+    datagrams: Option<Arc<UdpEndpoint>>,
 }
 
-impl Served {
+impl BoundEndpoint {
     /// Serves the endpoint with index `face` on `bind`. With port 0 the kernel chooses the port. Needs a
     /// tokio runtime.
     ///
     /// # Errors
     /// The socket cannot be bound.
     pub fn start(device: Device, face: usize, bind: SocketAddr) -> io::Result<Self> {
-        Self::share(&Shared::new(device), face, bind)
+        Self::share(&DeviceHandle::new(device), face, bind)
     }
 
     /// Like [`start`](Self::start), for a device that is already shared with other endpoints or callers.
     ///
     /// # Errors
-    /// The socket cannot be bound, or the endpoint is a serial line, which needs a [`Pty`](crate::Pty).
-    pub fn share(device: &Shared, face: usize, bind: SocketAddr) -> io::Result<Self> {
+    /// The socket cannot be bound, or the endpoint is a serial line, which needs a [`Pty`](crate::PtyEndpoint).
+    pub fn share(device: &DeviceHandle, face: usize, bind: SocketAddr) -> io::Result<Self> {
         let device = device.clone();
         let spec = device.lock().spec().faces.get(face).cloned();
         let spec = spec.ok_or_else(|| {
@@ -62,7 +62,8 @@ impl Served {
                 ));
             }
             FaceTransport::Udp => {
-                let socket = datagrams.insert(Datagrams::bind(bind, Router::Single(device.clone()), face)?);
+                let socket =
+                    datagrams.insert(UdpEndpoint::bind(bind, DatagramRouter::Single(device.clone()), face)?);
                 (socket.address, tokio::spawn(Arc::clone(socket).run()))
             }
         };
@@ -92,7 +93,7 @@ impl Served {
     }
 }
 
-impl Drop for Served {
+impl Drop for BoundEndpoint {
     fn drop(&mut self) {
         self.task.abort();
     }

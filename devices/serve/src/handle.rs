@@ -8,13 +8,13 @@ use tokio::sync::Notify;
 
 /// A shared handle to a running device, for its sockets, the control interface and tests.
 #[derive(Clone, Debug)]
-pub struct Shared {
+pub struct DeviceHandle {
     pub(crate) device: Arc<Mutex<Device>>,
     pub(crate) start: Instant,
     pub(crate) changed: Arc<Notify>,
 }
 
-impl Shared {
+impl DeviceHandle {
     /// Wraps a device, and starts its clock.
     #[must_use]
     pub fn new(device: Device) -> Self {

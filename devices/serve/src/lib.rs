@@ -14,9 +14,9 @@ mod ssh;
 mod stream;
 mod tls;
 
-pub use endpoint::Served;
+pub use endpoint::BoundEndpoint;
 pub use fencelab_wire::tls::authority_certificate;
-pub use handle::Shared;
-pub use pty::Pty;
-pub use rack::Rack;
-pub use router::By;
+pub use handle::DeviceHandle;
+pub use pty::PtyEndpoint;
+pub use rack::SharedSocket;
+pub use router::RoutingKey;

@@ -11,31 +11,31 @@ use fencelab_wire::serial::Line;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
-use crate::handle::Shared;
-use crate::stream::Pump;
+use crate::handle::DeviceHandle;
+use crate::stream::StreamPump;
 use fencelab_devices::spec::FaceTransport;
 
 /// The address that stands for the client of the terminal.
-const SOMEBODY: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 1);
+const TERMINAL_PEER: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 1);
 
 /// One serial endpoint of a device on a pseudo-terminal. Dropping it closes the terminal.
 #[derive(Debug)]
-pub struct Pty {
+pub struct PtyEndpoint {
     /// The path that clients open.
     pub path: PathBuf,
     /// The device.
-    pub device: Shared,
+    pub device: DeviceHandle,
     /// The index of the endpoint.
     pub face: usize,
     task: JoinHandle<()>,
 }
 
-impl Pty {
+impl PtyEndpoint {
     /// Serves the endpoint with index `face`. Needs a tokio runtime.
     ///
     /// # Errors
     /// The endpoint is not a serial line, or the system has no more pseudo-terminals.
-    pub fn share(device: &Shared, face: usize) -> io::Result<Self> {
+    pub fn share(device: &DeviceHandle, face: usize) -> io::Result<Self> {
         let spec = std::sync::Arc::clone(device.lock().spec());
         let serial = spec.faces.get(face).filter(|face| face.transport() == FaceTransport::Serial);
         let Some(line) = serial.and_then(|face| face.line()) else {
@@ -43,7 +43,7 @@ impl Pty {
         };
         let terminal = fencelab_pty::Pty::open(line.speed)?;
         let path = terminal.path().to_owned();
-        let pump = Pump::new(device, face);
+        let pump = StreamPump::new(device, face);
         let task = tokio::spawn(async move {
             tokio::select! { () = serve(terminal, line, Arc::clone(&pump)) => {} () = pump.run() => {} }
         });
@@ -51,14 +51,14 @@ impl Pty {
     }
 }
 
-impl Drop for Pty {
+impl Drop for PtyEndpoint {
     fn drop(&mut self) {
         self.task.abort();
     }
 }
 
 /// Serves each client that opens the terminal. Never returns.
-async fn serve(terminal: fencelab_pty::Pty, line: Line, pump: Arc<Pump>) {
+async fn serve(terminal: fencelab_pty::Pty, line: Line, pump: Arc<StreamPump>) {
     let mut output: Option<mpsc::UnboundedReceiver<Vec<u8>>> = None;
     let mut rest: Vec<u8> = Vec::new();
     loop {
@@ -86,15 +86,15 @@ async fn serve(terminal: fencelab_pty::Pty, line: Line, pump: Arc<Pump>) {
             match event {
                 Event::Came => {
                     pump.set_client_line(client_line(&terminal, line));
-                    output = Some(pump.connect(SOMEBODY, None));
+                    output = Some(pump.connect(TERMINAL_PEER, None));
                 }
                 Event::Went => {
-                    pump.feed(SOMEBODY, &[]);
+                    pump.feed(TERMINAL_PEER, &[]);
                     (output, rest) = (None, Vec::new());
                 }
                 Event::Bytes(bytes) => {
                     pump.set_client_line(client_line(&terminal, line));
-                    pump.hear(SOMEBODY, &bytes).await;
+                    pump.feed_in_portions(TERMINAL_PEER, &bytes).await;
                 }
             }
         }

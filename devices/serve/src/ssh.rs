@@ -23,31 +23,31 @@ use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinHandle, JoinSet};
 use tokio::time::timeout;
 
-use crate::handle::Shared;
+use crate::handle::DeviceHandle;
 use crate::stream;
-use crate::stream::Pump;
-use client::Client;
+use crate::stream::StreamPump;
+use client::SshClient;
 use fencelab_devices::ConsoleFace;
 use fencelab_devices::protocol::console::{HALF_OPEN_LIMIT, HALF_OPEN_TIME};
 use fencelab_devices::spec::FaceSpec;
 
 /// The size of the buffer between the socket and the session, in each direction.
-const BETWEEN: usize = 65_536;
+const BUFFER_SIZE: usize = 65_536;
 /// The time that every refusal takes, so that timing does not reveal whether a user exists.
 const REFUSAL: Duration = Duration::from_millis(20);
 
 /// The number of password attempts that an SSH endpoint allows, and their delay.
 #[derive(Clone, Copy, Debug)]
-struct Manners {
+struct LoginPolicy {
     /// The number of wrong passwords that ends the connection.
     tries: u32,
     /// The delay from a password to the answer.
     delay: Duration,
 }
 
-impl Manners {
+impl LoginPolicy {
     /// Takes the settings from a console's description. A replay gets the defaults.
-    fn of(face: Option<&Arc<dyn FaceSpec>>) -> Self {
+    fn from_face(face: Option<&Arc<dyn FaceSpec>>) -> Self {
         let console = face.and_then(|face| face.downcast_ref::<ConsoleFace>());
         let login = console.and_then(|face| face.console.login.as_ref());
         Self {
@@ -76,25 +76,25 @@ impl Manners {
 
 /// Listens for connections to an endpoint.
 pub(super) fn listen(
-    device: &Shared,
+    device: &DeviceHandle,
     face: usize,
     bind: SocketAddr,
 ) -> io::Result<(SocketAddr, JoinHandle<()>)> {
     let (address, listener) = stream::open(bind)?;
-    let pump = Pump::new(device, face);
-    let manners = Manners::of(device.lock().spec().faces.get(face));
+    let pump = StreamPump::new(device, face);
+    let manners = LoginPolicy::from_face(device.lock().spec().faces.get(face));
     let task = tokio::spawn(async move {
         // Built for the first client, so that a thousand unused devices need none.
         let config: OnceLock<Arc<Config>> = OnceLock::new();
         let mut connections = JoinSet::new();
-        let mut strangers = Strangers::default();
+        let mut strangers = PendingClients::default();
         let greet = |stream: TcpStream, peer: SocketAddr| {
             let config = Arc::clone(config.get_or_init(|| Arc::new(manners.config())));
             let presence = watch::Sender::new(false);
             let arrived = presence.subscribe();
-            let client = Client::new(Arc::clone(&pump), peer, manners, presence.clone());
-            let task = connections.spawn(converse(stream, config, client, presence));
-            strangers.welcome(task, arrived);
+            let client = SshClient::new(Arc::clone(&pump), peer, manners, presence.clone());
+            let task = connections.spawn(serve_connection(stream, config, client, presence));
+            strangers.add(task, arrived);
             while connections.try_join_next().is_some() {}
         };
         tokio::select! { () = stream::accept(&listener, greet) => {} () = pump.run() => {} }
@@ -104,11 +104,11 @@ pub(super) fn listen(
 
 /// The connections that have not reached the console yet, oldest first.
 #[derive(Default)]
-struct Strangers(VecDeque<(AbortHandle, watch::Receiver<bool>)>);
+struct PendingClients(VecDeque<(AbortHandle, watch::Receiver<bool>)>);
 
-impl Strangers {
+impl PendingClients {
     /// Adds a connection, and ends the oldest if there are too many.
-    fn welcome(&mut self, task: AbortHandle, presence: watch::Receiver<bool>) {
+    fn add(&mut self, task: AbortHandle, presence: watch::Receiver<bool>) {
         self.0.retain(|(task, presence)| !task.is_finished() && !*presence.borrow());
         if self.0.len() >= HALF_OPEN_LIMIT
             && let Some((oldest, _)) = self.0.pop_front()
@@ -120,10 +120,15 @@ impl Strangers {
 }
 
 /// Serves one connection.
-async fn converse(stream: TcpStream, config: Arc<Config>, client: Client, presence: watch::Sender<bool>) {
+async fn serve_connection(
+    stream: TcpStream,
+    config: Arc<Config>,
+    client: SshClient,
+    presence: watch::Sender<bool>,
+) {
     // Send each keystroke at once.
     let _ = stream.set_nodelay(true);
-    let (inside, outside) = duplex(BETWEEN);
+    let (inside, outside) = duplex(BUFFER_SIZE);
     let session = async {
         let ended = match run_stream(config, inside, client).await {
             Ok(session) => session.await,

@@ -13,22 +13,22 @@ use tokio::net::tcp::ReadHalf;
 use tokio::sync::{Notify, mpsc};
 use tokio::task::{JoinHandle, JoinSet};
 
-use crate::handle::Shared;
+use crate::handle::DeviceHandle;
 use fencelab_devices::DeviceOutput;
 
 /// The size of one read.
-const PIECE: usize = 4096;
+const READ_SIZE: usize = 4096;
 /// The maximum numbers of lines and of bytes that are handled without yielding to other tasks.
 const LINES_AT_ONCE: usize = 8;
 const BYTES_AT_ONCE: usize = 256;
 /// The pause after the listener has failed to accept.
-const BREATH: Duration = Duration::from_millis(10);
+const ACCEPT_PAUSE: Duration = Duration::from_millis(10);
 
 /// The link between one stream endpoint and its connections. It feeds input to the device, and routes output
 /// to each client.
 #[derive(Debug)]
-pub(super) struct Pump {
-    device: Shared,
+pub(super) struct StreamPump {
+    device: DeviceHandle,
     face: usize,
     open: Mutex<HashMap<SocketAddr, mpsc::UnboundedSender<Vec<u8>>>>,
     /// Signals that the next wake-up time may have changed.
@@ -37,20 +37,20 @@ pub(super) struct Pump {
 
 /// A single command that the device is running.
 #[derive(Debug)]
-pub(super) struct Running {
-    /// Its output, in the same form as that of a [connection](Pump::connect).
+pub(super) struct RunningCommand {
+    /// Its output, in the same form as that of a [connection](StreamPump::connect).
     pub(super) output: mpsc::UnboundedReceiver<Vec<u8>>,
     /// Its exit status, if it has one.
     pub(super) status: Option<u32>,
 }
 
-impl Pump {
-    pub(super) fn new(device: &Shared, face: usize) -> Arc<Self> {
+impl StreamPump {
+    pub(super) fn new(device: &DeviceHandle, face: usize) -> Arc<Self> {
         Arc::new(Self { device: device.clone(), face, open: Mutex::default(), moved: Notify::new() })
     }
 
     /// Returns whether the device prompts for the login itself.
-    pub(super) fn asks_itself(&self) -> bool {
+    pub(super) fn prompts_for_login(&self) -> bool {
         self.device.lock().prompts_for_login(self.face)
     }
 
@@ -83,7 +83,7 @@ impl Pump {
     }
 
     /// Opens a connection with a command instead of a shell.
-    pub(super) fn carry_out(&self, peer: SocketAddr, user: &str, command: &str) -> Running {
+    pub(super) fn carry_out(&self, peer: SocketAddr, user: &str, command: &str) -> RunningCommand {
         let (sender, output) = mpsc::unbounded_channel();
         let now = self.device.now();
         let mut device = self.device.lock();
@@ -92,7 +92,7 @@ impl Pump {
         let due = device.take_output_for(now, self.face);
         drop(device);
         self.route(due);
-        Running { output, status }
+        RunningCommand { output, status }
     }
 
     /// Signals that the client has closed its sending side. If the endpoint does not support that, the
@@ -111,7 +111,7 @@ impl Pump {
 
     /// Feeds input to the device. It may be thousands of pasted commands, so they are handled a few at a
     /// time, and other tasks run in between.
-    pub(super) async fn hear(&self, peer: SocketAddr, bytes: &[u8]) {
+    pub(super) async fn feed_in_portions(&self, peer: SocketAddr, bytes: &[u8]) {
         for (index, some) in portions(bytes).enumerate() {
             if index > 0 {
                 tokio::task::yield_now().await;
@@ -204,12 +204,12 @@ fn portions(mut bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
 
 /// Listens for connections to an endpoint.
 pub(super) fn listen(
-    device: &Shared,
+    device: &DeviceHandle,
     face: usize,
     bind: SocketAddr,
 ) -> io::Result<(SocketAddr, JoinHandle<()>)> {
     let (address, listener) = open(bind)?;
-    let pump = Pump::new(device, face);
+    let pump = StreamPump::new(device, face);
     let task = tokio::spawn(async move {
         let mut connections = JoinSet::new();
         let greet = |stream, peer| {
@@ -237,7 +237,7 @@ pub(super) async fn accept(listener: &tokio::net::TcpListener, mut greet: impl F
             // Out of file descriptors, or the client has gone already: the next one may succeed.
             Err(error) => {
                 tracing::debug!(%error, "a connection was not accepted");
-                tokio::time::sleep(BREATH).await;
+                tokio::time::sleep(ACCEPT_PAUSE).await;
             }
         }
     }
@@ -247,7 +247,7 @@ pub(super) async fn accept(listener: &tokio::net::TcpListener, mut greet: impl F
 pub(super) async fn converse(
     mut stream: TcpStream,
     peer: SocketAddr,
-    pump: Arc<Pump>,
+    pump: Arc<StreamPump>,
     mut output: mpsc::UnboundedReceiver<Vec<u8>>,
 ) {
     // Send each keystroke at once.
@@ -255,7 +255,7 @@ pub(super) async fn converse(
     // A byte that telnet marks as urgent is part of the stream.
     let _ = rustix::net::sockopt::set_socket_oobinline(&stream, true);
     let (reader, mut writer) = stream.split();
-    let mut buffer = vec![0; PIECE];
+    let mut buffer = vec![0; READ_SIZE];
     loop {
         tokio::select! {
             biased;
@@ -272,7 +272,7 @@ pub(super) async fn converse(
                 }
             },
             read = read(&reader, &mut buffer) => match read {
-                Ok(length) if length > 0 => pump.hear(peer, buffer.get(..length).unwrap_or_default()).await,
+                Ok(length) if length > 0 => pump.feed_in_portions(peer, buffer.get(..length).unwrap_or_default()).await,
                 _ => {
                     pump.feed(peer, &[]);
                     return;

@@ -11,25 +11,25 @@ use tokio::net::TcpStream;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::timeout;
 
-use crate::handle::Shared;
-use crate::stream::{self, Pump};
+use crate::handle::DeviceHandle;
+use crate::stream::{self, StreamPump};
 
 /// The size of one read, which is one TLS record.
-const PIECE: usize = 16_384;
+const READ_SIZE: usize = 16_384;
 /// The time limit for the handshake.
 const HANDSHAKE: Duration = Duration::from_secs(10);
 /// How long input is still read after the device has disconnected. Closing a socket with unread bytes makes
 /// the system discard the last answer.
-const LAST_WORDS: Duration = Duration::from_secs(1);
+const LINGER_TIME: Duration = Duration::from_secs(1);
 
 /// Listens for connections to an endpoint.
 pub(super) fn listen(
-    device: &Shared,
+    device: &DeviceHandle,
     face: usize,
     bind: SocketAddr,
 ) -> io::Result<(SocketAddr, JoinHandle<()>)> {
     let (address, listener) = stream::open(bind)?;
-    let pump = Pump::new(device, face);
+    let pump = StreamPump::new(device, face);
     let old = device.lock().spec().tls;
     let mut acceptor = old.map(tls::old::acceptor).transpose()?.map(Ok);
     let task = tokio::spawn(async move {
@@ -49,9 +49,9 @@ pub(super) fn listen(
 }
 
 /// Serves one connection.
-async fn converse(mut stream: TcpStream, peer: SocketAddr, pump: Arc<Pump>, mut tls: Box<dyn Session>) {
+async fn converse(mut stream: TcpStream, peer: SocketAddr, pump: Arc<StreamPump>, mut tls: Box<dyn Session>) {
     let _ = stream.set_nodelay(true);
-    let mut buffer = vec![0; PIECE];
+    let mut buffer = vec![0; READ_SIZE];
     let mut plain = Vec::new();
     let mut is_open = true;
     let handshake = async {
@@ -84,7 +84,7 @@ async fn converse(mut stream: TcpStream, peer: SocketAddr, pump: Arc<Pump>, mut 
     }
     tls.close();
     let _ = stream.write_all(&tls.output()).await.and(stream.shutdown().await);
-    let _ = timeout(LAST_WORDS, copy(&mut stream, &mut sink())).await;
+    let _ = timeout(LINGER_TIME, copy(&mut stream, &mut sink())).await;
 }
 
 /// Returns whether the client may send more.

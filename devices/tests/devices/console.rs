@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::{ConsoleCarrier, Credentials, Device, DeviceSpec, Fault, Power, ReportedPower};
-use fencelab_serve::Served;
+use fencelab_serve::BoundEndpoint;
 use fencelab_transcript::{Body, Kind, Side};
 use proptest::prelude::*;
 use terminal::{TestTerminal, peer, s};
@@ -386,7 +386,7 @@ async fn who_pastes_a_thousand_commands_leaves_the_others_their_turn() {
     use tokio::io::AsyncReadExt;
     let mut device = Device::new(spec(), &Credentials::default(), 1);
     device.keep_requests(1000);
-    let served = Served::start(device, TELNET, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+    let served = BoundEndpoint::start(device, TELNET, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let pasted = "lab\r\nfencelab\r\n".to_owned() + &"state 1\r\n".repeat(300) + "quit\r\n";
     let mut clients = Vec::new();
     for _ in 0..2 {
@@ -408,7 +408,7 @@ async fn who_pastes_a_thousand_commands_leaves_the_others_their_turn() {
 #[tokio::test]
 async fn no_socket_carries_a_serial_line() {
     let device = Device::new(spec(), &Credentials::default(), 1);
-    let error = Served::start(device, SERIAL, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap_err();
+    let error = BoundEndpoint::start(device, SERIAL, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap_err();
     assert_eq!(error.kind(), std::io::ErrorKind::Unsupported);
 }
 

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use fencelab_devices::{ConsoleCarrier, Credentials, Device, Power, corpus};
 use fencelab_peers::{HANG_LIMIT, in_own_process};
-use fencelab_serve::Served;
+use fencelab_serve::BoundEndpoint;
 use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
 use fencelab_wire::ipmi::{NetFn, Request};
 use proptest::prelude::*;
@@ -60,7 +60,7 @@ fn a_storm_of_random_and_mutated_datagrams_leaves_it_serving() {
     let runtime = runtime();
     let _guard = runtime.enter();
     let device = Device::new(spec(""), &Credentials::default(), 1);
-    let served = Served::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap();
+    let served = BoundEndpoint::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap();
     assert_eq!(status(served.address), 1);
     // Real datagrams to mutate.
     let seeds = dialogue();
@@ -126,7 +126,7 @@ fn late_answers_come_by_themselves() {
     let _guard = runtime.enter();
     let mut device = Device::new(spec(""), &Credentials::default(), 1);
     device.set_faults(fencelab_devices::Fault::parse_all("delay(20ms)").unwrap());
-    let served = Served::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap();
+    let served = BoundEndpoint::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap();
     let begin = Instant::now();
     assert_eq!(status(served.address), 1);
     assert!(begin.elapsed() >= Duration::from_millis(40 * 5));
@@ -144,10 +144,10 @@ fn many_devices_are_small() {
         let _guard = runtime.enter();
         let spec = spec("");
         let before = resident_bytes();
-        let all: Vec<Served> = (0..limit)
+        let all: Vec<BoundEndpoint> = (0..limit)
             .map(|seed| {
                 let device = Device::new(spec.clone(), &Credentials::default(), seed);
-                Served::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap()
+                BoundEndpoint::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap()
             })
             .collect();
         let each = resident_bytes().saturating_sub(before) / limit;
@@ -166,9 +166,9 @@ fn a_thousand_devices_serve_ssh() {
         let face = spec.faces.iter().position(|face| face.carrier() == Some(ConsoleCarrier::Ssh)).unwrap();
         let start = |seed| {
             let device = Device::new(spec.clone(), &Credentials::default(), seed);
-            Served::start(device, face, SocketAddr::from((LOOPBACK, 0))).unwrap()
+            BoundEndpoint::start(device, face, SocketAddr::from((LOOPBACK, 0))).unwrap()
         };
-        let all: Vec<Served> = (0..1000).map(start).collect();
+        let all: Vec<BoundEndpoint> = (0..1000).map(start).collect();
         let mut client = TcpStream::connect(all[999].address).unwrap();
         client.set_read_timeout(Some(HANG_LIMIT)).unwrap();
         let mut greeting = [0; 18];

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use fencelab_devices::{Credentials, Device, Fault};
 use fencelab_peers::{HANG_LIMIT, in_own_process};
-use fencelab_serve::Served;
+use fencelab_serve::BoundEndpoint;
 use fencelab_wire::snmp::{Binding, Body, Message, Pdu, PduKind, Value, Version};
 use proptest::prelude::*;
 use support::*;
@@ -72,7 +72,7 @@ fn seeds() -> Vec<Vec<u8>> {
 fn a_storm_of_random_and_mutated_datagrams_leaves_it_serving() {
     let runtime = runtime();
     let _guard = runtime.enter();
-    let served = Served::start(
+    let served = BoundEndpoint::start(
         Device::new(pdu("", ""), &Credentials::default(), 1),
         0,
         SocketAddr::from((LOOPBACK, 0)),
@@ -128,10 +128,10 @@ fn many_devices_are_small() {
         let _guard = runtime.enter();
         let spec = pdu("", "");
         let before = resident_bytes();
-        let all: Vec<Served> = (0..limit)
+        let all: Vec<BoundEndpoint> = (0..limit)
             .map(|seed| {
                 let device = Device::new(spec.clone(), &Credentials::default(), seed);
-                Served::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap()
+                BoundEndpoint::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap()
             })
             .collect();
         let each = resident_bytes().saturating_sub(before) / limit;
@@ -150,7 +150,7 @@ fn a_slow_device_slows_no_other() {
     let start = |faults: &str| {
         let mut device = Device::new(pdu("", ""), &Credentials::default(), 1);
         device.set_faults(Fault::parse_all(faults).unwrap());
-        Served::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap()
+        BoundEndpoint::start(device, 0, SocketAddr::from((LOOPBACK, 0))).unwrap()
     };
     // If the others had to wait for the stalled one, they would run into the guard against hangs.
     let stalled = start("delay(3600s)@from-device");

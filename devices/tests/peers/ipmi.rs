@@ -6,7 +6,7 @@ use std::process::{Command, Output, Stdio};
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power, corpus};
 use fencelab_peers::{HANG_LIMIT, SILENCE_LIMIT};
-use fencelab_serve::Served;
+use fencelab_serve::BoundEndpoint;
 use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Transcript};
 
 use crate::support;
@@ -33,7 +33,7 @@ fn described(toml: &str) -> Device {
 
 /// An emulated BMC on a loopback socket, against which real clients run.
 struct ServedBmc {
-    served: Served,
+    served: BoundEndpoint,
     runtime: tokio::runtime::Runtime,
     folder: tempfile::TempDir,
 }
@@ -48,7 +48,7 @@ impl ServedBmc {
             tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let served = {
             let _guard = runtime.enter();
-            Served::start(device, 0, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap()
+            BoundEndpoint::start(device, 0, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap()
         };
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("freeipmi.conf"), "username lab\npassword fencelab\n").unwrap();

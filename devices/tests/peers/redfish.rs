@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use fencelab_devices::{Credentials, Device, DeviceSpec};
-use fencelab_serve::{Served, authority_certificate};
+use fencelab_serve::{BoundEndpoint, authority_certificate};
 use serde_json::Value;
 
 #[test]
@@ -14,7 +14,7 @@ fn a_client_that_checks_certificates_trusts_the_authority_of_the_run() {
     let _guard = runtime.enter();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/generic/redfish");
     let device = Device::new(DeviceSpec::load(&folder).unwrap(), &Credentials::default(), 1);
-    let served = Served::start(device, 0, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+    let served = BoundEndpoint::start(device, 0, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let folder = tempfile::tempdir().unwrap();
     let authority = folder.path().join("ca.pem");
     std::fs::write(&authority, authority_certificate().unwrap()).unwrap();

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use fencelab_devices::{ConsoleCarrier, Credentials, Device, DeviceSpec, Power, corpus};
 use fencelab_peers::HANG_LIMIT;
-use fencelab_serve::Served;
+use fencelab_serve::BoundEndpoint;
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Transcript};
 
 /// Runs ClusterLabs' `fence_apc` against a device.
-fn fence_apc(served: &Served, carrier: ConsoleCarrier, action: &str) -> (Option<i32>, String) {
+fn fence_apc(served: &BoundEndpoint, carrier: ConsoleCarrier, action: &str) -> (Option<i32>, String) {
     let mut agent = Command::new("/usr/sbin/fence_apc")
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -45,7 +45,7 @@ fn fence_apc_is_taped_and_its_tape_replayed() {
     let start = |spec: &Arc<DeviceSpec>, face: usize| {
         let _guard = runtime.enter();
         let device = Device::new(Arc::clone(spec), &Credentials::default(), 7);
-        Served::start(device, face, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap()
+        BoundEndpoint::start(device, face, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap()
     };
     for (face, carrier) in [ConsoleCarrier::Telnet, ConsoleCarrier::Ssh].into_iter().enumerate() {
         let served = start(&spec, face);

@@ -8,24 +8,24 @@ use std::process::{Command, Stdio};
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
 use fencelab_peers::HANG_LIMIT;
-use fencelab_serve::{Pty, Served, Shared};
+use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
 use rexpect::process::WaitStatus;
 use rexpect::session::{PtySession, spawn_command};
 
 const SERIAL: usize = 0;
 const PORT_SERVER: usize = 1;
 
-fn device() -> Shared {
+fn device() -> DeviceHandle {
     let text = include_str!("../devices/support/line.toml");
     let spec = DeviceSpec::parse(Path::new("device.toml"), text, Path::new("."));
-    Shared::new(Device::new(spec.unwrap_or_else(|error| panic!("{error}")), &Credentials::default(), 1))
+    DeviceHandle::new(Device::new(spec.unwrap_or_else(|error| panic!("{error}")), &Credentials::default(), 1))
 }
 
 fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap()
 }
 
-fn power(device: &Shared, plug: &str) -> Option<Power> {
+fn power(device: &DeviceHandle, plug: &str) -> Option<Power> {
     device.with(|device, now| device.plant().power_at(plug, now))
 }
 
@@ -38,7 +38,7 @@ fn terminal(command: Command, ready: &str) -> PtySession {
     session
 }
 
-fn picocom(pty: &Pty, speed: &str) -> PtySession {
+fn picocom(pty: &PtyEndpoint, speed: &str) -> PtySession {
     let mut command = Command::new("picocom");
     command.args(["--baud", speed, "--nolock"]).arg(&pty.path);
     terminal(command, "Terminal ready")
@@ -57,7 +57,7 @@ fn a_person_at_picocom_leaves_and_comes_back() {
     let runtime = runtime();
     let device = device();
     let _inside = runtime.enter();
-    let pty = Pty::share(&device, SERIAL).unwrap();
+    let pty = PtyEndpoint::share(&device, SERIAL).unwrap();
     let mut first = picocom(&pty, "9600");
     first.send("\r").unwrap();
     first.flush().unwrap();
@@ -97,7 +97,7 @@ fn socat_writes_and_reads() {
     let runtime = runtime();
     let device = device();
     let _inside = runtime.enter();
-    let pty = Pty::share(&device, SERIAL).unwrap();
+    let pty = PtyEndpoint::share(&device, SERIAL).unwrap();
     let mut socat = Command::new("socat")
         .args(["-T", &HANG_LIMIT.as_secs().to_string(), "-"])
         .arg(format!("{},rawer,b9600", pty.path.display()))
@@ -155,7 +155,7 @@ fn pyserial_at_a_port() {
     let runtime = runtime();
     let device = device();
     let _inside = runtime.enter();
-    let pty = Pty::share(&device, SERIAL).unwrap();
+    let pty = PtyEndpoint::share(&device, SERIAL).unwrap();
     for _ in 0..2 {
         assert_eq!(python(DIALOGUE, &[&pty.path.display().to_string(), "4"]), SAID);
     }
@@ -167,7 +167,7 @@ fn pyserial_at_a_port_server() {
     let runtime = runtime();
     let device = device();
     let _inside = runtime.enter();
-    let served = Served::share(&device, PORT_SERVER, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+    let served = BoundEndpoint::share(&device, PORT_SERVER, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     let place = format!("rfc2217://{}", served.address);
     for _ in 0..2 {
         assert_eq!(python(DIALOGUE, &[&place, "4"]), SAID);

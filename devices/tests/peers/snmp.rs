@@ -6,7 +6,7 @@ use std::process::{Command, Output, Stdio};
 
 use fencelab_devices::{Credentials, Device, Power};
 use fencelab_peers::HANG_LIMIT;
-use fencelab_serve::{By, Rack, Served};
+use fencelab_serve::{BoundEndpoint, RoutingKey, SharedSocket};
 use fencelab_wire::snmp::Value;
 use support::*;
 
@@ -28,7 +28,7 @@ users = [
 
 /// An emulated PDU on a loopback socket, against which net-snmp's tools run.
 struct ServedPdu {
-    served: Served,
+    served: BoundEndpoint,
     _runtime: tokio::runtime::Runtime,
 }
 
@@ -44,7 +44,7 @@ impl ServedPdu {
         spec.plant.timing.off = ms(0);
         spec.plant.timing.on = ms(0);
         let device = Device::new(spec.into(), &Credentials::default(), 3);
-        let served = Served::start(device, 0, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+        let served = BoundEndpoint::start(device, 0, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
         drop(_guard);
         Self { served, _runtime: runtime }
     }
@@ -264,7 +264,7 @@ fn a_rack_is_told_apart_by_community_or_context() {
     };
     let bind = SocketAddr::from(([127, 0, 0, 1], 0));
     let state = format!("{STATUS}.5");
-    let rack = Rack::start(devices(), By::Community, 0, bind).unwrap();
+    let rack = SharedSocket::start(devices(), RoutingKey::Community, 0, bind).unwrap();
     for version in ["1", "2c"] {
         let login = |community| ["-v", version, "-c", community];
         assert_output(run(rack.address, "snmpget", &login("fencelab@3"), &[&state]), "INTEGER: 2");
@@ -279,7 +279,7 @@ fn a_rack_is_told_apart_by_community_or_context() {
         run(rack.address, "snmpset", &["-v", "1", "-c", "fencelab@2"], &[&format!("{COMMAND}.5"), "i", "2"]),
         "INTEGER",
     );
-    let truth = |rack: &Rack, index: usize| {
+    let truth = |rack: &SharedSocket, index: usize| {
         rack.devices[index].with(|device, now| device.plant().power_at("5", now + ms(2000)))
     };
     assert_eq!(
@@ -287,7 +287,7 @@ fn a_rack_is_told_apart_by_community_or_context() {
         [Power::On, Power::Off, Power::Off, Power::On].map(Some)
     );
 
-    let rack = Rack::start(devices(), By::Context, 0, bind).unwrap();
+    let rack = SharedSocket::start(devices(), RoutingKey::Context, 0, bind).unwrap();
     let login = |context| [V3, &["-n", context]].concat();
     assert_output(run(rack.address, "snmpget", &login("3"), &[&state]), "INTEGER: 2");
     assert_output(run(rack.address, "snmpget", &login("1"), &[&state]), "INTEGER: 1");
@@ -298,7 +298,12 @@ fn a_rack_is_told_apart_by_community_or_context() {
         [Power::On, Power::On, Power::Off, Power::Off].map(Some)
     );
     let twins = vec![devices().remove(0), devices().remove(0)];
-    assert!(Rack::start(twins, By::Context, 0, bind).unwrap_err().to_string().contains("two devices"));
+    assert!(
+        SharedSocket::start(twins, RoutingKey::Context, 0, bind)
+            .unwrap_err()
+            .to_string()
+            .contains("two devices")
+    );
 }
 
 /// A device's own recording holds the dialogue in the clear, but no login.
@@ -331,7 +336,7 @@ fn a_thousand_outlets_are_walked() {
     let runtime = runtime();
     let guard = runtime.enter();
     let device = Device::new(spec, &Credentials::default(), 3);
-    let served = Served::start(device, 0, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+    let served = BoundEndpoint::start(device, 0, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     drop(guard);
     for (program, login) in [("snmpwalk", V2), ("snmpbulkwalk", V2), ("snmpbulkwalk", V3)] {
         let (exit, text) = run(served.address, program, login, &[STATUS]);

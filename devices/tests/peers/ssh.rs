@@ -11,7 +11,7 @@ use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{ConsoleCarrier, ConsoleFace, Credentials, Device, Fault, Power, corpus};
 use fencelab_peers::HANG_LIMIT;
 use fencelab_peers::terminal::{self, answer, end, wait_for};
-use fencelab_serve::Served;
+use fencelab_serve::BoundEndpoint;
 use rexpect::session::PtySession;
 
 const LOOPBACK: [u8; 4] = [127, 0, 0, 1];
@@ -36,9 +36,9 @@ fn device(spec: &Arc<DeviceSpec>, seed: u64) -> (Device, usize) {
     (Device::new(Arc::clone(spec), &Credentials::default(), seed), face)
 }
 
-fn start(spec: &Arc<DeviceSpec>, seed: u64) -> Served {
+fn start(spec: &Arc<DeviceSpec>, seed: u64) -> BoundEndpoint {
     let (device, face) = device(spec, seed);
-    Served::start(device, face, SocketAddr::from((LOOPBACK, 0))).unwrap()
+    BoundEndpoint::start(device, face, SocketAddr::from((LOOPBACK, 0))).unwrap()
 }
 
 fn runtime() -> tokio::runtime::Runtime {
@@ -47,7 +47,7 @@ fn runtime() -> tokio::runtime::Runtime {
 
 /// An emulated power strip that is served over SSH.
 struct SshBench {
-    served: Served,
+    served: BoundEndpoint,
     home: tempfile::TempDir,
     runtime: tokio::runtime::Runtime,
 }
@@ -372,7 +372,7 @@ fn one_device_is_reached_in_several_ways() {
     let face = described().faces.iter().position(|face| face.carrier() != Some(ConsoleCarrier::Ssh)).unwrap();
     let served = {
         let _guard = lab.runtime.enter();
-        Served::share(&lab.served.device, face, SocketAddr::from((LOOPBACK, 0))).unwrap()
+        BoundEndpoint::share(&lab.served.device, face, SocketAddr::from((LOOPBACK, 0))).unwrap()
     };
     let mut plain = TcpStream::connect(served.address).unwrap();
     plain.set_read_timeout(Some(HANG_LIMIT)).unwrap();

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{Device, Fault, PowerCommand};
-use fencelab_serve::{Pty, Served, Shared};
+use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
 use fencelab_suites::exec::arguments::Place;
 use fencelab_suites::model::run::Request;
 use fencelab_transcript::Event;
@@ -92,10 +92,10 @@ pub struct Traffic {
 pub struct Guard {
     /// The address at which the agent reaches the guard.
     pub place: Place,
-    device: Shared,
+    device: DeviceHandle,
     relay: Arc<Mutex<Relay>>,
-    served: Option<Served>,
-    _pty: Option<Pty>,
+    served: Option<BoundEndpoint>,
+    _pty: Option<PtyEndpoint>,
 }
 
 impl Guard {
@@ -109,7 +109,7 @@ impl Guard {
         let screen = screen.ok_or_else(|| {
             io::Error::other(format!("the guard cannot read {} with this login", face.protocol()))
         })?;
-        let device = Shared::new(Device::new(Arc::clone(&real.spec), &real.login.credentials(), 0));
+        let device = DeviceHandle::new(Device::new(Arc::clone(&real.spec), &real.login.credentials(), 0));
         let relay = Relay::new(real, screen, permit, device.clone());
         device.with(|device, _| {
             device.replace_face(0, Box::new(Endpoint(Arc::downgrade(&relay))));
@@ -118,11 +118,11 @@ impl Guard {
         });
         let line = face.line().map(|line| line.to_string());
         let (place, served, pty) = if face.transport() == FaceTransport::Serial {
-            let pty = Pty::share(&device, 0)?;
+            let pty = PtyEndpoint::share(&device, 0)?;
             let host = format!("{},{}", pty.path.display(), line.unwrap_or_default());
             (Place { host, port: 0 }, None, Some(pty))
         } else {
-            let served = Served::share(&device, 0, SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))?;
+            let served = BoundEndpoint::share(&device, 0, SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))?;
             let ip = face.call_back().map_or(Ipv4Addr::LOCALHOST, |how| how.group);
             let host = line.map_or(ip.to_string(), |line| format!("rfc2217://{ip},{line}"));
             (Place { host, port: served.address.port() }, Some(served), None)

@@ -14,7 +14,7 @@ use fencelab_devices::spec::{DeviceLabels, FaceTransport};
 use fencelab_devices::{Device, DeviceSpec, Power};
 use fencelab_hardware::machine::Machine;
 use fencelab_recorder::Place;
-use fencelab_serve::{Pty, Rack, Served, Shared};
+use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint, SharedSocket};
 use serde_json::Value;
 
 use crate::address;
@@ -178,7 +178,7 @@ async fn serve(
 ) -> Result<Exit, Failure> {
     let mut signals = Signals::catch()?;
     let (sockets, emulated) = start(args, specs)?;
-    let shared: Vec<Shared> = emulated.iter().map(|device| device.shared.clone()).collect();
+    let shared: Vec<DeviceHandle> = emulated.iter().map(|device| device.shared.clone()).collect();
     let machines = machines.into_iter().map(|machine| machine.start(&shared)).collect::<Result<_, _>>()?;
     let site = Arc::new(Site { devices: emulated, machines, lab: None });
     let emulated = &site.devices;
@@ -224,9 +224,9 @@ async fn serve(
 /// The sockets and pseudo-terminals of all devices. They serve until this is dropped.
 #[derive(Default)]
 struct Sockets {
-    rack: Option<Rack>,
-    served: Vec<Served>,
-    terminals: Vec<Pty>,
+    rack: Option<SharedSocket>,
+    served: Vec<BoundEndpoint>,
+    terminals: Vec<PtyEndpoint>,
 }
 
 impl Sockets {
@@ -253,13 +253,13 @@ fn start(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<(Sockets, Vec<
             let face = shared_face(specs, what)?;
             let names = (0..).map(|number: usize| number.to_string());
             let bind = bind_address(args, 0, 0)?;
-            let rack = Rack::start(names.zip(devices).collect(), what.by(), face, bind);
+            let rack = SharedSocket::start(names.zip(devices).collect(), what.by(), face, bind);
             let rack = rack.map_err(|error| cannot_listen("the shared port", bind, &error))?;
             let shared = rack.devices.clone();
             sockets.rack = Some(rack);
             (shared, Some(face))
         }
-        None => (devices.into_iter().map(Shared::new).collect(), None),
+        None => (devices.into_iter().map(DeviceHandle::new).collect(), None),
     };
     for (number, (spec, shared)) in specs.iter().zip(shared).enumerate() {
         let mut faces = Vec::new();
@@ -267,14 +267,15 @@ fn start(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<(Sockets, Vec<
             let place = match (&sockets.rack, about.transport()) {
                 (Some(rack), _) if in_rack == Some(face) => Place::Address(rack.address),
                 (_, FaceTransport::Serial) => {
-                    let pty = Pty::share(&shared, face).map_err(|error| no_terminal(&spec.id, &error))?;
+                    let pty =
+                        PtyEndpoint::share(&shared, face).map_err(|error| no_terminal(&spec.id, &error))?;
                     let path = pty.path.clone();
                     sockets.terminals.push(pty);
                     Place::Path(path)
                 }
                 (_, FaceTransport::Udp | FaceTransport::Tcp | FaceTransport::Tls | FaceTransport::Ssh) => {
                     let bind = bind_address(args, number, sockets.len())?;
-                    let socket = Served::share(&shared, face, bind);
+                    let socket = BoundEndpoint::share(&shared, face, bind);
                     let socket = socket.map_err(|error| cannot_listen(&spec.id, bind, &error))?;
                     let address = socket.address;
                     sockets.served.push(socket);

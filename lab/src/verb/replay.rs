@@ -14,7 +14,7 @@ use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{Device, DeviceSpec};
 use fencelab_recorder::Place;
 use fencelab_recorder::run::exit_code;
-use fencelab_serve::{Pty, Served, Shared};
+use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
 use fencelab_transcript::{Kind, Mark, Transcript};
 
 use crate::address;
@@ -82,7 +82,7 @@ pub(crate) fn run(args: ReplayArgs) -> Result<Exit, Failure> {
     let name = harmless(&args.file.display().to_string());
     runtime()?.block_on(async {
         let mut signals = Signals::catch()?;
-        let device = Shared::new(device);
+        let device = DeviceHandle::new(device);
         let served = Open::of(&device, &spec, &args)?;
         let place = served.place();
         let face = spec.faces.first().map_or("", |face| face.protocol());
@@ -103,18 +103,18 @@ pub(crate) fn run(args: ReplayArgs) -> Result<Exit, Failure> {
 
 /// The socket or pseudo-terminal on which the replay serves.
 enum Open {
-    Socket(Served),
-    Terminal(Pty),
+    Socket(BoundEndpoint),
+    Terminal(PtyEndpoint),
 }
 
 impl Open {
-    fn of(device: &Shared, spec: &DeviceSpec, args: &ReplayArgs) -> Result<Self, Failure> {
+    fn of(device: &DeviceHandle, spec: &DeviceSpec, args: &ReplayArgs) -> Result<Self, Failure> {
         if spec.faces.first().is_some_and(|face| face.transport() == FaceTransport::Serial) {
-            let terminal =
-                Pty::share(device, 0).map_err(|error| anyhow!("cannot make a pseudo-terminal: {error}"));
+            let terminal = PtyEndpoint::share(device, 0)
+                .map_err(|error| anyhow!("cannot make a pseudo-terminal: {error}"));
             return Ok(Self::Terminal(terminal.or_exit(Exit::System)?));
         }
-        let socket = Served::share(device, 0, SocketAddr::new(args.listen, args.port))
+        let socket = BoundEndpoint::share(device, 0, SocketAddr::new(args.listen, args.port))
             .map_err(|error| anyhow!("cannot listen on {}:{}: {error}", args.listen, args.port));
         Ok(Self::Socket(socket.or_exit(Exit::Network)?))
     }
@@ -191,7 +191,7 @@ struct Ran {
 }
 
 /// Prints where the run differs from the recorded one.
-fn compared(name: &str, device: &Shared, run: Option<Ran>) -> Result<Exit, Failure> {
+fn compared(name: &str, device: &DeviceHandle, run: Option<Ran>) -> Result<Exit, Failure> {
     let (divergences, asked, said) = device.with(|device, _| {
         let asked = device.requests().iter().filter(|request| request.session != 0).count();
         (device.divergences().to_vec(), asked, device.take_events())

@@ -12,7 +12,7 @@ use fencelab_hardware::guard::{Dropped, Permit};
 use fencelab_hardware::inventory::RealDevice;
 use fencelab_link::Target;
 use fencelab_peers::{HANG_LIMIT, is_campaign};
-use fencelab_serve::{Pty, Served, Shared};
+use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
 use fencelab_suites::{Action, Agent, AgentChoice, Environment, Stop, Subject, agents_for, hardware};
 use tokio::runtime::Runtime;
 
@@ -26,7 +26,7 @@ pub(crate) const GIVE_UP: Duration = Duration::from_secs(20);
 /// An emulated device that stands in for a real one.
 pub(crate) struct Standing {
     pub(crate) real: RealDevice,
-    device: Shared,
+    device: DeviceHandle,
     _socket: Box<dyn Send>,
 }
 
@@ -42,12 +42,12 @@ impl Standing {
                 .map(|(key, value)| (key.to_owned(), value.to_owned()))
                 .into(),
         );
-        let device = Shared::new(Device::new(Arc::new(spec.clone()), &login.credentials(), 1));
+        let device = DeviceHandle::new(Device::new(Arc::new(spec.clone()), &login.credentials(), 1));
         let (target, socket): (_, Box<dyn Send>) = if spec.faces[face].transport() == FaceTransport::Serial {
-            let pty = Pty::share(&device, face).unwrap();
+            let pty = PtyEndpoint::share(&device, face).unwrap();
             (Target::new(pty.path.display().to_string(), 0), Box::new(pty))
         } else {
-            let served = Served::share(&device, face, "127.0.0.1:0".parse().unwrap()).unwrap();
+            let served = BoundEndpoint::share(&device, face, "127.0.0.1:0".parse().unwrap()).unwrap();
             let host =
                 spec.faces[face].call_back().map_or("127.0.0.1".to_owned(), |how| how.group.to_string());
             (Target::new(host, served.address.port()), Box::new(served))

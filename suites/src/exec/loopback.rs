@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use fencelab_devices::{Device, DeviceSpec};
-use fencelab_serve::Served;
+use fencelab_serve::BoundEndpoint;
 
 use crate::exec::agent_runner::{Caller, Job, Start};
 use crate::exec::arguments::{Place, Words};
@@ -54,24 +54,30 @@ impl Arena {
 
     /// Serves one endpoint of both devices on neighbouring addresses and the same port, which the kernel
     /// chooses.
-    fn serve(&self, face: usize, target: Device, neighbour: Device) -> io::Result<(Served, Served)> {
+    fn serve(
+        &self,
+        face: usize,
+        target: Device,
+        neighbour: Device,
+    ) -> io::Result<(BoundEndpoint, BoundEndpoint)> {
         let _inside = self.caller.runtime.enter();
-        let target = fencelab_serve::Shared::new(target);
-        let neighbour = fencelab_serve::Shared::new(neighbour);
+        let target = fencelab_serve::DeviceHandle::new(target);
+        let neighbour = fencelab_serve::DeviceHandle::new(neighbour);
         let mut attempt = 0;
         loop {
             attempt += 1;
             let address = self.address();
-            let pair =
-                Served::share(&target, face, SocketAddr::new(IpAddr::V4(address), 0)).and_then(|served| {
+            let pair = BoundEndpoint::share(&target, face, SocketAddr::new(IpAddr::V4(address), 0)).and_then(
+                |served| {
                     let next = Ipv4Addr::from(u32::from(address) + 1);
-                    let other = Served::share(
+                    let other = BoundEndpoint::share(
                         &neighbour,
                         face,
                         SocketAddr::new(IpAddr::V4(next), served.address.port()),
                     )?;
                     Ok((served, other))
-                });
+                },
+            );
             match pair {
                 Err(error) if error.kind() == io::ErrorKind::AddrInUse && attempt < BIND_ATTEMPTS => {}
                 result => return result,
@@ -167,8 +173,8 @@ struct Rack<'a> {
     executor: &'a ProcessStage<'a>,
     spec: Arc<DeviceSpec>,
     account: Account,
-    target: Served,
-    neighbour: Served,
+    target: BoundEndpoint,
+    neighbour: BoundEndpoint,
     record: bool,
     start_mode: Start,
 }

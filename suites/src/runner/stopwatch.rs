@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fencelab_devices::{DeviceSpec, Power};
-use fencelab_serve::Served;
+use fencelab_serve::BoundEndpoint;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike;
 use serde::{Deserialize, Serialize};
@@ -68,8 +68,9 @@ pub fn lap(
     device.take_tally();
     let initial = emulation::powers(&device);
     let bind = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
-    let served =
-        caller.runtime.block_on(async { Served::start(device, protocol.face(spec, &case.options), bind) });
+    let served = caller
+        .runtime
+        .block_on(async { BoundEndpoint::start(device, protocol.face(spec, &case.options), bind) });
     let served = served.map_err(|error| format!("cannot serve the device: {error}"))?;
     let place = Place { host: bind.ip().to_string(), port: served.address.port() };
     let job =

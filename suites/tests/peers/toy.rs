@@ -15,7 +15,7 @@ use fencelab_hardware::inventory::RealDevice;
 use fencelab_link::Target;
 use fencelab_recorder::Tape;
 use fencelab_recorder::proxy::Proxy;
-use fencelab_serve::Served;
+use fencelab_serve::BoundEndpoint;
 use fencelab_suites::{Action, AgentChoice, Class, Plan, Property, Suite, run_plan};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{DeviceIdentity, Header, Transcript};
@@ -51,8 +51,9 @@ fn fence(action: &str, at: SocketAddr) -> i32 {
 fn a_new_protocol_is_emulated_recorded_and_replayed() {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let _guard = runtime.enter();
-    let serve =
-        |face| Served::start(Device::new(device(face), &Credentials::default(), 1), 0, anywhere()).unwrap();
+    let serve = |face| {
+        BoundEndpoint::start(Device::new(device(face), &Credentials::default(), 1), 0, anywhere()).unwrap()
+    };
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("toy.jsonl");
 
@@ -100,7 +101,8 @@ fn a_new_protocol_is_guarded() {
     let _inside = runtime.enter();
     let spec = device(Toy::default());
     let served =
-        Served::start(Device::new(Arc::clone(&spec), &Credentials::default(), 1), 0, anywhere()).unwrap();
+        BoundEndpoint::start(Device::new(Arc::clone(&spec), &Credentials::default(), 1), 0, anywhere())
+            .unwrap();
     let real =
         RealDevice::new(&spec, 0, Target::new("127.0.0.1", served.address.port()), DeviceLogin::default());
     let permit = Permit { plugs: vec![0], decide: Box::new(|_| Ok(())) };

@@ -19,7 +19,7 @@ use fencelab_link::{World, live::LiveWorld};
 use fencelab_peers::{HANG_LIMIT, captures};
 use fencelab_recorder::import::walk;
 use fencelab_recorder::{Proxy, Tape};
-use fencelab_serve::Served;
+use fencelab_serve::BoundEndpoint;
 use fencelab_suites::{Plan, Suite, run_plan};
 use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, LinkInfo, Mark, Side, Transcript};
 
@@ -349,7 +349,7 @@ fn through_the_proxy(runtime: &tokio::runtime::Runtime, spec: &Arc<DeviceSpec>, 
     let guard = runtime.enter();
     let anywhere: SocketAddr = "127.0.0.1:0".parse().unwrap();
     let device = Device::new(Arc::clone(spec), &Credentials::default(), 5);
-    let served = Served::start(device, 0, anywhere).unwrap();
+    let served = BoundEndpoint::start(device, 0, anywhere).unwrap();
     drop(guard);
     let link = fencelab_recorder::link::snmp::link(vec![]);
     let header = Header::new(DeviceIdentity::new("test", "device"), link.info(None));

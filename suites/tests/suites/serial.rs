@@ -10,7 +10,7 @@ use fencelab_agents::Invocation;
 use fencelab_devices::{ConsoleCarrier, Credentials, Device, DeviceSpec, Power, corpus};
 use fencelab_link::live::LiveWorld;
 use fencelab_peers::HANG_LIMIT;
-use fencelab_serve::{Pty, Served, Shared};
+use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
 use fencelab_suites::{AgentChoice, Plan, Suite, run_plan};
 
 /// Returns a described console that is reached only over this carrier.
@@ -57,7 +57,7 @@ fn run(ip: &str, action: &str, timeout: Duration) -> (i32, String) {
 }
 
 /// Switches off and on, and checks the true state each time.
-fn fence(ip: &str, device: &Shared) {
+fn fence(ip: &str, device: &DeviceHandle) {
     let power = || device.with(|device, now| device.plant().power_at("3", now));
     assert_eq!(run(ip, "status", HANG_LIMIT).0, 0);
     let off = run(ip, "off", HANG_LIMIT);
@@ -76,8 +76,8 @@ fn an_agent_fences_through_a_real_terminal() {
     let runtime = runtime();
     let _inside = runtime.enter();
     let device =
-        Shared::new(Device::new(only("wti/nps", ConsoleCarrier::Serial), &Credentials::default(), 1));
-    let pty = Pty::share(&device, 0).unwrap();
+        DeviceHandle::new(Device::new(only("wti/nps", ConsoleCarrier::Serial), &Credentials::default(), 1));
+    let pty = PtyEndpoint::share(&device, 0).unwrap();
     let path = pty.path.display();
     fence(&format!("{path},9600"), &device);
     // An earlier user left a half-typed line.
@@ -92,9 +92,12 @@ fn an_agent_fences_through_a_real_terminal() {
 fn an_agent_fences_through_a_port_server() {
     let runtime = runtime();
     let _inside = runtime.enter();
-    let device =
-        Shared::new(Device::new(only("wti/nps", ConsoleCarrier::PortServer), &Credentials::default(), 1));
-    let served = Served::share(&device, 0, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
+    let device = DeviceHandle::new(Device::new(
+        only("wti/nps", ConsoleCarrier::PortServer),
+        &Credentials::default(),
+        1,
+    ));
+    let served = BoundEndpoint::share(&device, 0, SocketAddr::from(([127, 0, 0, 1], 0))).unwrap();
     fence(&format!("rfc2217://{}", served.address), &device);
     let (exit, said) = run("rfc2217://127.0.0.1:1,9600,9N1", "status", HANG_LIMIT);
     assert!(exit == 1 && said.contains("is no setting of a serial line"), "{said}");

@@ -8,10 +8,10 @@ use russh::server::{Auth, ChannelOpenHandle, Handle, Handler, Msg, PublicKeyOffe
 use russh::{Channel, ChannelId, ChannelOpenFailure, Error, MethodKind, MethodSet, Pty};
 use tokio::sync::{mpsc, watch};
 
-use crate::ssh::Manners;
-use crate::ssh::command::Wanted;
-use crate::ssh::list::{self, Item, Stream};
-use crate::stream::{Pump, Running};
+use crate::ssh::LoginPolicy;
+use crate::ssh::command::ExecRequest;
+use crate::ssh::list::{self, ListCommand, OutputTarget};
+use crate::stream::{RunningCommand, StreamPump};
 use fencelab_devices::protocol::console::NOT_FOUND;
 
 /// The only prompt of keyboard-interactive authentication.
@@ -23,10 +23,10 @@ pub(super) fn methods() -> MethodSet {
 }
 
 /// The server's state for one SSH client.
-pub(super) struct Client {
-    pump: Arc<Pump>,
+pub(super) struct SshClient {
+    pump: Arc<StreamPump>,
     peer: SocketAddr,
-    manners: Manners,
+    manners: LoginPolicy,
     /// Whether it is at the console.
     presence: watch::Sender<bool>,
     user: String,
@@ -34,16 +34,16 @@ pub(super) struct Client {
     wrong: u32,
     /// The connection's only channel.
     channel: Option<ChannelId>,
-    line: Option<Line>,
+    line: Option<ConsoleLink>,
     /// Whether the client has asked for a terminal, which ends lines with CR LF.
     has_terminal: bool,
 }
 
-impl Client {
+impl SshClient {
     pub(super) fn new(
-        pump: Arc<Pump>,
+        pump: Arc<StreamPump>,
         peer: SocketAddr,
-        manners: Manners,
+        manners: LoginPolicy,
         presence: watch::Sender<bool>,
     ) -> Self {
         let user = String::new();
@@ -51,15 +51,15 @@ impl Client {
     }
 
     /// Checks a user's password.
-    async fn judge(&mut self, user: &str, password: &str) -> Result<Auth, Error> {
+    async fn check_password(&mut self, user: &str, password: &str) -> Result<Auth, Error> {
         if self.wrong >= self.manners.tries {
             return Err(Error::Disconnect);
         }
-        if !self.pump.asks_itself() {
+        if !self.pump.prompts_for_login() {
             tokio::time::sleep(self.manners.delay).await;
             if !self.pump.admits(user, password) {
                 self.wrong += 1;
-                return Ok(refused());
+                return Ok(reject());
             }
         }
         user.clone_into(&mut self.user);
@@ -68,17 +68,18 @@ impl Client {
 
     /// Starts a shell, or a command instead of it (RFC 4254, 6.5). A command that is a shell opens the
     /// console, and so does any command if the device does not run single commands.
-    fn open(&mut self, channel: ChannelId, wanted: &Wanted, session: &mut Session) -> Result<(), Error> {
+    fn open(&mut self, channel: ChannelId, wanted: &ExecRequest, session: &mut Session) -> Result<(), Error> {
         if self.channel != Some(channel) || self.line.is_some() {
             return session.channel_failure(channel);
         }
         session.channel_success(channel)?;
-        self.line = Some(Line { pump: Arc::clone(&self.pump), peer: self.peer });
-        let presence = Presence::new(self.presence.clone());
-        let speech = Speech { session: session.handle(), channel, is_plain: false, _presence: presence };
+        self.line = Some(ConsoleLink { pump: Arc::clone(&self.pump), peer: self.peer });
+        let presence = PresenceGuard::new(self.presence.clone());
+        let speech =
+            ChannelWriter { session: session.handle(), channel, is_plain: false, _presence: presence };
         match wanted {
-            Wanted::Command(line) if self.pump.takes_commands() => {
-                let speech = Speech { is_plain: !self.has_terminal, ..speech };
+            ExecRequest::Command(line) if self.pump.takes_commands() => {
+                let speech = ChannelWriter { is_plain: !self.has_terminal, ..speech };
                 tokio::spawn(speech.run(
                     list::parse(line),
                     Arc::clone(&self.pump),
@@ -86,10 +87,10 @@ impl Client {
                     self.user.clone(),
                 ));
             }
-            Wanted::Command(_) | Wanted::Shell => {
+            ExecRequest::Command(_) | ExecRequest::Shell => {
                 let output = self.pump.connect(self.peer, Some(&self.user));
                 tokio::spawn(async move {
-                    speech.speak(output, Stream::Output).await;
+                    speech.forward(output, OutputTarget::Output).await;
                     speech.end(Some(0)).await;
                 });
             }
@@ -99,23 +100,23 @@ impl Client {
 }
 
 /// Rejects an attempt, and lets the client try another method or password.
-fn refused() -> Auth {
+fn reject() -> Auth {
     Auth::Reject { proceed_with_methods: Some(methods()), partial_success: false }
 }
 
-impl Handler for Client {
+impl Handler for SshClient {
     type Error = Error;
 
     async fn auth_none(&mut self, user: &str) -> Result<Auth, Error> {
-        if !self.pump.asks_itself() {
-            return Ok(refused());
+        if !self.pump.prompts_for_login() {
+            return Ok(reject());
         }
         user.clone_into(&mut self.user);
         Ok(Auth::Accept)
     }
 
     async fn auth_password(&mut self, user: &str, password: &str) -> Result<Auth, Error> {
-        self.judge(user, password).await
+        self.check_password(user, password).await
     }
 
     async fn auth_keyboard_interactive<'a>(
@@ -132,11 +133,11 @@ impl Handler for Client {
             });
         };
         let password = response.next().unwrap_or_default();
-        self.judge(user, &String::from_utf8_lossy(&password)).await
+        self.check_password(user, &String::from_utf8_lossy(&password)).await
     }
 
     async fn auth_publickey_offered(&mut self, _: &str, _: PublicKeyOffer<'_>) -> Result<Auth, Error> {
-        Ok(refused())
+        Ok(reject())
     }
 
     async fn channel_open_session(
@@ -176,7 +177,7 @@ impl Handler for Client {
         if self.channel == Some(channel)
             && let Some(line) = &self.line
         {
-            line.hear(data).await;
+            line.send_input(data).await;
         }
         Ok(())
     }
@@ -219,7 +220,7 @@ impl Handler for Client {
     }
 
     async fn shell_request(&mut self, channel: ChannelId, session: &mut Session) -> Result<(), Error> {
-        self.open(channel, &Wanted::Shell, session)
+        self.open(channel, &ExecRequest::Shell, session)
     }
 
     async fn exec_request(
@@ -228,7 +229,7 @@ impl Handler for Client {
         command: &[u8],
         session: &mut Session,
     ) -> Result<(), Error> {
-        self.open(channel, &Wanted::by(&String::from_utf8_lossy(command)), session)
+        self.open(channel, &ExecRequest::parse(&String::from_utf8_lossy(command)), session)
     }
 
     async fn subsystem_request(
@@ -254,21 +255,21 @@ impl Handler for Client {
 }
 
 /// A connection to the console. Dropping it tells the device that the client has left.
-struct Line {
-    pump: Arc<Pump>,
+struct ConsoleLink {
+    pump: Arc<StreamPump>,
     peer: SocketAddr,
 }
 
-impl Line {
-    async fn hear(&self, bytes: &[u8]) {
+impl ConsoleLink {
+    async fn send_input(&self, bytes: &[u8]) {
         // A client that was disconnected sends nothing more, and empty bytes would end the stream.
         if !bytes.is_empty() && self.pump.is_open(self.peer) {
-            self.pump.hear(self.peer, bytes).await;
+            self.pump.feed_in_portions(self.peer, bytes).await;
         }
     }
 }
 
-impl Line {
+impl ConsoleLink {
     /// Signals the end of input.
     fn finish(&self) {
         if self.pump.is_open(self.peer) {
@@ -277,7 +278,7 @@ impl Line {
     }
 }
 
-impl Drop for Line {
+impl Drop for ConsoleLink {
     fn drop(&mut self) {
         if self.pump.is_open(self.peer) {
             self.pump.feed(self.peer, &[]);
@@ -286,33 +287,33 @@ impl Drop for Line {
 }
 
 /// A guard that marks the client as being at the console while it lives.
-struct Presence(watch::Sender<bool>);
+struct PresenceGuard(watch::Sender<bool>);
 
-impl Presence {
+impl PresenceGuard {
     fn new(presence: watch::Sender<bool>) -> Self {
         presence.send_replace(true);
         Self(presence)
     }
 }
 
-impl Drop for Presence {
+impl Drop for PresenceGuard {
     fn drop(&mut self) {
         self.0.send_replace(false);
     }
 }
 
 /// The sender of the device's output to an SSH channel. Output after the client has left is lost.
-struct Speech {
+struct ChannelWriter {
     session: Handle,
     channel: ChannelId,
     /// Whether lines end with LF alone, as for a program that does not write to a terminal.
     is_plain: bool,
-    _presence: Presence,
+    _presence: PresenceGuard,
 }
 
-impl Speech {
+impl ChannelWriter {
     /// Runs commands one after the other, as a shell does.
-    async fn run(self, list: Vec<Item>, pump: Arc<Pump>, peer: SocketAddr, user: String) {
+    async fn run(self, list: Vec<ListCommand>, pump: Arc<StreamPump>, peer: SocketAddr, user: String) {
         let mut last = 0;
         for item in list {
             if item.if_success.is_some_and(|success| success != (last == 0)) {
@@ -323,9 +324,9 @@ impl Speech {
                 last = status;
                 continue;
             }
-            let Running { output, status } = pump.carry_out(peer, &user, &item.command);
+            let RunningCommand { output, status } = pump.carry_out(peer, &user, &item.command);
             // A shell writes its message about an unknown command to standard error.
-            self.speak(output, if status == Some(NOT_FOUND) { item.errors } else { item.output }).await;
+            self.forward(output, if status == Some(NOT_FOUND) { item.errors } else { item.output }).await;
             let Some(status) = status else { return self.end(None).await };
             last = status;
         }
@@ -333,13 +334,13 @@ impl Speech {
     }
 
     /// Forwards the device's output until it ends.
-    async fn speak(&self, mut output: mpsc::UnboundedReceiver<Vec<u8>>, to: Stream) {
+    async fn forward(&self, mut output: mpsc::UnboundedReceiver<Vec<u8>>, to: OutputTarget) {
         while let Some(piece) = output.recv().await.filter(|piece| !piece.is_empty()) {
             let piece = if self.is_plain { without_cr(&piece) } else { piece };
             let _ = match to {
-                Stream::Output => self.session.data(self.channel, piece).await,
-                Stream::Errors => self.session.extended_data(self.channel, STDERR, piece).await,
-                Stream::Null => Ok(()),
+                OutputTarget::Output => self.session.data(self.channel, piece).await,
+                OutputTarget::Errors => self.session.extended_data(self.channel, STDERR, piece).await,
+                OutputTarget::Null => Ok(()),
             };
         }
     }

@@ -9,16 +9,16 @@ const DEPTH: usize = 8;
 
 /// The thing that an SSH client asks to run.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(super) enum Wanted {
+pub(super) enum ExecRequest {
     /// An interactive shell.
     Shell,
     /// This command.
     Command(String),
 }
 
-impl Wanted {
+impl ExecRequest {
     /// Parses a command line as a shell would (POSIX.1, 2.2), as far as it matters here.
-    pub(super) fn by(line: &str) -> Self {
+    pub(super) fn parse(line: &str) -> Self {
         let mut line = line.trim().to_owned();
         for _ in 0..DEPTH {
             let words = words(&line);
@@ -90,7 +90,7 @@ mod tests {
             r#"/bin/bash -c "PS1=\\[EXPECT\\]# HISTFILE=/dev/null /bin/bash --noprofile --norc""#,
             "env LC_ALL=C sh",
         ] {
-            assert_eq!(Wanted::by(line), Wanted::Shell, "{line}");
+            assert_eq!(ExecRequest::parse(line), ExecRequest::Shell, "{line}");
         }
     }
 
@@ -105,7 +105,7 @@ mod tests {
             ("'unclosed", "'unclosed"),
             ("A=1", "A=1"),
         ] {
-            assert_eq!(Wanted::by(line), Wanted::Command(command.to_owned()), "{line}");
+            assert_eq!(ExecRequest::parse(line), ExecRequest::Command(command.to_owned()), "{line}");
         }
     }
 }

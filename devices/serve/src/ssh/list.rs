@@ -5,7 +5,7 @@ use std::time::Duration;
 
 /// The destination of a command's output.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Stream {
+pub(super) enum OutputTarget {
     Output,
     Errors,
     Null,
@@ -13,19 +13,19 @@ pub(super) enum Stream {
 
 /// One command of a list (POSIX.1, 2.9.3).
 #[derive(Debug)]
-pub(super) struct Item {
+pub(super) struct ListCommand {
     /// Whether the command before it must have succeeded (`&&`) or failed (`||`).
     pub(super) if_success: Option<bool>,
     pub(super) command: String,
-    pub(super) output: Stream,
-    pub(super) errors: Stream,
+    pub(super) output: OutputTarget,
+    pub(super) errors: OutputTarget,
 }
 
 const SEPARATORS: [(&str, Option<bool>); 4] =
     [("&&", Some(true)), ("||", Some(false)), (";", None), ("\n", None)];
 
 /// Splits a line at the separators that are not quoted.
-pub(super) fn parse(line: &str) -> Vec<Item> {
+pub(super) fn parse(line: &str) -> Vec<ListCommand> {
     let mut items = Vec::new();
     let mut start = 0;
     let mut if_success = None;
@@ -40,7 +40,7 @@ pub(super) fn parse(line: &str) -> Vec<Item> {
                 if let Some((separator, next)) = SEPARATORS.iter().find(|(it, _)| line[at..].starts_with(it))
                 {
                     // A line may end after `&&`, which then applies to the next line.
-                    if let Some(item) = Item::new(if_success, &line[start..at]) {
+                    if let Some(item) = ListCommand::new(if_success, &line[start..at]) {
                         items.push(item);
                         if_success = *next;
                     }
@@ -50,11 +50,11 @@ pub(super) fn parse(line: &str) -> Vec<Item> {
             _ => {}
         }
     }
-    items.extend(Item::new(if_success, &line[start..]));
+    items.extend(ListCommand::new(if_success, &line[start..]));
     items
 }
 
-impl Item {
+impl ListCommand {
     fn new(if_success: Option<bool>, text: &str) -> Option<Self> {
         let mut command = text.trim();
         let mut redirections = Vec::new();
@@ -65,13 +65,13 @@ impl Item {
             command = before[..before.len() - source.len()].trim();
             redirections.push((source, target));
         }
-        let mut output = Stream::Output;
-        let mut errors = Stream::Errors;
+        let mut output = OutputTarget::Output;
+        let mut errors = OutputTarget::Errors;
         for (source, target) in redirections.into_iter().rev() {
             let stream = match target {
                 "&1" => output,
                 "&2" => errors,
-                _ => Stream::Null,
+                _ => OutputTarget::Null,
             };
             (output, errors) = match source {
                 " 2" => (output, stream),
@@ -95,7 +95,7 @@ impl Item {
 
 #[cfg(test)]
 mod tests {
-    use super::Stream::{Errors, Null, Output};
+    use super::OutputTarget::{Errors, Null, Output};
     use super::*;
 
     #[test]

@@ -14,7 +14,7 @@ use fencelab_devices::{
     RequestHandler, TrafficListener,
 };
 use fencelab_link::Way;
-use fencelab_serve::Shared;
+use fencelab_serve::DeviceHandle;
 use fencelab_suites::model::run::Request;
 use fencelab_wire::http::Response;
 use fencelab_wire::http::relay::{Output, Problem, Relay as HttpRelay};
@@ -36,7 +36,7 @@ const CLIENTS_MAX: usize = 32;
 pub(super) struct Relay {
     this: Weak<Mutex<Self>>,
     pub(super) real: RealDevice,
-    device: Shared,
+    device: DeviceHandle,
     permit: Permit,
     /// The classifier for all datagrams. Each connection gets its own copy.
     screen: Box<dyn RequestClassifier>,
@@ -93,7 +93,7 @@ impl Relay {
         real: &RealDevice,
         screen: Box<dyn RequestClassifier>,
         permit: Permit,
-        device: Shared,
+        device: DeviceHandle,
     ) -> Arc<Mutex<Self>> {
         Arc::new_cyclic(|this| {
             Mutex::new(Self {
@@ -148,7 +148,7 @@ impl Relay {
         let real = self.real.clone();
         let device = self.device.clone();
         let this = Endpoint(self.this.clone());
-        // `Shared::with` also wakes the sockets, which then fetch the answer.
+        // `DeviceHandle::with` also wakes the sockets, which then fetch the answer.
         let answer = move |bytes| device.with(|_, now| this.with(|relay| relay.answer(now, peer, bytes)));
         self.threads.retain(|thread| !thread.is_finished());
         self.threads.push(std::thread::spawn(move || upstream::run(&real, &requests, &answer)));

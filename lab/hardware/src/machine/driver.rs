@@ -7,7 +7,7 @@ use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
 use fencelab_devices::{Plant, Power, PowerCommand};
-use fencelab_serve::Shared;
+use fencelab_serve::DeviceHandle;
 
 use super::Machine;
 use super::backend::Backend;
@@ -40,7 +40,7 @@ impl Machine {
     ///
     /// # Errors
     /// The machine cannot be asked or switched.
-    pub fn start(self, devices: &[Shared]) -> Result<Running, Error> {
+    pub fn start(self, devices: &[DeviceHandle]) -> Result<Running, Error> {
         let running = Running { name: self.title(), plugs: self.places.clone(), runs: Arc::default() };
         let wrong = |what: String| Error::Input(format!("{}: {what}", running.name));
         let mut backend: Backend = self.power.parse().map_err(wrong)?;
@@ -86,7 +86,7 @@ impl Wake for Unpark {
 /// An emulated plug that powers a machine.
 #[derive(Clone)]
 struct Cord {
-    device: Shared,
+    device: DeviceHandle,
     index: usize,
     /// Whether this is the BMC or the only plug, which shows the state of the machine. Other plugs are feeds,
     /// of which one is enough.

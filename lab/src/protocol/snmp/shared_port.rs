@@ -5,7 +5,7 @@ use std::sync::Arc;
 use clap::ValueEnum;
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::SnmpFace;
-use fencelab_serve::By;
+use fencelab_serve::RoutingKey;
 use fencelab_wire::snmp::Version;
 
 use crate::exit::{Exit, Failure};
@@ -20,10 +20,10 @@ pub(crate) enum SharePort {
 }
 
 impl SharePort {
-    pub(crate) fn by(self) -> By {
+    pub(crate) fn by(self) -> RoutingKey {
         match self {
-            Self::Community => By::Community,
-            Self::Context => By::Context,
+            Self::Community => RoutingKey::Community,
+            Self::Context => RoutingKey::Context,
         }
     }
 

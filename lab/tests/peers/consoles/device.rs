@@ -10,7 +10,7 @@ use fencelab_devices::{ConsoleCarrier, Credentials, Device, Power, corpus};
 use fencelab_peers::HANG_LIMIT;
 use fencelab_recorder::link::console::{self, Login};
 use fencelab_recorder::{Link, Proxy, Tape, run};
-use fencelab_serve::Served;
+use fencelab_serve::BoundEndpoint;
 use fencelab_transcript::lint::{self, Rules, Severity};
 use fencelab_transcript::{Body, DeviceIdentity, Header, Kind, Side, Transcript};
 use tokio::runtime::{Builder, Runtime};
@@ -27,7 +27,7 @@ pub(crate) fn anywhere() -> SocketAddr {
 
 /// An emulated device with a console, which switches without delay.
 pub(crate) struct Console {
-    pub(crate) served: Served,
+    pub(crate) served: BoundEndpoint,
     /// The runtime that serves the device.
     _runtime: Runtime,
 }
@@ -44,7 +44,7 @@ impl Console {
         let device = Device::new(Arc::new(spec), &credentials, 7);
         let served = {
             let _guard = runtime.enter();
-            Served::start(device, face, anywhere()).unwrap()
+            BoundEndpoint::start(device, face, anywhere()).unwrap()
         };
         Self { served, _runtime: runtime }
     }

@@ -8,7 +8,7 @@ use fencelab_devices::{ConsoleCarrier, Credentials, Device, Power};
 use fencelab_peers::terminal::{self, wait_for};
 use fencelab_recorder::Place;
 use fencelab_recorder::link::console;
-use fencelab_serve::{Pty, Shared};
+use fencelab_serve::{DeviceHandle, PtyEndpoint};
 use fencelab_transcript::{Kind, Side, Transcript};
 use rexpect::session::PtySession;
 use tokio::runtime::{Builder, Runtime};
@@ -17,7 +17,7 @@ use super::device::{PASSWORD, Recording, described, login, said};
 
 /// An emulated device at a pseudo-terminal of its own.
 struct Line {
-    pty: Pty,
+    pty: PtyEndpoint,
     _runtime: Runtime,
 }
 
@@ -26,11 +26,11 @@ impl Line {
         let spec = described(id);
         let face = spec.faces.iter().position(|face| face.carrier() == Some(ConsoleCarrier::Serial)).unwrap();
         let credentials = Credentials { password: PASSWORD.to_owned(), ..Credentials::default() };
-        let device = Shared::new(Device::new(Arc::new(spec), &credentials, 7));
+        let device = DeviceHandle::new(Device::new(Arc::new(spec), &credentials, 7));
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let pty = {
             let _inside = runtime.enter();
-            Pty::share(&device, face).unwrap()
+            PtyEndpoint::share(&device, face).unwrap()
         };
         Self { pty, _runtime: runtime }
     }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use fencelab_devices::{ConsoleCarrier, Credentials, Device, Fault, Power};
 use fencelab_peers::HANG_LIMIT;
-use fencelab_serve::Served;
+use fencelab_serve::BoundEndpoint;
 
 use super::command::{self, Options};
 use super::table::{Agent, Evidence, Row, Style, Table};
@@ -102,7 +102,7 @@ pub(super) fn observe(
     Observation { summary, plugs, stdout, log }
 }
 
-fn serve(agent: &Agent, row: &Row, options: &Options) -> Served {
+fn serve(agent: &Agent, row: &Row, options: &Options) -> BoundEndpoint {
     let spec = agent.spec();
     let is_ssh = options.get("ssh").is_some_and(|value| value == "1");
     let carrier = if is_ssh { ConsoleCarrier::Ssh } else { ConsoleCarrier::Telnet };
@@ -122,7 +122,7 @@ fn serve(agent: &Agent, row: &Row, options: &Options) -> Served {
     if let Some(fault) = &row.fault {
         device.set_faults(Fault::parse_all(fault).unwrap());
     }
-    Served::start(device, face, address).unwrap()
+    BoundEndpoint::start(device, face, address).unwrap()
 }
 
 /// Returns a loopback address that no other run has, so that every port on it is free.
