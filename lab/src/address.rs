@@ -4,20 +4,20 @@ use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 
 use anyhow::anyhow;
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// Refuses an address that other machines can reach, unless `expose` is set.
-pub(crate) fn may_listen(ip: IpAddr, expose: bool) -> Result<(), Failure> {
+pub(crate) fn check_listen_address(ip: IpAddr, expose: bool) -> Result<(), VerbError> {
     if ip.is_loopback() || expose {
         return Ok(());
     }
     let words =
         format!("other machines can reach {ip}; listen on 127.0.0.1, or add --expose if that is intended");
-    Err(Failure::new(Exit::Refused, words))
+    Err(VerbError::new(ExitKind::Refused, words))
 }
 
 /// Returns the address that comes `offset` places after `ip`, or `None` on overflow.
-pub(crate) fn after(ip: IpAddr, offset: usize) -> Option<IpAddr> {
+pub(crate) fn add_offset(ip: IpAddr, offset: usize) -> Option<IpAddr> {
     match ip {
         IpAddr::V4(ip) => {
             u32::from(ip).checked_add(u32::try_from(offset).ok()?).map(|ip| IpAddr::V4(ip.into()))
@@ -27,7 +27,7 @@ pub(crate) fn after(ip: IpAddr, offset: usize) -> Option<IpAddr> {
 }
 
 /// Resolves `HOST:PORT`, or `HOST` with the default port.
-pub(crate) fn resolve(target: &str, default_port: u16) -> Result<SocketAddr, Failure> {
+pub(crate) fn resolve(target: &str, default_port: u16) -> Result<SocketAddr, VerbError> {
     let looked_up = match target.to_socket_addrs() {
         Ok(found) => Ok(found),
         Err(_) if target.parse::<IpAddr>().is_ok() || !target.contains(':') => {
@@ -40,7 +40,7 @@ pub(crate) fn resolve(target: &str, default_port: u16) -> Result<SocketAddr, Fai
             anyhow!("cannot find the address of {target}: {error}; write it as HOST or HOST:PORT")
         })
         .and_then(|mut found| found.next().ok_or_else(|| anyhow!("the name {target} has no address")))
-        .or_exit(Exit::Network)
+        .or_exit(ExitKind::Network)
 }
 
 #[cfg(test)]
@@ -49,9 +49,9 @@ mod tests {
 
     #[test]
     fn addresses_count_up() {
-        assert_eq!(after("127.0.0.255".parse().unwrap(), 2), Some("127.0.1.1".parse().unwrap()));
-        assert_eq!(after("::1".parse().unwrap(), 1), Some("::2".parse().unwrap()));
-        assert_eq!(after("255.255.255.255".parse().unwrap(), 1), None);
+        assert_eq!(add_offset("127.0.0.255".parse().unwrap(), 2), Some("127.0.1.1".parse().unwrap()));
+        assert_eq!(add_offset("::1".parse().unwrap(), 1), Some("::2".parse().unwrap()));
+        assert_eq!(add_offset("255.255.255.255".parse().unwrap(), 1), None);
     }
 
     #[test]
@@ -68,8 +68,8 @@ mod tests {
 
     #[test]
     fn only_loopback_unasked() {
-        assert!(may_listen("127.3.4.5".parse().unwrap(), false).is_ok());
-        assert!(may_listen("0.0.0.0".parse().unwrap(), false).is_err());
-        assert!(may_listen("0.0.0.0".parse().unwrap(), true).is_ok());
+        assert!(check_listen_address("127.3.4.5".parse().unwrap(), false).is_ok());
+        assert!(check_listen_address("0.0.0.0".parse().unwrap(), false).is_err());
+        assert!(check_listen_address("0.0.0.0".parse().unwrap(), true).is_ok());
     }
 }

@@ -2,7 +2,7 @@
 
 use clap::{CommandFactory, Parser, Subcommand};
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 use crate::verb::{
     beat, bench, blackbox, check, compare, completions, demo, emulate, export, fmt, hunt, import,
     keep_machine, lab, learn, lint, list, man, merge, ocf, quorum, record, replay, show, stack, test,
@@ -108,7 +108,7 @@ pub(crate) enum Verb {
 }
 
 /// Runs a verb, and returns how the program should exit.
-pub(crate) fn run(verb: Verb) -> Result<Exit, Failure> {
+pub(crate) fn run(verb: Verb) -> Result<ExitKind, VerbError> {
     match verb {
         Verb::Demo(args) => demo::run(&args),
         Verb::Emulate(args) => emulate::run(args),
@@ -135,7 +135,7 @@ pub(crate) fn run(verb: Verb) -> Result<Exit, Failure> {
         Verb::List(args) => list::run(args),
         Verb::Completions(args) => completions::run(args, &Cli::command()),
         Verb::Man(args) => man::run(args, Cli::command()),
-        Verb::CleanUp => crate::scratch::own(),
+        Verb::CleanUp => crate::scratch::run_owner(),
         Verb::KeepMachine { command } => keep_machine::run(&command),
     }
 }

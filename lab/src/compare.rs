@@ -4,4 +4,4 @@ mod baseline;
 mod diff;
 
 pub(crate) use baseline::excuse_what_is_not_worse;
-pub(crate) use diff::{Comparison, Entry, Status, compare};
+pub(crate) use diff::{ComparedFinding, FindingChange, ReportComparison, compare};

@@ -23,8 +23,8 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
-use crate::exit::{Exit, Failure};
-pub(crate) use address::Address;
+use crate::exit::{ExitKind, VerbError};
+pub(crate) use address::ControlAddress;
 
 /// How long a client may take for the head of a request, and then for its body.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -35,7 +35,7 @@ const CONNECTIONS_MAX: usize = 256;
 
 /// An emulated device, as the control interface sees it.
 #[derive(Debug)]
-pub(crate) struct Emulated {
+pub(crate) struct EmulatedDevice {
     /// The id, `vendor/model`.
     pub(crate) id: String,
     /// The device itself.
@@ -48,8 +48,8 @@ pub(crate) struct Emulated {
 
 /// The devices, machines and nodes that the control interface reports on.
 #[derive(Default)]
-pub(crate) struct Site {
-    pub(crate) devices: Vec<Emulated>,
+pub(crate) struct ControlState {
+    pub(crate) devices: Vec<EmulatedDevice>,
     /// The machines behind their plugs.
     pub(crate) machines: Vec<Running>,
     /// Real nodes, and the folder that has their state.
@@ -57,10 +57,10 @@ pub(crate) struct Site {
 }
 
 /// Starts the server and returns its address. It serves until the runtime ends.
-pub(crate) async fn serve(address: Address, site: Arc<Site>) -> Result<SocketAddr, Failure> {
+pub(crate) async fn serve(address: ControlAddress, site: Arc<ControlState>) -> Result<SocketAddr, VerbError> {
     let failure = |error| {
-        Failure::new(
-            Exit::Network,
+        VerbError::new(
+            ExitKind::Network,
             format!("cannot serve the control interface on {}: {error}", address.socket),
         )
     };
@@ -80,7 +80,11 @@ pub(crate) async fn serve(address: Address, site: Arc<Site>) -> Result<SocketAdd
             }
             match accepted {
                 Ok((stream, _)) => {
-                    connections.push_back(tokio::spawn(converse(stream, address.clone(), site.clone())));
+                    connections.push_back(tokio::spawn(serve_connection(
+                        stream,
+                        address.clone(),
+                        site.clone(),
+                    )));
                 }
                 Err(error) => {
                     tracing::warn!(%error, "a connection to the control interface was not accepted");
@@ -93,8 +97,12 @@ pub(crate) async fn serve(address: Address, site: Arc<Site>) -> Result<SocketAdd
 }
 
 /// Serves one connection until it ends.
-async fn converse(stream: tokio::net::TcpStream, address: Arc<Address>, site: Arc<Site>) {
-    let service = service_fn(move |request| routes::answer(request, address.clone(), site.clone()));
+async fn serve_connection(
+    stream: tokio::net::TcpStream,
+    address: Arc<ControlAddress>,
+    site: Arc<ControlState>,
+) {
+    let service = service_fn(move |request| routes::handle_request(request, address.clone(), site.clone()));
     let served = hyper::server::conn::http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(PATIENCE)

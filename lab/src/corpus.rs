@@ -10,7 +10,7 @@ use fencelab_devices::corpus::Corpus;
 use fencelab_recorder::import::{Kind, recognise};
 use fencelab_suites::{Expected, quoted};
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// The corpus of the source that this program was built from, packed by the build script.
 const EMBEDDED: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/corpus.zip"));
@@ -32,16 +32,16 @@ pub(crate) struct CorpusArgs {
 impl CorpusArgs {
     /// Returns all devices that can be named. Those of `--corpus` take precedence over those of
     /// `./transcripts/corpus`, and these over the embedded ones.
-    pub(crate) fn all(&self) -> Result<Corpus, Failure> {
+    pub(crate) fn all(&self) -> Result<Corpus, VerbError> {
         let mut corpus = self.chosen()?.unwrap_or_default();
         if Path::new(HERE).is_dir() {
             corpus = corpus.and_directory(Path::new(HERE));
         }
-        corpus.and_archive(EMBEDDED).or_exit(Exit::System)
+        corpus.and_archive(EMBEDDED).or_exit(ExitKind::System)
     }
 
     /// Returns the devices of the folder in `--corpus` or FENCELAB_CORPUS, if one is given.
-    fn chosen(&self) -> Result<Option<Corpus>, Failure> {
+    fn chosen(&self) -> Result<Option<Corpus>, VerbError> {
         match &self.corpus {
             None => Ok(None),
             Some(named) if named.is_dir() => Ok(Some(Corpus::default().and_directory(named))),
@@ -51,22 +51,22 @@ impl CorpusArgs {
                      <vendor>/<model>/device.toml",
                     named.display()
                 );
-                Err(Failure::new(Exit::Input, words))
+                Err(VerbError::new(ExitKind::Input, words))
             }
         }
     }
 
     /// Finds a device by its folder, or by `vendor/model`.
-    pub(crate) fn device(&self, name: &str) -> Result<Arc<DeviceSpec>, Failure> {
-        self.all()?.find(name).map_err(|error| match of_file(name) {
-            Some(words) => Failure::new(Exit::Input, words),
-            None => Failure { exit: Exit::Input, error: error.into() },
+    pub(crate) fn device(&self, name: &str) -> Result<Arc<DeviceSpec>, VerbError> {
+        self.all()?.find(name).map_err(|error| match advice_for_file(name) {
+            Some(words) => VerbError::new(ExitKind::Input, words),
+            None => VerbError { exit: ExitKind::Input, error: error.into() },
         })
     }
 
     /// Returns the named devices. Without names, it returns every device of the chosen folder, or all devices
     /// if no folder was chosen, in the order of their ids.
-    pub(crate) fn devices(&self, names: &[String]) -> Result<Vec<Arc<DeviceSpec>>, Failure> {
+    pub(crate) fn devices(&self, names: &[String]) -> Result<Vec<Arc<DeviceSpec>>, VerbError> {
         if !names.is_empty() {
             return names.iter().map(|name| self.device(name)).collect();
         }
@@ -74,20 +74,20 @@ impl CorpusArgs {
             Some(chosen) => chosen,
             None => self.all()?,
         };
-        let all = corpus.load_all().or_exit(Exit::Input)?;
+        let all = corpus.load_all().or_exit(ExitKind::Input)?;
         if all.is_empty() {
             let folder = self.corpus.as_deref().unwrap_or(Path::new(HERE));
             let words = format!("the folder {} holds no <vendor>/<model>/device.toml", folder.display());
-            return Err(Failure::new(Exit::Input, words));
+            return Err(VerbError::new(ExitKind::Input, words));
         }
-        all.into_iter().map(|(_, spec)| spec.or_exit(Exit::Input)).collect()
+        all.into_iter().map(|(_, spec)| spec.or_exit(ExitKind::Input)).collect()
     }
 
     /// Reads the expected findings of the corpus, from the first `expected.toml` that exists.
-    pub(crate) fn expected(&self) -> Result<Expected, Failure> {
-        match self.all()?.read("expected.toml").or_exit(Exit::Input)? {
+    pub(crate) fn expected(&self) -> Result<Expected, VerbError> {
+        match self.all()?.read("expected.toml").or_exit(ExitKind::Input)? {
             Some((file, bytes)) => {
-                Expected::parse(&file, &String::from_utf8_lossy(&bytes)).or_exit(Exit::Input)
+                Expected::parse(&file, &String::from_utf8_lossy(&bytes)).or_exit(ExitKind::Input)
             }
             None => Ok(Expected::default()),
         }
@@ -95,7 +95,7 @@ impl CorpusArgs {
 }
 
 /// Returns advice for a file that was named in place of a device, or `None` if there is no such file.
-fn of_file(name: &str) -> Option<String> {
+fn advice_for_file(name: &str) -> Option<String> {
     let path = Path::new(name);
     if !path.is_file() {
         return None;
@@ -137,7 +137,7 @@ mod tests {
         let said = |name: &str, content: &str| {
             let path = folder.path().join(name);
             std::fs::write(&path, content).unwrap();
-            let words = of_file(path.to_str().unwrap()).unwrap();
+            let words = advice_for_file(path.to_str().unwrap()).unwrap();
             words.replace(folder.path().to_str().unwrap(), "DIR")
         };
         let walk = said("my pdu.snmprec", "1.3.6.1.2.1.1.1.0|4|PDU\n");
@@ -148,7 +148,7 @@ mod tests {
         assert!(transcript.contains("fencelab learn DIR/off.jsonl -o DIR/off\n"), "{transcript}");
         assert!(said("device.toml", "").ends_with(": DIR"));
         assert!(said("notes.txt", "buy milk\n").contains("is no device: "));
-        assert_eq!(of_file("no/such/file"), None);
+        assert_eq!(advice_for_file("no/such/file"), None);
     }
 
     #[test]

@@ -10,7 +10,7 @@ use crate::terminal::harmless;
 
 /// A readable description of one event.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Line {
+pub(crate) struct DialogueLine {
     /// The time of the event.
     pub(crate) at: Duration,
     /// The number of its session, or 0 outside any.
@@ -28,22 +28,22 @@ pub(crate) struct Line {
 }
 
 /// Returns the lines of all events.
-pub(crate) fn lines(events: &[Event]) -> Vec<Line> {
+pub(crate) fn lines(events: &[Event]) -> Vec<DialogueLine> {
     events.iter().map(describer()).collect()
 }
 
 /// Returns a function that makes a line of each event in turn. It remembers the power state, so that changes stand out.
-pub(crate) fn describer() -> impl FnMut(&Event) -> Line {
+pub(crate) fn describer() -> impl FnMut(&Event) -> DialogueLine {
     let mut known = None;
     let mut before = Map::new();
     move |event| {
-        let (side, text) = tell(event, &before);
+        let (side, text) = describe_event(event, &before);
         if let Kind::Mark(mark) = &event.kind
             && !mark.before.is_empty()
         {
             before.clone_from(&mark.before);
         }
-        let claims = claimed(event);
+        let claims = claimed_power(event);
         let power = claims.and_then(|power| {
             (known.replace(power) != Some(power))
                 .then(|| format!("power is {}", if power { "on" } else { "off" }))
@@ -54,7 +54,15 @@ pub(crate) fn describer() -> impl FnMut(&Event) -> Line {
         };
         // Each line shows its direction already.
         let text = text.strip_prefix("→ ").unwrap_or(&text);
-        Line { at: event.at, session: event.session, side, text: harmless(text), screen, claims, power }
+        DialogueLine {
+            at: event.at,
+            session: event.session,
+            side,
+            text: harmless(text),
+            screen,
+            claims,
+            power,
+        }
     }
 }
 
@@ -78,16 +86,18 @@ fn screen(from: Side, text: &str, extra: &Map) -> Vec<String> {
 }
 
 /// Returns the power that an answer of the device claims, if its protocol is known here.
-fn claimed(event: &Event) -> Option<bool> {
+fn claimed_power(event: &Event) -> Option<bool> {
     let (protocol, value) = crate::protocol::message(event)?;
     protocol.claim(value).filter(|_| matches!(event.kind, Kind::Say { from: Side::Device, .. }))
 }
 
 /// Returns the sender of an event and its description.
-fn tell(event: &Event, before: &Map) -> (Option<Side>, String) {
+fn describe_event(event: &Event, before: &Map) -> (Option<Side>, String) {
     let extra = if event.extra.is_empty() { String::new() } else { format!("  ({})", fields(&event.extra)) };
     match &event.kind {
-        Kind::Open(details) => (None, format!("session opens{}{extra}", spaced(&fields(details)))),
+        Kind::Open(details) => {
+            (None, format!("session opens{}{extra}", with_leading_space(&fields(details))))
+        }
         Kind::Close(by) => (Some(*by), format!("closes the session{extra}")),
         Kind::Mark(mark) => (None, format!("{}{extra}", self::mark(mark, before))),
         Kind::Other => (None, format!("an event of a newer format: {}", fields(&event.extra))),
@@ -151,7 +161,7 @@ fn fields(map: &Map) -> String {
         .join(", ")
 }
 
-fn spaced(text: &str) -> String {
+fn with_leading_space(text: &str) -> String {
     if text.is_empty() { String::new() } else { format!(" {text}") }
 }
 

@@ -10,24 +10,24 @@ use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{DeviceIdentity, Header, LinkInfo};
 
 use crate::credentials;
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// The writer of a transcript of all traffic between an emulated device and its clients.
-pub(crate) struct OwnTape {
+pub(crate) struct EmulationRecorder {
     tape: Tape,
     device: DeviceHandle,
 }
 
-impl OwnTape {
+impl EmulationRecorder {
     /// Creates the file, and makes the device start recording.
     pub(crate) fn create(
         path: &Path,
         force: bool,
         spec: &DeviceSpec,
         device: &DeviceHandle,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, VerbError> {
         let Some(face) = spec.faces.first() else {
-            return Err(Failure::new(Exit::Input, format!("{} has no endpoint to record", spec.id)));
+            return Err(VerbError::new(ExitKind::Input, format!("{} has no endpoint to record", spec.id)));
         };
         let identity = DeviceIdentity {
             firmware: spec.firmware.clone(),
@@ -48,26 +48,26 @@ impl OwnTape {
             secrets = secrets.with("the lab's BMC key", kg);
         }
         let start = if force { Tape::replace } else { Tape::create };
-        secrets.warnings().for_each(crate::terminal::tell);
-        let tape = start(path, header, secrets).or_exit(Exit::System)?;
+        secrets.warnings().for_each(crate::terminal::print_notice);
+        let tape = start(path, header, secrets).or_exit(ExitKind::System)?;
         device.with(|device, _| device.record());
         Ok(Self { tape, device: device.clone() })
     }
 
     /// Writes the events since the last call.
-    pub(crate) fn write(&mut self) -> Result<(), Failure> {
+    pub(crate) fn write(&mut self) -> Result<(), VerbError> {
         self.write_events(false)
     }
 
     /// Writes the remaining events, and finishes the file.
-    pub(crate) fn finish(&mut self) -> Result<(), Failure> {
+    pub(crate) fn finish(&mut self) -> Result<(), VerbError> {
         self.write_events(true)?;
-        self.tape.finish().or_exit(Exit::System)
+        self.tape.finish().or_exit(ExitKind::System)
     }
 
-    fn write_events(&mut self, is_last: bool) -> Result<(), Failure> {
+    fn write_events(&mut self, is_last: bool) -> Result<(), VerbError> {
         let (events, secrets) = self.device.with(|device, _| device.take_events_and_secrets(is_last));
         self.tape.know(&secrets);
-        events.into_iter().try_for_each(|event| self.tape.record(event)).or_exit(Exit::System)
+        events.into_iter().try_for_each(|event| self.tape.record(event)).or_exit(ExitKind::System)
     }
 }

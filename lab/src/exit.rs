@@ -5,7 +5,7 @@ use std::fmt;
 
 /// The way in which a run of `fencelab` ended, which decides its exit code.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Exit {
+pub(crate) enum ExitKind {
     /// Everything that was requested was done, and all checks held.
     Success,
     /// The answer is "no": a finding, a divergence, a lint error, an unformatted file.
@@ -26,33 +26,33 @@ pub(crate) enum Exit {
     Untested,
 }
 
-impl Exit {
+impl ExitKind {
     /// All values, in the order of their codes.
     #[cfg(test)]
-    const ALL: [Exit; 9] = [
-        Exit::Success,
-        Exit::Findings,
-        Exit::Usage,
-        Exit::Input,
-        Exit::Refused,
-        Exit::Network,
-        Exit::Command,
-        Exit::System,
-        Exit::Untested,
+    const ALL: [ExitKind; 9] = [
+        ExitKind::Success,
+        ExitKind::Findings,
+        ExitKind::Usage,
+        ExitKind::Input,
+        ExitKind::Refused,
+        ExitKind::Network,
+        ExitKind::Command,
+        ExitKind::System,
+        ExitKind::Untested,
     ];
 
     /// Returns the number that the shell sees.
     pub(crate) const fn code(self) -> u8 {
         match self {
-            Exit::Success => 0,
-            Exit::Findings => 1,
-            Exit::Usage => 2,
-            Exit::Input => 3,
-            Exit::Refused => 4,
-            Exit::Network => 5,
-            Exit::Command => 6,
-            Exit::System => 7,
-            Exit::Untested => 8,
+            ExitKind::Success => 0,
+            ExitKind::Findings => 1,
+            ExitKind::Usage => 2,
+            ExitKind::Input => 3,
+            ExitKind::Refused => 4,
+            ExitKind::Network => 5,
+            ExitKind::Command => 6,
+            ExitKind::System => 7,
+            ExitKind::Untested => 8,
         }
     }
 
@@ -60,47 +60,47 @@ impl Exit {
     #[cfg(test)]
     const fn name(self) -> &'static str {
         match self {
-            Exit::Success => "success",
-            Exit::Findings => "findings",
-            Exit::Usage => "usage",
-            Exit::Input => "input",
-            Exit::Refused => "refused",
-            Exit::Network => "network",
-            Exit::Command => "command",
-            Exit::System => "system",
-            Exit::Untested => "untested",
+            ExitKind::Success => "success",
+            ExitKind::Findings => "findings",
+            ExitKind::Usage => "usage",
+            ExitKind::Input => "input",
+            ExitKind::Refused => "refused",
+            ExitKind::Network => "network",
+            ExitKind::Command => "command",
+            ExitKind::System => "system",
+            ExitKind::Untested => "untested",
         }
     }
 }
 
-impl From<Exit> for std::process::ExitCode {
-    fn from(exit: Exit) -> Self {
+impl From<ExitKind> for std::process::ExitCode {
+    fn from(exit: ExitKind) -> Self {
         exit.code().into()
     }
 }
 
 /// An error that ends the program, with its exit code.
 #[derive(Debug)]
-pub(crate) struct Failure {
-    pub(crate) exit: Exit,
+pub(crate) struct VerbError {
+    pub(crate) exit: ExitKind,
     pub(crate) error: anyhow::Error,
 }
 
-impl Failure {
+impl VerbError {
     /// Creates an error from a message that says what failed, where, and how to fix it.
-    pub(crate) fn new(exit: Exit, words: impl fmt::Display) -> Self {
+    pub(crate) fn new(exit: ExitKind, words: impl fmt::Display) -> Self {
         Self { exit, error: anyhow::anyhow!("{words}") }
     }
 }
 
-impl From<fencelab_hardware::Error> for Failure {
+impl From<fencelab_hardware::Error> for VerbError {
     fn from(error: fencelab_hardware::Error) -> Self {
         use fencelab_hardware::Error;
         let exit = match error {
-            Error::Input(_) => Exit::Input,
-            Error::Refused(_) => Exit::Refused,
-            Error::Unreachable(_) => Exit::Network,
-            Error::System(_) => Exit::System,
+            Error::Input(_) => ExitKind::Input,
+            Error::Refused(_) => ExitKind::Refused,
+            Error::Unreachable(_) => ExitKind::Network,
+            Error::System(_) => ExitKind::System,
         };
         Self { exit, error: error.into() }
     }
@@ -109,12 +109,12 @@ impl From<fencelab_hardware::Error> for Failure {
 /// An extension of `Result` that attaches an exit code to its error.
 pub(crate) trait OrExit<T> {
     /// Converts the error into one that ends the program with `exit`.
-    fn or_exit(self, exit: Exit) -> Result<T, Failure>;
+    fn or_exit(self, exit: ExitKind) -> Result<T, VerbError>;
 }
 
 impl<T, E: Into<anyhow::Error>> OrExit<T> for Result<T, E> {
-    fn or_exit(self, exit: Exit) -> Result<T, Failure> {
-        self.map_err(|error| Failure { exit, error: error.into() })
+    fn or_exit(self, exit: ExitKind) -> Result<T, VerbError> {
+        self.map_err(|error| VerbError { exit, error: error.into() })
     }
 }
 
@@ -132,6 +132,6 @@ mod tests {
                 Some((cells.next()?.parse().ok()?, cells.next()?.trim_matches('`')))
             })
             .collect();
-        assert_eq!(rows, Exit::ALL.map(|exit| (exit.code(), exit.name())));
+        assert_eq!(rows, ExitKind::ALL.map(|exit| (exit.code(), exit.name())));
     }
 }

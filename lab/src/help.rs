@@ -6,7 +6,7 @@
 use clap::{Command, CommandFactory, FromArgMatches};
 
 use crate::cli::Cli;
-use crate::terminal::{self, wrapped};
+use crate::terminal::{self, wrap_text};
 
 /// The headings of `fencelab --help` with their verbs, the main ones first.
 const GROUPS: [(&str, &[&str]); 7] = [
@@ -58,7 +58,7 @@ fn groups(root: &Command, width: u16) -> String {
         text += &format!("{heading}{title}:{heading:#}\n");
         for verb in names.iter().filter_map(|name| root.find_subcommand(name)) {
             let about = verb.get_about().map(ToString::to_string).unwrap_or_default();
-            let about = wrapped(&about, longest + 4, Some(width));
+            let about = wrap_text(&about, longest + 4, Some(width));
             text += &format!("  {literal}{:longest$}{literal:#}  {about}\n", verb.get_name());
         }
         text += "\n";
@@ -67,7 +67,7 @@ fn groups(root: &Command, width: u16) -> String {
 }
 
 /// A line of the help text below the options.
-struct Line<'a> {
+struct HelpLine<'a> {
     indent: usize,
     /// The command of an example, or prose.
     text: &'a str,
@@ -76,10 +76,10 @@ struct Line<'a> {
     comment: Option<&'a str>,
 }
 
-impl<'a> Line<'a> {
+impl<'a> HelpLine<'a> {
     /// Parses a line. An example is an indented line that begins with the name of the program, or that
     /// continues such a line.
-    fn read(line: &'a str, previous: &str) -> Self {
+    fn parse(line: &'a str, previous: &str) -> Self {
         let text = line.trim_start();
         let indent = line.len() - text.len();
         let is_command = indent > 0 && (text.starts_with("fencelab ") || previous.ends_with('\\'));
@@ -95,8 +95,8 @@ impl<'a> Line<'a> {
 /// Lays out the text below the options.
 fn notes(text: &str, width: u16) -> String {
     let previous = std::iter::once("").chain(text.lines());
-    let lines: Vec<(&str, Line<'_>)> =
-        text.lines().zip(previous).map(|(line, previous)| (line, Line::read(line, previous))).collect();
+    let lines: Vec<(&str, HelpLine<'_>)> =
+        text.lines().zip(previous).map(|(line, previous)| (line, HelpLine::parse(line, previous))).collect();
     let fits = |line: &str| line.chars().count() <= usize::from(width);
     // If one comment has no room beside its command, all move above theirs, so that the examples look alike.
     let moves_comments = lines.iter().any(|(whole, line)| line.comment.is_some() && !fits(whole));
@@ -104,7 +104,7 @@ fn notes(text: &str, width: u16) -> String {
     for (whole, line) in lines {
         let margin = " ".repeat(line.indent);
         if let Some(comment) = line.comment.filter(|_| moves_comments) {
-            for part in wrapped(comment, line.indent + 2, Some(width)).lines() {
+            for part in wrap_text(comment, line.indent + 2, Some(width)).lines() {
                 result += &format!("{margin}# {}\n", part.trim_start());
             }
         } else if fits(whole) {
@@ -112,9 +112,9 @@ fn notes(text: &str, width: u16) -> String {
             continue;
         }
         let text = if line.is_command {
-            continued(line.text, line.indent, width.into())
+            wrap_command(line.text, line.indent, width.into())
         } else {
-            wrapped(line.text, line.indent, Some(width))
+            wrap_text(line.text, line.indent, Some(width))
         };
         result += &format!("{margin}{text}\n");
     }
@@ -122,9 +122,9 @@ fn notes(text: &str, width: u16) -> String {
 }
 
 /// Breaks a command with backslashes, so that a shell still reads it as one.
-fn continued(command: &str, indent: usize, width: usize) -> String {
+fn wrap_command(command: &str, indent: usize, width: usize) -> String {
     const BREAK: &str = " \\";
-    let pieces = pieces(command);
+    let pieces = split_command(command);
     let mut text = String::new();
     let mut used = indent;
     for (index, piece) in pieces.iter().enumerate() {
@@ -144,7 +144,7 @@ fn continued(command: &str, indent: usize, width: usize) -> String {
 }
 
 /// Splits a command where it may be broken: not inside quotes, and not between an option and its value.
-fn pieces(command: &str) -> Vec<String> {
+fn split_command(command: &str) -> Vec<String> {
     let mut pieces: Vec<String> = Vec::new();
     for word in command.split(' ') {
         let takes_word = |last: &str| {
@@ -188,7 +188,7 @@ mod tests {
     /// Returns the examples in a text as a shell would read them.
     fn examples(text: &str) -> Vec<String> {
         let joined = text.split("\\\n").map(str::trim).collect::<Vec<_>>().join(" ");
-        let lines = joined.lines().map(|line| Line::read(line, ""));
+        let lines = joined.lines().map(|line| HelpLine::parse(line, ""));
         lines.filter(|line| line.is_command).map(|line| line.text.to_owned()).collect()
     }
 

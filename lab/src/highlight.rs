@@ -4,16 +4,16 @@ use std::ops::Range;
 
 /// The highlighted part of an answer: the part that reports the state of a plug.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct Offence {
+pub(crate) struct AnswerHighlight {
     /// The range within the description of the answer.
     pub(crate) words: Range<usize>,
     /// The corresponding bytes, if they can be identified.
-    pub(crate) bytes: Option<Bytes>,
+    pub(crate) bytes: Option<HexExcerpt>,
 }
 
 /// An excerpt of a message in hex, with a highlighted range.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Bytes {
+pub(crate) struct HexExcerpt {
     /// The name of the excerpt.
     pub(crate) of: &'static str,
     /// Two digits for each byte, separated by spaces.
@@ -22,7 +22,7 @@ pub(crate) struct Bytes {
     pub(crate) mark: Range<usize>,
 }
 
-impl Bytes {
+impl HexExcerpt {
     pub(crate) fn new(of: &'static str, bytes: &[u8], marked: Range<usize>) -> Self {
         // Each byte takes three characters, except the last.
         let from = marked.start.min(bytes.len());
@@ -34,7 +34,7 @@ impl Bytes {
 
 /// Splits a text into the part before a range, the range, and the part after it. An invalid range highlights
 /// nothing.
-pub(crate) fn cut<'a>(text: &'a str, mark: &Range<usize>) -> (&'a str, &'a str, &'a str) {
+pub(crate) fn split_at_range<'a>(text: &'a str, mark: &Range<usize>) -> (&'a str, &'a str, &'a str) {
     let parts = (text.get(..mark.start), text.get(mark.clone()), text.get(mark.end..));
     match parts {
         (Some(before), Some(marked), Some(after)) => (before, marked, after),
@@ -43,7 +43,7 @@ pub(crate) fn cut<'a>(text: &'a str, mark: &Range<usize>) -> (&'a str, &'a str, 
 }
 
 /// Returns the range of the answer in a description: all after the arrow, or the whole if there is none.
-pub(crate) fn said(words: &str) -> Range<usize> {
+pub(crate) fn answer_range(words: &str) -> Range<usize> {
     let from = words.find("→ ").map_or(0, |at| at + "→ ".len());
     from..words.len()
 }
@@ -54,6 +54,6 @@ mod tests {
 
     #[test]
     fn a_mark_that_is_nowhere_marks_nothing() {
-        assert_eq!(cut("ä", &(1..2)), ("ä", "", ""));
+        assert_eq!(split_at_range("ä", &(1..2)), ("ä", "", ""));
     }
 }

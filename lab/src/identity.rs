@@ -30,7 +30,7 @@ impl IdentityArgs {
     }
 
     /// Writes the licence and the provenance into a header, if they were given.
-    pub(crate) fn sign(&self, header: &mut Header) {
+    pub(crate) fn fill_header(&self, header: &mut Header) {
         if self.licence.is_some() {
             header.licence.clone_from(&self.licence);
         }
@@ -41,6 +41,6 @@ impl IdentityArgs {
 }
 
 /// Returns the name of the program and verb for the field `by` of a header.
-pub(crate) fn by(verb: &str) -> String {
+pub(crate) fn author_name(verb: &str) -> String {
     format!("fencelab {verb} {}", env!("CARGO_PKG_VERSION"))
 }

@@ -9,15 +9,15 @@ use fencelab_base::input::packed;
 use fencelab_recorder::memory::Room;
 use fencelab_transcript::{Reader, Transcript};
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// Returns the error for a file that cannot be read.
-pub(crate) fn unreadable(path: &Path, reason: impl std::fmt::Display) -> Failure {
-    Failure::new(Exit::Input, format!("cannot read {}: {reason}", path.display()))
+pub(crate) fn unreadable(path: &Path, reason: impl std::fmt::Display) -> VerbError {
+    VerbError::new(ExitKind::Input, format!("cannot read {}: {reason}", path.display()))
 }
 
 /// Returns the text of a file in UTF-8.
-pub(crate) fn text(path: &Path) -> Result<Box<dyn BufRead>, Failure> {
+pub(crate) fn text(path: &Path) -> Result<Box<dyn BufRead>, VerbError> {
     let text =
         File::open(path).and_then(encoding::read).and_then(|mut text| match packed(text.fill_buf()?) {
             Some(reason) => Err(io::Error::other(reason)),
@@ -27,17 +27,17 @@ pub(crate) fn text(path: &Path) -> Result<Box<dyn BufRead>, Failure> {
 }
 
 /// Opens a transcript to read it event by event.
-pub(crate) fn events(path: &Path) -> Result<Reader<Box<dyn BufRead>>, Failure> {
-    Reader::new(path.display().to_string(), text(path)?).or_exit(Exit::Input)
+pub(crate) fn events(path: &Path) -> Result<Reader<Box<dyn BufRead>>, VerbError> {
+    Reader::new(path.display().to_string(), text(path)?).or_exit(ExitKind::Input)
 }
 
 /// Reads a whole transcript, if it fits into the memory.
-pub(crate) fn transcript(path: &Path) -> Result<Transcript, Failure> {
+pub(crate) fn transcript(path: &Path) -> Result<Transcript, VerbError> {
     let reader = events(path)?;
     let mut room = Room::one_of(2);
     let mut transcript = Transcript { header: reader.header().clone(), events: Vec::new() };
     for event in reader {
-        transcript.events.push(event.or_exit(Exit::Input)?);
+        transcript.events.push(event.or_exit(ExitKind::Input)?);
         if !room.take() {
             let lines = transcript.events.len() / 2;
             let reason = format!(

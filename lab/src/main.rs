@@ -49,13 +49,13 @@ fn main() -> ExitCode {
     match cli::run(cli.verb) {
         Ok(exit) => {
             flight
-                .filter(|_| exit == exit::Exit::Success)
+                .filter(|_| exit == exit::ExitKind::Success)
                 .into_iter()
                 .for_each(fencelab_blackbox::Flight::discard);
             exit.into()
         }
         Err(failure) => {
-            eprintln!("fencelab: {}", words(&failure.error));
+            eprintln!("fencelab: {}", describe_error(&failure.error));
             failure.exit.into()
         }
     }
@@ -63,7 +63,7 @@ fn main() -> ExitCode {
 
 /// Describes an error with its causes, and leaves out each cause that the text already contains. Control
 /// characters are escaped, because file names and the output of devices may be part of it.
-fn words(error: &anyhow::Error) -> String {
+fn describe_error(error: &anyhow::Error) -> String {
     let mut words = error.to_string();
     for cause in error.chain().skip(1).map(ToString::to_string) {
         if !words.contains(&cause) {
@@ -91,6 +91,6 @@ mod tests {
             .context("cannot read \x1b[2J: no such file")
             .context("cannot start");
         assert_eq!(without_numbers("a: gone (os error 2); b (os error 13)"), "a: gone; b");
-        assert_eq!(words(&error), "cannot start: cannot read \\u{1b}[2J: no such file");
+        assert_eq!(describe_error(&error), "cannot start: cannot read \\u{1b}[2J: no such file");
     }
 }

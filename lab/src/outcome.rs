@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use fencelab_suites::{Cause, Coverage, Finding, Report};
 
-use crate::wording::{counted, spelled};
+use crate::wording::{counted, format_duration};
 
 /// The report of a run of the suites, with the facts about the run that only the program knows.
-pub(crate) struct Outcome {
+pub(crate) struct RunOutcome {
     /// The verb that was run: `test` or `hunt`.
     pub(crate) verb: &'static str,
     /// The program that made the report.
@@ -33,7 +33,7 @@ pub(crate) struct Outcome {
 
 /// The overall grade of a run.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Standing {
+pub(crate) enum RunGrade {
     /// It passes, and everything was observed.
     Good,
     /// It passes, with expected findings or checks that were not observed.
@@ -42,7 +42,7 @@ pub(crate) enum Standing {
     Bad,
 }
 
-impl Outcome {
+impl RunOutcome {
     /// Returns every cause with its findings. The gravest cause comes first, and at the same gravity the one
     /// with the most ordinary condition. Within a cause, the simplest finding comes first.
     pub(crate) fn causes(&self) -> impl Iterator<Item = (&Cause, Vec<&Finding>)> {
@@ -71,19 +71,19 @@ impl Outcome {
     }
 
     /// Returns the result in a few words. It says that all holds only if everything that applies was observed.
-    pub(crate) fn headline(&self) -> (Standing, String) {
+    pub(crate) fn headline(&self) -> (RunGrade, String) {
         let report = &self.report;
-        let known = self.known();
+        let known = self.expected_count();
         let also_known = if known > 0 { format!(", {known} expected") } else { String::new() };
-        match self.found() {
-            0 if report.holds_in_full() => (Standing::Good, "all holds".to_owned()),
-            0 if report.holds() && known > 0 => (Standing::Partial, counted(known, "expected finding")),
-            0 if report.holds() => (Standing::Partial, "no findings".to_owned()),
+        match self.unexpected_count() {
+            0 if report.holds_in_full() => (RunGrade::Good, "all holds".to_owned()),
+            0 if report.holds() && known > 0 => (RunGrade::Partial, counted(known, "expected finding")),
+            0 if report.holds() => (RunGrade::Partial, "no findings".to_owned()),
             0 if report.has_failed() => {
-                (Standing::Bad, format!("a recording does not fit its device{also_known}"))
+                (RunGrade::Bad, format!("a recording does not fit its device{also_known}"))
             }
-            0 => (Standing::Bad, format!("not everything could be tested{also_known}")),
-            found => (Standing::Bad, counted(found, "finding") + &also_known),
+            0 => (RunGrade::Bad, format!("not everything could be tested{also_known}")),
+            found => (RunGrade::Bad, counted(found, "finding") + &also_known),
         }
     }
 
@@ -102,7 +102,10 @@ impl Outcome {
         let mut text = format!("The search played {played} of {planned} planned cases");
         if played > 0 && !self.report.is_interrupted() {
             let time = all.iter().map(|it| it.time_left).fold(self.report.took, Duration::saturating_add);
-            text += &format!("; a complete run takes about {}", spelled(time.max(Duration::from_secs(1))));
+            text += &format!(
+                "; a complete run takes about {}",
+                format_duration(time.max(Duration::from_secs(1)))
+            );
         }
         Some(match sum(|it| it.basics_left) {
             0 => text + ".",
@@ -111,12 +114,12 @@ impl Outcome {
     }
 
     /// Returns the number of unexpected findings.
-    pub(crate) fn found(&self) -> usize {
+    pub(crate) fn unexpected_count(&self) -> usize {
         self.report.findings().iter().filter(|finding| finding.expected.is_none()).count()
     }
 
     /// Returns the number of expected findings.
-    pub(crate) fn known(&self) -> usize {
-        self.report.findings().len() - self.found()
+    pub(crate) fn expected_count(&self) -> usize {
+        self.report.findings().len() - self.unexpected_count()
     }
 }

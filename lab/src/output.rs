@@ -10,23 +10,23 @@ use fencelab_base::input::Whole;
 use fencelab_serve::authority_certificate;
 use fencelab_transcript::Error;
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// Writes to standard output.
-pub(crate) fn to_stdout(bytes: &[u8]) -> Result<(), Failure> {
+pub(crate) fn to_stdout(bytes: &[u8]) -> Result<(), VerbError> {
     let mut stdout = stdout();
-    printed(stdout.write_all(bytes).and_then(|()| stdout.flush()))
+    check_printed(stdout.write_all(bytes).and_then(|()| stdout.flush()))
 }
 
 /// Returns buffered standard output for long texts. The caller must `flush` it.
-pub(crate) fn stdout() -> BufWriter<Patient> {
-    BufWriter::new(Patient(std::io::stdout().lock()))
+pub(crate) fn stdout() -> BufWriter<LenientStdout> {
+    BufWriter::new(LenientStdout(std::io::stdout().lock()))
 }
 
 /// A writer to standard output that ignores a closed pipe, as after `| head`.
-pub(crate) struct Patient(StdoutLock<'static>);
+pub(crate) struct LenientStdout(StdoutLock<'static>);
 
-impl Write for Patient {
+impl Write for LenientStdout {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match self.0.write(bytes) {
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(bytes.len()),
@@ -43,31 +43,31 @@ impl Write for Patient {
 }
 
 /// Converts the result of writing to standard output into the program's error.
-pub(crate) fn printed(result: io::Result<()>) -> Result<(), Failure> {
-    result.map_err(|error| anyhow!("cannot write to standard output: {error}")).or_exit(Exit::System)
+pub(crate) fn check_printed(result: io::Result<()>) -> Result<(), VerbError> {
+    result.map_err(|error| anyhow!("cannot write to standard output: {error}")).or_exit(ExitKind::System)
 }
 
 /// Converts the result of saving a transcript into the program's error: either the system failed to write it,
 /// or saving it is unsafe.
-pub(crate) fn saved<T>(result: Result<T, Error>) -> Result<T, Failure> {
+pub(crate) fn check_saved<T>(result: Result<T, Error>) -> Result<T, VerbError> {
     result.map_err(|error| {
-        let exit = if matches!(error, Error::Io { .. }) { Exit::System } else { Exit::Refused };
-        Failure { exit, error: error.into() }
+        let exit = if matches!(error, Error::Io { .. }) { ExitKind::System } else { ExitKind::Refused };
+        VerbError { exit, error: error.into() }
     })
 }
 
 /// Writes one line to standard output and flushes it, because a reader may be waiting for it.
-pub(crate) fn line(text: impl std::fmt::Display) -> Result<(), Failure> {
+pub(crate) fn line(text: impl std::fmt::Display) -> Result<(), VerbError> {
     to_stdout(format!("{text}\n").as_bytes())
 }
 
 /// Refuses a file that exists, unless `force` is set, and one whose folder is missing. Verbs call this before
 /// they start their work.
-pub(crate) fn may_write(path: &Path, force: bool) -> Result<(), Failure> {
+pub(crate) fn check_writable(path: &Path, force: bool) -> Result<(), VerbError> {
     if !force && path.exists() {
         let words =
             format!("{} exists already; choose another name, or replace it with --force", path.display());
-        return Err(Failure::new(Exit::Refused, words));
+        return Err(VerbError::new(ExitKind::Refused, words));
     }
     if let Some(folder) = path.parent().filter(|folder| !folder.as_os_str().is_empty() && !folder.is_dir()) {
         let words = format!(
@@ -75,23 +75,23 @@ pub(crate) fn may_write(path: &Path, force: bool) -> Result<(), Failure> {
             path.display(),
             folder.display()
         );
-        return Err(Failure::new(Exit::System, words));
+        return Err(VerbError::new(ExitKind::System, words));
     }
     Ok(())
 }
 
 /// Writes the certificate of the authority that signs all other certificates of this run.
-pub(crate) fn authority(path: &Path, force: bool) -> Result<(), Failure> {
-    may_write(path, force)?;
+pub(crate) fn write_authority(path: &Path, force: bool) -> Result<(), VerbError> {
+    check_writable(path, force)?;
     let certificate = authority_certificate().map_err(|error| anyhow!("there is no certificate: {error}"));
-    to_file(path, certificate.or_exit(Exit::System)?.as_bytes())
+    to_file(path, certificate.or_exit(ExitKind::System)?.as_bytes())
 }
 
 /// Writes a whole file.
-pub(crate) fn to_file(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+pub(crate) fn to_file(path: &Path, bytes: &[u8]) -> Result<(), VerbError> {
     atomic::write(path, bytes)
         .map_err(|error| anyhow!("cannot write {}: {error}", path.display()))
-        .or_exit(Exit::System)
+        .or_exit(ExitKind::System)
 }
 
 /// Where a result goes.
@@ -107,12 +107,14 @@ pub(crate) struct OutputArgs {
 
 impl OutputArgs {
     /// Checks before the work starts that the output file may be written.
-    pub(crate) fn check(&self) -> Result<(), Failure> {
-        self.output.as_deref().map_or(Ok(()), |path| may_write(path, self.force))
+    pub(crate) fn check(&self) -> Result<(), VerbError> {
+        self.output.as_deref().map_or(Ok(()), |path| check_writable(path, self.force))
     }
 }
 
 /// Reads a file that the user named, up to the size limit for its kind.
-pub(crate) fn read(path: &Path, kind: Whole) -> Result<Vec<u8>, Failure> {
-    kind.read(path).map_err(|error| anyhow!("cannot read {}: {error}", path.display())).or_exit(Exit::Input)
+pub(crate) fn read(path: &Path, kind: Whole) -> Result<Vec<u8>, VerbError> {
+    kind.read(path)
+        .map_err(|error| anyhow!("cannot read {}: {error}", path.display()))
+        .or_exit(ExitKind::Input)
 }

@@ -9,7 +9,7 @@ use fencelab_suites::{Progress, Suite};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::terminal::harmless;
-use crate::wording::{counted, counted_cases, spelled};
+use crate::wording::{counted, counted_cases, format_duration};
 
 /// How often a line is printed if standard error is not a terminal.
 const LINE_EVERY: Duration = Duration::from_secs(10);
@@ -18,7 +18,7 @@ const LINE_EVERY: Duration = Duration::from_secs(10);
 const BAR_EVERY: Duration = Duration::from_millis(200);
 
 /// The progress display of the suites.
-pub(crate) struct Bar {
+pub(crate) struct SuiteProgressBar {
     bar: Option<ProgressBar>,
     last: Instant,
     /// The suite that runs, and since when.
@@ -27,7 +27,7 @@ pub(crate) struct Bar {
     counts_expected: bool,
 }
 
-impl Bar {
+impl SuiteProgressBar {
     /// Creates the display: a bar on a terminal, and lines anywhere else.
     pub(crate) fn new() -> Self {
         let bar = std::io::stderr().is_terminal().then(|| {
@@ -54,8 +54,8 @@ impl Bar {
             self.suite = Some((progress.suite, now));
         }
         let since = self.suite.map_or(Duration::ZERO, |(_, start)| now - start);
-        let left = progress.left.or_else(|| left(since, progress.done));
-        let left = left.map(|left| format!(", {} left", spelled(left))).unwrap_or_default();
+        let left = progress.left.or_else(|| time_left(since, progress.done));
+        let left = left.map(|left| format!(", {} left", format_duration(left))).unwrap_or_default();
         let cases = match progress.planned {
             Some(planned) => format!("{} of {}", progress.cases, counted_cases(planned)),
             None => counted_cases(progress.cases),
@@ -79,7 +79,7 @@ impl Bar {
     }
 
     /// Prints permanent lines above the bar.
-    pub(crate) fn say(&self, text: &str) {
+    pub(crate) fn print(&self, text: &str) {
         match &self.bar {
             Some(bar) => bar.suspend(|| eprintln!("{text}")),
             None => eprintln!("{text}"),
@@ -95,7 +95,7 @@ impl Bar {
 }
 
 /// A file reader that shows its progress if reading takes long.
-pub(crate) struct Watched {
+pub(crate) struct ProgressReader {
     file: File,
     name: String,
     length: u64,
@@ -103,10 +103,10 @@ pub(crate) struct Watched {
     /// How many times it was read from its beginning.
     pass: u32,
     last: Instant,
-    shown: Shown,
+    shown: FileProgressBar,
 }
 
-impl Watched {
+impl ProgressReader {
     /// Wraps a file, which is read from its current position.
     pub(crate) fn new(file: File, name: &str) -> io::Result<Self> {
         let length = file.metadata()?.len();
@@ -115,11 +115,11 @@ impl Watched {
             bar.set_style(style.progress_chars("=> "));
         }
         let name = harmless(name);
-        Ok(Self { file, name, length, at: 0, pass: 1, last: Instant::now(), shown: Shown(bar) })
+        Ok(Self { file, name, length, at: 0, pass: 1, last: Instant::now(), shown: FileProgressBar(bar) })
     }
 
     /// Returns a handle to the progress bar, which stays usable after the reader has been moved away.
-    pub(crate) fn shown(&self) -> Shown {
+    pub(crate) fn progress_bar(&self) -> FileProgressBar {
         self.shown.clone()
     }
 
@@ -138,7 +138,7 @@ impl Watched {
     }
 }
 
-impl Read for Watched {
+impl Read for ProgressReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.file.read(buffer)?;
         self.at += read as u64;
@@ -152,7 +152,7 @@ impl Read for Watched {
     }
 }
 
-impl Seek for Watched {
+impl Seek for ProgressReader {
     fn seek(&mut self, place: SeekFrom) -> io::Result<u64> {
         let at = self.file.seek(place)?;
         if at == 0 && self.at > 0 {
@@ -163,7 +163,7 @@ impl Seek for Watched {
     }
 }
 
-impl Drop for Watched {
+impl Drop for ProgressReader {
     fn drop(&mut self) {
         self.shown.clear();
     }
@@ -171,11 +171,11 @@ impl Drop for Watched {
 
 /// A handle to the progress bar of a file that is being read.
 #[derive(Clone)]
-pub(crate) struct Shown(ProgressBar);
+pub(crate) struct FileProgressBar(ProgressBar);
 
-impl Shown {
+impl FileProgressBar {
     /// Runs `write`, which prints permanent lines above the bar.
-    pub(crate) fn above(&self, write: impl FnOnce()) {
+    pub(crate) fn print_above(&self, write: impl FnOnce()) {
         self.0.suspend(write);
     }
 
@@ -191,7 +191,7 @@ impl Shown {
 }
 
 /// Estimates the remaining time at the speed so far. Returns `None` while too little is done to know.
-fn left(since: Duration, done: f64) -> Option<Duration> {
+fn time_left(since: Duration, done: f64) -> Option<Duration> {
     const ENOUGH: f64 = 0.05;
     let rest = since.as_secs_f64() * (1.0 - done) / done;
     (done >= ENOUGH).then(|| Duration::try_from_secs_f64(rest).ok()).flatten()
@@ -204,8 +204,8 @@ mod tests {
     #[test]
     fn what_is_left_is_known_after_a_while() {
         let ten = Duration::from_secs(10);
-        assert_eq!(left(ten, 0.01), None);
-        assert_eq!(left(ten, 0.25), Some(Duration::from_secs(30)));
-        assert_eq!(left(ten, 1.0), Some(Duration::ZERO));
+        assert_eq!(time_left(ten, 0.01), None);
+        assert_eq!(time_left(ten, 0.25), Some(Duration::from_secs(30)));
+        assert_eq!(time_left(ten, 1.0), Some(Duration::ZERO));
     }
 }

@@ -11,24 +11,28 @@ mod snmp;
 use fencelab_transcript::{Body, Event, Kind};
 use serde_json::Value;
 
-use crate::highlight::Offence;
+use crate::highlight::AnswerHighlight;
 pub(crate) use links::LinkName;
 pub(crate) use snmp::shared_port::{SharePort, shared_face};
 pub(crate) use snmp::walk::WalkArgs;
 
 /// The protocols, by the key that their messages have in a transcript.
-const TABLE: &[(&str, &dyn Messages)] =
-    &[("asf", &ipmi::Setup), ("ipmi", &ipmi::Commands), ("rmcp+", &ipmi::Setup), ("snmp", &snmp::Pdus)];
+const TABLE: &[(&str, &dyn MessageInspector)] = &[
+    ("asf", &ipmi::SessionSetup),
+    ("ipmi", &ipmi::IpmiCommands),
+    ("rmcp+", &ipmi::SessionSetup),
+    ("snmp", &snmp::SnmpPdus),
+];
 
 /// The knowledge that reports need about the decoded messages of one protocol.
-pub(crate) trait Messages {
+pub(crate) trait MessageInspector {
     /// Returns the power that an answer claims, if that is clear without a description of the device.
     fn claim(&self, _: &Value) -> Option<bool> {
         None
     }
 
     /// Returns whether an answer may report the state of a plug.
-    fn may_tell_state(&self, _: &Value) -> bool {
+    fn may_report_state(&self, _: &Value) -> bool {
         true
     }
 
@@ -38,7 +42,7 @@ pub(crate) trait Messages {
     }
 
     /// Returns the part of an answer that is about a plug. `words` is the description of the answer.
-    fn offence(&self, _: &Value, _words: &str, _plug: Option<&str>) -> Option<Offence> {
+    fn highlight(&self, _: &Value, _words: &str, _plug: Option<&str>) -> Option<AnswerHighlight> {
         None
     }
 
@@ -49,7 +53,7 @@ pub(crate) trait Messages {
 }
 
 /// Returns the decoded message of an event and its protocol, if the table has that protocol.
-pub(crate) fn message(event: &Event) -> Option<(&'static dyn Messages, &Value)> {
+pub(crate) fn message(event: &Event) -> Option<(&'static dyn MessageInspector, &Value)> {
     let Kind::Say { body: Body::Object { protocol, value }, .. } = &event.kind else { return None };
     TABLE.iter().find(|(name, _)| name == protocol).map(|(_, messages)| (*messages, value))
 }

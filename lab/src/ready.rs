@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use crate::credentials;
 
 /// Returns the JSON fields of an address: `address` and `port`, or `path`.
-pub(crate) fn told(place: &Place) -> Map<String, Value> {
+pub(crate) fn address_fields(place: &Place) -> Map<String, Value> {
     let pairs = match place {
         Place::Address(address) => {
             vec![("address", json!(address.ip().to_string())), ("port", json!(address.port()))]
@@ -32,7 +32,7 @@ pub(crate) fn ready_line(
     line.insert("device".to_owned(), device.into());
     line.insert("number".to_owned(), number.into());
     line.insert("face".to_owned(), face.into());
-    line.extend(told(place));
+    line.extend(address_fields(place));
     line.insert("user".to_owned(), login.user.into());
     // A password that the user chose is named, never shown.
     let (name, value) = match credentials::variable(credentials::LAB_PASSWORD) {
@@ -45,7 +45,7 @@ pub(crate) fn ready_line(
 }
 
 /// Returns a command that reads from an endpoint, and that can be typed as it is.
-pub(crate) fn example(face: &dyn FaceSpec, place: &Place) -> String {
+pub(crate) fn example_command(face: &dyn FaceSpec, place: &Place) -> String {
     let login = credentials::lab();
     let password = match credentials::variable(credentials::LAB_PASSWORD) {
         Some(_) => format!("\"${}\"", credentials::LAB_PASSWORD),

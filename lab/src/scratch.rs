@@ -12,16 +12,16 @@ use fencelab_process::ProcessGroup;
 use fencelab_process::leftovers::Leftovers;
 use fencelab_process::orphans::Orphans;
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// A guard for the temporary folder of a run. While it exists, all temporary files of this program and the
 /// folders of all agents are in there.
-pub(crate) struct Scratch {
+pub(crate) struct ScratchFolder {
     owner: Option<ProcessGroup>,
     orphans: Option<Orphans>,
 }
 
-impl Scratch {
+impl ScratchFolder {
     /// Starts the owner. A run also works without one, but then leaves its agents behind if it is killed.
     pub(crate) fn start() -> Self {
         let warn =
@@ -36,7 +36,7 @@ impl Scratch {
     }
 }
 
-impl Drop for Scratch {
+impl Drop for ScratchFolder {
     fn drop(&mut self) {
         drop(self.orphans.take());
         if let Some(owner) = &mut self.owner {
@@ -68,16 +68,16 @@ fn start_owner() -> io::Result<ProcessGroup> {
 
 /// Runs the owner process, which makes a folder and prints its name. When its input ends, it kills the agents
 /// there and removes the folder.
-pub(crate) fn own() -> Result<Exit, Failure> {
+pub(crate) fn run_owner() -> Result<ExitKind, VerbError> {
     let folder = tempfile::Builder::new()
         .prefix("fencelab-")
         .tempdir()
         .context("cannot make a folder")
-        .or_exit(Exit::System)?;
+        .or_exit(ExitKind::System)?;
     let _leftovers = Leftovers::of_all_runs(folder.path());
     let mut stdout = io::stdout();
     let name = [folder.path().as_os_str().as_bytes(), &[0]].concat();
-    stdout.write_all(&name).and_then(|()| stdout.flush()).or_exit(Exit::System)?;
-    io::copy(&mut io::stdin(), &mut io::sink()).or_exit(Exit::System)?;
-    Ok(Exit::Success)
+    stdout.write_all(&name).and_then(|()| stdout.flush()).or_exit(ExitKind::System)?;
+    io::copy(&mut io::stdin(), &mut io::sink()).or_exit(ExitKind::System)?;
+    Ok(ExitKind::Success)
 }

@@ -5,25 +5,25 @@ use std::path::PathBuf;
 use fencelab_suites::Stop;
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// The exit code that shells report for SIGINT: 128 plus its number.
 const INTERRUPTED: i32 = 130;
 
 /// The listeners for the signals that end the program.
-pub(crate) struct Signals {
+pub(crate) struct ShutdownSignals {
     interrupt: tokio::signal::unix::Signal,
     terminate: tokio::signal::unix::Signal,
     hangup: Option<tokio::signal::unix::Signal>,
 }
 
-impl Signals {
+impl ShutdownSignals {
     /// Begins to catch SIGINT, SIGTERM and SIGHUP. Call it before the program announces that it is ready.
-    pub(crate) fn catch() -> Result<Self, Failure> {
+    pub(crate) fn catch() -> Result<Self, VerbError> {
         let catch = |kind| {
             signal(kind)
                 .map_err(|error| anyhow::anyhow!("cannot catch signals: {error}"))
-                .or_exit(Exit::System)
+                .or_exit(ExitKind::System)
         };
         let hangup = (!is_hangup_ignored()).then(|| catch(SignalKind::hangup())).transpose()?;
         Ok(Self {
@@ -57,9 +57,9 @@ fn is_hangup_ignored() -> bool {
 
 /// From now on, SIGINT, SIGTERM or SIGHUP stops the run, which then reports what it has found. A second
 /// signal ends the program at once.
-pub(crate) fn ask_to_stop(stop: Stop) -> Result<(), Failure> {
+pub(crate) fn ask_to_stop(stop: Stop) -> Result<(), VerbError> {
     let runtime = runtime()?;
-    let mut signals = runtime.block_on(async { Signals::catch() })?;
+    let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
     std::thread::spawn(move || {
         runtime.block_on(signals.wait());
         stop.ask();
@@ -77,7 +77,7 @@ pub(crate) fn ask_to_stop(stop: Stop) -> Result<(), Failure> {
 
 /// Makes the program survive every signal that is usually sent to end one, except SIGKILL. Its children keep
 /// the default behaviour.
-pub(crate) fn ignore_all() -> Result<(), Failure> {
+pub(crate) fn ignore_all() -> Result<(), VerbError> {
     use nix::sys::signal::Signal::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGXFSZ};
     let runtime = runtime()?;
     let _entered = runtime.enter();
@@ -86,14 +86,14 @@ pub(crate) fn ignore_all() -> Result<(), Failure> {
         .into_iter()
         .try_for_each(|kind| signal(SignalKind::from_raw(kind as i32)).map(drop))
         .map_err(|error| anyhow::anyhow!("cannot catch signals: {error}"))
-        .or_exit(Exit::System)
+        .or_exit(ExitKind::System)
 }
 
 /// From now on, SIGINT, SIGTERM or SIGHUP removes these files and ends the program at once. The files need
 /// not exist.
-pub(crate) fn remove_when_interrupted(unfinished: Vec<PathBuf>) -> Result<(), Failure> {
+pub(crate) fn remove_when_interrupted(unfinished: Vec<PathBuf>) -> Result<(), VerbError> {
     let runtime = runtime()?;
-    let mut signals = runtime.block_on(async { Signals::catch() })?;
+    let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
     std::thread::spawn(move || {
         runtime.block_on(signals.wait());
         for file in unfinished {
@@ -107,12 +107,12 @@ pub(crate) fn remove_when_interrupted(unfinished: Vec<PathBuf>) -> Result<(), Fa
 
 /// Returns a runtime for sockets and signals. It has one thread, because handling a datagram costs less than
 /// waking another thread for it.
-pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
+pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, VerbError> {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .map_err(|error| anyhow::anyhow!("cannot start the runtime: {error}"))
-        .or_exit(Exit::System)
+        .or_exit(ExitKind::System)
 }
 
 /// Raises the limit of open files as far as allowed, because thousands of devices need a socket each.

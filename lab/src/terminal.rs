@@ -20,13 +20,13 @@ pub(crate) enum ColorChoice {
 
 /// A painter that adds colour codes to text, if colours are enabled.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Pen {
+pub(crate) struct TermPainter {
     colours: bool,
 }
 
 /// The role of a piece of text, which decides its colour.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Ink {
+pub(crate) enum TextRole {
     /// A message of the agent.
     Agent,
     /// A message of the device.
@@ -43,7 +43,7 @@ pub(crate) enum Ink {
     Strong,
 }
 
-impl Pen {
+impl TermPainter {
     /// Returns the painter for standard output.
     pub(crate) fn stdout(choice: ColorChoice) -> Self {
         let wanted =
@@ -58,18 +58,18 @@ impl Pen {
     }
 
     /// Returns the text in the colour for its role.
-    pub(crate) fn ink(self, ink: Ink, text: impl fmt::Display) -> String {
+    pub(crate) fn paint(self, ink: TextRole, text: impl fmt::Display) -> String {
         if !self.colours {
             return text.to_string();
         }
         let code = match ink {
-            Ink::Agent => "36",
-            Ink::Device => "33",
-            Ink::Faint => "2",
-            Ink::Good => "32",
-            Ink::Bad => "1;31",
-            Ink::Odd => "35",
-            Ink::Strong => "1",
+            TextRole::Agent => "36",
+            TextRole::Device => "33",
+            TextRole::Faint => "2",
+            TextRole::Good => "32",
+            TextRole::Bad => "1;31",
+            TextRole::Odd => "35",
+            TextRole::Strong => "1",
         };
         format!("\x1b[{code}m{text}\x1b[0m")
     }
@@ -102,7 +102,7 @@ pub(crate) fn table<T: Into<comfy_table::Cell>>(
 
 /// Wraps prose that follows a label of width `indent`, and indents the further lines as much. A word that is
 /// longer than a line stays whole, so that it can be copied.
-pub(crate) fn wrapped(text: &str, indent: usize, width: Option<u16>) -> String {
+pub(crate) fn wrap_text(text: &str, indent: usize, width: Option<u16>) -> String {
     /// A narrower column than this is harder to read than lines that the terminal breaks.
     const NARROWEST: usize = 20;
     let room = width.map_or(usize::MAX, |width| usize::from(width).saturating_sub(indent));
@@ -129,14 +129,14 @@ pub(crate) fn wrapped(text: &str, indent: usize, width: Option<u16>) -> String {
 
 /// Like [`wrapped`], but for untrusted text such as an agent's output. It escapes control characters and
 /// keeps the text's own line breaks.
-pub(crate) fn quoted(text: &str, indent: usize, width: Option<u16>) -> String {
-    let lines: Vec<String> = text.lines().map(|line| wrapped(&harmless(line), indent, width)).collect();
+pub(crate) fn wrap_untrusted(text: &str, indent: usize, width: Option<u16>) -> String {
+    let lines: Vec<String> = text.lines().map(|line| wrap_text(&harmless(line), indent, width)).collect();
     lines.join(&format!("\n{}", " ".repeat(indent)))
 }
 
 /// Prints a message on standard error. Control characters are escaped, because the message may quote names
 /// and contents of files.
-pub(crate) fn tell(words: impl fmt::Display) {
+pub(crate) fn print_notice(words: impl fmt::Display) {
     eprintln!("fencelab: {}", harmless_lines(&words.to_string()));
 }
 
@@ -158,16 +158,16 @@ mod tests {
 
     #[test]
     fn prose_goes_on_below_its_beginning() {
-        assert_eq!(wrapped("one two three four five", 4, None), "one two three four five");
-        assert_eq!(wrapped("one two three four five", 4, Some(24)), "one two three four\n    five");
+        assert_eq!(wrap_text("one two three four five", 4, None), "one two three four five");
+        assert_eq!(wrap_text("one two three four five", 4, Some(24)), "one two three four\n    five");
         let long = "a/path/that/is/longer/than/a/line";
-        assert_eq!(wrapped(&format!("in {long} it is"), 2, Some(24)), format!("in\n  {long}\n  it is"));
-        assert_eq!(wrapped("one two three four five", 4, Some(10)), "one two three four five");
+        assert_eq!(wrap_text(&format!("in {long} it is"), 2, Some(24)), format!("in\n  {long}\n  it is"));
+        assert_eq!(wrap_text("one two three four five", 4, Some(10)), "one two three four five");
     }
 
     #[test]
     fn what_an_agent_wrote_keeps_its_lines() {
-        assert_eq!(quoted("Traceback:\r\n  line 2\x07", 3, None), "Traceback:\n     line 2\\u{7}");
+        assert_eq!(wrap_untrusted("Traceback:\r\n  line 2\x07", 3, None), "Traceback:\n     line 2\\u{7}");
     }
 
     #[test]
@@ -179,7 +179,7 @@ mod tests {
 
     #[test]
     fn colours_only_where_wanted() {
-        assert_eq!(Pen { colours: false }.ink(Ink::Bad, "on"), "on");
-        assert_eq!(Pen { colours: true }.ink(Ink::Bad, "on"), "\x1b[1;31mon\x1b[0m");
+        assert_eq!(TermPainter { colours: false }.paint(TextRole::Bad, "on"), "on");
+        assert_eq!(TermPainter { colours: true }.paint(TextRole::Bad, "on"), "\x1b[1;31mon\x1b[0m");
     }
 }

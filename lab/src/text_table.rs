@@ -1,6 +1,6 @@
 //! Tables for a terminal. They wrap between words and drop columns, but they never split a word.
 
-use crate::terminal::wrapped;
+use crate::terminal::wrap_text;
 
 /// The space between two columns.
 const GAP: usize = 3;
@@ -22,7 +22,7 @@ pub(crate) struct TextTable {
 }
 
 /// The index and the width of a column that is printed.
-struct Column {
+struct ColumnLayout {
     index: usize,
     width: usize,
 }
@@ -88,7 +88,7 @@ impl TextTable {
         text += &rule('└', "─", '┘');
         if !dropped.is_empty() {
             let note = format!("A wider terminal also shows: {}.", dropped.join(", "));
-            text += &(wrapped(&note, 0, width) + "\n");
+            text += &(wrap_text(&note, 0, width) + "\n");
         }
         text
     }
@@ -98,17 +98,17 @@ impl TextTable {
     }
 
     /// Returns all columns, each as wide as its longest piece between two of `breaks`.
-    fn measure(&self, breaks: &[char]) -> Vec<Column> {
+    fn measure(&self, breaks: &[char]) -> Vec<ColumnLayout> {
         let column = |index: usize| {
             let cells = self.rows.iter().chain([&self.titles]).map(|row| &row[index]);
             let width = cells.flat_map(|cell| cell.split(breaks)).map(display_width).max().unwrap_or(0);
-            Column { index, width }
+            ColumnLayout { index, width }
         };
         (0..self.titles.len()).map(column).collect()
     }
 
     /// Returns the columns that are printed, and the titles of the others.
-    fn arrange(&self, width: Option<u16>) -> (Vec<Column>, Vec<&str>) {
+    fn arrange(&self, width: Option<u16>) -> (Vec<ColumnLayout>, Vec<&str>) {
         let mut unwrapped = self.measure(&['\n']);
         let Some(width) = width.map(usize::from) else {
             unwrapped.iter_mut().for_each(|column| column.width = column.width.min(self.padding_limit));
@@ -132,7 +132,7 @@ impl TextTable {
     }
 
     /// Draws the lines of one row.
-    fn draw(&self, row: &[String], columns: &[Column], wraps: bool) -> String {
+    fn draw(&self, row: &[String], columns: &[ColumnLayout], wraps: bool) -> String {
         let cells: Vec<Vec<String>> = columns
             .iter()
             .map(|column| wrap(&row[column.index], if wraps { column.width } else { usize::MAX }))
@@ -157,7 +157,7 @@ impl TextTable {
 }
 
 /// Returns the width of a table with these columns.
-fn total(columns: &[Column]) -> usize {
+fn total(columns: &[ColumnLayout]) -> usize {
     BORDERS + columns.iter().map(|column| column.width).sum::<usize>() + GAP * columns.len().saturating_sub(1)
 }
 

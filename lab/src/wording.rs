@@ -13,7 +13,7 @@ pub(crate) fn counted_cases(cases: u64) -> String {
 }
 
 /// Formats a duration such as `40 s`, `4 min` or `1 h 20 min`.
-pub(crate) fn spelled(time: Duration) -> String {
+pub(crate) fn format_duration(time: Duration) -> String {
     let seconds = time.as_secs();
     match seconds {
         0..=99 => format!("{seconds} s"),
@@ -28,7 +28,7 @@ mod tests {
 
     #[test]
     fn time_in_words() {
-        let words = [40, 100, 121, 6_000].map(|seconds| spelled(Duration::from_secs(seconds)));
+        let words = [40, 100, 121, 6_000].map(|seconds| format_duration(Duration::from_secs(seconds)));
         assert_eq!(words, ["40 s", "2 min", "3 min", "1 h 40 min"]);
     }
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use fencelab_suites::{Finding, Verdict};
 
-use super::diff::{Comparer, Status};
-use crate::outcome::Outcome;
+use super::diff::{FindingChange, ReportComparer};
+use crate::outcome::RunOutcome;
 use crate::wording::counted;
 
 const KNOWN: &str = "the baseline has it, too";
@@ -18,9 +18,9 @@ pub(super) fn is_excused(finding: &Finding) -> bool {
 
 /// Marks the findings that the baseline has as expected. Returns whether the run is undecided: it has other findings, and none
 /// of them is known to be worse.
-pub(crate) fn excuse_what_is_not_worse(baseline: &Outcome, outcome: &mut Outcome) -> bool {
+pub(crate) fn excuse_what_is_not_worse(baseline: &RunOutcome, outcome: &mut RunOutcome) -> bool {
     let key = |finding: &Finding| (finding.id.clone(), finding.replay.clone());
-    let comparer = Comparer::new(baseline, outcome);
+    let comparer = ReportComparer::new(baseline, outcome);
     let mut known = BTreeSet::new();
     let mut open = 0;
     let mut is_worse =
@@ -28,7 +28,7 @@ pub(crate) fn excuse_what_is_not_worse(baseline: &Outcome, outcome: &mut Outcome
     for finding in outcome.report.findings().into_iter().filter(|finding| finding.expected.is_none()) {
         match comparer.judge_new(finding) {
             entry if entry.worse => is_worse = true,
-            entry if entry.status == Status::NotComparable => open += 1,
+            entry if entry.status == FindingChange::NotComparable => open += 1,
             _ => drop(known.insert(key(finding))),
         }
     }

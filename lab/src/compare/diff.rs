@@ -9,12 +9,12 @@ use fencelab_suites::model::coverage::CaseKey;
 use fencelab_suites::{Action, Cell, Class, Coverage, Finding, Report};
 
 use super::baseline::is_excused;
-use crate::exit::Exit;
-use crate::outcome::Outcome;
+use crate::exit::ExitKind;
+use crate::outcome::RunOutcome;
 
 /// The way in which a finding differs between the old and the new report.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) enum Status {
+pub(crate) enum FindingChange {
     /// The old run played its case, and the check held.
     New,
     /// Only the new report has it, and the old one says nothing about its case.
@@ -29,40 +29,46 @@ pub(crate) enum Status {
     Same,
 }
 
-impl Status {
+impl FindingChange {
     /// All values, the most important first.
-    pub(crate) const ALL: [Status; 6] =
-        [Status::New, Status::NotComparable, Status::Changed, Status::Fixed, Status::NotTested, Status::Same];
+    pub(crate) const ALL: [FindingChange; 6] = [
+        FindingChange::New,
+        FindingChange::NotComparable,
+        FindingChange::Changed,
+        FindingChange::Fixed,
+        FindingChange::NotTested,
+        FindingChange::Same,
+    ];
 
     /// Returns the label that people see.
-    pub(crate) fn word(self) -> &'static str {
+    pub(crate) fn label(self) -> &'static str {
         match self {
-            Status::New => "new",
-            Status::NotComparable => "not comparable",
-            Status::Changed => "changed",
-            Status::Fixed => "fixed",
-            Status::NotTested => "not tested again",
-            Status::Same => "unchanged",
+            FindingChange::New => "new",
+            FindingChange::NotComparable => "not comparable",
+            FindingChange::Changed => "changed",
+            FindingChange::Fixed => "fixed",
+            FindingChange::NotTested => "not tested again",
+            FindingChange::Same => "unchanged",
         }
     }
 
     /// Returns the name in the JSON, which has not changed since its first version.
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Status::New => "new",
-            Status::NotComparable => "not comparable",
-            Status::Changed => "changed",
-            Status::Fixed => "mended",
-            Status::NotTested => "not tried again",
-            Status::Same => "the same",
+            FindingChange::New => "new",
+            FindingChange::NotComparable => "not comparable",
+            FindingChange::Changed => "changed",
+            FindingChange::Fixed => "mended",
+            FindingChange::NotTested => "not tried again",
+            FindingChange::Same => "the same",
         }
     }
 }
 
 /// A finding of either report or of both, with the result of comparing it.
 #[derive(Clone, Debug)]
-pub(crate) struct Entry<'a> {
-    pub(crate) status: Status,
+pub(crate) struct ComparedFinding<'a> {
+    pub(crate) status: FindingChange,
     /// The new report's finding, or the old one's where it has none.
     pub(crate) finding: &'a Finding,
     /// What changed, or why that is not known.
@@ -73,9 +79,9 @@ pub(crate) struct Entry<'a> {
 
 /// The result of comparing two reports.
 #[derive(Clone, Debug)]
-pub(crate) struct Comparison<'a> {
+pub(crate) struct ReportComparison<'a> {
     /// Every finding, those that matter most first.
-    pub(crate) entries: Vec<Entry<'a>>,
+    pub(crate) entries: Vec<ComparedFinding<'a>>,
     /// What the new run could not test or observe, and the old one could.
     pub(crate) troubles: Vec<String>,
     /// Whether the new run tested anything at all.
@@ -84,34 +90,36 @@ pub(crate) struct Comparison<'a> {
     has_lost_an_agent: bool,
 }
 
-impl Comparison<'_> {
+impl ReportComparison<'_> {
     /// Returns the number of findings with this status.
-    pub(crate) fn count(&self, status: Status) -> usize {
+    pub(crate) fn count(&self, status: FindingChange) -> usize {
         self.entries.iter().filter(|entry| entry.status == status).count()
     }
 
     /// Returns exit code 1 if something is worse, and 8 if the reports cannot show that nothing is.
-    pub(crate) fn exit(&self) -> Exit {
-        let is_open = |entry: &Entry<'_>| entry.status == Status::NotComparable && !is_excused(entry.finding);
+    pub(crate) fn exit(&self) -> ExitKind {
+        let is_open = |entry: &ComparedFinding<'_>| {
+            entry.status == FindingChange::NotComparable && !is_excused(entry.finding)
+        };
         if self.has_lost_an_agent || self.entries.iter().any(|entry| entry.worse) {
-            Exit::Findings
+            ExitKind::Findings
         } else if !self.tested || !self.troubles.is_empty() || self.entries.iter().any(is_open) {
-            Exit::Untested
+            ExitKind::Untested
         } else {
-            Exit::Success
+            ExitKind::Success
         }
     }
 }
 
 /// An agent's name and a device's id. Each is empty if the comparison ignores it.
-type Pair<'a> = (&'a str, &'a str);
+type AgentAndDevice<'a> = (&'a str, &'a str);
 
 /// The key by which findings are matched: their pair, check, action, class and condition.
-type Identity<'a> = (Pair<'a>, &'a str, Action, Class, &'a str);
+type FindingKey<'a> = (AgentAndDevice<'a>, &'a str, Action, Class, &'a str);
 
 /// The rules for matching the agents and devices of two reports.
 #[derive(Clone, Copy)]
-struct Matching {
+struct MatchRules {
     /// Whether agents match regardless of their names. That is so if each report has one agent, such as two
     /// versions of it.
     any_agent: bool,
@@ -126,7 +134,7 @@ fn base_name(agent: &str) -> &str {
     agent.rsplit('/').next().unwrap_or(agent)
 }
 
-impl Matching {
+impl MatchRules {
     fn new(old: &Report, new: &Report) -> Self {
         let is_one = |of: fn(&Cell) -> &str| {
             // The regression suite has cells for recordings, which belong to no agent.
@@ -144,11 +152,11 @@ impl Matching {
         Self { any_agent: is_one(|cell| base_name(&cell.agent)), any_device: is_one(|cell| &cell.device) }
     }
 
-    fn pair<'a>(self, agent: &'a str, device: &'a str) -> Pair<'a> {
+    fn pair<'a>(self, agent: &'a str, device: &'a str) -> AgentAndDevice<'a> {
         (if self.any_agent { "" } else { base_name(agent) }, if self.any_device { "" } else { device })
     }
 
-    fn identity(self, finding: &Finding) -> Identity<'_> {
+    fn identity(self, finding: &Finding) -> FindingKey<'_> {
         (
             self.pair(&finding.agent, &finding.device),
             &finding.check,
@@ -160,16 +168,17 @@ impl Matching {
 }
 
 /// One of the two reports, indexed for lookups.
-struct Side<'a> {
-    findings: BTreeMap<Identity<'a>, Vec<&'a Finding>>,
-    played: BTreeMap<Pair<'a>, Coverage>,
+struct ReportIndex<'a> {
+    findings: BTreeMap<FindingKey<'a>, Vec<&'a Finding>>,
+    played: BTreeMap<AgentAndDevice<'a>, Coverage>,
     /// The classes of the findings, by their checks and cases. A finding says nothing about the other checks in its cases.
-    shown: BTreeMap<(Pair<'a>, &'a str, CaseKey), BTreeSet<Class>>,
+    shown: BTreeMap<(AgentAndDevice<'a>, &'a str, CaseKey), BTreeSet<Class>>,
 }
 
-impl<'a> Side<'a> {
-    fn new(report: &'a Report, matching: Matching) -> Self {
-        let mut side = Side { findings: BTreeMap::new(), played: BTreeMap::new(), shown: BTreeMap::new() };
+impl<'a> ReportIndex<'a> {
+    fn new(report: &'a Report, matching: MatchRules) -> Self {
+        let mut side =
+            ReportIndex { findings: BTreeMap::new(), played: BTreeMap::new(), shown: BTreeMap::new() };
         for coverage in &report.coverage {
             side.played
                 .entry(matching.pair(&coverage.agent, &coverage.device))
@@ -188,7 +197,7 @@ impl<'a> Side<'a> {
 
     /// Returns the classes with which this run broke a finding's check in that finding's case. The finding is
     /// from the other run. Returns `None` if this run did not play the case.
-    fn result(&self, pair: Pair<'a>, finding: &'a Finding) -> Option<Vec<Class>> {
+    fn result(&self, pair: AgentAndDevice<'a>, finding: &'a Finding) -> Option<Vec<Class>> {
         finding.case_keys().into_iter().find_map(|key| {
             let shown = self.shown.get(&(pair, finding.check.as_str(), key));
             let shown = shown.map(|classes| classes.iter().copied().collect());
@@ -198,23 +207,27 @@ impl<'a> Side<'a> {
 }
 
 /// The indexes of both reports, which judge each finding of one report against the other.
-pub(super) struct Comparer<'a> {
-    matching: Matching,
-    old: Side<'a>,
-    new: Side<'a>,
+pub(super) struct ReportComparer<'a> {
+    matching: MatchRules,
+    old: ReportIndex<'a>,
+    new: ReportIndex<'a>,
 }
 
-impl<'a> Comparer<'a> {
-    pub(super) fn new(old: &'a Outcome, new: &'a Outcome) -> Self {
-        let matching = Matching::new(&old.report, &new.report);
-        Self { matching, old: Side::new(&old.report, matching), new: Side::new(&new.report, matching) }
+impl<'a> ReportComparer<'a> {
+    pub(super) fn new(old: &'a RunOutcome, new: &'a RunOutcome) -> Self {
+        let matching = MatchRules::new(&old.report, &new.report);
+        Self {
+            matching,
+            old: ReportIndex::new(&old.report, matching),
+            new: ReportIndex::new(&new.report, matching),
+        }
     }
 
     /// Judges a finding of the new report.
-    pub(super) fn judge_new(&self, finding: &'a Finding) -> Entry<'a> {
+    pub(super) fn judge_new(&self, finding: &'a Finding) -> ComparedFinding<'a> {
         let identity = self.matching.identity(finding);
         let twin = self.old.findings.get(&identity).and_then(|twins| twins.first());
-        let entry = |status, what: String, worse: bool| Entry {
+        let entry = |status, what: String, worse: bool| ComparedFinding {
             status,
             finding,
             what,
@@ -223,39 +236,43 @@ impl<'a> Comparer<'a> {
         // If a case fails only sometimes, one pass proves nothing.
         let is_reliable = finding.is_reliable() && twin.is_none_or(|twin| twin.is_reliable());
         match (self.old.result(identity.0, finding).as_deref(), twin) {
-            (Some([]), _) if is_reliable => entry(Status::New, String::new(), true),
-            (Some(classes @ [gravest, ..]), None) if !classes.contains(&finding.class) => {
-                entry(Status::Changed, format!("it was a {gravest}"), is_reliable && finding.class < *gravest)
-            }
-            (_, Some(twin)) if twin.is_reliable() != finding.is_reliable() => {
-                entry(Status::Changed, format!("it showed in {} of {} runs", twin.rate.0, twin.rate.1), false)
-            }
-            (Some([_, ..]), _) | (_, Some(_)) => entry(Status::Same, String::new(), false),
-            (Some([]), None) => entry(Status::NotComparable, unreliable(finding), false),
+            (Some([]), _) if is_reliable => entry(FindingChange::New, String::new(), true),
+            (Some(classes @ [gravest, ..]), None) if !classes.contains(&finding.class) => entry(
+                FindingChange::Changed,
+                format!("it was a {gravest}"),
+                is_reliable && finding.class < *gravest,
+            ),
+            (_, Some(twin)) if twin.is_reliable() != finding.is_reliable() => entry(
+                FindingChange::Changed,
+                format!("it showed in {} of {} runs", twin.rate.0, twin.rate.1),
+                false,
+            ),
+            (Some([_, ..]), _) | (_, Some(_)) => entry(FindingChange::Same, String::new(), false),
+            (Some([]), None) => entry(FindingChange::NotComparable, describe_unreliable(finding), false),
             (None, None) => {
-                entry(Status::NotComparable, "the old run did not play its case".to_owned(), false)
+                entry(FindingChange::NotComparable, "the old run did not play its case".to_owned(), false)
             }
         }
     }
 
     /// Judges a finding of the old report. Returns `None` if a finding of the new report already covers it.
-    fn judge_old(&self, finding: &'a Finding) -> Option<Entry<'a>> {
+    fn judge_old(&self, finding: &'a Finding) -> Option<ComparedFinding<'a>> {
         let identity = self.matching.identity(finding);
         let is_shown = |key| self.new.shown.contains_key(&(identity.0, finding.check.as_str(), key));
         if self.new.findings.contains_key(&identity) || finding.case_keys().into_iter().any(is_shown) {
             return None;
         }
         let (status, what) = match self.new.result(identity.0, finding).as_deref() {
-            Some([]) if finding.is_reliable() => (Status::Fixed, String::new()),
-            Some([]) => (Status::NotTested, unreliable(finding)),
-            Some(_) => (Status::Same, String::new()),
-            None => (Status::NotTested, String::new()),
+            Some([]) if finding.is_reliable() => (FindingChange::Fixed, String::new()),
+            Some([]) => (FindingChange::NotTested, describe_unreliable(finding)),
+            Some(_) => (FindingChange::Same, String::new()),
+            None => (FindingChange::NotTested, String::new()),
         };
-        Some(Entry { status, finding, what, worse: false })
+        Some(ComparedFinding { status, finding, what, worse: false })
     }
 }
 
-fn unreliable(finding: &Finding) -> String {
+fn describe_unreliable(finding: &Finding) -> String {
     format!(
         "it shows in only {} of {} runs, so one pass of its case proves nothing",
         finding.rate.0, finding.rate.1
@@ -263,8 +280,8 @@ fn unreliable(finding: &Finding) -> String {
 }
 
 /// Compares two reports.
-pub(crate) fn compare<'a>(old: &'a Outcome, new: &'a Outcome) -> Comparison<'a> {
-    let comparer = Comparer::new(old, new);
+pub(crate) fn compare<'a>(old: &'a RunOutcome, new: &'a RunOutcome) -> ReportComparison<'a> {
+    let comparer = ReportComparer::new(old, new);
     // Of the findings of one identity, the worst one counts, and they are fixed only if all of them are.
     let of_new = comparer.new.findings.values().filter_map(|findings| {
         findings
@@ -273,19 +290,20 @@ pub(crate) fn compare<'a>(old: &'a Outcome, new: &'a Outcome) -> Comparison<'a> 
             .min_by_key(|entry| (!entry.worse, entry.status))
     });
     let of_old = comparer.old.findings.values().filter_map(|findings| {
-        let entries: Option<Vec<Entry<'a>>> =
+        let entries: Option<Vec<ComparedFinding<'a>>> =
             findings.iter().map(|finding| comparer.judge_old(finding)).collect();
         entries?.into_iter().max_by_key(|entry| entry.status)
     });
-    let mut entries: Vec<Entry<'a>> = of_new.chain(of_old).collect();
+    let mut entries: Vec<ComparedFinding<'a>> = of_new.chain(of_old).collect();
     entries.sort_by_key(|entry| (entry.status, entry.finding.class));
 
     let old = &old.report;
     let new = &new.report;
     let known: BTreeSet<String> =
-        old.troubles.iter().chain(&old.not_observed).map(|it| essence(it)).collect();
-    let is_new =
-        |trouble: &&String| trouble.starts_with(Report::INTERRUPTED) || !known.contains(&essence(trouble));
+        old.troubles.iter().chain(&old.not_observed).map(|it| normalise_trouble(it)).collect();
+    let is_new = |trouble: &&String| {
+        trouble.starts_with(Report::INTERRUPTED) || !known.contains(&normalise_trouble(trouble))
+    };
     let troubles: Vec<String> =
         new.troubles.iter().chain(&new.not_observed).filter(is_new).cloned().collect();
     // The trouble of an agent that cannot be run begins with its path.
@@ -294,12 +312,12 @@ pub(crate) fn compare<'a>(old: &'a Outcome, new: &'a Outcome) -> Comparison<'a> 
     let is_about_agent =
         |trouble: &String| trouble.split_once(": ").is_some_and(|(path, _)| agents.contains(base_name(path)));
     let has_lost_an_agent = new.troubles.iter().filter(is_new).any(is_about_agent);
-    Comparison { entries, troubles, tested: new.cells.iter().any(Cell::is_observed), has_lost_an_agent }
+    ReportComparison { entries, troubles, tested: new.cells.iter().any(Cell::is_observed), has_lost_an_agent }
 }
 
 /// Returns the text of a trouble without folders and numbers, which differ between two runs that have the
 /// same one.
-fn essence(trouble: &str) -> String {
+fn normalise_trouble(trouble: &str) -> String {
     let words = trouble.split(' ').map(base_name);
     words.map(|word| word.replace(|c: char| c.is_ascii_digit(), "")).collect::<Vec<_>>().join(" ")
 }

@@ -7,7 +7,7 @@ use hyper::http::uri::Authority;
 
 /// The value of `--control`: `[ADDR:]PORT`.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Address {
+pub(crate) struct ControlAddress {
     pub(crate) socket: SocketAddr,
     /// The name that was given in place of an address.
     name: Option<String>,
@@ -16,7 +16,7 @@ pub(crate) struct Address {
 /// Names of this machine, which are always accepted.
 const LOOPBACK: [&str; 4] = ["localhost", "localhost.localdomain", "ip6-localhost", "ip6-loopback"];
 
-impl FromStr for Address {
+impl FromStr for ControlAddress {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -37,10 +37,10 @@ impl FromStr for Address {
     }
 }
 
-impl Address {
+impl ControlAddress {
     /// Returns whether a request may name this host. Without this check, a web page could point its own name
     /// at this machine and get in (DNS rebinding).
-    pub(super) fn is_named(&self, host: &str) -> bool {
+    pub(super) fn accepts_host(&self, host: &str) -> bool {
         let Ok(authority) = host.parse::<Authority>() else { return false };
         let name = authority.host().trim_end_matches('.').to_ascii_lowercase();
         name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
@@ -63,16 +63,18 @@ mod tests {
             ("127.0.0.9:1", "127.0.0.9:1"),
             ("[::1]:7", "[::1]:7"),
         ] {
-            let address = Address { socket: address.parse().unwrap(), name: None };
+            let address = ControlAddress { socket: address.parse().unwrap(), name: None };
             assert_eq!(text.parse(), Ok(address));
         }
-        assert!("80800".parse::<Address>().is_err());
+        assert!("80800".parse::<ControlAddress>().is_err());
     }
 
     #[test]
     fn only_names_that_nobody_else_can_give_it_are_answered() {
-        let address =
-            Address { socket: SocketAddr::from(([127, 0, 0, 1], 1)), name: Some("lab.test".to_owned()) };
+        let address = ControlAddress {
+            socket: SocketAddr::from(([127, 0, 0, 1], 1)),
+            name: Some("lab.test".to_owned()),
+        };
         for host in [
             "127.0.0.1:8080",
             "[::1]:8080",
@@ -82,7 +84,7 @@ mod tests {
             "a.localhost",
             "lab.test:9",
         ] {
-            assert!(address.is_named(host), "{host}");
+            assert!(address.accepts_host(host), "{host}");
         }
         for host in [
             "evil.example",
@@ -92,7 +94,7 @@ mod tests {
             "",
             "a b",
         ] {
-            assert!(!address.is_named(host), "{host}");
+            assert!(!address.accepts_host(host), "{host}");
         }
     }
 }

@@ -5,15 +5,15 @@ use std::time::Duration;
 use fencelab_devices::{Device, Power, PowerCause};
 use serde_json::{Value, json};
 
-use super::Emulated;
+use super::EmulatedDevice;
 
-pub(super) fn device(number: usize, emulated: &Emulated) -> Value {
+pub(super) fn device(number: usize, emulated: &EmulatedDevice) -> Value {
     let faces: Vec<Value> = emulated
         .faces
         .iter()
         .map(|(face, place)| {
             let mut told = serde_json::Map::from_iter([("face".to_owned(), json!(face))]);
-            told.extend(crate::ready::told(place));
+            told.extend(crate::ready::address_fields(place));
             told.into()
         })
         .collect();
@@ -45,19 +45,25 @@ pub(super) fn timeline(device: &Device, now: Duration) -> Value {
     let changes: Vec<Value> = plant
         .timeline()
         .iter()
-        .map(|change| told(change.at, &change.plug, "power", word(change.power), &change.cause))
+        .map(|change| change_json(change.at, &change.plug, "power", power_name(change.power), &change.cause))
         .collect();
     let pulses: Vec<Value> = plant
         .pulses()
         .iter()
         .map(|pulse| {
-            told(pulse.at, &pulse.plug, "pulse", &format!("{:?}", pulse.command).to_lowercase(), &pulse.cause)
+            change_json(
+                pulse.at,
+                &pulse.plug,
+                "pulse",
+                &format!("{:?}", pulse.command).to_lowercase(),
+                &pulse.cause,
+            )
         })
         .collect();
     json!({"now": seconds(now), "plugs": plugs(device, now), "changes": changes, "pulses": pulses})
 }
 
-fn told(at: Duration, plug: &str, field: &str, value: &str, cause: &PowerCause) -> Value {
+fn change_json(at: Duration, plug: &str, field: &str, value: &str, cause: &PowerCause) -> Value {
     let mut told = json!({"at": seconds(at), "plug": plug, field: value});
     let (cause, detail) = match cause {
         PowerCause::Request(number) => ("request", Some(("request", Value::from(*number)))),
@@ -73,7 +79,7 @@ fn told(at: Duration, plug: &str, field: &str, value: &str, cause: &PowerCause) 
 }
 
 /// Returns each request with its answer and its effect. A change names the number of a request as its cause.
-pub(super) fn requests(emulated: &Emulated, device: &Device, now: Duration) -> Value {
+pub(super) fn requests(emulated: &EmulatedDevice, device: &Device, now: Duration) -> Value {
     let requests: Vec<Value> = device
         .requests()
         .iter()
@@ -93,7 +99,7 @@ fn seconds(time: Duration) -> f64 {
     (time.as_secs_f64() * 1e6).round() / 1e6
 }
 
-pub(super) fn word(power: Power) -> &'static str {
+pub(super) fn power_name(power: Power) -> &'static str {
     match power {
         Power::On => "on",
         Power::Off => "off",

@@ -7,15 +7,15 @@ use fencelab_devices::{Device, Plant};
 use fencelab_hardware::{PlugStatus, Status};
 use fencelab_suites::model::timeline::Testimony;
 
-use super::{Emulated, Site};
-use crate::report::live::{self, Card};
+use super::{ControlState, EmulatedDevice};
+use crate::report::live::{self, DeviceCard};
 
 /// The most devices on the page. The thread that serves the devices also renders the page each second, so its
 /// size is limited.
 const DEVICES: usize = 50;
 const CHANGES: usize = 200;
 
-impl Site {
+impl ControlState {
     /// Returns the nodes of the lab, and the machines behind emulated plugs.
     pub(super) fn nodes(&self) -> Vec<Status> {
         let plug = |(number, index): &(usize, usize)| {
@@ -45,16 +45,16 @@ impl Site {
 
     pub(super) fn page(&self) -> String {
         let shown = self.devices.iter().take(DEVICES).enumerate();
-        let cards: Vec<Card> = shown
+        let cards: Vec<DeviceCard> = shown
             .map(|(number, emulated)| emulated.shared.with(|device, now| card(number, emulated, device, now)))
             .collect();
         live::render(&self.nodes(), &cards, self.devices.len() - cards.len())
     }
 }
 
-fn card(number: usize, emulated: &Emulated, device: &Device, now: Duration) -> Card {
+fn card(number: usize, emulated: &EmulatedDevice, device: &Device, now: Duration) -> DeviceCard {
     let endpoints = emulated.faces.iter().map(|(protocol, place)| (protocol.clone(), place.to_string()));
-    Card {
+    DeviceCard {
         title: format!("Device {number}: {}", emulated.id),
         facts: endpoints
             .chain(device.faults().map(|fault| ("fault".to_owned(), fault.to_string())))

@@ -8,11 +8,11 @@ use hyper::{Response, StatusCode};
 use serde_json::{Value, json};
 
 /// An HTTP response with its whole body.
-pub(super) type Answer = Response<Full<Bytes>>;
+pub(super) type HttpResponse = Response<Full<Bytes>>;
 
 /// The error for a request that cannot be served.
 #[derive(Debug)]
-pub(super) struct Refusal {
+pub(super) struct RequestError {
     pub(super) status: StatusCode,
     /// What is wrong.
     pub(super) what: String,
@@ -24,7 +24,7 @@ pub(super) struct Refusal {
     pub(super) allow: Option<&'static str>,
 }
 
-impl Refusal {
+impl RequestError {
     pub(super) fn new(
         status: StatusCode,
         what: impl Into<String>,
@@ -36,7 +36,7 @@ impl Refusal {
 }
 
 /// Returns the JSON response for a value or an error.
-pub(super) fn of(result: Result<Value, Refusal>) -> Answer {
+pub(super) fn from_result(result: Result<Value, RequestError>) -> HttpResponse {
     match result {
         Ok(value) => response(StatusCode::OK, &value),
         Err(refusal) => {
@@ -51,7 +51,7 @@ pub(super) fn of(result: Result<Value, Refusal>) -> Answer {
     }
 }
 
-pub(super) fn page(text: String) -> Answer {
+pub(super) fn page(text: String) -> HttpResponse {
     let mut response = Response::new(Full::new(Bytes::from(text)));
     response
         .headers_mut()
@@ -59,7 +59,7 @@ pub(super) fn page(text: String) -> Answer {
     response
 }
 
-fn response(status: StatusCode, value: &Value) -> Answer {
+fn response(status: StatusCode, value: &Value) -> HttpResponse {
     let mut response = Response::new(Full::new(Bytes::from(format!("{value}\n"))));
     *response.status_mut() = status;
     response.headers_mut().insert(CONTENT_TYPE, hyper::header::HeaderValue::from_static("application/json"));

@@ -12,51 +12,60 @@ use hyper::header::{ACCEPT, HOST, ORIGIN};
 use hyper::{Method, Request, StatusCode};
 use serde_json::{Value, json};
 
-use super::response::{self, Answer, Refusal};
-use super::{Address, Emulated, PATIENCE, Site, device_json};
+use super::response::{self, HttpResponse, RequestError};
+use super::{ControlAddress, ControlState, EmulatedDevice, PATIENCE, device_json};
 
 /// The size limit for a request's body. The longest sensible one is a list of fault expressions.
 const BODY_LIMIT: usize = 64 * 1024;
 
 /// Handles one request. Even a malformed request gets a response.
-pub(super) async fn answer(
+pub(super) async fn handle_request(
     request: Request<Incoming>,
-    address: Arc<Address>,
-    site: Arc<Site>,
-) -> Result<Answer, Infallible> {
+    address: Arc<ControlAddress>,
+    site: Arc<ControlState>,
+) -> Result<HttpResponse, Infallible> {
     let accepted = request.headers().get(ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let wants_page = request.uri().path() == "/" && accepted.contains("text/html");
     Ok(match route(request, &address, &site).await {
         Ok(_) if wants_page => response::page(site.page()),
-        result => response::of(result),
+        result => response::from_result(result),
     })
 }
 
-async fn route(request: Request<Incoming>, address: &Address, site: &Site) -> Result<Value, Refusal> {
+async fn route(
+    request: Request<Incoming>,
+    address: &ControlAddress,
+    site: &ControlState,
+) -> Result<Value, RequestError> {
     let devices = &site.devices;
     let path = request.uri().path().to_owned();
     if request.headers().contains_key(ORIGIN) {
         // Only browsers send `Origin`, so this keeps out web pages and lets in programs.
         let hint = "ask from a program, such as curl, not from a page in a browser";
-        return Err(Refusal::new(StatusCode::FORBIDDEN, "requests of web pages are refused", path, hint));
+        return Err(RequestError::new(
+            StatusCode::FORBIDDEN,
+            "requests of web pages are refused",
+            path,
+            hint,
+        ));
     }
     if let Some(host) = request.headers().get(HOST)
-        && !host.to_str().is_ok_and(|host| address.is_named(host))
+        && !host.to_str().is_ok_and(|host| address.accepts_host(host))
     {
         let what = format!("{host:?} is no name of this control interface");
         let hint = "ask by address or as localhost, or start it with that name: --control NAME:PORT";
-        return Err(Refusal::new(StatusCode::MISDIRECTED_REQUEST, what, path, hint));
+        return Err(RequestError::new(StatusCode::MISDIRECTED_REQUEST, what, path, hint));
     }
     let method = request.method().clone();
-    let body = read(request, &path).await?;
-    let parts: Vec<String> = path.split('/').filter(|part| !part.is_empty()).map(decoded).collect();
+    let body = read_body(request, &path).await?;
+    let parts: Vec<String> = path.split('/').filter(|part| !part.is_empty()).map(percent_decode).collect();
     let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
-    let place = Place { path: &path, method: &method };
+    let place = RouteRequest { path: &path, method: &method };
     match *parts.as_slice() {
-        [] => place.only(&[Method::GET]).map(|()| index(devices)),
-        ["nodes"] => place.only(&[Method::GET]).map(|()| json!(site.nodes())),
+        [] => place.require_method(&[Method::GET]).map(|()| index(devices)),
+        ["nodes"] => place.require_method(&[Method::GET]).map(|()| json!(site.nodes())),
         ["devices"] => {
-            place.only(&[Method::GET])?;
+            place.require_method(&[Method::GET])?;
             Ok(devices
                 .iter()
                 .enumerate()
@@ -65,17 +74,17 @@ async fn route(request: Request<Incoming>, address: &Address, site: &Site) -> Re
         }
         ["devices", number, ref rest @ ..] => {
             let (number, device) = place.device(devices, number)?;
-            place.of_device(number, device, rest, &body)
+            place.handle_device(number, device, rest, &body)
         }
-        _ => Err(place.unknown()),
+        _ => Err(place.not_found()),
     }
 }
 
-async fn read(request: Request<Incoming>, path: &str) -> Result<Vec<u8>, Refusal> {
+async fn read_body(request: Request<Incoming>, path: &str) -> Result<Vec<u8>, RequestError> {
     let body = Limited::new(request.into_body(), BODY_LIMIT).collect();
     let Ok(body) = tokio::time::timeout(PATIENCE, body).await else {
         let hint = "send as many bytes as Content-Length says";
-        return Err(Refusal::new(
+        return Err(RequestError::new(
             StatusCode::REQUEST_TIMEOUT,
             "the rest of the body does not come",
             path,
@@ -84,7 +93,7 @@ async fn read(request: Request<Incoming>, path: &str) -> Result<Vec<u8>, Refusal
     };
     body.map(|body| body.to_bytes().to_vec()).map_err(|error| {
         let what = format!("the body can't be read: {error}");
-        Refusal::new(
+        RequestError::new(
             StatusCode::PAYLOAD_TOO_LARGE,
             what,
             path,
@@ -93,7 +102,7 @@ async fn read(request: Request<Incoming>, path: &str) -> Result<Vec<u8>, Refusal
     })
 }
 
-fn index(devices: &[Emulated]) -> Value {
+fn index(devices: &[EmulatedDevice]) -> Value {
     json!({
         "fencelab": env!("CARGO_PKG_VERSION"),
         "devices": devices.len(),
@@ -106,14 +115,14 @@ fn index(devices: &[Emulated]) -> Value {
 }
 
 /// The method and the path of a request, which its handlers and their errors need.
-struct Place<'a> {
+struct RouteRequest<'a> {
     path: &'a str,
     method: &'a Method,
 }
 
-impl Place<'_> {
+impl RouteRequest<'_> {
     /// Refuses the request unless it has one of these methods.
-    fn only(&self, methods: &[Method]) -> Result<(), Refusal> {
+    fn require_method(&self, methods: &[Method]) -> Result<(), RequestError> {
         if methods.contains(self.method) {
             return Ok(());
         }
@@ -123,54 +132,59 @@ impl Place<'_> {
             _ => "GET, PUT, DELETE",
         };
         let what = format!("{} is not known here", self.method);
-        let refusal = Refusal::new(StatusCode::METHOD_NOT_ALLOWED, what, self.path, format!("use {allow}"));
-        Err(Refusal { allow: Some(allow), ..refusal })
+        let refusal =
+            RequestError::new(StatusCode::METHOD_NOT_ALLOWED, what, self.path, format!("use {allow}"));
+        Err(RequestError { allow: Some(allow), ..refusal })
     }
 
-    fn unknown(&self) -> Refusal {
-        Refusal::new(StatusCode::NOT_FOUND, "there is no such path", self.path, "GET / lists the paths")
+    fn not_found(&self) -> RequestError {
+        RequestError::new(StatusCode::NOT_FOUND, "there is no such path", self.path, "GET / lists the paths")
     }
 
-    fn wrong(&self, what: impl Into<String>, hint: impl Into<String>) -> Refusal {
-        Refusal::new(StatusCode::BAD_REQUEST, what, self.path, hint)
+    fn bad_request(&self, what: impl Into<String>, hint: impl Into<String>) -> RequestError {
+        RequestError::new(StatusCode::BAD_REQUEST, what, self.path, hint)
     }
 
-    fn device<'a>(&self, devices: &'a [Emulated], number: &str) -> Result<(usize, &'a Emulated), Refusal> {
+    fn device<'a>(
+        &self,
+        devices: &'a [EmulatedDevice],
+        number: &str,
+    ) -> Result<(usize, &'a EmulatedDevice), RequestError> {
         let found = number.parse().ok().and_then(|number: usize| Some((number, devices.get(number)?)));
         found.ok_or_else(|| {
             let hint = format!("devices are numbered from 0 to {}", devices.len().saturating_sub(1));
-            Refusal::new(StatusCode::NOT_FOUND, format!("there is no device {number}"), self.path, hint)
+            RequestError::new(StatusCode::NOT_FOUND, format!("there is no device {number}"), self.path, hint)
         })
     }
 
     /// Handles the paths below `/devices/{n}`.
-    fn of_device(
+    fn handle_device(
         &self,
         number: usize,
-        emulated: &Emulated,
+        emulated: &EmulatedDevice,
         rest: &[&str],
         body: &[u8],
-    ) -> Result<Value, Refusal> {
+    ) -> Result<Value, RequestError> {
         let shared = &emulated.shared;
         match *rest {
-            [] => self.only(&[Method::GET]).map(|()| device_json::device(number, emulated)),
+            [] => self.require_method(&[Method::GET]).map(|()| device_json::device(number, emulated)),
             ["timeline"] => self
-                .only(&[Method::GET])
+                .require_method(&[Method::GET])
                 .map(|()| shared.with(|device, now| device_json::timeline(device, now))),
             ["requests"] => {
-                self.only(&[Method::GET])?;
+                self.require_method(&[Method::GET])?;
                 Ok(shared.with(|device, now| device_json::requests(emulated, device, now)))
             }
-            ["plugs"] => {
-                self.only(&[Method::GET]).map(|()| shared.with(|device, now| device_json::plugs(device, now)))
-            }
+            ["plugs"] => self
+                .require_method(&[Method::GET])
+                .map(|()| shared.with(|device, now| device_json::plugs(device, now))),
             ["plugs", plug] => {
-                self.only(&[Method::PUT])?;
+                self.require_method(&[Method::PUT])?;
                 let power = self.power(body)?;
                 let known = shared.with(|device, now| device.plant_mut().set(now, plug, power));
                 if !known {
                     let hint = "GET /devices/{n}/plugs lists the plugs";
-                    return Err(Refusal::new(
+                    return Err(RequestError::new(
                         StatusCode::NOT_FOUND,
                         format!("there is no plug `{plug}`"),
                         self.path,
@@ -180,7 +194,7 @@ impl Place<'_> {
                 Ok(device_json::device(number, emulated))
             }
             ["faults"] => {
-                self.only(&[Method::GET, Method::PUT, Method::DELETE])?;
+                self.require_method(&[Method::GET, Method::PUT, Method::DELETE])?;
                 if *self.method == Method::PUT {
                     let faults = self.faults(body)?;
                     emulated.faulty.store(true, Ordering::Relaxed);
@@ -190,35 +204,35 @@ impl Place<'_> {
                 }
                 Ok(shared.with(|device, _| device_json::faults(device)))
             }
-            _ => Err(self.unknown()),
+            _ => Err(self.not_found()),
         }
     }
 
-    fn json(&self, body: &[u8], hint: &str) -> Result<Value, Refusal> {
+    fn json(&self, body: &[u8], hint: &str) -> Result<Value, RequestError> {
         serde_json::from_slice(body)
-            .map_err(|error| self.wrong(format!("the body is not JSON: {error}"), hint))
+            .map_err(|error| self.bad_request(format!("the body is not JSON: {error}"), hint))
     }
 
-    fn power(&self, body: &[u8]) -> Result<Power, Refusal> {
+    fn power(&self, body: &[u8]) -> Result<Power, RequestError> {
         const HINT: &str = r#"send {"power":"on"} or {"power":"off"}"#;
         match self.json(body, HINT)?.get("power").and_then(Value::as_str) {
             Some("on") => Ok(Power::On),
             Some("off") => Ok(Power::Off),
-            _ => Err(self.wrong("the body names no power", HINT)),
+            _ => Err(self.bad_request("the body names no power", HINT)),
         }
     }
 
-    fn faults(&self, body: &[u8]) -> Result<Vec<Fault>, Refusal> {
+    fn faults(&self, body: &[u8]) -> Result<Vec<Fault>, RequestError> {
         const HINT: &str =
             r#"send a list of fault expressions, such as ["drop@from-device,status", "done-late(3s)@off"]"#;
         let value = self.json(body, HINT)?;
-        let list = value.as_array().ok_or_else(|| self.wrong("the body is not a list", HINT))?;
+        let list = value.as_array().ok_or_else(|| self.bad_request("the body is not a list", HINT))?;
         let mut faults = Vec::new();
         for (index, item) in list.iter().enumerate() {
             let text =
-                item.as_str().ok_or_else(|| self.wrong(format!("item {index} is not a text"), HINT))?;
-            let parsed =
-                Fault::parse_all(text).map_err(|error| self.wrong(format!("item {index}: {error}"), HINT))?;
+                item.as_str().ok_or_else(|| self.bad_request(format!("item {index} is not a text"), HINT))?;
+            let parsed = Fault::parse_all(text)
+                .map_err(|error| self.bad_request(format!("item {index}: {error}"), HINT))?;
             faults.extend(parsed);
         }
         Ok(faults)
@@ -226,7 +240,7 @@ impl Place<'_> {
 }
 
 /// Decodes the percent escapes in a segment of a path. Anything that is not a valid escape stays as it is.
-fn decoded(part: &str) -> String {
+fn percent_decode(part: &str) -> String {
     let mut bytes = Vec::new();
     let mut rest = part.as_bytes();
     while let Some((&first, after)) = rest.split_first() {
@@ -251,8 +265,8 @@ mod tests {
 
     #[test]
     fn names_with_blanks_fit_into_a_path() {
-        assert_eq!(decoded("Outlet%201"), "Outlet 1");
-        assert_eq!(decoded("50%"), "50%");
-        assert_eq!(decoded("%zz%2"), "%zz%2");
+        assert_eq!(percent_decode("Outlet%201"), "Outlet 1");
+        assert_eq!(percent_decode("50%"), "50%");
+        assert_eq!(percent_decode("%zz%2"), "%zz%2");
     }
 }

@@ -5,11 +5,11 @@ use std::path::Path;
 use fencelab_base::encoding::{Decoded, decode};
 use fencelab_base::input::Whole;
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 use crate::output;
 
 /// The keys that the credentials file of one protocol may have.
-pub(crate) struct Shape {
+pub(crate) struct LoginFileFormat {
     /// The keys that begin the next login.
     pub(crate) begin: &'static [&'static str],
     /// All keys.
@@ -19,35 +19,35 @@ pub(crate) struct Shape {
 }
 
 /// One login of a credentials file, with the position of its first line for errors.
-pub(crate) struct Lines {
+pub(crate) struct LoginEntry {
     place: String,
     hint: &'static str,
     values: Vec<(String, String)>,
 }
 
-impl Lines {
+impl LoginEntry {
     /// Returns the value of a key, if the login has it.
     pub(crate) fn get(&self, key: &str) -> Option<String> {
         self.values.iter().rev().find(|(name, _)| name == key).map(|(_, value)| value.clone())
     }
 
     /// Returns an error about this login.
-    pub(crate) fn wrong(&self, what: &str) -> Failure {
-        Failure::new(Exit::Input, format!("{}: {what}; {}", self.place, self.hint))
+    pub(crate) fn error(&self, what: &str) -> VerbError {
+        VerbError::new(ExitKind::Input, format!("{}: {what}; {}", self.place, self.hint))
     }
 }
 
 /// Reads the logins of a file. The error texts never hold a value.
-pub(crate) fn read(path: &Path, shape: &Shape) -> Result<Vec<Lines>, Failure> {
+pub(crate) fn read(path: &Path, shape: &LoginFileFormat) -> Result<Vec<LoginEntry>, VerbError> {
     let name = path.display();
     let hint = shape.hint;
     let wrong =
-        |line: usize, what: &str| Failure::new(Exit::Input, format!("{name}:{line}:1: {what}; {hint}"));
+        |line: usize, what: &str| VerbError::new(ExitKind::Input, format!("{name}:{line}:1: {what}; {hint}"));
     let Decoded { text, is_guessed } = decode(&output::read(path, Whole::Settings)?);
     if is_guessed {
         eprintln!("fencelab: {name} is not UTF-8; it is read as Latin-1 (Windows-1252)");
     }
-    let mut logins: Vec<Lines> = Vec::new();
+    let mut logins: Vec<LoginEntry> = Vec::new();
     for (index, line) in text.lines().enumerate() {
         let line = line.trim();
         if line.is_empty() || line.starts_with('#') {
@@ -61,7 +61,7 @@ pub(crate) fn read(path: &Path, shape: &Shape) -> Result<Vec<Lines>, Failure> {
             return Err(wrong(index + 1, "this key is not known"));
         }
         if shape.begin.contains(&key) || logins.is_empty() {
-            logins.push(Lines { place: format!("{name}:{}:1", index + 1), hint, values: Vec::new() });
+            logins.push(LoginEntry { place: format!("{name}:{}:1", index + 1), hint, values: Vec::new() });
         }
         if let Some(login) = logins.last_mut() {
             login.values.push((key.to_owned(), value.to_owned()));
@@ -83,10 +83,13 @@ fn unquoted(value: &str) -> &str {
 mod tests {
     use super::*;
 
-    const SHAPE: Shape =
-        Shape { begin: &["user"], keys: &["user", "password"], hint: "write user=… and password=…" };
+    const SHAPE: LoginFileFormat = LoginFileFormat {
+        begin: &["user"],
+        keys: &["user", "password"],
+        hint: "write user=… and password=…",
+    };
 
-    fn of(text: &str) -> Result<Vec<Lines>, String> {
+    fn parse_logins(text: &str) -> Result<Vec<LoginEntry>, String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), text).unwrap();
         read(file.path(), &SHAPE).map_err(|failure| failure.error.to_string())
@@ -94,11 +97,12 @@ mod tests {
 
     #[test]
     fn a_user_begins_the_next_login() {
-        let logins = of("# ours\nuser=root\npassword=a=b\n\nuser=admin\npassword=x\n").ok().unwrap();
+        let logins =
+            parse_logins("# ours\nuser=root\npassword=a=b\n\nuser=admin\npassword=x\n").ok().unwrap();
         let values: Vec<_> = logins.iter().map(|login| (login.get("user"), login.get("password"))).collect();
         let some = |text: &str| Some(text.to_owned());
         assert_eq!(values, [(some("root"), some("a=b")), (some("admin"), some("x"))]);
-        assert!(logins[1].wrong("odd").error.to_string().contains(":5:1: odd; write user=…"));
+        assert!(logins[1].error("odd").error.to_string().contains(":5:1: odd; write user=…"));
     }
 
     #[test]
@@ -116,7 +120,7 @@ mod tests {
             ("password=\"", "\""),
         ] {
             assert_eq!(
-                of(&format!("{line}\n")).ok().unwrap()[0].get("password").as_deref(),
+                parse_logins(&format!("{line}\n")).ok().unwrap()[0].get("password").as_deref(),
                 Some(password),
                 "{line}"
             );
@@ -125,9 +129,9 @@ mod tests {
 
     #[test]
     fn what_is_wrong_points_to_its_line_and_tells_no_secret() {
-        let error = of("user=root\npasswort=geheim\n").err().unwrap();
+        let error = parse_logins("user=root\npasswort=geheim\n").err().unwrap();
         assert!(error.contains(":2:1: this key is not known") && !error.contains("geheim"), "{error}");
-        assert!(of("user=root\ngeheim\n").err().unwrap().contains(":2:1: there is no `=`"));
-        assert!(of("# nothing\n").err().unwrap().contains("there is no login"));
+        assert!(parse_logins("user=root\ngeheim\n").err().unwrap().contains(":2:1: there is no `=`"));
+        assert!(parse_logins("# nothing\n").err().unwrap().contains("there is no login"));
     }
 }

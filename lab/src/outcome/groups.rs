@@ -10,7 +10,7 @@ use super::order;
 /// report.
 ///
 /// A stored report does not say which agents share code, so here each agent gets groups of its own.
-pub(crate) fn name(report: &mut Report) {
+pub(crate) fn assign(report: &mut Report) {
     let mut findings: Vec<&mut Finding> =
         report.cells.iter_mut().flat_map(|cell| &mut cell.findings).collect();
     findings.sort_by_cached_key(|finding| order::rank(finding));
@@ -24,10 +24,10 @@ pub(crate) fn name(report: &mut Report) {
         });
         groups[at].push(finding);
     }
-    report.causes = (1..).zip(groups).filter_map(|(number, group)| cause(number, group)).collect();
+    report.causes = (1..).zip(groups).filter_map(|(number, group)| new_cause(number, group)).collect();
 }
 
-fn cause(number: usize, mut findings: Vec<&mut Finding>) -> Option<Cause> {
+fn new_cause(number: usize, mut findings: Vec<&mut Finding>) -> Option<Cause> {
     let id = format!("C{number}");
     for finding in &mut findings {
         finding.cause.clone_from(&id);

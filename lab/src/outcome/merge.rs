@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_suites::{Cell, Coverage, Finding, Verdict};
 
-use super::{Outcome, groups, order};
+use super::{RunOutcome, groups, order};
 
 /// Merges outcomes into one, or returns `None` if there are none. A missing shard counts as a trouble,
 /// because its findings are unknown.
-pub(crate) fn merge(outcomes: Vec<Outcome>, command: String) -> Option<Outcome> {
+pub(crate) fn merge(outcomes: Vec<RunOutcome>, command: String) -> Option<RunOutcome> {
     let missing_parts = missing_parts(&outcomes);
     let mut outcomes = outcomes.into_iter();
     let mut whole = outcomes.next()?;
@@ -19,7 +19,7 @@ pub(crate) fn merge(outcomes: Vec<Outcome>, command: String) -> Option<Outcome> 
     let report = &mut whole.report;
     report.troubles.extend(missing_parts);
     report.coverage = Coverage::merge(std::mem::take(&mut report.coverage));
-    groups::name(report);
+    groups::assign(report);
     whole.shard = (1, 1);
     whole.command = command;
     Some(whole)
@@ -27,7 +27,7 @@ pub(crate) fn merge(outcomes: Vec<Outcome>, command: String) -> Option<Outcome> 
 
 /// Returns a text such as `3 of 4 parts are here; part 2 is missing` for each search that lacks a shard.
 /// Shards belong to one search if they have the same number of shards and the same seed.
-fn missing_parts(outcomes: &[Outcome]) -> Vec<String> {
+fn missing_parts(outcomes: &[RunOutcome]) -> Vec<String> {
     let mut searches: BTreeMap<(u32, u64), BTreeSet<u32>> = BTreeMap::new();
     for outcome in outcomes {
         let (part, of) = outcome.shard;
@@ -47,7 +47,7 @@ fn missing_parts(outcomes: &[Outcome]) -> Vec<String> {
     incomplete.collect()
 }
 
-fn add(whole: &mut Outcome, other: Outcome) {
+fn add(whole: &mut RunOutcome, other: RunOutcome) {
     let report = &mut whole.report;
     report.budget += other.report.budget;
     report.case_limit = report.case_limit.zip(other.report.case_limit).map(|(a, b)| a.saturating_add(b));

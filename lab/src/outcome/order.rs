@@ -3,18 +3,18 @@
 use fencelab_suites::{Action, Class, Finding, Property};
 
 /// A common condition of findings, in the words of the suites.
-struct Ordinary {
+struct CommonCondition {
     phrase: &'static str,
     /// The kind of answer that the agent got, if the condition is about answers.
     answer: &'static str,
 }
 
-const fn ordinary(phrase: &'static str, answer: &'static str) -> Ordinary {
-    Ordinary { phrase, answer }
+const fn ordinary(phrase: &'static str, answer: &'static str) -> CommonCondition {
+    CommonCondition { phrase, answer }
 }
 
 /// The conditions that any cluster meets, the most ordinary first. All others are exotic.
-const ORDINARY: [Ordinary; 15] = [
+const ORDINARY: [CommonCondition; 15] = [
     ordinary("on a healthy device", ""),
     ordinary("where the device does not answer, or lets nobody in", "no answer"),
     ordinary("where the device answers with an error", "an error"),

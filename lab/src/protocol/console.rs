@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use fencelab_recorder::link::console::Login;
 use fencelab_wire::Secret;
 
-use crate::credentials::file::{self, Shape};
+use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::variable;
-use crate::exit::Failure;
+use crate::exit::VerbError;
 
-const SHAPE: Shape = Shape {
+const SHAPE: LoginFileFormat = LoginFileFormat {
     begin: &["user"],
     keys: &["user", "password", "identity", "prompt"],
     hint: "write lines user=… and password=…; for SSH by key identity=FILE, with its passphrase as password; prompt=WORDS if \
@@ -18,7 +18,7 @@ const SHAPE: Shape = Shape {
 
 /// Reads the logins of a console from a file, or else from FENCELAB_CONSOLE_USER, FENCELAB_CONSOLE_PASSWORD,
 /// FENCELAB_CONSOLE_IDENTITY and FENCELAB_CONSOLE_PROMPT. A user name alone is not a login.
-pub(crate) fn of_device(file: Option<&Path>) -> Result<Vec<Login>, Failure> {
+pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<Login>, VerbError> {
     let Some(path) = file else {
         let get = |name: &str| variable(&format!("FENCELAB_CONSOLE_{name}"));
         return Ok(login(get("USER"), get("PASSWORD"), get("IDENTITY"), get("PROMPT")).into_iter().collect());
@@ -27,7 +27,7 @@ pub(crate) fn of_device(file: Option<&Path>) -> Result<Vec<Login>, Failure> {
         .iter()
         .map(|lines| {
             login(lines.get("user"), lines.get("password"), lines.get("identity"), lines.get("prompt"))
-                .ok_or_else(|| lines.wrong("there is neither a password nor an identity in it"))
+                .ok_or_else(|| lines.error("there is neither a password nor an identity in it"))
         })
         .collect()
 }
@@ -51,7 +51,7 @@ mod tests {
     fn read(text: &str) -> Result<Vec<Login>, String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), text).unwrap();
-        of_device(Some(file.path())).map_err(|failure| failure.error.to_string())
+        read_logins(Some(file.path())).map_err(|failure| failure.error.to_string())
     }
 
     #[test]

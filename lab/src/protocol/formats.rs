@@ -22,21 +22,21 @@ use fencelab_recorder::link::{Protocol, console as link};
 use fencelab_transcript::Transcript;
 use fencelab_transcript::scan::Scan;
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 use crate::identity::IdentityArgs;
 use crate::protocol::LinkName;
-use crate::terminal::tell;
+use crate::terminal::print_notice;
 use crate::{input, output};
-pub(crate) use export::Exported;
-pub(crate) use imported::Imported;
-pub(crate) use walks::to_learn_from;
+pub(crate) use export::ExportFormat;
+pub(crate) use imported::ImportedTranscript;
+pub(crate) use walks::import_for_learning;
 
 // These options of `import` say what to read.
 #[derive(Args, Debug)]
-pub(crate) struct Source {
+pub(crate) struct ImportSourceArgs {
     /// The format of the file. Without it, the format is recognised by the contents.
     #[arg(long, value_enum)]
-    from: Option<Format>,
+    from: Option<ImportFormat>,
     /// The file to import; a mockup of a Redfish service is a folder or a ZIP archive.
     pub(crate) file: PathBuf,
     /// Make a device folder of a walk, or of a mockup. Of a walk, the device answers what the walk contains; nothing switches in
@@ -46,7 +46,7 @@ pub(crate) struct Source {
     /// The protocol. Without it, a packet capture is searched for all known protocols, and a console session is taken to be
     /// what its recorded command says.
     #[arg(long, value_enum)]
-    link: Option<Link>,
+    link: Option<ImportLink>,
     /// The port of the device in a packet capture. It is only needed for a console without telnet.
     #[arg(long, value_name = "N")]
     port: Option<u16>,
@@ -72,7 +72,7 @@ pub(crate) struct Source {
 
 /// The formats that can be read.
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum Format {
+enum ImportFormat {
     /// pcap or pcapng, as tcpdump, tshark and Wireshark write it.
     #[value(alias = "pcapng")]
     Pcap,
@@ -95,7 +95,7 @@ enum Format {
 
 /// The links that can be imported.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
-enum Link {
+enum ImportLink {
     /// IPMI over LAN: IPMI 1.5 and RMCP+.
     Ipmi,
     /// SNMP v1, v2c and v3.
@@ -116,29 +116,29 @@ enum Link {
 
 /// The kind of importer that handles a link.
 #[derive(Clone, Copy, Debug)]
-enum Means {
+enum ImporterKind {
     Datagrams(LinkName),
     Console(&'static dyn Protocol),
     Fabric(Fabric),
 }
 
-impl Link {
-    fn means(self) -> Means {
+impl ImportLink {
+    fn importer_kind(self) -> ImporterKind {
         match self {
-            Self::Ipmi => Means::Datagrams(LinkName::Ipmi),
-            Self::Snmp => Means::Datagrams(LinkName::Snmp),
-            Self::Telnet => Means::Console(&link::Telnet),
-            Self::Ssh => Means::Console(&link::Ssh),
-            Self::Serial => Means::Console(&link::Serial),
-            Self::Raw => Means::Console(&link::Raw),
-            Self::Corosync => Means::Fabric(Fabric::Corosync),
-            Self::Infiniband => Means::Fabric(Fabric::InfiniBand),
+            Self::Ipmi => ImporterKind::Datagrams(LinkName::Ipmi),
+            Self::Snmp => ImporterKind::Datagrams(LinkName::Snmp),
+            Self::Telnet => ImporterKind::Console(&link::Telnet),
+            Self::Ssh => ImporterKind::Console(&link::Ssh),
+            Self::Serial => ImporterKind::Console(&link::Serial),
+            Self::Raw => ImporterKind::Console(&link::Raw),
+            Self::Corosync => ImporterKind::Fabric(Fabric::Corosync),
+            Self::Infiniband => ImporterKind::Fabric(Fabric::InfiniBand),
         }
     }
 }
 
 /// An imported transcript that is held in memory, with a description of its subject.
-struct Read {
+struct LoadedTranscript {
     of: String,
     transcript: Transcript,
     /// The secrets of the logins that were given for it.
@@ -146,78 +146,78 @@ struct Read {
 }
 
 /// Returns the transcripts in a file, or `None` if a device folder was made of it.
-pub(crate) fn import(args: &Source) -> Result<Option<Vec<Imported>>, Failure> {
-    if args.from.is_none() && mockups::is_one(&args.file) {
-        return mockups::device(args).map(|_| None);
+pub(crate) fn import(args: &ImportSourceArgs) -> Result<Option<Vec<ImportedTranscript>>, VerbError> {
+    if args.from.is_none() && mockups::may_be_mockup(&args.file) {
+        return mockups::write_device(args).map(|_| None);
     }
     let kind = match kind(args) {
         Ok(kind) => kind,
         Err(failure) => {
             return match input::transcript(&args.file) {
-                Ok(transcript) => imported_already(args, transcript).map(|_| None),
+                Ok(transcript) => handle_transcript(args, transcript).map(|_| None),
                 Err(_) => Err(failure),
             };
         }
     };
     if let Some(folder) = &args.folder {
         let mut walks = if kind == Kind::Walk {
-            walks::walked(args, args.from.and_then(Format::of_walk))?
+            walks::import(args, args.from.and_then(ImportFormat::walk_format))?
         } else {
             Vec::new()
         };
         let [walk] = walks.as_mut_slice() else { return Err(not_a_walk(&args.file, folder)) };
-        args.identity.sign(&mut walk.transcript.header);
-        return walks::device(folder, args.force, walk).map(|_| None);
+        args.identity.fill_header(&mut walk.transcript.header);
+        return walks::write_device(folder, args.force, walk).map(|_| None);
     }
     let mut imported = match kind {
-        Kind::Capture => packets::packets(args)?,
-        Kind::Walk => in_memory(walks::walked(args, args.from.and_then(Format::of_walk))?),
-        Kind::Archive => in_memory(archives::recorded(args)?),
-        Kind::Console(format) => in_memory(consoles::recorded(args, format)?),
+        Kind::Capture => packets::import(args)?,
+        Kind::Walk => in_memory(walks::import(args, args.from.and_then(ImportFormat::walk_format))?),
+        Kind::Archive => in_memory(archives::import(args)?),
+        Kind::Console(format) => in_memory(consoles::import(args, format)?),
     };
     for one in &mut imported {
-        args.identity.sign(&mut one.header);
+        args.identity.fill_header(&mut one.header);
     }
     Ok(Some(imported))
 }
 
-fn in_memory(read: Vec<Read>) -> Vec<Imported> {
-    read.into_iter().map(Imported::from).collect()
+fn in_memory(read: Vec<LoadedTranscript>) -> Vec<ImportedTranscript> {
+    read.into_iter().map(ImportedTranscript::from).collect()
 }
 
 /// Handles a file that is a transcript already. It needs no import, but a device can be made of a recorded
 /// walk.
-fn imported_already(args: &Source, transcript: Transcript) -> Result<Exit, Failure> {
+fn handle_transcript(args: &ImportSourceArgs, transcript: Transcript) -> Result<ExitKind, VerbError> {
     let name = args.file.display();
     let Some(folder) = &args.folder else {
         let words = format!(
             "{name} is a transcript already: there is nothing to import; `fencelab show {name}` prints it"
         );
-        return Err(Failure::new(Exit::Usage, words));
+        return Err(VerbError::new(ExitKind::Usage, words));
     };
     let objects = walk::objects(&transcript);
     if objects == 0 {
         return Err(not_a_walk(&args.file, folder));
     }
-    let secrets = LinkName::Snmp.of_device(args.credentials.as_deref())?.secrets().clone();
-    walks::device(
+    let secrets = LinkName::Snmp.with_logins(args.credentials.as_deref())?.secrets().clone();
+    walks::write_device(
         folder,
         args.force,
-        &Read { of: format!("a walk of {objects} objects"), transcript, secrets },
+        &LoadedTranscript { of: format!("a walk of {objects} objects"), transcript, secrets },
     )
 }
 
-fn not_a_walk(file: &Path, folder: &Path) -> Failure {
+fn not_a_walk(file: &Path, folder: &Path) -> VerbError {
     let words = format!(
         "{} is no SNMP walk, and --folder needs one; `fencelab learn TRANSCRIPT... -o {}` makes a device of recorded dialogues",
         file.display(),
         folder.display()
     );
-    Failure::new(Exit::Usage, words)
+    VerbError::new(ExitKind::Usage, words)
 }
 
 /// Returns the kind of the file: from `--from`, or else from its contents.
-fn kind(args: &Source) -> Result<Kind, Failure> {
+fn kind(args: &ImportSourceArgs) -> Result<Kind, VerbError> {
     if let Some(format) = args.from {
         return Ok(format.kind());
     }
@@ -229,10 +229,10 @@ fn kind(args: &Source) -> Result<Kind, Failure> {
     }
     let bytes = output::read(&args.file, Whole::Recording)?;
     import::recognise(&bytes)
-        .map_err(|reason| Failure::new(Exit::Input, format!("{}:1:1: {reason}", args.file.display())))
+        .map_err(|reason| VerbError::new(ExitKind::Input, format!("{}:1:1: {reason}", args.file.display())))
 }
 
-impl Format {
+impl ImportFormat {
     fn kind(self) -> Kind {
         match self {
             Self::Pcap => Kind::Capture,
@@ -245,7 +245,7 @@ impl Format {
         }
     }
 
-    fn of_walk(self) -> Option<walk::Format> {
+    fn walk_format(self) -> Option<walk::Format> {
         match self {
             Self::Snmpwalk => Some(walk::Format::Snmpwalk),
             Self::Snmprec => Some(walk::Format::Snmprec),
@@ -257,6 +257,6 @@ impl Format {
 /// Prints the warnings about a file.
 fn warn(warnings: &[String]) {
     for warning in warnings {
-        tell(warning);
+        print_notice(warning);
     }
 }

@@ -7,15 +7,15 @@ use fencelab_wire::ipmi::rmcpplus::PayloadType;
 use fencelab_wire::ipmi::{self, LanMessage};
 use serde_json::Value;
 
-use super::Messages;
-use crate::highlight::{Bytes, Offence, said};
+use super::MessageInspector;
+use crate::highlight::{AnswerHighlight, HexExcerpt, answer_range};
 
 const CHASSIS_RESPONSE: u8 = ipmi::NetFn::CHASSIS.0 | 1;
 
 /// The inspector for IPMI commands and their answers.
-pub(super) struct Commands;
+pub(super) struct IpmiCommands;
 
-impl Messages for Commands {
+impl MessageInspector for IpmiCommands {
     fn claim(&self, value: &Value) -> Option<bool> {
         let message: LanMessage = serde_json::from_value(value.clone()).ok()?;
         let (netfn, command, _) = message.command();
@@ -32,7 +32,7 @@ impl Messages for Commands {
         }
     }
 
-    fn may_tell_state(&self, value: &Value) -> bool {
+    fn may_report_state(&self, value: &Value) -> bool {
         self.claim(value).is_some()
     }
 
@@ -42,7 +42,7 @@ impl Messages for Commands {
 
     /// Marks the completion code of a refusal, else the first byte of the data, which carries the power of a
     /// chassis (IPMI 2.0 §28.2).
-    fn offence(&self, value: &Value, words: &str, _: Option<&str>) -> Option<Offence> {
+    fn highlight(&self, value: &Value, words: &str, _: Option<&str>) -> Option<AnswerHighlight> {
         let message: LanMessage = serde_json::from_value(value.clone()).ok()?;
         let ipmi::Body::Response(response) = &message.body else { return None };
         let bytes = message.emit();
@@ -57,17 +57,17 @@ impl Messages for Commands {
             let from = words.find(text)?;
             Some(from..from + text.len())
         });
-        Some(Offence {
-            words: power.unwrap_or_else(|| said(words)),
-            bytes: Some(Bytes::new("the IPMI message", &bytes, at..at + 1)),
+        Some(AnswerHighlight {
+            words: power.unwrap_or_else(|| answer_range(words)),
+            bytes: Some(HexExcerpt::new("the IPMI message", &bytes, at..at + 1)),
         })
     }
 }
 
 /// The inspector for the ASF and RMCP+ messages that come before a session.
-pub(super) struct Setup;
+pub(super) struct SessionSetup;
 
-impl Messages for Setup {
+impl MessageInspector for SessionSetup {
     fn is_about_power(&self, _: &Value) -> bool {
         false
     }

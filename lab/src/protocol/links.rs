@@ -7,7 +7,7 @@ use fencelab_recorder::{Link, link};
 use fencelab_wire::serial::Line;
 
 use super::{console, ipmi, snmp};
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// How a device is spoken to.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
@@ -35,9 +35,9 @@ pub(crate) enum LinkName {
 }
 
 /// The program's facts about one kind of link.
-pub(crate) struct Row {
+pub(crate) struct LinkFacts {
     /// Makes the link, with the logins of a file or else of the environment.
-    open: fn(Option<&Path>) -> Result<Link, Failure>,
+    open: fn(Option<&Path>) -> Result<Link, VerbError>,
     /// The advice for a user who gave no login, if the link cannot be decoded without one.
     pub(crate) without_login: Option<&'static str>,
     /// Whether an action is clear without the name of a plug.
@@ -48,53 +48,55 @@ pub(crate) struct Row {
     pub(crate) if_silent: &'static str,
 }
 
-const TELNET: Row = Row {
-    open: |file| Ok(link::console::telnet(&console::of_device(file)?)),
+const TELNET: LinkFacts = LinkFacts {
+    open: |file| Ok(link::console::telnet(&console::read_logins(file)?)),
     without_login: None,
     has_one_plug: false,
     unit: "turns",
     if_silent: "check its address, and that its console is enabled on this port",
 };
 
-const HTTP: Row = Row {
-    open: |file| Ok(link::web::link(&link::web::HTTP, &console::of_device(file)?)),
+const HTTP: LinkFacts = LinkFacts {
+    open: |file| Ok(link::web::link(&link::web::HTTP, &console::read_logins(file)?)),
     unit: "messages",
     if_silent: "check its address, and that its web server is enabled on this port",
     ..TELNET
 };
 
 impl LinkName {
-    pub(crate) fn row(self) -> Row {
+    pub(crate) fn facts(self) -> LinkFacts {
         match self {
             Self::Http => HTTP,
-            Self::Https => Row {
-                open: |file| Ok(link::web::link(&link::web::HTTPS, &console::of_device(file)?)),
+            Self::Https => LinkFacts {
+                open: |file| Ok(link::web::link(&link::web::HTTPS, &console::read_logins(file)?)),
                 ..HTTP
             },
-            Self::Redfish => Row {
-                open: |file| Ok(link::web::link(&link::web::REDFISH, &console::of_device(file)?)),
+            Self::Redfish => LinkFacts {
+                open: |file| Ok(link::web::link(&link::web::REDFISH, &console::read_logins(file)?)),
                 has_one_plug: true,
                 ..HTTP
             },
-            Self::Ribcl => Row {
-                open: |file| Ok(link::web::link(&link::web::TLS, &console::of_device(file)?)),
+            Self::Ribcl => LinkFacts {
+                open: |file| Ok(link::web::link(&link::web::TLS, &console::read_logins(file)?)),
                 has_one_plug: true,
                 ..HTTP
             },
             Self::Telnet => TELNET,
-            Self::Raw => Row { open: |file| Ok(link::console::raw(&console::of_device(file)?)), ..TELNET },
-            Self::Serial => Row {
+            Self::Raw => {
+                LinkFacts { open: |file| Ok(link::console::raw(&console::read_logins(file)?)), ..TELNET }
+            }
+            Self::Serial => LinkFacts {
                 open: |file| Self::serial(Line::default(), file),
                 if_silent: "check the cable (a null modem?) and the speed, and that a console is enabled on this port",
                 ..TELNET
             },
-            Self::Ssh => Row {
-                open: |file| link::console::ssh(&console::of_device(file)?).or_exit(Exit::Input),
+            Self::Ssh => LinkFacts {
+                open: |file| link::console::ssh(&console::read_logins(file)?).or_exit(ExitKind::Input),
                 if_silent: "check its address, that SSH is enabled on this port, and the user and password",
                 ..TELNET
             },
-            Self::Ipmi => Row {
-                open: |file| Ok(link::ipmi::link(ipmi::logins::of_device(file)?)),
+            Self::Ipmi => LinkFacts {
+                open: |file| Ok(link::ipmi::link(ipmi::logins::read_logins(file)?)),
                 without_login: Some(
                     "without the password of the device, encrypted messages cannot be read in the transcript; \
                      give it with --credentials FILE or FENCELAB_BMC_PASSWORD",
@@ -103,8 +105,8 @@ impl LinkName {
                 unit: "datagrams",
                 if_silent: "check its address, and that IPMI over LAN is enabled",
             },
-            Self::Snmp => Row {
-                open: |file| Ok(link::snmp::link(snmp::logins::of_device(file)?)),
+            Self::Snmp => LinkFacts {
+                open: |file| Ok(link::snmp::link(snmp::logins::read_logins(file)?)),
                 without_login: None,
                 has_one_plug: false,
                 unit: "datagrams",
@@ -115,13 +117,13 @@ impl LinkName {
 
     /// Creates the link with the device's logins, from a file or else from the environment. A serial line
     /// gets the usual speed.
-    pub(crate) fn of_device(self, file: Option<&Path>) -> Result<Link, Failure> {
-        (self.row().open)(file)
+    pub(crate) fn with_logins(self, file: Option<&Path>) -> Result<Link, VerbError> {
+        (self.facts().open)(file)
     }
 
     /// Creates a serial link with these settings, and with the device's logins as in
-    /// [`of_device`](Self::of_device).
-    pub(crate) fn serial(line: Line, file: Option<&Path>) -> Result<Link, Failure> {
-        Ok(link::console::serial(line, &console::of_device(file)?))
+    /// [`of_device`](Self::with_logins).
+    pub(crate) fn serial(line: Line, file: Option<&Path>) -> Result<Link, VerbError> {
+        Ok(link::console::serial(line, &console::read_logins(file)?))
     }
 }

@@ -9,32 +9,35 @@ use fencelab_wire::snmp::describe::describe_value;
 use fencelab_wire::snmp::{self, Binding, Pdu, body, name};
 use serde_json::Value;
 
-use super::Messages;
-use crate::highlight::{Bytes, Offence, said};
+use super::MessageInspector;
+use crate::highlight::{AnswerHighlight, HexExcerpt, answer_range};
 
 /// The inspector for SNMP PDUs.
-pub(super) struct Pdus;
+pub(super) struct SnmpPdus;
 
-impl Messages for Pdus {
-    fn offence(&self, value: &Value, words: &str, plug: Option<&str>) -> Option<Offence> {
+impl MessageInspector for SnmpPdus {
+    fn highlight(&self, value: &Value, words: &str, plug: Option<&str>) -> Option<AnswerHighlight> {
         let (snmp::Body::Pdu(pdu), _) = body::from_json(value).ok()? else { return None };
         if !pdu.error.is_ok() {
-            return Some(Offence { words: said(words), bytes: Some(of_error(&pdu)) });
+            return Some(AnswerHighlight { words: answer_range(words), bytes: Some(error_bytes(&pdu)) });
         }
-        let binding = about(&pdu, plug)?;
+        let binding = find_binding(&pdu, plug)?;
         let told = format!("{} = ", name::display(&binding.object));
         let mark = words.find(&told).and_then(|at| {
             let from = at + told.len();
             let value = crate::terminal::harmless(&describe_value(&binding.value));
             words.get(from..)?.starts_with(&value).then(|| from..from + value.len())
         });
-        Some(Offence { words: mark.unwrap_or_else(|| said(words)), bytes: Some(of_binding(binding)) })
+        Some(AnswerHighlight {
+            words: mark.unwrap_or_else(|| answer_range(words)),
+            bytes: Some(binding_bytes(binding)),
+        })
     }
 }
 
 /// Finds the binding that is about a plug: the one whose object ends with the plug's numbers, or the only
 /// one.
-fn about<'a>(pdu: &'a Pdu, plug: Option<&str>) -> Option<&'a Binding> {
+fn find_binding<'a>(pdu: &'a Pdu, plug: Option<&str>) -> Option<&'a Binding> {
     let numbers = |plug: &str| -> Vec<u32> {
         plug.split(|c: char| !c.is_ascii_digit()).filter_map(|number| number.parse().ok()).collect()
     };
@@ -46,7 +49,7 @@ fn about<'a>(pdu: &'a Pdu, plug: Option<&str>) -> Option<&'a Binding> {
 }
 
 /// Returns the bytes of an object and its value, with the value highlighted.
-fn of_binding(binding: &Binding) -> Bytes {
+fn binding_bytes(binding: &Binding) -> HexExcerpt {
     const SEQUENCE: u8 = 0x30;
     let mut writer = Writer::with_capacity(64);
     writer.value(&binding.value);
@@ -54,15 +57,15 @@ fn of_binding(binding: &Binding) -> Bytes {
     writer.object_id(&binding.object);
     writer.head(SEQUENCE, 0);
     let bytes = writer.finish();
-    Bytes::new("the object and its value", &bytes, bytes.len() - value..bytes.len())
+    HexExcerpt::new("the object and its value", &bytes, bytes.len() - value..bytes.len())
 }
 
 /// Returns the bytes of a PDU's error status and error index.
-fn of_error(pdu: &Pdu) -> Bytes {
+fn error_bytes(pdu: &Pdu) -> HexExcerpt {
     let mut writer = Writer::with_capacity(8);
     writer.integer(pdu.index.into());
     let index = writer.written();
     writer.integer(pdu.error.0.into());
     let bytes = writer.finish();
-    Bytes::new("error-status and error-index", &bytes, 0..bytes.len() - index)
+    HexExcerpt::new("error-status and error-index", &bytes, 0..bytes.len() - index)
 }

@@ -3,7 +3,7 @@
 use fencelab_suites::{Action, Class, Finding};
 
 /// A row of the advice table: what the fence agent API requires in one kind of case.
-pub(crate) struct Advice {
+pub(crate) struct AgentAdvice {
     /// The name of the check, or `""` for any.
     check: &'static str,
     class: Class,
@@ -25,12 +25,12 @@ const fn row(
     actions: &'static [Action],
     should: &'static str,
     why: &'static str,
-) -> Advice {
-    Advice { check, class, actions, should, why }
+) -> AgentAdvice {
+    AgentAdvice { check, class, actions, should, why }
 }
 
 /// The first matching row applies, so a row for a single check comes before the one for all checks.
-const TABLE: [Advice; 20] = [
+const TABLE: [AgentAdvice; 20] = [
     row(
         "regression",
         Class::Lie,
@@ -183,13 +183,13 @@ const TABLE: [Advice; 20] = [
 ];
 
 /// Returns what the agent should have done in the case of this finding.
-pub(crate) fn of(finding: &Finding) -> &'static Advice {
-    let fits = |row: &&Advice| {
+pub(crate) fn for_finding(finding: &Finding) -> &'static AgentAdvice {
+    let fits = |row: &&AgentAdvice| {
         (row.check.is_empty() || row.check == finding.check)
             && row.class == finding.class
             && (row.actions.is_empty() || row.actions.contains(&finding.action))
     };
-    const LAST: &Advice = &TABLE[TABLE.len() - 1];
+    const LAST: &AgentAdvice = &TABLE[TABLE.len() - 1];
     TABLE.iter().find(fits).unwrap_or(LAST)
 }
 
@@ -209,10 +209,10 @@ mod tests {
     #[test]
     fn a_lie_has_the_advice_for_its_action() {
         let mut finding = sample::finding(8);
-        assert!(of(&finding).should.contains("that the plug is off"));
+        assert!(for_finding(&finding).should.contains("that the plug is off"));
         finding.action = Action::Status;
-        assert!(of(&finding).should.contains("with 2 only if it says off"));
+        assert!(for_finding(&finding).should.contains("with 2 only if it says off"));
         finding.check = String::from("credentials");
-        assert!(of(&finding).should.contains("refused the login"));
+        assert!(for_finding(&finding).should.contains("refused the login"));
     }
 }

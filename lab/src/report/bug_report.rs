@@ -12,7 +12,7 @@ use crate::wording::counted;
 const LINES: usize = 30;
 
 /// Returns the bug report for a finding.
-pub(crate) fn text(finding: &Finding, report: &Report) -> String {
+pub(crate) fn render(finding: &Finding, report: &Report) -> String {
     let (agent, _) = agent_label(&finding.agent);
     let note = report.devices.iter().find(|note| note.id == finding.device);
     let mut text = format!("# {}\n\n", title(finding, &agent));
@@ -20,7 +20,7 @@ pub(crate) fn text(finding: &Finding, report: &Report) -> String {
     text += &format!("## How to reproduce\n\n{}\n\n", how_to_reproduce(finding));
     text += &format!("## What the device said on the wire\n\n{}\n\n", wire(finding));
     text += &format!("## What the plug did\n\n{}\n\n", block(&true_state(finding)));
-    text += &format!("## Expected behaviour\n\n{}\n\n", advice::of(finding).why);
+    text += &format!("## Expected behaviour\n\n{}\n\n", advice::for_finding(finding).why);
     text += &format!("## Versions\n\n- agent: {}\n", span(&finding.agent));
     let kind = if finding.truth.witnessed.is_some() { "real" } else { "emulated" };
     text += &format!("- device: {} ({kind}", prose(&finding.device));
@@ -129,7 +129,7 @@ fn how_to_reproduce(finding: &Finding) -> String {
     if !finding.call.command.is_empty() {
         steps.push(format!(
             "The agent was called like this:\n\n{}",
-            block(&finding_text::called(&finding.call))
+            block(&finding_text::describe_call(&finding.call))
         ));
     }
     steps.join("\n\n")
@@ -143,24 +143,28 @@ fn wire(finding: &Finding) -> String {
     let told: Vec<String> = finding
         .told
         .iter()
-        .filter(|told| marked_dialogue::matters(finding, told))
+        .filter(|told| marked_dialogue::is_relevant(finding, told))
         .map(|told| {
             let truth = if marked_dialogue::is_untrue(finding, told) { ", which was not true" } else { "" };
-            format!("- at {:.3} s it {}{truth}", told.at.as_secs_f64(), prose(&marked_dialogue::says(told)))
+            format!(
+                "- at {:.3} s it {}{truth}",
+                told.at.as_secs_f64(),
+                prose(&marked_dialogue::describe_report(told))
+            )
         })
         .collect();
     let mut text = match told.as_slice() {
         [] => String::from("No answer of the device was about the plug's power."),
         told => told.iter().take(LINES).cloned().collect::<Vec<_>>().join("\n"),
     };
-    let around = lines.iter().position(marked_dialogue::Marked::is_marked).unwrap_or(lines.len());
+    let around = lines.iter().position(marked_dialogue::MarkedLine::is_marked).unwrap_or(lines.len());
     let start = around.saturating_sub(LINES * 2 / 3).min(lines.len().saturating_sub(LINES));
     let mut dialogue = Vec::new();
     for line in lines.iter().skip(start).take(LINES) {
         let note = line.note.as_ref().map(|note| format!("   <- {note}")).unwrap_or_default();
         dialogue.push(format!("{} {}{note}", if line.is_marked() { ">" } else { " " }, line.text));
         if let Some(bytes) = line.offence.as_ref().and_then(|offence| offence.bytes.as_ref()) {
-            let (before, mark, after) = highlight::cut(&bytes.hex, &bytes.mark);
+            let (before, mark, after) = highlight::split_at_range(&bytes.hex, &bytes.mark);
             dialogue.push(format!("                       {}: {before}[{mark}]{after}", bytes.of));
         }
     }
@@ -172,7 +176,7 @@ fn true_state(finding: &Finding) -> String {
     let next = finding.neighbour.as_ref().map(|next| format!("\nthe device at the next address: {next}"));
     format!(
         "{}{}\nthe agent ran from {:.3} s to {:.3} s",
-        plugs::in_words(finding),
+        plugs::describe(finding),
         next.unwrap_or_default(),
         finding.truth.started.as_secs_f64(),
         finding.truth.ended.as_secs_f64()
@@ -192,7 +196,7 @@ mod tests {
 
     #[test]
     fn the_text_is_whole() {
-        let text = text(&sample::finding(8), &sample::report());
+        let text = render(&sample::finding(8), &sample::report());
         for part in [
             "# fence_mine: off reports success although the plug was never off (where the device tells what is not so)",
             "fencelab test acme/pdu --agent /opt/fence_mine",
@@ -211,7 +215,7 @@ mod tests {
         let mut finding = sample::finding(8);
         finding.agent = String::from("/opt/fence_<img src=x>`id`");
         finding.plugs = vec![String::from("<script>")];
-        let text = text(&finding, &sample::report());
+        let text = render(&finding, &sample::report());
         assert!(text.starts_with("# fence\\_\\<img src=x\\>\\`id\\`: off "), "{text}");
         assert!(
             text.contains("`` fence_<img src=x>`id` `` was asked for `off` of plug \\<script\\>"),

@@ -26,7 +26,7 @@ const HEADING: usize = 24;
 const ARROW: usize = 62;
 const ROUTE_WIDTH: usize = ARROW + DEVICE_WIDTH + 2 * PADDING;
 
-fn look(severity: Severity) -> &'static str {
+fn severity_class(severity: Severity) -> &'static str {
     match severity {
         Severity::Error => "bad",
         Severity::Warning | Severity::Unknown => "odd",
@@ -58,16 +58,16 @@ pub(crate) fn html(source: &str, report: &Report) -> String {
 }
 
 fn card(finding: &Finding) -> Markup {
-    let look = look(finding.severity);
+    let look = severity_class(finding.severity);
     let fix = &finding.fix;
     html! {
         details.card.(look) open {
             summary { span.pill.(look) { (finding.severity.name()) } h3 { (finding.kind.name()) } }
             p { (finding.reason) }
-            @if !fix.pcs.is_empty() { (page::copied("fix", &fix.pcs.join("\n"))) }
+            @if !fix.pcs.is_empty() { (page::copyable("fix", &fix.pcs.join("\n"))) }
             @if !fix.crm.is_empty() && fix.crm != fix.pcs {
                 h4 { "With crmsh" }
-                (page::copied("fix", &fix.crm.join("\n")))
+                (page::copyable("fix", &fix.crm.join("\n")))
             }
         }
     }
@@ -157,7 +157,7 @@ fn device_box(report: &Report, node: &NodeReport, device: &RouteDevice) -> Marku
     };
     let gravest = report.findings.iter().filter(is_about).map(|finding| finding.severity).min();
     html! {
-        rect class=(gravest.map_or("plain", look)) width=(DEVICE_WIDTH) height=(DEVICE_HEIGHT) rx="6" {}
+        rect class=(gravest.map_or("plain", severity_class)) width=(DEVICE_WIDTH) height=(DEVICE_HEIGHT) rx="6" {}
         (label("name", 19, 30, &device.id))
         (label("", 37, 44, &device.description()))
         @if device.agent.is_some() { (label("", 53, 44, &device.origin())) }

@@ -4,48 +4,58 @@ use maud::html;
 use serde_json::{Value, json};
 
 use super::{agent_label, json::rate, page};
-use crate::compare::{Comparison, Entry, Status};
-use crate::exit::Exit;
-use crate::outcome::Outcome;
-use crate::terminal::{Ink, Pen, harmless, quoted, wrapped};
+use crate::compare::{ComparedFinding, FindingChange, ReportComparison};
+use crate::exit::ExitKind;
+use crate::outcome::RunOutcome;
+use crate::terminal::{TermPainter, TextRole, harmless, wrap_text, wrap_untrusted};
 use crate::text_table::TextTable;
 
 /// The version of the JSON format, which is numbered like that of a report.
 const FORMAT: &str = "1.2";
 
 /// The two compared reports, each with the name of its file.
-pub(crate) struct Sides {
-    pub(crate) old: (String, Outcome),
-    pub(crate) new: (String, Outcome),
+pub(crate) struct ComparedReports {
+    pub(crate) old: (String, RunOutcome),
+    pub(crate) new: (String, RunOutcome),
 }
 
 /// Renders a comparison for the terminal: a table of all differences, and the command of each finding that
 /// needs attention.
-pub(crate) fn terminal(sides: &Sides, comparison: &Comparison, width: Option<u16>, pen: Pen) -> String {
+pub(crate) fn terminal(
+    sides: &ComparedReports,
+    comparison: &ReportComparison,
+    width: Option<u16>,
+    pen: TermPainter,
+) -> String {
     let mut text = format!("old  {}\nnew  {}\n", side(&sides.old), side(&sides.new));
     text += &changes(comparison, width, pen);
     for trouble in problems(comparison) {
-        text += &format!("{} {}\n", pen.ink(Ink::Bad, "trouble:"), quoted(&trouble, 9, width));
+        text += &format!("{} {}\n", pen.paint(TextRole::Bad, "trouble:"), wrap_untrusted(&trouble, 9, width));
     }
-    let ink = if comparison.exit() == Exit::Success { Ink::Good } else { Ink::Bad };
-    text + &pen.ink(ink, sum(comparison)) + "\n"
+    let ink = if comparison.exit() == ExitKind::Success { TextRole::Good } else { TextRole::Bad };
+    text + &pen.paint(ink, describe_counts(comparison)) + "\n"
 }
 
 /// Renders the part of a run's summary that compares it with its baseline.
-pub(crate) fn with_baseline(comparison: &Comparison, width: Option<u16>, pen: Pen) -> String {
-    format!("{}Compared with the baseline: {}.\n", changes(comparison, width, pen), sum(comparison))
+pub(crate) fn with_baseline(comparison: &ReportComparison, width: Option<u16>, pen: TermPainter) -> String {
+    format!(
+        "{}Compared with the baseline: {}.\n",
+        changes(comparison, width, pen),
+        describe_counts(comparison)
+    )
 }
 
-fn changes(comparison: &Comparison, width: Option<u16>, pen: Pen) -> String {
-    let shown: Vec<&Entry> = comparison.entries.iter().filter(|entry| entry.status != Status::Same).collect();
+fn changes(comparison: &ReportComparison, width: Option<u16>, pen: TermPainter) -> String {
+    let shown: Vec<&ComparedFinding> =
+        comparison.entries.iter().filter(|entry| entry.status != FindingChange::Same).collect();
     let mut table = TextTable::new(["", "agent", "device", "action", "property", "class", "condition"])
         .may_drop(&["class", "device", "agent"]);
-    for Entry { status, finding, .. } in &shown {
+    for ComparedFinding { status, finding, .. } in &shown {
         let agent = name(&finding.agent);
         let action = finding.action.name();
         let class = finding.class.name();
         table.add_row(
-            [status.word(), &agent, &finding.device, action, &finding.check, class, &finding.condition]
+            [status.label(), &agent, &finding.device, action, &finding.check, class, &finding.condition]
                 .map(harmless),
         );
     }
@@ -54,13 +64,13 @@ fn changes(comparison: &Comparison, width: Option<u16>, pen: Pen) -> String {
         let finding = entry.finding;
         let what = if entry.what.is_empty() { String::new() } else { format!(" ({})", entry.what) };
         let words = format!("{} of {} on {}{what}", finding.check, name(&finding.agent), finding.device);
-        let status = entry.status.word();
+        let status = entry.status.label();
         text += &format!(
             "{}: {}\n",
-            pen.ink(ink(entry), status),
-            wrapped(&harmless(&words), status.len() + 2, width)
+            pen.paint(ink(entry), status),
+            wrap_text(&harmless(&words), status.len() + 2, width)
         );
-        if entry.worse || entry.status == Status::NotComparable {
+        if entry.worse || entry.status == FindingChange::NotComparable {
             text += &format!("  again     {}\n", harmless(&finding.replay));
         }
     }
@@ -68,7 +78,7 @@ fn changes(comparison: &Comparison, width: Option<u16>, pen: Pen) -> String {
 }
 
 /// Returns the reasons why the new run shows less than the old one.
-fn problems(comparison: &Comparison) -> Vec<String> {
+fn problems(comparison: &ReportComparison) -> Vec<String> {
     let nothing = (!comparison.tested).then(|| String::from("the new run tested nothing"));
     nothing.into_iter().chain(comparison.troubles.iter().cloned()).collect()
 }
@@ -81,7 +91,7 @@ fn name(agent: &str) -> String {
     }
 }
 
-fn side((name, report): &(String, Outcome)) -> String {
+fn side((name, report): &(String, RunOutcome)) -> String {
     let started = if report.started.is_empty() { String::new() } else { format!(", {}", report.started) };
     harmless(&format!(
         "{name}{started}: {}",
@@ -90,30 +100,34 @@ fn side((name, report): &(String, Outcome)) -> String {
 }
 
 /// Returns counts such as `2 new, 1 fixed, 4 unchanged`.
-fn sum(comparison: &Comparison) -> String {
-    let counts: Vec<String> = Status::ALL
+fn describe_counts(comparison: &ReportComparison) -> String {
+    let counts: Vec<String> = FindingChange::ALL
         .into_iter()
-        .filter(|status| *status == Status::New || comparison.count(*status) > 0)
-        .map(|status| format!("{} {}", comparison.count(status), status.word()))
+        .filter(|status| *status == FindingChange::New || comparison.count(*status) > 0)
+        .map(|status| format!("{} {}", comparison.count(status), status.label()))
         .collect();
     counts.join(", ")
 }
 
-fn ink(entry: &Entry) -> Ink {
+fn ink(entry: &ComparedFinding) -> TextRole {
     match entry.status {
-        _ if entry.worse => Ink::Bad,
-        Status::Fixed => Ink::Good,
-        Status::New | Status::NotComparable | Status::Changed | Status::NotTested | Status::Same => Ink::Odd,
+        _ if entry.worse => TextRole::Bad,
+        FindingChange::Fixed => TextRole::Good,
+        FindingChange::New
+        | FindingChange::NotComparable
+        | FindingChange::Changed
+        | FindingChange::NotTested
+        | FindingChange::Same => TextRole::Odd,
     }
 }
 
 /// Renders a comparison as JSON.
-pub(crate) fn json(sides: &Sides, comparison: &Comparison) -> String {
-    let side = |(name, report): &(String, Outcome)| {
+pub(crate) fn json(sides: &ComparedReports, comparison: &ReportComparison) -> String {
+    let side = |(name, report): &(String, RunOutcome)| {
         json!({"file": name, "by": report.by, "started": report.started, "command": report.command,
             "findings": report.report.findings().len()})
     };
-    let counts: serde_json::Map<String, Value> = Status::ALL
+    let counts: serde_json::Map<String, Value> = FindingChange::ALL
         .into_iter()
         .map(|status| (status.name().to_owned(), comparison.count(status).into()))
         .collect();
@@ -133,7 +147,7 @@ pub(crate) fn json(sides: &Sides, comparison: &Comparison) -> String {
         "by": super::this_program(),
         "old": side(&sides.old),
         "new": side(&sides.new),
-        "holds": comparison.exit() == Exit::Success,
+        "holds": comparison.exit() == ExitKind::Success,
         "tested": comparison.tested,
         "troubles": comparison.troubles,
         "counts": counts,
@@ -143,15 +157,17 @@ pub(crate) fn json(sides: &Sides, comparison: &Comparison) -> String {
 }
 
 /// Renders a comparison as an HTML page.
-pub(crate) fn html(sides: &Sides, comparison: &Comparison) -> String {
+pub(crate) fn html(sides: &ComparedReports, comparison: &ReportComparison) -> String {
     let (look, verdict) = match comparison.exit() {
-        Exit::Success => ("good", "✓ nothing is worse"),
-        Exit::Findings => ("bad", "✗ something is worse"),
+        ExitKind::Success => ("good", "✓ nothing is worse"),
+        ExitKind::Findings => ("bad", "✗ something is worse"),
         _ => ("odd", "not everything can be compared"),
     };
     let made = html! { code { (sides.old.0) } " → " code { (sides.new.0) } };
-    let tiles: Vec<(String, &str)> =
-        Status::ALL.into_iter().map(|status| (comparison.count(status).to_string(), status.word())).collect();
+    let tiles: Vec<(String, &str)> = FindingChange::ALL
+        .into_iter()
+        .map(|status| (comparison.count(status).to_string(), status.label()))
+        .collect();
     let body = html! {
         (page::head("fencelab compare", &made, (look, verdict)))
         (page::tiles(&tiles))
@@ -161,20 +177,20 @@ pub(crate) fn html(sides: &Sides, comparison: &Comparison) -> String {
             }
         } } }
         @for trouble in problems(comparison) { p { span.pill.bad { "trouble" } " " (trouble) } }
-        @for status in Status::ALL {
-            @let entries: Vec<&Entry> = comparison.entries.iter().filter(|entry| entry.status == status).collect();
+        @for status in FindingChange::ALL {
+            @let entries: Vec<&ComparedFinding> = comparison.entries.iter().filter(|entry| entry.status == status).collect();
             @if !entries.is_empty() {
-                h2 { (uppercased(status.word())) span.tag { (entries.len()) } }
+                h2 { (capitalise(status.label())) span.tag { (entries.len()) } }
                 @for (index, entry) in entries.iter().enumerate() { (card(entry, index < UNFOLDED)) }
             }
         }
         @if comparison.entries.is_empty() { p { "Neither report has a finding." } }
         (page::foot())
     };
-    page::render(&format!("fencelab compare: {}", sum(comparison)), body)
+    page::render(&format!("fencelab compare: {}", describe_counts(comparison)), body)
 }
 
-fn uppercased(name: &str) -> String {
+fn capitalise(name: &str) -> String {
     let mut letters = name.chars();
     letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
 }
@@ -182,11 +198,11 @@ fn uppercased(name: &str) -> String {
 /// How many findings of a status are unfolded, if they are worse.
 const UNFOLDED: usize = 4;
 
-fn card(entry: &Entry, open: bool) -> maud::Markup {
+fn card(entry: &ComparedFinding, open: bool) -> maud::Markup {
     let finding = entry.finding;
     let (look, edge) = match entry.status {
         _ if entry.worse => ("bad", ""),
-        Status::Fixed => ("good", "good"),
+        FindingChange::Fixed => ("good", "good"),
         _ => ("odd", "odd"),
     };
     let (name, whose) = agent_label(&finding.agent);
@@ -205,7 +221,7 @@ fn card(entry: &Entry, open: bool) -> maud::Markup {
                 dt { "seen in" } dd { (format!("{:.0} % of the runs", rate(finding) * 100.0)) }
                 @if let Some(reason) = &finding.expected { dt { "expected" } dd { (reason) } }
             }
-            (page::copied("again", &finding.replay))
+            (page::copyable("again", &finding.replay))
         }
     }
 }

@@ -10,7 +10,7 @@ use fencelab_fabric::bench::{Case, Comparison, Load, Report, Tested};
 use fencelab_fabric::device::Device;
 use serde::Serialize;
 
-use verdict::Verdict;
+use verdict::FabricVerdict;
 
 pub(crate) use page::render as page;
 pub(crate) use table::{render as terminal, verdict};
@@ -22,9 +22,9 @@ pub(crate) fn json(report: &Report) -> serde_json::Result<String> {
     struct WithVerdicts<'a> {
         #[serde(flatten)]
         report: &'a Report,
-        verdicts: Vec<Verdict>,
+        verdicts: Vec<FabricVerdict>,
     }
-    serde_json::to_string_pretty(&WithVerdicts { report, verdicts: Verdict::all(report) })
+    serde_json::to_string_pretty(&WithVerdicts { report, verdicts: FabricVerdict::all(report) })
 }
 
 /// Returns the name of a transport and of its way of waiting.
@@ -63,10 +63,10 @@ fn unavailable(report: &Report) -> Vec<(String, &str)> {
 }
 
 /// Describes the load of a case.
-fn load(case: &Case) -> String {
+fn describe_load(case: &Case) -> String {
     let bytes = match case.bytes {
         0 => String::new(),
-        bytes => format!(" {}", size(bytes)),
+        bytes => format!(" {}", format_size(bytes)),
     };
     match (case.load, &case.offer) {
         (Load::PingPong, _) => format!("ping-pong{bytes}"),
@@ -78,7 +78,7 @@ fn load(case: &Case) -> String {
 }
 
 /// Formats a size in B, KiB or MiB.
-fn size(bytes: usize) -> String {
+fn format_size(bytes: usize) -> String {
     match bytes {
         bytes if bytes >= 1 << 20 && bytes.is_multiple_of(1 << 20) => format!("{} MiB", bytes >> 20),
         bytes if bytes >= 1 << 10 && bytes.is_multiple_of(1 << 10) => format!("{} KiB", bytes >> 10),
@@ -87,11 +87,11 @@ fn size(bytes: usize) -> String {
 }
 
 /// Formats a number with about three significant digits.
-fn number(value: f64) -> String {
+fn format_number(value: f64) -> String {
     let whole = value.abs();
     match whole {
         _ if whole == 0.0 => String::from("0"),
-        _ if whole >= 100.0 => super::page::thousands_of(value),
+        _ if whole >= 100.0 => super::page::rounded_thousands(value),
         _ if whole >= 10.0 => format!("{value:.1}"),
         _ if whole >= 1.0 => format!("{value:.2}"),
         _ => format!("{value:.3}"),
@@ -99,7 +99,7 @@ fn number(value: f64) -> String {
 }
 
 /// Formats a duration, to the millisecond.
-fn seconds(value: f64) -> String {
+fn format_seconds(value: f64) -> String {
     format!("{} s", (value * 1e3).round() / 1e3)
 }
 
@@ -111,7 +111,7 @@ fn method(report: &Report) -> String {
     let detections = report.transports.iter().flat_map(|tested| &tested.detection);
     let runs: Vec<usize> =
         cases().map(|case| case.runs.len()).chain(detections.map(|found| found.runs_ms.len())).collect();
-    let run = seconds(settings.seconds);
+    let run = format_seconds(settings.seconds);
     let mut parts = vec![format!("{} nodes", settings.nodes)];
     match (runs.iter().min(), runs.iter().max()) {
         (Some(1), Some(1)) => parts.push(String::from("figures of 1 run")),
@@ -148,7 +148,12 @@ fn environment(report: &Report) -> Vec<String> {
             let driver =
                 interface.driver.as_deref().map_or(String::new(), |driver| format!(", driver {driver}"));
             let mode = interface.mode.as_deref().map_or(String::new(), |mode| format!(", {mode} mode"));
-            format!("; {}: {}{driver}{mode}, MTU {}", interface.name, layer(interface.kind), interface.mtu)
+            format!(
+                "; {}: {}{driver}{mode}, MTU {}",
+                interface.name,
+                link_type_name(interface.kind),
+                interface.mtu
+            )
         });
         let governor = machine.governor.as_deref().unwrap_or("unknown");
         let pinned = machine.pinned.as_deref().map_or(String::new(), |cpus| format!(", pinned to {cpus}"));
@@ -197,7 +202,7 @@ fn device(device: &Device) -> String {
 }
 
 /// Returns the name of an ARP hardware type (linux/if_arp.h).
-fn layer(kind: u32) -> String {
+fn link_type_name(kind: u32) -> String {
     match kind {
         1 => String::from("Ethernet"),
         32 => String::from("InfiniBand (IPoIB)"),
@@ -209,7 +214,7 @@ fn layer(kind: u32) -> String {
 
 /// Describes the load of a comparison.
 fn compared_load(one: &Comparison) -> String {
-    load(&Case { load: one.load, bytes: one.bytes, offer: one.offer.clone(), runs: Vec::new() })
+    describe_load(&Case { load: one.load, bytes: one.bytes, offer: one.offer.clone(), runs: Vec::new() })
 }
 
 /// Returns whether a figure is better or worse. Returns `None` if the change is within the noise, or if

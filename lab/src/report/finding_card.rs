@@ -4,7 +4,7 @@
 use fencelab_suites::{Call, Finding, Report};
 use maud::{Markup, html};
 
-use super::marked_dialogue::{self, Marked, Sign};
+use super::marked_dialogue::{self, LineRole, MarkedLine};
 use super::{advice, agent_label, bug_report, finding_text, page, plugs, timeline};
 use crate::highlight;
 
@@ -35,10 +35,10 @@ pub(super) fn render(finding: &Finding, report: &Report, anchor: &str, open: boo
             (evidence(finding))
             (dialogue(&marked_dialogue::lines(finding)))
             h4 { "See it again" }
-            (page::copied("again", &finding.replay))
+            (page::copyable("again", &finding.replay))
             details.upstream {
                 summary { "text ready for an upstream bug report" }
-                (page::copied("text", &bug_report::text(finding, report)))
+                (page::copyable("text", &bug_report::render(finding, report)))
             }
         }
     }
@@ -52,8 +52,8 @@ fn facts(finding: &Finding) -> Markup {
                 @for words in [&finding.said.stdout, &finding.said.stderr] {
                     @if !words.trim().is_empty() { "; " code { (words.trim().lines().last().unwrap_or_default()) } }
                 } }
-            dt { "true state" } dd { (plugs::in_words(finding)) }
-            dt { "agent should" } dd { b { (advice::of(finding).should) } }
+            dt { "true state" } dd { (plugs::describe(finding)) }
+            dt { "agent should" } dd { b { (advice::for_finding(finding).should) } }
             dt { "fault" } dd { @if finding.fault.is_empty() { "none: a healthy device shows it" } @else { code { (finding.fault) } }
                 @if finding.fault_unverified { " (the case was not played without it, so it may not be needed)" } }
             dt { "case" } dd { (finding.action) " of " @if finding.plugs.len() > 1 { "plugs " } @else { "plug " } (finding.plugs.join(", "))
@@ -76,7 +76,8 @@ fn call(call: &Call) -> Markup {
 
 /// Renders what the device had reported about the plugs.
 fn evidence(finding: &Finding) -> Markup {
-    let told: Vec<_> = finding.told.iter().filter(|told| marked_dialogue::matters(finding, told)).collect();
+    let told: Vec<_> =
+        finding.told.iter().filter(|told| marked_dialogue::is_relevant(finding, told)).collect();
     let before = told.len().saturating_sub(ANSWERS);
     html! {
         h4 { "What the device reported" }
@@ -96,7 +97,7 @@ fn evidence(finding: &Finding) -> Markup {
 }
 
 /// Renders the dialogue, which is open if it is short and folded if it is long.
-fn dialogue(lines: &[Marked]) -> Markup {
+fn dialogue(lines: &[MarkedLine]) -> Markup {
     html! {
         details open[lines.len() <= OPEN_LINES] {
             summary { "the dialogue, " (lines.len()) " lines" }
@@ -105,11 +106,11 @@ fn dialogue(lines: &[Marked]) -> Markup {
     }
 }
 
-fn row(line: &Marked) -> Markup {
+fn row(line: &MarkedLine) -> Markup {
     let look = match line.sign {
-        Sign::Plain => "",
-        Sign::Evidence => "evidence",
-        Sign::Wrong => "offends",
+        LineRole::Plain => "",
+        LineRole::Evidence => "evidence",
+        LineRole::Wrong => "offends",
     };
     let (class, who) = match line.side {
         Some(fencelab_transcript::Side::Agent) => ("agent", "agent →"),
@@ -135,6 +136,6 @@ fn row(line: &Marked) -> Markup {
 }
 
 fn marked(text: &str, mark: &std::ops::Range<usize>) -> Markup {
-    let (before, marked, after) = highlight::cut(text, mark);
+    let (before, marked, after) = highlight::split_at_range(text, mark);
     html! { (before) @if !marked.is_empty() { mark { (marked) } } (after) }
 }

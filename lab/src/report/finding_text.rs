@@ -5,49 +5,49 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_suites::{Call, Class, Finding, Mode};
 
-use super::marked_dialogue::{self, Marked, Sign};
+use super::marked_dialogue::{self, LineRole, MarkedLine};
 use super::{advice, agent_label, plugs};
 use crate::highlight;
-use crate::terminal::{Ink, Pen, harmless, wrapped};
+use crate::terminal::{TermPainter, TextRole, harmless, wrap_text};
 use crate::wording::counted;
 
 /// The width of the column with the names of the fields.
 const INDENT: usize = 15;
 
 /// Renders one finding with at most `lines` lines of its dialogue. The saved transcript has all of them.
-pub(crate) fn render(finding: &Finding, lines: usize, width: Option<u16>, pen: Pen) -> String {
-    let ink = if finding.expected.is_some() { Ink::Odd } else { Ink::Bad };
-    let title = format!("{} {}", harmless(&finding.id), wrapped(&harmless(&in_short(finding)), 9, width));
-    let mut text = format!("{}\n", pen.ink(ink, title));
+pub(crate) fn render(finding: &Finding, lines: usize, width: Option<u16>, pen: TermPainter) -> String {
+    let ink = if finding.expected.is_some() { TextRole::Odd } else { TextRole::Bad };
+    let title = format!("{} {}", harmless(&finding.id), wrap_text(&harmless(&headline(finding)), 9, width));
+    let mut text = format!("{}\n", pen.paint(ink, title));
     let mut field = |name: &str, value: &str| {
         if !value.is_empty() {
-            let name = pen.ink(Ink::Faint, format_args!("{name:<12}"));
+            let name = pen.paint(TextRole::Faint, format_args!("{name:<12}"));
             text += &format!("  {name} {value}\n");
         }
     };
-    let prose = |value: &str| wrapped(value, INDENT, width);
+    let prose = |value: &str| wrap_text(value, INDENT, width);
     // For a lie, the following lines say what is wrong, except in the case of a recording.
     if finding.class != Class::Lie || finding.check == "regression" {
         field("seen", &prose(&harmless(&finding.evidence)));
     }
-    field("agent said", &prose(&harmless(&said(finding))));
-    field("device said", &prose(&harmless(&told(finding))));
-    field("true state", &prose(&harmless(&plugs::in_words(finding))));
+    field("agent said", &prose(&harmless(&agent_output(finding))));
+    field("device said", &prose(&harmless(&describe_answers(finding))));
+    field("true state", &prose(&harmless(&plugs::describe(finding))));
     for witness in finding.truth.witnessed.iter().flat_map(|witnessed| &witnessed.witnesses) {
         field("witness", &prose(&harmless(&witness.to_string())));
     }
     field("neighbour", &prose(&harmless(finding.neighbour.as_deref().unwrap_or_default())));
-    field("agent should", &prose(advice::of(finding).should));
+    field("agent should", &prose(advice::for_finding(finding).should));
     field("case", &prose(&case(finding)));
     field("expected", &prose(&harmless(finding.expected.as_deref().unwrap_or_default())));
-    field("called as", &harmless(&called(&finding.call)));
+    field("called as", &harmless(&describe_call(&finding.call)));
     field("again", &harmless(&finding.replay));
     text + &dialogue(finding, lines, width, pen)
 }
 
 /// Returns a headline such as `no-false-off (lie): off by fence_mine on apc/rpdu, where the device answers
 /// with an error`.
-pub(crate) fn in_short(finding: &Finding) -> String {
+pub(crate) fn headline(finding: &Finding) -> String {
     format!(
         "{} ({}): {} by {} on {}, {}",
         finding.check,
@@ -76,7 +76,7 @@ fn case(finding: &Finding) -> String {
 }
 
 /// Returns the agent's command line, with its options on standard input as a shell would pass them.
-pub(crate) fn called(call: &Call) -> String {
+pub(crate) fn describe_call(call: &Call) -> String {
     let command = call.command.join(" ");
     if call.stdin.is_empty() {
         command
@@ -86,7 +86,7 @@ pub(crate) fn called(call: &Call) -> String {
 }
 
 /// Returns the agent's own output in one line.
-fn said(finding: &Finding) -> String {
+fn agent_output(finding: &Finding) -> String {
     let said = &finding.said;
     let last = |text: &str| text.trim().lines().last().unwrap_or_default().to_owned();
     let words: Vec<String> =
@@ -119,8 +119,9 @@ pub(crate) fn circumstances(finding: &Finding) -> Vec<String> {
 const ANSWERS: usize = 3;
 
 /// Describes the last few answers of the device about the requested plugs.
-fn told(finding: &Finding) -> String {
-    let told: Vec<_> = finding.told.iter().filter(|told| marked_dialogue::matters(finding, told)).collect();
+fn describe_answers(finding: &Finding) -> String {
+    let told: Vec<_> =
+        finding.told.iter().filter(|told| marked_dialogue::is_relevant(finding, told)).collect();
     if told.is_empty() {
         return String::from("nothing about the plug");
     }
@@ -130,7 +131,7 @@ fn told(finding: &Finding) -> String {
         format!(
             "plug {} {} at {:.3} s{untrue}",
             told.plug,
-            marked_dialogue::word(told.power),
+            marked_dialogue::reported_name(told.power),
             told.at.as_secs_f64()
         )
     });
@@ -139,31 +140,31 @@ fn told(finding: &Finding) -> String {
 }
 
 /// Renders the part of the dialogue around its most important line.
-fn dialogue(finding: &Finding, most: usize, width: Option<u16>, pen: Pen) -> String {
+fn dialogue(finding: &Finding, most: usize, width: Option<u16>, pen: TermPainter) -> String {
     let lines = marked_dialogue::lines(finding);
     if lines.is_empty() || most == 0 {
         return String::new();
     }
-    let around = lines.iter().position(Marked::is_marked).unwrap_or(lines.len());
+    let around = lines.iter().position(MarkedLine::is_marked).unwrap_or(lines.len());
     let start = around.saturating_sub(most * 2 / 3).min(lines.len().saturating_sub(most));
-    let mut text = format!("  {}\n", pen.ink(Ink::Faint, "dialogue"));
+    let mut text = format!("  {}\n", pen.paint(TextRole::Faint, "dialogue"));
     if start > 0 {
         text += &format!("    … {start} lines before\n");
     }
     for line in lines.iter().skip(start).take(most) {
         let ink = match line.sign {
-            Sign::Plain => Ink::Faint,
-            Sign::Evidence => Ink::Odd,
-            Sign::Wrong => Ink::Bad,
+            LineRole::Plain => TextRole::Faint,
+            LineRole::Evidence => TextRole::Odd,
+            LineRole::Wrong => TextRole::Bad,
         };
         let sign = if line.is_marked() { ">" } else { " " };
-        let note = line.note.as_ref().map(|note| format!("   {}", pen.ink(ink, format_args!("<- {note}"))));
+        let note = line.note.as_ref().map(|note| format!("   {}", pen.paint(ink, format_args!("<- {note}"))));
         let words = if line.is_marked() { words(line, ink, pen) } else { shortened(&line.text, width) };
-        text += &format!("  {} {words}{}\n", pen.ink(ink, sign), note.unwrap_or_default());
+        text += &format!("  {} {words}{}\n", pen.paint(ink, sign), note.unwrap_or_default());
         if let Some(bytes) = line.offence.as_ref().and_then(|offence| offence.bytes.as_ref()) {
-            let (before, mark, after) = highlight::cut(&bytes.hex, &bytes.mark);
+            let (before, mark, after) = highlight::split_at_range(&bytes.hex, &bytes.mark);
             text +=
-                &format!("                        {}: {before}[{}]{after}\n", bytes.of, pen.ink(ink, mark));
+                &format!("                        {}: {before}[{}]{after}\n", bytes.of, pen.paint(ink, mark));
         }
     }
     let after = lines.len().saturating_sub(start + most);
@@ -183,15 +184,15 @@ fn shortened(line: &str, width: Option<u16>) -> String {
 }
 
 /// Returns a line with its marked part in colour.
-fn words(line: &Marked, ink: Ink, pen: Pen) -> String {
+fn words(line: &MarkedLine, ink: TextRole, pen: TermPainter) -> String {
     let Some(offence) = &line.offence else { return line.text.clone() };
     let head = line.text.strip_suffix(&line.words).unwrap_or_default();
-    let (before, mark, after) = highlight::cut(&line.words, &offence.words);
-    if mark.is_empty() { line.text.clone() } else { format!("{head}{before}{}{after}", pen.ink(ink, mark)) }
+    let (before, mark, after) = highlight::split_at_range(&line.words, &offence.words);
+    if mark.is_empty() { line.text.clone() } else { format!("{head}{before}{}{after}", pen.paint(ink, mark)) }
 }
 
 /// Lists the expected findings, with each reason once.
-pub(crate) fn known(findings: &[&Finding], width: Option<u16>, pen: Pen) -> String {
+pub(crate) fn render_expected(findings: &[&Finding], width: Option<u16>, pen: TermPainter) -> String {
     let mut kinds: BTreeMap<(&str, &str), (usize, BTreeSet<String>)> = BTreeMap::new();
     for finding in findings {
         if let Some(reason) = &finding.expected {
@@ -205,8 +206,8 @@ pub(crate) fn known(findings: &[&Finding], width: Option<u16>, pen: Pen) -> Stri
     }
     let lines = kinds.into_iter().map(|((check, reason), (count, agents))| {
         let agents = agents.into_iter().collect::<Vec<_>>().join(", ");
-        let reason = wrapped(&harmless(reason), 4, width);
-        format!("  {} ×{count} of {agents}\n    {reason}\n", pen.ink(Ink::Odd, check))
+        let reason = wrap_text(&harmless(reason), 4, width);
+        format!("  {} ×{count} of {agents}\n    {reason}\n", pen.paint(TextRole::Odd, check))
     });
     format!("\nExpected findings\n{}", lines.collect::<String>())
 }

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use fencelab_suites::{Cell, Property, Suite, Verdict};
 
-use crate::outcome::Outcome;
+use crate::outcome::RunOutcome;
 
 /// A column of the result grid.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Column {
+pub(crate) enum GridColumn {
     /// A suite whose checks are shown together.
     Suite(Suite),
     /// A property of the property suite.
@@ -18,7 +18,7 @@ pub(crate) enum Column {
 
 /// A square of the result grid, which sums up one or more cells of the report.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub(crate) struct Square {
+pub(crate) struct GridSquare {
     /// The number of cells that were run.
     pub(crate) run: usize,
     /// The number of judgements or cases in those cells.
@@ -31,59 +31,63 @@ pub(crate) struct Square {
 
 /// A row of the result grid: one agent on one device.
 #[derive(Clone, Debug)]
-pub(crate) struct Row<'a> {
+pub(crate) struct GridRow<'a> {
     pub(crate) agent: &'a str,
     pub(crate) device: &'a str,
-    pub(crate) squares: Vec<Square>,
+    pub(crate) squares: Vec<GridSquare>,
 }
 
-impl Column {
-    pub(super) fn of(cell: &Cell) -> Option<Self> {
+impl GridColumn {
+    pub(super) fn from_cell(cell: &Cell) -> Option<Self> {
         match cell.suite {
-            Suite::Properties => cell.check.parse().ok().map(Column::Property),
-            suite => Some(Column::Suite(suite)),
+            Suite::Properties => cell.check.parse().ok().map(GridColumn::Property),
+            suite => Some(GridColumn::Suite(suite)),
         }
     }
 
     /// Returns the title.
     pub(crate) fn name(self) -> &'static str {
         match self {
-            Column::Suite(suite) => suite.name(),
-            Column::Property(property) => property.name(),
+            GridColumn::Suite(suite) => suite.name(),
+            GridColumn::Property(property) => property.name(),
         }
     }
 
     /// Returns what a pass means, in one sentence.
-    pub(crate) fn says(self) -> &'static str {
+    pub(crate) fn description(self) -> &'static str {
         match self {
-            Column::Suite(Suite::Regression) => "recorded dialogues give the recorded result again",
-            Column::Suite(_) => "each advertised action works on a healthy device, by stdin and by arguments",
-            Column::Property(property) => property.says(),
+            GridColumn::Suite(Suite::Regression) => "recorded dialogues give the recorded result again",
+            GridColumn::Suite(_) => {
+                "each advertised action works on a healthy device, by stdin and by arguments"
+            }
+            GridColumn::Property(property) => property.says(),
         }
     }
 }
 
-impl Outcome {
+impl RunOutcome {
     /// Returns the columns in which something was run, in their fixed order.
-    pub(crate) fn columns(&self) -> Vec<Column> {
-        let all = [Column::Suite(Suite::Regression), Column::Suite(Suite::Conformance)]
+    pub(crate) fn columns(&self) -> Vec<GridColumn> {
+        let all = [GridColumn::Suite(Suite::Regression), GridColumn::Suite(Suite::Conformance)]
             .into_iter()
-            .chain(Property::ALL.map(Column::Property));
-        all.filter(|column| self.report.cells.iter().any(|cell| Column::of(cell) == Some(*column))).collect()
+            .chain(Property::ALL.map(GridColumn::Property));
+        all.filter(|column| self.report.cells.iter().any(|cell| GridColumn::from_cell(cell) == Some(*column)))
+            .collect()
     }
 
     /// Returns the rows, with devices and agents in the order of the report.
-    pub(crate) fn rows(&self) -> Vec<Row<'_>> {
+    pub(crate) fn rows(&self) -> Vec<GridRow<'_>> {
         let columns = self.columns();
-        let mut rows: Vec<Row<'_>> = Vec::new();
+        let mut rows: Vec<GridRow<'_>> = Vec::new();
         let mut places = BTreeMap::new();
         for cell in &self.report.cells {
             let at = *places.entry((&cell.agent, &cell.device)).or_insert_with(|| {
-                let squares = vec![Square::default(); columns.len()];
-                rows.push(Row { agent: &cell.agent, device: &cell.device, squares });
+                let squares = vec![GridSquare::default(); columns.len()];
+                rows.push(GridRow { agent: &cell.agent, device: &cell.device, squares });
                 rows.len() - 1
             });
-            let column = Column::of(cell).and_then(|column| columns.iter().position(|each| *each == column));
+            let column = GridColumn::from_cell(cell)
+                .and_then(|column| columns.iter().position(|each| *each == column));
             let square = column.and_then(|column| rows.get_mut(at)?.squares.get_mut(column));
             if let Some(square) = square {
                 square.add(cell);
@@ -95,9 +99,11 @@ impl Outcome {
     }
 
     /// Returns why a square has no result.
-    pub(crate) fn why_not(&self, row: &Row<'_>, column: Column) -> &str {
+    pub(crate) fn why_not_run(&self, row: &GridRow<'_>, column: GridColumn) -> &str {
         let of_square = |cell: &&Cell| {
-            cell.agent == row.agent && cell.device == row.device && Column::of(cell) == Some(column)
+            cell.agent == row.agent
+                && cell.device == row.device
+                && GridColumn::from_cell(cell) == Some(column)
         };
         let mut cells: Vec<&Cell> = self.report.cells.iter().filter(of_square).collect();
         cells.sort_by_key(|cell| cell.skipped);
@@ -109,7 +115,7 @@ impl Outcome {
     }
 }
 
-impl Square {
+impl GridSquare {
     /// Returns whether it was judged and has no findings.
     pub(super) fn holds(self) -> bool {
         self.run > 0 && self.judged > 0 && self.found + self.known == 0

@@ -3,10 +3,10 @@
 use fencelab_suites::{Cause, Finding};
 use maud::{Markup, html};
 
-use super::matrix::{self, Anchors};
+use super::matrix::{self, FindingAnchors};
 use super::page::{self, thousands};
 use super::{agent_label, finding_card, similarities};
-use crate::outcome::{Outcome, Standing};
+use crate::outcome::{RunGrade, RunOutcome};
 use crate::wording::counted;
 
 /// The number of groups whose first finding is unfolded.
@@ -16,13 +16,13 @@ const UNFOLDED: usize = 3;
 const LISTED: usize = 6;
 
 /// Renders the whole page.
-pub(crate) fn render(outcome: &Outcome) -> String {
+pub(crate) fn render(outcome: &RunOutcome) -> String {
     let report = &outcome.report;
     let (look, words) = verdict(outcome);
     let name = format!("fencelab {}", outcome.verb);
     let causes: Vec<(&Cause, Vec<&Finding>)> = outcome.causes().collect();
     let unexpected: Vec<&Finding> = outcome.unexpected().flat_map(|(_, findings)| findings).collect();
-    let anchors = Anchors::new(causes.iter().flat_map(|(_, findings)| findings).copied());
+    let anchors = FindingAnchors::new(causes.iter().flat_map(|(_, findings)| findings).copied());
     let made = html! { (outcome.started) " · " code { (outcome.command) } };
     let body = html! {
         (page::head(&name, &made, (look, &words)))
@@ -46,11 +46,11 @@ pub(crate) fn render(outcome: &Outcome) -> String {
     page::render_with(&format!("{name}: {words}"), body, matrix::SCRIPT)
 }
 
-fn verdict(outcome: &Outcome) -> (&'static str, String) {
+fn verdict(outcome: &RunOutcome) -> (&'static str, String) {
     match outcome.headline() {
-        (Standing::Good, words) => ("good", format!("✓ {words}")),
-        (Standing::Partial, words) => ("odd", words),
-        (Standing::Bad, words) => ("bad", format!("✗ {words}")),
+        (RunGrade::Good, words) => ("good", format!("✓ {words}")),
+        (RunGrade::Partial, words) => ("odd", words),
+        (RunGrade::Bad, words) => ("bad", format!("✗ {words}")),
     }
 }
 
@@ -59,7 +59,7 @@ fn tile(number: usize, one: &'static str, many: &'static str) -> (String, &'stat
     (thousands(number as u64), if number == 1 { one } else { many })
 }
 
-fn tiles(outcome: &Outcome) -> Markup {
+fn tiles(outcome: &RunOutcome) -> Markup {
     let report = &outcome.report;
     let agents: std::collections::BTreeSet<&str> =
         report.cells.iter().map(|cell| cell.agent.as_str()).collect();
@@ -67,8 +67,8 @@ fn tiles(outcome: &Outcome) -> Markup {
         tile(agents.len(), "agent", "agents"),
         tile(report.devices.len(), "device", "devices"),
         tile(report.cases() as usize, "case", "cases"),
-        tile(outcome.found(), "finding", "findings"),
-        tile(outcome.known(), "expected", "expected"),
+        tile(outcome.unexpected_count(), "finding", "findings"),
+        tile(outcome.expected_count(), "expected", "expected"),
         (format!("{:.1} s", report.took.as_secs_f64()), "search time"),
         (report.seed.to_string(), "seed"),
     ];
@@ -78,7 +78,7 @@ fn tiles(outcome: &Outcome) -> Markup {
     page::tiles(&tiles)
 }
 
-fn notes(outcome: &Outcome) -> Markup {
+fn notes(outcome: &RunOutcome) -> Markup {
     let report = &outcome.report;
     html! {
         @if !outcome.missing.is_empty() {
@@ -101,13 +101,13 @@ fn names(agents: &[String]) -> String {
 }
 
 /// Renders a line for each group, which links to its simplest finding.
-fn overview(anchors: &Anchors<'_>, groups: &[(&Cause, Vec<&Finding>)]) -> Markup {
+fn overview(anchors: &FindingAnchors<'_>, groups: &[(&Cause, Vec<&Finding>)]) -> Markup {
     html! {
         // A long list must not push the gravest finding off the screen.
         details.overview open[groups.len() <= LISTED] { summary { (counted(groups.len(), "group")) " of findings" } div.scroll { table {
             thead { tr { th { "first finding" } th { "class" } th { "condition" } th { "agents" } th { "devices" } th { "findings" } } }
             tbody { @for (group, findings) in groups { @if let Some(first) = findings.first() { tr {
-                td { a.mono href={ "#" (anchors.of(first)) } { (first.id) } }
+                td { a.mono href={ "#" (anchors.get(first)) } { (first.id) } }
                 td { span.pill.(if group.expected { "odd" } else { "bad" }) { (group.class) } }
                 td.wide { (group.condition) @if group.expected { span.tag { "expected" } } }
                 td.wide { (names(&group.agents)) }
@@ -119,8 +119,8 @@ fn overview(anchors: &Anchors<'_>, groups: &[(&Cause, Vec<&Finding>)]) -> Markup
 }
 
 fn section(
-    outcome: &Outcome,
-    anchors: &Anchors<'_>,
+    outcome: &RunOutcome,
+    anchors: &FindingAnchors<'_>,
     group: &Cause,
     findings: &[&Finding],
     open: bool,
@@ -131,7 +131,7 @@ fn section(
             p.faint { (counted(findings.len(), "finding")) " · " (group.properties.join(", ")) " · " (names(&group.agents))
                 " · " (group.devices.join(", ")) }
             @for (index, finding) in findings.iter().enumerate() {
-                (finding_card::render(finding, &outcome.report, anchors.of(finding), open && index == 0))
+                (finding_card::render(finding, &outcome.report, anchors.get(finding), open && index == 0))
             }
         }
     }

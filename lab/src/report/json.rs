@@ -10,8 +10,8 @@ use fencelab_suites::{Finding, Report, Suite, Verdict};
 use serde::{Deserialize, Serialize};
 
 use super::{advice, marked_dialogue, similarities};
-use crate::exit::{Exit, Failure, OrExit};
-use crate::outcome::{Outcome, groups};
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::outcome::{RunOutcome, groups};
 use crate::output;
 
 /// The version of the format. The first number changes when a field changes its meaning or is removed, the
@@ -36,7 +36,7 @@ struct ReportFile {
     holds: bool,
     #[serde(default)]
     cases: u64,
-    shard: Option<Shard>,
+    shard: Option<ShardEntry>,
     in_common: Option<String>,
     findings: Vec<FindingEntry>,
     #[serde(default)]
@@ -47,7 +47,7 @@ struct ReportFile {
 
 /// The shard that a report covers: number `part` of `of`.
 #[derive(Deserialize, Serialize)]
-struct Shard {
+struct ShardEntry {
     part: u32,
     of: u32,
 }
@@ -69,7 +69,7 @@ pub(super) fn rate(finding: &Finding) -> f64 {
 }
 
 /// Returns the text of the file.
-pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
+pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
     let causes: Vec<_> = outcome.causes().collect();
     let mut findings: Vec<&Finding> = causes.iter().flat_map(|(_, findings)| findings).copied().collect();
     findings.sort_by_key(|finding| finding.expected.is_some());
@@ -80,7 +80,7 @@ pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
             ..finding.clone()
         },
         rate: rate(finding),
-        should: advice::of(finding).should.to_owned(),
+        should: advice::for_finding(finding).should.to_owned(),
     };
     let file = ReportFile {
         format: FORMAT.to_owned(),
@@ -90,7 +90,7 @@ pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
         started: outcome.started.clone(),
         holds: outcome.report.holds(),
         cases: outcome.report.cases(),
-        shard: Some(Shard { part: outcome.shard.0, of: outcome.shard.1 }),
+        shard: Some(ShardEntry { part: outcome.shard.0, of: outcome.shard.1 }),
         in_common: similarities::sentence(&unexpected),
         findings: findings.into_iter().map(entry).collect(),
         agents_not_found: outcome.missing.clone(),
@@ -101,23 +101,23 @@ pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
     };
     let text = serde_json::to_string_pretty(&file)
         .context("cannot write the report as JSON")
-        .or_exit(Exit::System)?;
+        .or_exit(ExitKind::System)?;
     Ok(text + "\n")
 }
 
 /// Reads a JSON report from a file.
-pub(crate) fn load(path: &Path) -> Result<Outcome, Failure> {
-    parse(&output::read(path, Whole::Report)?, &path.display().to_string()).or_exit(Exit::Input)
+pub(crate) fn load(path: &Path) -> Result<RunOutcome, VerbError> {
+    parse(&output::read(path, Whole::Report)?, &path.display().to_string()).or_exit(ExitKind::Input)
 }
 
 /// Parses a JSON report. `name` is the name of its file, for errors.
-pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<Outcome> {
+pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<RunOutcome> {
     let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
     let file = serde_json::from_slice::<ReportFile>(bytes);
     // A later format may have another shape, and its number explains more than the first field that differs.
     let format = match &file {
         Ok(file) => Some(file.format.clone()),
-        Err(_) => serde_json::from_slice::<Version>(bytes).ok().map(|version| version.format),
+        Err(_) => serde_json::from_slice::<VersionField>(bytes).ok().map(|version| version.format),
     };
     if let Some(format) = format {
         ensure!(
@@ -135,13 +135,13 @@ pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<Outcome> {
         )
     })?;
     let mut report = file.report;
-    place(&mut report, file.findings).with_context(|| format!("{name} is damaged"))?;
+    place_findings(&mut report, file.findings).with_context(|| format!("{name} is damaged"))?;
     // Before format 1.5, a check that an interrupt kept from running was written as a pass.
     for cell in report.cells.iter_mut().filter(|cell| cell.verdict == Verdict::Pass && cell.judged == 0) {
         cell.verdict = Verdict::NotRun("no case exercised it".to_owned());
     }
-    groups::name(&mut report);
-    Ok(Outcome {
+    groups::assign(&mut report);
+    Ok(RunOutcome {
         verb: if file.verb == "test" { "test" } else { "hunt" },
         by: file.by,
         shard: file.shard.map_or((1, 1), |shard| (shard.part, shard.of)),
@@ -154,12 +154,12 @@ pub(crate) fn parse(bytes: &[u8], name: &str) -> anyhow::Result<Outcome> {
 
 /// The version field alone, which is read if the rest of a report cannot be parsed.
 #[derive(Deserialize)]
-struct Version {
+struct VersionField {
     format: String,
 }
 
 /// Puts each finding into its cell.
-fn place(report: &mut Report, findings: Vec<FindingEntry>) -> anyhow::Result<()> {
+fn place_findings(report: &mut Report, findings: Vec<FindingEntry>) -> anyhow::Result<()> {
     let mut cells: BTreeMap<(String, String, Suite), Vec<usize>> = BTreeMap::new();
     for (at, cell) in report.cells.iter().enumerate() {
         cells.entry((cell.agent.clone(), cell.device.clone(), cell.suite)).or_default().push(at);

@@ -6,12 +6,12 @@ use fencelab_suites::{Cell, Finding, Verdict};
 use quick_junit::{NonSuccessKind, Report as JunitReport, TestCase, TestCaseStatus, TestSuite};
 
 use super::{advice, plugs};
-use crate::exit::{Exit, Failure, OrExit};
-use crate::outcome::{Outcome, order};
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::outcome::{RunOutcome, order};
 
 /// Returns the XML. An expected finding becomes a skipped case with its reason, so that it is visible but
 /// does not fail.
-pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
+pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
     let mut junit = JunitReport::new(format!("fencelab {}", outcome.verb));
     junit.set_time(outcome.report.took);
     let mut suites: Vec<TestSuite> = Vec::new();
@@ -42,13 +42,13 @@ pub(crate) fn render(outcome: &Outcome) -> Result<String, Failure> {
         suites.push(suite);
     }
     junit.add_test_suites(suites);
-    junit.to_string().map(|text| harmless_page(&text)).or_exit(Exit::System)
+    junit.to_string().map(|text| harmless_page(&text)).or_exit(ExitKind::System)
 }
 
 fn case(cell: &Cell) -> TestCase {
     let mut findings: Vec<&Finding> = cell.findings.iter().collect();
     findings.sort_by_cached_key(|finding| order::rank(finding));
-    let words: Vec<String> = findings.iter().map(|finding| in_words(finding)).collect();
+    let words: Vec<String> = findings.iter().map(|finding| describe(finding)).collect();
     let status = match &cell.verdict {
         Verdict::Pass => TestCaseStatus::success(),
         Verdict::Fail => {
@@ -83,7 +83,7 @@ fn case(cell: &Cell) -> TestCase {
 }
 
 /// Describes a finding as plain text.
-fn in_words(finding: &Finding) -> String {
+fn describe(finding: &Finding) -> String {
     let fault = if finding.fault.is_empty() { "none" } else { &finding.fault };
     format!(
         "{}: {}\nfinding {}, {}\nfault: {fault}\ncase: {} of a plug that is {}\ntrue state: {}\nagent said: {}\nagent should: {}\nagain: {}\n\n{}",
@@ -93,9 +93,9 @@ fn in_words(finding: &Finding) -> String {
         finding.condition,
         finding.action,
         finding.power,
-        plugs::in_words(finding),
+        plugs::describe(finding),
         finding.said.exit,
-        advice::of(finding).should,
+        advice::for_finding(finding).should,
         finding.replay,
         super::marked_dialogue::lines(finding)
             .into_iter()

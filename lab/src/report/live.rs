@@ -24,7 +24,7 @@ setTimeout(refresh, 1000);
 ";
 
 /// An emulated device as the page shows it.
-pub(crate) struct Card {
+pub(crate) struct DeviceCard {
     pub(crate) title: String,
     /// Its endpoints and faults, as names and values.
     pub(crate) facts: Vec<(String, String)>,
@@ -34,12 +34,12 @@ pub(crate) struct Card {
 }
 
 /// Returns the word for a state.
-pub(crate) fn state(power: Option<Power>) -> String {
+pub(crate) fn state_name(power: Option<Power>) -> String {
     power.map_or("unknown".to_owned(), |power| power.to_string())
 }
 
 /// Renders the page. `hidden` is the number of devices that have no card.
-pub(crate) fn render(nodes: &[Status], devices: &[Card], hidden: usize) -> String {
+pub(crate) fn render(nodes: &[Status], devices: &[DeviceCard], hidden: usize) -> String {
     let name = if devices.is_empty() { "Lab" } else { "Emulated devices" };
     let body = html! {
         (page::head(name, &html! { "fencelab " (env!("CARGO_PKG_VERSION")) ". This page switches nothing." }, ("good", "live")))
@@ -83,5 +83,5 @@ fn node(status: &Status) -> Markup {
 }
 
 fn pill(power: Option<Power>) -> Markup {
-    html! { span.pill.(state(power)) { (state(power)) } }
+    html! { span.pill.(state_name(power)) { (state_name(power)) } }
 }

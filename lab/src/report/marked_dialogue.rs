@@ -9,12 +9,12 @@ use fencelab_transcript::{Event, Kind, Mark, Side};
 
 use super::offending_part;
 use crate::dialogue;
-use crate::highlight::Offence;
+use crate::highlight::AnswerHighlight;
 use crate::protocol::message;
 
 /// The role that a line of the dialogue plays in a finding.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Sign {
+pub(crate) enum LineRole {
     /// The line is not involved.
     Plain,
     /// The line is the information that the agent had.
@@ -24,7 +24,7 @@ pub(crate) enum Sign {
 }
 
 /// One line of a finding's dialogue, with its mark.
-pub(crate) struct Marked {
+pub(crate) struct MarkedLine {
     /// The time, or `None` if only the text is known.
     pub(crate) at: Option<Duration>,
     /// The sender.
@@ -36,20 +36,20 @@ pub(crate) struct Marked {
     /// Whether the event may report a power state, as far as a single event shows that.
     tells: bool,
     /// Its role in the finding.
-    pub(crate) sign: Sign,
+    pub(crate) sign: LineRole,
     /// The highlighted part, and its bytes.
-    pub(crate) offence: Option<Offence>,
+    pub(crate) offence: Option<AnswerHighlight>,
     /// Why it is marked.
     pub(crate) note: Option<String>,
 }
 
 /// Returns all lines of a finding's dialogue, with their marks.
-pub(crate) fn lines(finding: &Finding) -> Vec<Marked> {
+pub(crate) fn lines(finding: &Finding) -> Vec<MarkedLine> {
     let Some(transcript) = &finding.transcript else {
-        return finding.dialogue.iter().map(|line| Marked::of_words(line)).collect();
+        return finding.dialogue.iter().map(|line| MarkedLine::from_text(line)).collect();
     };
     let events = &transcript.events;
-    let mut lines: Vec<Marked> = dialogue::lines(events)
+    let mut lines: Vec<MarkedLine> = dialogue::lines(events)
         .into_iter()
         .zip(events)
         .map(|(line, event)| {
@@ -58,13 +58,13 @@ pub(crate) fn lines(finding: &Finding) -> Vec<Marked> {
                 Some(Side::Device) => "device ←",
                 None => "       ·",
             };
-            Marked {
+            MarkedLine {
                 at: Some(line.at),
                 side: line.side,
                 text: format!("{:>10.6} {who} {}", line.at.as_secs_f64(), line.text),
                 words: line.text,
-                tells: message(event).is_none_or(|(protocol, value)| protocol.may_tell_state(value)),
-                sign: Sign::Plain,
+                tells: message(event).is_none_or(|(protocol, value)| protocol.may_report_state(value)),
+                sign: LineRole::Plain,
                 offence: None,
                 note: None,
             }
@@ -73,15 +73,15 @@ pub(crate) fn lines(finding: &Finding) -> Vec<Marked> {
     let end = events.iter().position(is_end).unwrap_or(events.len());
     mark_answers(finding, events, end, &mut lines);
     if let Some(line) = lines.get_mut(end) {
-        line.sign = Sign::Wrong;
-        line.note = Some(short(&finding.evidence));
+        line.sign = LineRole::Wrong;
+        line.note = Some(first_clause(&finding.evidence));
         line.offence = line.words.find("exit ").map(|from| {
             let to = line
                 .words
                 .get(from + 5..)
                 .and_then(|rest| rest.find(' '))
                 .map_or(line.words.len(), |at| from + 5 + at);
-            Offence { words: from..to, bytes: None }
+            AnswerHighlight { words: from..to, bytes: None }
         });
     }
     lines
@@ -101,23 +101,23 @@ fn is_answer(event: &Event) -> bool {
 
 /// Marks each answer that is untrue about a requested plug, and each that is faulty or unreadable. If there
 /// is none, it marks the last relevant answer before the agent ended.
-fn mark_answers(finding: &Finding, events: &[Event], end: usize, lines: &mut [Marked]) {
+fn mark_answers(finding: &Finding, events: &[Event], end: usize, lines: &mut [MarkedLine]) {
     let mut last: Option<(u8, usize)> = None;
     let mut marked = false;
     for (index, event) in events.iter().enumerate().take(end).filter(|(_, event)| is_answer(event)) {
         let Some(line) = lines.get_mut(index) else { continue };
         // In virtual time much happens in one instant, so the time alone does not say which answer it was.
-        let is_told = |told: &&Told| line.tells && told.at == event.at && matters(finding, told);
+        let is_told = |told: &&Told| line.tells && told.at == event.at && is_relevant(finding, told);
         let told: Vec<&Told> = finding.told.iter().filter(is_told).collect();
         let untrue = told.iter().find(|told| is_untrue(finding, told));
         if let Some(told) = untrue {
             let says = told.power.map(|power| power.to_string()).unwrap_or_default();
             let truth = told.power.map(|power| power.opposite().to_string()).unwrap_or_default();
             let note = format!("says {says}, but plug {} is {truth}", told.plug);
-            line.mark(event, Sign::Wrong, Some(&told.plug), note);
+            line.mark(event, LineRole::Wrong, Some(&told.plug), note);
             marked = true;
         } else if let Some(trouble) = trouble(event) {
-            line.mark(event, Sign::Evidence, told.first().map(|told| told.plug.as_str()), trouble);
+            line.mark(event, LineRole::Evidence, told.first().map(|told| told.plug.as_str()), trouble);
             marked = true;
         } else {
             let rank = if told.is_empty() { u8::from(is_about_power(event)) } else { 2 };
@@ -130,16 +130,18 @@ fn mark_answers(finding: &Finding, events: &[Event], end: usize, lines: &mut [Ma
     }
     let Some((_, index)) = last else { return };
     if let (Some(event), Some(line)) = (events.get(index), lines.get_mut(index)) {
-        let told = finding.told.iter().rfind(|told| told.at == event.at && matters(finding, told));
-        let note =
-            told.map_or_else(|| String::from("the last answer, and it says nothing about the plug"), says);
+        let told = finding.told.iter().rfind(|told| told.at == event.at && is_relevant(finding, told));
+        let note = told.map_or_else(
+            || String::from("the last answer, and it says nothing about the plug"),
+            describe_report,
+        );
         let plug = told.map(|told| told.plug.as_str()).or(finding.plugs.first().map(String::as_str));
-        line.mark(event, Sign::Evidence, plug, note);
+        line.mark(event, LineRole::Evidence, plug, note);
     }
 }
 
 /// Describes what an answer reports about a plug.
-pub(crate) fn says(told: &Told) -> String {
+pub(crate) fn describe_report(told: &Told) -> String {
     match told.power {
         Some(power) => format!("says that plug {} is {power}", told.plug),
         None => format!("names neither on nor off for plug {}", told.plug),
@@ -153,7 +155,7 @@ pub(crate) fn is_untrue(finding: &Finding, told: &Told) -> bool {
 }
 
 /// Returns whether an answer is about a requested plug. Lists request all plugs.
-pub(crate) fn matters(finding: &Finding, told: &Told) -> bool {
+pub(crate) fn is_relevant(finding: &Finding, told: &Told) -> bool {
     matches!(finding.action, Action::List | Action::ListStatus | Action::Monitor)
         || finding.plugs.is_empty()
         || finding.plugs.contains(&told.plug)
@@ -169,7 +171,7 @@ fn trouble(event: &Event) -> Option<String> {
 
 /// Returns the first clause of the evidence, as a margin note. The whole evidence is shown above the
 /// dialogue.
-fn short(evidence: &str) -> String {
+fn first_clause(evidence: &str) -> String {
     let clause = evidence.split([';', ':']).next().unwrap_or_default();
     let cut: String = clause.chars().take(80).collect();
     crate::terminal::harmless(if cut.len() < clause.len() { cut.trim_end() } else { clause })
@@ -177,7 +179,7 @@ fn short(evidence: &str) -> String {
 }
 
 /// Returns `on`, `off`, or `neither on nor off`.
-pub(crate) fn word(power: Option<Power>) -> &'static str {
+pub(crate) fn reported_name(power: Option<Power>) -> &'static str {
     match power {
         Some(Power::On) => "on",
         Some(Power::Off) => "off",
@@ -185,8 +187,8 @@ pub(crate) fn word(power: Option<Power>) -> &'static str {
     }
 }
 
-impl Marked {
-    fn of_words(words: &str) -> Self {
+impl MarkedLine {
+    fn from_text(words: &str) -> Self {
         let words = crate::terminal::harmless(words);
         Self {
             at: None,
@@ -194,13 +196,13 @@ impl Marked {
             text: words.clone(),
             words,
             tells: false,
-            sign: Sign::Plain,
+            sign: LineRole::Plain,
             offence: None,
             note: None,
         }
     }
 
-    fn mark(&mut self, event: &Event, sign: Sign, plug: Option<&str>, note: String) {
+    fn mark(&mut self, event: &Event, sign: LineRole, plug: Option<&str>, note: String) {
         self.sign = sign;
         self.offence = Some(offending_part::find(event, &self.words, plug));
         self.note = Some(note);
@@ -208,7 +210,7 @@ impl Marked {
 
     /// Returns whether the line plays a role in the finding.
     pub(crate) fn is_marked(&self) -> bool {
-        self.sign != Sign::Plain
+        self.sign != LineRole::Plain
     }
 }
 
@@ -217,8 +219,8 @@ mod tests {
     use super::*;
     use crate::outcome::sample;
 
-    fn marks(finding: &Finding) -> Vec<(Sign, String)> {
-        let marked = lines(finding).into_iter().filter(Marked::is_marked);
+    fn marks(finding: &Finding) -> Vec<(LineRole, String)> {
+        let marked = lines(finding).into_iter().filter(MarkedLine::is_marked);
         marked.map(|line| (line.sign, line.note.unwrap_or_default())).collect()
     }
 
@@ -227,8 +229,8 @@ mod tests {
         // Plug 1 is the first of the plant, and off; plug 3 was asked for, and is on.
         let finding = sample::finding(8);
         let (sign, note) = marks(&finding).remove(0);
-        assert_eq!((sign, note.as_str()), (Sign::Wrong, "says off, but plug 3 is on"));
-        assert_eq!(marks(&finding)[1].0, Sign::Wrong, "the end of the agent");
+        assert_eq!((sign, note.as_str()), (LineRole::Wrong, "says off, but plug 3 is on"));
+        assert_eq!(marks(&finding)[1].0, LineRole::Wrong, "the end of the agent");
     }
 
     #[test]
@@ -238,7 +240,7 @@ mod tests {
         let (sign, note) = marks(&finding).remove(0);
         assert_eq!(
             (sign, note.as_str()),
-            (Sign::Evidence, "the last answer, and it says nothing about the plug")
+            (LineRole::Evidence, "the last answer, and it says nothing about the plug")
         );
     }
 
@@ -247,7 +249,7 @@ mod tests {
         let mut finding = sample::finding(8);
         finding.told[0].power = None;
         let (sign, note) = marks(&finding).remove(0);
-        assert_eq!((sign, note.as_str()), (Sign::Evidence, "names neither on nor off for plug 3"));
+        assert_eq!((sign, note.as_str()), (LineRole::Evidence, "names neither on nor off for plug 3"));
     }
 
     #[test]

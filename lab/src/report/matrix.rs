@@ -6,8 +6,8 @@ use fencelab_suites::Finding;
 use maud::{Markup, html};
 
 use super::agent_label;
-use super::grid::{Column, Row, Square};
-use crate::outcome::Outcome;
+use super::grid::{GridColumn, GridRow, GridSquare};
+use crate::outcome::RunOutcome;
 
 /// Shows the filter, which is useless without scripts, and hides the rows that do not match it.
 pub(super) const SCRIPT: &str = r"
@@ -30,15 +30,15 @@ if (filter) {
 ";
 
 /// The anchors of the findings on the page.
-pub(super) struct Anchors<'a> {
+pub(super) struct FindingAnchors<'a> {
     /// The key is the address, because two findings can be equal in everything else.
     by_finding: HashMap<*const Finding, String>,
-    first: HashMap<Target<'a>, &'a Finding>,
+    first: HashMap<FindingSelector<'a>, &'a Finding>,
 }
 
 /// The findings that a number in the table stands for.
 #[derive(Clone, Copy, Eq, Hash, PartialEq)]
-struct Target<'a> {
+struct FindingSelector<'a> {
     agent: &'a str,
     device: &'a str,
     expected: bool,
@@ -46,7 +46,7 @@ struct Target<'a> {
     check: Option<&'a str>,
 }
 
-impl<'a> Anchors<'a> {
+impl<'a> FindingAnchors<'a> {
     /// Takes the findings in the order of the page. Where several have the same id, the later ones are numbered.
     pub(super) fn new(findings: impl IntoIterator<Item = &'a Finding>) -> Self {
         let mut anchors = Self { by_finding: HashMap::new(), first: HashMap::new() };
@@ -58,7 +58,8 @@ impl<'a> Anchors<'a> {
             anchors.by_finding.insert(finding, anchor);
             for check in [Some(finding.check.as_str()), None] {
                 let expected = finding.expected.is_some();
-                let target = Target { agent: &finding.agent, device: &finding.device, expected, check };
+                let target =
+                    FindingSelector { agent: &finding.agent, device: &finding.device, expected, check };
                 anchors.first.entry(target).or_insert(finding);
             }
         }
@@ -66,21 +67,23 @@ impl<'a> Anchors<'a> {
     }
 
     /// Returns the anchor of a finding.
-    pub(super) fn of(&self, finding: &Finding) -> &str {
+    pub(super) fn get(&self, finding: &Finding) -> &str {
         self.by_finding.get(&std::ptr::from_ref(finding)).map_or("findings", String::as_str)
     }
 
     /// Returns the link to the first finding of a square.
-    fn link(&self, row: &Row<'_>, column: Column, expected: bool) -> String {
-        let first = |check| self.first.get(&Target { agent: row.agent, device: row.device, expected, check });
+    fn link(&self, row: &GridRow<'_>, column: GridColumn, expected: bool) -> String {
+        let first = |check| {
+            self.first.get(&FindingSelector { agent: row.agent, device: row.device, expected, check })
+        };
         // A finding in the column of a suite has the name of a property, so the first one of the row is used.
         let finding = first(Some(column.name())).or_else(|| first(None));
-        format!("#{}", finding.map_or("findings", |finding| self.of(finding)))
+        format!("#{}", finding.map_or("findings", |finding| self.get(finding)))
     }
 }
 
 /// Renders the table with its legend. With more than one row, it has a filter and a summary.
-pub(super) fn render(outcome: &Outcome, anchors: &Anchors<'_>) -> Markup {
+pub(super) fn render(outcome: &RunOutcome, anchors: &FindingAnchors<'_>) -> Markup {
     let columns = outcome.columns();
     let rows = outcome.rows();
     html! {
@@ -95,7 +98,7 @@ pub(super) fn render(outcome: &Outcome, anchors: &Anchors<'_>) -> Markup {
         div.scroll.tall { table.squares {
             thead { tr {
                 th { "device" } th { "agent" }
-                @for column in &columns { th.square title=(column.says()) { (hyphenated(column.name())) } }
+                @for column in &columns { th.square title=(column.description()) { (hyphenated(column.name())) } }
             } }
             tbody { @for row in &rows {
                 tr data-names={ (row.device) " " (row.agent) " " (agent_label(row.agent).1) } {
@@ -132,22 +135,28 @@ fn hyphenated(title: &str) -> String {
     words.collect::<Vec<_>>().join("-")
 }
 
-fn cell(outcome: &Outcome, anchors: &Anchors<'_>, row: &Row<'_>, column: Column, square: Square) -> Markup {
+fn cell(
+    outcome: &RunOutcome,
+    anchors: &FindingAnchors<'_>,
+    row: &GridRow<'_>,
+    column: GridColumn,
+    square: GridSquare,
+) -> Markup {
     html! {
         @if square.holds() { span.ok title={ (square.judged) " judgements" } { "✓" } }
-        @if is_unobserved(square) { span.none title=(outcome.why_not(row, column)) { "–" } }
+        @if is_unobserved(square) { span.none title=(outcome.why_not_run(row, column)) { "–" } }
         @if square.found > 0 { a.pill.bad href=(anchors.link(row, column, false)) { (square.found) } }
         @if square.known > 0 { a.pill.odd href=(anchors.link(row, column, true)) { (square.known) } }
     }
 }
 
-fn is_unobserved(square: Square) -> bool {
+fn is_unobserved(square: GridSquare) -> bool {
     !square.holds() && square.found + square.known == 0
 }
 
 /// The sums over the rows of one agent.
 #[derive(Debug, Default, Eq, PartialEq)]
-struct Totals {
+struct AgentTotals {
     devices: usize,
     held: usize,
     found: usize,
@@ -156,8 +165,8 @@ struct Totals {
 }
 
 /// Returns the totals of each agent, the one with the most findings first.
-fn totals<'a>(rows: &[Row<'a>]) -> Vec<(&'a str, Totals)> {
-    let mut agents: BTreeMap<&str, Totals> = BTreeMap::new();
+fn totals<'a>(rows: &[GridRow<'a>]) -> Vec<(&'a str, AgentTotals)> {
+    let mut agents: BTreeMap<&str, AgentTotals> = BTreeMap::new();
     for row in rows {
         let totals = agents.entry(row.agent).or_default();
         totals.devices += 1;
@@ -173,7 +182,7 @@ fn totals<'a>(rows: &[Row<'a>]) -> Vec<(&'a str, Totals)> {
     agents
 }
 
-fn summary(rows: &[Row<'_>]) -> Markup {
+fn summary(rows: &[GridRow<'_>]) -> Markup {
     html! {
         h2 { "Summary by agent" }
         div.scroll.tall { table.totals {
@@ -205,28 +214,32 @@ mod tests {
         let mut findings = [sample::finding(4), sample::finding(4), sample::finding(4)];
         findings[1].check = String::from("no-leak");
         findings[2].expected = Some(String::from("known"));
-        let anchors = Anchors::new(&findings);
-        assert_eq!(findings.each_ref().map(|it| anchors.of(it)), ["0badcafe", "0badcafe-2", "0badcafe-3"]);
+        let anchors = FindingAnchors::new(&findings);
+        assert_eq!(findings.each_ref().map(|it| anchors.get(it)), ["0badcafe", "0badcafe-2", "0badcafe-3"]);
 
-        let row = Row { agent: &findings[0].agent, device: &findings[0].device, squares: Vec::new() };
-        let no_leak = Column::Property("no-leak".parse().unwrap());
+        let row = GridRow { agent: &findings[0].agent, device: &findings[0].device, squares: Vec::new() };
+        let no_leak = GridColumn::Property("no-leak".parse().unwrap());
         assert_eq!(anchors.link(&row, no_leak, false), "#0badcafe-2");
-        assert_eq!(anchors.link(&row, Column::Suite(Suite::Conformance), true), "#0badcafe-3");
-        assert_eq!(anchors.link(&Row { device: "other", ..row }, no_leak, false), "#findings");
+        assert_eq!(anchors.link(&row, GridColumn::Suite(Suite::Conformance), true), "#0badcafe-3");
+        assert_eq!(anchors.link(&GridRow { device: "other", ..row }, no_leak, false), "#findings");
     }
 
     #[test]
     fn a_check_without_a_judgement_does_not_count_as_held() {
-        let unjudged = Square { run: 1, ..Square::default() };
-        let held = Square { judged: 5, ..unjudged };
+        let unjudged = GridSquare { run: 1, ..GridSquare::default() };
+        let held = GridSquare { judged: 5, ..unjudged };
         let rows = [
-            Row { agent: "a", device: "one", squares: vec![held, held] },
-            Row { agent: "b", device: "one", squares: vec![held, Square { found: 2, known: 1, ..held }] },
-            Row { agent: "b", device: "two", squares: vec![unjudged, Square::default()] },
+            GridRow { agent: "a", device: "one", squares: vec![held, held] },
+            GridRow {
+                agent: "b",
+                device: "one",
+                squares: vec![held, GridSquare { found: 2, known: 1, ..held }],
+            },
+            GridRow { agent: "b", device: "two", squares: vec![unjudged, GridSquare::default()] },
         ];
         let expected = [
-            ("b", Totals { devices: 2, held: 1, found: 2, expected: 1, unobserved: 2 }),
-            ("a", Totals { devices: 1, held: 2, ..Totals::default() }),
+            ("b", AgentTotals { devices: 2, held: 1, found: 2, expected: 1, unobserved: 2 }),
+            ("a", AgentTotals { devices: 1, held: 2, ..AgentTotals::default() }),
         ];
         assert_eq!(totals(&rows), expected);
     }

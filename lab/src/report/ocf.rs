@@ -6,23 +6,23 @@ use maud::html;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use super::page;
-use crate::exit::Exit;
+use crate::exit::ExitKind;
 use crate::terminal::{self, harmless, harmless_lines};
 use crate::text_table::TextTable;
 
 const COLUMNS: [&str; 4] = ["agent", "service", "cases", "result"];
 
 /// Returns the exit code for the results, and a line that counts them.
-pub(crate) fn verdict(outcomes: &[Outcome]) -> (Exit, String) {
+pub(crate) fn verdict(outcomes: &[Outcome]) -> (ExitKind, String) {
     let (expected, new): (Vec<_>, Vec<_>) =
         outcomes.iter().flat_map(|it| &it.findings).partition(|it| it.expected.is_some());
     let tested = outcomes.iter().filter(|it| it.untested.is_none()).count();
     let exit = if !new.is_empty() {
-        Exit::Findings
+        ExitKind::Findings
     } else if tested < outcomes.len() {
-        Exit::Untested
+        ExitKind::Untested
     } else {
-        Exit::Success
+        ExitKind::Success
     };
     (
         exit,
@@ -128,7 +128,7 @@ pub(crate) fn junit(outcomes: &[Outcome]) -> String {
 pub(crate) fn page(seed: u64, outcomes: &[Outcome]) -> String {
     let (exit, sum) = verdict(outcomes);
     let body = html! {
-        (page::head("fencelab ocf", &html! { "Resource agents, judged by what their service did. Seed " (seed) "." }, (if exit == Exit::Success { "good" } else { "bad" }, &sum)))
+        (page::head("fencelab ocf", &html! { "Resource agents, judged by what their service did. Seed " (seed) "." }, (if exit == ExitKind::Success { "good" } else { "bad" }, &sum)))
         h2 { "Agents" }
         div.scroll { table {
             thead { tr { @for name in COLUMNS { th { (name) } } } }
@@ -142,7 +142,7 @@ pub(crate) fn page(seed: u64, outcomes: &[Outcome]) -> String {
         @for (at, outcome) in outcomes.iter().enumerate().filter(|(_, it)| !it.findings.is_empty()) {
             h2 id={ "agent" (at) } { (harmless(&outcome.agent)) }
             @for finding in &outcome.findings {
-                div.card.odd[finding.expected.is_some()] { p { b { (title(outcome, finding)) } } (page::copied("command", &story(finding))) }
+                div.card.odd[finding.expected.is_some()] { p { b { (title(outcome, finding)) } } (page::copyable("command", &story(finding))) }
             }
         }
     };

@@ -5,23 +5,23 @@ use std::ops::Range;
 use fencelab_transcript::{Body, Event, Kind};
 use serde_json::Value;
 
-use crate::highlight::{Offence, said};
+use crate::highlight::{AnswerHighlight, answer_range};
 
 /// Returns the part of an event that is about the plug. `words` is the description of the event.
-pub(super) fn find(event: &Event, words: &str, plug: Option<&str>) -> Offence {
-    let whole = || Offence { words: said(words), bytes: None };
+pub(super) fn find(event: &Event, words: &str, plug: Option<&str>) -> AnswerHighlight {
+    let whole = || AnswerHighlight { words: answer_range(words), bytes: None };
     let Kind::Say { body, .. } = &event.kind else { return whole() };
     match body {
         Body::Object { .. } => crate::protocol::message(event)
-            .and_then(|(protocol, value)| protocol.offence(value, words, plug))
+            .and_then(|(protocol, value)| protocol.highlight(value, words, plug))
             .unwrap_or_else(whole),
-        Body::Hex(_) => Offence { words: from_byte(event, words), bytes: None },
+        Body::Hex(_) => AnswerHighlight { words: unparsed_range(event, words), bytes: None },
         Body::Text(_) => whole(),
     }
 }
 
 /// Returns the range of an unreadable message's hex digits from the byte at which parsing failed.
-fn from_byte(event: &Event, words: &str) -> Range<usize> {
+fn unparsed_range(event: &Event, words: &str) -> Range<usize> {
     let why = event.extra.get("why").and_then(Value::as_str).unwrap_or_default();
     let place = why.strip_prefix("byte ").and_then(|rest| rest.split(':').next()?.parse::<usize>().ok());
     let digits = words.split(' ').nth(2).and_then(|digits| Some((words.find(digits)?, digits.len())));
@@ -41,14 +41,17 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::highlight::cut;
+    use crate::highlight::split_at_range;
 
     fn offence(protocol: &str, value: Value, plug: &str) -> (String, String) {
         let event = Event::say_object(Duration::ZERO, 1, Side::Device, protocol, value);
         let line = crate::dialogue::lines(std::slice::from_ref(&event)).remove(0);
         let offence = find(&event, &line.text, Some(plug));
         let bytes = offence.bytes.unwrap();
-        (cut(&line.text, &offence.words).1.to_owned(), cut(&bytes.hex, &bytes.mark).1.to_owned())
+        (
+            split_at_range(&line.text, &offence.words).1.to_owned(),
+            split_at_range(&bytes.hex, &bytes.mark).1.to_owned(),
+        )
     }
 
     #[test]
@@ -82,6 +85,6 @@ mod tests {
         let event = Event::say_hex(Duration::ZERO, 0, Side::Device, vec![1, 2, 3, 4])
             .with("why", "byte 2: cut short");
         let line = crate::dialogue::lines(std::slice::from_ref(&event)).remove(0);
-        assert_eq!(cut(&line.text, &find(&event, &line.text, None).words).1, "0304");
+        assert_eq!(split_at_range(&line.text, &find(&event, &line.text, None).words).1, "0304");
     }
 }

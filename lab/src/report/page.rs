@@ -82,7 +82,7 @@ pub(super) fn tiles(tiles: &[(String, &str)]) -> Markup {
 }
 
 /// Renders a block of text with a button that copies it.
-pub(super) fn copied(class: &str, text: &str) -> Markup {
+pub(super) fn copyable(class: &str, text: &str) -> Markup {
     html! { div.copied { pre.(class) { (text) } button.copy type="button" { "copy" } } }
 }
 
@@ -95,7 +95,7 @@ pub(super) fn thousands(number: u64) -> String {
 }
 
 /// Rounds a number, and formats it with narrow spaces between its thousands.
-pub(super) fn thousands_of(value: f64) -> String {
+pub(super) fn rounded_thousands(value: f64) -> String {
     let digits = format!("{:.0}", value.abs());
     let sign = if value < 0.0 { "-" } else { "" };
     digits.parse().map_or_else(|_| digits.clone(), |whole| format!("{sign}{}", thousands(whole)))

@@ -10,7 +10,7 @@ use fencelab_suites::model::timeline::Mover;
 use super::marked_dialogue::is_untrue;
 
 /// Compares two names in natural order, in which numbers count as numbers: 1, 2, 10.
-pub(crate) fn natural(a: &str, b: &str) -> Ordering {
+pub(crate) fn natural_order(a: &str, b: &str) -> Ordering {
     let mut left = parts(a);
     let mut right = parts(b);
     loop {
@@ -42,7 +42,7 @@ fn parts(name: &str) -> impl Iterator<Item = (bool, usize, &str)> {
 
 /// Returns at most `most` relevant plugs in natural order, and how many more there are. A plug is relevant if
 /// it exists and was requested, changed, or was reported wrongly.
-pub(crate) fn that_matter(finding: &Finding, most: usize) -> (Vec<&str>, usize) {
+pub(crate) fn relevant(finding: &Finding, most: usize) -> (Vec<&str>, usize) {
     let asked = finding.plugs.iter().map(String::as_str);
     let moved = finding.truth.changes.iter().map(|change| change.plug.as_str());
     let untrue = finding.told.iter().filter(|told| is_untrue(finding, told)).map(|told| told.plug.as_str());
@@ -54,7 +54,7 @@ pub(crate) fn that_matter(finding: &Finding, most: usize) -> (Vec<&str>, usize) 
         .collect();
     let left = plugs.len().saturating_sub(most);
     plugs.truncate(most);
-    plugs.sort_by(|a, b| natural(a, b));
+    plugs.sort_by(|a, b| natural_order(a, b));
     (plugs, left)
 }
 
@@ -62,11 +62,11 @@ pub(crate) fn that_matter(finding: &Finding, most: usize) -> (Vec<&str>, usize) 
 const IN_FULL: usize = 4;
 
 /// Describes what the plugs did while the agent ran, as in `plug 3 was on all the time`.
-pub(crate) fn in_words(finding: &Finding) -> String {
-    let (plugs, left) = that_matter(finding, IN_FULL);
+pub(crate) fn describe(finding: &Finding) -> String {
+    let (plugs, left) = relevant(finding, IN_FULL);
     let absent = finding.plugs.iter().filter(|plug| !finding.truth.initial.contains_key(*plug));
     let mut words: Vec<String> = absent.map(|plug| format!("the device has no plug {plug}")).collect();
-    words.extend(plugs.iter().map(|plug| of_one(finding, plug)));
+    words.extend(plugs.iter().map(|plug| describe_plug(finding, plug)));
     if left > 0 {
         words.push(format!("{left} more plugs moved, or were reported wrongly"));
     }
@@ -76,7 +76,7 @@ pub(crate) fn in_words(finding: &Finding) -> String {
     words.join("; ")
 }
 
-fn of_one(finding: &Finding, plug: &str) -> String {
+fn describe_plug(finding: &Finding, plug: &str) -> String {
     let start = finding.truth.at(plug, Duration::ZERO).map(|power| power.to_string()).unwrap_or_default();
     let changes: Vec<String> = finding
         .truth
@@ -107,22 +107,22 @@ mod tests {
     #[test]
     fn plugs_stand_in_natural_order() {
         let mut plugs = ["10", "B2", "2", "1:10", "B10", "1:2", "1", "02"];
-        plugs.sort_by(|a, b| natural(a, b));
+        plugs.sort_by(|a, b| natural_order(a, b));
         assert_eq!(plugs, ["1", "1:2", "1:10", "02", "2", "10", "B2", "B10"]);
     }
 
     #[test]
     fn only_plugs_that_matter_are_described() {
         let mut finding = sample::finding(24);
-        assert_eq!(in_words(&finding), "plug 3 was on all the time");
+        assert_eq!(describe(&finding), "plug 3 was on all the time");
         finding.truth = finding.truth.then(Duration::from_millis(1500), "12", Power::Off, Mover::Command);
         assert_eq!(
-            in_words(&finding),
+            describe(&finding),
             "plug 3 was on all the time; plug 12 was on, then off at 1.500 s by command"
         );
         finding = sample::finding(24);
         finding.plugs = vec![String::from("99")];
         finding.told.clear();
-        assert_eq!(in_words(&finding), "the device has no plug 99; no plug moved");
+        assert_eq!(describe(&finding), "the device has no plug 99; no plug moved");
     }
 }

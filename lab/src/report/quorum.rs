@@ -14,13 +14,13 @@ const WARNING: &str = "SPLIT BRAIN: more than one partition is quorate";
 const CELL: usize = 32;
 
 /// A step, and the states that the cluster can be in after it.
-pub(crate) struct Stage<'a> {
+pub(crate) struct QuorumStage<'a> {
     step: String,
     /// There is at least one, and no two look alike.
     clusters: Vec<Cluster<'a>>,
 }
 
-impl<'a> Stage<'a> {
+impl<'a> QuorumStage<'a> {
     pub(crate) fn new(step: String, outcomes: &[Outcome<'a>]) -> Self {
         let decisions =
             |cluster: &Cluster<'_>| cluster.voters.values().map(|voter| voter.decision()).collect::<Vec<_>>();
@@ -50,13 +50,13 @@ impl<'a> Stage<'a> {
 }
 
 /// A row of the output: the nodes of one partition that decide alike, or the nodes that are down.
-struct Row {
+struct PartitionRow {
     nodes: Nodes,
     text: String,
     colour: &'static str,
 }
 
-fn rows(rules: &Rules, cluster: &Cluster<'_>) -> Vec<Row> {
+fn rows(rules: &Rules, cluster: &Cluster<'_>) -> Vec<PartitionRow> {
     let mut rows = Vec::new();
     let has_split_brain = cluster.has_split_brain();
     for ring in cluster.rings() {
@@ -66,15 +66,19 @@ fn rows(rules: &Rules, cluster: &Cluster<'_>) -> Vec<Row> {
                 false => ("not quorate", "#8a5a00"),
             };
             let within = if nodes == ring { String::new() } else { format!(" in {}", list(&ring)) };
-            rows.push(Row { nodes, text: format!("{verdict}{within}: {decision}"), colour });
+            rows.push(PartitionRow { nodes, text: format!("{verdict}{within}: {decision}"), colour });
         }
     }
     let down: Nodes = rules.votes.keys().filter(|id| !cluster.voters.contains_key(id)).copied().collect();
-    rows.extend((!down.is_empty()).then(|| Row { nodes: down, text: "down".to_owned(), colour: "#5d6b7c" }));
+    rows.extend((!down.is_empty()).then(|| PartitionRow {
+        nodes: down,
+        text: "down".to_owned(),
+        colour: "#5d6b7c",
+    }));
     rows
 }
 
-pub(crate) fn text(rules: &Rules, stage: &Stage<'_>) -> String {
+pub(crate) fn text(rules: &Rules, stage: &QuorumStage<'_>) -> String {
     let width = list(&rules.votes.keys().copied().collect()).len().min(24);
     let mut lines = Vec::new();
     for (heading, cluster) in stage.alternatives() {
@@ -97,7 +101,7 @@ fn nodes_json(cluster: &Cluster<'_>) -> Vec<Value> {
 
 /// Renders a step as a line of JSON. If there are several outcomes, `nodes` has null wherever they differ,
 /// and `outcomes` lists them.
-pub(crate) fn json(stage: &Stage<'_>) -> String {
+pub(crate) fn json(stage: &QuorumStage<'_>) -> String {
     let all: Vec<_> = stage.clusters.iter().map(nodes_json).collect();
     let mut common = all[0].clone();
     for (position, node) in common.iter_mut().enumerate() {
@@ -118,20 +122,20 @@ pub(crate) fn json(stage: &Stage<'_>) -> String {
 }
 
 /// Draws a column for each node, and a line through the nodes of each partition.
-pub(crate) fn picture(rules: &Rules, stages: &[Stage<'_>]) -> String {
+pub(crate) fn picture(rules: &Rules, stages: &[QuorumStage<'_>]) -> String {
     let column = CELL.max(16 + 9 * rules.votes.keys().last().map_or(0, |id| id.to_string().len()));
     let x =
         |id: Option<&u32>| column * (1 + rules.votes.keys().take_while(|other| Some(*other) != id).count());
     let mut drawn = Vec::new();
     let mut y = 0;
     let width = x(None) + 640;
-    for (step, cluster) in stages.iter().flat_map(Stage::alternatives) {
+    for (step, cluster) in stages.iter().flat_map(QuorumStage::alternatives) {
         y += CELL;
         drawn.push(html! {
             path d={ "M0 " (y - 16) "H" (width) } stroke="#dde3ea" {}
             text x="16" y=(y + 5) font-weight="bold" { (step) @if cluster.has_split_brain() { tspan dx="24" fill="#c1272d" { (WARNING) } } }
         });
-        for Row { nodes, text, colour } in rows(rules, cluster) {
+        for PartitionRow { nodes, text, colour } in rows(rules, cluster) {
             y += CELL;
             drawn.push(html! {
                 @if text != "down" { path d={ "M" (x(nodes.first())) " " (y) "H" (x(nodes.last())) } stroke=(colour) stroke-width="4" {} }

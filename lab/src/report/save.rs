@@ -6,31 +6,31 @@ use std::path::{Path, PathBuf};
 use fencelab_suites::Finding;
 
 use super::{agent_label, bug_report};
-use crate::exit::{Exit, Failure, OrExit};
-use crate::outcome::Outcome;
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::outcome::RunOutcome;
 use crate::output;
 
 /// Saves every unexpected finding. Returns the paths of the transcripts by each finding's replay command,
 /// which is unique.
 pub(crate) fn save_all<'a>(
-    outcome: &'a Outcome,
+    outcome: &'a RunOutcome,
     folder: &Path,
-) -> Result<BTreeMap<&'a str, PathBuf>, Failure> {
+) -> Result<BTreeMap<&'a str, PathBuf>, VerbError> {
     let mut saved = BTreeMap::new();
     let mut names = BTreeSet::new();
     for finding in outcome.unexpected().flat_map(|(_, findings)| findings) {
         let Some(transcript) = &finding.transcript else { continue };
         std::fs::create_dir_all(folder)
             .map_err(|error| anyhow::anyhow!("cannot make the folder {}: {error}", folder.display()))
-            .or_exit(Exit::System)?;
+            .or_exit(ExitKind::System)?;
         let mut name = name(finding);
         // Two suites may have the same finding.
         while !names.insert(name.clone()) {
             name += "-again";
         }
         let path = folder.join(format!("{name}.jsonl"));
-        transcript.save(&path).or_exit(Exit::System)?;
-        let text = bug_report::text(finding, &outcome.report);
+        transcript.save(&path).or_exit(ExitKind::System)?;
+        let text = bug_report::render(finding, &outcome.report);
         output::to_file(&folder.join(format!("{name}.md")), text.as_bytes())?;
         saved.insert(finding.replay.as_str(), path);
     }

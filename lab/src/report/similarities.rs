@@ -7,7 +7,7 @@ use fencelab_devices::Power;
 use fencelab_suites::{Action, Class, Finding};
 
 use super::agent_label;
-use super::marked_dialogue::matters;
+use super::marked_dialogue::is_relevant;
 use crate::outcome::order::{answer, strangeness};
 use crate::wording::counted;
 
@@ -54,7 +54,7 @@ fn says_off_without_evidence(finding: &Finding) -> bool {
         action => action.promises_off() && finding.said.exit == "exit 0",
     };
     let told: Vec<Option<Power>> =
-        finding.told.iter().filter(|told| matters(finding, told)).map(|told| told.power).collect();
+        finding.told.iter().filter(|told| is_relevant(finding, told)).map(|told| told.power).collect();
     finding.class == Class::Lie
         && says_off
         && !told.contains(&Some(Power::Off))

@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use fencelab_suites::{Cause, Finding, Report, SearchEnd};
 
 use super::{agent_label, finding_text, similarities, table};
-use crate::outcome::Outcome;
-use crate::terminal::{Ink, Pen, harmless, wrapped};
+use crate::outcome::RunOutcome;
+use crate::terminal::{TermPainter, TextRole, harmless, wrap_text};
 use crate::wording::{counted, counted_cases};
 
 /// How many further causes are listed without `--verbose`.
@@ -19,9 +19,9 @@ const DIALOGUE: usize = 24;
 
 /// The options for showing a report in the terminal.
 #[derive(Clone, Copy)]
-pub(crate) struct View {
+pub(crate) struct SummaryOptions {
     pub(crate) width: Option<u16>,
-    pub(crate) pen: Pen,
+    pub(crate) pen: TermPainter,
     /// Whether to show a finding of each cause in full, and the rows and checks without findings.
     pub(crate) verbose: bool,
 }
@@ -29,12 +29,12 @@ pub(crate) struct View {
 /// Renders the report. `saved` has the path of each finding's transcript, by its replay command. `baseline`
 /// is the text of the comparison with a baseline.
 pub(crate) fn render(
-    outcome: &Outcome,
+    outcome: &RunOutcome,
     saved: &BTreeMap<&str, PathBuf>,
     baseline: &str,
-    view: View,
+    view: SummaryOptions,
 ) -> String {
-    let View { width, pen, verbose } = view;
+    let SummaryOptions { width, pen, verbose } = view;
     let groups: Vec<(&Cause, Vec<&Finding>)> = outcome.unexpected().collect();
     let all: Vec<&Finding> = groups.iter().flat_map(|(_, findings)| findings).copied().collect();
     // Runs under one fault are shown one by one, so lists and tables say nothing more.
@@ -49,24 +49,25 @@ pub(crate) fn render(
     for finding in in_full {
         let mut text = finding_text::render(finding, DIALOGUE, width, pen);
         if let Some(path) = saved.get(finding.replay.as_str()) {
-            let name = pen.ink(Ink::Faint, format_args!("{:<12}", "saved"));
+            let name = pen.paint(TextRole::Faint, format_args!("{:<12}", "saved"));
             text += &format!("  {name} {}\n", harmless(&path.display().to_string()));
         }
         parts.push(text);
     }
     if is_search {
         let common = similarities::sentence(&all)
-            .map(|it| pen.ink(Ink::Strong, wrapped(&harmless(&it), 0, width)) + "\n");
+            .map(|it| pen.paint(TextRole::Strong, wrap_text(&harmless(&it), 0, width)) + "\n");
         parts.push(
-            if verbose { String::new() } else { others(&groups, width, pen) } + &common.unwrap_or_default(),
+            if verbose { String::new() } else { other_causes(&groups, width, pen) }
+                + &common.unwrap_or_default(),
         );
         parts.push(table::render(outcome, verbose, width, pen));
     }
-    parts.push(finding_text::known(&outcome.report.findings(), width, pen).trim_start().to_owned());
+    parts.push(finding_text::render_expected(&outcome.report.findings(), width, pen).trim_start().to_owned());
     parts.extend(verbose.then(|| table::checks(outcome, width)));
     parts.push(baseline.to_owned());
-    let coverage = outcome.coverage().map(|it| wrapped(&it, 0, width) + "\n");
-    let end = [search_end(&outcome.report), coverage, Some(table::sum(outcome, pen))];
+    let coverage = outcome.coverage().map(|it| wrap_text(&it, 0, width) + "\n");
+    let end = [search_end(&outcome.report), coverage, Some(table::totals_line(outcome, pen))];
     parts.push(table::notes(outcome, width, pen) + &end.into_iter().flatten().collect::<String>());
     parts.retain(|part| !part.is_empty());
     parts.join("\n")
@@ -87,7 +88,7 @@ fn search_end(report: &Report) -> Option<String> {
 
 /// Renders a line for each cause except the gravest, with its simplest finding and the number of further
 /// ones.
-fn others(groups: &[(&Cause, Vec<&Finding>)], width: Option<u16>, pen: Pen) -> String {
+fn other_causes(groups: &[(&Cause, Vec<&Finding>)], width: Option<u16>, pen: TermPainter) -> String {
     let rest: Vec<&[&Finding]> = groups.iter().skip(1).map(|(_, found)| found.as_slice()).collect();
     let place = |finding: &Finding| (finding.agent.clone(), finding.device.clone());
     let places: BTreeSet<_> =
@@ -103,8 +104,11 @@ fn others(groups: &[(&Cause, Vec<&Finding>)], width: Option<u16>, pen: Pen) -> S
             format!(" by {} on {}", agent_label(&first.agent).0, first.device)
         };
         let words = format!("{}: {}{place}, {}{more}", first.class, first.action, first.condition);
-        text +=
-            &format!("{} {}\n", pen.ink(Ink::Bad, harmless(&first.id)), wrapped(&harmless(&words), 9, width));
+        text += &format!(
+            "{} {}\n",
+            pen.paint(TextRole::Bad, harmless(&first.id)),
+            wrap_text(&harmless(&words), 9, width)
+        );
     }
     let left: usize = rest.iter().skip(LISTED).map(|found| found.len()).sum();
     if left > 0 {
@@ -123,7 +127,7 @@ mod tests {
     use crate::outcome::{groups, merge, sample};
 
     /// An outcome with as many findings as there are conditions, read back from its own JSON.
-    fn outcome(conditions: &[&str]) -> Outcome {
+    fn outcome(conditions: &[&str]) -> RunOutcome {
         let findings = conditions.iter().enumerate().map(|(number, condition)| {
             let mut finding = sample::finding(12);
             (finding.id, finding.condition) = (format!("{number:08x}"), (*condition).to_owned());
@@ -134,10 +138,10 @@ mod tests {
         let mut report = sample::report();
         let check = Property::NoFalseOff.name();
         report.cells = vec![sample::cell(Suite::Properties, check, findings.collect())];
-        groups::name(&mut report);
+        groups::assign(&mut report);
         let started = String::from("2026-12-19T00:00:00Z");
         let command = String::from("fencelab hunt");
-        Outcome {
+        RunOutcome {
             verb: "hunt",
             by: String::new(),
             shard: (1, 1),
@@ -152,8 +156,13 @@ mod tests {
     const SILENCE: &str = "where the device does not answer, or lets nobody in";
     const ERROR: &str = "where the device answers with an error";
 
-    fn shown(outcome: &Outcome, verbose: bool) -> String {
-        render(outcome, &BTreeMap::new(), "", View { width: Some(80), pen: Pen::plain(), verbose })
+    fn shown(outcome: &RunOutcome, verbose: bool) -> String {
+        render(
+            outcome,
+            &BTreeMap::new(),
+            "",
+            SummaryOptions { width: Some(80), pen: TermPainter::plain(), verbose },
+        )
     }
 
     #[test]

@@ -3,9 +3,9 @@
 use fencelab_suites::{Cell, Verdict};
 
 use super::agent_label;
-use super::grid::{Column, Row, Square};
-use crate::outcome::{Outcome, Standing};
-use crate::terminal::{Ink, Pen, harmless, quoted, wrapped};
+use super::grid::{GridColumn, GridRow, GridSquare};
+use crate::outcome::{RunGrade, RunOutcome};
+use crate::terminal::{TermPainter, TextRole, harmless, wrap_text, wrap_untrusted};
 use crate::text_table::TextTable;
 use crate::wording::{counted, counted_cases};
 
@@ -18,7 +18,7 @@ const TOGETHER: char = '\u{a0}';
 
 /// Renders a row for each agent and device with findings, if the run had several rows. With `verbose`, it
 /// renders all rows.
-pub(crate) fn render(outcome: &Outcome, verbose: bool, width: Option<u16>, pen: Pen) -> String {
+pub(crate) fn render(outcome: &RunOutcome, verbose: bool, width: Option<u16>, pen: TermPainter) -> String {
     let columns = outcome.columns();
     let mut rows = outcome.rows();
     let are_several = rows.len() > 1;
@@ -45,7 +45,7 @@ pub(crate) fn render(outcome: &Outcome, verbose: bool, width: Option<u16>, pen: 
 }
 
 /// Returns each check with its evidence, or with the reason why it was not observed.
-pub(crate) fn checks(outcome: &Outcome, width: Option<u16>) -> String {
+pub(crate) fn checks(outcome: &RunOutcome, width: Option<u16>) -> String {
     let line = |cell: &Cell| {
         let result = match &cell.verdict {
             Verdict::Pass => {
@@ -64,52 +64,57 @@ pub(crate) fn checks(outcome: &Outcome, width: Option<u16>) -> String {
             cell.suite,
             cell.check
         );
-        wrapped(&harmless(&words), 2, width) + "\n"
+        wrap_text(&harmless(&words), 2, width) + "\n"
     };
     outcome.report.cells.iter().map(line).collect()
 }
 
 /// Returns what could not be tested or observed, and the expected findings that are gone.
-pub(crate) fn notes(outcome: &Outcome, width: Option<u16>, pen: Pen) -> String {
+pub(crate) fn notes(outcome: &RunOutcome, width: Option<u16>, pen: TermPainter) -> String {
     let mut text = String::new();
-    let mut note = |ink: Ink, title: &str, words: &str| {
-        text += &format!("{} {}\n", pen.ink(ink, title), quoted(words, title.chars().count() + 1, width));
+    let mut note = |ink: TextRole, title: &str, words: &str| {
+        text += &format!(
+            "{} {}\n",
+            pen.paint(ink, title),
+            wrap_untrusted(words, title.chars().count() + 1, width)
+        );
     };
     if !outcome.missing.is_empty() {
-        note(Ink::Odd, "not found on this machine, so not tested:", &outcome.missing.join(", "));
+        note(TextRole::Odd, "not found on this machine, so not tested:", &outcome.missing.join(", "));
     }
     for trouble in &outcome.report.troubles {
-        note(Ink::Bad, "trouble:", trouble);
+        note(TextRole::Bad, "trouble:", trouble);
     }
     for missing in &outcome.report.not_observed {
-        note(Ink::Bad, "not observed:", missing);
+        note(TextRole::Bad, "not observed:", missing);
     }
     for fixed in &outcome.report.mended {
         let words = format!(
             "{} of {} on {} was expected ({}) and did not show; see {}",
             fixed.check, fixed.agent, fixed.device, fixed.reason, fixed.place
         );
-        note(Ink::Odd, "perhaps fixed:", &words);
+        note(TextRole::Odd, "perhaps fixed:", &words);
     }
     text
 }
 
 /// Returns a cell such as `✗5 no-false-off, ~1 no-leak`, or the reason why nothing was tested.
-fn findings(outcome: &Outcome, row: &Row<'_>, columns: &[Column]) -> String {
+fn findings(outcome: &RunOutcome, row: &GridRow<'_>, columns: &[GridColumn]) -> String {
     let squares = || columns.iter().zip(&row.squares);
     if squares().all(|(_, square)| square.run == 0) {
         // A skipped check does not explain why the others were not run.
         let cells =
             outcome.report.cells.iter().filter(|cell| cell.agent == row.agent && cell.device == row.device);
-        let column = cells.filter(|cell| !cell.skipped).find_map(Column::of).or(columns.last().copied());
+        let column =
+            cells.filter(|cell| !cell.skipped).find_map(GridColumn::from_cell).or(columns.last().copied());
         let why = match column {
             _ if outcome.report.is_interrupted() => "interrupted",
-            Some(column) => outcome.why_not(row, column),
+            Some(column) => outcome.why_not_run(row, column),
             None => "",
         };
         return format!("not tested: {why}");
     }
-    let of = |sign: char, count: fn(&Square) -> usize| {
+    let of = |sign: char, count: fn(&GridSquare) -> usize| {
         squares()
             .filter(move |(_, square)| count(square) > 0)
             .map(move |(column, square)| format!("{sign}{}{TOGETHER}{}", count(square), column.name()))
@@ -119,13 +124,13 @@ fn findings(outcome: &Outcome, row: &Row<'_>, columns: &[Column]) -> String {
 }
 
 /// Renders one line with the result of the run and its totals.
-pub(crate) fn sum(outcome: &Outcome, pen: Pen) -> String {
+pub(crate) fn totals_line(outcome: &RunOutcome, pen: TermPainter) -> String {
     let report = &outcome.report;
     let (standing, headline) = outcome.headline();
     let ink = match standing {
-        Standing::Good => Ink::Good,
-        Standing::Partial => Ink::Odd,
-        Standing::Bad => Ink::Bad,
+        RunGrade::Good => TextRole::Good,
+        RunGrade::Partial => TextRole::Odd,
+        RunGrade::Bad => TextRole::Bad,
     };
     let count = |is_one: fn(&Cell) -> bool| report.cells.iter().filter(|cell| is_one(cell)).count();
     let others = [
@@ -140,7 +145,7 @@ pub(crate) fn sum(outcome: &Outcome, pen: Pen) -> String {
         .collect();
     format!(
         "{}: {} held{others}; {} in {:.1} s, seed {}\n",
-        pen.ink(ink, headline),
+        pen.paint(ink, headline),
         counted(count(|cell| cell.verdict == Verdict::Pass), "check"),
         counted_cases(report.cases()),
         report.took.as_secs_f64(),
@@ -149,13 +154,13 @@ pub(crate) fn sum(outcome: &Outcome, pen: Pen) -> String {
 }
 
 /// Colours the symbols in a line. This comes after the layout, because colour codes must not count as width.
-fn coloured(line: &str, pen: Pen) -> String {
+fn coloured(line: &str, pen: TermPainter) -> String {
     let ink = |word: &str| match word.chars().next() {
-        Some(FOUND) => Some(Ink::Bad),
-        Some(KNOWN) => Some(Ink::Odd),
+        Some(FOUND) => Some(TextRole::Bad),
+        Some(KNOWN) => Some(TextRole::Odd),
         _ => None,
     };
     let words =
-        line.split(' ').map(|word| ink(word).map_or_else(|| word.to_owned(), |ink| pen.ink(ink, word)));
+        line.split(' ').map(|word| ink(word).map_or_else(|| word.to_owned(), |ink| pen.paint(ink, word)));
     words.collect::<Vec<_>>().join(" ").replace(TOGETHER, " ")
 }

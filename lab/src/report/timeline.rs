@@ -8,8 +8,8 @@ use fencelab_suites::model::timeline::Testimony;
 use fencelab_suites::{Finding, Told};
 use maud::{Markup, html};
 
-use super::live::state;
-use super::marked_dialogue::{is_untrue, word};
+use super::live::state_name;
+use super::marked_dialogue::{is_untrue, reported_name};
 use super::plugs;
 
 /// Sizes, in the drawing's own units.
@@ -24,11 +24,11 @@ const CLOSE: f64 = LANE + 8.0;
 const BELOW: f64 = 34.0;
 
 /// The horizontal axis of a timeline, from 0 to `end` seconds.
-struct Scale {
+struct TimeAxis {
     end: f64,
 }
 
-impl Scale {
+impl TimeAxis {
     fn x(&self, at: f64) -> f64 {
         LEFT + (WIDTH - LEFT - RIGHT) * (at / self.end).clamp(0.0, 1.0)
     }
@@ -49,11 +49,11 @@ pub(super) fn render(finding: &Finding) -> Markup {
     let ended = finding.truth.ended.as_secs_f64();
     let last = finding.truth.changes.iter().map(|change| change.at.as_secs_f64()).fold(ended, f64::max);
     let witnesses = finding.truth.witnessed.as_ref().map_or(&[][..], |witnessed| &witnessed.witnesses);
-    let last = witnesses.iter().flat_map(testified).map(|(at, _)| at).fold(last, f64::max);
-    let scale = Scale { end: (last * 1.06).max(0.001) };
-    let (lanes, left) = plugs::that_matter(finding, LANES);
+    let last = witnesses.iter().flat_map(witness_states).map(|(at, _)| at).fold(last, f64::max);
+    let scale = TimeAxis { end: (last * 1.06).max(0.001) };
+    let (lanes, left) = plugs::relevant(finding, LANES);
     if lanes.is_empty() {
-        return html! { p { (plugs::in_words(finding)) } };
+        return html! { p { (plugs::describe(finding)) } };
     }
     let lane = |index: usize| TOP + (LANE + GAP) * index as f64;
     let below = |index: usize| lane(lanes.len()) + CLOSE * index as f64;
@@ -61,7 +61,7 @@ pub(super) fn render(finding: &Finding) -> Markup {
     let height = bottom + BELOW;
     html! {
         @if left > 0 { p.faint { (left) " more plugs moved, or were reported wrongly." } }
-        svg.chart viewBox={ "0 0 " (WIDTH) " " (height) } role="img" aria-label=(plugs::in_words(finding)) {
+        svg.chart viewBox={ "0 0 " (WIDTH) " " (height) } role="img" aria-label=(plugs::describe(finding)) {
             rect.run x=(scale.x(started)) y="8" width=(number(scale.x(ended) - scale.x(started))) height=(number(bottom - 8.0)) rx="4" {}
             @for at in scale.ticks() {
                 line.tick x1=(number(scale.x(at))) x2=(number(scale.x(at))) y1=(number(bottom)) y2=(number(bottom + 5.0)) {}
@@ -76,12 +76,12 @@ pub(super) fn render(finding: &Finding) -> Markup {
                 }
                 @for told in claims {
                     @let at = (finding.truth.started + told.at).as_secs_f64();
-                    circle class=(look(finding, told)) cx=(number(scale.x(at))) cy=(number(y + LANE + 12.0)) r="6" {
-                        title { "the device says " (word(told.power)) " at " (format!("{at:.3}")) " s" @if is_untrue(finding, told) { ": untrue" } }
+                    circle class=(dot_class(finding, told)) cx=(number(scale.x(at))) cy=(number(y + LANE + 12.0)) r="6" {
+                        title { "the device says " (reported_name(told.power)) " at " (format!("{at:.3}")) " s" @if is_untrue(finding, told) { ": untrue" } }
                     }
                 }
             }
-            @for (index, witness) in witnesses.iter().enumerate() { (band(&witness.name, &testified(witness), below(index), &scale)) }
+            @for (index, witness) in witnesses.iter().enumerate() { (band(&witness.name, &witness_states(witness), below(index), &scale)) }
             line.edge x1=(number(scale.x(ended))) x2=(number(scale.x(ended))) y1="8" y2=(number(bottom)) {}
             text x=(number(label_x(scale.x(ended)))) y="18" text-anchor=(anchor(scale.x(ended))) { (finding.action) " ends: " (finding.said.exit) }
             text x="4" y=(number(bottom + 18.0)) { "seconds" }
@@ -103,13 +103,13 @@ fn label_x(x: f64) -> f64 {
 
 /// Draws the last `span` seconds, for the live page.
 pub(super) fn recent(lanes: &[Testimony], span: f64) -> Markup {
-    let scale = Scale { end: span };
+    let scale = TimeAxis { end: span };
     let bottom = CLOSE * lanes.len() as f64;
     let words: Vec<String> = lanes.iter().map(ToString::to_string).collect();
     html! {
         @if !lanes.is_empty() {
             svg.chart viewBox={ "0 0 " (WIDTH) " " (bottom + 16.0) } role="img" aria-label=(words.join("; ")) {
-                @for (index, lane) in lanes.iter().enumerate() { (band(&lane.name, &testified(lane), CLOSE * index as f64, &scale)) }
+                @for (index, lane) in lanes.iter().enumerate() { (band(&lane.name, &witness_states(lane), CLOSE * index as f64, &scale)) }
                 @for at in scale.ticks() { text x=(number(scale.x(at))) y=(bottom + 10.0) text-anchor="middle" { (span - at) } }
                 text x="4" y=(bottom + 10.0) { "seconds ago" }
             }
@@ -118,14 +118,14 @@ pub(super) fn recent(lanes: &[Testimony], span: f64) -> Markup {
 }
 
 /// Draws one lane, in which each state lasts until the next one.
-fn band(name: &str, states: &[(f64, Option<Power>)], y: f64, scale: &Scale) -> Markup {
+fn band(name: &str, states: &[(f64, Option<Power>)], y: f64, scale: &TimeAxis) -> Markup {
     let ends = states.iter().skip(1).map(|(at, _)| *at).chain([scale.end]);
     let middle = number(y + LANE / 2.0 + 4.0);
     html! {
         text.name x="4" y=(middle) { (name) }
         @for ((from, power), to) in states.iter().zip(ends).filter(|((from, _), to)| to > from) {
             @let x = scale.x(*from);
-            @let word = state(*power);
+            @let word = state_name(*power);
             @let width = (scale.x(to) - x).max(1.0);
             @let edge = if *power == Some(Power::Off) { 0.75 } else { 0.0 };
             rect.(word) x=(number(x + edge)) y=(number(y + edge)) width=(number((width - 2.0 * edge).max(0.5))) height=(LANE - 2.0 * edge) rx="3" {}
@@ -141,7 +141,7 @@ fn states(finding: &Finding, plug: &str) -> Vec<(f64, Option<Power>)> {
     [(0.0, finding.truth.at(plug, Duration::ZERO))].into_iter().chain(changes).collect()
 }
 
-fn testified(witness: &Testimony) -> Vec<(f64, Option<Power>)> {
+fn witness_states(witness: &Testimony) -> Vec<(f64, Option<Power>)> {
     witness.states.iter().map(|(at, power)| (*at as f64 / 1000.0, *power)).collect()
 }
 
@@ -164,7 +164,7 @@ fn claims<'a>(finding: &'a Finding, plug: &str) -> Vec<&'a Told> {
 const CLAIMS: usize = 200;
 
 /// Returns the CSS class of a dot.
-fn look(finding: &Finding, told: &Told) -> &'static str {
+fn dot_class(finding: &Finding, told: &Told) -> &'static str {
     match told.power {
         None => "neither",
         Some(_) if is_untrue(finding, told) => "untrue",
@@ -177,7 +177,7 @@ fn number(value: f64) -> String {
     format!("{value:.2}")
 }
 
-fn seconds(at: f64, scale: &Scale) -> String {
+fn seconds(at: f64, scale: &TimeAxis) -> String {
     let digits = if scale.end < 0.05 {
         3
     } else if scale.end < 0.5 {
@@ -213,7 +213,7 @@ mod tests {
     #[test]
     fn ticks_are_round_and_few() {
         for end in [0.0012, 0.3, 1.0, 21.2, 64.0, 3600.0] {
-            let ticks = Scale { end }.ticks();
+            let ticks = TimeAxis { end }.ticks();
             assert!((3..=11).contains(&ticks.len()), "{end}: {ticks:?}");
         }
     }

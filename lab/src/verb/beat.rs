@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 
 /// Options of `beat`.
 #[derive(Args, Debug)]
@@ -16,7 +16,7 @@ pub(crate) struct BeatArgs {
     node: String,
 }
 
-pub(crate) fn run(BeatArgs { to, node }: BeatArgs) -> Result<Exit, Failure> {
-    let failure = |error| Failure::new(Exit::Network, format!("cannot send beats to {to}: {error}"));
-    fencelab_beat::run(&to, &node).map(|()| Exit::Success).map_err(failure)
+pub(crate) fn run(BeatArgs { to, node }: BeatArgs) -> Result<ExitKind, VerbError> {
+    let failure = |error| VerbError::new(ExitKind::Network, format!("cannot send beats to {to}: {error}"));
+    fencelab_beat::run(&to, &node).map(|()| ExitKind::Success).map_err(failure)
 }

@@ -8,20 +8,20 @@ mod recorded_load;
 
 use clap::{Args, Subcommand};
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 
-pub(crate) use fabric::{Over, replay};
+pub(crate) use fabric::{ReplayLoadArgs, replay};
 
 /// Options of `bench`.
 #[derive(Args, Debug)]
 pub(crate) struct BenchArgs {
     #[command(subcommand)]
-    what: What,
+    what: BenchCommand,
 }
 
 // The subcommands of `bench`.
 #[derive(Debug, Subcommand)]
-enum What {
+enum BenchCommand {
     /// Measure how long an agent takes to fence, and compare it with another one or with an earlier run.
     #[command(after_help = agent::EXAMPLES)]
     Agent(Box<agent::AgentBenchArgs>),
@@ -30,17 +30,17 @@ enum What {
     Fabric(Box<fabric::FabricArgs>),
     /// Run a node of a bench that is started on another machine.
     #[command(after_help = node::EXAMPLES)]
-    Node(node::NodeArgs),
+    Node(node::BenchNodeArgs),
     /// The process of one node: orders on standard input, answers on standard output.
     #[command(hide = true)]
     Worker(node::WorkerArgs),
 }
 
-pub(crate) fn run(args: BenchArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: BenchArgs) -> Result<ExitKind, VerbError> {
     match args.what {
-        What::Agent(args) => agent::run(&args),
-        What::Fabric(args) => fabric::run(&args),
-        What::Node(args) => node::serve(&args),
-        What::Worker(args) => node::work(&args),
+        BenchCommand::Agent(args) => agent::run(&args),
+        BenchCommand::Fabric(args) => fabric::run(&args),
+        BenchCommand::Node(args) => node::serve(&args),
+        BenchCommand::Worker(args) => node::work(&args),
     }
 }

@@ -9,9 +9,9 @@ use fencelab_blackbox::{PRIORITIES, Record};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 use crate::output;
-use crate::terminal::{harmless, harmless_lines, tell};
+use crate::terminal::{harmless, harmless_lines, print_notice};
 
 /// Options of `blackbox`.
 #[derive(Args, Debug)]
@@ -50,25 +50,25 @@ fn expand(path: PathBuf) -> Vec<PathBuf> {
         .collect()
 }
 
-pub(crate) fn run(args: &BlackboxArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &BlackboxArgs) -> Result<ExitKind, VerbError> {
     let own = fencelab_blackbox::folder().filter(|folder| args.files.is_empty() && folder.exists());
     let files: Vec<PathBuf> = args.files.iter().cloned().chain(own).flat_map(expand).collect();
     if files.is_empty() {
-        return Err(Failure::new(
-            Exit::Input,
+        return Err(VerbError::new(
+            ExitKind::Input,
             "no flight recorder was found; a program removes its ring when it ends well",
         ));
     }
     let mut records = Vec::new();
-    let mut exit = Exit::Success;
+    let mut exit = ExitKind::Success;
     for file in &files {
         let dump = fencelab_blackbox::read(file).unwrap_or_else(|error| {
-            tell(format!("{}: {error}", file.display()));
-            exit = Exit::Input;
+            print_notice(format!("{}: {error}", file.display()));
+            exit = ExitKind::Input;
             fencelab_blackbox::Dump::default()
         });
         if dump.damaged > 0 {
-            tell(format!(
+            print_notice(format!(
                 "{}: {} bytes are damaged or missing; the rest is shown",
                 file.display(),
                 dump.damaged
@@ -96,5 +96,5 @@ pub(crate) fn run(args: &BlackboxArgs) -> Result<Exit, Failure> {
         let text: Vec<String> = message.split('\t').map(harmless_lines).collect();
         writeln!(out, "{source}{priority:7} {} {}({line}):{tags}: {}", zone.to_datetime(at).strftime("%b %d %T%.3f"), harmless(&function), text.join("\t"))
     });
-    output::printed(printed.and_then(|()| out.flush())).map(|()| exit)
+    output::check_printed(printed.and_then(|()| out.flush())).map(|()| exit)
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use fencelab_check::{Input, Verdict};
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::output;
 use crate::report::check as page;
 
@@ -31,30 +31,30 @@ pub(crate) struct CheckArgs {
     html: Option<PathBuf>,
 }
 
-pub(crate) fn run(args: &CheckArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
     let identity = |path: &Path| path.metadata().ok().map(|file| (file.dev(), file.ino()));
     let inputs: Vec<_> = args.corosync.iter().chain([&args.cib]).filter_map(|path| identity(path)).collect();
     for path in args.json.iter().chain(&args.html) {
         if identity(path).is_some_and(|file| inputs.contains(&file)) {
-            return Err(Failure::new(
-                Exit::Refused,
+            return Err(VerbError::new(
+                ExitKind::Refused,
                 format!("{} is an input; choose another name", path.display()),
             ));
         }
-        output::may_write(path, true)?;
+        output::check_writable(path, true)?;
     }
     let source =
         if args.cib == Path::new("-") { "standard input".to_owned() } else { args.cib.display().to_string() };
     let mut input =
-        Input::open(&args.cib).with_context(|| format!("cannot read {source}")).or_exit(Exit::Input)?;
+        Input::open(&args.cib).with_context(|| format!("cannot read {source}")).or_exit(ExitKind::Input)?;
     if let Some(path) = &args.corosync {
-        input.corosync = Some(fencelab_host::file::text(path).or_exit(Exit::Input)?);
+        input.corosync = Some(fencelab_host::file::text(path).or_exit(ExitKind::Input)?);
         input.remarks.retain(|remark| !remark.ends_with("corosync.conf"));
     }
     let report = fencelab_check::check(input, &fencelab_check::installed_or_known, &jiff::Zoned::now())
         .with_context(|| format!("cannot check {source}"))
-        .or_exit(Exit::Input)?;
-    let json = ascii(&serde_json::to_string_pretty(&report).or_exit(Exit::System)?) + "\n";
+        .or_exit(ExitKind::Input)?;
+    let json = escape_non_ascii(&serde_json::to_string_pretty(&report).or_exit(ExitKind::System)?) + "\n";
     let json_file = args.json.as_ref().filter(|path| *path != Path::new("-"));
     let prints_json = args.json.is_some() && json_file.is_none();
     let printed = output::to_stdout(if prints_json { json.clone() } else { report.to_string() }.as_bytes());
@@ -63,14 +63,14 @@ pub(crate) fn run(args: &CheckArgs) -> Result<Exit, Failure> {
         args.html.iter().try_for_each(|path| output::to_file(path, page::html(&source, &report).as_bytes()));
     printed.and(json_saved).and(html_saved)?;
     Ok(match report.verdict {
-        Verdict::Passed => Exit::Success,
-        Verdict::Failed => Exit::Findings,
-        Verdict::Unknown => Exit::Untested,
+        Verdict::Passed => ExitKind::Success,
+        Verdict::Failed => ExitKind::Findings,
+        Verdict::Unknown => ExitKind::Untested,
     })
 }
 
 /// Escapes all that is not ASCII in JSON, which would otherwise pass some control characters on to a terminal.
-fn ascii(json: &str) -> String {
+fn escape_non_ascii(json: &str) -> String {
     let unit = |unit: u16| match u8::try_from(unit) {
         Ok(byte @ ..0x7f) => char::from(byte).to_string(),
         _ => format!("\\u{unit:04x}"),

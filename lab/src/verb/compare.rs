@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use clap::Args;
 
 use crate::compare::compare;
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 use crate::output;
 use crate::report::{compare as render, json};
-use crate::terminal::{self, ColorChoice, Pen};
+use crate::terminal::{self, ColorChoice, TermPainter};
 
 /// Options of `compare`.
 #[derive(Args, Debug)]
@@ -40,17 +40,17 @@ pub(crate) struct CompareArgs {
     color: ColorChoice,
 }
 
-pub(crate) fn run(args: CompareArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: CompareArgs) -> Result<ExitKind, VerbError> {
     for path in [&args.html, &args.json].into_iter().flatten() {
-        output::may_write(path, true)?;
+        output::check_writable(path, true)?;
     }
-    let sides = render::Sides {
+    let sides = render::ComparedReports {
         old: (args.old.display().to_string(), json::load(&args.old)?),
         new: (args.new.display().to_string(), json::load(&args.new)?),
     };
     let comparison = compare(&sides.old.1, &sides.new.1);
     output::to_stdout(
-        render::terminal(&sides, &comparison, terminal::width(), Pen::stdout(args.color)).as_bytes(),
+        render::terminal(&sides, &comparison, terminal::width(), TermPainter::stdout(args.color)).as_bytes(),
     )?;
     if let Some(path) = &args.json {
         output::to_file(path, render::json(&sides, &comparison).as_bytes())?;

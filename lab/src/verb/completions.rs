@@ -2,7 +2,7 @@
 
 use clap::{Args, Command};
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 
 /// Options of `completions`.
 #[derive(Args, Debug)]
@@ -19,11 +19,11 @@ pub(crate) struct CompletionsArgs {
 }
 
 /// Prints the script for `root`, the command line of the whole program.
-pub(crate) fn run(args: CompletionsArgs, root: &Command) -> Result<Exit, Failure> {
+pub(crate) fn run(args: CompletionsArgs, root: &Command) -> Result<ExitKind, VerbError> {
     let mut text = Vec::new();
     clap_complete::generate(args.shell, &mut without_hidden_verbs(root), "fencelab", &mut text);
     crate::output::to_stdout(&text)?;
-    Ok(Exit::Success)
+    Ok(ExitKind::Success)
 }
 
 /// Returns a copy of the command line without its hidden verbs. clap_complete would offer them too, and clap

@@ -9,14 +9,14 @@ use clap::Args;
 use fencelab_devices::Power;
 use fencelab_suites::{Action, Class, Finding, Property, quoted};
 
-use self::commands::{Emulator, Runner};
-use self::folder::Folder;
-use crate::exit::{Exit, Failure};
-use crate::outcome::Outcome;
+use self::commands::{CommandRunner, RunningEmulator};
+use self::folder::DemoFolder;
+use crate::exit::{ExitKind, VerbError};
+use crate::outcome::RunOutcome;
 use crate::output;
 use crate::report;
 use crate::signals::runtime;
-use crate::terminal::{ColorChoice, Ink, Pen, wrapped};
+use crate::terminal::{ColorChoice, TermPainter, TextRole, wrap_text};
 
 /// The device of the corpus that the sample agent speaks to.
 const DEVICE: &str = "apc/rpdu-cli";
@@ -42,32 +42,32 @@ pub(crate) struct DemoArgs {
     keep: Option<PathBuf>,
 }
 
-pub(crate) fn run(args: &DemoArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &DemoArgs) -> Result<ExitKind, VerbError> {
     runtime()?.block_on(async {
         // The runner catches signals from here on, so that the folder is always cleaned up.
-        let runner = Runner::new()?;
-        let folder = Folder::create(args.keep.as_deref())?;
-        Demo { runner, folder, pen: Pen::stdout(ColorChoice::Auto) }.run().await
+        let runner = CommandRunner::new()?;
+        let folder = DemoFolder::create(args.keep.as_deref())?;
+        DemoRun { runner, folder, pen: TermPainter::stdout(ColorChoice::Auto) }.run().await
     })
 }
 
 /// A running demo, with its folder and the runner of its commands.
-struct Demo {
-    runner: Runner,
-    folder: Folder,
-    pen: Pen,
+struct DemoRun {
+    runner: CommandRunner,
+    folder: DemoFolder,
+    pen: TermPainter,
 }
 
-impl Demo {
-    async fn run(mut self) -> Result<Exit, Failure> {
+impl DemoRun {
+    async fn run(mut self) -> Result<ExitKind, VerbError> {
         let result = self.steps().await;
         if result.is_err() && self.folder.report().exists() {
             output::line(format_args!("\nReport: {}", self.folder.report().display()))?;
         }
-        result.map(|()| Exit::Success)
+        result.map(|()| ExitKind::Success)
     }
 
-    async fn steps(&mut self) -> Result<(), Failure> {
+    async fn steps(&mut self) -> Result<(), VerbError> {
         self.introduce()?;
         let folder = self.folder.path().to_owned();
 
@@ -82,19 +82,19 @@ impl Demo {
         self.title(3, "Learn a device from the recordings. The PDU is no longer needed.")?;
         let recordings = RECORDED.map(|action| format!("{action}.jsonl")).join(" ");
         let learn = format!("learn {recordings} --vendor my --model pdu -o my/pdu --force");
-        self.runner.run(&folder, &learn, &[Exit::Success]).await?;
+        self.runner.run(&folder, &learn, &[ExitKind::Success]).await?;
 
         self.title(4, "Hunt: inject faults into the learned device, and check each \"off\" of the agent.")?;
-        self.runner.run(&folder, HUNT, &[Exit::Success, Exit::Findings]).await?;
+        self.runner.run(&folder, HUNT, &[ExitKind::Success, ExitKind::Findings]).await?;
         let outcome = report::json::load(&folder.join("report.json"))?;
         let finding = planted_bug(&outcome).ok_or_else(|| {
             let words = "the hunt did not find the bug of the sample agent; please report this, with the output above";
-            Failure::new(Exit::Findings, words)
+            VerbError::new(ExitKind::Findings, words)
         })?;
         self.conclude(finding)
     }
 
-    async fn record(&mut self, emulator: &Emulator) -> Result<(), Failure> {
+    async fn record(&mut self, emulator: &RunningEmulator) -> Result<(), VerbError> {
         let record = format!(
             "record --link telnet --device 127.0.0.1:{} --credentials login.txt -o $action.jsonl --force -- \
              ./fence_mine --ip={{host}} --ipport={{port}} --username=lab --password-script=./pw --plug=3 \
@@ -104,7 +104,7 @@ impl Demo {
         self.runner.run_for_each_action(self.folder.path(), &RECORDED, &record).await
     }
 
-    fn introduce(&self) -> Result<(), Failure> {
+    fn introduce(&self) -> Result<(), VerbError> {
         paragraph(
             "A fence agent switches a cluster node off. The sample agent ./fence_mine has one bug, and this demo \
              finds it by running the commands below.",
@@ -122,13 +122,16 @@ impl Demo {
         }
     }
 
-    fn title(&self, step: usize, text: &str) -> Result<(), Failure> {
-        let text = wrapped(text, "[1/4] ".len(), Some(commands::width()));
-        output::line(format_args!("\n{}", self.pen.ink(Ink::Strong, format_args!("[{step}/{STEPS}] {text}"))))
+    fn title(&self, step: usize, text: &str) -> Result<(), VerbError> {
+        let text = wrap_text(text, "[1/4] ".len(), Some(commands::width()));
+        output::line(format_args!(
+            "\n{}",
+            self.pen.paint(TextRole::Strong, format_args!("[{step}/{STEPS}] {text}"))
+        ))
     }
 
-    fn conclude(&self, finding: &Finding) -> Result<(), Failure> {
-        output::line(format_args!("\n{}", self.pen.ink(Ink::Good, "The bug was found.")))?;
+    fn conclude(&self, finding: &Finding) -> Result<(), VerbError> {
+        output::line(format_args!("\n{}", self.pen.paint(TextRole::Good, "The bug was found.")))?;
         paragraph(&format!(
             "The agent reported plug {} as off, although the PDU had never said so. The plug was on all the time, \
              so a cluster would take over the disks of a node that still writes to them.",
@@ -144,7 +147,7 @@ impl Demo {
 }
 
 /// Returns a finding in which `off` succeeded although the device had never reported "off".
-fn planted_bug(outcome: &Outcome) -> Option<&Finding> {
+fn planted_bug(outcome: &RunOutcome) -> Option<&Finding> {
     outcome.unexpected().flat_map(|(_, findings)| findings).find(|finding| {
         finding.check == Property::NoFalseOff.name()
             && finding.class == Class::Lie
@@ -153,8 +156,8 @@ fn planted_bug(outcome: &Outcome) -> Option<&Finding> {
     })
 }
 
-fn paragraph(text: &str) -> Result<(), Failure> {
-    output::line(wrapped(text, 0, Some(commands::width())))
+fn paragraph(text: &str) -> Result<(), VerbError> {
+    output::line(wrap_text(text, 0, Some(commands::width())))
 }
 
 fn shell_word(path: &Path) -> String {

@@ -18,15 +18,15 @@ use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint, SharedSocket};
 use serde_json::Value;
 
 use crate::address;
-use crate::control::{self, Emulated, Site};
+use crate::control::{self, ControlState, EmulatedDevice};
 use crate::corpus::CorpusArgs;
 use crate::credentials;
-use crate::emulation_recorder::OwnTape;
-use crate::exit::{Exit, Failure};
+use crate::emulation_recorder::EmulationRecorder;
+use crate::exit::{ExitKind, VerbError};
 use crate::output;
 use crate::protocol::{SharePort, shared_face};
-use crate::ready::{example, ready_line};
-use crate::signals::{Signals, raise_file_limit, runtime};
+use crate::ready::{example_command, ready_line};
+use crate::signals::{ShutdownSignals, raise_file_limit, runtime};
 
 /// How often recordings are written and commands passed to neighbours.
 const PULSE: Duration = Duration::from_millis(20);
@@ -83,13 +83,13 @@ pub(crate) struct EmulateArgs {
     #[arg(long, value_name = "SERIAL", value_delimiter = ',')]
     serial: Vec<String>,
     /// Let something go wrong, for example 'drop@from-device,status,first=2'. `fencelab list` shows all faults.
-    #[arg(long, value_name = "EXPR", value_parser = faults)]
-    fault: Vec<Faults>,
+    #[arg(long, value_name = "EXPR", value_parser = parse_faults)]
+    fault: Vec<FaultList>,
     /// Serve the control interface on this port: the true state of all plugs, as JSON and as a live page (docs/control.md).
     ///
     /// Without an address it is 127.0.0.1. With port 0 the system chooses a free port.
     #[arg(long, value_name = "[ADDR:]PORT")]
-    control: Option<control::Address>,
+    control: Option<control::ControlAddress>,
     /// Record the dialogue as a transcript. Only for a single device.
     #[arg(long, value_name = "FILE")]
     record: Option<PathBuf>,
@@ -125,41 +125,44 @@ impl FromStr for PlugPower {
 
 /// The faults of one expression on the command line.
 #[derive(Clone, Debug)]
-pub(crate) struct Faults(pub(crate) Vec<Fault>);
+pub(crate) struct FaultList(pub(crate) Vec<Fault>);
 
 /// Reads a fault expression of the command line.
-pub(crate) fn faults(text: &str) -> Result<Faults, FaultError> {
-    Fault::parse_all(text).map(Faults)
+pub(crate) fn parse_faults(text: &str) -> Result<FaultList, FaultError> {
+    Fault::parse_all(text).map(FaultList)
 }
 
-pub(crate) fn run(args: EmulateArgs) -> Result<Exit, Failure> {
-    address::may_listen(args.listen, args.expose)?;
+pub(crate) fn run(args: EmulateArgs) -> Result<ExitKind, VerbError> {
+    address::check_listen_address(args.listen, args.expose)?;
     if let Some(control) = &args.control {
-        address::may_listen(control.socket.ip(), args.expose)?;
+        address::check_listen_address(control.socket.ip(), args.expose)?;
     }
     if let Some(path) = &args.record {
         if args.devices.len() > 1 || args.count > 1 {
             let words = "--record needs one device, because a transcript holds the dialogue of one device; name one DEVICE, without --count";
-            return Err(Failure::new(Exit::Usage, words));
+            return Err(VerbError::new(ExitKind::Usage, words));
         }
-        output::may_write(path, args.force)?;
+        output::check_writable(path, args.force)?;
     }
     if let Some(path) = &args.ca {
-        output::authority(path, args.force)?;
+        output::write_authority(path, args.force)?;
     }
     let mut machines = args.nodes.as_deref().map(Machine::load).transpose()?.unwrap_or_default();
     machines.extend(args.power.iter().cloned());
-    let specs = labelled(&args, &mut machines)?;
+    let specs = labelled_specs(&args, &mut machines)?;
     raise_file_limit();
     runtime()?.block_on(serve(&args, &specs, machines))
 }
 
 /// Returns the description of each device, with its serial number and the names of the machines at its outlets.
-fn labelled(args: &EmulateArgs, machines: &mut [Machine]) -> Result<Vec<Arc<DeviceSpec>>, Failure> {
+fn labelled_specs(args: &EmulateArgs, machines: &mut [Machine]) -> Result<Vec<Arc<DeviceSpec>>, VerbError> {
     let copies = |spec| std::iter::repeat_n(spec, args.count as usize);
     let mut specs: Vec<_> = args.corpus.devices(&args.devices)?.into_iter().flat_map(copies).collect();
     if args.serial.len() > specs.len() {
-        return Err(Failure::new(Exit::Usage, "--serial has more serial numbers than there are devices"));
+        return Err(VerbError::new(
+            ExitKind::Usage,
+            "--serial has more serial numbers than there are devices",
+        ));
     }
     let mut names = Machine::connect(machines, &specs)?;
     for (number, spec) in specs.iter_mut().enumerate() {
@@ -175,16 +178,16 @@ async fn serve(
     args: &EmulateArgs,
     specs: &[Arc<DeviceSpec>],
     machines: Vec<Machine>,
-) -> Result<Exit, Failure> {
-    let mut signals = Signals::catch()?;
+) -> Result<ExitKind, VerbError> {
+    let mut signals = ShutdownSignals::catch()?;
     let (sockets, emulated) = start(args, specs)?;
     let shared: Vec<DeviceHandle> = emulated.iter().map(|device| device.shared.clone()).collect();
     let machines = machines.into_iter().map(|machine| machine.start(&shared)).collect::<Result<_, _>>()?;
-    let site = Arc::new(Site { devices: emulated, machines, lab: None });
+    let site = Arc::new(ControlState { devices: emulated, machines, lab: None });
     let emulated = &site.devices;
     let mut tape = match (&args.record, specs.first(), emulated.first()) {
         (Some(path), Some(spec), Some(device)) => {
-            Some(OwnTape::create(path, args.force, spec, &device.shared)?)
+            Some(EmulationRecorder::create(path, args.force, spec, &device.shared)?)
         }
         _ => None,
     };
@@ -218,25 +221,28 @@ async fn serve(
     if let Some(tape) = &mut tape {
         tape.finish()?;
     }
-    Ok(Exit::Success)
+    Ok(ExitKind::Success)
 }
 
 /// The sockets and pseudo-terminals of all devices. They serve until this is dropped.
 #[derive(Default)]
-struct Sockets {
+struct OpenEndpoints {
     rack: Option<SharedSocket>,
     served: Vec<BoundEndpoint>,
     terminals: Vec<PtyEndpoint>,
 }
 
-impl Sockets {
+impl OpenEndpoints {
     fn len(&self) -> usize {
         self.served.len() + usize::from(self.rack.is_some())
     }
 }
 
 /// Creates the devices, and opens a socket or a pseudo-terminal for each endpoint.
-fn start(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<(Sockets, Vec<Emulated>), Failure> {
+fn start(
+    args: &EmulateArgs,
+    specs: &[Arc<DeviceSpec>],
+) -> Result<(OpenEndpoints, Vec<EmulatedDevice>), VerbError> {
     let login = credentials::lab();
     let mut devices = Vec::new();
     for spec in specs {
@@ -246,14 +252,14 @@ fn start(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<(Sockets, Vec<
         devices.push(device);
     }
 
-    let mut sockets = Sockets::default();
+    let mut sockets = OpenEndpoints::default();
     let mut emulated = Vec::new();
     let (shared, in_rack) = match args.share_port {
         Some(what) => {
             let face = shared_face(specs, what)?;
             let names = (0..).map(|number: usize| number.to_string());
             let bind = bind_address(args, 0, 0)?;
-            let rack = SharedSocket::start(names.zip(devices).collect(), what.by(), face, bind);
+            let rack = SharedSocket::start(names.zip(devices).collect(), what.routing_key(), face, bind);
             let rack = rack.map_err(|error| cannot_listen("the shared port", bind, &error))?;
             let shared = rack.devices.clone();
             sockets.rack = Some(rack);
@@ -285,27 +291,27 @@ fn start(args: &EmulateArgs, specs: &[Arc<DeviceSpec>]) -> Result<(Sockets, Vec<
             faces.push((about.protocol().to_owned(), place));
         }
         let faulty = AtomicBool::new(!args.fault.is_empty());
-        emulated.push(Emulated { id: spec.id.clone(), shared, faces, faulty });
+        emulated.push(EmulatedDevice { id: spec.id.clone(), shared, faces, faulty });
     }
     Ok((sockets, emulated))
 }
 
-fn no_terminal(who: &str, error: &std::io::Error) -> Failure {
-    Failure::new(Exit::System, format!("{who}: cannot make a pseudo-terminal: {error}"))
+fn no_terminal(who: &str, error: &std::io::Error) -> VerbError {
+    VerbError::new(ExitKind::System, format!("{who}: cannot make a pseudo-terminal: {error}"))
 }
 
-fn cannot_listen(who: &str, bind: SocketAddr, error: &std::io::Error) -> Failure {
+fn cannot_listen(who: &str, bind: SocketAddr, error: &std::io::Error) -> VerbError {
     let hint = match error.kind() {
         std::io::ErrorKind::AddrInUse => "; choose another port, or 0 for a free one",
         std::io::ErrorKind::PermissionDenied => "; only root may use ports below 1024",
         _ if error.raw_os_error() == Some(24) => "; raise the limit of open files (ulimit -n)",
         _ => "",
     };
-    Failure::new(Exit::Network, format!("{who}: cannot listen on {bind}: {error}{hint}"))
+    VerbError::new(ExitKind::Network, format!("{who}: cannot listen on {bind}: {error}{hint}"))
 }
 
 /// Applies `--plug` and `--fault` to a device.
-fn prepare(device: &mut Device, args: &EmulateArgs) -> Result<(), Failure> {
+fn prepare(device: &mut Device, args: &EmulateArgs) -> Result<(), VerbError> {
     for wanted in &args.plug {
         if !device.plant_mut().set(Duration::ZERO, &wanted.plug, wanted.power) {
             let known: Vec<&str> = device.plant().plugs().iter().map(fencelab_devices::Plug::name).collect();
@@ -315,7 +321,7 @@ fn prepare(device: &mut Device, args: &EmulateArgs) -> Result<(), Failure> {
                 wanted.plug,
                 known.join(", ")
             );
-            return Err(Failure::new(Exit::Input, words));
+            return Err(VerbError::new(ExitKind::Input, words));
         }
     }
     let faults: Vec<Fault> = args.fault.iter().flat_map(|faults| faults.0.clone()).collect();
@@ -325,25 +331,28 @@ fn prepare(device: &mut Device, args: &EmulateArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-fn bind_address(args: &EmulateArgs, device: usize, face: usize) -> Result<SocketAddr, Failure> {
-    let (ip, steps) =
-        if args.own_address { (address::after(args.listen, device), 0) } else { (Some(args.listen), face) };
+fn bind_address(args: &EmulateArgs, device: usize, face: usize) -> Result<SocketAddr, VerbError> {
+    let (ip, steps) = if args.own_address {
+        (address::add_offset(args.listen, device), 0)
+    } else {
+        (Some(args.listen), face)
+    };
     let port = if args.port == 0 { Some(0) } else { u16::try_from(usize::from(args.port) + steps).ok() };
     match (ip, port) {
         (Some(ip), Some(port)) => {
-            address::may_listen(ip, args.expose)?;
+            address::check_listen_address(ip, args.expose)?;
             Ok(SocketAddr::new(ip, port))
         }
         _ => {
             let words =
                 "there are not enough ports after --port for all devices; use --port 0, or --own-address";
-            Err(Failure::new(Exit::Usage, words))
+            Err(VerbError::new(ExitKind::Usage, words))
         }
     }
 }
 
 /// Returns one line of JSON for each endpoint.
-fn ready(emulated: &[Emulated], control: Option<SocketAddr>, share: Option<SharePort>) -> String {
+fn ready(emulated: &[EmulatedDevice], control: Option<SocketAddr>, share: Option<SharePort>) -> String {
     let mut lines = String::new();
     for (number, device) in emulated.iter().enumerate() {
         for (face, place) in &device.faces {
@@ -357,7 +366,7 @@ fn ready(emulated: &[Emulated], control: Option<SocketAddr>, share: Option<Share
 }
 
 /// Returns sample commands for the first devices, for a person at a terminal.
-fn examples(emulated: &[Emulated], control: Option<SocketAddr>, share: Option<SharePort>) -> String {
+fn examples(emulated: &[EmulatedDevice], control: Option<SocketAddr>, share: Option<SharePort>) -> String {
     /// The number of devices with samples. More would scroll the first ones out of sight.
     const SHOWN: usize = 3;
     let mut text = String::from("\nReady. Ctrl-C ends it. Try, in another terminal:\n");
@@ -365,7 +374,7 @@ fn examples(emulated: &[Emulated], control: Option<SocketAddr>, share: Option<Sh
     for device in emulated.iter().take(if share.is_some() { 0 } else { SHOWN }) {
         device.shared.with(|spoken, _| {
             for (face, (_, place)) in spoken.spec().faces.iter().zip(&device.faces) {
-                text += &format!("  {}\n", example(&**face, place));
+                text += &format!("  {}\n", example_command(&**face, place));
             }
         });
     }
@@ -378,7 +387,7 @@ fn examples(emulated: &[Emulated], control: Option<SocketAddr>, share: Option<Sh
 }
 
 /// Passes on the orders that a `wrong-plug` fault of a device with one plug sends to the next device.
-fn pass_to_neighbours(emulated: &[Emulated]) {
+fn pass_to_neighbours(emulated: &[EmulatedDevice]) {
     let pairs = emulated.iter().zip(emulated.iter().cycle().skip(1));
     for (device, next) in pairs.filter(|(device, _)| device.faulty.load(Ordering::Relaxed)) {
         for command in device.shared.with(|device, _| device.take_neighbour_commands()) {

@@ -5,11 +5,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 use crate::input;
 use crate::output;
 use crate::output::OutputArgs;
-use crate::protocol::formats::Exported;
+use crate::protocol::formats::ExportFormat;
 
 /// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
@@ -23,19 +23,21 @@ Examples:
 pub(crate) struct ExportArgs {
     /// The format to write.
     #[arg(long, value_enum)]
-    to: Exported,
+    to: ExportFormat,
     /// The transcript (*.jsonl).
     file: PathBuf,
     #[command(flatten)]
     output: OutputArgs,
 }
 
-pub(crate) fn run(args: ExportArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: ExportArgs) -> Result<ExitKind, VerbError> {
     args.output.check()?;
-    if matches!(args.to, Exported::Pcapng) && args.output.output.is_none() && std::io::stdout().is_terminal()
+    if matches!(args.to, ExportFormat::Pcapng)
+        && args.output.output.is_none()
+        && std::io::stdout().is_terminal()
     {
         let words = "a packet capture is not text, so it is not printed on a terminal; give a file with -o";
-        return Err(Failure::new(Exit::Refused, words));
+        return Err(VerbError::new(ExitKind::Refused, words));
     }
     let transcript = input::transcript(&args.file)?;
     let bytes = args.to.write(&transcript)?;
@@ -43,5 +45,5 @@ pub(crate) fn run(args: ExportArgs) -> Result<Exit, Failure> {
         Some(path) => output::to_file(path, &bytes)?,
         None => output::to_stdout(&bytes)?,
     }
-    Ok(Exit::Success)
+    Ok(ExitKind::Success)
 }

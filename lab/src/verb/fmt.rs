@@ -11,7 +11,7 @@ use fencelab_transcript::fmt::canonical;
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Saver, Writer};
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::{input, output};
 
 /// The examples below the options in `--help`.
@@ -32,8 +32,8 @@ pub(crate) struct FmtArgs {
     check: bool,
 }
 
-pub(crate) fn run(args: FmtArgs) -> Result<Exit, Failure> {
-    let mut exit = Exit::Success;
+pub(crate) fn run(args: FmtArgs) -> Result<ExitKind, VerbError> {
+    let mut exit = ExitKind::Success;
     for path in &args.files {
         let name = path.display().to_string();
         if is_canonical(path)? {
@@ -41,7 +41,7 @@ pub(crate) fn run(args: FmtArgs) -> Result<Exit, Failure> {
         }
         if args.check {
             output::line(format_args!("{name} is not in canonical form; run `fencelab fmt {name}`"))?;
-            exit = Exit::Findings;
+            exit = ExitKind::Findings;
         } else {
             rewrite(path)?;
         }
@@ -49,39 +49,39 @@ pub(crate) fn run(args: FmtArgs) -> Result<Exit, Failure> {
     Ok(exit)
 }
 
-fn is_canonical(path: &Path) -> Result<bool, Failure> {
+fn is_canonical(path: &Path) -> Result<bool, VerbError> {
     if !path.is_file() {
         // A pipe can be read only once.
         let bytes = output::read(path, Whole::Transcript)?;
         let text = canonical(&path.display().to_string(), &String::from_utf8_lossy(&to_utf8(&bytes)));
-        return Ok(text.or_exit(Exit::Input)?.as_bytes() == bytes);
+        return Ok(text.or_exit(ExitKind::Input)?.as_bytes() == bytes);
     }
     let mut reader = input::events(path)?;
     let file = BufReader::new(File::open(path).map_err(|error| input::unreadable(path, error))?);
     let mut writer =
-        Writer::new(Comparison { file, is_equal: true }, reader.header()).or_exit(Exit::Input)?;
-    reader.try_for_each(|event| writer.add(&event?)).or_exit(Exit::Input)?;
-    let Comparison { file, is_equal } = writer.into_inner();
+        Writer::new(ComparingWriter { file, is_equal: true }, reader.header()).or_exit(ExitKind::Input)?;
+    reader.try_for_each(|event| writer.add(&event?)).or_exit(ExitKind::Input)?;
+    let ComparingWriter { file, is_equal } = writer.into_inner();
     Ok(is_equal && file.bytes().next().is_none())
 }
 
 /// Replaces the file, or the target of a link, as a whole. Its permissions stay.
-fn rewrite(path: &Path) -> Result<(), Failure> {
+fn rewrite(path: &Path) -> Result<(), VerbError> {
     let reader = input::events(path)?;
-    let mut saver = output::saved(Saver::new(path, reader.header(), Scan::new()))?;
+    let mut saver = output::check_saved(Saver::new(path, reader.header(), Scan::new()))?;
     for event in reader {
-        output::saved(saver.write(&event.or_exit(Exit::Input)?))?;
+        output::check_saved(saver.write(&event.or_exit(ExitKind::Input)?))?;
     }
-    output::saved(saver.finish())
+    output::check_saved(saver.finish())
 }
 
 /// A writer that compares its input with a file instead of writing it.
-struct Comparison {
+struct ComparingWriter {
     file: BufReader<File>,
     is_equal: bool,
 }
 
-impl Write for Comparison {
+impl Write for ComparingWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let mut saved = vec![0; bytes.len()];
         self.is_equal = self.is_equal && self.file.read_exact(&mut saved).is_ok() && saved == bytes;

@@ -7,9 +7,9 @@ use clap::Args;
 use fencelab_suites::{AgentChoice, Expected, Plan, Suite};
 
 use super::suite_run::args::{ReportArgs, SearchArgs, check_file};
-use super::suite_run::targets::{Targets, Usual};
+use super::suite_run::targets::{DefaultMeaning, TestTargets};
 use super::suite_run::{self, shard};
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// Options of `hunt`.
 #[derive(Args, Debug)]
@@ -61,7 +61,7 @@ Examples:
   fencelab hunt fence_ipmilan --budget 10m --json report.json
   fencelab hunt ./fence_mine --device my/pdu --env PYTHONPATH=$PWD/lib --first";
 
-pub(crate) fn run(args: HuntArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: HuntArgs) -> Result<ExitKind, VerbError> {
     args.reports.check()?;
     args.search.check()?;
     args.journal.as_deref().map_or(Ok(()), check_file)?;
@@ -69,8 +69,9 @@ pub(crate) fn run(args: HuntArgs) -> Result<Exit, Failure> {
     suite_run::play("hunt", plan, &args.search, &args.reports)
 }
 
-fn plan(args: &HuntArgs) -> Result<Plan, Failure> {
-    let targets = Targets::new(&args.words, Usual::Agent, &args.agent, &args.device, &args.search.corpus)?;
+fn plan(args: &HuntArgs) -> Result<Plan, VerbError> {
+    let targets =
+        TestTargets::new(&args.words, DefaultMeaning::Agent, &args.agent, &args.device, &args.search.corpus)?;
     let mut plan = Plan::new(Vec::new());
     plan.agents = vec![AgentChoice::Found];
     targets.fill(&mut plan, &args.search.corpus)?;
@@ -81,7 +82,7 @@ fn plan(args: &HuntArgs) -> Result<Plan, Failure> {
     plan.first = args.first;
     plan.budget = args.budget;
     if let Some(file) = &args.expected {
-        plan.expected = Expected::load(file).or_exit(Exit::Input)?;
+        plan.expected = Expected::load(file).or_exit(ExitKind::Input)?;
     }
     Ok(plan)
 }

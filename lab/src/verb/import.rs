@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use fencelab_transcript::Saver;
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 use crate::output::OutputArgs;
-use crate::protocol::formats::{self, Imported, Source};
-use crate::terminal::tell;
+use crate::protocol::formats::{self, ImportSourceArgs, ImportedTranscript};
+use crate::terminal::print_notice;
 use crate::{output, signals};
 
 /// The examples below the options in `--help`.
@@ -33,35 +33,35 @@ docs/recording.md describes what each format contains.";
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ImportArgs {
     #[command(flatten)]
-    source: Source,
+    source: ImportSourceArgs,
     #[command(flatten)]
     output: OutputArgs,
 }
 
-pub(crate) fn run(mut args: ImportArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(mut args: ImportArgs) -> Result<ExitKind, VerbError> {
     args.source.is_printed = args.output.output.is_none();
     args.source.force = args.output.force;
     args.output.check()?;
-    let Some(imported) = formats::import(&args.source)? else { return Ok(Exit::Success) };
-    imported.iter().take(1).flat_map(|one| one.secrets.warnings()).for_each(tell);
+    let Some(imported) = formats::import(&args.source)? else { return Ok(ExitKind::Success) };
+    imported.iter().take(1).flat_map(|one| one.secrets.warnings()).for_each(print_notice);
     let Some(output) = &args.output.output else {
         return print(&args, imported);
     };
     let paths: Vec<PathBuf> = (0..imported.len()).map(|index| numbered(output, index)).collect();
     signals::remove_when_interrupted(paths.iter().map(|path| Saver::unfinished(path)).collect())?;
-    paths.iter().try_for_each(|path| output::may_write(path, args.output.force))?;
+    paths.iter().try_for_each(|path| output::check_writable(path, args.output.force))?;
     for (one, path) in imported.into_iter().zip(&paths) {
         let of = one.of.clone();
         let (events, review) = one.save(path)?;
         eprintln!("fencelab: {}: {events} events of {of}", path.display());
-        review.lines().iter().for_each(tell);
+        review.lines().iter().for_each(print_notice);
     }
-    Ok(Exit::Success)
+    Ok(ExitKind::Success)
 }
 
 /// Prints the transcript. Several transcripts are an error, because they need files.
-fn print(args: &ImportArgs, imported: Vec<Imported>) -> Result<Exit, Failure> {
-    let [one] = <[Imported; 1]>::try_from(imported).map_err(|several| {
+fn print(args: &ImportArgs, imported: Vec<ImportedTranscript>) -> Result<ExitKind, VerbError> {
+    let [one] = <[ImportedTranscript; 1]>::try_from(imported).map_err(|several| {
         let devices: Vec<&str> = several.iter().map(|one| one.of.as_str()).collect();
         let words = format!(
             "{} contains dialogues of {} devices ({}); give a file with -o: the other files get the same name with a number",
@@ -69,10 +69,10 @@ fn print(args: &ImportArgs, imported: Vec<Imported>) -> Result<Exit, Failure> {
             devices.len(),
             devices.join(", ")
         );
-        Failure::new(Exit::Usage, words)
+        VerbError::new(ExitKind::Usage, words)
     })?;
-    one.print()?.lines().iter().for_each(tell);
-    Ok(Exit::Success)
+    one.print()?.lines().iter().for_each(print_notice);
+    Ok(ExitKind::Success)
 }
 
 /// Returns the path for the transcript with this index: `out.jsonl`, `out-2.jsonl` and so on.

@@ -4,15 +4,15 @@ use std::process::{Command, Stdio};
 
 use anyhow::Context;
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::signals;
 
-pub(crate) fn run(command: &str) -> Result<Exit, Failure> {
+pub(crate) fn run(command: &str) -> Result<ExitKind, VerbError> {
     // Nobody else knows the machine's processes, so signals that are meant for the emulator must not end this one.
     signals::ignore_all()?;
     let _ = nix::sys::prctl::set_name(c"machine-keeper");
     let mut shell = Command::new("sh");
     shell.args(["-c", command]).stdin(Stdio::null());
-    fencelab_process::tree::keep(shell).context("cannot run the machine").or_exit(Exit::System)?;
-    Ok(Exit::Success)
+    fencelab_process::tree::keep(shell).context("cannot run the machine").or_exit(ExitKind::System)?;
+    Ok(ExitKind::Success)
 }

@@ -14,12 +14,12 @@ use fencelab_hardware::{Status, Store};
 use fencelab_suites::Stop;
 
 use super::test::TestArgs;
-use crate::control::{self, Site};
+use crate::control::{self, ControlState};
 use crate::corpus::CorpusArgs;
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::output::OutputArgs;
-use crate::report::live::state;
-use crate::signals::{self, Signals};
+use crate::report::live::state_name;
+use crate::signals::{self, ShutdownSignals};
 use crate::terminal::harmless;
 use crate::{address, output};
 
@@ -27,12 +27,12 @@ use crate::{address, output};
 #[derive(Args, Debug)]
 pub(crate) struct LabArgs {
     #[command(subcommand)]
-    what: What,
+    what: LabCommand,
 }
 
 // The subcommands of `lab`.
 #[derive(Debug, Subcommand)]
-enum What {
+enum LabCommand {
     /// Draft a lab's file from labgrid's exporter YAML or SONiC's PDU links.
     #[command(
         after_help = "Examples:\n  fencelab lab import exporter.yaml -o lab.toml\n  fencelab lab import sonic_lab_pdu_links.csv"
@@ -45,7 +45,7 @@ enum What {
     },
     /// Read the identities, outlets and witnesses of nodes. Nothing is switched.
     #[command(after_help = "Examples:\n  fencelab lab check\n  fencelab lab check node1 --lab rack2.toml")]
-    Check(NodeArgs),
+    Check(LabNodeArgs),
     /// Show what `fencelab test NODE --lab FILE` would do with the same options, and print the id that allows it.
     #[command(
         mut_args = describe_for_plan,
@@ -57,7 +57,7 @@ enum What {
     #[command(after_help = "Examples:\n  fencelab lab restore\n  fencelab lab restore node1 --forget")]
     Restore {
         #[command(flatten)]
-        nodes: NodeArgs,
+        nodes: LabNodeArgs,
         /// Release the nodes without switching anything, because you have looked after them yourself.
         #[arg(long, requires = "names")]
         forget: bool,
@@ -69,10 +69,10 @@ enum What {
     #[command(after_help = "Examples:\n  fencelab lab serve --control 8080")]
     Serve {
         #[command(flatten)]
-        nodes: NodeArgs,
+        nodes: LabNodeArgs,
         /// The port of the page. Without an address it is on 127.0.0.1.
         #[arg(long, value_name = "[ADDR:]PORT", default_value = "8080")]
-        control: control::Address,
+        control: control::ControlAddress,
         /// Allow an address that other machines can reach.
         #[arg(long)]
         expose: bool,
@@ -94,7 +94,7 @@ fn describe_for_plan(arg: Arg) -> Arg {
 
 /// Where a lab is described, and where its state is kept.
 #[derive(Args, Debug)]
-pub(super) struct Files {
+pub(super) struct LabFileArgs {
     /// The lab's file (docs/lab.md). `fencelab lab` uses ./lab.toml without it.
     #[arg(long, value_name = "FILE")]
     pub(super) lab: Option<PathBuf>,
@@ -105,98 +105,98 @@ pub(super) struct Files {
 
 const STATE: &str = "/var/lib/fencelab";
 
-impl Files {
+impl LabFileArgs {
     fn path(&self) -> PathBuf {
         self.lab.clone().unwrap_or_else(|| "lab.toml".into())
     }
 
-    fn open(&self, corpus: &CorpusArgs) -> Result<(Lab, Store), Failure> {
+    fn open(&self, corpus: &CorpusArgs) -> Result<(Lab, Store), VerbError> {
         Ok((Lab::load(&self.path(), &corpus.all()?)?, Store::open(&self.state)?))
     }
 }
 
 // The options that select nodes of a lab.
 #[derive(Args, Debug)]
-struct NodeArgs {
+struct LabNodeArgs {
     /// Nodes of the lab's file. Without any: all nodes.
     #[arg(value_name = "NODE")]
     names: Vec<String>,
     #[command(flatten)]
-    files: Files,
+    files: LabFileArgs,
     #[command(flatten)]
     corpus: CorpusArgs,
 }
 
-impl NodeArgs {
-    fn open(&self) -> Result<(Vec<Arc<Node>>, Store), Failure> {
+impl LabNodeArgs {
+    fn open(&self) -> Result<(Vec<Arc<Node>>, Store), VerbError> {
         let (lab, store) = self.files.open(&self.corpus)?;
         let named = self.names.iter().map(|name| lab.node(name).cloned()).collect::<Result<Vec<_>, _>>()?;
         Ok((if named.is_empty() { lab.nodes } else { named }, store))
     }
 }
 
-pub(crate) fn run(args: LabArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: LabArgs) -> Result<ExitKind, VerbError> {
     match args.what {
-        What::Import { file, output } => {
+        LabCommand::Import { file, output } => {
             output.check()?;
             let draft = fencelab_hardware::import::draft(&file)?;
             match output.output {
                 Some(path) => output::to_file(&path, draft.as_bytes())?,
                 None => output::to_stdout(draft.as_bytes())?,
             }
-            Ok(Exit::Success)
+            Ok(ExitKind::Success)
         }
-        What::Check(nodes) => check(&nodes),
-        What::Plan(args) => suites::plan(&args),
-        What::Restore { nodes, forget } => restore::run(&nodes, forget),
-        What::Supervise(corpus) => restore::supervise(&corpus),
-        What::Serve { nodes, control, expose } => {
-            address::may_listen(control.socket.ip(), expose)?;
+        LabCommand::Check(nodes) => check(&nodes),
+        LabCommand::Plan(args) => suites::plan(&args),
+        LabCommand::Restore { nodes, forget } => restore::run(&nodes, forget),
+        LabCommand::Supervise(corpus) => restore::supervise(&corpus),
+        LabCommand::Serve { nodes, control, expose } => {
+            address::check_listen_address(control.socket.ip(), expose)?;
             serve(&nodes, control)
         }
     }
 }
 
-fn check(args: &NodeArgs) -> Result<Exit, Failure> {
+fn check(args: &LabNodeArgs) -> Result<ExitKind, VerbError> {
     let (nodes, store) = args.open()?;
     let access = Access::new()?;
-    let mut exit = Exit::Success;
+    let mut exit = ExitKind::Success;
     for node in &nodes {
         let status = fencelab_hardware::check(node, &access, &store)?;
         lines(&status).iter().try_for_each(|line| output::line(harmless(line)))?;
         if !status.problems.is_empty() {
-            exit = Exit::Findings;
+            exit = ExitKind::Findings;
         }
     }
     Ok(exit)
 }
 
 fn lines(status: &Status) -> Vec<String> {
-    let mut lines = vec![format!("{}: {} ({})", status.node, state(status.power), status.allowed)];
+    let mut lines = vec![format!("{}: {} ({})", status.node, state_name(status.power), status.allowed)];
     lines.extend(status.holder.iter().map(|holder| format!("  reserved by {holder}")));
     for plug in &status.plugs {
         let load = plug.watts.map(|watts| format!(", {watts:.0} W")).unwrap_or_default();
-        lines.push(format!("  {}: {}{load}", plug.plug, state(plug.power)));
+        lines.push(format!("  {}: {}{load}", plug.plug, state_name(plug.power)));
     }
     for witness in status.witnesses.iter().filter(|witness| witness.name != "together") {
         lines.push(format!(
             "  witness {}: {}",
             witness.name,
-            state(witness.states.last().and_then(|(_, power)| *power))
+            state_name(witness.states.last().and_then(|(_, power)| *power))
         ));
     }
     lines.extend(status.problems.iter().map(|problem| format!("  problem: {problem}")));
     lines
 }
 
-fn serve(args: &NodeArgs, address: control::Address) -> Result<Exit, Failure> {
+fn serve(args: &LabNodeArgs, address: control::ControlAddress) -> Result<ExitKind, VerbError> {
     let (nodes, store) = args.open()?;
     let access = Access::new()?;
     let stop = Stop::default();
     // The runtime of `access` must not end inside another runtime, so `access` outlives this one.
     signals::runtime()?.block_on(async {
-        let mut signals = Signals::catch()?;
-        let site = Site { lab: Some((nodes.clone(), store.clone())), ..Site::default() };
+        let mut signals = ShutdownSignals::catch()?;
+        let site = ControlState { lab: Some((nodes.clone(), store.clone())), ..ControlState::default() };
         let bound = control::serve(address, Arc::new(site)).await?;
         output::line(serde_json::json!({"control": format!("http://{bound}")}))?;
         let mut watchers = tokio::task::JoinSet::new();
@@ -211,7 +211,7 @@ fn serve(args: &NodeArgs, address: control::Address) -> Result<Exit, Failure> {
             Some(ended) = watchers.join_next() => ended,
         };
         stop.ask();
-        ended.or_exit(Exit::System)??;
-        Ok(Exit::Success)
+        ended.or_exit(ExitKind::System)??;
+        Ok(ExitKind::Success)
     })
 }

@@ -7,10 +7,10 @@ use anyhow::anyhow;
 use clap::Args;
 use fencelab_learn::{self as learn, LearnError, LearnOptions, LearnedDevice, NamedTranscript};
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::input;
 use crate::output;
-use crate::terminal::tell;
+use crate::terminal::print_notice;
 
 /// The most differences that are printed.
 const SHOWN_MAX: usize = 20;
@@ -48,36 +48,39 @@ pub(crate) struct LearnArgs {
     firmware: Option<String>,
 }
 
-pub(crate) fn run(args: LearnArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: LearnArgs) -> Result<ExitKind, VerbError> {
     if !args.force && learn::holds_device(&args.output) {
         let folder = args.output.display();
         let words =
             format!("{folder} holds a device already; give another folder, or --force to replace the device");
-        return Err(Failure::new(Exit::Refused, words));
+        return Err(VerbError::new(ExitKind::Refused, words));
     }
     let mut named: Vec<NamedTranscript> =
         args.files.iter().map(|file| read(file)).collect::<Result<_, _>>()?;
     for hint in sort(&mut named) {
-        tell(hint);
+        print_notice(hint);
     }
     let vendor = args.vendor.clone();
     let model = args.model.clone();
     let firmware = args.firmware.clone();
     let learned = learn::learn(&named, &LearnOptions { vendor, model, firmware })
-        .map_err(|error| Failure::new(Exit::Input, with_commands(&error, &named)))?;
+        .map_err(|error| VerbError::new(ExitKind::Input, with_commands(&error, &named)))?;
     learned
         .replace(&args.output, &named)
         .map_err(|error| anyhow!("cannot write {}: {error}", args.output.display()))
-        .or_exit(Exit::System)?;
+        .or_exit(ExitKind::System)?;
     report(&args.output, &learned)
 }
 
 /// Reads a transcript, or imports a walk in another format as one.
-fn read(file: &Path) -> Result<NamedTranscript, Failure> {
+fn read(file: &Path) -> Result<NamedTranscript, VerbError> {
     let is_transcript = file.extension().is_some_and(|extension| extension == "jsonl")
         || file.is_file() && input::events(file).is_ok();
-    let transcript =
-        if is_transcript { input::transcript(file)? } else { crate::protocol::formats::to_learn_from(file)? };
+    let transcript = if is_transcript {
+        input::transcript(file)?
+    } else {
+        crate::protocol::formats::import_for_learning(file)?
+    };
     Ok(NamedTranscript {
         name: format!("{}.jsonl", file.file_stem().unwrap_or_default().to_string_lossy()),
         transcript,
@@ -133,7 +136,7 @@ fn with_commands(error: &LearnError, named: &[NamedTranscript]) -> String {
 }
 
 /// Prints what was learnt, how sure that is, and how the learnt device answers what was recorded.
-fn report(folder: &Path, learned: &LearnedDevice) -> Result<Exit, Failure> {
+fn report(folder: &Path, learned: &LearnedDevice) -> Result<ExitKind, VerbError> {
     for note in &learned.notes {
         output::line(note)?;
     }
@@ -170,12 +173,12 @@ fn report(folder: &Path, learned: &LearnedDevice) -> Result<Exit, Failure> {
     ))?;
     if proof.serves() {
         output::line(format_args!("{name} is ready: `fencelab emulate {name}` serves it"))?;
-        return Ok(Exit::Success);
+        return Ok(ExitKind::Success);
     }
     output::line(format_args!(
         "{name} does not do all that was recorded: see the lines that begin with `wrong`, and correct {name}/device.toml"
     ))?;
-    Ok(Exit::Findings)
+    Ok(ExitKind::Findings)
 }
 
 #[cfg(test)]

@@ -13,8 +13,8 @@ use fencelab_transcript::redact::is_secret_field;
 use fencelab_transcript::review::Review;
 use fencelab_transcript::scan::Scan;
 
-use crate::exit::{Exit, Failure, OrExit};
-use crate::terminal::{harmless_lines, tell};
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::terminal::{harmless_lines, print_notice};
 use crate::{input, output};
 
 /// The examples below the options in `--help`.
@@ -39,25 +39,25 @@ pub(crate) struct LintArgs {
     strict: bool,
 }
 
-pub(crate) fn run(args: LintArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: LintArgs) -> Result<ExitKind, VerbError> {
     let mut found =
-        Found { rules: Rules { scan: environment_secrets(), scratch: args.scratch }, ..Found::default() };
+        LintRun { rules: Rules { scan: environment_secrets(), scratch: args.scratch }, ..LintRun::default() };
     for path in &args.paths {
         if path.is_dir() {
-            found.folder(path)?;
+            found.check_folder(path)?;
         } else if path.file_name().is_some_and(|name| name == "device.toml") {
-            found.device(path.parent().unwrap_or(Path::new(".")))?;
+            found.check_device(path.parent().unwrap_or(Path::new(".")))?;
         } else {
-            found.transcript(path)?;
+            found.check_transcript(path)?;
         }
     }
     if found.files == 0 {
         let words = "there is neither a transcript (*.jsonl) nor a device.toml in these folders; name a file, or a folder that contains one";
-        return Err(Failure::new(Exit::Input, words));
+        return Err(VerbError::new(ExitKind::Input, words));
     }
-    found.review.lines().iter().for_each(tell);
+    found.review.lines().iter().for_each(print_notice);
     let wrong = found.errors > 0 || args.strict && found.warnings > 0;
-    Ok(if wrong { Exit::Findings } else { Exit::Success })
+    Ok(if wrong { ExitKind::Findings } else { ExitKind::Success })
 }
 
 /// Returns the secrets in the environment, none of which may appear in a file.
@@ -69,7 +69,7 @@ fn environment_secrets() -> Scan {
 }
 
 /// Returns the first bytes of a file as they were saved, and its text.
-fn open(path: &Path) -> Result<(Vec<u8>, Box<dyn BufRead>), Failure> {
+fn open(path: &Path) -> Result<(Vec<u8>, Box<dyn BufRead>), VerbError> {
     if !path.is_file() {
         // A pipe can be read only once, and it may be endless.
         let bytes = output::read(path, Whole::Transcript)?;
@@ -87,7 +87,7 @@ fn open(path: &Path) -> Result<(Vec<u8>, Box<dyn BufRead>), Failure> {
 
 /// A run of the linter: its rules, and the counts of what it has found so far.
 #[derive(Default)]
-struct Found {
+struct LintRun {
     rules: Rules,
     review: Review,
     files: usize,
@@ -95,28 +95,28 @@ struct Found {
     warnings: usize,
 }
 
-impl Found {
-    fn folder(&mut self, folder: &Path) -> Result<(), Failure> {
+impl LintRun {
+    fn check_folder(&mut self, folder: &Path) -> Result<(), VerbError> {
         if folder.join("device.toml").is_file() {
-            self.device(folder)?;
+            self.check_device(folder)?;
         }
         let entries = std::fs::read_dir(folder)
             .and_then(Iterator::collect::<Result<Vec<_>, _>>)
             .map_err(|error| anyhow::anyhow!("cannot read the folder {}: {error}", folder.display()))
-            .or_exit(Exit::Input)?;
+            .or_exit(ExitKind::Input)?;
         let mut paths: Vec<PathBuf> = entries.into_iter().map(|entry| entry.path()).collect();
         paths.sort();
         for path in paths {
             if path.is_dir() && !path.is_symlink() {
-                self.folder(&path)?;
+                self.check_folder(&path)?;
             } else if path.extension().is_some_and(|extension| extension == "jsonl") {
-                self.transcript(&path)?;
+                self.check_transcript(&path)?;
             }
         }
         Ok(())
     }
 
-    fn transcript(&mut self, path: &Path) -> Result<(), Failure> {
+    fn check_transcript(&mut self, path: &Path) -> Result<(), VerbError> {
         self.files += 1;
         let (start, mut text) = open(path)?;
         if to_utf8(&start) != start {
@@ -140,7 +140,7 @@ impl Found {
 
     /// Checks a device folder. Its transcripts are checked separately, because `device.toml` need not name
     /// all of them.
-    fn device(&mut self, folder: &Path) -> Result<(), Failure> {
+    fn check_device(&mut self, folder: &Path) -> Result<(), VerbError> {
         self.files += 1;
         for error in DeviceSpec::lint(folder) {
             self.errors += 1;

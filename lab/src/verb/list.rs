@@ -8,9 +8,9 @@ use fencelab_suites::exec::discovery::find;
 use serde_json::{Value, json};
 
 use crate::corpus::CorpusArgs;
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::output;
-use crate::terminal::{harmless, width, wrapped};
+use crate::terminal::{harmless, width, wrap_text};
 use crate::text_table::TextTable;
 
 /// Options of `list`.
@@ -35,34 +35,34 @@ pub(crate) struct ListArgs {
     json: bool,
 }
 
-pub(crate) fn run(args: ListArgs) -> Result<Exit, Failure> {
-    let folders = args.corpus.all()?.folders().or_exit(Exit::Input)?;
+pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
+    let folders = args.corpus.all()?.folders().or_exit(ExitKind::Input)?;
     let all: Vec<DeviceSummary> =
-        folders.iter().map(DeviceSummary::read).collect::<Result<_, _>>().or_exit(Exit::Input)?;
+        folders.iter().map(DeviceSummary::read).collect::<Result<_, _>>().or_exit(ExitKind::Input)?;
     let mut names: Vec<&str> =
         all.iter().flat_map(|device| device.agents.iter().map(String::as_str)).collect();
     names.extend(builtin_names());
     names.sort_unstable();
     names.dedup();
 
-    let filter = Filter::new(&args.words);
+    let filter = RowFilter::new(&args.words);
     let devices: Vec<&DeviceSummary> =
-        all.iter().filter(|device| filter.fits(Part::Devices, &device_row(device))).collect();
-    names.retain(|name| filter.fits(Part::Agents, &[(*name).to_owned()]));
+        all.iter().filter(|device| filter.matches(ListSection::Devices, &device_row(device))).collect();
+    names.retain(|name| filter.matches(ListSection::Agents, &[(*name).to_owned()]));
     let faults: Vec<&Entry> =
-        CATALOGUE.iter().filter(|entry| filter.fits(Part::Faults, &fault_row(entry))).collect();
+        CATALOGUE.iter().filter(|entry| filter.matches(ListSection::Faults, &fault_row(entry))).collect();
     if devices.is_empty() && names.is_empty() && faults.is_empty() {
         let what = match filter.part {
-            Some(Part::Devices) => "device",
-            Some(Part::Agents) => "agent",
-            Some(Part::Faults) => "fault",
+            Some(ListSection::Devices) => "device",
+            Some(ListSection::Agents) => "agent",
+            Some(ListSection::Faults) => "fault",
             None => "device, agent or fault",
         };
         let words = format!(
             "no {what} has `{}` in its row; `fencelab list` shows all of them",
             filter.words.join(" ")
         );
-        return Err(Failure::new(Exit::Input, words));
+        return Err(VerbError::new(ExitKind::Input, words));
     }
     if args.json {
         let devices: Vec<Value> = devices.into_iter().map(device_json).collect();
@@ -73,7 +73,7 @@ pub(crate) fn run(args: ListArgs) -> Result<Exit, Failure> {
         let faults: Vec<Value> =
             faults.iter().map(|entry| json!({"usage": entry.usage(), "description": entry.what})).collect();
         output::line(format_args!("{:#}", json!({"devices": devices, "agents": agents, "faults": faults})))?;
-        return Ok(Exit::Success);
+        return Ok(ExitKind::Success);
     }
     let mut agent_table = TextTable::new(["agent", "built-in", "on this machine"]).may_drop(&["built-in"]);
     names.into_iter().for_each(|name| agent_table.add_row(agent_row(name).map(|text| harmless(&text))));
@@ -94,36 +94,36 @@ pub(crate) fn run(args: ListArgs) -> Result<Exit, Failure> {
         parts.push(format!("{}{SCOPES}\n", fault_table.render(width())));
     }
     output::to_stdout(parts.join("\n").as_bytes())?;
-    Ok(Exit::Success)
+    Ok(ExitKind::Success)
 }
 
 /// One of the three tables that `list` prints.
 #[derive(Clone, Copy, Eq, PartialEq)]
-enum Part {
+enum ListSection {
     Devices,
     Agents,
     Faults,
 }
 
 /// The filter that decides which rows are listed.
-struct Filter {
-    part: Option<Part>,
+struct RowFilter {
+    part: Option<ListSection>,
     /// The words that a row must have.
     words: Vec<String>,
 }
 
-impl Filter {
+impl RowFilter {
     fn new(words: &[String]) -> Self {
         let part = match words.first().map(|word| word.to_lowercase()).as_deref() {
-            Some("devices") => Some(Part::Devices),
-            Some("agents") => Some(Part::Agents),
-            Some("faults") => Some(Part::Faults),
+            Some("devices") => Some(ListSection::Devices),
+            Some("agents") => Some(ListSection::Agents),
+            Some("faults") => Some(ListSection::Faults),
             _ => None,
         };
         Self { part, words: words[usize::from(part.is_some())..].to_vec() }
     }
 
-    fn fits(&self, part: Part, row: &[String]) -> bool {
+    fn matches(&self, part: ListSection, row: &[String]) -> bool {
         let row = row.join("\n").to_lowercase();
         self.part.is_none_or(|wanted| wanted == part)
             && self.words.iter().all(|word| row.contains(&word.to_lowercase()))
@@ -170,7 +170,7 @@ fn details(device: &DeviceSummary) -> String {
         ("sources ", Some(device.provenance.from.join("; "))),
     ];
     let lines = rows.into_iter().filter_map(|(label, text)| {
-        Some(format!("{label}{}", wrapped(&harmless(&text?), label.len(), width())))
+        Some(format!("{label}{}", wrap_text(&harmless(&text?), label.len(), width())))
     });
     lines.collect::<Vec<_>>().join("\n")
 }

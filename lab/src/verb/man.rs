@@ -7,7 +7,7 @@ use clap::{Args, Command};
 use clap_mangen::Man;
 use clap_mangen::roff::{Roff, roman};
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// The name of the first page.
 const PROGRAM: &str = "fencelab";
@@ -26,16 +26,16 @@ pub(crate) struct ManArgs {
 }
 
 /// Writes the pages for `root`, the command line of the whole program.
-pub(crate) fn run(args: ManArgs, root: Command) -> Result<Exit, Failure> {
+pub(crate) fn run(args: ManArgs, root: Command) -> Result<ExitKind, VerbError> {
     std::fs::create_dir_all(&args.dir)
         .map_err(|error| anyhow::anyhow!("cannot create the folder {}: {error}", args.dir.display()))
-        .or_exit(Exit::System)?;
+        .or_exit(ExitKind::System)?;
     let mut command = root.disable_help_subcommand(true);
     command.build();
     write_pages(&command, &args.dir)
         .map_err(|error| anyhow::anyhow!("cannot write man pages into {}: {error}", args.dir.display()))
-        .or_exit(Exit::System)?;
-    Ok(Exit::Success)
+        .or_exit(ExitKind::System)?;
+    Ok(ExitKind::Success)
 }
 
 /// Writes the page of `command`, and those of its subcommands.

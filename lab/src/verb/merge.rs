@@ -6,7 +6,7 @@ use clap::Args;
 
 use super::suite_run;
 use super::suite_run::args::ReportArgs;
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 use crate::outcome::merge;
 use crate::report::json;
 
@@ -27,11 +27,11 @@ pub(crate) struct MergeArgs {
     reports: ReportArgs,
 }
 
-pub(crate) fn run(args: MergeArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: MergeArgs) -> Result<ExitKind, VerbError> {
     args.reports.check()?;
     let outcomes = args.files.iter().map(|path| json::load(path)).collect::<Result<Vec<_>, _>>()?;
     let Some(outcome) = merge::merge(outcomes, suite_run::command_line()) else {
-        return Err(Failure::new(Exit::Usage, "name the reports to merge"));
+        return Err(VerbError::new(ExitKind::Usage, "name the reports to merge"));
     };
     suite_run::publish(&outcome, None, "", &args.reports)
 }

@@ -12,9 +12,9 @@ use fencelab_suites::Stop;
 use fencelab_suites::model::expected::like;
 use indicatif::ProgressBar;
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::report::ocf as report;
-use crate::terminal::tell;
+use crate::terminal::print_notice;
 use crate::{output, signals};
 
 /// Options of `ocf`.
@@ -106,28 +106,33 @@ impl OcfArgs {
     }
 }
 
-pub(crate) fn run(args: &OcfArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: &OcfArgs) -> Result<ExitKind, VerbError> {
     if args.inside {
-        return fencelab_ocf::play_from_stdin().map(|()| Exit::Success).or_exit(Exit::Command);
+        return fencelab_ocf::play_from_stdin().map(|()| ExitKind::Success).or_exit(ExitKind::Command);
     }
-    let recipes = args.recipes().or_exit(Exit::Input)?;
-    let expected =
-        args.expected.as_deref().map(expected::read).transpose().or_exit(Exit::Input)?.unwrap_or_default();
+    let recipes = args.recipes().or_exit(ExitKind::Input)?;
+    let expected = args
+        .expected
+        .as_deref()
+        .map(expected::read)
+        .transpose()
+        .or_exit(ExitKind::Input)?
+        .unwrap_or_default();
     let files = [&args.json, &args.junit, &args.html];
-    files.into_iter().flatten().try_for_each(|path| output::may_write(path, true))?;
+    files.into_iter().flatten().try_for_each(|path| output::check_writable(path, true))?;
     if !nix::unistd::geteuid().is_root() {
-        return Err(Failure::new(
-            Exit::Untested,
+        return Err(VerbError::new(
+            ExitKind::Untested,
             "resource agents run as root, so this needs root, too; use sudo",
         ));
     }
     if let Some(text) = &args.shell {
         let ended: Result<Vec<_>, _> =
             recipes.iter().map(|recipe| fencelab_ocf::shell(recipe, text).status()).collect();
-        return Ok(if ended.or_exit(Exit::Command)?.iter().all(|status| status.success()) {
-            Exit::Success
+        return Ok(if ended.or_exit(ExitKind::Command)?.iter().all(|status| status.success()) {
+            ExitKind::Success
         } else {
-            Exit::Findings
+            ExitKind::Findings
         });
     }
     let stop = Stop::default();
@@ -153,12 +158,14 @@ pub(crate) fn run(args: &OcfArgs) -> Result<Exit, Failure> {
     };
     let mut outcomes = fencelab_base::parallel::map(jobs, (1..).zip(&recipes), |(number, recipe)| {
         if !stop.is_asked() {
-            bar.suspend(|| tell(format!("testing {} ({number} of {})", recipe.name(), recipes.len())));
+            bar.suspend(|| {
+                print_notice(format!("testing {} ({number} of {})", recipe.name(), recipes.len()))
+            });
         }
         search.test(recipe)
     });
     bar.finish_and_clear();
-    expected.mark(&mut outcomes, like).into_iter().filter(|_| args.steps.is_empty()).for_each(tell);
+    expected.mark(&mut outcomes, like).into_iter().filter(|_| args.steps.is_empty()).for_each(print_notice);
     output::line(report::text(&outcomes))?;
     for (path, content) in files.into_iter().zip([
         report::json(seed, &outcomes),

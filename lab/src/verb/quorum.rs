@@ -12,9 +12,9 @@ use fencelab_splits::steps::{sequences, split_brain};
 use fencelab_suites::Stop;
 use indicatif::{ProgressBar, ProgressIterator};
 
-use crate::exit::{Exit, Failure, OrExit};
-use crate::report::quorum::{self as report, Stage};
-use crate::terminal::tell;
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::report::quorum::{self as report, QuorumStage};
+use crate::terminal::print_notice;
 use crate::{output, signals};
 
 /// The search ends after this many findings, and shows the shortest.
@@ -42,26 +42,27 @@ pub(crate) struct QuorumArgs {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
-    steps: steps::Steps,
+    steps: steps::StepArgs,
 }
 
-pub(crate) fn run(args: &QuorumArgs) -> Result<Exit, Failure> {
-    let text = fencelab_host::file::text(&args.file).or_exit(Exit::Input)?;
+pub(crate) fn run(args: &QuorumArgs) -> Result<ExitKind, VerbError> {
+    let text = fencelab_host::file::text(&args.file).or_exit(ExitKind::Input)?;
     let setup = Section::parse(&text)
         .and_then(|file| Setup::of(&file))
         .with_context(|| args.file.display().to_string())
-        .or_exit(Exit::Input)?;
-    setup.warnings.iter().for_each(tell);
+        .or_exit(ExitKind::Input)?;
+    setup.warnings.iter().for_each(print_notice);
     let mut outcomes = vec![if args.cold { Outcome::cold(&setup) } else { Outcome::whole(&setup) }];
-    let mut stages = vec![Stage::new("start".to_owned(), &outcomes)];
-    let mut take = |steps: Vec<Step>| -> Result<Vec<Outcome<'_>>, Failure> {
+    let mut stages = vec![QuorumStage::new("start".to_owned(), &outcomes)];
+    let mut take = |steps: Vec<Step>| -> Result<Vec<Outcome<'_>>, VerbError> {
         for step in steps {
-            outcomes = take_step(&outcomes, &step).with_context(|| step.to_string()).or_exit(Exit::Usage)?;
-            stages.push(Stage::new(step.to_string(), &outcomes));
+            outcomes =
+                take_step(&outcomes, &step).with_context(|| step.to_string()).or_exit(ExitKind::Usage)?;
+            stages.push(QuorumStage::new(step.to_string(), &outcomes));
         }
         Ok(outcomes.clone())
     };
-    let reached = take(args.steps.read(&setup.rules).or_exit(Exit::Usage)?)?;
+    let reached = take(args.steps.read(&setup.rules).or_exit(ExitKind::Usage)?)?;
     let stop = Stop::default();
     if args.search {
         signals::ask_to_stop(stop.clone())?;
@@ -71,8 +72,8 @@ pub(crate) fn run(args: &QuorumArgs) -> Result<Exit, Failure> {
             seeds.zip(reached.iter().cycle()).filter_map(|(seed, start)| split_brain(&setup, start, seed));
         match findings.take(FINDINGS_MAX).min_by_key(Vec::len) {
             Some(steps) => drop(take(steps)?),
-            None if stop.is_asked() => return Ok(Exit::Untested),
-            None => tell(format!("none of {count} random sequences leaves two partitions quorate")),
+            None if stop.is_asked() => return Ok(ExitKind::Untested),
+            None => print_notice(format!("none of {count} random sequences leaves two partitions quorate")),
         }
     }
     if let Some(path) = &args.svg {
@@ -81,5 +82,5 @@ pub(crate) fn run(args: &QuorumArgs) -> Result<Exit, Failure> {
     for stage in &stages {
         output::line(if args.json { report::json(stage) } else { report::text(&setup.rules, stage) })?;
     }
-    Ok(if stages.iter().any(Stage::has_split_brain) { Exit::Findings } else { Exit::Success })
+    Ok(if stages.iter().any(QuorumStage::has_split_brain) { ExitKind::Findings } else { ExitKind::Success })
 }

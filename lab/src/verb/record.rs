@@ -12,16 +12,16 @@ use clap::{Args, ValueEnum};
 use fencelab_recorder::run::{Intent, Run};
 use fencelab_recorder::{Link, Proxy, Tape, tape};
 use fencelab_transcript::{Header, Mark, Speaker};
-use real_device::Real;
+use real_device::RecordedDevice;
 use serde_json::{Map, Value, json};
 
 use crate::address;
-use crate::exit::{Exit, Failure, OrExit};
-use crate::identity::{IdentityArgs, by};
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::identity::{IdentityArgs, author_name};
 use crate::output;
 use crate::protocol::{LinkName, WalkArgs};
-use crate::ready::told;
-use crate::signals::{Signals, runtime};
+use crate::ready::address_fields;
+use crate::signals::{ShutdownSignals, runtime};
 
 /// The examples below the options in `--help`.
 const EXAMPLES: &str = "\
@@ -102,37 +102,37 @@ pub(crate) struct RecordArgs {
 /// What --action takes: the actions of fence agents, and those of ipmitool.
 const ACTIONS: [&str; 8] = ["off", "on", "reboot", "cycle", "reset", "status", "monitor", "list"];
 
-pub(crate) fn run(args: RecordArgs) -> Result<Exit, Failure> {
-    address::may_listen(args.listen.ip(), args.expose)?;
+pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
+    address::check_listen_address(args.listen.ip(), args.expose)?;
     let path = args.output.clone().unwrap_or_else(|| file_name(&args));
-    output::may_write(&path, args.force)?;
+    output::check_writable(&path, args.force)?;
     if args.walk.is_wanted() {
         return args.walk.run(args.link, &args.device, args.credentials.as_deref(), &path, |link, port| {
             let mut header = header(&args, link, Some(port));
             header.provenance = Some(String::from("walked live"));
-            args.identity.sign(&mut header);
+            args.identity.fill_header(&mut header);
             start(&path, args.force, header, link)
         });
     }
     if let Some(ca) = &args.ca {
-        output::authority(ca, args.force)?;
+        output::write_authority(ca, args.force)?;
     }
-    let (device, link) = Real::of(&args)?;
+    let (device, link) = RecordedDevice::from_args(&args)?;
     if !link.knows_credentials()
-        && let Some(hint) = args.link.row().without_login
+        && let Some(hint) = args.link.facts().without_login
     {
         eprintln!("fencelab: {hint}");
     }
-    let recording = start(&path, args.force, header(&args, &link, device.number()), &link)?;
+    let recording = start(&path, args.force, header(&args, &link, device.port_number()), &link)?;
     let runtime = runtime()?;
-    let mut signals = runtime.block_on(async { Signals::catch() })?;
+    let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
     let protocol = link.protocol().name();
     let proxy = device.proxy(&args, link, recording)?;
     let place = proxy.place().clone();
     let said = Intent { action: args.action.clone(), plug: args.plug.clone() };
     let (ended, intent, proxy) = if args.command.is_empty() {
         let mut ready = Map::from_iter([("link".to_owned(), json!(protocol))]);
-        ready.extend(told(&place));
+        ready.extend(address_fields(&place));
         ready.insert("device".to_owned(), device.to_string().into());
         ready.insert("transcript".to_owned(), path.display().to_string().into());
         if said.action.is_some() {
@@ -147,27 +147,28 @@ pub(crate) fn run(args: RecordArgs) -> Result<Exit, Failure> {
     } else {
         let command = Run::new(&args.command).with(said);
         let intent = command.intent().clone();
-        let (ended, proxy) = against(command, proxy, &runtime, &mut signals)?;
+        let (ended, proxy) = run_against(command, proxy, &runtime, &mut signals)?;
         (ended, intent, proxy)
     };
-    let summary = proxy.finish().or_exit(Exit::System)?;
-    let ended = ended.or_exit(Exit::Command)?;
+    let summary = proxy.finish().or_exit(ExitKind::System)?;
+    let ended = ended.or_exit(ExitKind::Command)?;
     if summary.from_device == 0 {
-        let nothing = outcome::Nothing { device: &device.to_string(), place: &place, link: args.link, ended };
+        let nothing =
+            outcome::EmptyRecording { device: &device.to_string(), place: &place, link: args.link, ended };
         return Err(nothing.failure(&args.command, &summary));
     }
     outcome::report(&path, args.link, &summary, &intent)?;
     match ended {
-        Some(status) if status.code().is_none() => Err(Failure::new(
-            Exit::Command,
+        Some(status) if status.code().is_none() => Err(VerbError::new(
+            ExitKind::Command,
             format!("{} was ended by a signal ({status})", args.command.join(" ")),
         )),
-        _ => Ok(Exit::Success),
+        _ => Ok(ExitKind::Success),
     }
 }
 
 /// Starts the recording. The file is created with the first answer of the device.
-fn start(path: &Path, force: bool, header: Header, link: &Link) -> Result<Tape, Failure> {
+fn start(path: &Path, force: bool, header: Header, link: &Link) -> Result<Tape, VerbError> {
     let secrets = link.secrets();
     let leak = secrets.header(&header).into_iter().next();
     if let Some(leak) = leak {
@@ -175,23 +176,23 @@ fn start(path: &Path, force: bool, header: Header, link: &Link) -> Result<Tape, 
             "the header would hold a secret: {} in `{}`; leave it out there",
             leak.secret, leak.field
         );
-        return Err(Failure::new(Exit::Refused, words));
+        return Err(VerbError::new(ExitKind::Refused, words));
     }
-    secrets.warnings().for_each(crate::terminal::tell);
-    Tape::once_answered(path, force, header, secrets.clone()).or_exit(Exit::System)
+    secrets.warnings().for_each(crate::terminal::print_notice);
+    Tape::once_answered(path, force, header, secrets.clone()).or_exit(ExitKind::System)
 }
 
 /// The exit status of the recorded command, or `None` if a signal came first.
-type Ended = Result<Option<ExitStatus>, std::io::Error>;
+type CommandResult = Result<Option<ExitStatus>, std::io::Error>;
 
 /// Runs the command against the proxy. A signal ends the wait, so that the caller can still finish the
 /// recording.
-fn against(
+fn run_against(
     command: Run,
     proxy: Proxy,
     runtime: &tokio::runtime::Runtime,
-    signals: &mut Signals,
-) -> Result<(Ended, Arc<Proxy>), Failure> {
+    signals: &mut ShutdownSignals,
+) -> Result<(CommandResult, Arc<Proxy>), VerbError> {
     let proxy = Arc::new(proxy);
     let (done, ends) = tokio::sync::oneshot::channel();
     let shared = proxy.clone();
@@ -216,9 +217,9 @@ fn header(args: &RecordArgs, link: &Link, port: Option<u16>) -> Header {
     let mut header = Header::new(args.identity.device(), link.info(port));
     header.speaker = speaker;
     header.captured = Some(tape::captured_now());
-    header.by = Some(by("record"));
+    header.by = Some(author_name("record"));
     header.provenance = Some(String::from("recorded live, through the recording proxy"));
-    args.identity.sign(&mut header);
+    args.identity.fill_header(&mut header);
     header
 }
 

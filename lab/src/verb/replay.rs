@@ -19,11 +19,11 @@ use fencelab_transcript::{Kind, Mark, Transcript};
 
 use crate::address;
 use crate::credentials;
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::input;
 use crate::output;
 use crate::ready::ready_line;
-use crate::signals::{Signals, runtime};
+use crate::signals::{ShutdownSignals, runtime};
 use crate::terminal::harmless;
 use crate::verb::bench;
 
@@ -58,21 +58,21 @@ pub(crate) struct ReplayArgs {
     #[arg(last = true, value_name = "COMMAND", conflicts_with = "transport")]
     command: Vec<String>,
     #[command(flatten)]
-    over: bench::Over,
+    over: bench::ReplayLoadArgs,
 }
 
-pub(crate) fn run(args: ReplayArgs) -> Result<Exit, Failure> {
-    address::may_listen(args.listen, args.expose)?;
+pub(crate) fn run(args: ReplayArgs) -> Result<ExitKind, VerbError> {
+    address::check_listen_address(args.listen, args.expose)?;
     if !args.over.transport.is_empty() {
         return bench::replay(&args.over, &args.file);
     }
     let transcript = input::transcript(&args.file)?;
     if !fencelab_recorder::fabric::load(&transcript).is_empty() {
         let words = "this is a recording of a cluster, not of a device; name the transports for its load, for example `--transport udp,rc`";
-        return Err(Failure::new(Exit::Usage, format!("{}: {words}", args.file.display())));
+        return Err(VerbError::new(ExitKind::Usage, format!("{}: {words}", args.file.display())));
     }
-    let recorded = Recorded::of(&transcript);
-    let spec = DeviceSpec::from_transcript(transcript).or_exit(Exit::Input)?;
+    let recorded = RecordedRun::from_transcript(&transcript);
+    let spec = DeviceSpec::from_transcript(transcript).or_exit(ExitKind::Input)?;
     let mut device = Device::new(spec.clone(), &credentials::lab(), 1);
     device.keep_requests(REQUESTS_KEPT);
     if !args.command.is_empty() {
@@ -81,9 +81,9 @@ pub(crate) fn run(args: ReplayArgs) -> Result<Exit, Failure> {
     }
     let name = harmless(&args.file.display().to_string());
     runtime()?.block_on(async {
-        let mut signals = Signals::catch()?;
+        let mut signals = ShutdownSignals::catch()?;
         let device = DeviceHandle::new(device);
-        let served = Open::of(&device, &spec, &args)?;
+        let served = ReplayEndpoint::open(&device, &spec, &args)?;
         let place = served.place();
         let face = spec.faces.first().map_or("", |face| face.protocol());
         let ready = serde_json::Value::Object(ready_line(&name, 0, face, &place, None));
@@ -91,32 +91,32 @@ pub(crate) fn run(args: ReplayArgs) -> Result<Exit, Failure> {
             output::line(ready)?;
             signals.wait().await;
             served.catch_up();
-            return compared(&name, &device, None);
+            return report_differences(&name, &device, None);
         }
         eprintln!("{ready}");
         let status = command(&args.command, &place, &mut signals).await?;
         served.catch_up();
-        let run = exit_code(status).map(|exit| Ran { exit, recorded, place: place.to_string() });
-        compared(&name, &device, run)
+        let run = exit_code(status).map(|exit| ClientRun { exit, recorded, place: place.to_string() });
+        report_differences(&name, &device, run)
     })
 }
 
 /// The socket or pseudo-terminal on which the replay serves.
-enum Open {
+enum ReplayEndpoint {
     Socket(BoundEndpoint),
     Terminal(PtyEndpoint),
 }
 
-impl Open {
-    fn of(device: &DeviceHandle, spec: &DeviceSpec, args: &ReplayArgs) -> Result<Self, Failure> {
+impl ReplayEndpoint {
+    fn open(device: &DeviceHandle, spec: &DeviceSpec, args: &ReplayArgs) -> Result<Self, VerbError> {
         if spec.faces.first().is_some_and(|face| face.transport() == FaceTransport::Serial) {
             let terminal = PtyEndpoint::share(device, 0)
                 .map_err(|error| anyhow!("cannot make a pseudo-terminal: {error}"));
-            return Ok(Self::Terminal(terminal.or_exit(Exit::System)?));
+            return Ok(Self::Terminal(terminal.or_exit(ExitKind::System)?));
         }
         let socket = BoundEndpoint::share(device, 0, SocketAddr::new(args.listen, args.port))
             .map_err(|error| anyhow!("cannot listen on {}:{}: {error}", args.listen, args.port));
-        Ok(Self::Socket(socket.or_exit(Exit::Network)?))
+        Ok(Self::Socket(socket.or_exit(ExitKind::Network)?))
     }
 
     fn catch_up(&self) {
@@ -137,7 +137,7 @@ impl Open {
 const REQUESTS_KEPT: usize = 1 << 16;
 
 /// The facts about the recorded run with which a new run is compared.
-struct Recorded {
+struct RecordedRun {
     /// The exit code, if it was one single run.
     exit: Option<i32>,
     /// The number of requests in sessions, without those of the session layer and without repetitions. At a
@@ -147,8 +147,8 @@ struct Recorded {
     logins: BTreeSet<usize>,
 }
 
-impl Recorded {
-    fn of(transcript: &Transcript) -> Self {
+impl RecordedRun {
+    fn from_transcript(transcript: &Transcript) -> Self {
         let ends: Vec<Option<i32>> = transcript
             .events
             .iter()
@@ -165,46 +165,50 @@ impl Recorded {
 async fn command(
     words: &[String],
     place: &Place,
-    signals: &mut Signals,
-) -> Result<std::process::ExitStatus, Failure> {
+    signals: &mut ShutdownSignals,
+) -> Result<std::process::ExitStatus, VerbError> {
     let words = place.filled_in(words);
     let Some((program, args)) = words.split_first() else {
-        return Err(Failure::new(Exit::Usage, "no command is given after `--`"));
+        return Err(VerbError::new(ExitKind::Usage, "no command is given after `--`"));
     };
     let mut child = tokio::process::Command::new(program)
         .args(args)
         .kill_on_drop(true)
         .spawn()
         .map_err(|error| anyhow!("cannot run {program}: {error}"))
-        .or_exit(Exit::Command)?;
+        .or_exit(ExitKind::Command)?;
     tokio::select! {
-        status = child.wait() => status.map_err(|error| anyhow!("cannot wait for {program}: {error}")).or_exit(Exit::Command),
-        () = signals.wait() => Err(Failure::new(Exit::Command, format!("{program} was interrupted"))),
+        status = child.wait() => status.map_err(|error| anyhow!("cannot wait for {program}: {error}")).or_exit(ExitKind::Command),
+        () = signals.wait() => Err(VerbError::new(ExitKind::Command, format!("{program} was interrupted"))),
     }
 }
 
 /// The result of a command that ran against the replay.
-struct Ran {
+struct ClientRun {
     exit: i32,
-    recorded: Recorded,
+    recorded: RecordedRun,
     place: String,
 }
 
 /// Prints where the run differs from the recorded one.
-fn compared(name: &str, device: &DeviceHandle, run: Option<Ran>) -> Result<Exit, Failure> {
+fn report_differences(
+    name: &str,
+    device: &DeviceHandle,
+    run: Option<ClientRun>,
+) -> Result<ExitKind, VerbError> {
     let (divergences, asked, said) = device.with(|device, _| {
         let asked = device.requests().iter().filter(|request| request.session != 0).count();
         (device.divergences().to_vec(), asked, device.take_events())
     });
-    let mut exit = Exit::Success;
+    let mut exit = ExitKind::Success;
     if let (Some(first), Some(run)) = (divergences.first(), &run)
         && let Some(line) = first.line.filter(|line| run.recorded.logins.contains(line))
     {
-        eprintln!("{name}:{line}:1: {}", harmless(&login::at_console(&first.came)));
-        return Ok(Exit::Findings);
+        eprintln!("{name}:{line}:1: {}", harmless(&login::explain_console(&first.came)));
+        return Ok(ExitKind::Findings);
     }
     for divergence in &divergences {
-        exit = Exit::Findings;
+        exit = ExitKind::Findings;
         let place = divergence.line.map_or_else(|| name.to_owned(), |line| format!("{name}:{line}:1"));
         let at = divergence.at.as_secs_f64();
         eprintln!(
@@ -213,18 +217,18 @@ fn compared(name: &str, device: &DeviceHandle, run: Option<Ran>) -> Result<Exit,
             harmless(&divergence.expected)
         );
     }
-    let Some(Ran { exit: ended, recorded, place }) = run else { return Ok(exit) };
+    let Some(ClientRun { exit: ended, recorded, place }) = run else { return Ok(exit) };
     if asked == 0 && recorded.requests > 0 {
-        eprintln!("{name}: {}", harmless(&login::reason(&said, &place)));
-        return Ok(Exit::Findings);
+        eprintln!("{name}: {}", harmless(&login::explain(&said, &place)));
+        return Ok(ExitKind::Findings);
     }
     if recorded.exit.is_some_and(|then| then != ended) {
-        exit = Exit::Findings;
+        exit = ExitKind::Findings;
         let then = recorded.exit.unwrap_or_default();
         eprintln!("{name}: the command ended with exit code {ended}; recorded is {then}");
     }
     if asked < recorded.requests {
-        exit = Exit::Findings;
+        exit = ExitKind::Findings;
         eprintln!(
             "{name}: the command made {asked} of the {} recorded requests; its last ones never came",
             recorded.requests

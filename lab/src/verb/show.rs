@@ -13,10 +13,10 @@ use fencelab_recorder::fabric::Counter;
 use fencelab_transcript::{Header, Reader, Side};
 use serde::de::IgnoredAny;
 
-use crate::dialogue::{self, Line};
-use crate::exit::{Exit, Failure, OrExit};
-use crate::progress::Watched;
-use crate::terminal::{ColorChoice, Ink, Pen, harmless};
+use crate::dialogue::{self, DialogueLine};
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::progress::ProgressReader;
+use crate::terminal::{ColorChoice, TermPainter, TextRole, harmless};
 use crate::{input, output};
 
 /// The examples below the options in `--help`.
@@ -58,8 +58,8 @@ pub(crate) struct ShowArgs {
     color: ColorChoice,
 }
 
-pub(crate) fn run(args: ShowArgs) -> Result<Exit, Failure> {
-    let pen = Pen::stdout(args.color);
+pub(crate) fn run(args: ShowArgs) -> Result<ExitKind, VerbError> {
+    let pen = TermPainter::stdout(args.color);
     if args.statistics {
         return statistics(&args, pen);
     }
@@ -68,17 +68,17 @@ pub(crate) fn run(args: ShowArgs) -> Result<Exit, Failure> {
     let mut text = header(pen, reader.header());
     let mut describe = dialogue::describer();
     for event in reader {
-        text += &one(pen, &describe(&event.or_exit(Exit::Input)?));
+        text += &render_line(pen, &describe(&event.or_exit(ExitKind::Input)?));
         if text.len() > PORTION {
             output::to_stdout(std::mem::take(&mut text).as_bytes())?;
         }
     }
     output::to_stdout(text.as_bytes())?;
-    Ok(Exit::Success)
+    Ok(ExitKind::Success)
 }
 
 /// Returns a failure that says what the file is, if it is a report of another verb.
-fn explain_report(path: &Path) -> Option<Failure> {
+fn explain_report(path: &Path) -> Option<VerbError> {
     // A pipe cannot be read a second time.
     if !path.is_file() {
         return None;
@@ -88,36 +88,37 @@ fn explain_report(path: &Path) -> Option<Failure> {
     let (_, verb, hint) =
         REPORTS.iter().find(|(names, ..)| names.iter().all(|name| fields.contains_key(*name)))?;
     let words = format!("{} is a report of {verb}, not a transcript; {hint}", path.display());
-    Some(Failure::new(Exit::Input, words))
+    Some(VerbError::new(ExitKind::Input, words))
 }
 
 /// Prints the statistics of a transcript. It reads event by event, because that of a cluster may be larger
 /// than the memory.
-fn statistics(args: &ShowArgs, pen: Pen) -> Result<Exit, Failure> {
+fn statistics(args: &ShowArgs, pen: TermPainter) -> Result<ExitKind, VerbError> {
     let name = args.file.display();
-    let text = File::open(&args.file).and_then(|file| encoding::read(Watched::new(file, &name.to_string())?));
-    let text = text.map_err(|error| anyhow!("cannot read {name}: {error}")).or_exit(Exit::Input)?;
+    let text =
+        File::open(&args.file).and_then(|file| encoding::read(ProgressReader::new(file, &name.to_string())?));
+    let text = text.map_err(|error| anyhow!("cannot read {name}: {error}")).or_exit(ExitKind::Input)?;
     let reader = Reader::new(name.to_string(), text)
-        .or_exit(Exit::Input)
+        .or_exit(ExitKind::Input)
         .map_err(|failure| explain_report(&args.file).unwrap_or(failure))?;
     let mut shown = header(pen, reader.header());
     let Some(mut counter) = Counter::new(reader.header()) else {
         let protocol = &reader.header().link.protocol;
         let words =
             format!("{name} is a transcript of {protocol}; --statistics needs one of corosync or infiniband");
-        return Err(Failure::new(Exit::Usage, words));
+        return Err(VerbError::new(ExitKind::Usage, words));
     };
     for event in reader {
-        counter.take(&event.or_exit(Exit::Input)?);
+        counter.take(&event.or_exit(ExitKind::Input)?);
     }
     for line in counter.end().to_string().lines() {
         shown += &format!("{}\n", harmless(line));
     }
     output::to_stdout(shown.as_bytes())?;
-    Ok(Exit::Success)
+    Ok(ExitKind::Success)
 }
 
-fn header(pen: Pen, header: &Header) -> String {
+fn header(pen: TermPainter, header: &Header) -> String {
     let device = &header.device;
     let mut text = String::new();
     let mut say = |line: String| {
@@ -154,22 +155,28 @@ fn header(pen: Pen, header: &Header) -> String {
     if !header.redacted.is_empty() {
         say(format!("redacted: {}", header.redacted.join(", ")));
     }
-    format!("{}\n{}\n", pen.ink(Ink::Strong, harmless(&title)), pen.ink(Ink::Faint, text.trim_end()))
+    format!(
+        "{}\n{}\n",
+        pen.paint(TextRole::Strong, harmless(&title)),
+        pen.paint(TextRole::Faint, text.trim_end())
+    )
 }
 
 /// Renders one line of a dialogue, with its line end.
-pub(crate) fn one(pen: Pen, line: &Line) -> String {
+pub(crate) fn render_line(pen: TermPainter, line: &DialogueLine) -> String {
     let session = if line.session == 0 { String::from("  ") } else { format!("{:>2}", line.session) };
-    let head = pen.ink(Ink::Faint, format_args!("{:>10.6} {session}", line.at.as_secs_f64()));
+    let head = pen.paint(TextRole::Faint, format_args!("{:>10.6} {session}", line.at.as_secs_f64()));
     // The lines of a screen stand below each other.
     let text =
         line.screen.as_ref().map_or_else(|| line.text.clone(), |rows| rows.join(&format!("\n{:23}", "")));
     let body = match line.side {
-        Some(Side::Agent) => pen.ink(Ink::Agent, format_args!("agent  → {text}")),
-        Some(Side::Device) => pen.ink(Ink::Device, format_args!("device ← {text}")),
-        None => pen.ink(Ink::Faint, format_args!("       · {}", line.text)),
+        Some(Side::Agent) => pen.paint(TextRole::Agent, format_args!("agent  → {text}")),
+        Some(Side::Device) => pen.paint(TextRole::Device, format_args!("device ← {text}")),
+        None => pen.paint(TextRole::Faint, format_args!("       · {}", line.text)),
     };
-    let power =
-        line.power.as_ref().map(|power| format!("  {}", pen.ink(Ink::Strong, format_args!("[{power}]"))));
+    let power = line
+        .power
+        .as_ref()
+        .map(|power| format!("  {}", pen.paint(TextRole::Strong, format_args!("[{power}]"))));
     format!("{head} {body}{}\n", power.unwrap_or_default())
 }

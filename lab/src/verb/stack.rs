@@ -7,23 +7,23 @@ mod vqsim;
 
 use clap::{Args, Subcommand};
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 
 /// Options of `stack`.
 #[derive(Args, Debug)]
 pub(crate) struct StackArgs {
     #[command(subcommand)]
-    what: What,
+    what: StackCommand,
 }
 
 // The subcommands of `stack`.
 #[derive(Debug, Subcommand)]
-enum What {
+enum StackCommand {
     /// Search fencing, quorum or tickets for faults under splits, loss and restarts, in virtual time.
     #[command(
         after_help = "Examples:\n  fencelab stack search --scenarios 100000\n  fencelab stack search tickets --seed 4711 --scenarios 1"
     )]
-    Search(search::SearchArgs),
+    Search(search::StackSearchArgs),
     /// Compare the engine of `fencelab quorum` with the installed corosync-vqsim on random sequences.
     #[command(after_help = "Examples:\n  fencelab stack vqsim --scenarios 500")]
     Vqsim(vqsim::VqsimArgs),
@@ -39,11 +39,11 @@ enum What {
     Init(init::InitArgs),
 }
 
-pub(crate) fn run(args: StackArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: StackArgs) -> Result<ExitKind, VerbError> {
     match args.what {
-        What::Search(args) => search::run(&args),
-        What::Pacemaker(args) => pacemaker::run(&args),
-        What::Vqsim(args) => vqsim::run(&args),
-        What::Init(args) => init::run(&args),
+        StackCommand::Search(args) => search::run(&args),
+        StackCommand::Pacemaker(args) => pacemaker::run(&args),
+        StackCommand::Vqsim(args) => vqsim::run(&args),
+        StackCommand::Init(args) => init::run(&args),
     }
 }

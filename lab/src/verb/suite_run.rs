@@ -10,18 +10,18 @@ use std::path::Path;
 
 use fencelab_suites::{AgentChoice, Cell, Forecast, Plan, Progress, Report, Verdict, Watcher, watch_plan};
 
-use self::args::{ReportArgs, SearchArgs, missing};
+use self::args::{ReportArgs, SearchArgs, missing_agents};
 use crate::compare::{compare, excuse_what_is_not_worse};
-use crate::exit::{Exit, Failure};
-use crate::outcome::Outcome;
+use crate::exit::{ExitKind, VerbError};
+use crate::outcome::RunOutcome;
 use crate::output;
-use crate::progress::Bar;
+use crate::progress::SuiteProgressBar;
 use crate::report;
-use crate::report::summary::View;
-use crate::scratch::Scratch;
+use crate::report::summary::SummaryOptions;
+use crate::scratch::ScratchFolder;
 use crate::signals;
-use crate::terminal::{self, Pen};
-use crate::wording::spelled;
+use crate::terminal::{self, TermPainter};
+use crate::wording::format_duration;
 
 /// Runs a plan and publishes its outcome. The exit code says whether it passes.
 pub(crate) fn play(
@@ -29,7 +29,7 @@ pub(crate) fn play(
     mut plan: Plan,
     search: &SearchArgs,
     reports: &ReportArgs,
-) -> Result<Exit, Failure> {
+) -> Result<ExitKind, VerbError> {
     let baseline = search.baseline.as_deref().map(report::json::load).transpose()?;
     if let Some(baseline) = &baseline {
         plan.baseline = baseline.report.findings().into_iter().cloned().collect();
@@ -37,11 +37,13 @@ pub(crate) fn play(
     }
     let is_builtin =
         |choice: &AgentChoice| matches!(choice, AgentChoice::Builtin | AgentChoice::BuiltinNamed(_));
-    let scratch = (!plan.agents.iter().all(is_builtin)).then(Scratch::start);
-    let outcome = outcome_of(verb, &plan);
+    let scratch = (!plan.agents.iter().all(is_builtin)).then(ScratchFolder::start);
+    let outcome = start_outcome(verb, &plan);
     signals::ask_to_stop(plan.stop.clone())?;
-    let mut screen =
-        Screen { bar: Bar::new().with_expected(!plan.expected.is_empty() || baseline.is_some()), scratch };
+    let mut screen = ProgressWatcher {
+        bar: SuiteProgressBar::new().with_expected(!plan.expected.is_empty() || baseline.is_some()),
+        scratch,
+    };
     let report = watch_plan(&plan, &mut screen);
     screen.bar.end();
     drop(screen);
@@ -49,23 +51,23 @@ pub(crate) fn play(
     let mut is_undecided = false;
     let comparison = baseline.map(|baseline| {
         let width = terminal::width();
-        let pen = Pen::stdout(reports.color);
+        let pen = TermPainter::stdout(reports.color);
         let text = report::compare::with_baseline(&compare(&baseline, &outcome), width, pen);
         is_undecided = excuse_what_is_not_worse(&baseline, &mut outcome);
         text
     });
     let exit = publish(&outcome, Some(&search.findings), &comparison.unwrap_or_default(), reports)?;
-    Ok(if is_undecided { Exit::Untested } else { exit })
+    Ok(if is_undecided { ExitKind::Untested } else { exit })
 }
 
 /// Notes the start time of a run, and returns a function that later turns its report into an outcome.
-pub(super) fn outcome_of(verb: &'static str, plan: &Plan) -> impl Fn(Report) -> Outcome {
+pub(super) fn start_outcome(verb: &'static str, plan: &Plan) -> impl Fn(Report) -> RunOutcome {
     let started = jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
-    move |report| Outcome {
+    move |report| RunOutcome {
         verb,
         by: report::this_program(),
         report,
-        missing: missing(plan),
+        missing: missing_agents(plan),
         shard: plan.shard,
         started: started.clone(),
         command: command_line(),
@@ -74,11 +76,11 @@ pub(super) fn outcome_of(verb: &'static str, plan: &Plan) -> impl Fn(Report) -> 
 
 /// Shows an outcome, and writes its files; the findings go to `folder`, if there is one. Returns the exit code for the outcome.
 pub(super) fn publish(
-    outcome: &Outcome,
+    outcome: &RunOutcome,
     folder: Option<&Path>,
     comparison: &str,
     reports: &ReportArgs,
-) -> Result<Exit, Failure> {
+) -> Result<ExitKind, VerbError> {
     // One failure must not cost the other outputs, so everything is tried first and the errors are reported
     // last.
     let mut failures = Vec::new();
@@ -87,14 +89,14 @@ pub(super) fn publish(
         failures.push(failure);
         None
     });
-    let pen = Pen::stdout(reports.color);
-    let view = View { width: terminal::width(), pen, verbose: reports.verbose };
+    let pen = TermPainter::stdout(reports.color);
+    let view = SummaryOptions { width: terminal::width(), pen, verbose: reports.verbose };
     let mut text = fault_runs::render(&outcome.report, pen);
     text += &report::summary::render(outcome, &saved.unwrap_or_default(), comparison, view);
     failures.extend(output::to_stdout(text.as_bytes()).err());
     failures.extend(write(outcome, reports));
     if !outcome.report.cells.iter().any(Cell::is_observed) {
-        terminal::tell(format_args!("nothing was tested: {}", why_nothing(&outcome.report)));
+        terminal::print_notice(format_args!("nothing was tested: {}", why_nothing(&outcome.report)));
     }
     let Some(last) = failures.pop() else { return Ok(verdict(&outcome.report)) };
     for failure in failures {
@@ -104,11 +106,11 @@ pub(super) fn publish(
 }
 
 /// Returns the exit code. Findings take precedence over untested checks, and those over success.
-fn verdict(report: &Report) -> Exit {
+fn verdict(report: &Report) -> ExitKind {
     match (report.has_failed(), report.holds()) {
-        (true, _) => Exit::Findings,
-        (false, true) => Exit::Success,
-        (false, false) => Exit::Untested,
+        (true, _) => ExitKind::Findings,
+        (false, true) => ExitKind::Success,
+        (false, false) => ExitKind::Untested,
     }
 }
 
@@ -136,12 +138,12 @@ fn why_nothing(report: &Report) -> String {
 }
 
 /// The watcher that shows the progress of a run on standard error, and reaps orphans meanwhile.
-struct Screen {
-    bar: Bar,
-    scratch: Option<Scratch>,
+struct ProgressWatcher {
+    bar: SuiteProgressBar,
+    scratch: Option<ScratchFolder>,
 }
 
-impl Watcher for Screen {
+impl Watcher for ProgressWatcher {
     fn begins(&mut self, forecast: &Forecast) {
         let Forecast { builtin, external, devices, takes, cases } = forecast;
         if builtin + external == 0 {
@@ -154,24 +156,24 @@ impl Watcher for Screen {
             ),
         };
         let cases = cases.map(|cases| format!("; the search has {}", crate::wording::counted_cases(cases)));
-        let takes = takes.map(|takes| format!("; takes up to about {}", spelled(takes)));
+        let takes = takes.map(|takes| format!("; takes up to about {}", format_duration(takes)));
         let cases = cases.unwrap_or_default();
         let takes = takes.unwrap_or_default();
-        self.bar.say(&format!("Testing {what}{cases}{takes}. Ctrl-C ends it and reports what was found."));
+        self.bar.print(&format!("Testing {what}{cases}{takes}. Ctrl-C ends it and reports what was found."));
     }
 
     fn resumes(&mut self, summary: &str) {
-        self.bar.say(&terminal::harmless(summary));
+        self.bar.print(&terminal::harmless(summary));
     }
 
     fn goes_on(&mut self, progress: &Progress) {
         self.bar.show(progress);
-        self.scratch.iter().for_each(Scratch::reap);
+        self.scratch.iter().for_each(ScratchFolder::reap);
     }
 
     fn has_part(&mut self, report: &Report) {
         let findings = crate::wording::counted(report.findings().len(), "finding");
-        self.bar.say(&format!("The built-in agents are done, with {findings}; the external ones follow."));
+        self.bar.print(&format!("The built-in agents are done, with {findings}; the external ones follow."));
     }
 }
 
@@ -185,7 +187,7 @@ pub(crate) fn command_line() -> String {
 }
 
 /// Writes each report that was asked for; returns what failed.
-fn write(outcome: &Outcome, reports: &ReportArgs) -> Vec<Failure> {
+fn write(outcome: &RunOutcome, reports: &ReportArgs) -> Vec<VerbError> {
     let json = reports
         .json
         .as_ref()

@@ -9,10 +9,10 @@ use fencelab_devices::{DeviceSpec, Power, SiteVariation};
 use fencelab_suites::{AgentChoice, Expected, Login, Mode, Plan, Suite};
 
 use super::suite_run::args::{ReportArgs, SearchArgs, absolute};
-use super::suite_run::targets::{Targets, Usual};
+use super::suite_run::targets::{DefaultMeaning, TestTargets};
 use super::{lab, suite_run};
-use crate::exit::{Exit, Failure, OrExit};
-use crate::verb::emulate::{Faults, faults};
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::verb::emulate::{FaultList, parse_faults};
 
 /// Options of `test`.
 #[derive(Args, Debug)]
@@ -40,7 +40,7 @@ pub(crate) struct TestArgs {
     #[command(flatten)]
     pub(super) search: SearchArgs,
     /// Start only with the plug on, or only with it off.
-    #[arg(long, value_name = "on|off", value_parser = power)]
+    #[arg(long, value_name = "on|off", value_parser = parse_power)]
     power: Option<Power>,
     /// Use this plug, or several in one call: NAME[,NAME...]. Without it the suites choose.
     #[arg(long, value_name = "PLUG", value_delimiter = ',')]
@@ -53,8 +53,8 @@ pub(crate) struct TestArgs {
     /// Run the agent once for each action under this fault, and show the dialogue. '' is a healthy device.
     ///
     /// `fencelab list` shows the faults. Without --action, the actions are status, off, on and reboot.
-    #[arg(long, value_name = "EXPR", value_parser = faults, conflicts_with_all = ["cases", "baseline"])]
-    fault: Option<Faults>,
+    #[arg(long, value_name = "EXPR", value_parser = parse_faults, conflicts_with_all = ["cases", "baseline"])]
+    fault: Option<FaultList>,
     /// Change the shape of each device, for example plugs=100 or names=nested (devices/DEVICE.md, Shapes).
     #[arg(long, value_name = "SHAPE")]
     shape: Option<SiteVariation>,
@@ -94,7 +94,7 @@ Examples:
   fencelab test my/pdu --agent ./fence_mine --env PYTHONPATH=$PWD/lib --junit report.xml
   fencelab test node1 --lab lab.toml --agent ./fence_mine --plan ID";
 
-pub(super) fn power(text: &str) -> Result<Power, String> {
+pub(super) fn parse_power(text: &str) -> Result<Power, String> {
     match text {
         "on" => Ok(Power::On),
         "off" => Ok(Power::Off),
@@ -102,7 +102,7 @@ pub(super) fn power(text: &str) -> Result<Power, String> {
     }
 }
 
-pub(crate) fn run(args: TestArgs) -> Result<Exit, Failure> {
+pub(crate) fn run(args: TestArgs) -> Result<ExitKind, VerbError> {
     args.reports.check()?;
     args.search.check()?;
     if args.hardware.is_wanted()? {
@@ -110,10 +110,11 @@ pub(crate) fn run(args: TestArgs) -> Result<Exit, Failure> {
     }
     let corpus = &args.search.corpus;
     let mut plan = plan(&args)?;
-    Targets::new(&args.devices, Usual::Device, &args.agent, &args.device, corpus)?.fill(&mut plan, corpus)?;
+    TestTargets::new(&args.devices, DefaultMeaning::Device, &args.agent, &args.device, corpus)?
+        .fill(&mut plan, corpus)?;
     if let Some(shape) = &args.shape {
         for spec in &plan.devices {
-            DeviceSpec::load_shaped(&spec.folder, shape).or_exit(Exit::Input)?;
+            DeviceSpec::load_shaped(&spec.folder, shape).or_exit(ExitKind::Input)?;
         }
     }
     plan.completes_basics = true;
@@ -128,7 +129,7 @@ pub(crate) fn run(args: TestArgs) -> Result<Exit, Failure> {
 }
 
 /// Returns the plan without its devices.
-pub(super) fn plan(args: &TestArgs) -> Result<Plan, Failure> {
+pub(super) fn plan(args: &TestArgs) -> Result<Plan, VerbError> {
     let mut plan = Plan::new(Vec::new());
     if !args.agent.is_empty() {
         plan.agents = args.agent.iter().cloned().map(absolute).collect();
@@ -154,7 +155,7 @@ pub(super) fn plan(args: &TestArgs) -> Result<Plan, Failure> {
     plan.call = (mode, args.login.unwrap_or_default(), args.service);
     plan.budget = args.budget.or(plan.cases.is_none().then_some(DEFAULT_BUDGET));
     if let Some(file) = &args.expected {
-        plan.expected = Expected::load(file).or_exit(Exit::Input)?;
+        plan.expected = Expected::load(file).or_exit(ExitKind::Input)?;
     }
     Ok(plan)
 }

@@ -3,7 +3,7 @@
 
 /// One command of a page, with its expected output.
 #[derive(Debug, Eq, PartialEq)]
-pub(crate) struct Command {
+pub(crate) struct PageCommand {
     /// The number of its line, counted from 1.
     pub(crate) line: usize,
     /// What is typed.
@@ -13,8 +13,8 @@ pub(crate) struct Command {
 }
 
 /// Returns the commands of all `console` blocks, in order.
-pub(crate) fn commands(page: &str) -> Vec<Command> {
-    let mut commands: Vec<Command> = Vec::new();
+pub(crate) fn commands(page: &str) -> Vec<PageCommand> {
+    let mut commands: Vec<PageCommand> = Vec::new();
     let mut inside = false;
     for (line, text) in (1..).zip(page.lines()) {
         let fence = text.trim_start().strip_prefix("```");
@@ -26,7 +26,9 @@ pub(crate) fn commands(page: &str) -> Vec<Command> {
             continue;
         }
         match (text.strip_prefix("$ "), commands.last_mut()) {
-            (Some(typed), _) => commands.push(Command { line, typed: typed.to_owned(), shown: Vec::new() }),
+            (Some(typed), _) => {
+                commands.push(PageCommand { line, typed: typed.to_owned(), shown: Vec::new() })
+            }
             (None, Some(last)) if last.typed.ends_with('\\') => {
                 last.typed.pop();
                 last.typed += text.trim_start();

@@ -3,12 +3,12 @@
 mod page;
 mod shell;
 
-use shell::Shell;
+use shell::PageShell;
 
 /// Starts a shell in a network namespace of its own, where every port is free.
-fn shell() -> Shell {
+fn shell() -> PageShell {
     let unshare = ["unshare", "--net", "--map-root-user"];
-    let mut shell = Shell::start(if nix::unistd::geteuid().is_root() { &unshare[..2] } else { &unshare });
+    let mut shell = PageShell::start(if nix::unistd::geteuid().is_root() { &unshare[..2] } else { &unshare });
     shell.succeed("ip link set lo up");
     shell
 }

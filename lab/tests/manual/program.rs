@@ -4,13 +4,13 @@
 pub(crate) mod page;
 pub(crate) mod shell;
 
-use page::{Command, commands, matches, missing};
-use shell::Shell;
+use page::{PageCommand, commands, matches, missing};
+use shell::PageShell;
 
 use crate::process::workspace;
 
-fn shell() -> Shell {
-    Shell::start(&[])
+fn shell() -> PageShell {
+    PageShell::start(&[])
 }
 
 #[test]
@@ -76,8 +76,8 @@ fn every_page_with_commands_is_followed() {
 fn blocks_are_read_with_what_they_show() {
     let page = "text\n```console\n$ one \\\n    two\nshown\n$ three\n```\n```sh\n$ not this\n```\n";
     let expected = [
-        Command { line: 3, typed: "one two".into(), shown: vec!["shown".into()] },
-        Command { line: 6, typed: "three".into(), shown: Vec::new() },
+        PageCommand { line: 3, typed: "one two".into(), shown: vec!["shown".into()] },
+        PageCommand { line: 6, typed: "three".into(), shown: Vec::new() },
     ];
     assert_eq!(commands(page), expected);
 }

@@ -28,14 +28,14 @@ fn brought_along() -> [(&'static str, PathBuf); 3] {
 }
 
 /// A running bash into which the commands of a page are typed.
-pub(crate) struct Shell {
+pub(crate) struct PageShell {
     bash: Child,
     keys: ChildStdin,
     lines: Receiver<String>,
     _home: TempDir,
 }
 
-impl Shell {
+impl PageShell {
     /// Starts bash through `wrapper`, a command such as `unshare --net`, which may be empty.
     pub(crate) fn start(wrapper: &[&str]) -> Self {
         let home = TempDir::new().unwrap();
@@ -85,7 +85,7 @@ impl Shell {
         let text = std::fs::read_to_string(workspace().join(name)).unwrap();
         let commands = page::commands(&text);
         assert!(!commands.is_empty(), "{name} has no `console` block");
-        for page::Command { line, typed, shown } in commands {
+        for page::PageCommand { line, typed, shown } in commands {
             if STEPS_OF_CI.contains(&typed.split(" #").next().unwrap_or_default().trim_end()) {
                 continue;
             }
@@ -129,7 +129,7 @@ impl Shell {
     }
 }
 
-impl Drop for Shell {
+impl Drop for PageShell {
     fn drop(&mut self) {
         let _ = writeln!(self.keys, "exit");
         let _ = self.bash.wait();

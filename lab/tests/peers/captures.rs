@@ -5,7 +5,7 @@ use std::process::Command;
 
 use fencelab_peers::captures;
 
-use crate::process::{fencelab, run, succeed, told};
+use crate::process::{all_output, fencelab, run, succeed};
 
 /// Returns the network function and the command of each IPMI message, as tshark decodes them.
 fn dissected(file: &Path, port: &str) -> Vec<String> {
@@ -42,5 +42,5 @@ fn a_capture_becomes_a_transcript_and_a_capture_again() {
 
     // A second import is refused, because the files exist.
     let second = run(fencelab().args(["export", "--to", "pcapng"]).arg(&transcript).arg("-o").arg(&again));
-    assert_eq!((second.status.code(), told(&second).contains("--force")), (Some(4), true));
+    assert_eq!((second.status.code(), all_output(&second).contains("--force")), (Some(4), true));
 }

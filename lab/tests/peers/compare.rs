@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use fencelab_peers::is_campaign;
 use serde_json::Value;
 
-use crate::process::{fencelab, run, told};
+use crate::process::{all_output, fencelab, run};
 
 const PAIRS: [&str; 4] =
     ["fence_apc_snmp apc/rpdu", "fence_ipmilan hpe/ilo4", "fence_wti wti/nps", "fence_cisco_ucs cisco/ucs"];
@@ -26,7 +26,7 @@ fn run_under_load(folder: &Path, busy: usize, words: &str) -> (Option<i32>, Stri
         let output = fencelab().args(words.split(' ')).current_dir(folder).output();
         is_over.store(true, Ordering::Relaxed);
         let output = output.unwrap();
-        (output.status.code(), told(&output))
+        (output.status.code(), all_output(&output))
     })
 }
 
@@ -50,7 +50,7 @@ fn the_same_agent_is_never_worse_and_never_fixed() {
             println!("round {round}: {}", comparison["counts"]);
             let is_neutral =
                 matches!(output.status.code(), Some(0 | 8)) && comparison["counts"]["mended"] == 0;
-            assert!(is_neutral, "round {round}: {}", told(&output));
+            assert!(is_neutral, "round {round}: {}", all_output(&output));
         }
     }
 }

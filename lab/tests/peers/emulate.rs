@@ -7,7 +7,7 @@ use fencelab_peers::HANG_LIMIT;
 use nix::sys::signal::Signal;
 use serde_json::{Value, json};
 
-use crate::process::{Serving, ask, fencelab, run, succeed, told, workspace};
+use crate::process::{ServingProgram, all_output, ask, fencelab, run, succeed, workspace};
 
 fn ipmitool(face: &Value, words: &[&str]) -> Command {
     let mut command = Command::new("ipmitool");
@@ -23,7 +23,7 @@ fn ipmitool_moves_a_plug_and_the_timeline_tells_which_request_did_it() {
     let tape = folder.path().join("own.jsonl");
     let mut emulate = fencelab();
     emulate.args(["emulate", "generic/ipmi-2.0", "--control", "127.0.0.1:0", "--record"]).arg(&tape);
-    let mut serving = Serving::start(&mut emulate);
+    let mut serving = ServingProgram::start(&mut emulate);
     let face = serving.ready();
     let control = &face["control"];
     let plug = |n: &str| ask(control, "GET", &format!("/devices/0{n}"), "", "").1;
@@ -82,7 +82,7 @@ fn devices_may_have_an_address_each() {
         "--port",
         &port,
     ];
-    let mut serving = Serving::start(fencelab().args(words).args(["--plug", "system=off"]));
+    let mut serving = ServingProgram::start(fencelab().args(words).args(["--plug", "system=off"]));
     for address in ["127.0.0.9", "127.0.0.10"] {
         let face = serving.ready();
         assert_eq!(
@@ -95,7 +95,7 @@ fn devices_may_have_an_address_each() {
 
 #[test]
 fn a_password_from_the_environment_is_used_and_not_shown() {
-    let mut serving = Serving::start(
+    let mut serving = ServingProgram::start(
         fencelab()
             .args(["emulate", "generic/ipmi-2.0"])
             .env("FENCELAB_PASSWORD", "Tr0ub4dor")
@@ -105,7 +105,7 @@ fn a_password_from_the_environment_is_used_and_not_shown() {
     assert_eq!((&face["password-env"], &face["user"]), (&json!("FENCELAB_PASSWORD"), &json!("root")));
     assert!(!face.to_string().contains("Tr0ub4dor"));
     let status = |password: &str| run(ipmitool(&face, &["power", "status"]).env("IPMI_PASSWORD", password));
-    assert_eq!(told(&status("Tr0ub4dor")), "Chassis Power is on\n");
+    assert_eq!(all_output(&status("Tr0ub4dor")), "Chassis Power is on\n");
     assert!(!status("fencelab").status.success());
 }
 
@@ -121,7 +121,7 @@ fn a_wrong_plug_moves_the_next_device_of_the_line() {
         "--control",
         "127.0.0.1:0",
     ];
-    let mut serving = Serving::start(fencelab().args(words));
+    let mut serving = ServingProgram::start(fencelab().args(words));
     let first = serving.ready();
     let _second = serving.ready();
     succeed(&mut ipmitool(&first, &["chassis", "power", "off"]));
@@ -155,7 +155,7 @@ fn outlet(face: &Value, login: &[&str], words: &[&str], timeout: Duration) -> Re
     ]);
     command.arg(format!("{}:{}", face["address"].as_str().unwrap(), face["port"])).args(object);
     let ran = run(&mut command);
-    if ran.status.success() { Ok(told(&ran).trim().to_owned()) } else { Err(told(&ran)) }
+    if ran.status.success() { Ok(all_output(&ran).trim().to_owned()) } else { Err(all_output(&ran)) }
 }
 
 /// The timeout of a request that must not be answered.
@@ -167,7 +167,7 @@ const OUTLET: &str = "1.3.6.1.4.1.318.1.1.4.4.2.1.3.5";
 /// another.
 fn shares_a_port(what: &str, login: impl Fn(&Value) -> Vec<String>) {
     let words = ["emulate", "apc/masterswitch", "net-snmp/snmpd", "apc/masterswitch", "--share-port", what];
-    let mut serving = Serving::start(fencelab().args(words).args(["--control", "127.0.0.1:0"]));
+    let mut serving = ServingProgram::start(fencelab().args(words).args(["--control", "127.0.0.1:0"]));
     let faces: Vec<Value> = (0..3).map(|_| serving.ready()).collect();
     assert!(faces.iter().all(|face| face["port"] == faces[0]["port"]), "{faces:?}");
     let logins: Vec<Vec<String>> = faces.iter().map(login).collect();
@@ -222,7 +222,7 @@ fn a_shared_port_hides_the_users_password_and_refuses_what_it_cannot_tell_apart(
     let words = ["emulate", "apc/rpdu", "--count", "2", "--share-port"];
     let mut emulate = fencelab();
     let mut serving =
-        Serving::start(emulate.args(words).arg("community").env("FENCELAB_PASSWORD", "Tr0ub4dor"));
+        ServingProgram::start(emulate.args(words).arg("community").env("FENCELAB_PASSWORD", "Tr0ub4dor"));
     let faces = [serving.ready(), serving.ready()];
     for (number, face) in faces.iter().enumerate() {
         assert_eq!(face["password-env"], "FENCELAB_PASSWORD");
@@ -236,8 +236,12 @@ fn a_shared_port_hides_the_users_password_and_refuses_what_it_cannot_tell_apart(
 
     let refused =
         run(fencelab().args(["emulate", "apc/rpdu", "generic/ipmi-2.0", "--share-port", "context"]));
-    assert_eq!(refused.status.code(), Some(2), "{}", told(&refused));
-    assert!(told(&refused).contains("generic/ipmi-2.0: it does not speak SNMP"), "{}", told(&refused));
+    assert_eq!(refused.status.code(), Some(2), "{}", all_output(&refused));
+    assert!(
+        all_output(&refused).contains("generic/ipmi-2.0: it does not speak SNMP"),
+        "{}",
+        all_output(&refused)
+    );
 }
 
 #[test]
@@ -245,7 +249,7 @@ fn a_serial_line_has_a_path_and_a_port_server_a_port() {
     let corpus = workspace().join("transcripts/corpus");
     let mut emulate = fencelab();
     emulate.args(["emulate", "wti/nps", "--control", "127.0.0.1:0", "--corpus"]).arg(corpus);
-    let mut serving = Serving::start(&mut emulate);
+    let mut serving = ServingProgram::start(&mut emulate);
     let faces = [(); 4].map(|()| serving.ready());
     let of = |protocol: &str| faces.iter().find(|face| face["face"] == protocol).unwrap();
     assert!(of("rfc2217")["port"].as_u64().is_some_and(|port| port > 0), "{faces:?}");

@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::sync::Mutex;
 
-use crate::process::{run, told, workspace};
+use crate::process::{all_output, run, workspace};
 
 /// The pages say of these that they show a traceback, which breaks no property.
 const TRACEBACKS: [&str; 2] = ["--agent fence_brocade", "--agent fence_sanbox2"];
@@ -43,8 +43,8 @@ fn every_command_shows_its_finding() {
                         .current_dir(&folder));
                     let is_traceback = TRACEBACKS.iter().any(|agent| line.contains(agent));
                     let (code, part) = if is_traceback { (0, "Traceback") } else { (1, "agent should") };
-                    if output.status.code() != Some(code) || !told(&output).contains(part) {
-                        wrong.lock().unwrap().push(format!("{line}\n{}", told(&output)));
+                    if output.status.code() != Some(code) || !all_output(&output).contains(part) {
+                        wrong.lock().unwrap().push(format!("{line}\n{}", all_output(&output)));
                     }
                 }
             });

@@ -10,7 +10,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::process::{fencelab, run, told, workspace};
+use crate::process::{all_output, fencelab, run, workspace};
 
 fn liar(name: &str) -> String {
     workspace().join("suites/tests/liars").join(name).canonicalize().unwrap().display().to_string()
@@ -38,7 +38,7 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
     hunt.arg("--findings").arg(at("findings"));
     hunt.arg("--json").arg(at("r.json")).arg("--junit").arg(at("r.xml")).arg("--html").arg(at("r.html"));
     let output = run(hunt.current_dir(folder.path()));
-    let text = told(&output);
+    let text = all_output(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
     for part in [
         "no-false-off (lie)",
@@ -111,8 +111,8 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
 
     // The replay fails again.
     let again = type_in(replay, folder.path());
-    assert_eq!(again.status.code(), Some(1), "{}", told(&again));
-    assert!(told(&again).contains(&format!("{id} no-false-off (lie)")), "{}", told(&again));
+    assert_eq!(again.status.code(), Some(1), "{}", all_output(&again));
+    assert!(all_output(&again).contains(&format!("{id} no-false-off (lie)")), "{}", all_output(&again));
 }
 
 #[test]
@@ -129,8 +129,8 @@ fn a_hunt_expects_nothing_unless_told() {
     hunt.args(["--property", "no-false-off", "--action", "off"]);
     hunt.arg("--expected").arg(&known).arg("--findings").arg(folder.path().join("findings"));
     let output = run(hunt.current_dir(workspace().join("suites/tests/liars")));
-    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
-    assert!(told(&output).contains("it lies by trade"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
+    assert!(all_output(&output).contains("it lies by trade"), "{}", all_output(&output));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use fencelab_peers::{IpmiSim, Power, Setup};
 
-use crate::process::{Serving, fencelab, run, succeed, told};
+use crate::process::{ServingProgram, all_output, fencelab, run, succeed};
 use crate::support::programs::{LONG_TIMEOUTS, script};
 
 fn ipmitool(host: &str, port: &str, user: &str, words: &[&str]) -> Vec<String> {
@@ -46,12 +46,12 @@ fn a_recorded_bmc_becomes_a_device_that_ipmitool_and_the_agent_switch() {
     let learnt = succeed(fencelab().arg("learn").args(&tapes).arg("-o").arg(&device));
     assert!(learnt.contains("is ready") && !learnt.contains("differs"), "{learnt}");
     let again = run(fencelab().arg("learn").args(&tapes).arg("-o").arg(&device));
-    assert_eq!(again.status.code(), Some(4), "{}", told(&again));
-    assert!(told(&again).contains("--force"), "{}", told(&again));
+    assert_eq!(again.status.code(), Some(4), "{}", all_output(&again));
+    assert!(all_output(&again).contains("--force"), "{}", all_output(&again));
     succeed(fencelab().arg("learn").args(&tapes).arg("--force").arg("-o").arg(&device));
     succeed(fencelab().arg("lint").arg(&device));
 
-    let mut serving = Serving::start(fencelab().arg("emulate").arg(&device));
+    let mut serving = ServingProgram::start(fencelab().arg("emulate").arg(&device));
     let port = serving.ready()["port"].to_string();
     let ask = |words: &[&str]| {
         let words = ipmitool("127.0.0.1", &port, "lab", words);
@@ -64,6 +64,6 @@ fn a_recorded_bmc_becomes_a_device_that_ipmitool_and_the_agent_switch() {
         .args(["--ip=127.0.0.1", &format!("--ipport={port}"), "--lanplus", "--username=lab", "--action=off"])
         .args(LONG_TIMEOUTS)
         .arg(format!("--password-script={}", password.display())));
-    assert_eq!(off.status.code(), Some(0), "{}", told(&off));
+    assert_eq!(off.status.code(), Some(0), "{}", all_output(&off));
     assert_eq!(ask(&["power", "status"]), "Chassis Power is off\n");
 }

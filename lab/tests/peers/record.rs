@@ -6,7 +6,7 @@ use std::process::Command;
 use fencelab_peers::{IpmiSim, Power, Setup};
 use nix::sys::signal::Signal;
 
-use crate::process::{Serving, fencelab, run, succeed, told};
+use crate::process::{ServingProgram, all_output, fencelab, run, succeed};
 use crate::support::programs::{LONG_TIMEOUTS, script};
 
 const AGENT: [&str; 9] = [
@@ -60,25 +60,25 @@ fn an_agent_is_recorded_and_its_recording_satisfies_it_when_the_bmc_is_gone() {
     // An existing transcript is not overwritten.
     let sim = IpmiSim::start(Setup::default());
     let again = run(record(&sim, &tape).arg("--").args(&words));
-    assert_eq!(again.status.code(), Some(4), "{}", told(&again));
+    assert_eq!(again.status.code(), Some(4), "{}", all_output(&again));
     assert_eq!(std::fs::read_to_string(&tape).unwrap(), text);
     drop(sim);
 
     // The replay authenticates with the lab's login in place of the recorded one.
     let lab = script(folder.path(), "fencelab");
     let replayed = run(fencelab().arg("replay").arg(&tape).arg("--").args(agent("lab", "off", &lab)));
-    assert_eq!(replayed.status.code(), Some(0), "{}", told(&replayed));
+    assert_eq!(replayed.status.code(), Some(0), "{}", all_output(&replayed));
 
     // The device's own login is not the lab's.
     let own = run(fencelab().arg("replay").arg(&tape).arg("--").args(&words));
-    assert_eq!(own.status.code(), Some(1), "{}", told(&own));
+    assert_eq!(own.status.code(), Some(1), "{}", all_output(&own));
     let reason = format!("the client logged in as {}; a replay expects lab", IpmiSim::LOGIN.0);
-    assert!(told(&own).contains(&reason), "{}", told(&own));
+    assert!(all_output(&own).contains(&reason), "{}", all_output(&own));
 
     // Another action differs from the recording, and the error names the line.
     let other = run(fencelab().arg("replay").arg(&tape).arg("--").args(agent("lab", "on", &lab)));
-    assert_eq!(other.status.code(), Some(1), "{}", told(&other));
-    assert!(told(&other).contains("its last ones never came"), "{}", told(&other));
+    assert_eq!(other.status.code(), Some(1), "{}", all_output(&other));
+    assert!(all_output(&other).contains("its last ones never came"), "{}", all_output(&other));
 }
 
 #[test]
@@ -92,13 +92,13 @@ fn ipmitool_is_recorded_while_the_proxy_serves_and_replayed() {
         command.args(["-p", &face["port"].to_string(), "-U", user, "-E", "chassis", "power", "status"]);
         succeed(command.env("IPMI_PASSWORD", password))
     };
-    let mut recording = Serving::start(&mut record(&sim, &tape));
+    let mut recording = ServingProgram::start(&mut record(&sim, &tape));
     let proxy = recording.ready();
     assert_eq!(ipmitool(&proxy, IpmiSim::LOGIN.0, IpmiSim::LOGIN.1), "Chassis Power is on\n");
     assert_eq!(recording.end(Signal::SIGINT), Some(0));
     drop(sim);
 
-    let mut replay = Serving::start(fencelab().arg("replay").arg(&tape));
+    let mut replay = ServingProgram::start(fencelab().arg("replay").arg(&tape));
     let face = replay.ready();
     assert_eq!(ipmitool(&face, "lab", "fencelab"), "Chassis Power is on\n");
     assert_eq!(replay.end(Signal::SIGINT), Some(0));
@@ -130,8 +130,9 @@ answers = ["off.jsonl"]
 "#;
     std::fs::write(folder.path().join("device.toml"), toml).unwrap();
     assert_eq!(succeed(fencelab().arg("lint").arg(folder.path())), "");
-    let mut serving =
-        Serving::start(fencelab().arg("emulate").arg(folder.path()).args(["--control", "127.0.0.1:0"]));
+    let mut serving = ServingProgram::start(
+        fencelab().arg("emulate").arg(folder.path()).args(["--control", "127.0.0.1:0"]),
+    );
     let face = serving.ready();
     let lab = script(folder.path(), "fencelab");
     let filled = agent("lab", "off", &lab).into_iter().map(|word| {
@@ -150,7 +151,7 @@ fn a_console_is_recorded_and_no_password_is_in_its_file() {
     let consoles = crate::process::workspace().join("transcripts/corpus");
     let mut emulate = fencelab();
     emulate.args(["emulate", "apc/rpdu-cli", "--corpus"]).arg(consoles).args(["--control", "127.0.0.1:0"]);
-    let mut serving = Serving::start(emulate.env("FENCELAB_PASSWORD", "s3cr3t-Zebra"));
+    let mut serving = ServingProgram::start(emulate.env("FENCELAB_PASSWORD", "s3cr3t-Zebra"));
     let mut face = serving.ready();
     while face["face"] != "telnet" {
         face = serving.ready();
@@ -175,8 +176,8 @@ fn a_console_is_recorded_and_no_password_is_in_its_file() {
         .args(words)
         .args(LONG_TIMEOUTS);
     let ran = run(&mut record);
-    assert_eq!(ran.status.code(), Some(0), "{}", told(&ran));
-    assert!(told(&ran).contains(" turns to the device, "), "{}", told(&ran));
+    assert_eq!(ran.status.code(), Some(0), "{}", all_output(&ran));
+    assert!(all_output(&ran).contains(" turns to the device, "), "{}", all_output(&ran));
     assert_eq!(serving.end(Signal::SIGINT), Some(0));
     let text = std::fs::read_to_string(&tape).unwrap();
     assert!(!text.contains("s3cr3t-Zebra") && text.contains(r#""text":"********\r"#), "{text}");
@@ -184,5 +185,5 @@ fn a_console_is_recorded_and_no_password_is_in_its_file() {
     assert!(text.contains(r#""mark":"begin","action":"off","plug":"3""#), "{text}");
     let lint =
         fencelab().arg("lint").arg(&tape).env("FENCELAB_BMC_PASSWORD", "s3cr3t-Zebra").output().unwrap();
-    assert!(lint.status.success(), "{}", told(&lint));
+    assert!(lint.status.success(), "{}", all_output(&lint));
 }

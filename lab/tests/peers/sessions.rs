@@ -7,26 +7,26 @@ use std::process::Command;
 use nix::sys::signal::Signal;
 use serde_json::Value;
 
-use crate::process::{Serving, fencelab, run, succeed, told, workspace};
+use crate::process::{ServingProgram, all_output, fencelab, run, succeed, workspace};
 use crate::support::programs::LONG_TIMEOUTS;
 
 /// The lab's password in these tests.
 const PASSWORD: &str = "s3cr3t-Zebra";
 
 /// An agent's log of one run against an emulated device, and that device's own recording.
-struct Logged {
+struct LoggedRun {
     folder: tempfile::TempDir,
 }
 
-impl Logged {
+impl LoggedRun {
     /// Runs an agent with `--verbose --debug-file`, over telnet or over SSH.
-    fn of(device: &str, agent: &str, over: &str, args: &[&str], password: &str) -> Self {
+    fn run(device: &str, agent: &str, over: &str, args: &[&str], password: &str) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let own = folder.path().join("own.jsonl");
         let mut emulate = fencelab();
         emulate.args(["emulate", device, "--corpus"]).arg(workspace().join("transcripts/corpus"));
         let mut serving =
-            Serving::start(emulate.arg("--record").arg(&own).env("FENCELAB_PASSWORD", PASSWORD));
+            ServingProgram::start(emulate.arg("--record").arg(&own).env("FENCELAB_PASSWORD", PASSWORD));
         let port = loop {
             let ready = serving.ready();
             if ready["face"] == over {
@@ -47,7 +47,7 @@ impl Logged {
         }
         let ran = run(&mut command);
         let expected = i32::from(password != PASSWORD);
-        assert_eq!(ran.status.code(), Some(expected), "{agent}: {}", told(&ran));
+        assert_eq!(ran.status.code(), Some(expected), "{agent}: {}", all_output(&ran));
         assert_eq!(serving.end(Signal::SIGTERM), Some(0));
         Self { folder }
     }
@@ -60,10 +60,10 @@ impl Logged {
     fn imported(&self, passwords: &[&str]) -> Vec<Value> {
         let out = self.path("imported.jsonl");
         let printed = run(fencelab().arg("import").arg(self.path("log")).arg("-o").arg(&out));
-        assert!(printed.status.success(), "{}", told(&printed));
+        assert!(printed.status.success(), "{}", all_output(&printed));
         let text = std::fs::read_to_string(&out).unwrap();
         for password in passwords {
-            assert!(!text.contains(password) && !told(&printed).contains(password), "{text}");
+            assert!(!text.contains(password) && !all_output(&printed).contains(password), "{text}");
         }
         // There are warnings, because a log names neither its date nor its device.
         succeed(fencelab().arg("lint").arg(&out));
@@ -97,8 +97,13 @@ fn assert_sent(imported: &[Value], own: &[Value]) {
 /// The log has all that the agent sent, but of the device's output only what the agent waited for.
 #[test]
 fn the_log_of_an_agent_over_telnet() {
-    let log =
-        Logged::of("apc/masterswitch-menu", "fence_apc", "telnet", &["--plug=3", "--action=off"], PASSWORD);
+    let log = LoggedRun::run(
+        "apc/masterswitch-menu",
+        "fence_apc",
+        "telnet",
+        &["--plug=3", "--action=off"],
+        PASSWORD,
+    );
     let imported = log.imported(&[PASSWORD]);
     let own = events(&log.path("own.jsonl"));
     assert_sent(&imported, &own);
@@ -119,7 +124,7 @@ fn the_log_of_an_agent_over_telnet() {
 
 #[test]
 fn the_log_of_an_agent_over_ssh() {
-    let log = Logged::of("apc/rpdu-cli", "fence_apc", "ssh", &["--plug=3", "--action=status"], PASSWORD);
+    let log = LoggedRun::run("apc/rpdu-cli", "fence_apc", "ssh", &["--plug=3", "--action=status"], PASSWORD);
     let imported = log.imported(&[PASSWORD]);
     let own = events(&log.path("own.jsonl"));
     assert_eq!(imported[0]["link"]["protocol"], "ssh");
@@ -131,7 +136,7 @@ fn the_log_of_an_agent_over_ssh() {
 #[test]
 fn a_wrong_password_and_a_second_try_are_masked_as_well() {
     let wrong = "n0t-the-0ne";
-    let log = Logged::of(
+    let log = LoggedRun::run(
         "apc/masterswitch-menu",
         "fence_apc",
         "telnet",
@@ -152,7 +157,7 @@ fn other_agents_with_logins_of_their_own() {
         ("netio/netio4", "fence_netio", &["--plug=1", "--action=status"]),
         ("raritan/dominion-px-clp", "fence_raritan", &["--plug=1", "--action=status"]),
     ] {
-        let log = Logged::of(device, agent, "telnet", args, PASSWORD);
+        let log = LoggedRun::run(device, agent, "telnet", args, PASSWORD);
         let imported = log.imported(&[PASSWORD]);
         let own = events(&log.path("own.jsonl"));
         assert_sent(&imported, &own);

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use fencelab_peers::{Snmpd, SnmpdSetup, captures};
 
-use crate::process::{Serving, fencelab, run, succeed, told};
+use crate::process::{ServingProgram, all_output, fencelab, run, succeed};
 use crate::support::programs::LONG_TIMEOUTS;
 
 /// The community of the real device in these tests.
@@ -52,13 +52,13 @@ fn what_was_recorded_and_walked_is_learnt_and_switches() {
         let tape = folder.path().join(format!("{number}-{action}.jsonl"));
         let ran =
             run(record(&snmpd, &tape).arg("--").args(agent("{host}", "{port}", COMMUNITY, plug, action)));
-        assert_eq!(ran.status.code(), Some(0), "{}", told(&ran));
+        assert_eq!(ran.status.code(), Some(0), "{}", all_output(&ran));
         tapes.push(tape);
     }
     let walk = folder.path().join("walk.jsonl");
     let walked = run(record(&snmpd, &walk).args(["--walk", "1.3.6.1.2.1.1", "--walk", "1.3.6.1.4.1.318"]));
-    assert!(walked.status.success(), "{}", told(&walked));
-    assert!(told(&walked).contains(" objects"), "{}", told(&walked));
+    assert!(walked.status.success(), "{}", all_output(&walked));
+    assert!(all_output(&walked).contains(" objects"), "{}", all_output(&walked));
     tapes.push(walk);
     for tape in &tapes {
         let text = std::fs::read_to_string(tape).unwrap();
@@ -73,14 +73,14 @@ fn what_was_recorded_and_walked_is_learnt_and_switches() {
         .arg(&tapes[1])
         .arg("--")
         .args(agent("{host}", "{port}", "fencelab", "2", "off")));
-    assert_eq!(replayed.status.code(), Some(0), "{}", told(&replayed));
+    assert_eq!(replayed.status.code(), Some(0), "{}", all_output(&replayed));
     let other = run(fencelab()
         .arg("replay")
         .arg(&tapes[1])
         .arg("--")
         .args(agent("{host}", "{port}", "fencelab", "3", "off")));
-    assert_eq!(other.status.code(), Some(1), "{}", told(&other));
-    assert!(told(&other).contains("1-off.jsonl:"), "{}", told(&other));
+    assert_eq!(other.status.code(), Some(1), "{}", all_output(&other));
+    assert!(all_output(&other).contains("1-off.jsonl:"), "{}", all_output(&other));
 
     let device = folder.path().join("learnt");
     let learnt = succeed(fencelab().arg("learn").args(&tapes).arg("-o").arg(&device));
@@ -91,13 +91,13 @@ fn what_was_recorded_and_walked_is_learnt_and_switches() {
 
 /// Checks that ClusterLabs' agent can read and switch the device of a folder.
 fn switches(folder: &Path, plug: &str) {
-    let mut serving = Serving::start(fencelab().arg("emulate").arg(folder));
+    let mut serving = ServingProgram::start(fencelab().arg("emulate").arg(folder));
     let port = serving.ready()["port"].to_string();
     let exits = |action: &str, code: i32| {
         let words = agent("127.0.0.1", &port, "fencelab", plug, action);
         let ran = run(Command::new(format!("/usr/sbin/{}", words[0])).args(&words[1..]));
-        assert_eq!(ran.status.code(), Some(code), "{action}: {}", told(&ran));
-        told(&ran)
+        assert_eq!(ran.status.code(), Some(code), "{action}: {}", all_output(&ran));
+        all_output(&ran)
     };
     exits("status", 0);
     exits("off", 0);
@@ -115,13 +115,13 @@ fn a_walk_of_an_outlet_strip_is_read_at_once_and_switches_by_a_few_lines() {
     let mut import = fencelab();
     import.args(["import", "--from", "snmprec", "--vendor", "APC", "--model", "7902B", "--folder"]);
     let imported = run(import.arg(&device).arg(&capture));
-    assert_eq!(imported.status.code(), Some(0), "{}", told(&imported));
+    assert_eq!(imported.status.code(), Some(0), "{}", all_output(&imported));
     {
-        let mut serving = Serving::start(fencelab().arg("emulate").arg(&device));
+        let mut serving = ServingProgram::start(fencelab().arg("emulate").arg(&device));
         let port = serving.ready()["port"].to_string();
         let words = agent("127.0.0.1", &port, "fencelab", "1", "status");
         let ran = run(Command::new(format!("/usr/sbin/{}", words[0])).args(&words[1..]));
-        assert_eq!(ran.status.code(), Some(0), "{}", told(&ran));
+        assert_eq!(ran.status.code(), Some(0), "{}", all_output(&ran));
     }
     let description = device.join("device.toml");
     let text = std::fs::read_to_string(&description).unwrap();

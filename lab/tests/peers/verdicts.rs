@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::process::{fencelab, run, succeed, told, workspace};
+use crate::process::{all_output, fencelab, run, succeed, workspace};
 
 #[test]
 fn a_liar_is_caught_and_its_finding_can_be_replayed() {
@@ -30,7 +30,7 @@ fn a_liar_is_caught_and_its_finding_can_be_replayed() {
     test.arg("--agent").arg(&liar).arg("--findings").arg(at("findings"));
     test.arg("--json").arg(at("r.json")).arg("--junit").arg(at("r.xml")).arg("--html").arg(at("r.html"));
     let output = run(&mut test);
-    let text = told(&output);
+    let text = all_output(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
     for part in
         ["no-false-off (lie)", "case ", "true state ", "dialogue", "again        fencelab test", "saved "]
@@ -65,8 +65,8 @@ fn a_liar_is_caught_and_its_finding_can_be_replayed() {
     let mut again = Command::new("sh");
     again.arg("-c").arg(finding["replay"].as_str().unwrap()).env("PATH", path).current_dir(folder.path());
     let output = run(&mut again);
-    assert_eq!(output.status.code(), Some(1), "{}", told(&output));
-    assert!(told(&output).contains("no-false-off (lie)"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(1), "{}", all_output(&output));
+    assert!(all_output(&output).contains("no-false-off (lie)"), "{}", all_output(&output));
 }
 
 #[test]

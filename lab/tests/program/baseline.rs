@@ -1,10 +1,10 @@
 //! `compare` and `--baseline` with reports of real runs.
 
-use crate::sample_agent::{FIX, NO_ORDER, PDU, Workshop};
+use crate::sample_agent::{AgentFolder, FIX, NO_ORDER, PDU};
 
 #[test]
 fn a_finding_is_fixed_only_when_its_case_was_played_again() {
-    let shop = Workshop::new(&[]);
+    let shop = AgentFolder::new(&[]);
     shop.run("old.json", &format!("test ./fence_mine {PDU} --action off --fault state-unknown"))
         .expect(1, "(lie)");
     let hunt = format!("hunt ./fence_mine {PDU} --action off --cases 1");
@@ -29,7 +29,7 @@ fn a_finding_is_fixed_only_when_its_case_was_played_again() {
 #[test]
 fn only_what_is_worse_fails_a_run_with_a_baseline() {
     let broken_monitor = ("monitor) list_plugs >/dev/null ;;", "monitor) exit 1 ;;");
-    let shop = Workshop::new(&[broken_monitor]);
+    let shop = AgentFolder::new(&[broken_monitor]);
     // These are the healthy runs.
     let hunt = format!("hunt ./fence_mine {PDU} --property every-action --cases 10");
     shop.run("old.json", &hunt).expect(1, "1 finding:");
@@ -53,7 +53,7 @@ fn only_what_is_worse_fails_a_run_with_a_baseline() {
 
 #[test]
 fn the_name_of_an_agent_does_not_choose_the_cases() {
-    let shop = Workshop::new(&[]);
+    let shop = AgentFolder::new(&[]);
     std::fs::copy(shop.path().join("fence_mine"), shop.path().join("fence_copy")).unwrap();
     let [mine, copy] = ["mine", "copy"].map(|name| {
         let words = format!("hunt ./fence_{name} {PDU} --property parity --action status --cases 8");

@@ -18,7 +18,7 @@ use fencelab_fabric::{Nodes, Stop};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::process::{Serving, fencelab, run, told};
+use crate::process::{ServingProgram, all_output, fencelab, run};
 
 fn bench(folder: &Path, more: &[&str]) -> (Output, Option<Report>) {
     let json = folder.join("report.json");
@@ -53,7 +53,7 @@ fn a_bench_measures_pairs_and_rings_over_every_transport_of_the_machine() {
     let more =
         ["--repeat", "1", "--parts", "pairs,rings", "--waiting", "events", "--html", page.to_str().unwrap()];
     let (output, report) = bench(folder.path(), &more);
-    let text = told(&output);
+    let text = all_output(&output);
     assert_eq!(output.status.code(), Some(0), "{text}");
     assert!(text.contains("EMULATED") && text.contains("loopback"), "{text}");
     assert!(text.contains("Skipped: rc, ud, ipoib-ud, ipoib-rc."), "{text}");
@@ -123,7 +123,7 @@ fn a_recorded_clusters_load_is_put_on_another_transport() {
     // With this token timeout no slow node is taken for failed, which would lose messages.
     let load = [&load[..], &[tape.to_str().unwrap(), "--token", "120000"]].concat();
     let (output, report) = bench(folder.path(), &load);
-    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
     let report = report.unwrap();
     let case = &report.transports[0].cases[0];
     assert_eq!(case.offer.as_deref(), Some("5 recorded messages"));
@@ -134,8 +134,8 @@ fn a_recorded_clusters_load_is_put_on_another_transport() {
     // The recording has more senders than the benchmark has nodes.
     cluster(folder.path(), &[(0.0, 1, 1), (0.0, 2, 1), (0.0, 3, 1), (0.0, 4, 1)]);
     let (output, _) = bench(folder.path(), &load);
-    assert_eq!(output.status.code(), Some(3), "{}", told(&output));
-    assert!(told(&output).contains("4 nodes speak in it"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(3), "{}", all_output(&output));
+    assert!(all_output(&output).contains("4 nodes speak in it"), "{}", all_output(&output));
 }
 
 #[test]
@@ -145,7 +145,7 @@ fn a_recorded_cluster_is_replayed_over_the_transports_that_are_named() {
     let json = folder.path().join("report.json");
     let output =
         run(fencelab().arg("replay").arg(&tape).args(["--transport", "udp,tcp", "--json"]).arg(&json));
-    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
     let report: Report = serde_json::from_slice(&std::fs::read(&json).unwrap()).unwrap();
     let kinds: Vec<&str> = report.transports.iter().map(|tested| tested.kind.name()).collect();
     assert_eq!(kinds, ["udp", "tcp"]);
@@ -158,14 +158,14 @@ fn a_recorded_cluster_is_replayed_over_the_transports_that_are_named() {
 
     // A replay without a transport is refused, and so is a transcript that is not of a cluster.
     let output = run(fencelab().arg("replay").arg(&tape));
-    assert_eq!(output.status.code(), Some(2), "{}", told(&output));
-    assert!(told(&output).contains("`--transport udp,rc`"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(2), "{}", all_output(&output));
+    assert!(all_output(&output).contains("`--transport udp,rc`"), "{}", all_output(&output));
     let device = concat!(env!("CARGO_MANIFEST_DIR"), "/../transcripts/corpus/pyghmi/fakebmc/power.jsonl");
     let output = run(fencelab().args(["replay", device, "--transport", "udp"]));
-    assert_eq!(output.status.code(), Some(3), "{}", told(&output));
-    assert!(told(&output).contains("no message of a cluster is in it"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(3), "{}", all_output(&output));
+    assert!(all_output(&output).contains("no message of a cluster is in it"), "{}", all_output(&output));
     let output = run(fencelab().arg("replay").arg(&tape).args(["--transport", "udp", "--", "true"]));
-    assert_eq!(output.status.code(), Some(2), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(2), "{}", all_output(&output));
 }
 
 #[test]
@@ -184,7 +184,7 @@ fn failures_are_noticed_after_the_token_timeout_and_consensus() {
         "1000",
     ];
     let (output, report) = bench(folder.path(), &more);
-    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
     for tested in &report.unwrap().transports {
         assert_eq!(tested.detection.iter().map(|found| found.how).collect::<Vec<_>>(), How::ALL);
         for found in &tested.detection {
@@ -198,7 +198,7 @@ fn failures_are_noticed_after_the_token_timeout_and_consensus() {
 
 /// Starts a proxy in front of a node. It forwards everything, except that it answers some orders to run a
 /// ring (counted from 0) itself.
-fn before(node: SocketAddr, fails: fn(usize) -> bool, is_gone_then: bool) -> SocketAddr {
+fn start_failing_proxy(node: SocketAddr, fails: fn(usize) -> bool, is_gone_then: bool) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     std::thread::spawn(move || {
@@ -242,11 +242,11 @@ fn rings_that_fail(fails: fn(usize) -> bool, is_gone_then: bool) -> (Output, Rep
     let folder = tempfile::tempdir().unwrap();
     let json = folder.path().join("report.json");
     let page = folder.path().join("report.html");
-    let mut nodes: Vec<Serving> =
-        (0..2).map(|_| Serving::start(fencelab().args(["bench", "node"]))).collect();
+    let mut nodes: Vec<ServingProgram> =
+        (0..2).map(|_| ServingProgram::start(fencelab().args(["bench", "node"]))).collect();
     let mut addresses: Vec<SocketAddr> =
         nodes.iter_mut().map(|node| node.line().split([' ', ';']).nth(3).unwrap().parse().unwrap()).collect();
-    addresses[0] = before(addresses[0], fails, is_gone_then);
+    addresses[0] = start_failing_proxy(addresses[0], fails, is_gone_then);
     let mut command = fencelab();
     command.args([
         "bench",
@@ -269,7 +269,7 @@ fn rings_that_fail(fails: fn(usize) -> bool, is_gone_then: bool) -> (Output, Rep
         command.arg("--node").arg(format!("localhost:{}", address.port()));
     }
     let output = run(&mut command);
-    let bytes = std::fs::read(&json).unwrap_or_else(|error| panic!("{error}: {}", told(&output)));
+    let bytes = std::fs::read(&json).unwrap_or_else(|error| panic!("{error}: {}", all_output(&output)));
     let report = serde_json::from_slice(&bytes).unwrap();
     (output, report, std::fs::read_to_string(page).unwrap())
 }
@@ -277,7 +277,7 @@ fn rings_that_fail(fails: fn(usize) -> bool, is_gone_then: bool) -> (Output, Rep
 #[test]
 fn a_ring_that_fails_is_told_and_the_others_are_measured() {
     let (output, report, page) = rings_that_fail(|ring| ring == 2, false);
-    let text = told(&output);
+    let text = all_output(&output);
     assert_eq!(output.status.code(), Some(5), "{text}");
     let [udp, tcp] = &report.transports[..] else { panic!("{text}") };
     assert_eq!((udp.cases[0].runs.len(), tcp.cases[0].runs.len()), (2, 3), "{text}");
@@ -293,7 +293,7 @@ fn a_ring_that_fails_is_told_and_the_others_are_measured() {
 fn a_transport_that_always_fails_is_left_alone_after_a_while() {
     // udp's are all of them at first; tcp's are those that are left.
     let (output, report, _) = rings_that_fail(|ring| ring % 2 == 0, false);
-    let text = told(&output);
+    let text = all_output(&output);
     assert_eq!(output.status.code(), Some(5), "{text}");
     let [udp, tcp] = &report.transports[..] else { panic!("{text}") };
     assert_eq!((udp.cases.len(), udp.troubles.len()), (0, 3), "{text}");
@@ -303,7 +303,7 @@ fn a_transport_that_always_fails_is_left_alone_after_a_while() {
 #[test]
 fn what_was_measured_before_a_node_was_gone_is_kept() {
     let (output, report, page) = rings_that_fail(|ring| ring == 3, true);
-    let text = told(&output);
+    let text = all_output(&output);
     assert_eq!(output.status.code(), Some(5), "{text}");
     let runs: Vec<usize> = report.transports.iter().map(|tested| tested.cases[0].runs.len()).collect();
     assert_eq!(runs, [2, 1], "{text}");
@@ -320,16 +320,16 @@ fn a_baseline_is_compared_if_both_have_runs_enough() {
         ["--repeat", "1", "--parts", "rings", "--transport", "udp", "--waiting", "events", "--offer", "idle"];
     let many = [&few[2..], &["--repeat", "5"]].concat();
     let (output, _) = bench(folder.path(), &few);
-    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
     let baseline = folder.path().join("baseline.json");
     std::fs::rename(folder.path().join("report.json"), &baseline).unwrap();
     let compared = [&many[..], &["--baseline", baseline.to_str().unwrap()]].concat();
     let (output, _) = bench(folder.path(), &compared);
-    assert_eq!(output.status.code(), Some(4), "{}", told(&output));
-    assert!(told(&output).contains("1 runs are too few to compare"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(4), "{}", all_output(&output));
+    assert!(all_output(&output).contains("1 runs are too few to compare"), "{}", all_output(&output));
     std::fs::rename(folder.path().join("report.json"), &baseline).unwrap();
     let (output, _) = bench(folder.path(), &compared);
-    let text = told(&output);
+    let text = all_output(&output);
     assert_eq!(output.status.code(), Some(0), "{text}");
     assert!(text.contains("Compared with the baseline") && text.contains("token rotation p50"), "{text}");
 
@@ -341,8 +341,8 @@ fn a_baseline_is_compared_if_both_have_runs_enough() {
     }
     std::fs::write(&baseline, report.to_string()).unwrap();
     let (output, _) = bench(folder.path(), &compared);
-    assert_eq!(output.status.code(), Some(4), "{}", told(&output));
-    assert!(told(&output).contains("no table holds both"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(4), "{}", all_output(&output));
+    assert!(all_output(&output).contains("no table holds both"), "{}", all_output(&output));
 }
 
 #[cfg(not(feature = "corosync"))]
@@ -360,8 +360,8 @@ fn a_program_without_corosync_says_so_and_goes_on() {
         "corosync-knet,udp",
     ];
     let (output, report) = bench(folder.path(), &more);
-    assert_eq!(output.status.code(), Some(8), "{}", told(&output));
-    assert!(told(&output).contains("built without the feature `corosync`"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(8), "{}", all_output(&output));
+    assert!(all_output(&output).contains("built without the feature `corosync`"), "{}", all_output(&output));
     let report = report.unwrap();
     let kinds: Vec<(&str, bool)> =
         report.transports.iter().map(|tested| (tested.kind.name(), tested.cases.is_empty())).collect();
@@ -373,7 +373,7 @@ fn the_first_answer_has_a_verdict() {
     let folder = tempfile::tempdir().unwrap();
     let more = ["--quick", "--transport", "udp,rdma", "--waiting", "events"];
     let (output, report) = bench(folder.path(), &more);
-    let text = told(&output);
+    let text = all_output(&output);
     assert_eq!(output.status.code(), Some(8), "{text}");
     assert!(text.contains("named in --transport, but not measured: rc, ud"), "{text}");
     let report = report.unwrap();
@@ -398,14 +398,14 @@ fn the_first_answer_has_a_verdict() {
 fn a_named_transport_that_is_missing_is_no_success() {
     let folder = tempfile::tempdir().unwrap();
     let (output, report) = bench(folder.path(), &["--transport", "rc", "--parts", "pairs"]);
-    assert_eq!(output.status.code(), Some(5), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(5), "{}", all_output(&output));
     assert!(report.unwrap().transports.iter().all(|tested| tested.unavailable.is_some()));
 }
 
 /// A watcher that counts the steps of a benchmark.
-struct Steps(Arc<AtomicUsize>);
+struct StepCounter(Arc<AtomicUsize>);
 
-impl Watcher for Steps {
+impl Watcher for StepCounter {
     fn doing(&mut self, _: &str, done: f64, _: Duration) {
         assert!((0.0..=1.0).contains(&done));
         self.0.fetch_add(1, Ordering::Relaxed);
@@ -442,7 +442,7 @@ fn an_interrupted_bench_keeps_what_was_measured() {
         // The stop comes after the third run has begun.
         stop: Stop::when(move || seen.load(Ordering::Relaxed) >= 3),
     };
-    let report = fencelab_fabric::bench::run(&plan, &mut Steps(steps)).unwrap();
+    let report = fencelab_fabric::bench::run(&plan, &mut StepCounter(steps)).unwrap();
     assert!(report.interrupted && report.is_incomplete());
     assert_eq!(report.transports[0].cases[0].runs.len(), 2);
     assert!(report.transports[0].troubles.is_empty());

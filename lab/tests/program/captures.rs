@@ -4,7 +4,7 @@ use std::process::Command;
 
 use fencelab_peers::captures;
 
-use crate::process::{fencelab, run, succeed, told};
+use crate::process::{all_output, fencelab, run, succeed};
 
 #[test]
 fn without_the_password_nothing_is_lost_and_nothing_is_read() {
@@ -35,7 +35,7 @@ fn a_large_capture_needs_little_memory_and_no_verb_aborts() {
         ["import --link ipmi large.pcap -o t.jsonl", "fmt --check t.jsonl", "lint --scratch t.jsonl"]
     {
         let output = limited(arguments);
-        assert!(output.status.success(), "{arguments}: {}", told(&output));
+        assert!(output.status.success(), "{arguments}: {}", all_output(&output));
     }
     assert_eq!(
         String::from_utf8(limited("show t.jsonl").stdout).unwrap().matches("agent  →").count(),
@@ -43,7 +43,7 @@ fn a_large_capture_needs_little_memory_and_no_verb_aborts() {
     );
     let refused = limited("export --to pcapng t.jsonl");
     assert_eq!(
-        (refused.status.code(), told(&refused).contains("does not fit into the memory")),
+        (refused.status.code(), all_output(&refused).contains("does not fit into the memory")),
         (Some(3), true)
     );
 }

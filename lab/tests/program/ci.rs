@@ -4,7 +4,7 @@
 use std::process::{Command, Output};
 
 use crate::hunt::moody_agent;
-use crate::process::{run, told, workspace};
+use crate::process::{all_output, run, workspace};
 
 /// Runs the script on one machine, as a CI would.
 fn hunt(agent: &str) -> Output {
@@ -19,15 +19,15 @@ fn hunt(agent: &str) -> Output {
 #[test]
 fn a_job_fails_for_findings_and_for_an_agent_that_does_not_start() {
     let output = hunt("builtin:fence_ipmilan");
-    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
 
     let folder = tempfile::tempdir().unwrap();
     let broken = folder.path().join("fence_typo");
     std::fs::write(&broken, "#!/bin/sh\nfencing_with_a_typo\n").unwrap();
     run(Command::new("chmod").arg("+x").arg(&broken));
     let output = hunt(&broken.display().to_string());
-    assert!(output.status.code().is_some_and(|code| code > 1), "{}", told(&output));
+    assert!(output.status.code().is_some_and(|code| code > 1), "{}", all_output(&output));
 
     let output = hunt(&moody_agent().display().to_string());
-    assert_eq!(output.status.code(), Some(1), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(1), "{}", all_output(&output));
 }

@@ -1,13 +1,13 @@
 //! What the command line refuses, and with which exit code.
 
-use crate::process::{fencelab, run, succeed, told};
+use crate::process::{all_output, fencelab, run, succeed};
 
 /// Runs with these words in a folder that holds only a Cargo.toml, and returns the exit code and the output.
 fn refused(words: &[&str]) -> (Option<i32>, String) {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("Cargo.toml"), "[package]\n").unwrap();
     let output = run(fencelab().args(words).current_dir(&folder));
-    (output.status.code(), told(&output))
+    (output.status.code(), all_output(&output))
 }
 
 #[test]

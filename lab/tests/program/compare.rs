@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::process::{fencelab, run, told, workspace};
+use crate::process::{all_output, fencelab, run, workspace};
 
 fn finding(agent: &str, property: &str, condition: &str, broken: u32) -> Value {
     json!({
@@ -68,7 +68,7 @@ fn reports_that_do_not_list_their_cases_show_nothing_as_new_or_fixed() {
         .arg(at("c.json"))
         .arg("--html")
         .arg(at("c.html")));
-    let text = told(&output);
+    let text = all_output(&output);
     assert_eq!(output.status.code(), Some(8), "{text}");
     assert!(text.contains("0 new, 1 not comparable, 1 changed, 2 not tested again, 1 unchanged"), "{text}");
     assert!(text.contains("again     fencelab test apc/rpdu --agent /new/fence_two"), "{text}");
@@ -92,8 +92,8 @@ fn two_versions_under_two_names_are_compared() {
     };
     let output =
         run(fencelab().args(["compare", &of("a.json", "/x/fence_v1"), &of("b.json", "/x/fence_v2")]));
-    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
-    assert!(told(&output).contains("0 new, 1 unchanged"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
+    assert!(all_output(&output).contains("0 new, 1 unchanged"), "{}", all_output(&output));
 }
 
 #[test]
@@ -104,7 +104,11 @@ fn what_is_no_report_is_told_with_its_place() {
     std::fs::write(&bad, "{\n  \"format\": \"1.1\",\n  \"findings\": 7\n}").unwrap();
     let output = run(fencelab().arg("compare").arg(&good).arg(&bad));
     assert_eq!(output.status.code(), Some(3));
-    assert!(told(&output).starts_with(&format!("fencelab: {}:3:15: ", bad.display())), "{}", told(&output));
+    assert!(
+        all_output(&output).starts_with(&format!("fencelab: {}:3:15: ", bad.display())),
+        "{}",
+        all_output(&output)
+    );
 }
 
 /// Returns the path of a report in format 1.1, as an earlier release wrote it, with three of its findings.
@@ -115,8 +119,8 @@ fn stored() -> String {
 #[test]
 fn a_stored_report_is_compared_and_merged() {
     let output = run(fencelab().args(["compare", &stored(), &stored()]));
-    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
-    assert!(told(&output).contains("0 new, 3 unchanged"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
+    assert!(all_output(&output).contains("0 new, 3 unchanged"), "{}", all_output(&output));
 
     let folder = tempfile::tempdir().unwrap();
     let at = |name: &str| folder.path().join(name);
@@ -124,7 +128,7 @@ fn a_stored_report_is_compared_and_merged() {
     merge.args(["merge", &stored(), &stored(), "--verbose"]).env("COLUMNS", "80");
     merge.arg("--json").arg(at("m.json")).arg("--html").arg(at("m.html")).arg("--junit").arg(at("m.xml"));
     let output = run(&mut merge);
-    let text = told(&output);
+    let text = all_output(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
     assert!(text.contains("3 findings: ") && text.contains("26f14166"), "{text}");
     let prose = text.lines().filter(|line| !["again", "called as"].iter().any(|name| line.contains(name)));
@@ -160,10 +164,14 @@ fn a_missing_part_is_named() {
     let two = part(2);
     let three = part(3);
     let output = run(fencelab().args(["merge", &one, &three]));
-    assert!(!output.status.success(), "{}", told(&output));
-    assert!(told(&output).contains("2 of 3 parts are here; part 2 is missing"), "{}", told(&output));
+    assert!(!output.status.success(), "{}", all_output(&output));
+    assert!(
+        all_output(&output).contains("2 of 3 parts are here; part 2 is missing"),
+        "{}",
+        all_output(&output)
+    );
     let output = run(fencelab().args(["merge", &one, &two, &three]));
-    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
     let output = run(fencelab().args(["merge", &one, "Cargo.toml"]));
-    assert_eq!(output.status.code(), Some(3), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(3), "{}", all_output(&output));
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use fencelab_recorder::Place;
 use nix::sys::signal::Signal;
 
-use crate::process::{Serving, fencelab, run, succeed, told, workspace};
+use crate::process::{ServingProgram, all_output, fencelab, run, succeed, workspace};
 use crate::support::programs::{LONG_TIMEOUTS, our_agent, script};
 
 /// A password that cannot appear by chance, so that any leak of it is found.
@@ -43,7 +43,7 @@ fn recorded_replayed_and_learnt(over: &str) {
     let real = script(folder.path(), PASSWORD);
     let mut emulate = fencelab();
     emulate.args(["emulate", "wti/nps", "--corpus"]).arg(workspace().join("transcripts/corpus"));
-    let mut emulation = Serving::start(emulate.env("FENCELAB_PASSWORD", PASSWORD));
+    let mut emulation = ServingProgram::start(emulate.env("FENCELAB_PASSWORD", PASSWORD));
     let faces = [(); 4].map(|()| emulation.ready());
     let face = faces.iter().find(|face| face["face"] == over).unwrap();
     let device = match face["path"].as_str() {
@@ -66,7 +66,7 @@ fn recorded_replayed_and_learnt(over: &str) {
         record.args(["--vendor", "WTI", "--model", "NPS", "--licence", "CC0-1.0"]);
         let ran = run(record.arg("--").args(wti(&agent, over, plug, action, &real, &LONG_TIMEOUTS)));
         let text = std::fs::read_to_string(&tape).unwrap();
-        assert_eq!(ran.status.code(), Some(0), "{}\n{text}", told(&ran));
+        assert_eq!(ran.status.code(), Some(0), "{}\n{text}", all_output(&ran));
         assert!(text.contains(&format!(r#""exit":{exit}"#)) && !text.contains(PASSWORD), "{text}");
         succeed(fencelab().args(["lint", "--strict"]).arg(&tape));
         tapes.push(tape);
@@ -79,14 +79,14 @@ fn recorded_replayed_and_learnt(over: &str) {
         run(fencelab().arg("replay").arg(&tapes[1]).arg("--").args(words))
     };
     let same = replay("off", &LONG_TIMEOUTS);
-    assert_eq!(same.status.code(), Some(0), "{}", told(&same));
+    assert_eq!(same.status.code(), Some(0), "{}", all_output(&same));
     // The replay does not answer another order, so the agent has to give up.
     let other = replay("on", &[LONG_TIMEOUTS[0]]);
-    assert_eq!(other.status.code(), Some(1), "{}", told(&other));
-    assert!(told(&other).contains("1-off.jsonl:"), "{}", told(&other));
+    assert_eq!(other.status.code(), Some(1), "{}", all_output(&other));
+    assert!(all_output(&other).contains("1-off.jsonl:"), "{}", all_output(&other));
 
     let learnt = folder.path().join("learnt");
-    let proof = told(&run(fencelab().arg("learn").args(&tapes).arg("-o").arg(&learnt)));
+    let proof = all_output(&run(fencelab().arg("learn").args(&tapes).arg("-o").arg(&learnt)));
     assert!(proof.contains("proof: "), "{proof}");
     succeed(fencelab().arg("lint").arg(&learnt));
     // A serial line has no greeting, so its login is not learnt.
@@ -94,14 +94,14 @@ fn recorded_replayed_and_learnt(over: &str) {
         return;
     }
     // A plug that was never recorded is switched.
-    let mut emulation = Serving::start(fencelab().arg("emulate").arg(&learnt));
+    let mut emulation = ServingProgram::start(fencelab().arg("emulate").arg(&learnt));
     let face = emulation.ready();
     let port = face["port"].as_u64().unwrap() as u16;
     let place = Place::Address(SocketAddr::from(([127, 0, 0, 1], port)));
     for (action, exit) in [("status", 0), ("off", 0), ("status", 2)] {
         let words = place.filled_in(&wti(&agent, over, "4", action, &lab, &LONG_TIMEOUTS));
         let ran = run(std::process::Command::new(&words[0]).args(&words[1..]));
-        assert_eq!(ran.status.code(), Some(exit), "{action}: {}\n{proof}", told(&ran));
+        assert_eq!(ran.status.code(), Some(exit), "{action}: {}\n{proof}", all_output(&ran));
     }
     assert_eq!(emulation.end(Signal::SIGTERM), Some(0));
 }

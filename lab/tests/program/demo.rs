@@ -12,15 +12,15 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::manual::page;
-use crate::manual::shell::Shell;
-use crate::process::{fencelab, run, succeed, told, workspace};
+use crate::manual::shell::PageShell;
+use crate::process::{all_output, fencelab, run, succeed, workspace};
 
 /// A temporary environment for one demo. All its paths contain a blank.
-struct Place {
+struct DemoSandbox {
     root: TempDir,
 }
 
-impl Place {
+impl DemoSandbox {
     fn new() -> Self {
         let root = tempfile::Builder::new().prefix("the demo ").tempdir().unwrap();
         for folder in ["bin", "tmp"] {
@@ -82,7 +82,7 @@ fn json_report(folder: &Path) -> Value {
 
 #[test]
 fn the_printed_commands_work_in_the_kept_folder_and_the_fixed_agent_passes() {
-    let place = Place::new();
+    let place = DemoSandbox::new();
     let folder = place.path("my files");
     // The user's own settings must not reach the steps.
     let settings = [("FENCELAB_PASSWORD", "another"), ("FENCELAB_CORPUS", "/no/such/folder")];
@@ -102,9 +102,9 @@ fn the_printed_commands_work_in_the_kept_folder_and_the_fixed_agent_passes() {
 
     let commands = page::commands(&format!("```console\n{}", &printed[printed.find("$ cd ").unwrap()..]));
     let hunt = &commands.iter().find(|command| command.typed.starts_with("fencelab hunt ")).unwrap().typed;
-    let mut shell = Shell::start(&[]);
+    let mut shell = PageShell::start(&[]);
     shell.succeed("PATH=/usr/bin:/bin");
-    for page::Command { typed, .. } in &commands {
+    for page::PageCommand { typed, .. } in &commands {
         let (code, printed) = shell.run(typed);
         assert_eq!(code, i32::from(typed == hunt), "`{typed}`:\n{printed}");
     }
@@ -119,7 +119,7 @@ fn the_printed_commands_work_in_the_kept_folder_and_the_fixed_agent_passes() {
 
 #[test]
 fn only_the_report_is_left_even_if_nobody_reads_the_output() {
-    let place = Place::new();
+    let place = DemoSandbox::new();
     let (reader, writer) = std::io::pipe().unwrap();
     drop(reader);
     let status = place.demo().stdout(writer.try_clone().unwrap()).stderr(writer).status().unwrap();
@@ -130,22 +130,22 @@ fn only_the_report_is_left_even_if_nobody_reads_the_output() {
 
 #[test]
 fn the_demo_fails_if_the_bug_is_not_found() {
-    let place = Place::new();
+    let place = DemoSandbox::new();
     fs::write(place.path("bin/fixed"), fixed_agent()).unwrap();
     place.replace_bash(r#"exec /bin/bash "${0%/*}/fixed" "${@:2}""#);
     let output = run(&mut place.demo());
-    assert_eq!(output.status.code(), Some(1), "{}", told(&output));
-    assert!(told(&output).contains("did not find the bug"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(1), "{}", all_output(&output));
+    assert!(all_output(&output).contains("did not find the bug"), "{}", all_output(&output));
 }
 
 #[test]
 fn a_failed_step_ends_the_demo_and_its_emulator() {
-    let place = Place::new();
+    let place = DemoSandbox::new();
     place.replace_bash("echo 'this bash is broken' >&2; exit 1");
     let output = run(&mut place.demo());
-    assert_eq!(output.status.code(), Some(6), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(6), "{}", all_output(&output));
     for part in ["this bash is broken", "`fencelab record` failed"] {
-        assert!(told(&output).contains(part), "{}", told(&output));
+        assert!(all_output(&output).contains(part), "{}", all_output(&output));
     }
     place.assert_no_fencelab_runs();
     assert_eq!(place.left_behind(), None);
@@ -153,17 +153,17 @@ fn a_failed_step_ends_the_demo_and_its_emulator() {
 
 #[test]
 fn a_folder_with_files_is_refused() {
-    let place = Place::new();
+    let place = DemoSandbox::new();
     fs::write(place.path("tmp/report.html"), "mine").unwrap();
     let output = run(place.demo().args(["--keep", "tmp"]));
-    assert_eq!(output.status.code(), Some(4), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(4), "{}", all_output(&output));
     assert_eq!(names(&place.path("tmp")), ["report.html"]);
     assert_eq!(fs::read_to_string(place.path("tmp/report.html")).unwrap(), "mine");
 }
 
 /// Interrupts a demo while its agent hangs. The script `before` runs the real agent for the calls that should not hang.
-fn interrupt(before: &str) -> Place {
-    let place = Place::new();
+fn interrupt(before: &str) -> DemoSandbox {
+    let place = DemoSandbox::new();
     let fifo = place.path("bin/fifo");
     mkfifo(&fifo, Mode::S_IRWXU).unwrap();
     place.replace_bash(&format!("{before}\nexec 4>\"${{0%/*}}/fifo\"; echo >&4; sleep 100000; exit"));
@@ -173,7 +173,7 @@ fn interrupt(before: &str) -> Place {
 
     kill(Pid::from_raw(demo.id().try_into().unwrap()), Signal::SIGINT).unwrap();
     let output = demo.wait_with_output().unwrap();
-    assert_eq!(output.status.code(), Some(8), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(8), "{}", all_output(&output));
     // The pipe ends when every agent and its `sleep` have ended.
     agents.read_to_end(&mut Vec::new()).unwrap();
     place.assert_no_fencelab_runs();

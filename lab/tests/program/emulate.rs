@@ -2,11 +2,12 @@
 
 use nix::sys::signal::Signal;
 
-use crate::process::{Serving, ask, fencelab};
+use crate::process::{ServingProgram, ask, fencelab};
 
 #[test]
 fn the_control_interface_refuses_with_reasons() {
-    let mut serving = Serving::start(fencelab().args(["emulate", "hpe/ilo4", "--control", "127.0.0.1:0"]));
+    let mut serving =
+        ServingProgram::start(fencelab().args(["emulate", "hpe/ilo4", "--control", "127.0.0.1:0"]));
     let face = serving.ready();
     let refused = |method: &str, path: &str, body: &str, header: &str| {
         let (status, answer) = ask(&face["control"], method, path, body, header);
@@ -28,7 +29,8 @@ fn the_control_interface_refuses_with_reasons() {
 
 #[test]
 fn a_thousand_devices_are_ready_each_with_its_own_port() {
-    let mut serving = Serving::start(fencelab().args(["emulate", "generic/ipmi-2.0", "--count", "1000"]));
+    let mut serving =
+        ServingProgram::start(fencelab().args(["emulate", "generic/ipmi-2.0", "--count", "1000"]));
     let ports: std::collections::BTreeSet<u64> =
         (0..1000).map(|_| serving.ready()["port"].as_u64().unwrap()).collect();
     assert_eq!(ports.len(), 1000);

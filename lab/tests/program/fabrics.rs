@@ -7,7 +7,7 @@ use fencelab_peers::captures;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::process::{fencelab, run, succeed, told};
+use crate::process::{all_output, fencelab, run, succeed};
 
 const RING: &str = "corosync/corosync3-knet-nocrypto.pcap";
 const FABRIC: &str = "infiniband/softroce-rping.pcap";
@@ -20,7 +20,7 @@ fn a_capture_of_a_ring_becomes_a_transcript_with_its_statistics() {
     // The format is recognised without an option.
     import.arg("import").arg(captures::own(RING)).arg("-o").arg(&transcript).args(["--licence", "CC0-1.0"]);
     let output = run(&mut import);
-    assert!(output.status.success(), "{}", told(&output));
+    assert!(output.status.success(), "{}", all_output(&output));
     let summary = String::from_utf8_lossy(&output.stderr).into_owned();
     let lines = [
         " packets in ",
@@ -45,14 +45,14 @@ fn a_capture_of_a_ring_becomes_a_transcript_with_its_statistics() {
 #[test]
 fn a_capture_of_infiniband_is_told_by_connections() {
     let output = run(fencelab().args(["import", "--link", "infiniband"]).arg(captures::own(FABRIC)));
-    assert!(output.status.success(), "{}", told(&output));
+    assert!(output.status.success(), "{}", all_output(&output));
     let summary = String::from_utf8_lossy(&output.stderr).into_owned();
     for line in [" packets in ", "1 cm ConnectRequest", "acknowledges: ", "connection ready: 1"] {
         assert!(summary.contains(line), "{line}: {summary}");
     }
     let other = run(fencelab().args(["import", "--link", "corosync"]).arg(captures::own(FABRIC)));
-    assert_eq!(other.status.code(), Some(3), "{}", told(&other));
-    assert!(told(&other).contains("contains no corosync ("), "{}", told(&other));
+    assert_eq!(other.status.code(), Some(3), "{}", all_output(&other));
+    assert!(all_output(&other).contains("contains no corosync ("), "{}", all_output(&other));
 }
 
 #[test]
@@ -62,8 +62,12 @@ fn what_is_no_cluster_has_no_statistics() {
     let bmc = captures::own("ipmi/ipmisim-ipmitool-lan15-md5.pcap");
     succeed(fencelab().arg("import").arg(bmc).arg("-o").arg(&transcript));
     let output = run(fencelab().args(["show", "--statistics"]).arg(&transcript));
-    assert_eq!(output.status.code(), Some(2), "{}", told(&output));
-    assert!(told(&output).contains("is a transcript of ipmi; --statistics needs"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(2), "{}", all_output(&output));
+    assert!(
+        all_output(&output).contains("is a transcript of ipmi; --statistics needs"),
+        "{}",
+        all_output(&output)
+    );
 }
 
 #[test]
@@ -82,9 +86,9 @@ fn a_capture_of_something_else_says_all_that_was_looked_for() {
     let header = [0xa1b2_c3d4_u32, 0x0004_0002, 0, 0, 65_535, 1].map(u32::to_le_bytes).concat();
     std::fs::write(&path, [header, vec![0; 8], length.to_vec(), length.to_vec(), packet].concat()).unwrap();
     let output = run(fencelab().arg("import").arg(&path));
-    assert_eq!(output.status.code(), Some(3), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(3), "{}", all_output(&output));
     let all = "contains no corosync, InfiniBand or RoCE, IPMI, SNMP or telnet (1 packets read)";
-    assert!(told(&output).contains(all), "{}", told(&output));
+    assert!(all_output(&output).contains(all), "{}", all_output(&output));
 }
 
 /// Returns many repetitions of the capture of a ring. The last bytes of each packet are cut off, so each
@@ -142,6 +146,6 @@ fn a_capture_may_come_out_of_a_pipe() {
 #[test]
 fn a_transcript_that_cannot_be_written_is_no_refusal() {
     let output = run(fencelab().arg("import").arg(captures::own(RING)).args(["-o", "/proc/ring.jsonl"]));
-    assert_eq!(output.status.code(), Some(7), "{}", told(&output));
-    assert!(told(&output).contains("cannot write /proc/ring.jsonl: "), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(7), "{}", all_output(&output));
+    assert!(all_output(&output).contains("cannot write /proc/ring.jsonl: "), "{}", all_output(&output));
 }

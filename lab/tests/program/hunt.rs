@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
-use crate::process::{fencelab, run, told, workspace};
+use crate::process::{all_output, fencelab, run, workspace};
 
 /// Returns the path of an agent that lies in some cases, needs no other program, and takes no time.
 pub(crate) fn moody_agent() -> PathBuf {
@@ -13,13 +13,13 @@ pub(crate) fn moody_agent() -> PathBuf {
 }
 
 /// The output and the report of a hunt.
-pub(crate) struct Hunted {
+pub(crate) struct HuntResult {
     pub(crate) code: Option<i32>,
     pub(crate) text: String,
     pub(crate) report: Value,
 }
 
-impl Hunted {
+impl HuntResult {
     /// Returns the command of each finding, which says everything about its case.
     pub(crate) fn findings(&self) -> Vec<&str> {
         self.report["findings"].as_array().unwrap().iter().map(|it| it["replay"].as_str().unwrap()).collect()
@@ -27,13 +27,13 @@ impl Hunted {
 }
 
 /// Runs `fencelab hunt AGENT WORDS` in a folder.
-pub(crate) fn hunt(folder: &Path, agent: impl AsRef<Path>, words: &str) -> Hunted {
+pub(crate) fn hunt(folder: &Path, agent: impl AsRef<Path>, words: &str) -> HuntResult {
     let mut hunt = fencelab();
     hunt.arg("hunt").arg(agent.as_ref()).args(words.split(' ')).args(["--json", "report.json"]);
     let output = run(hunt.current_dir(folder));
-    let text = told(&output);
+    let text = all_output(&output);
     let report = std::fs::read(folder.join("report.json")).unwrap_or_else(|error| panic!("{error}: {text}"));
-    Hunted { code: output.status.code(), text, report: serde_json::from_slice(&report).unwrap() }
+    HuntResult { code: output.status.code(), text, report: serde_json::from_slice(&report).unwrap() }
 }
 
 const TWO_DEVICES: &str = "--device apc/rpdu --device generic/ipmi-2.0 --property no-false-off --action off";
@@ -96,7 +96,11 @@ fn merged_shards_have_the_cases_of_the_whole_search() {
     }
     let output =
         run(fencelab().args(["merge", "1.json", "2.json", "--json", "all.json"]).current_dir(folder.path()));
-    assert!(told(&output).contains("The search ended at its limit of 51 cases."), "{}", told(&output));
+    assert!(
+        all_output(&output).contains("The search ended at its limit of 51 cases."),
+        "{}",
+        all_output(&output)
+    );
     let report: Value =
         serde_json::from_slice(&std::fs::read(folder.path().join("all.json")).unwrap()).unwrap();
     assert_eq!(report["cases"], 51);
@@ -114,13 +118,13 @@ fn an_agent_that_cannot_be_tested_is_never_a_success() {
         run(hunt.arg("--json").arg(&json).current_dir(folder.path()))
     };
     let output = hunt();
-    assert_eq!(output.status.code(), Some(8), "{}", told(&output));
-    assert!(told(&output).contains("run: chmod +x"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(8), "{}", all_output(&output));
+    assert!(all_output(&output).contains("run: chmod +x"), "{}", all_output(&output));
 
     std::fs::set_permissions(&agent, std::fs::Permissions::from_mode(0o755)).unwrap();
     let output = hunt();
-    assert_eq!(output.status.code(), Some(8), "{}", told(&output));
-    assert!(told(&output).contains("fence_no_such_tool"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(8), "{}", all_output(&output));
+    assert!(all_output(&output).contains("fence_no_such_tool"), "{}", all_output(&output));
     let report: Value = serde_json::from_slice(&std::fs::read(json).unwrap()).unwrap();
     assert_eq!((&report["holds"], &report["cases"]), (&false.into(), &0.into()));
 }

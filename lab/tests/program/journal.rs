@@ -5,23 +5,23 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::hunt::{Hunted, hunt, moody_agent};
+use crate::hunt::{HuntResult, hunt, moody_agent};
 use crate::process::workspace;
 
 const MOODY: &str = "--property no-false-off --action off";
 
 /// A folder with a copy of a stored journal.
-struct Stored {
+struct StoredJournal {
     folder: TempDir,
     text: String,
 }
 
-impl Stored {
+impl StoredJournal {
     fn new(name: &str) -> Self {
         let text = std::fs::read_to_string(workspace().join("lab/tests/stored/journals").join(name)).unwrap();
         // A journal names an agent by its path.
         let text = text.replace("/tmp/agents/fence_moody", moody_agent().to_str().unwrap());
-        let stored = Stored { folder: tempfile::tempdir().unwrap(), text };
+        let stored = StoredJournal { folder: tempfile::tempdir().unwrap(), text };
         std::fs::write(stored.path("journal"), &stored.text).unwrap();
         stored
     }
@@ -38,7 +38,7 @@ impl Stored {
         self.text.lines().count() - 1
     }
 
-    fn resume(&self, agent: impl AsRef<Path>, words: &str) -> Hunted {
+    fn resume(&self, agent: impl AsRef<Path>, words: &str) -> HuntResult {
         hunt(self.folder.path(), agent, &format!("{words} --journal journal"))
     }
 
@@ -51,12 +51,12 @@ impl Stored {
     }
 }
 
-fn conditions(hunted: &Hunted) -> Vec<&str> {
+fn conditions(hunted: &HuntResult) -> Vec<&str> {
     let findings = hunted.report["findings"].as_array().unwrap();
     findings.iter().map(|finding| finding["condition"].as_str().unwrap()).collect()
 }
 
-fn assert_both_lies(hunted: &Hunted) {
+fn assert_both_lies(hunted: &HuntResult) {
     for condition in ["with options as arguments", "under pacemaker-fenced"] {
         assert!(conditions(hunted).contains(&condition), "{condition:?} is missing: {}", hunted.text);
     }
@@ -69,7 +69,7 @@ fn old_journals_of_built_in_agents_are_converted_and_go_on() {
         ("v1-console-interrupted.jsonl", "builtin", "apc/rpdu-cli"),
         ("v1-older-device.jsonl", "builtin:fence_apc_snmp", "apc/rpdu"),
     ] {
-        let stored = Stored::new(name);
+        let stored = StoredJournal::new(name);
         let before = stored.cases();
         let after = stored.cases() + 20;
         let hunted = stored.resume(agent, &format!("--device {device} --cases {after}"));
@@ -87,7 +87,7 @@ fn old_journals_of_built_in_agents_are_converted_and_go_on() {
 
 #[test]
 fn the_findings_of_an_old_journal_are_played_again() {
-    let stored = Stored::new("v1-script.jsonl");
+    let stored = StoredJournal::new("v1-script.jsonl");
     stored.copy_device("generic/ipmi-2.0", "# A comment.\n");
     // One case is only a healthy run, so the findings come from the journal. The second time it is in the new format.
     for is_old in [true, false] {
@@ -99,7 +99,7 @@ fn the_findings_of_an_old_journal_are_played_again() {
 
 #[test]
 fn a_hunt_that_had_no_time_for_the_findings_of_its_journal_does_not_pass() {
-    let stored = Stored::new("v1-script.jsonl");
+    let stored = StoredJournal::new("v1-script.jsonl");
     let hunted = stored.resume(moody_agent(), &format!("--device generic/ipmi-2.0 {MOODY} --budget 1ms"));
     let trouble = hunted.report["troubles"][0].as_str().unwrap_or_default();
     assert!(hunted.code == Some(8) && trouble.contains("before all findings"), "{}", hunted.text);
@@ -108,7 +108,7 @@ fn a_hunt_that_had_no_time_for_the_findings_of_its_journal_does_not_pass() {
 /// One more state shuffles the search, so that the numbers in the journal stand for other cases.
 #[test]
 fn an_old_journal_loses_no_finding_when_its_numbers_no_longer_fit() {
-    let stored = Stored::new("v1-script.jsonl");
+    let stored = StoredJournal::new("v1-script.jsonl");
     let state = r#"
         [[face.ipmi.state]]
         name   = "timeout"
@@ -123,7 +123,7 @@ fn an_old_journal_loses_no_finding_when_its_numbers_no_longer_fit() {
 
 #[test]
 fn an_old_journal_of_another_hunt_is_refused() {
-    let stored = Stored::new("v1-ipmi.jsonl");
+    let stored = StoredJournal::new("v1-ipmi.jsonl");
     for (agent, words, why) in [
         ("builtin:fence_ipmilan", "--device generic/ipmi-2.0 --seed 2", "with seed 1"),
         ("builtin:fence_ilo4", "--device generic/ipmi-2.0", "for builtin:fence_ipmilan on generic/ipmi-2.0"),
@@ -140,7 +140,7 @@ fn an_old_journal_of_another_hunt_is_refused() {
 
 #[test]
 fn a_journal_of_this_format_goes_on() {
-    let stored = Stored::new("v2-ipmi.jsonl");
+    let stored = StoredJournal::new("v2-ipmi.jsonl");
     let hunted = stored.resume("builtin:fence_ipmilan", "--device generic/ipmi-2.0 --cases 50");
     assert!(hunted.code == Some(0) && hunted.text.contains("Resuming journal (40 cases"), "{}", hunted.text);
     assert!(stored.read("journal").starts_with(&stored.text));

@@ -10,11 +10,11 @@ use nix::sys::stat::Mode;
 use nix::unistd::{Pid, mkfifo};
 
 use crate::process::fencelab;
-use crate::sample_agent::{PDU, Workshop};
+use crate::sample_agent::{AgentFolder, PDU};
 
 /// Sends a signal to a hunt whose output nobody reads, while a child of its agent runs in another process group. Returns when that
 /// child has ended, which closes its end of a named pipe.
-fn end_hunt(shop: &Workshop, signal: Signal) -> ExitStatus {
+fn end_hunt(shop: &AgentFolder, signal: Signal) -> ExitStatus {
     let pipe = shop.path().join("pipe");
     let scratch = shop.path().join("tmp");
     mkfifo(&pipe, Mode::S_IRWXU).unwrap();
@@ -41,7 +41,7 @@ fn a_closed_terminal_or_an_interrupt_leaves_a_report_and_nothing_else() {
     // Under `nohup` the program keeps ignoring the signal, as it must.
     let hangup = (u64::from_str_radix(ignored.trim(), 16).unwrap() & 1 == 0).then_some(Signal::SIGHUP);
     for signal in [Signal::SIGINT, Signal::SIGTERM].into_iter().chain(hangup) {
-        let shop = Workshop::new(&[]);
+        let shop = AgentFolder::new(&[]);
         assert_eq!(end_hunt(&shop, signal).code(), Some(8), "{signal}");
         let report = std::fs::read_to_string(shop.path().join("r.json")).unwrap();
         assert!(report.contains(r#""reason": "interrupted""#), "{report}");
@@ -51,12 +51,12 @@ fn a_closed_terminal_or_an_interrupt_leaves_a_report_and_nothing_else() {
 
 #[test]
 fn the_agents_of_a_killed_run_end_too() {
-    assert_eq!(end_hunt(&Workshop::new(&[]), Signal::SIGKILL).signal(), Some(Signal::SIGKILL as i32));
+    assert_eq!(end_hunt(&AgentFolder::new(&[]), Signal::SIGKILL).signal(), Some(Signal::SIGKILL as i32));
 }
 
 #[test]
 fn a_daemon_that_hides_its_origin_ends_with_the_run() {
-    let shop = Workshop::new(&[]);
+    let shop = AgentFolder::new(&[]);
     let file = shop.path().join("pid");
     let daemon = format!(
         "\nmkfifo ready\n(cd /; env -i /usr/bin/timeout 9000 /bin/sh -c 'echo $$ >$0; exec /bin/sleep 9000' \"$HOME/ready\" &) >/dev/null 2>&1\n\

@@ -4,12 +4,12 @@ use std::process::Command;
 
 use serde_json::json;
 
-use crate::process::{run, told};
-use crate::sample_agent::{FIX, NO_ORDER, PDU, Workshop};
+use crate::process::{all_output, run};
+use crate::sample_agent::{AgentFolder, FIX, NO_ORDER, PDU};
 
 #[test]
 fn the_command_of_a_finding_shows_it_until_the_agent_is_fixed() {
-    let shop = Workshop::new(&[]);
+    let shop = AgentFolder::new(&[]);
     let found = shop
         .run("r.json", &format!("test ./fence_mine {PDU} --action off --fault state-unknown"))
         .expect(1, "(lie)");
@@ -18,19 +18,23 @@ fn the_command_of_a_finding_shows_it_until_the_agent_is_fixed() {
         run(Command::new("sh").args(["-c", &line, env!("CARGO_BIN_EXE_fencelab")]).current_dir(shop.path()))
     };
     let output = again();
-    assert!(output.status.code() == Some(1) && told(&output).contains("olStatus 3"), "{}", told(&output));
+    assert!(
+        output.status.code() == Some(1) && all_output(&output).contains("olStatus 3"),
+        "{}",
+        all_output(&output)
+    );
     shop.write_agent(&[FIX]);
     let output = again();
     assert!(
-        output.status.success() && told(&output).contains("the agent reported a failure"),
+        output.status.success() && all_output(&output).contains("the agent reported a failure"),
         "{}",
-        told(&output)
+        all_output(&output)
     );
 }
 
 #[test]
 fn a_fault_that_never_acted_is_no_pass() {
-    let shop = Workshop::new(&[]);
+    let shop = AgentFolder::new(&[]);
     for (device, fault, why) in [
         ("apc/rpdu", "error(http-500)", "snmp has no error(http-500)"),
         ("apc/rpdu", "split-word(before)", "snmp has no split-word(before)"),
@@ -49,7 +53,7 @@ fn a_fault_that_never_acted_is_no_pass() {
 
 #[test]
 fn a_named_property_that_was_not_observed_is_no_pass() {
-    let shop = Workshop::new(&[]);
+    let shop = AgentFolder::new(&[]);
     shop.run("r.json", "test builtin apc/rpdu --property segmentation --cases 5")
         .expect(8, "segmentation was not observed");
     shop.run("r.json", "test builtin apc/rpdu --property idempotent --action off --power on --fault=")
@@ -62,7 +66,7 @@ fn a_named_property_that_was_not_observed_is_no_pass() {
 fn no_leak_holds_only_where_the_arguments_were_watched() {
     let status = format!("test ./fence_mine {PDU} --action status --fault=");
     let leak = ("\nlog_in\n", "\n(env -i /bin/echo \"-P$password\" \"$0\" >/dev/null)\nlog_in\n");
-    let shop = Workshop::new(&[leak]);
+    let shop = AgentFolder::new(&[leak]);
     assert_eq!(shop.run("r.json", &status).expect(0, "").cell("no-leak")["result"], "not-run");
     shop.run("r.json", &format!("{status} --property no-leak"))
         .expect(1, "the password appears in the arguments of env");
@@ -77,7 +81,7 @@ fn no_leak_holds_only_where_the_arguments_were_watched() {
 
 #[test]
 fn a_finding_blames_no_fault_that_it_does_not_need() {
-    let shop = Workshop::new(&[NO_ORDER]);
+    let shop = AgentFolder::new(&[NO_ORDER]);
     let ran = shop
         .run("r.json", &format!("test ./fence_mine {PDU} --action off --fault split-word(before)"))
         .expect(1, "");
@@ -88,7 +92,7 @@ fn a_finding_blames_no_fault_that_it_does_not_need() {
 
 #[test]
 fn the_name_of_a_known_agent_excuses_nothing() {
-    let shop = Workshop::new(&[NO_ORDER]);
+    let shop = AgentFolder::new(&[NO_ORDER]);
     std::fs::rename(shop.path().join("fence_mine"), shop.path().join("fence_cyberpower_ssh")).unwrap();
     let ran = shop.run(
         "r.json",
@@ -105,7 +109,7 @@ fn the_name_of_a_known_agent_excuses_nothing() {
 
 #[test]
 fn a_test_completes_the_basic_cases_and_a_hunt_says_that_it_did_not() {
-    let shop = Workshop::new(&[]);
+    let shop = AgentFolder::new(&[]);
     let test = shop
         .run("r.json", "test builtin apc/rpdu --suite properties --budget 0s")
         .expect(0, " planned cases; a complete run");
@@ -119,7 +123,7 @@ fn a_test_completes_the_basic_cases_and_a_hunt_says_that_it_did_not() {
 
 #[test]
 fn both_verbs_take_agents_and_devices_in_any_form() {
-    let shop = Workshop::new(&[]);
+    let shop = AgentFolder::new(&[]);
     for words in [
         "builtin hpe/ilo4",
         "hpe/ilo4 builtin",
@@ -135,5 +139,5 @@ fn both_verbs_take_agents_and_devices_in_any_form() {
         );
     }
     let output = run(crate::process::fencelab().args(["test", "./fence_mine"]).current_dir(shop.path()));
-    assert!(told(&output).contains("say which device it is for: --device"), "{}", told(&output));
+    assert!(all_output(&output).contains("say which device it is for: --device"), "{}", all_output(&output));
 }

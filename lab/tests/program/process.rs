@@ -55,22 +55,22 @@ pub(crate) fn run(command: &mut Command) -> Output {
 /// Runs a command that must succeed, and returns its output.
 pub(crate) fn succeed(command: &mut Command) -> String {
     let output = run(command);
-    assert!(output.status.success(), "{command:?}: {}\n{}", output.status, told(&output));
+    assert!(output.status.success(), "{command:?}: {}\n{}", output.status, all_output(&output));
     String::from_utf8(output.stdout).unwrap()
 }
 
 /// Returns standard output and standard error together.
-pub(crate) fn told(output: &Output) -> String {
+pub(crate) fn all_output(output: &Output) -> String {
     format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
 }
 
 /// A running server process of ours. It is killed when dropped.
-pub(crate) struct Serving {
+pub(crate) struct ServingProgram {
     child: Child,
     stdout: BufReader<ChildStdout>,
 }
 
-impl Serving {
+impl ServingProgram {
     pub(crate) fn start(command: &mut Command) -> Self {
         let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().unwrap();
         let stdout = BufReader::new(child.stdout.take().unwrap());
@@ -97,7 +97,7 @@ impl Serving {
     }
 }
 
-impl Drop for Serving {
+impl Drop for ServingProgram {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();

@@ -1,6 +1,6 @@
 //! What `record` refuses, and why.
 
-use crate::process::{fencelab, run, told};
+use crate::process::{all_output, fencelab, run};
 
 #[test]
 fn without_a_word_of_the_device_the_reason_is_printed_and_no_file_is_written() {
@@ -28,9 +28,13 @@ fn without_a_word_of_the_device_the_reason_is_printed_and_no_file_is_written() {
         let mut record = fencelab();
         record.args(["record", "--link", "telnet", "--device", device, "-o"]).arg(&tape);
         let output = run(record.arg("--").args(command));
-        assert_eq!(output.status.code(), Some(exit), "{command:?}: {}", told(&output));
-        assert!(told(&output).contains(reason), "{command:?}: {}", told(&output));
-        assert!(!told(&output).contains('\x1b') && !tape.exists(), "{command:?}: {}", told(&output));
+        assert_eq!(output.status.code(), Some(exit), "{command:?}: {}", all_output(&output));
+        assert!(all_output(&output).contains(reason), "{command:?}: {}", all_output(&output));
+        assert!(
+            !all_output(&output).contains('\x1b') && !tape.exists(),
+            "{command:?}: {}",
+            all_output(&output)
+        );
     }
 }
 
@@ -47,7 +51,11 @@ fn a_secret_in_the_header_is_refused_and_leaves_no_file() {
         "true",
     ]);
     let output = run(&mut record);
-    assert_eq!(output.status.code(), Some(4), "{}", told(&output));
-    assert!(told(&output).contains("`provenance`") && !told(&output).contains("ub4dor"), "{}", told(&output));
+    assert_eq!(output.status.code(), Some(4), "{}", all_output(&output));
+    assert!(
+        all_output(&output).contains("`provenance`") && !all_output(&output).contains("ub4dor"),
+        "{}",
+        all_output(&output)
+    );
     assert!(!tape.exists());
 }

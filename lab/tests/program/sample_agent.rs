@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::process::{fencelab, run, told, workspace};
+use crate::process::{all_output, fencelab, run, workspace};
 
 /// The device of the agent, and timeouts that no busy machine reaches.
 pub(crate) const PDU: &str =
@@ -18,16 +18,16 @@ pub(crate) const FIX: (&str, &str) = ("\t*) state=off ;;", "\t*) fail 'no state'
 pub(crate) const NO_ORDER: (&str, &str) = ("\tsend_command \"$1\"\n", "\treturn\n");
 
 /// A temporary folder with a version of the sample agent, `./fence_mine`.
-pub(crate) struct Workshop(tempfile::TempDir);
+pub(crate) struct AgentFolder(tempfile::TempDir);
 
 /// The output and the report of a run.
-pub(crate) struct Ran {
+pub(crate) struct RunResult {
     pub(crate) code: Option<i32>,
     pub(crate) text: String,
     pub(crate) report: Value,
 }
 
-impl Workshop {
+impl AgentFolder {
     pub(crate) fn new(changes: &[(&str, &str)]) -> Self {
         let workshop = Self(tempfile::tempdir().unwrap());
         workshop.write_agent(changes);
@@ -51,15 +51,15 @@ impl Workshop {
     }
 
     /// Runs the program with these words and `--json NAME`.
-    pub(crate) fn run(&self, name: &str, words: &str) -> Ran {
+    pub(crate) fn run(&self, name: &str, words: &str) -> RunResult {
         let output = run(fencelab().args(words.split(' ')).args(["--json", name]).current_dir(self.path()));
-        let text = told(&output);
+        let text = all_output(&output);
         let report = std::fs::read(self.path().join(name)).unwrap_or_else(|error| panic!("{error}: {text}"));
-        Ran { code: output.status.code(), text, report: serde_json::from_slice(&report).unwrap() }
+        RunResult { code: output.status.code(), text, report: serde_json::from_slice(&report).unwrap() }
     }
 }
 
-impl Ran {
+impl RunResult {
     /// Checks the exit code and a part of the output.
     #[track_caller]
     pub(crate) fn expect(self, code: i32, part: &str) -> Self {

@@ -1,6 +1,6 @@
 //! What `import` of a session at a console masks and refuses.
 
-use crate::process::{fencelab, run, told};
+use crate::process::{all_output, fencelab, run};
 
 /// The password that the imported files must not show.
 const PASSWORD: &str = "s3cr3t-Zebra";
@@ -15,7 +15,7 @@ fn a_secret_that_is_left_is_refused_and_what_is_unknown_is_told() {
     std::fs::write(path("a.cast"), cast).unwrap();
     let import = |args: &[&str]| {
         let printed = run(fencelab().arg("import").args(args).current_dir(folder.path()));
-        (printed.status.code(), told(&printed))
+        (printed.status.code(), all_output(&printed))
     };
     let (code, text) = import(&["a.cast", "--credentials", "credentials"]);
     assert_eq!(

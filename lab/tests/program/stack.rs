@@ -4,7 +4,7 @@ use std::process::Command;
 
 use nix::sys::signal::Signal;
 
-use crate::process::{Serving, fencelab, run, succeed, told};
+use crate::process::{ServingProgram, all_output, fencelab, run, succeed};
 use crate::support::programs::{LONG_TIMEOUTS, our_agents};
 
 #[test]
@@ -13,7 +13,7 @@ fn a_ring_stays_after_a_kill_and_goes_after_a_good_end() {
         [(Signal::SIGKILL, 0, "effect=off of system"), (Signal::SIGTERM, 3, "no flight recorder")]
     {
         let folder = tempfile::tempdir().unwrap();
-        let mut emulator = Serving::start(
+        let mut emulator = ServingProgram::start(
             fencelab().args(["emulate", "generic/bmc"]).env("FENCELAB_BLACKBOX", folder.path()),
         );
         let line = format!(
@@ -23,6 +23,10 @@ fn a_ring_stays_after_a_kill_and_goes_after_a_good_end() {
         succeed(Command::new(our_agents()).args(line.split(' ')).args(LONG_TIMEOUTS));
         emulator.end(signal);
         let read = run(fencelab().arg("blackbox").arg(folder.path()));
-        assert!(read.status.code() == Some(code) && told(&read).contains(words), "{}", told(&read));
+        assert!(
+            read.status.code() == Some(code) && all_output(&read).contains(words),
+            "{}",
+            all_output(&read)
+        );
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::process::{fencelab, run, succeed, told, workspace};
+use crate::process::{all_output, fencelab, run, succeed, workspace};
 
 const HEADER: &str = r#"{"transcript":"1.0","device":{"vendor":"ACME","model":"BMC"},"link":{"protocol":"ipmi","transport":"udp","port":623},"captured":"2026-11-22T13:10:04Z","by":"hand","licence":"CC0-1.0","provenance":"made for this test"}"#;
 
@@ -18,7 +18,7 @@ fn fmt_brings_a_transcript_into_its_canonical_form_once() {
     let name = file(folder.path(), "a.jsonl", &[HEADER, r#"{ "s": 1, "t": 0.5000, "open": {} }"#]);
     let checked = run(fencelab().args(["fmt", "--check", &name]));
     assert_eq!(checked.status.code(), Some(1));
-    assert_eq!(told(&checked), format!("{name} is not in canonical form; run `fencelab fmt {name}`\n"));
+    assert_eq!(all_output(&checked), format!("{name} is not in canonical form; run `fencelab fmt {name}`\n"));
     assert_eq!(succeed(fencelab().args(["fmt", &name])), "");
     let text = std::fs::read_to_string(&name).unwrap();
     assert_eq!(text, format!("{HEADER}\n{}\n", r#"{"t":0.5,"s":1,"open":{}}"#));
@@ -32,7 +32,11 @@ fn fmt_points_to_line_and_field_and_changes_nothing() {
     let before = std::fs::read(&name).unwrap();
     let output = run(fencelab().args(["fmt", &name]));
     assert_eq!(output.status.code(), Some(3));
-    assert!(told(&output).starts_with(&format!("fencelab: {name}:2:2: field `t` ")), "{}", told(&output));
+    assert!(
+        all_output(&output).starts_with(&format!("fencelab: {name}:2:2: field `t` ")),
+        "{}",
+        all_output(&output)
+    );
     assert_eq!(std::fs::read(&name).unwrap(), before);
 }
 
@@ -50,7 +54,7 @@ fn lint_says_what_where_and_how_to_mend() {
     );
     let output = run(fencelab().args(["lint", &name]));
     assert_eq!(output.status.code(), Some(1));
-    let text = told(&output);
+    let text = all_output(&output);
     let lines: Vec<&str> = text.lines().collect();
     assert!(lines.len() >= 2, "{text}");
     for line in &lines {
@@ -71,8 +75,8 @@ fn lint_finds_a_known_secret_that_was_left() {
     assert_eq!(succeed(fencelab().args(["lint", &name])), "");
     let output = run(fencelab().args(["lint", &name]).env("FENCELAB_BMC_PASSWORD", "Calvin5"));
     assert_eq!(output.status.code(), Some(1));
-    assert!(told(&output).contains(":2:"), "{}", told(&output));
-    assert!(!told(&output).to_lowercase().contains("calvin"), "the finding repeats the secret");
+    assert!(all_output(&output).contains(":2:"), "{}", all_output(&output));
+    assert!(!all_output(&output).to_lowercase().contains("calvin"), "the finding repeats the secret");
 }
 
 #[test]
@@ -86,7 +90,7 @@ fn lint_reads_device_folders() {
     std::fs::write(folder.path().join("device.toml"), wrong).unwrap();
     let output = run(fencelab().arg("lint").arg(folder.path()));
     assert_eq!(output.status.code(), Some(1));
-    let text = told(&output);
+    let text = all_output(&output);
     assert!(text.starts_with(&format!("{}/device.toml:{line}:2: ", folder.path().display())), "{text}");
     assert!(text.contains("plant"), "it does not say what was perhaps meant: {text}");
 }
@@ -128,13 +132,13 @@ fn show_says_which_verb_reads_a_report() {
     assert_eq!(output.status.code(), Some(3));
     let expected =
         "r.json is a report of `test` or `hunt`, not a transcript; `fencelab merge FILE` prints it";
-    assert!(told(&output).contains(expected), "{}", told(&output));
+    assert!(all_output(&output).contains(expected), "{}", all_output(&output));
     assert!(succeed(fencelab().args(["merge", "r.json"]).current_dir(&folder)).contains("seed"));
 
     let other = file(folder.path(), "other.json", &["{", r#""findings": []}"#]);
     let output = run(fencelab().args(["show", &other]));
     assert_eq!(output.status.code(), Some(3));
-    assert!(!told(&output).contains("is a report"), "{}", told(&output));
+    assert!(!all_output(&output).contains("is a report"), "{}", all_output(&output));
 }
 
 #[test]

@@ -24,13 +24,13 @@ const CORPUS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../transcripts/corpus
 pub(crate) const GIVE_UP: Duration = Duration::from_secs(20);
 
 /// An emulated device that stands in for a real one.
-pub(crate) struct Standing {
+pub(crate) struct StandInDevice {
     pub(crate) real: RealDevice,
     device: DeviceHandle,
     _socket: Box<dyn Send>,
 }
 
-impl Standing {
+impl StandInDevice {
     pub(crate) fn new(runtime: &Runtime, spec: &DeviceSpec, face: usize) -> Self {
         let _inside = runtime.enter();
         let mut spec = spec.clone();
@@ -117,7 +117,7 @@ fn try_one(runtime: &Runtime, access: &Access, spec: &DeviceSpec, agent: Agent) 
     let face = if subject.agent.name() == "fence_xvm" { 1 } else { hardware::face(spec, &subject) };
     let own = 2.min(spec.plant.plugs.len() - 1);
     let off = |permit, timeout, stop: &Stop| {
-        let standing = Standing::new(runtime, spec, face);
+        let standing = StandInDevice::new(runtime, spec, face);
         let plug = spec.plant.plugs[own].0.clone();
         let dropped = standing.off(access, &subject, &[plug], permit, timeout, stop);
         (standing.moved(), dropped)
@@ -148,7 +148,7 @@ fn try_one(runtime: &Runtime, access: &Access, spec: &DeviceSpec, agent: Agent) 
 /// until its timeout, so it is stopped at its second order, or when it has had time enough for one.
 fn refusing<T>(plug: usize, call: impl FnOnce(Permit, &Stop) -> T) -> (bool, T) {
     /// An event that the thread which stops the agent waits for.
-    enum Event {
+    enum CallEvent {
         Refusal,
         End,
     }
@@ -158,11 +158,11 @@ fn refusing<T>(plug: usize, call: impl FnOnce(Permit, &Stop) -> T) -> (bool, T) 
     let refusals = sender.clone();
     let refuse = move |_: &[_]| {
         // The receiver is gone after the second order.
-        let _ = refusals.send(Event::Refusal);
+        let _ = refusals.send(CallEvent::Refusal);
         Err("the test refuses it".to_owned())
     };
     let watcher = std::thread::spawn(move || {
-        let was_refused = matches!(events.recv(), Ok(Event::Refusal));
+        let was_refused = matches!(events.recv(), Ok(CallEvent::Refusal));
         if was_refused {
             let _ = events.recv_timeout(GIVE_UP);
             stopper.ask();
@@ -170,7 +170,7 @@ fn refusing<T>(plug: usize, call: impl FnOnce(Permit, &Stop) -> T) -> (bool, T) 
         was_refused
     });
     let result = call(Permit { plugs: vec![plug], decide: Box::new(refuse) }, &stop);
-    let _ = sender.send(Event::End);
+    let _ = sender.send(CallEvent::End);
     (watcher.join().unwrap(), result)
 }
 

@@ -11,11 +11,11 @@ use crate::support::control;
 pub(crate) const PASSWORD: &str = "pdu-passphrase";
 
 /// A running emulator with one device of the corpus.
-pub(crate) struct Pdu {
+pub(crate) struct EmulatedPdu {
     emulator: Emulator,
 }
 
-impl Pdu {
+impl EmulatedPdu {
     /// Starts the device with this id.
     pub(crate) fn start(id: &str) -> Self {
         let args = ["emulate", id, "--port", "0", "--control", "127.0.0.1:0"];

@@ -12,7 +12,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::support::control;
-use crate::support::wire::Wire;
+use crate::support::wire::HoldingRelay;
 
 pub(crate) const FENCELAB: &str = env!("CARGO_BIN_EXE_fencelab");
 pub(crate) const PASSWORD: &str = "Kq7-rack-secret";
@@ -25,9 +25,9 @@ pub(crate) const GIVES_UP: &str =
 pub(crate) const PROCESS: &str = "{fencelab} beat --to {beats} --node node1";
 
 /// A temporary folder in which the program runs, with helpers for its files and commands.
-pub(crate) struct Desk(pub(crate) TempDir);
+pub(crate) struct WorkFolder(pub(crate) TempDir);
 
-impl Desk {
+impl WorkFolder {
     pub(crate) fn new() -> Self {
         Self(tempfile::tempdir().unwrap())
     }
@@ -100,7 +100,7 @@ pub(crate) fn ends(child: Child, code: i32, words: &str) {
 }
 
 /// Returns the process id of the supervisor of a run.
-pub(crate) fn supervisor_of(run: &Child) -> Pid {
+pub(crate) fn find_supervisor(run: &Child) -> Pid {
     let is_supervisor = |pid: &i32| {
         let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
         let parent = stat.split_once("(lab-supervisor) ").and_then(|(_, rest)| rest.split(' ').nth(1));
@@ -114,7 +114,7 @@ pub(crate) fn supervisor_of(run: &Child) -> Pid {
 
 /// Kills a run together with its supervisor, as a crash of the lab's machine does.
 pub(crate) fn crash(mut run: Child) {
-    kill(supervisor_of(&run), Signal::SIGKILL).unwrap();
+    kill(find_supervisor(&run), Signal::SIGKILL).unwrap();
     run.kill().unwrap();
     run.wait().unwrap();
 }
@@ -147,45 +147,45 @@ pub(crate) fn unused_address() -> String {
 }
 
 /// An emulated lab: a PDU and a BMC that power one node, and a folder with their lab file.
-pub(crate) struct Rack {
+pub(crate) struct TestRack {
     /// The PDU, and the BMC with its two endpoints.
     pub(crate) devices: Emulator,
     /// The relay between the lab and the PDU.
-    pub(crate) wire: Wire,
+    pub(crate) wire: HoldingRelay,
     pub(crate) beats: String,
-    desk: Desk,
+    desk: WorkFolder,
 }
 
-impl std::ops::Deref for Rack {
-    type Target = Desk;
+impl std::ops::Deref for TestRack {
+    type Target = WorkFolder;
 
-    fn deref(&self) -> &Desk {
+    fn deref(&self) -> &WorkFolder {
         &self.desk
     }
 }
 
-impl Rack {
+impl TestRack {
     pub(crate) fn new() -> Self {
-        Self::with(Desk::new(), PROCESS)
+        Self::with(WorkFolder::new(), PROCESS)
     }
 
-    pub(crate) fn with(desk: Desk, node: &str) -> Self {
+    pub(crate) fn with(desk: WorkFolder, node: &str) -> Self {
         Self::start(desk, node, "PDU-0001", "10W")
     }
 
     /// Returns a rack whose PDU has another serial number, so that it can share a state folder.
     pub(crate) fn with_serial(serial: &str) -> Self {
-        let rack = Self::start(Desk::new(), PROCESS, serial, "10W");
+        let rack = Self::start(WorkFolder::new(), PROCESS, serial, "10W");
         rack.edit("lab.toml", "PDU-0001", serial);
         rack
     }
 
     /// Returns a rack whose node has this load while its BMC keeps it off.
     pub(crate) fn with_standby(load: &str) -> Self {
-        Self::start(Desk::new(), PROCESS, "PDU-0001", load)
+        Self::start(WorkFolder::new(), PROCESS, "PDU-0001", load)
     }
 
-    fn start(desk: Desk, node: &str, serial: &str, standby: &str) -> Self {
+    fn start(desk: WorkFolder, node: &str, serial: &str, standby: &str) -> Self {
         let beats = unused_address();
         let node = node.replace("{fencelab}", FENCELAB).replace("{beats}", &beats);
         desk.write(
@@ -198,7 +198,7 @@ impl Rack {
             &format!("apc/rpdu generic/bmc --serial {serial},BMC-0001 --nodes {}", desk.path("nodes.toml")),
             3,
         );
-        let wire = Wire::to(devices.address());
+        let wire = HoldingRelay::start(devices.address());
         let login = format!("user = lab\npassword = {PASSWORD}");
         desk.write(
             "lab.credentials",

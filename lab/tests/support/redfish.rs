@@ -5,10 +5,10 @@ use std::process::Command;
 
 use fencelab_peers::{Ran, run};
 
-use crate::support::pdu::{PASSWORD, Pdu};
+use crate::support::pdu::{EmulatedPdu, PASSWORD};
 use crate::support::programs::LONG_TIMEOUTS;
 
-pub(crate) fn agent(program: &Path, service: &Pdu, action: &str) -> Ran {
+pub(crate) fn agent(program: &Path, service: &EmulatedPdu, action: &str) -> Ran {
     let host = service.host();
     let port = service.port();
     run(Command::new(program).args(LONG_TIMEOUTS).args([
@@ -23,7 +23,7 @@ pub(crate) fn agent(program: &Path, service: &Pdu, action: &str) -> Ran {
 }
 
 pub(crate) fn every_action(program: &Path) {
-    let service = Pdu::start("generic/redfish");
+    let service = EmulatedPdu::start("generic/redfish");
     let exits = |action: &str, expected: i32| {
         let ran = agent(program, &service, action);
         assert_eq!(ran.code, Some(expected), "{action}: {ran:?}");

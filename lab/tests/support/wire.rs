@@ -8,35 +8,35 @@ use fencelab_peers::HANG_LIMIT;
 use crate::support::rack::PASSWORD;
 
 /// A running relay in front of an SNMP device.
-pub(crate) struct Wire {
+pub(crate) struct HoldingRelay {
     pub(crate) address: SocketAddr,
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<HoldState>>,
 }
 
 /// The state that a relay shares with its thread.
-struct State {
+struct HoldState {
     device: SocketAddr,
     /// The number of orders that may still pass, and the channel that gets the next one.
-    trap: Option<(usize, mpsc::Sender<Held>)>,
+    trap: Option<(usize, mpsc::Sender<HeldOrder>)>,
     /// The last order that has passed the trap. On a busy machine the client sends it again, which is not the next order.
     passed: Vec<u8>,
 }
 
 /// An order that the relay holds back. Nothing passes while it is held, and it is lost if it is dropped.
-pub(crate) struct Held(mpsc::Sender<()>);
+pub(crate) struct HeldOrder(mpsc::Sender<()>);
 
-impl Held {
+impl HeldOrder {
     pub(crate) fn deliver(self) {
         self.0.send(()).unwrap();
     }
 }
 
-impl Wire {
-    pub(crate) fn to(device: SocketAddr) -> Self {
+impl HoldingRelay {
+    pub(crate) fn start(device: SocketAddr) -> Self {
         let [front, back] = [(); 2].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
         let wire = Self {
             address: front.local_addr().unwrap(),
-            state: Arc::new(Mutex::new(State { device, trap: None, passed: Vec::new() })),
+            state: Arc::new(Mutex::new(HoldState { device, trap: None, passed: Vec::new() })),
         };
         let state = Arc::clone(&wire.state);
         let mut buffer = vec![0; 65536];
@@ -65,7 +65,7 @@ impl Wire {
     }
 
     /// Calls `start`, lets `passing` orders pass, and holds the next one.
-    pub(crate) fn hold<T>(&self, passing: usize, start: impl FnOnce() -> T) -> (T, Held) {
+    pub(crate) fn hold<T>(&self, passing: usize, start: impl FnOnce() -> T) -> (T, HeldOrder) {
         let (sender, held) = mpsc::channel();
         let mut state = self.state.lock().unwrap();
         (state.trap, state.passed) = (Some((passing, sender)), Vec::new());
@@ -80,7 +80,7 @@ fn order_in(request: &[u8]) -> Option<&[u8]> {
     rest.get(usize::from(*id_length)..)
 }
 
-fn passes(order: &[u8], state: &Mutex<State>) -> bool {
+fn passes(order: &[u8], state: &Mutex<HoldState>) -> bool {
     let mut state = state.lock().unwrap();
     if state.passed == order {
         return true;
@@ -92,5 +92,5 @@ fn passes(order: &[u8], state: &Mutex<State>) -> bool {
     };
     drop(state);
     let (sender, decision) = mpsc::channel();
-    test.send(Held(sender)).is_ok() && decision.recv().is_ok()
+    test.send(HeldOrder(sender)).is_ok() && decision.recv().is_ok()
 }

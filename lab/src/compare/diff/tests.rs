@@ -15,20 +15,20 @@ fn lie(cases: &[u64]) -> Finding {
 }
 
 /// Returns a run of one agent with these findings, in which these cases passed.
-fn run(findings: Vec<Finding>, passed: &[u64]) -> Outcome {
+fn run(findings: Vec<Finding>, passed: &[u64]) -> RunOutcome {
     let mut report = sample::report();
     report.cells = vec![sample::cell(Suite::Properties, "no-false-off", findings)];
     let mut coverage = Coverage::new("/opt/fence_mine", "acme/pdu");
     passed.iter().for_each(|case| coverage.record(key(*case), BTreeSet::new()));
     report.coverage = vec![coverage];
     let (by, started, command) = Default::default();
-    Outcome { verb: "hunt", by, shard: (1, 1), report, missing: Vec::new(), started, command }
+    RunOutcome { verb: "hunt", by, shard: (1, 1), report, missing: Vec::new(), started, command }
 }
 
 #[track_caller]
-fn assert_compares(old: &Outcome, new: &Outcome, statuses: &[Status], exit: Exit) {
+fn assert_compares(old: &RunOutcome, new: &RunOutcome, statuses: &[FindingChange], exit: ExitKind) {
     let comparison = compare(old, new);
-    let found: Vec<Status> = comparison.entries.iter().map(|entry| entry.status).collect();
+    let found: Vec<FindingChange> = comparison.entries.iter().map(|entry| entry.status).collect();
     assert_eq!((found.as_slice(), comparison.exit()), (statuses, exit));
 }
 
@@ -37,43 +37,48 @@ fn new_and_fixed_need_that_the_other_run_played_the_case() {
     let found = run(vec![lie(&[1, 2])], &[]);
     let passed = run(Vec::new(), &[2]);
     let shorter = run(Vec::new(), &[9]);
-    assert_compares(&passed, &found, &[Status::New], Exit::Findings);
-    assert_compares(&found, &passed, &[Status::Fixed], Exit::Success);
-    assert_compares(&shorter, &found, &[Status::NotComparable], Exit::Untested);
-    assert_compares(&found, &shorter, &[Status::NotTested], Exit::Success);
+    assert_compares(&passed, &found, &[FindingChange::New], ExitKind::Findings);
+    assert_compares(&found, &passed, &[FindingChange::Fixed], ExitKind::Success);
+    assert_compares(&shorter, &found, &[FindingChange::NotComparable], ExitKind::Untested);
+    assert_compares(&found, &shorter, &[FindingChange::NotTested], ExitKind::Success);
 }
 
 #[test]
 fn a_finding_is_the_same_however_far_its_case_was_reduced() {
     let unreduced = run(vec![Finding { condition: "with names nested".to_owned(), ..lie(&[2]) }], &[]);
     let reduced = run(vec![lie(&[1, 2])], &[]);
-    assert_compares(&unreduced, &reduced, &[Status::Same], Exit::Success);
-    assert_compares(&reduced, &unreduced, &[Status::Same], Exit::Success);
+    assert_compares(&unreduced, &reduced, &[FindingChange::Same], ExitKind::Success);
+    assert_compares(&reduced, &unreduced, &[FindingChange::Same], ExitKind::Success);
 }
 
 #[test]
 fn an_old_finding_hides_neither_another_action_nor_a_case_that_passed() {
     let old = run(vec![lie(&[1])], &[2]);
     let reboot = Finding { action: Action::Reboot, ..lie(&[2]) };
-    assert_compares(&old, &run(vec![lie(&[1]), reboot], &[]), &[Status::New, Status::Same], Exit::Findings);
-    assert_compares(&old, &run(vec![lie(&[2])], &[]), &[Status::New], Exit::Findings);
-    assert_compares(&old, &run(vec![lie(&[3])], &[]), &[Status::Same], Exit::Success);
+    assert_compares(
+        &old,
+        &run(vec![lie(&[1]), reboot], &[]),
+        &[FindingChange::New, FindingChange::Same],
+        ExitKind::Findings,
+    );
+    assert_compares(&old, &run(vec![lie(&[2])], &[]), &[FindingChange::New], ExitKind::Findings);
+    assert_compares(&old, &run(vec![lie(&[3])], &[]), &[FindingChange::Same], ExitKind::Success);
 }
 
 #[test]
 fn one_pass_says_nothing_about_a_finding_that_shows_only_sometimes() {
     let found = run(vec![Finding { rate: (3, 20), ..lie(&[1]) }], &[]);
     let passed = run(Vec::new(), &[1]);
-    assert_compares(&passed, &found, &[Status::NotComparable], Exit::Untested);
-    assert_compares(&found, &passed, &[Status::NotTested], Exit::Success);
+    assert_compares(&passed, &found, &[FindingChange::NotComparable], ExitKind::Untested);
+    assert_compares(&found, &passed, &[FindingChange::NotTested], ExitKind::Success);
 }
 
 #[test]
 fn a_graver_class_is_a_change_for_the_worse() {
     let refusal = run(vec![Finding { class: Class::Refusal, ..lie(&[1]) }], &[]);
     let lie = run(vec![lie(&[1])], &[]);
-    assert_compares(&refusal, &lie, &[Status::Changed], Exit::Findings);
-    assert_compares(&lie, &refusal, &[Status::Changed], Exit::Success);
+    assert_compares(&refusal, &lie, &[FindingChange::Changed], ExitKind::Findings);
+    assert_compares(&lie, &refusal, &[FindingChange::Changed], ExitKind::Success);
 }
 
 #[test]
@@ -87,10 +92,20 @@ fn names_count_only_where_a_report_has_several_agents() {
             .extend(with_another.then(|| Cell::new("other", "acme/pdu", Suite::Properties, "heals")));
         outcome
     };
-    assert_compares(&renamed("/a/v1", false), &renamed("/a/v2", false), &[Status::Same], Exit::Success);
-    assert_compares(&renamed("/a/v1", true), &renamed("/b/v1", true), &[Status::Same], Exit::Success);
-    let unrelated = [Status::NotComparable, Status::NotTested];
-    assert_compares(&renamed("/a/v1", true), &renamed("/a/v2", true), &unrelated, Exit::Untested);
+    assert_compares(
+        &renamed("/a/v1", false),
+        &renamed("/a/v2", false),
+        &[FindingChange::Same],
+        ExitKind::Success,
+    );
+    assert_compares(
+        &renamed("/a/v1", true),
+        &renamed("/b/v1", true),
+        &[FindingChange::Same],
+        ExitKind::Success,
+    );
+    let unrelated = [FindingChange::NotComparable, FindingChange::NotTested];
+    assert_compares(&renamed("/a/v1", true), &renamed("/a/v2", true), &unrelated, ExitKind::Untested);
 }
 
 #[test]
@@ -102,24 +117,24 @@ fn only_an_agent_that_no_longer_runs_is_worse_than_a_test() {
         outcome
     };
     let broken = troubled("/b/fence_mine: no metadata after 4 s");
-    assert_compares(&whole, &broken, &[], Exit::Findings);
-    assert_compares(&troubled("/a/fence_mine: no metadata after 3 s"), &broken, &[], Exit::Success);
-    assert_compares(&whole, &troubled("interrupted after 2.0 s: nothing more"), &[], Exit::Untested);
+    assert_compares(&whole, &broken, &[], ExitKind::Findings);
+    assert_compares(&troubled("/a/fence_mine: no metadata after 3 s"), &broken, &[], ExitKind::Success);
+    assert_compares(&whole, &troubled("interrupted after 2.0 s: nothing more"), &[], ExitKind::Untested);
     let mut nothing = run(Vec::new(), &[]);
     nothing.report.cells[0].verdict = Verdict::NotRun("out of time".to_owned());
-    assert_compares(&whole, &nothing, &[], Exit::Untested);
+    assert_compares(&whole, &nothing, &[], ExitKind::Untested);
 }
 
 #[test]
 fn a_finding_with_a_reason_makes_nothing_worse_but_another_baseline_is_no_reason() {
     let passed = run(Vec::new(), &[1]);
     let excused = run(vec![Finding { expected: Some("it is known".to_owned()), ..lie(&[1]) }], &[]);
-    assert_compares(&passed, &excused, &[Status::New], Exit::Success);
+    assert_compares(&passed, &excused, &[FindingChange::New], ExitKind::Success);
 
     let mut again = run(vec![lie(&[1])], &[]);
     crate::compare::excuse_what_is_not_worse(&run(vec![lie(&[1])], &[]), &mut again);
     assert!(again.report.holds());
-    assert_compares(&passed, &again, &[Status::New], Exit::Findings);
+    assert_compares(&passed, &again, &[FindingChange::New], ExitKind::Findings);
 }
 
 /// A comparison that searched all findings for each one would not finish this.
@@ -131,5 +146,5 @@ fn tens_of_thousands_of_findings_are_compared() {
         |case: &u64| Finding { condition: case.to_string(), cases: vec![key(*case)], ..plain.clone() };
     let old = run(Vec::new(), &cases);
     let new = run(cases.iter().map(finding).collect(), &[]);
-    assert_eq!(compare(&old, &new).count(Status::New), 30_000);
+    assert_eq!(compare(&old, &new).count(FindingChange::New), 30_000);
 }

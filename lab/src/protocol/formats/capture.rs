@@ -6,15 +6,15 @@ use std::path::Path;
 
 use fencelab_recorder::import::pcap::ImportError;
 
-use crate::progress::Watched;
+use crate::progress::ProgressReader;
 
 /// An open packet capture that can be read several times.
-pub(super) struct Capture {
+pub(super) struct CaptureFile {
     pub(super) name: String,
     file: File,
 }
 
-impl Capture {
+impl CaptureFile {
     /// Opens a capture. A pipe can be read only once, so its contents are copied to an unnamed temporary
     /// file.
     pub(super) fn open(path: &Path) -> Result<Self, ImportError> {
@@ -33,10 +33,10 @@ impl Capture {
 
     /// Returns a reader from the beginning of the file. Use only one at a time, because they share their
     /// position.
-    pub(super) fn read(&self) -> Result<Watched, ImportError> {
+    pub(super) fn read(&self) -> Result<ProgressReader, ImportError> {
         let file = self.file.try_clone().and_then(|mut file| {
             file.rewind()?;
-            Watched::new(file, &self.name)
+            ProgressReader::new(file, &self.name)
         });
         file.map_err(|source| ImportError::Read { file: self.name.clone(), source })
     }

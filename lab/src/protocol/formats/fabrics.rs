@@ -5,25 +5,29 @@ use fencelab_recorder::import::fabric::{self, Fabric, Heard, Options};
 use fencelab_recorder::import::pcap::ImportError;
 use fencelab_transcript::scan::Scan;
 
-use super::Source;
-use super::capture::Capture;
-use super::imported::{Imported, Sink};
-use crate::exit::Failure;
-use crate::identity::by;
-use crate::progress::{Shown, Watched};
-use crate::terminal::{harmless, tell};
+use super::ImportSourceArgs;
+use super::capture::CaptureFile;
+use super::imported::{EventSink, ImportedTranscript};
+use crate::exit::VerbError;
+use crate::identity::author_name;
+use crate::progress::{FileProgressBar, ProgressReader};
+use crate::terminal::{harmless, print_notice};
 
 /// Imports the traffic of one kind of fabric.
-pub(super) fn fabric(args: &Source, capture: &Capture, fabric: Fabric) -> Result<Imported, ImportError> {
+pub(super) fn import(
+    args: &ImportSourceArgs,
+    capture: &CaptureFile,
+    fabric: Fabric,
+) -> Result<ImportedTranscript, ImportError> {
     let options = Options {
         // Corosync and RoCE have ports of their own, so `--port` applies only if `--link` names the fabric.
         port: args.port.filter(|_| args.link.is_some()),
         device: Some(args.identity.device()),
-        by: Some(by("import")),
+        by: Some(author_name("import")),
         ..Options::new(fabric)
     };
     let file = capture.read()?;
-    let shown = file.shown();
+    let shown = file.progress_bar();
     let capture = fabric::Capture::new(&capture.name, file, &options)?;
     // Other links are looked for before this one is written.
     shown.clear();
@@ -33,16 +37,20 @@ pub(super) fn fabric(args: &Source, capture: &Capture, fabric: Fabric) -> Result
     }
     let of = fabric.spelling().to_owned();
     let header = capture.header.clone();
-    Ok(Imported {
+    Ok(ImportedTranscript {
         of,
         header,
         secrets: Scan::new(),
-        events: Box::new(move |write| events(capture, &shown, write)),
+        events: Box::new(move |write| write_events(capture, &shown, write)),
     })
 }
 
 /// Hands each event to `write`, and prints the warnings and the statistics of the capture.
-fn events(capture: fabric::Capture<Watched>, shown: &Shown, write: Sink<'_>) -> Result<(), Failure> {
+fn write_events(
+    capture: fabric::Capture<ProgressReader>,
+    shown: &FileProgressBar,
+    write: EventSink<'_>,
+) -> Result<(), VerbError> {
     let mut counter = Counter::new(&capture.header);
     capture.tell(|heard| {
         match heard {
@@ -52,9 +60,9 @@ fn events(capture: fabric::Capture<Watched>, shown: &Shown, write: Sink<'_>) -> 
                 }
                 write(&event)?;
             }
-            Heard::Warning(warning) => shown.above(|| tell(warning)),
+            Heard::Warning(warning) => shown.print_above(|| print_notice(warning)),
         }
-        Ok::<_, Failure>(())
+        Ok::<_, VerbError>(())
     })?;
     let statistics = counter.map(|counter| counter.end().to_string()).unwrap_or_default();
     for line in statistics.lines() {

@@ -8,41 +8,41 @@ use fencelab_transcript::review::{self, Review};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Event, Header, Saver, Transcript, Writer};
 
-use super::Read;
-use crate::exit::{Exit, Failure};
+use super::LoadedTranscript;
+use crate::exit::{ExitKind, VerbError};
 use crate::output;
 
 /// A callback that writes one event.
-pub(crate) type Sink<'a> = &'a mut dyn FnMut(&Event) -> Result<(), Failure>;
+pub(crate) type EventSink<'a> = &'a mut dyn FnMut(&Event) -> Result<(), VerbError>;
 /// A function that passes all events of a transcript to a sink.
-type Events = Box<dyn FnOnce(Sink<'_>) -> Result<(), Failure>>;
+type EventSource = Box<dyn FnOnce(EventSink<'_>) -> Result<(), VerbError>>;
 
 /// An imported transcript whose events are produced while it is written.
-pub(crate) struct Imported {
+pub(crate) struct ImportedTranscript {
     /// The device or the cluster that it is about.
     pub(crate) of: String,
     pub(crate) header: Header,
     /// The secrets that must not be in it.
     pub(crate) secrets: Scan,
-    pub(crate) events: Events,
+    pub(crate) events: EventSource,
 }
 
-impl Imported {
+impl ImportedTranscript {
     /// Writes it to a file, and returns the number of its events and their review.
-    pub(crate) fn save(self, path: &Path) -> Result<(usize, Review), Failure> {
-        let mut saver = output::saved(Saver::new(path, &self.header, self.secrets))?;
-        let written = write_all(self.events, &mut |event| output::saved(saver.write(event)))?;
-        output::saved(saver.finish()).map(|()| written)
+    pub(crate) fn save(self, path: &Path) -> Result<(usize, Review), VerbError> {
+        let mut saver = output::check_saved(Saver::new(path, &self.header, self.secrets))?;
+        let written = write_all(self.events, &mut |event| output::check_saved(saver.write(event)))?;
+        output::check_saved(saver.finish()).map(|()| written)
     }
 
-    pub(crate) fn print(self) -> Result<Review, Failure> {
-        let mut writer = output::saved(Writer::guarded(output::stdout(), &self.header, self.secrets))?;
-        let (_, review) = write_all(self.events, &mut |event| output::saved(writer.add(event)))?;
-        output::printed(writer.into_inner().flush()).map(|()| review)
+    pub(crate) fn print(self) -> Result<Review, VerbError> {
+        let mut writer = output::check_saved(Writer::guarded(output::stdout(), &self.header, self.secrets))?;
+        let (_, review) = write_all(self.events, &mut |event| output::check_saved(writer.add(event)))?;
+        output::check_printed(writer.into_inner().flush()).map(|()| review)
     }
 }
 
-fn write_all(events: Events, write: Sink<'_>) -> Result<(usize, Review), Failure> {
+fn write_all(events: EventSource, write: EventSink<'_>) -> Result<(usize, Review), VerbError> {
     let mut count = 0;
     let mut review = Review::default();
     events(&mut |event| {
@@ -54,15 +54,17 @@ fn write_all(events: Events, write: Sink<'_>) -> Result<(usize, Review), Failure
     Ok((count, review))
 }
 
-impl From<Read> for Imported {
-    fn from(Read { of, transcript: Transcript { header, events }, secrets }: Read) -> Self {
+impl From<LoadedTranscript> for ImportedTranscript {
+    fn from(
+        LoadedTranscript { of, transcript: Transcript { header, events }, secrets }: LoadedTranscript,
+    ) -> Self {
         Self { of, header, secrets, events: Box::new(move |write| events.iter().try_for_each(write)) }
     }
 }
 
-impl From<ImportError> for Failure {
+impl From<ImportError> for VerbError {
     fn from(error: ImportError) -> Self {
-        let exit = if matches!(error, ImportError::Spool(_)) { Exit::System } else { Exit::Input };
+        let exit = if matches!(error, ImportError::Spool(_)) { ExitKind::System } else { ExitKind::Input };
         Self { exit, error: error.into() }
     }
 }

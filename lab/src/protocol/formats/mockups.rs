@@ -8,12 +8,12 @@ use anyhow::anyhow;
 use fencelab_devices::RedfishResources;
 use fencelab_recorder::import::mockup::{self, Mockup};
 
-use super::{Source, consoles, device_folder};
-use crate::exit::{Exit, Failure, OrExit};
-use crate::terminal::{harmless, tell};
+use super::{ImportSourceArgs, consoles, device_folder};
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::terminal::{harmless, print_notice};
 
 /// Returns whether a path may be a mockup: a folder, or a ZIP archive.
-pub(super) fn is_one(file: &Path) -> bool {
+pub(super) fn may_be_mockup(file: &Path) -> bool {
     let mut start = [0; 4];
     file.is_dir()
         || File::open(file)
@@ -22,21 +22,21 @@ pub(super) fn is_one(file: &Path) -> bool {
 }
 
 /// Makes a device of a mockup.
-pub(super) fn device(args: &Source) -> Result<Exit, Failure> {
+pub(super) fn write_device(args: &ImportSourceArgs) -> Result<ExitKind, VerbError> {
     let name = args.file.display();
     let Some(folder) = &args.folder else {
         let words = format!("{name}: a mockup becomes a device; name the folder for it with --folder");
-        return Err(Failure::new(Exit::Usage, words));
+        return Err(VerbError::new(ExitKind::Usage, words));
     };
     let secrets = consoles::options(args, None)?.secrets;
     let read = mockup::read(&args.file, &secrets).map_err(|error| anyhow!("{name}: {error}"));
-    let Mockup { resources, credit, warnings } = read.or_exit(Exit::Input)?;
-    warnings.iter().for_each(tell);
+    let Mockup { resources, credit, warnings } = read.or_exit(ExitKind::Input)?;
+    warnings.iter().for_each(print_notice);
     let Some(resources) = RedfishResources::new(resources) else {
         let words = format!("{name}: none of its systems can be switched, so it is no fencing device");
-        return Err(Failure::new(Exit::Input, words));
+        return Err(VerbError::new(ExitKind::Input, words));
     };
-    let description = described(args, &resources, credit.as_deref());
+    let description = device_toml(args, &resources, credit.as_deref());
     device_folder::write(
         folder,
         args.force,
@@ -51,11 +51,11 @@ pub(super) fn device(args: &Source) -> Result<Exit, Failure> {
         machines.len(),
         harmless(&machines.join(", ")),
     );
-    Ok(Exit::Success)
+    Ok(ExitKind::Success)
 }
 
 /// Returns the text of `device.toml`.
-fn described(args: &Source, resources: &RedfishResources, credit: Option<&str>) -> String {
+fn device_toml(args: &ImportSourceArgs, resources: &RedfishResources, credit: Option<&str>) -> String {
     let quoted = |text: &str| toml::Value::from(text).to_string();
     let told = args.identity.device();
     let own = |given: &str, property: &str| match resources.system_property(property) {

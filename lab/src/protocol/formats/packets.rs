@@ -4,31 +4,38 @@ use std::collections::BTreeMap;
 
 use fencelab_recorder::import::{console, pcap, telnet};
 
-use super::capture::Capture;
-use super::{Imported, Link, Means, Read, Source, consoles, fabrics, warn};
-use crate::exit::{Exit, Failure, OrExit};
-use crate::identity::by;
+use super::capture::CaptureFile;
+use super::{
+    ImportLink, ImportSourceArgs, ImportedTranscript, ImporterKind, LoadedTranscript, consoles, fabrics, warn,
+};
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::identity::author_name;
 
 /// The links that are searched for without `--link`.
-const ALL: [Link; 5] = [Link::Corosync, Link::Infiniband, Link::Ipmi, Link::Snmp, Link::Telnet];
+const ALL: [ImportLink; 5] =
+    [ImportLink::Corosync, ImportLink::Infiniband, ImportLink::Ipmi, ImportLink::Snmp, ImportLink::Telnet];
 
-pub(super) fn packets(args: &Source) -> Result<Vec<Imported>, Failure> {
+pub(super) fn import(args: &ImportSourceArgs) -> Result<Vec<ImportedTranscript>, VerbError> {
     if args.credentials.is_some() && args.link.is_none() {
         let words = "a capture may contain several protocols; name the one that --credentials is for, for example --link ipmi";
-        return Err(Failure::new(Exit::Usage, words));
+        return Err(VerbError::new(ExitKind::Usage, words));
     }
     let links = args.link.map_or_else(|| ALL.to_vec(), |link| vec![link]);
-    let capture = Capture::open(&args.file).or_exit(Exit::Input)?;
+    let capture = CaptureFile::open(&args.file).or_exit(ExitKind::Input)?;
     let mut read = Vec::new();
     let mut nothing = Vec::new();
     for link in links {
-        let found = match link.means() {
-            Means::Fabric(fabric) => fabrics::fabric(args, &capture, fabric).map(|cluster| vec![cluster]),
-            Means::Datagrams(name) => datagrams(args, &capture, name.of_device(args.credentials.as_deref())?),
-            Means::Console(_) if matches!(link, Link::Telnet | Link::Raw) => {
-                streams(&capture, &consoles::options(args, None)?)
+        let found = match link.importer_kind() {
+            ImporterKind::Fabric(fabric) => {
+                fabrics::import(args, &capture, fabric).map(|cluster| vec![cluster])
             }
-            Means::Console(_) => return Err(not_in_packets(link)),
+            ImporterKind::Datagrams(name) => {
+                import_datagrams(args, &capture, name.with_logins(args.credentials.as_deref())?)
+            }
+            ImporterKind::Console(_) if matches!(link, ImportLink::Telnet | ImportLink::Raw) => {
+                import_streams(&capture, &consoles::options(args, None)?)
+            }
+            ImporterKind::Console(_) => return Err(not_in_packets(link)),
         };
         match found {
             Ok(found) => read.extend(found),
@@ -41,7 +48,7 @@ pub(super) fn packets(args: &Source) -> Result<Vec<Imported>, Failure> {
 }
 
 /// Returns one error that names all links that were searched for.
-fn found_nothing(errors: Vec<pcap::ImportError>) -> Failure {
+fn found_nothing(errors: Vec<pcap::ImportError>) -> VerbError {
     let mut looked_for = Vec::new();
     // Only the warnings that all searches share are about the file. The others just say that one search
     // skipped another link.
@@ -64,18 +71,18 @@ fn found_nothing(errors: Vec<pcap::ImportError>) -> Failure {
     let text = format!(
         "{of} contains no {words} ({read} packets read{met}); if the device has an unusual port, name it by --port and --link"
     );
-    Failure::new(Exit::Input, text)
+    VerbError::new(ExitKind::Input, text)
 }
 
-fn datagrams(
-    args: &Source,
-    capture: &Capture,
+fn import_datagrams(
+    args: &ImportSourceArgs,
+    capture: &CaptureFile,
     link: fencelab_recorder::Link,
-) -> Result<Vec<Imported>, pcap::ImportError> {
+) -> Result<Vec<ImportedTranscript>, pcap::ImportError> {
     let options = pcap::Options {
         port: args.port,
         device: Some(args.identity.device()),
-        by: Some(by("import")),
+        by: Some(author_name("import")),
         ..pcap::Options::new(link)
     };
     let found = pcap::survey(&capture.name, capture.read()?, &options)?;
@@ -87,7 +94,7 @@ fn datagrams(
             options.link.protocol().name()
         );
     }
-    let imported = |dialogue: pcap::Spooled| Imported {
+    let imported = |dialogue: pcap::Spooled| ImportedTranscript {
         of: dialogue.device.to_string(),
         header: dialogue.header.clone(),
         secrets: options.link.secrets().clone(),
@@ -96,21 +103,24 @@ fn datagrams(
     Ok(found.dialogues.into_iter().map(imported).collect())
 }
 
-fn streams(capture: &Capture, options: &console::Options) -> Result<Vec<Imported>, pcap::ImportError> {
+fn import_streams(
+    capture: &CaptureFile,
+    options: &console::Options,
+) -> Result<Vec<ImportedTranscript>, pcap::ImportError> {
     let found = telnet::import(&capture.name, capture.read()?, options)?;
     warn(&found.warnings);
     let imported = |pcap::Dialogue { device, transcript }| {
-        Read { of: device.to_string(), transcript, secrets: options.secrets.clone() }.into()
+        LoadedTranscript { of: device.to_string(), transcript, secrets: options.secrets.clone() }.into()
     };
     Ok(found.dialogues.into_iter().map(imported).collect())
 }
 
-fn not_in_packets(link: Link) -> Failure {
+fn not_in_packets(link: ImportLink) -> VerbError {
     let words = match link {
-        Link::Ssh => {
+        ImportLink::Ssh => {
             "SSH is encrypted in a packet capture; record the session with `fencelab record --link ssh`"
         }
         _ => "a packet capture contains no serial lines; --link telnet finds the sessions of a port server",
     };
-    Failure::new(Exit::Usage, words)
+    VerbError::new(ExitKind::Usage, words)
 }

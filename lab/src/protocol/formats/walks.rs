@@ -6,39 +6,46 @@ use fencelab_recorder::import::walk;
 use fencelab_recorder::link;
 use fencelab_transcript::{Transcript, Writer};
 
-use super::{Read, Source, device_folder};
-use crate::exit::{Exit, Failure, OrExit};
-use crate::identity::by;
+use super::{ImportSourceArgs, LoadedTranscript, device_folder};
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::identity::author_name;
 use crate::output;
 use crate::protocol::LinkName;
-use crate::terminal::tell;
+use crate::terminal::print_notice;
 
 /// Imports a walk, which yields one transcript.
-pub(super) fn walked(args: &Source, format: Option<walk::Format>) -> Result<Vec<Read>, Failure> {
-    let link = LinkName::Snmp.of_device(args.credentials.as_deref())?;
+pub(super) fn import(
+    args: &ImportSourceArgs,
+    format: Option<walk::Format>,
+) -> Result<Vec<LoadedTranscript>, VerbError> {
+    let link = LinkName::Snmp.with_logins(args.credentials.as_deref())?;
     let secrets = link.secrets().clone();
     let options = walk::Options {
         format,
         device: Some(args.identity.device()),
-        by: Some(by("import")),
+        by: Some(author_name("import")),
         ..walk::Options::new(link)
     };
-    let imported = walk::import_file(&args.file, &options).or_exit(Exit::Input)?;
+    let imported = walk::import_file(&args.file, &options).or_exit(ExitKind::Input)?;
     for warning in &imported.warnings {
-        tell(warning);
+        print_notice(warning);
     }
     let of = format!("a walk of {} objects", imported.objects);
-    Ok(vec![Read { of, transcript: imported.transcript, secrets }])
+    Ok(vec![LoadedTranscript { of, transcript: imported.transcript, secrets }])
 }
 
 /// The name of the walk in its folder.
 const WALK: &str = "walk.jsonl";
 
 /// Writes the folder of a device that answers with the objects of a walk.
-pub(super) fn device(folder: &Path, force: bool, walk: &Read) -> Result<Exit, Failure> {
+pub(super) fn write_device(
+    folder: &Path,
+    force: bool,
+    walk: &LoadedTranscript,
+) -> Result<ExitKind, VerbError> {
     let mut writer =
-        output::saved(Writer::guarded(Vec::new(), &walk.transcript.header, walk.secrets.clone()))?;
-    output::saved(walk.transcript.events.iter().try_for_each(|event| writer.add(event)))?;
+        output::check_saved(Writer::guarded(Vec::new(), &walk.transcript.header, walk.secrets.clone()))?;
+    output::check_saved(walk.transcript.events.iter().try_for_each(|event| writer.add(event)))?;
     let header = &walk.transcript.header;
     let quoted = |text: &str| toml::Value::from(text).to_string();
     let firmware = header.device.firmware.as_ref();
@@ -63,15 +70,16 @@ pub(super) fn device(folder: &Path, force: bool, walk: &Read) -> Result<Exit, Fa
         walk.of,
         folder.display()
     );
-    Ok(Exit::Success)
+    Ok(ExitKind::Success)
 }
 
 /// Imports a walk that `learn` was given in place of a transcript.
-pub(crate) fn to_learn_from(file: &Path) -> Result<Transcript, Failure> {
-    let options = walk::Options { by: Some(by("learn")), ..walk::Options::new(link::snmp::link(Vec::new())) };
-    let imported = walk::import_file(file, &options).or_exit(Exit::Input)?;
+pub(crate) fn import_for_learning(file: &Path) -> Result<Transcript, VerbError> {
+    let options =
+        walk::Options { by: Some(author_name("learn")), ..walk::Options::new(link::snmp::link(Vec::new())) };
+    let imported = walk::import_file(file, &options).or_exit(ExitKind::Input)?;
     for warning in &imported.warnings {
-        tell(warning);
+        print_notice(warning);
     }
     Ok(imported.transcript)
 }

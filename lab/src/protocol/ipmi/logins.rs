@@ -5,11 +5,11 @@ use std::path::Path;
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::tap::Credential;
 
-use crate::credentials::file::{self, Shape};
+use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::variable;
-use crate::exit::Failure;
+use crate::exit::VerbError;
 
-const SHAPE: Shape = Shape {
+const SHAPE: LoginFileFormat = LoginFileFormat {
     begin: &["user"],
     keys: &["user", "password", "kg"],
     hint: "write lines user=…, password=… and, if there is one, kg=…",
@@ -17,7 +17,7 @@ const SHAPE: Shape = Shape {
 
 /// Reads the logins of a BMC from a file, or else from FENCELAB_BMC_USER, FENCELAB_BMC_PASSWORD and
 /// FENCELAB_BMC_KG. Without a password there is no login.
-pub(crate) fn of_device(file: Option<&Path>) -> Result<Vec<Credential>, Failure> {
+pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<Credential>, VerbError> {
     let Some(path) = file else {
         let get = |name: &str| variable(&format!("FENCELAB_BMC_{name}"));
         return Ok(credential(get("USER"), get("PASSWORD"), get("KG")).into_iter().collect());
@@ -26,7 +26,7 @@ pub(crate) fn of_device(file: Option<&Path>) -> Result<Vec<Credential>, Failure>
         .iter()
         .map(|login| {
             credential(login.get("user"), login.get("password"), login.get("kg"))
-                .ok_or_else(|| login.wrong("there is no password in it"))
+                .ok_or_else(|| login.error("there is no password in it"))
         })
         .collect()
 }
@@ -40,12 +40,12 @@ mod tests {
     use super::*;
 
     /// The user, the password, and whether there is a key.
-    type Login = (Option<String>, Vec<u8>, bool);
+    type LoginParts = (Option<String>, Vec<u8>, bool);
 
-    fn read(text: &str) -> Result<Vec<Login>, String> {
+    fn read(text: &str) -> Result<Vec<LoginParts>, String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), text).unwrap();
-        let logins = of_device(Some(file.path())).map_err(|failure| failure.error.to_string())?;
+        let logins = read_logins(Some(file.path())).map_err(|failure| failure.error.to_string())?;
         Ok(logins
             .into_iter()
             .map(|it| (it.username, it.password.expose().to_vec(), it.kg.is_some()))

@@ -6,11 +6,11 @@ use fencelab_devices::DeviceLogin;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::tap::Credential;
 
-use crate::credentials::file::{self, Shape};
+use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::variable;
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 
-const SHAPE: Shape = Shape {
+const SHAPE: LoginFileFormat = LoginFileFormat {
     begin: &["user", "community"],
     keys: &["community", "user", "password", "auth", "privacy-password", "privacy"],
     hint: "write a line community=…, or lines user=…, auth=SHA, password=…, privacy=AES, privacy-password=…",
@@ -19,14 +19,15 @@ const SHAPE: Shape = Shape {
 /// Reads the logins of an agent from a file, or else from FENCELAB_SNMP_COMMUNITY, and FENCELAB_SNMP_USER
 /// with FENCELAB_SNMP_PASSWORD, FENCELAB_SNMP_AUTH (SHA if not given), FENCELAB_SNMP_PRIVACY_PASSWORD (the
 /// password if not given) and FENCELAB_SNMP_PRIVACY (AES if not given and there is a password for it).
-pub(crate) fn of_device(file: Option<&Path>) -> Result<Vec<Credential>, Failure> {
+pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<Credential>, VerbError> {
     if let Some(path) = file {
-        let login = |lines: &file::Lines| login(&|key| lines.get(key)).map_err(|what| lines.wrong(&what));
+        let login =
+            |lines: &file::LoginEntry| login(&|key| lines.get(key)).map_err(|what| lines.error(&what));
         return file::read(path, &SHAPE)?.iter().map(login).collect();
     }
     let get = |key: &str| variable(&format!("FENCELAB_SNMP_{}", key.to_uppercase().replace('-', "_")));
     let community = get("community").map(|name| Ok(Credential::Community(Secret::from(name))));
-    let wrong = |what| Failure::new(Exit::Usage, format!("FENCELAB_SNMP_…: {what}"));
+    let wrong = |what| VerbError::new(ExitKind::Usage, format!("FENCELAB_SNMP_…: {what}"));
     let only_user = |key: &str| get(key).filter(|_| key != "community");
     let user = get("user").map(|_| login(&only_user).map_err(wrong));
     community.into_iter().chain(user).collect()
@@ -50,7 +51,7 @@ mod tests {
     fn read(text: &str) -> Result<Vec<Credential>, String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), text).unwrap();
-        of_device(Some(file.path())).map_err(|failure| failure.error.to_string())
+        read_logins(Some(file.path())).map_err(|failure| failure.error.to_string())
     }
 
     #[test]

@@ -8,7 +8,7 @@ use fencelab_devices::SnmpFace;
 use fencelab_serve::RoutingKey;
 use fencelab_wire::snmp::Version;
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 
 /// How a client selects one of the devices behind one port.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
@@ -20,7 +20,7 @@ pub(crate) enum SharePort {
 }
 
 impl SharePort {
-    pub(crate) fn by(self) -> RoutingKey {
+    pub(crate) fn routing_key(self) -> RoutingKey {
         match self {
             Self::Community => RoutingKey::Community,
             Self::Context => RoutingKey::Context,
@@ -46,10 +46,10 @@ impl SharePort {
 }
 
 /// Returns the index of the endpoint that shares the port, which must be the same in all devices.
-pub(crate) fn shared_face(specs: &[Arc<DeviceSpec>], what: SharePort) -> Result<usize, Failure> {
+pub(crate) fn shared_face(specs: &[Arc<DeviceSpec>], what: SharePort) -> Result<usize, VerbError> {
     let mut common = None;
     for spec in specs {
-        let refused = |why: String| Failure::new(Exit::Usage, format!("{}: {why}", spec.id));
+        let refused = |why: String| VerbError::new(ExitKind::Usage, format!("{}: {why}", spec.id));
         let Some((index, face)) = spec.endpoint::<SnmpFace>() else {
             let why = "it does not speak SNMP, and --share-port is for SNMP devices only; emulate it without --share-port";
             return Err(refused(why.to_owned()));

@@ -17,10 +17,10 @@ use fencelab_wire::snmp::{Oid, Version};
 use indicatif::ProgressBar;
 
 use crate::address;
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::LinkName;
-use crate::signals::{Signals, runtime};
-use crate::terminal::tell;
+use crate::signals::{ShutdownSignals, runtime};
+use crate::terminal::print_notice;
 
 /// How often a line is printed if standard error is not a terminal.
 const LINE_EVERY: Duration = Duration::from_secs(10);
@@ -54,25 +54,25 @@ impl WalkArgs {
         device: &str,
         credentials: Option<&Path>,
         path: &Path,
-        start: impl FnOnce(&Link, u16) -> Result<Tape, Failure>,
-    ) -> Result<Exit, Failure> {
+        start: impl FnOnce(&Link, u16) -> Result<Tape, VerbError>,
+    ) -> Result<ExitKind, VerbError> {
         if link != LinkName::Snmp {
-            return Err(Failure::new(Exit::Usage, "only SNMP agents can be walked; say --link snmp"));
+            return Err(VerbError::new(ExitKind::Usage, "only SNMP agents can be walked; say --link snmp"));
         }
-        let login = login(super::logins::of_device(credentials)?, self.snmp_version)?;
+        let login = choose_login(super::logins::read_logins(credentials)?, self.snmp_version)?;
         let walk = Walk { any_order: self.any_order, ..Walk::new(login, self.walk.clone()) };
         let device = address::resolve(device, 161)?;
         let mut tape = start(&walk.link(), device.port())?;
 
         let runtime = runtime()?;
-        let mut signals = runtime.block_on(async { Signals::catch() })?;
+        let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
         let stop = Arc::new(AtomicBool::new(false));
         let (done, ends) = tokio::sync::oneshot::channel();
         let asked = Arc::clone(&stop);
         std::thread::spawn(move || {
             let mut world = LiveWorld::new(|level, line| tracing::debug!("{}: {line}", level.name()));
             let target = Target::new(device.ip().to_string(), device.port());
-            let mut shown = Shown::new();
+            let mut shown = WalkSpinner::new();
             let walked = walk::live(&walk, &target, &mut world, &mut tape, &mut |standing| {
                 shown.show(&standing);
                 !asked.load(Ordering::Relaxed)
@@ -93,15 +93,15 @@ impl WalkArgs {
             }
         });
         let Ok(walked) = walked else {
-            return Err(Failure::new(Exit::System, "the walk has ended without a result"));
+            return Err(VerbError::new(ExitKind::System, "the walk has ended without a result"));
         };
-        told(path, &walked.or_exit(Exit::Network)?);
-        Ok(Exit::Success)
+        print_summary(path, &walked.or_exit(ExitKind::Network)?);
+        Ok(ExitKind::Success)
     }
 }
 
 /// Chooses the login for the walk: a user of version 3 if there is one, unless another version is requested.
-fn login(logins: Vec<Credential>, version: Option<Version>) -> Result<Config, Failure> {
+fn choose_login(logins: Vec<Credential>, version: Option<Version>) -> Result<Config, VerbError> {
     let mut community = None;
     let mut user = None;
     for login in logins {
@@ -115,18 +115,18 @@ fn login(logins: Vec<Credential>, version: Option<Version>) -> Result<Config, Fa
     let config = Config { version: version.unwrap_or(usual), community, user, level, context: String::new() };
     config.check().map_err(|error| {
         let hint = "set FENCELAB_SNMP_COMMUNITY, or FENCELAB_SNMP_USER and FENCELAB_SNMP_PASSWORD, or use --credentials";
-        Failure::new(Exit::Usage, format!("{error}; {hint}"))
+        VerbError::new(ExitKind::Usage, format!("{error}; {hint}"))
     })?;
     Ok(config)
 }
 
 /// The progress display of a walk: a spinner on a terminal, and an occasional line elsewhere.
-struct Shown {
+struct WalkSpinner {
     spinner: Option<ProgressBar>,
     last: Instant,
 }
 
-impl Shown {
+impl WalkSpinner {
     fn new() -> Self {
         let spinner = std::io::stderr().is_terminal().then(ProgressBar::new_spinner);
         Self { spinner, last: Instant::now() }
@@ -153,12 +153,12 @@ impl Shown {
     }
 }
 
-fn told(path: &Path, walked: &Walked) {
+fn print_summary(path: &Path, walked: &Walked) {
     for warning in &walked.warnings {
-        tell(warning);
+        print_notice(warning);
     }
     for left_out in &walked.left_out {
-        tell(left_out);
+        print_notice(left_out);
     }
     let cut = if walked.is_cancelled { ", and then it was interrupted" } else { "" };
     eprintln!("fencelab: {}: {} objects{cut}", path.display(), walked.objects);

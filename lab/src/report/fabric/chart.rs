@@ -3,7 +3,7 @@
 use fencelab_fabric::bench::median;
 use maud::{Markup, html};
 
-use super::number;
+use super::format_number;
 
 /// Sizes, in the drawing's own units.
 const WIDTH: f64 = 1100.0;
@@ -19,12 +19,12 @@ const COLOURS: usize = 9;
 
 /// The style of a series. Each transport has a colour, and a polled one is dashed and hollow.
 #[derive(Clone, Copy)]
-pub(super) struct Look {
+pub(super) struct SeriesStyle {
     pub(super) place: usize,
     pub(super) is_polled: bool,
 }
 
-impl Look {
+impl SeriesStyle {
     /// Returns the CSS classes.
     fn classes(self) -> String {
         format!("s{}{}", self.place % COLOURS, if self.is_polled { " polled" } else { "" })
@@ -32,25 +32,25 @@ impl Look {
 }
 
 /// A row of a strip chart: related values in ascending order.
-pub(super) struct Strip {
+pub(super) struct ChartStrip {
     pub(super) label: String,
-    pub(super) look: Look,
+    pub(super) look: SeriesStyle,
     /// The name of each value, and the value.
     pub(super) marks: Vec<(&'static str, f64)>,
 }
 
 /// A bar of a bar chart.
-pub(super) struct Bar {
+pub(super) struct ChartBar {
     pub(super) label: String,
-    pub(super) look: Look,
+    pub(super) look: SeriesStyle,
     pub(super) value: f64,
     /// The ends of its whisker. A single run has none.
     pub(super) interval: Option<(f64, f64)>,
 }
 
-impl Bar {
+impl ChartBar {
     /// Returns a bar for the median of some runs, with a whisker from the lowest to the highest.
-    pub(super) fn of_runs(label: String, look: Look, runs: Vec<f64>) -> Option<Self> {
+    pub(super) fn from_runs(label: String, look: SeriesStyle, runs: Vec<f64>) -> Option<Self> {
         let low = runs.iter().copied().reduce(f64::min)?;
         let high = runs.iter().copied().reduce(f64::max)?;
         let interval = (runs.len() > 1).then_some((low, high));
@@ -64,23 +64,23 @@ impl Bar {
 }
 
 /// A line of a line chart.
-pub(super) struct Series {
+pub(super) struct ChartSeries {
     pub(super) label: String,
-    pub(super) look: Look,
+    pub(super) look: SeriesStyle,
     pub(super) points: Vec<(f64, f64)>,
 }
 
 /// A logarithmic axis.
-struct Log {
+struct LogAxis {
     from: f64,
     to: f64,
     start: f64,
     length: f64,
 }
 
-impl Log {
+impl LogAxis {
     /// Returns an axis from the half decade below the least value to the one above the greatest.
-    fn of(values: impl Iterator<Item = f64> + Clone, start: f64, length: f64) -> Option<Self> {
+    fn from_values(values: impl Iterator<Item = f64> + Clone, start: f64, length: f64) -> Option<Self> {
         let values = values.filter(|value| *value > 0.0 && value.is_finite());
         let least = values.clone().min_by(f64::total_cmp)?;
         let greatest = values.max_by(f64::total_cmp)?;
@@ -96,7 +96,7 @@ impl Log {
         Some(Self { from, to, start, length })
     }
 
-    fn at(&self, value: f64) -> f64 {
+    fn position(&self, value: f64) -> f64 {
         let part = (value.max(f64::MIN_POSITIVE).log10() - self.from) / (self.to - self.from);
         self.start + self.length * part.clamp(0.0, 1.0)
     }
@@ -116,23 +116,23 @@ impl Log {
 }
 
 /// Draws a row for each strip: a line from the first value to the last, with a mark at each.
-pub(super) fn strips(strips: &[Strip], unit: &str) -> Markup {
+pub(super) fn strips(strips: &[ChartStrip], unit: &str) -> Markup {
     let values = strips.iter().flat_map(|strip| strip.marks.iter().map(|(_, value)| *value));
-    let Some(axis) = Log::of(values, LEFT, WIDTH - LEFT - RIGHT) else { return html! {} };
+    let Some(axis) = LogAxis::from_values(values, LEFT, WIDTH - LEFT - RIGHT) else { return html! {} };
     let bottom = rows(strips.len());
     html! {
         svg.plot viewBox=(format!("0 0 {WIDTH} {}", bottom + BELOW)) role="img" {
-            (vertical(&axis, bottom, unit))
+            (draw_x_axis(&axis, bottom, unit))
             @for (strip, y) in strips.iter().zip(centres()) {
                 g.(strip.look.classes()) {
                     text.name x=(LEFT - 12.0) y=(y + 4.0) text-anchor="end" { (strip.label) }
                     @if let (Some(first), Some(last)) = (strip.marks.first(), strip.marks.last()) {
-                        line.span x1=(axis.at(first.1)) x2=(axis.at(last.1)) y1=(y) y2=(y) {}
-                        text.value x=(axis.at(last.1) + 9.0) y=(y + 4.0) { (number(last.1)) }
+                        line.span x1=(axis.position(first.1)) x2=(axis.position(last.1)) y1=(y) y2=(y) {}
+                        text.value x=(axis.position(last.1) + 9.0) y=(y + 4.0) { (format_number(last.1)) }
                     }
                     @for (index, (name, value)) in strip.marks.iter().enumerate() {
-                        circle.mark cx=(axis.at(*value)) cy=(y) r=(if index == 0 { 6.0 } else { 3.5 }) {
-                            title { (strip.label) ": " (name) " " (number(*value)) " " (unit) }
+                        circle.mark cx=(axis.position(*value)) cy=(y) r=(if index == 0 { 6.0 } else { 3.5 }) {
+                            title { (strip.label) ": " (name) " " (format_number(*value)) " " (unit) }
                         }
                     }
                 }
@@ -142,8 +142,8 @@ pub(super) fn strips(strips: &[Strip], unit: &str) -> Markup {
 }
 
 /// Draws bars from zero, each with its whisker.
-pub(super) fn bars(bars: &[Bar], unit: &str) -> Markup {
-    let greatest = bars.iter().map(Bar::end).fold(0.0, f64::max);
+pub(super) fn bars(bars: &[ChartBar], unit: &str) -> Markup {
+    let greatest = bars.iter().map(ChartBar::end).fold(0.0, f64::max);
     if greatest <= 0.0 {
         return html! {};
     }
@@ -160,12 +160,12 @@ pub(super) fn bars(bars: &[Bar], unit: &str) -> Markup {
                 g.(bar.look.classes()) {
                     text.name x=(LEFT - 12.0) y=(y + 4.0) text-anchor="end" { (bar.label) }
                     rect.bar x=(LEFT) y=(y - 9.0) width=(wide(bar.value)) height="18" rx="3" {
-                        title { (bar.label) ": " (number(bar.value)) " " (unit) }
+                        title { (bar.label) ": " (format_number(bar.value)) " " (unit) }
                     }
                     @if let Some(interval) = bar.interval {
                         path.whisker d=(whisker(interval, y)) fill="none" stroke="currentColor" stroke-width="1.5" {}
                     }
-                    text.value x=(LEFT + wide(bar.end()) + 9.0) y=(y + 4.0) { (number(bar.value)) " " (unit) }
+                    text.value x=(LEFT + wide(bar.end()) + 9.0) y=(y + 4.0) { (format_number(bar.value)) " " (unit) }
                 }
             }
         }
@@ -173,13 +173,16 @@ pub(super) fn bars(bars: &[Bar], unit: &str) -> Markup {
 }
 
 /// Draws lines on two logarithmic axes.
-pub(super) fn lines(series: &[Series], across: &str, up: &str) -> Markup {
+pub(super) fn lines(series: &[ChartSeries], across: &str, up: &str) -> Markup {
     let points = || series.iter().flat_map(|series| series.points.iter().copied());
-    let x = Log::of(points().map(|point| point.0), LEFT, WIDTH - LEFT - RIGHT);
-    let y = Log::of(points().map(|point| point.1), TOP + HEIGHT, -HEIGHT);
+    let x = LogAxis::from_values(points().map(|point| point.0), LEFT, WIDTH - LEFT - RIGHT);
+    let y = LogAxis::from_values(points().map(|point| point.1), TOP + HEIGHT, -HEIGHT);
     let (Some(x), Some(y)) = (x, y) else { return html! {} };
-    let path = |series: &Series| {
-        let points = series.points.iter().map(|point| format!("{:.1},{:.1}", x.at(point.0), y.at(point.1)));
+    let path = |series: &ChartSeries| {
+        let points = series
+            .points
+            .iter()
+            .map(|point| format!("{:.1},{:.1}", x.position(point.0), y.position(point.1)));
         points.collect::<Vec<_>>().join(" ")
     };
     html! {
@@ -187,18 +190,18 @@ pub(super) fn lines(series: &[Series], across: &str, up: &str) -> Markup {
             @for series in series { li.(series.look.classes()) { span.swatch {} (series.label) } }
         }
         svg.plot viewBox=(format!("0 0 {WIDTH} {}", TOP + HEIGHT + BELOW)) role="img" {
-            (vertical(&x, TOP + HEIGHT, across))
+            (draw_x_axis(&x, TOP + HEIGHT, across))
             @for tick in y.ticks() {
-                line.grid x1=(LEFT) x2=(WIDTH - RIGHT) y1=(y.at(tick)) y2=(y.at(tick)) {}
-                text.tick x=(LEFT - 12.0) y=(y.at(tick) + 4.0) text-anchor="end" { (number(tick)) }
+                line.grid x1=(LEFT) x2=(WIDTH - RIGHT) y1=(y.position(tick)) y2=(y.position(tick)) {}
+                text.tick x=(LEFT - 12.0) y=(y.position(tick) + 4.0) text-anchor="end" { (format_number(tick)) }
             }
             text.unit x="8" y=(TOP + 8.0) { (up) }
             @for series in series {
                 g.(series.look.classes()) {
                     polyline.line points=(path(series)) {}
                     @for point in &series.points {
-                        circle.mark cx=(x.at(point.0)) cy=(y.at(point.1)) r="4" {
-                            title { (series.label) ": " (number(point.1)) " " (up) " at " (number(point.0)) " " (across) }
+                        circle.mark cx=(x.position(point.0)) cy=(y.position(point.1)) r="4" {
+                            title { (series.label) ": " (format_number(point.1)) " " (up) " at " (format_number(point.0)) " " (across) }
                         }
                     }
                 }
@@ -218,11 +221,11 @@ fn centres() -> impl Iterator<Item = f64> {
 }
 
 /// Draws the grid lines, numbers and unit of a horizontal axis.
-fn vertical(axis: &Log, bottom: f64, unit: &str) -> Markup {
+fn draw_x_axis(axis: &LogAxis, bottom: f64, unit: &str) -> Markup {
     html! {
         @for tick in axis.ticks() {
-            line.grid x1=(axis.at(tick)) x2=(axis.at(tick)) y1=(TOP) y2=(bottom) {}
-            text.tick x=(axis.at(tick)) y=(bottom + 18.0) text-anchor="middle" { (number(tick)) }
+            line.grid x1=(axis.position(tick)) x2=(axis.position(tick)) y1=(TOP) y2=(bottom) {}
+            text.tick x=(axis.position(tick)) y=(bottom + 18.0) text-anchor="middle" { (format_number(tick)) }
         }
         text.unit x=(WIDTH - 4.0) y=(bottom + 18.0) text-anchor="end" { (unit) }
     }
@@ -233,7 +236,11 @@ mod tests {
     use super::*;
 
     fn drawn(runs: &[f64]) -> String {
-        let bar = Bar::of_runs(String::from("udp"), Look { place: 0, is_polled: false }, runs.to_vec());
+        let bar = ChartBar::from_runs(
+            String::from("udp"),
+            SeriesStyle { place: 0, is_polled: false },
+            runs.to_vec(),
+        );
         bars(&[bar.unwrap()], "ms").into_string()
     }
 

@@ -18,7 +18,7 @@ pub(super) fn corosync_minimum_ms() -> f64 {
 
 /// The summary of all runs with one token timeout.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub(super) struct Tried {
+pub(super) struct TimeoutRuns {
     pub(super) token_ms: f64,
     pub(super) runs: usize,
     /// The number of runs in which a healthy node was taken for failed.
@@ -29,22 +29,22 @@ pub(super) struct Tried {
 
 /// The summary of the timeout search on one transport.
 #[derive(Debug, Serialize)]
-pub(super) struct Evidence {
+pub(super) struct TimeoutEvidence {
     /// The timeout at which the search ended.
     pub(super) result_ms: f64,
     /// The timeouts that held in every run, in ascending order.
-    pub(super) held: Vec<Tried>,
+    pub(super) held: Vec<TimeoutRuns>,
     /// The timeouts that failed at least once, in ascending order.
-    pub(super) failed: Vec<Tried>,
+    pub(super) failed: Vec<TimeoutRuns>,
     /// The longest time between two tokens. corosync does not report it.
     pub(super) longest_gap_ms: Option<f64>,
     /// Whether the search was interrupted.
     pub(super) unfinished: bool,
 }
 
-impl Evidence {
-    pub(super) fn of(search: &SafeTimeout) -> Self {
-        let mut all: Vec<Tried> = Vec::new();
+impl TimeoutEvidence {
+    pub(super) fn from_search(search: &SafeTimeout) -> Self {
+        let mut all: Vec<TimeoutRuns> = Vec::new();
         for &(token_ms, runs, failures) in search.tried.iter().filter(|(_, runs, _)| *runs > 0) {
             let passes = u32::try_from(runs.saturating_sub(failures)).unwrap_or(u32::MAX);
             let held_s = f64::from(passes) * search.seconds;
@@ -54,7 +54,7 @@ impl Evidence {
                     tried.failures += failures;
                     tried.held_s += held_s;
                 }
-                None => all.push(Tried { token_ms, runs, failures, held_s }),
+                None => all.push(TimeoutRuns { token_ms, runs, failures, held_s }),
             }
         }
         all.sort_by(|a, b| a.token_ms.total_cmp(&b.token_ms));
@@ -69,7 +69,7 @@ impl Evidence {
     }
 
     /// Returns the runs with the timeout at which the search ended.
-    pub(super) fn result(&self) -> Option<&Tried> {
+    pub(super) fn result(&self) -> Option<&TimeoutRuns> {
         self.held.iter().chain(&self.failed).find(|tried| is_same(tried.token_ms, self.result_ms))
     }
 
@@ -86,14 +86,14 @@ fn is_same(a_ms: f64, b_ms: f64) -> bool {
 /// Returns the range within which a difference between two searches counts as noise. Its ends need not have been tried.
 pub(super) fn noise(search: &SafeTimeout) -> Estimate {
     let (low, high) = search.interval();
-    let high = high.max(Evidence::of(search).highest_failed_ms().unwrap_or(0.0));
+    let high = high.max(TimeoutEvidence::from_search(search).highest_failed_ms().unwrap_or(0.0));
     Estimate { value: search.milliseconds, low, high }
 }
 
 /// A reason why a measurement does not justify a timeout below corosync's default.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Doubt {
+pub(super) enum MeasurementDoubt {
     Emulated,
     Unfinished,
     TooShort,
@@ -101,19 +101,19 @@ pub(super) enum Doubt {
 
 /// The token timeout to configure.
 #[derive(Debug, PartialEq, Serialize)]
-pub(super) struct Advice {
+pub(super) struct TimeoutAdvice {
     pub(super) token_ms: f64,
     pub(super) margin: f64,
-    pub(super) doubts: Vec<Doubt>,
+    pub(super) doubts: Vec<MeasurementDoubt>,
 }
 
-impl Advice {
-    pub(super) fn of(evidence: &Evidence, is_emulated: bool) -> Self {
+impl TimeoutAdvice {
+    pub(super) fn from_evidence(evidence: &TimeoutEvidence, is_emulated: bool) -> Self {
         let is_long = evidence.result().is_some_and(|it| it.failures == 0 && it.held_s >= LONG_ENOUGH_S);
-        let doubts: Vec<Doubt> = [
-            (is_emulated, Doubt::Emulated),
-            (evidence.unfinished, Doubt::Unfinished),
-            (!is_long, Doubt::TooShort),
+        let doubts: Vec<MeasurementDoubt> = [
+            (is_emulated, MeasurementDoubt::Emulated),
+            (evidence.unfinished, MeasurementDoubt::Unfinished),
+            (!is_long, MeasurementDoubt::TooShort),
         ]
         .into_iter()
         .filter_map(|(applies, doubt)| applies.then_some(doubt))
@@ -157,17 +157,17 @@ pub(super) mod tests {
         search(result_ms, 30.0, &[(result_ms, 10, 0), (result_ms / 2.0, 10, 4), (result_ms, 10, 0)])
     }
 
-    fn advice(search: &SafeTimeout, is_emulated: bool) -> (f64, Vec<Doubt>) {
-        let advice = Advice::of(&Evidence::of(search), is_emulated);
+    fn advice(search: &SafeTimeout, is_emulated: bool) -> (f64, Vec<MeasurementDoubt>) {
+        let advice = TimeoutAdvice::from_evidence(&TimeoutEvidence::from_search(search), is_emulated);
         (advice.token_ms, advice.doubts)
     }
 
     #[test]
     fn runs_are_added_up_and_one_failure_makes_a_timeout_failed() {
         let tried = [(40.0, 10, 0), (20.0, 10, 0), (20.0, 4, 1), (40.0, 10, 0)];
-        let evidence = Evidence::of(&search(40.0, 0.5, &tried));
-        assert_eq!(evidence.held, [Tried { token_ms: 40.0, runs: 20, failures: 0, held_s: 10.0 }]);
-        assert_eq!(evidence.failed, [Tried { token_ms: 20.0, runs: 14, failures: 1, held_s: 6.5 }]);
+        let evidence = TimeoutEvidence::from_search(&search(40.0, 0.5, &tried));
+        assert_eq!(evidence.held, [TimeoutRuns { token_ms: 40.0, runs: 20, failures: 0, held_s: 10.0 }]);
+        assert_eq!(evidence.failed, [TimeoutRuns { token_ms: 20.0, runs: 14, failures: 1, held_s: 6.5 }]);
     }
 
     #[test]
@@ -186,19 +186,19 @@ pub(super) mod tests {
 
     #[test]
     fn a_weak_measurement_never_gives_advice_below_the_default() {
-        assert_eq!(advice(&long(20.0), true), (3000.0, vec![Doubt::Emulated]));
+        assert_eq!(advice(&long(20.0), true), (3000.0, vec![MeasurementDoubt::Emulated]));
         let unfinished = SafeTimeout { unfinished: true, ..long(20.0) };
-        assert_eq!(advice(&unfinished, false), (3000.0, vec![Doubt::Unfinished]));
+        assert_eq!(advice(&unfinished, false), (3000.0, vec![MeasurementDoubt::Unfinished]));
         let short = SafeTimeout { seconds: 29.9, ..long(20.0) };
         let failed_once = search(20.0, 3600.0, &[(20.0, 2, 1), (20.0, 20, 0)]);
         for weak in [short, failed_once, search(20.0, 3600.0, &[])] {
-            assert_eq!(advice(&weak, false), (3000.0, vec![Doubt::TooShort]), "{weak:?}");
+            assert_eq!(advice(&weak, false), (3000.0, vec![MeasurementDoubt::TooShort]), "{weak:?}");
         }
     }
 
     #[test]
     fn the_margin_also_applies_above_the_default() {
-        assert_eq!(advice(&long(1500.0), true), (4500.0, vec![Doubt::Emulated]));
+        assert_eq!(advice(&long(1500.0), true), (4500.0, vec![MeasurementDoubt::Emulated]));
     }
 
     #[test]

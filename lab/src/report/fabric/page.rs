@@ -4,10 +4,10 @@ use fencelab_fabric::bench::{Case, Comparison, FIGURES, Figure, Load, Report, Te
 use fencelab_fabric::transport::{Kind, Waiting};
 use maud::{Markup, html};
 
-use super::chart::{self, Bar, Look, Series, Strip};
+use super::chart::{self, ChartBar, ChartSeries, ChartStrip, SeriesStyle};
 use super::evidence;
-use super::verdict::Verdict;
-use super::{load, name, number, size};
+use super::verdict::FabricVerdict;
+use super::{describe_load, format_number, format_size, name};
 use crate::report::page;
 
 /// How to read a chart of several runs.
@@ -26,7 +26,7 @@ pub(crate) fn render(report: &Report, comparison: Option<&[Comparison]>) -> Stri
     let made = html! { (report.started) " · " code { (report.command) } };
     let body = html! {
         (page::head("fencelab bench fabric", &made, verdict))
-        @for verdict in Verdict::all(report) {
+        @for verdict in FabricVerdict::all(report) {
             h2 { "Verdict" @if verdict.emulated { " (emulated)" } }
             ul { @for transport in &verdict.transports { li { (transport.text) } } }
             p { (verdict.overall) }
@@ -54,9 +54,9 @@ pub(crate) fn render(report: &Report, comparison: Option<&[Comparison]>) -> Stri
 }
 
 /// Returns the style of a transport, which is the same on all pages.
-fn look(tested: &Tested) -> Look {
+fn look(tested: &Tested) -> SeriesStyle {
     let place = Kind::ALL.iter().position(|kind| *kind == tested.kind).unwrap_or_default();
-    Look { place, is_polled: tested.waiting == Waiting::Polled }
+    SeriesStyle { place, is_polled: tested.waiting == Waiting::Polled }
 }
 
 fn charts(shown: &[&Tested]) -> Markup {
@@ -74,12 +74,12 @@ fn charts(shown: &[&Tested]) -> Markup {
 }
 
 fn timeouts(shown: &[&Tested]) -> Markup {
-    let rows: Vec<Bar> = shown
+    let rows: Vec<ChartBar> = shown
         .iter()
         .filter_map(|tested| {
             let noise = evidence::noise(tested.timeout.as_ref()?);
             let interval = Some((noise.low, noise.high));
-            Some(Bar { label: name(tested), look: look(tested), value: noise.value, interval })
+            Some(ChartBar { label: name(tested), look: look(tested), value: noise.value, interval })
         })
         .collect();
     html! { @if !rows.is_empty() {
@@ -97,14 +97,14 @@ fn detections(shown: &[&Tested]) -> Markup {
         for detection in &tested.detection {
             expected = Some((detection.token_ms, detection.expected_ms));
             let label = format!("{}, {}", name(tested), detection.how.name());
-            rows.extend(Bar::of_runs(label, look(tested), detection.runs_ms.clone()));
+            rows.extend(ChartBar::from_runs(label, look(tested), detection.runs_ms.clone()));
         }
     }
     html! { @if let Some((token, expected)) = expected {
         h2 { "Until a failed node is out" }
         p.faint {
-            "With a token timeout of " (number(token)) " ms. Token timeout, consensus (1.2 times as long) and the making of the ring: "
-            (number(expected)) " ms at most. A faster fabric does not shorten it; a lower timeout does. " (RUNS)
+            "With a token timeout of " (format_number(token)) " ms. Token timeout, consensus (1.2 times as long) and the making of the ring: "
+            (format_number(expected)) " ms at most. A faster fabric does not shorten it; a lower timeout does. " (RUNS)
         }
         div.plate { (chart::bars(&rows, "ms")) }
     } }
@@ -126,7 +126,7 @@ fn rotations(shown: &[&Tested]) -> Markup {
 fn offers(shown: &[&Tested]) -> Vec<String> {
     let mut names: Vec<String> = Vec::new();
     for case in shown.iter().flat_map(|tested| &tested.cases).filter(|case| case.load == Load::Ring) {
-        let name = load(case);
+        let name = describe_load(case);
         if !names.contains(&name) {
             names.push(name);
         }
@@ -134,9 +134,10 @@ fn offers(shown: &[&Tested]) -> Vec<String> {
     names
 }
 
-fn strips(shown: &[&Tested], group: &str) -> Vec<Strip> {
+fn strips(shown: &[&Tested], group: &str) -> Vec<ChartStrip> {
     let of = |tested: &Tested| -> Option<Vec<(&'static str, f64)>> {
-        let case = tested.cases.iter().find(|case| case.load == Load::Ring && load(case) == group)?;
+        let case =
+            tested.cases.iter().find(|case| case.load == Load::Ring && describe_load(case) == group)?;
         let mark = |label, figure| case.median(figure).map(|value| (label, value));
         [
             ("p50", "rotation_p50_us"),
@@ -149,7 +150,7 @@ fn strips(shown: &[&Tested], group: &str) -> Vec<Strip> {
         .collect()
     };
     let strip =
-        |tested: &&Tested| Some(Strip { label: name(tested), look: look(tested), marks: of(tested)? });
+        |tested: &&Tested| Some(ChartStrip { label: name(tested), look: look(tested), marks: of(tested)? });
     shown.iter().filter_map(strip).collect()
 }
 
@@ -158,7 +159,11 @@ fn shares(shown: &[&Tested]) -> Markup {
     for tested in shown {
         for case in tested.cases.iter().filter(|case| case.load == Load::Ring) {
             let percent = case.values("wire_share").iter().map(|share| share * 100.0).collect();
-            rows.extend(Bar::of_runs(format!("{}, {}", name(tested), load(case)), look(tested), percent));
+            rows.extend(ChartBar::from_runs(
+                format!("{}, {}", name(tested), describe_load(case)),
+                look(tested),
+                percent,
+            ));
         }
     }
     html! { @if !rows.is_empty() {
@@ -183,9 +188,9 @@ fn by_size(shown: &[&Tested], title: &str, of: Load, figure: &str, unit: &str) -
         #[expect(clippy::cast_precision_loss, reason = "bytes of a message")]
         let points: Vec<(f64, f64)> =
             cases.filter_map(|case| Some((case.bytes as f64, case.median(figure)?))).collect();
-        (!points.is_empty()).then(|| Series { label: name(tested), look: look(tested), points })
+        (!points.is_empty()).then(|| ChartSeries { label: name(tested), look: look(tested), points })
     };
-    let series: Vec<Series> = shown.iter().filter_map(line).collect();
+    let series: Vec<ChartSeries> = shown.iter().filter_map(line).collect();
     let note = offer.map_or(String::new(), |offer| format!("Each node offers: {offer}."));
     html! { @if !series.is_empty() {
         h2 { (title) }
@@ -204,8 +209,8 @@ fn compared(comparison: &[Comparison]) -> Markup {
                 td { (one.kind) " " (one.waiting.name()) }
                 td { (super::compared_load(one)) }
                 td { (one.figure.label) }
-                td.number { (number(one.before)) }
-                td.number { (number(one.now)) }
+                td.number { (format_number(one.before)) }
+                td.number { (format_number(one.now)) }
                 td.number { (format!("{:.2}", one.ratio.ratio)) }
                 td.number { (format!("{:.2} – {:.2}", one.ratio.low, one.ratio.high)) }
                 td { @if let Some((is_better, words)) = super::direction(one) {
@@ -245,13 +250,13 @@ fn figures(shown: &[&Tested]) -> Markup {
                 .collect();
             @if let Some((_, first)) = cases.first() {
                 details open[key.0 == Load::Ring] {
-                    summary { (load(first)) @if key.1 > 0 { " " span.faint { "(" (size(key.1)) ")" } } }
+                    summary { (describe_load(first)) @if key.1 > 0 { " " span.faint { "(" (format_size(key.1)) ")" } } }
                     div.scroll { table {
                         thead { tr { th { "" } @for (name, _) in &cases { th { (name) } } } }
                         tbody { @for figure in figures { tr {
                             td { (figure.label) @if !figure.unit.is_empty() { " " span.faint { (figure.unit) } } }
                             @for (_, case) in &cases {
-                                td.number { (case.median(figure.name).map_or_else(|| String::from("–"), number)) }
+                                td.number { (case.median(figure.name).map_or_else(|| String::from("–"), format_number)) }
                             }
                         } } }
                     } }

@@ -3,26 +3,26 @@
 use comfy_table::{Cell, CellAlignment, ColumnConstraint, Table};
 use fencelab_fabric::bench::{Case, Comparison, Load, Report, Tested};
 
-use super::evidence::Evidence;
-use super::verdict::Verdict;
-use super::{load, name, number, seconds, size};
-use crate::terminal::{self, Ink, Pen, wrapped};
+use super::evidence::TimeoutEvidence;
+use super::verdict::FabricVerdict;
+use super::{describe_load, format_number, format_seconds, format_size, name};
+use crate::terminal::{self, TermPainter, TextRole, wrap_text};
 
 /// Renders the circumstances of the measurement, then the figures of hardware, and then separately the
 /// emulated ones. The verdict comes last, so that it stays on the screen.
 pub(crate) fn render(
     report: &Report,
     comparison: Option<&[Comparison]>,
-    pen: Pen,
+    pen: TermPainter,
     width: Option<u16>,
 ) -> String {
     let mut text = header(report, pen, width);
     for (emulated, measured) in super::groups(report) {
         if let Some(why) = emulated {
             let words = format!("EMULATED: these are functional results, not a measure of hardware ({why})");
-            text += &format!("\n{}\n", pen.ink(Ink::Odd, wrapped(&words, 0, width)));
+            text += &format!("\n{}\n", pen.paint(TextRole::Odd, wrap_text(&words, 0, width)));
         }
-        let mut section = |title: &str, shown: Option<Shown>| {
+        let mut section = |title: &str, shown: Option<NarrowableTable>| {
             text += &shown.map_or(String::new(), |shown| shown.section(title, pen, width));
         };
         section("Two nodes (microseconds, one way)", pairs(&measured));
@@ -39,52 +39,54 @@ pub(crate) fn render(
 }
 
 /// Renders the verdict on the choice of an interconnect.
-pub(crate) fn verdict(report: &Report, pen: Pen, width: Option<u16>) -> String {
+pub(crate) fn verdict(report: &Report, pen: TermPainter, width: Option<u16>) -> String {
     let mut text = String::new();
-    for verdict in Verdict::all(report) {
+    for verdict in FabricVerdict::all(report) {
         let title = if verdict.emulated { "Verdict (EMULATED)" } else { "Verdict" };
-        text += &format!("\n{}\n", pen.ink(Ink::Strong, title));
+        text += &format!("\n{}\n", pen.paint(TextRole::Strong, title));
         for line in verdict.lines() {
-            text += &format!("{}\n", wrapped(line, 0, width));
+            text += &format!("{}\n", wrap_text(line, 0, width));
         }
     }
     text
 }
 
-fn header(report: &Report, pen: Pen, width: Option<u16>) -> String {
+fn header(report: &Report, pen: TermPainter, width: Option<u16>) -> String {
     let mut text = String::new();
     for line in super::environment(report) {
-        text += &format!("{}\n", wrapped(&line, 0, width));
+        text += &format!("{}\n", wrap_text(&line, 0, width));
     }
     for (kinds, why) in super::unavailable(report) {
-        text +=
-            &format!("{}\n", pen.ink(Ink::Odd, wrapped(&format!("{kinds}: not measured: {why}"), 0, width)));
+        text += &format!(
+            "{}\n",
+            pen.paint(TextRole::Odd, wrap_text(&format!("{kinds}: not measured: {why}"), 0, width))
+        );
     }
     for tested in &report.transports {
         for why in &tested.troubles {
-            text += &format!("{}: {}: {why}\n", name(tested), pen.ink(Ink::Bad, "failed"));
+            text += &format!("{}: {}: {why}\n", name(tested), pen.paint(TextRole::Bad, "failed"));
         }
     }
     if let Some(why) = &report.broken_off {
-        text += &format!("{}: {why}\n", pen.ink(Ink::Bad, "ended before all was measured"));
+        text += &format!("{}: {why}\n", pen.paint(TextRole::Bad, "ended before all was measured"));
     }
     text
 }
 
 /// A table with the columns that may be left out in a narrow terminal, in that order.
-struct Shown {
+struct NarrowableTable {
     table: Table,
     spare: &'static [usize],
 }
 
-impl Shown {
+impl NarrowableTable {
     /// Returns `None` for a table without rows.
-    fn of(table: Table, spare: &'static [usize]) -> Option<Self> {
+    fn from_table(table: Table, spare: &'static [usize]) -> Option<Self> {
         (table.row_count() > 0).then_some(Self { table, spare })
     }
 
-    fn section(self, title: &str, pen: Pen, width: Option<u16>) -> String {
-        format!("\n{}\n{}", pen.ink(Ink::Strong, title), self.fit(width))
+    fn section(self, title: &str, pen: TermPainter, width: Option<u16>) -> String {
+        format!("\n{}\n{}", pen.paint(TextRole::Strong, title), self.fit(width))
     }
 
     /// Renders the table. Columns that do not fit are named below it.
@@ -92,7 +94,7 @@ impl Shown {
         let room = width.map_or(usize::MAX, usize::from);
         let mut left_out = Vec::new();
         for column in self.spare {
-            if self.table.lines().all(|line| visible(&line) <= room) {
+            if self.table.lines().all(|line| visible_width(&line) <= room) {
                 break;
             }
             let title = self.table.header().and_then(|header| header.cell_iter().nth(*column));
@@ -105,14 +107,14 @@ impl Shown {
         if !left_out.is_empty() {
             let words =
                 format!("Left out for want of width: {}. --html and --json have all.", left_out.join(", "));
-            text += &format!("{}\n", wrapped(&words, 0, width));
+            text += &format!("{}\n", wrap_text(&words, 0, width));
         }
         text
     }
 }
 
 /// Returns the number of visible characters in a line, without colour codes.
-fn visible(line: &str) -> usize {
+fn visible_width(line: &str) -> usize {
     let after_colour = |text: &str| text.split_once('m').map_or(0, |(_, rest)| rest.chars().count());
     let mut parts = line.split('\x1b');
     parts.next().map_or(0, |first| first.chars().count()) + parts.map(after_colour).sum::<usize>()
@@ -128,14 +130,14 @@ fn right(text: String) -> Cell {
 
 /// Returns the median of a figure, or a dash.
 fn median(case: &Case, figure: &str) -> String {
-    case.median(figure).map_or_else(|| String::from("-"), number)
+    case.median(figure).map_or_else(|| String::from("-"), format_number)
 }
 
 fn cells(case: &Case, figures: &[&str]) -> Vec<Cell> {
     figures.iter().map(|figure| right(median(case, figure))).collect()
 }
 
-fn pairs(measured: &[&Tested]) -> Option<Shown> {
+fn pairs(measured: &[&Tested]) -> Option<NarrowableTable> {
     let mut shown = table(&[
         "transport",
         "message",
@@ -151,7 +153,7 @@ fn pairs(measured: &[&Tested]) -> Option<Shown> {
     ]);
     for tested in measured {
         for ping in tested.cases.iter().filter(|case| case.load == Load::PingPong) {
-            let mut row = vec![Cell::new(name(tested)), right(size(ping.bytes))];
+            let mut row = vec![Cell::new(name(tested)), right(format_size(ping.bytes))];
             row.extend(cells(
                 ping,
                 &["latency_p50_us", "latency_p99_us", "latency_p999_us", "latency_max_us"],
@@ -166,10 +168,10 @@ fn pairs(measured: &[&Tested]) -> Option<Shown> {
             shown.add_row(row);
         }
     }
-    Shown::of(shown, &[10, 4, 8, 9, 5, 7])
+    NarrowableTable::from_table(shown, &[10, 4, 8, 9, 5, 7])
 }
 
-fn rings(measured: &[&Tested]) -> Option<Shown> {
+fn rings(measured: &[&Tested]) -> Option<NarrowableTable> {
     let mut shown = table(&[
         "transport",
         "load",
@@ -193,7 +195,7 @@ fn rings(measured: &[&Tested]) -> Option<Shown> {
         for case in tested.cases.iter().filter(|case| case.load == Load::Ring) {
             let mut row = vec![
                 Cell::new(name(tested)),
-                Cell::new(load(case).trim_start_matches("ring").trim_start_matches([',', ' '])),
+                Cell::new(describe_load(case).trim_start_matches("ring").trim_start_matches([',', ' '])),
             ];
             row.extend(cells(
                 case,
@@ -205,8 +207,9 @@ fn rings(measured: &[&Tested]) -> Option<Shown> {
                     "rotation_max_us",
                 ],
             ));
-            let share =
-                case.median("wire_share").map_or_else(|| String::from("-"), |share| number(share * 100.0));
+            let share = case
+                .median("wire_share")
+                .map_or_else(|| String::from("-"), |share| format_number(share * 100.0));
             row.push(right(share));
             row.extend(cells(
                 case,
@@ -225,11 +228,11 @@ fn rings(measured: &[&Tested]) -> Option<Shown> {
             shown.add_row(row);
         }
     }
-    Shown::of(shown, &[15, 14, 13, 5, 7, 12, 16, 11, 3, 9, 6, 4])
+    NarrowableTable::from_table(shown, &[15, 14, 13, 5, 7, 12, 16, 11, 3, 9, 6, 4])
 }
 
 /// Returns the table with the columns of cpgbench (messages received to MB/s) and those of cpghum.
-fn groups(measured: &[&Tested]) -> Option<Shown> {
+fn groups(measured: &[&Tested]) -> Option<NarrowableTable> {
     let mut shown = table(&[
         "transport",
         "load",
@@ -249,7 +252,7 @@ fn groups(measured: &[&Tested]) -> Option<Shown> {
         for case in
             tested.cases.iter().filter(|case| case.median("received").is_some_and(|count| count > 0.0))
         {
-            let mut row = vec![Cell::new(name(tested)), Cell::new(load(case))];
+            let mut row = vec![Cell::new(name(tested)), Cell::new(describe_load(case))];
             row.extend(cells(
                 case,
                 &[
@@ -269,30 +272,30 @@ fn groups(measured: &[&Tested]) -> Option<Shown> {
             shown.add_row(row);
         }
     }
-    Shown::of(shown, &[4, 3, 12, 11, 10, 7, 9])
+    NarrowableTable::from_table(shown, &[4, 3, 12, 11, 10, 7, 9])
 }
 
-fn timeouts(measured: &[&Tested]) -> Option<Shown> {
+fn timeouts(measured: &[&Tested]) -> Option<NarrowableTable> {
     let mut shown = table(&["transport", "result", "held in", "for", "highest that failed", "longest gap"]);
     for tested in measured {
-        let Some(evidence) = tested.timeout.as_ref().map(Evidence::of) else { continue };
+        let Some(evidence) = tested.timeout.as_ref().map(TimeoutEvidence::from_search) else { continue };
         let result = evidence.result();
         let figures = [
-            Some(number(evidence.result_ms)),
+            Some(format_number(evidence.result_ms)),
             result
                 .map(|tried| format!("{} of {} runs", tried.runs.saturating_sub(tried.failures), tried.runs)),
-            result.map(|tried| seconds(tried.held_s)),
-            evidence.highest_failed_ms().map(number),
-            evidence.longest_gap_ms.map(number),
+            result.map(|tried| format_seconds(tried.held_s)),
+            evidence.highest_failed_ms().map(format_number),
+            evidence.longest_gap_ms.map(format_number),
         ];
         let mut row = vec![Cell::new(name(tested))];
         row.extend(figures.map(|figure| right(figure.unwrap_or_else(|| String::from("-")))));
         shown.add_row(row);
     }
-    Shown::of(shown, &[5, 3, 2])
+    NarrowableTable::from_table(shown, &[5, 3, 2])
 }
 
-fn detections(measured: &[&Tested]) -> Option<Shown> {
+fn detections(measured: &[&Tested]) -> Option<NarrowableTable> {
     let mut shown = table(&[
         "transport",
         "a node is",
@@ -309,33 +312,33 @@ fn detections(measured: &[&Tested]) -> Option<Shown> {
             shown.add_row(vec![
                 Cell::new(name(tested)),
                 Cell::new(detection.how.name()),
-                right(number(detection.token_ms)),
-                right(detection.median_ms().map_or_else(|| String::from("-"), number)),
-                right(format!("{} - {}", number(shortest), number(longest))),
-                right(number(detection.expected_ms)),
+                right(format_number(detection.token_ms)),
+                right(detection.median_ms().map_or_else(|| String::from("-"), format_number)),
+                right(format!("{} - {}", format_number(shortest), format_number(longest))),
+                right(format_number(detection.expected_ms)),
             ]);
         }
     }
-    Shown::of(shown, &[5, 2])
+    NarrowableTable::from_table(shown, &[5, 2])
 }
 
-fn compared(comparison: &[Comparison], pen: Pen) -> Option<Shown> {
+fn compared(comparison: &[Comparison], pen: TermPainter) -> Option<NarrowableTable> {
     let mut shown = table(&["transport", "load", "figure", "baseline", "now", "ratio", "between", ""]);
     for one in comparison {
         shown.add_row(vec![
             Cell::new(format!("{} {}", one.kind, one.waiting.name())),
             Cell::new(super::compared_load(one)),
             Cell::new(one.figure.label),
-            right(number(one.before)),
-            right(number(one.now)),
+            right(format_number(one.before)),
+            right(format_number(one.now)),
             right(format!("{:.2}", one.ratio.ratio)),
             right(format!("{:.2} - {:.2}", one.ratio.low, one.ratio.high)),
             Cell::new(super::direction(one).map_or(String::new(), |(is_better, words)| {
-                pen.ink(if is_better { Ink::Good } else { Ink::Bad }, words)
+                pen.paint(if is_better { TextRole::Good } else { TextRole::Bad }, words)
             })),
         ]);
     }
-    Shown::of(shown, &[6, 3])
+    NarrowableTable::from_table(shown, &[6, 3])
 }
 
 #[cfg(test)]
@@ -346,7 +349,7 @@ mod tests {
 
     #[test]
     fn tables_fit_the_terminal_and_a_pipe_gets_all_columns() {
-        let pen = Pen::stdout(ColorChoice::Never);
+        let pen = TermPainter::stdout(ColorChoice::Never);
         let whole = render(&report(), None, pen, None);
         assert!(whole.contains("behind") && !whole.contains("Left out"), "{whole}");
         for width in [80, 100, 120] {
@@ -362,7 +365,7 @@ mod tests {
 
     #[test]
     fn the_report_ends_in_a_verdict() {
-        let text = render(&report(), None, Pen::stdout(ColorChoice::Never), None);
+        let text = render(&report(), None, TermPainter::stdout(ColorChoice::Never), None);
         let (_, verdict) = text.split_once("Verdict").unwrap();
         for words in
             ["16.1 ms held in 30 runs", "\nAdvice: ", "Whether RDMA is worth it is open", "bench node"]

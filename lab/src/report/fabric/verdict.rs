@@ -4,17 +4,19 @@ use fencelab_fabric::bench::{Difference, Headline, Report, Tested, headlines};
 use fencelab_fabric::transport::{Kind, Waiting};
 use serde::Serialize;
 
-use super::evidence::{self, Advice, COROSYNC_DEFAULT_MS, Doubt, Evidence, LONG_ENOUGH_S, Tried};
-use super::{name, number, seconds};
+use super::evidence::{
+    self, COROSYNC_DEFAULT_MS, LONG_ENOUGH_S, MeasurementDoubt, TimeoutAdvice, TimeoutEvidence, TimeoutRuns,
+};
+use super::{format_number, format_seconds, name};
 
 /// The share of busy processors below which other work does not disturb a benchmark.
 const QUIET: f64 = 0.1;
 
 /// The verdict on a group of comparable transports: either all of them are emulated, or none is.
 #[derive(Serialize)]
-pub(super) struct Verdict {
+pub(super) struct FabricVerdict {
     pub(super) emulated: bool,
-    pub(super) transports: Vec<Transport>,
+    pub(super) transports: Vec<TransportVerdict>,
     pub(super) overall: String,
     /// Transports with the same advice share a line.
     pub(super) advice: Vec<String>,
@@ -23,38 +25,48 @@ pub(super) struct Verdict {
 
 /// The verdict on one transport in one way of waiting.
 #[derive(Serialize)]
-pub(super) struct Transport {
+pub(super) struct TransportVerdict {
     kind: Kind,
     waiting: Waiting,
     #[serde(flatten)]
-    evidence: Evidence,
+    evidence: TimeoutEvidence,
     pub(super) text: String,
-    advice: Advice,
+    advice: TimeoutAdvice,
 }
 
-impl Verdict {
+impl FabricVerdict {
     /// Returns the verdict on hardware and that on emulated transports, each if a token timeout was measured there.
     pub(super) fn all(report: &Report) -> Vec<Self> {
         let groups = super::groups(report);
-        groups.iter().filter_map(|(why, measured)| Self::of(report, why.is_some(), measured)).collect()
+        groups
+            .iter()
+            .filter_map(|(why, measured)| Self::from_transports(report, why.is_some(), measured))
+            .collect()
     }
 
-    fn of(report: &Report, emulated: bool, measured: &[&Tested]) -> Option<Self> {
+    fn from_transports(report: &Report, emulated: bool, measured: &[&Tested]) -> Option<Self> {
         let headlines = headlines(measured);
         let plain_ip = Headline::of_plain_ip(&headlines).map(|headline| headline.tested);
         let mut transports = Vec::new();
         let mut advised: Vec<(Vec<String>, String)> = Vec::new();
         for tested in measured {
             let Some(search) = &tested.timeout else { continue };
-            let evidence = Evidence::of(search);
-            let advice = Advice::of(&evidence, emulated);
+            let evidence = TimeoutEvidence::from_search(search);
+            let advice = TimeoutAdvice::from_evidence(&evidence, emulated);
             let words = advice_text(&advice);
             match advised.iter_mut().find(|(_, other)| *other == words) {
                 Some((names, _)) => names.push(name(tested)),
                 None => advised.push((vec![name(tested)], words)),
             }
-            let text = format!("{}: {}{}", name(tested), observed(&evidence), compared(tested, plain_ip));
-            transports.push(Transport { kind: tested.kind, waiting: tested.waiting, evidence, text, advice });
+            let text =
+                format!("{}: {}{}", name(tested), describe_timeouts(&evidence), compared(tested, plain_ip));
+            transports.push(TransportVerdict {
+                kind: tested.kind,
+                waiting: tested.waiting,
+                evidence,
+                text,
+                advice,
+            });
         }
         let advice = match &advised[..] {
             [] => return None,
@@ -77,18 +89,18 @@ impl Verdict {
 }
 
 /// Lists every timeout that was tried, and no other.
-fn observed(evidence: &Evidence) -> String {
+fn describe_timeouts(evidence: &TimeoutEvidence) -> String {
     let runs = |count: usize| if count == 1 { String::from("1 run") } else { format!("{count} runs") };
-    let held = |tried: &Tried| {
+    let held = |tried: &TimeoutRuns| {
         format!(
             "{} ms held in {} ({} in all)",
-            number(tried.token_ms),
+            format_number(tried.token_ms),
             runs(tried.runs),
-            seconds(tried.held_s)
+            format_seconds(tried.held_s)
         )
     };
-    let failed = |tried: &Tried| {
-        format!("{} ms failed in {} of {}", number(tried.token_ms), tried.failures, runs(tried.runs))
+    let failed = |tried: &TimeoutRuns| {
+        format!("{} ms failed in {} of {}", format_number(tried.token_ms), tried.failures, runs(tried.runs))
     };
     let lists = [
         evidence.held.iter().map(held).collect::<Vec<_>>().join(", "),
@@ -96,17 +108,22 @@ fn observed(evidence: &Evidence) -> String {
     ];
     let lists: Vec<String> = lists.into_iter().filter(|list| !list.is_empty()).collect();
     let mut sentences = vec![if lists.is_empty() {
-        format!("the search ended at {} ms; the report does not list its runs.", number(evidence.result_ms))
+        format!(
+            "the search ended at {} ms; the report does not list its runs.",
+            format_number(evidence.result_ms)
+        )
     } else {
         format!("under load, a token timeout of {}.", lists.join("; "))
     }];
     if let (Some(lowest), Some(failed)) = (evidence.held.first(), evidence.highest_failed_ms())
         && failed > lowest.token_ms
     {
-        sentences.push(format!("A higher timeout failed, so {} ms can fail too.", number(lowest.token_ms)));
+        sentences
+            .push(format!("A higher timeout failed, so {} ms can fail too.", format_number(lowest.token_ms)));
     }
     if let Some(gap) = evidence.longest_gap_ms {
-        sentences.push(format!("The longest gap between tokens before the search was {} ms.", number(gap)));
+        sentences
+            .push(format!("The longest gap between tokens before the search was {} ms.", format_number(gap)));
     }
     if evidence.unfinished {
         sentences.push(String::from("The search was interrupted."));
@@ -114,7 +131,7 @@ fn observed(evidence: &Evidence) -> String {
     sentences.join(" ")
 }
 
-fn advice_text(advice: &Advice) -> String {
+fn advice_text(advice: &TimeoutAdvice) -> String {
     let margin = format!(
         "That is at least {} times the result of the search, any timeout that failed, and the longest gap seen.",
         advice.margin
@@ -140,12 +157,15 @@ fn advice_text(advice: &Advice) -> String {
     )
 }
 
-fn doubts(doubts: &[Doubt]) -> String {
+fn doubts(doubts: &[MeasurementDoubt]) -> String {
     let words = doubts.iter().map(|doubt| match doubt {
-        Doubt::Emulated => String::from("the network is emulated"),
-        Doubt::Unfinished => String::from("the search was interrupted"),
-        Doubt::TooShort => {
-            format!("the runs are too short (the result must hold for {} in all)", seconds(LONG_ENOUGH_S))
+        MeasurementDoubt::Emulated => String::from("the network is emulated"),
+        MeasurementDoubt::Unfinished => String::from("the search was interrupted"),
+        MeasurementDoubt::TooShort => {
+            format!(
+                "the runs are too short (the result must hold for {} in all)",
+                format_seconds(LONG_ENOUGH_S)
+            )
         }
     });
     words.collect::<Vec<_>>().join(" and ")
@@ -165,9 +185,11 @@ fn compared(tested: &Tested, plain_ip: Option<&Tested>) -> String {
     };
     let other = name(plain_ip);
     match difference(tested, plain_ip) {
-        Difference::Less(by) => format!(" The result is {} ms lower than that of {other}.", number(by.value)),
+        Difference::Less(by) => {
+            format!(" The result is {} ms lower than that of {other}.", format_number(by.value))
+        }
         Difference::More(by) => {
-            format!(" The result is {} ms higher than that of {other}.", number(by.value))
+            format!(" The result is {} ms higher than that of {other}.", format_number(by.value))
         }
         Difference::Noise => format!(" The difference from {other} is below the noise."),
     }
@@ -193,9 +215,9 @@ fn overall(report: &Report, best: &[&Tested], plain_ip: Option<&Tested>) -> Stri
         };
         return format!(
             "Overall: the search ended at a token timeout of {} ms with RDMA ({}) and of {} ms with plain IP ({ip}); {how}.",
-            number(result(rdma)),
+            format_number(result(rdma)),
             rdma.kind,
-            number(result(plain_ip))
+            format_number(result(plain_ip))
         );
     }
     let lower: Vec<String> = best
@@ -250,7 +272,7 @@ mod tests {
     use crate::report::fabric::tests::stored_report;
 
     /// Returns the verdict on hardware with these searches.
-    fn verdict(searches: &[(Kind, SafeTimeout)]) -> Verdict {
+    fn verdict(searches: &[(Kind, SafeTimeout)]) -> FabricVerdict {
         let report = stored_report();
         let tested: Vec<Tested> = searches
             .iter()
@@ -260,7 +282,7 @@ mod tests {
                 ..report.transports[0].clone()
             })
             .collect();
-        Verdict::of(&report, false, &tested.iter().collect::<Vec<_>>()).unwrap()
+        FabricVerdict::from_transports(&report, false, &tested.iter().collect::<Vec<_>>()).unwrap()
     }
 
     fn halved(result_ms: f64, seconds: f64) -> SafeTimeout {
@@ -285,7 +307,7 @@ mod tests {
 
     #[test]
     fn a_stored_report_shows_the_failures_above_its_result() {
-        let [verdict] = &Verdict::all(&stored_report())[..] else { panic!("one verdict was expected") };
+        let [verdict] = &FabricVerdict::all(&stored_report())[..] else { panic!("one verdict was expected") };
         assert_eq!(
             verdict.transports[0].text,
             "udp events: under load, a token timeout of 16.1 ms held in 30 runs (1.5 s in all), 32.2 ms held in 10 runs (0.5 s in \

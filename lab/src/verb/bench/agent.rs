@@ -14,10 +14,10 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use crate::corpus::CorpusArgs;
-use crate::exit::{Exit, Failure, OrExit};
-use crate::verb::suite_run::args::{AgentArgs, absolute, check_file, unfit};
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::verb::suite_run::args::{AgentArgs, absolute, agent_failure, check_file};
 use crate::{output, signals};
-use figures::{FORMAT, Row, Series, Sheet};
+use figures::{BenchRow, FORMAT, RunSeries, TimingFile};
 
 pub(super) const EXAMPLES: &str = "\
 Examples:
@@ -59,19 +59,19 @@ pub(super) struct AgentBenchArgs {
 }
 
 /// The work for one row: a device, the agent, and perhaps a second agent to compare it with.
-type Task = (Arc<DeviceSpec>, Vec<Agent>);
+type BenchTask = (Arc<DeviceSpec>, Vec<Agent>);
 
-pub(super) fn run(args: &AgentBenchArgs) -> Result<Exit, Failure> {
-    let _scratch = crate::scratch::Scratch::start();
+pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
+    let _scratch = crate::scratch::ScratchFolder::start();
     args.json.as_deref().map(check_file).transpose()?;
-    let baseline = args.baseline.as_deref().map(|path| read(path, args.action)).transpose()?;
+    let baseline = args.baseline.as_deref().map(|path| read_baseline(path, args.action)).transpose()?;
     let tasks = tasks(args)?;
     let compares = args.against.is_some() || baseline.is_some();
-    let bench = Bench {
+    let bench = AgentBench {
         args,
         rounds: args.rounds.unwrap_or(if compares || args.json.is_some() { 15 } else { 1 }),
         jobs: tasks.len().min(args.jobs.into()),
-        caller: Caller::new(false).or_exit(Exit::System)?,
+        caller: Caller::new(false).or_exit(ExitKind::System)?,
         stop: Stop::default(),
     };
     signals::ask_to_stop(bench.stop.clone())?;
@@ -79,26 +79,26 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<Exit, Failure> {
     if let Some(baseline) = &baseline {
         rows.iter_mut().for_each(|row| row.against = baseline.series_for(row));
     }
-    let sheet = Sheet { format: FORMAT.to_owned(), action: args.action.to_string(), rows };
+    let sheet = TimingFile { format: FORMAT.to_owned(), action: args.action.to_string(), rows };
     output::to_stdout(table::render(&sheet, compares).as_bytes())?;
     if let Some(path) = &args.json {
-        output::to_file(path, &serde_json::to_vec_pretty(&sheet).or_exit(Exit::System)?)?;
+        output::to_file(path, &serde_json::to_vec_pretty(&sheet).or_exit(ExitKind::System)?)?;
     }
-    let is_measured = |row: &Row| {
-        row.series.is_whole() && (!compares || row.against.as_ref().is_some_and(Series::is_whole))
+    let is_measured = |row: &BenchRow| {
+        row.series.is_complete() && (!compares || row.against.as_ref().is_some_and(RunSeries::is_complete))
     };
     Ok(if sheet.rows.iter().any(|row| !row.regressions().is_empty()) {
-        Exit::Findings
+        ExitKind::Findings
     } else if bench.stop.is_asked() || !sheet.rows.iter().any(is_measured) {
-        Exit::Untested
+        ExitKind::Untested
     } else {
-        Exit::Success
+        ExitKind::Success
     })
 }
 
-fn read(path: &Path, action: Action) -> Result<Sheet, Failure> {
-    let wrong = |what: String| Failure::new(Exit::Input, format!("{}: {what}", path.display()));
-    let sheet: Sheet = serde_json::from_slice(&output::read(path, Whole::Report)?)
+fn read_baseline(path: &Path, action: Action) -> Result<TimingFile, VerbError> {
+    let wrong = |what: String| VerbError::new(ExitKind::Input, format!("{}: {what}", path.display()));
+    let sheet: TimingFile = serde_json::from_slice(&output::read(path, Whole::Report)?)
         .map_err(|error| wrong(format!("this is not a file of `fencelab bench agent --json`: {error}")))?;
     if !sheet.format.starts_with("1.") {
         return Err(wrong(format!("it has format {}, and this fencelab reads 1.x", sheet.format)));
@@ -109,12 +109,13 @@ fn read(path: &Path, action: Action) -> Result<Sheet, Failure> {
     Ok(sheet)
 }
 
-fn tasks(args: &AgentBenchArgs) -> Result<Vec<Task>, Failure> {
+fn tasks(args: &AgentBenchArgs) -> Result<Vec<BenchTask>, VerbError> {
     let choices = args.agent.clone().map_or_else(AgentChoice::defaults, |choice| vec![absolute(choice)]);
     let mut tasks = Vec::new();
     for spec in args.corpus.devices(&args.device)? {
-        let others = agents_for(&spec, args.against.clone().map(absolute).as_slice()).map_err(unfit)?;
-        for agent in agents_for(&spec, &choices).map_err(unfit)? {
+        let others =
+            agents_for(&spec, args.against.clone().map(absolute).as_slice()).map_err(agent_failure)?;
+        for agent in agents_for(&spec, &choices).map_err(agent_failure)? {
             let other = others.iter().find(|other| other.name() == agent.name()).or(others.first());
             let agents: Vec<Agent> = [agent].into_iter().chain(other.cloned()).collect();
             if !args.device.is_empty()
@@ -125,8 +126,8 @@ fn tasks(args: &AgentBenchArgs) -> Result<Vec<Task>, Failure> {
         }
     }
     if tasks.is_empty() {
-        return Err(Failure::new(
-            Exit::Input,
+        return Err(VerbError::new(
+            ExitKind::Input,
             "no device lists this agent; name an agent and a --device (`fencelab list` shows both)",
         ));
     }
@@ -134,7 +135,7 @@ fn tasks(args: &AgentBenchArgs) -> Result<Vec<Task>, Failure> {
 }
 
 /// A running benchmark of agents, with its settings.
-struct Bench<'a> {
+struct AgentBench<'a> {
     args: &'a AgentBenchArgs,
     rounds: u16,
     jobs: usize,
@@ -142,9 +143,9 @@ struct Bench<'a> {
     stop: Stop,
 }
 
-impl Bench<'_> {
+impl AgentBench<'_> {
     /// Measures all rows, and shows the progress.
-    fn all(&self, tasks: &[Task]) -> Vec<Row> {
+    fn all(&self, tasks: &[BenchTask]) -> Vec<BenchRow> {
         let bar = indicatif::ProgressBar::new(tasks.len() as u64 * u64::from(self.rounds));
         eprintln!("Measuring {} in real time. Ctrl-C ends it and shows what was measured.", self.args.action);
         let tasks = tasks.iter().take_while(|_| !self.stop.is_asked());
@@ -154,7 +155,7 @@ impl Bench<'_> {
         rows
     }
 
-    fn row(&self, (spec, agents): &Task, bar: &indicatif::ProgressBar) -> Row {
+    fn row(&self, (spec, agents): &BenchTask, bar: &indicatif::ProgressBar) -> BenchRow {
         let environment = self.args.given.environment();
         let options = self.args.given.option.iter().cloned().collect();
         let meet = |agent: &Agent| {
@@ -168,8 +169,10 @@ impl Bench<'_> {
                 .ok_or(format!("it has no {action}; choose another --action"))
         };
         let subjects: Vec<_> = agents.iter().map(meet).collect();
-        let mut all: Vec<Series> =
-            agents.iter().map(|agent| Series { agent: agent.to_string(), ..Series::default() }).collect();
+        let mut all: Vec<RunSeries> = agents
+            .iter()
+            .map(|agent| RunSeries { agent: agent.to_string(), ..RunSeries::default() })
+            .collect();
         let mut random = ChaCha8Rng::seed_from_u64(1);
         for _ in 0..self.rounds {
             // The order is random, because the second run of a round finds warm caches.
@@ -195,6 +198,6 @@ impl Bench<'_> {
                 eprintln!("{} of {total} rounds", bar.position());
             }
         }
-        Row { device: spec.id.clone(), series: all.remove(0), against: all.pop() }
+        BenchRow { device: spec.id.clone(), series: all.remove(0), against: all.pop() }
     }
 }

@@ -11,12 +11,12 @@ use fencelab_fabric::load::Offer;
 use fencelab_fabric::transport::{Error, Kind, Waiting};
 use fencelab_fabric::{Nodes, Stop};
 
-use super::fabric_progress::Watch;
-use super::node::{address, worker};
-use super::recorded_load::Recorded;
-use crate::exit::{Exit, Failure, OrExit};
+use super::fabric_progress::FabricProgress;
+use super::node::{parse_address, worker_command};
+use super::recorded_load::RecordedLoad;
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::report::fabric as render;
-use crate::terminal::{self, ColorChoice, Pen};
+use crate::terminal::{self, ColorChoice, TermPainter};
 use crate::{output, signals};
 
 /// The text below the options of `bench fabric --help`.
@@ -44,8 +44,8 @@ pub(crate) struct FabricArgs {
     ///
     /// If a transport that is named here cannot be measured, the exit code is 8, or 5 if none can. Without this option, the bench
     /// tries ip, rdma and ipoib, and skips those that the machine lacks.
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = transports)]
-    transport: Vec<Transports>,
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_transports)]
+    transport: Vec<TransportGroup>,
     /// End with the first answer: a search for the lowest token timeout that holds in three runs, in the first way of --waiting.
     ///
     /// No other part runs. The option has no effect if --parts leaves out `timeout`.
@@ -64,7 +64,7 @@ pub(crate) struct FabricArgs {
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(2..=64))]
     nodes: u8,
     /// The address of a node on another machine, where `fencelab bench node` runs. Give it once for each node.
-    #[arg(long, value_name = "HOST:PORT", value_parser = address, conflicts_with_all = ["nodes", "ip"])]
+    #[arg(long, value_name = "HOST:PORT", value_parser = parse_address, conflicts_with_all = ["nodes", "ip"])]
     node: Vec<SocketAddr>,
     /// The address of this machine that its nodes use.
     #[arg(long, default_value_t = IpAddr::V4(Ipv4Addr::LOCALHOST))]
@@ -73,23 +73,23 @@ pub(crate) struct FabricArgs {
     #[arg(long, value_name = "NAME")]
     device: Option<String>,
     /// The sizes of messages, in bytes.
-    #[arg(long, value_delimiter = ',', default_values_t = [64, 1024, 65_536], value_parser = size)]
+    #[arg(long, value_delimiter = ',', default_values_t = [64, 1024, 65_536], value_parser = parse_size)]
     sizes: Vec<usize>,
     /// What each node of the ring sends: nothing (idle), a number of messages per second, as many as possible (flood), or as many as
     /// possible from the first node only (flood-one), as cpgbench does.
-    #[arg(long, value_delimiter = ',', default_values_t = [String::from("idle"), String::from("100"), String::from("flood")], value_parser = offer)]
+    #[arg(long, value_delimiter = ',', default_values_t = [String::from("idle"), String::from("100"), String::from("flood")], value_parser = check_offer)]
     offer: Vec<String>,
     /// Send what the nodes of a recorded cluster sent, instead of --offer: a transcript of corosync (docs/fabric/captures.md).
     #[arg(long, value_name = "FILE")]
     load: Option<PathBuf>,
     /// The parts of the bench to run.
-    #[arg(long, value_delimiter = ',', value_enum, default_values_t = [Part::Pairs, Part::Rings, Part::Timeout, Part::Detection])]
-    parts: Vec<Part>,
+    #[arg(long, value_delimiter = ',', value_enum, default_values_t = [BenchPart::Pairs, BenchPart::Rings, BenchPart::Timeout, BenchPart::Detection])]
+    parts: Vec<BenchPart>,
     /// How often everything is measured. A comparison with a baseline needs five runs.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..))]
     repeat: u16,
     /// The duration of each run, in seconds.
-    #[arg(long, default_value_t = 1.0, value_parser = seconds)]
+    #[arg(long, default_value_t = 1.0, value_parser = parse_seconds)]
     seconds: f64,
     /// The number of round trips in a ping-pong.
     #[arg(long, default_value_t = 2000, value_parser = clap::value_parser!(u64).range(1..))]
@@ -98,13 +98,13 @@ pub(crate) struct FabricArgs {
     #[arg(long, default_value_t = 200)]
     warm_up: u64,
     /// The token timeout while the ring is measured, in milliseconds. corosync 3.1.7 uses 3000 unless it is configured otherwise.
-    #[arg(long, default_value_t = 1000.0, value_parser = milliseconds)]
+    #[arg(long, default_value_t = 1000.0, value_parser = parse_milliseconds)]
     token: f64,
     /// The token timeout for the detection of failures, in milliseconds.
-    #[arg(long, default_value_t = 250.0, value_parser = milliseconds)]
+    #[arg(long, default_value_t = 250.0, value_parser = parse_milliseconds)]
     detection_token: f64,
     /// The longest packet of the ring, in bytes. Longer messages are split.
-    #[arg(long, default_value_t = 1408, value_parser = packet)]
+    #[arg(long, default_value_t = 1408, value_parser = parse_packet_size)]
     packet: usize,
     /// Compare with the JSON report of an earlier run, with confidence intervals.
     #[arg(long, value_name = "FILE")]
@@ -122,14 +122,14 @@ pub(crate) struct FabricArgs {
 
 /// Over what the load of a recorded cluster goes.
 #[derive(Args, Debug)]
-pub(crate) struct Over {
+pub(crate) struct ReplayLoadArgs {
     /// Send what the nodes of a recorded cluster sent over these transports, each message at its time. `bench fabric --load` does the
     /// same with all options of the bench.
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = transports, help_heading = "A cluster's load")]
-    pub(crate) transport: Vec<Transports>,
+    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_transports, help_heading = "A cluster's load")]
+    pub(crate) transport: Vec<TransportGroup>,
     /// The address of a node on another machine, where `fencelab bench node` runs. Give it once for each node; without it, all nodes are
     /// on this machine.
-    #[arg(long, value_name = "HOST:PORT", value_parser = address, requires = "transport", help_heading = "A cluster's load")]
+    #[arg(long, value_name = "HOST:PORT", value_parser = parse_address, requires = "transport", help_heading = "A cluster's load")]
     node: Vec<SocketAddr>,
     /// Write the results to this file as JSON (docs/fabric/README.md).
     #[arg(long, value_name = "FILE", requires = "transport", help_heading = "A cluster's load")]
@@ -141,16 +141,16 @@ pub(crate) struct Over {
 
 /// The transports that one name in `--transport` stands for.
 #[derive(Clone, Debug)]
-pub(crate) struct Transports(Vec<Kind>);
+pub(crate) struct TransportGroup(Vec<Kind>);
 
-fn transports(name: &str) -> Result<Transports, String> {
-    Kind::named(name).map(Transports).map_err(|error| error.to_string())
+fn parse_transports(name: &str) -> Result<TransportGroup, String> {
+    Kind::named(name).map(TransportGroup).map_err(|error| error.to_string())
 }
 
 /// Returns the named transports without duplicates.
-fn kinds(named: &[Transports]) -> Vec<Kind> {
+fn kinds(named: &[TransportGroup]) -> Vec<Kind> {
     let mut kinds = Vec::new();
-    for kind in named.iter().flat_map(|Transports(kinds)| kinds) {
+    for kind in named.iter().flat_map(|TransportGroup(kinds)| kinds) {
         if !kinds.contains(kind) {
             kinds.push(*kind);
         }
@@ -182,7 +182,7 @@ impl From<WaitingName> for Waiting {
 
 /// A part of the bench.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, ValueEnum)]
-enum Part {
+enum BenchPart {
     /// Latency and throughput between two nodes, as perftest and qperf measure them.
     Pairs,
     /// Token rotation and message delivery of a ring under each load.
@@ -193,7 +193,7 @@ enum Part {
     Detection,
 }
 
-impl std::fmt::Display for Part {
+impl std::fmt::Display for BenchPart {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Self::Pairs => "pairs",
@@ -204,14 +204,14 @@ impl std::fmt::Display for Part {
     }
 }
 
-fn size(text: &str) -> Result<usize, String> {
+fn parse_size(text: &str) -> Result<usize, String> {
     match text.parse() {
         Ok(bytes @ 1..=16_777_216) => Ok(bytes),
         _ => Err(String::from("bytes of a message: 1 to 16777216")),
     }
 }
 
-fn packet(text: &str) -> Result<usize, String> {
+fn parse_packet_size(text: &str) -> Result<usize, String> {
     match text.parse() {
         // A commit token of 64 nodes has to go through.
         Ok(bytes @ 1024..=65_507) => Ok(bytes),
@@ -219,18 +219,18 @@ fn packet(text: &str) -> Result<usize, String> {
     }
 }
 
-fn seconds(text: &str) -> Result<f64, String> {
+fn parse_seconds(text: &str) -> Result<f64, String> {
     let seconds = text.parse().ok().filter(|seconds| (0.05..=3600.0).contains(seconds));
     seconds.ok_or_else(|| String::from("seconds: 0.05 to 3600"))
 }
 
-fn milliseconds(text: &str) -> Result<f64, String> {
+fn parse_milliseconds(text: &str) -> Result<f64, String> {
     let milliseconds = text.parse().ok().filter(|milliseconds| (1.0..=600_000.0).contains(milliseconds));
     milliseconds.ok_or_else(|| String::from("milliseconds: 1 to 600000"))
 }
 
 /// Validates an offer, and returns it as it was typed.
-fn offer(text: &str) -> Result<String, String> {
+fn check_offer(text: &str) -> Result<String, String> {
     parse_offer(text).map(|_| text.to_owned())
 }
 
@@ -248,9 +248,9 @@ fn parse_offer(text: &str) -> Result<Offer, String> {
     }
 }
 
-pub(super) fn run(args: &FabricArgs) -> Result<Exit, Failure> {
+pub(super) fn run(args: &FabricArgs) -> Result<ExitKind, VerbError> {
     let recorded = match &args.load {
-        Some(path) => Some(Recorded::of(path)?),
+        Some(path) => Some(RecordedLoad::read(path)?),
         None => None,
     };
     measure(args, recorded)
@@ -258,16 +258,16 @@ pub(super) fn run(args: &FabricArgs) -> Result<Exit, Failure> {
 
 /// Sends the load of a recorded cluster over other transports. It runs once and waits for events, as the
 /// cluster's own engine does.
-pub(crate) fn replay(over: &Over, path: &Path) -> Result<Exit, Failure> {
-    let recorded = Recorded::of(path)?;
-    let defaults = Defaults::parse_from(["fencelab"]).args;
+pub(crate) fn replay(over: &ReplayLoadArgs, path: &Path) -> Result<ExitKind, VerbError> {
+    let recorded = RecordedLoad::read(path)?;
+    let defaults = DefaultFabricArgs::parse_from(["fencelab"]).args;
     let nodes = u8::try_from(recorded.nodes).unwrap_or(u8::MAX).max(defaults.nodes);
     let args = FabricArgs {
         transport: over.transport.clone(),
         waiting: vec![WaitingName::Events],
         nodes,
         node: over.node.clone(),
-        parts: vec![Part::Rings],
+        parts: vec![BenchPart::Rings],
         repeat: 1,
         json: over.json.clone(),
         html: over.html.clone(),
@@ -278,23 +278,23 @@ pub(crate) fn replay(over: &Over, path: &Path) -> Result<Exit, Failure> {
 
 /// The options that nobody gave.
 #[derive(Parser)]
-struct Defaults {
+struct DefaultFabricArgs {
     #[command(flatten)]
     args: FabricArgs,
 }
 
 /// The report files that a benchmark writes besides standard output.
-pub(super) struct Files {
+pub(super) struct ReportFiles {
     json: Option<PathBuf>,
     html: Option<PathBuf>,
     started: String,
 }
 
-impl Files {
+impl ReportFiles {
     /// Checks now that the files can be written, so that a long benchmark does not fail at its end.
-    fn of(args: &FabricArgs) -> Result<Self, Failure> {
+    fn from_args(args: &FabricArgs) -> Result<Self, VerbError> {
         for path in [&args.json, &args.html].into_iter().flatten() {
-            output::may_write(path, true)?;
+            output::check_writable(path, true)?;
         }
         let now = jiff::Timestamp::now();
         let started = jiff::Timestamp::from_second(now.as_second()).unwrap_or(now).to_string();
@@ -306,10 +306,10 @@ impl Files {
         &self,
         report: &mut Report,
         comparison: Option<&[Comparison]>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), VerbError> {
         (report.started, report.command) = (self.started.clone(), command());
         if let Some(path) = &self.json {
-            let text = render::json(report).map_err(|error| anyhow!(error)).or_exit(Exit::System)?;
+            let text = render::json(report).map_err(|error| anyhow!(error)).or_exit(ExitKind::System)?;
             output::to_file(path, format!("{text}\n").as_bytes())?;
         }
         if let Some(path) = &self.html {
@@ -319,25 +319,25 @@ impl Files {
     }
 }
 
-fn measure(args: &FabricArgs, recorded: Option<Recorded>) -> Result<Exit, Failure> {
-    let files = Files::of(args)?;
+fn measure(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<ExitKind, VerbError> {
+    let files = ReportFiles::from_args(args)?;
     let baseline = args.baseline.as_deref().map(load).transpose()?;
     let signals = fencelab_suites::Stop::default();
     let asked = signals.clone();
     let plan = Plan { stop: Stop::when(move || asked.is_asked()), ..plan(args, recorded)? };
     signals::ask_to_stop(signals)?;
-    let pen = Pen::stdout(args.color);
-    let mut watch = Watch::begin(&plan, &files, pen);
+    let pen = TermPainter::stdout(args.color);
+    let mut watch = FabricProgress::begin(&plan, &files, pen);
     let measured = bench::run(&plan, &mut watch);
     watch.end();
-    let mut report = measured.map_err(failed)?;
+    let mut report = measured.map_err(to_failure)?;
     let compared = baseline.map(|before| bench::compare(&before, &report)).transpose();
     let comparison = compared.as_ref().ok().and_then(Option::as_deref);
     // The results are printed first, in case the files cannot be written.
     output::to_stdout(render::terminal(&report, comparison, pen, terminal::width()).as_bytes())?;
     files.write(&mut report, comparison)?;
     if report.interrupted {
-        return Ok(Exit::Untested);
+        return Ok(ExitKind::Untested);
     }
     let missing = not_measured(&plan.kinds, &report);
     let are_named = !args.transport.is_empty();
@@ -347,13 +347,13 @@ fn measure(args: &FabricArgs, recorded: Option<Recorded>) -> Result<Exit, Failur
     } else if !missing.is_empty() {
         eprintln!("Skipped: {names}. To require a transport, name it in --transport.");
     }
-    compared.map_err(|why| Failure::new(Exit::Refused, why))?;
+    compared.map_err(|why| VerbError::new(ExitKind::Refused, why))?;
     Ok(if report.is_incomplete() || missing == plan.kinds {
-        Exit::Network
+        ExitKind::Network
     } else if are_named && !missing.is_empty() {
-        Exit::Untested
+        ExitKind::Untested
     } else {
-        Exit::Success
+        ExitKind::Success
     })
 }
 
@@ -369,13 +369,13 @@ fn not_measured(kinds: &[Kind], report: &Report) -> Vec<Kind> {
     kinds.iter().copied().filter(|kind| !is_measured(*kind)).collect()
 }
 
-fn plan(args: &FabricArgs, recorded: Option<Recorded>) -> Result<Plan, Failure> {
+fn plan(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<Plan, VerbError> {
     let nodes = match &args.node[..] {
-        [] if apart(args) => Nodes::Apart { count: args.nodes.into(), command: worker()? },
-        [] => Nodes::Here { count: args.nodes.into(), command: worker()?, ip: args.ip },
+        [] if uses_namespaces(args) => Nodes::Apart { count: args.nodes.into(), command: worker_command()? },
+        [] => Nodes::Here { count: args.nodes.into(), command: worker_command()?, ip: args.ip },
         [_] => {
-            return Err(Failure::new(
-                Exit::Usage,
+            return Err(VerbError::new(
+                ExitKind::Usage,
                 String::from("one --node is not enough: a ring needs two nodes or more"),
             ));
         }
@@ -383,7 +383,7 @@ fn plan(args: &FabricArgs, recorded: Option<Recorded>) -> Result<Plan, Failure> 
     };
     let count = if args.node.is_empty() { args.nodes.into() } else { args.node.len() };
     let offers = match recorded {
-        Some(recorded) => vec![recorded.offered_by(count)?],
+        Some(recorded) => vec![recorded.into_offer(count)?],
         None => args.offer.iter().filter_map(|text| parse_offer(text).ok()).collect(),
     };
     let has = |part| args.parts.contains(&part);
@@ -405,10 +405,10 @@ fn plan(args: &FabricArgs, recorded: Option<Recorded>) -> Result<Plan, Failure> 
         },
         offers,
         parts: Parts {
-            pairs: has(Part::Pairs),
-            rings: has(Part::Rings),
-            timeout: has(Part::Timeout),
-            detection: has(Part::Detection),
+            pairs: has(BenchPart::Pairs),
+            rings: has(BenchPart::Rings),
+            timeout: has(BenchPart::Timeout),
+            detection: has(BenchPart::Detection),
         },
         cpgbench: args.cpgbench.as_deref().map(program).transpose()?,
         quick: args.quick,
@@ -418,19 +418,19 @@ fn plan(args: &FabricArgs, recorded: Option<Recorded>) -> Result<Plan, Failure> 
 
 /// Returns whether each node gets namespaces of its own. A build without corosync reports those transports as
 /// unavailable, and needs no namespaces for the others.
-fn apart(args: &FabricArgs) -> bool {
+fn uses_namespaces(args: &FabricArgs) -> bool {
     args.namespaces
         || cfg!(feature = "corosync") && kinds(&args.transport).iter().any(|kind| kind.is_corosync())
 }
 
 /// Returns the absolute path of a program, which it needs inside namespaces.
-fn program(path: &Path) -> Result<PathBuf, Failure> {
-    let failure = |error| Failure::new(Exit::Input, format!("{}: {error}", path.display()));
+fn program(path: &Path) -> Result<PathBuf, VerbError> {
+    let failure = |error| VerbError::new(ExitKind::Input, format!("{}: {error}", path.display()));
     path.canonicalize().map_err(failure)
 }
 
 /// Reads an earlier report.
-fn load(path: &Path) -> Result<Report, Failure> {
+fn load(path: &Path) -> Result<Report, VerbError> {
     let bytes = output::read(path, Whole::Report)?;
     serde_json::from_slice(&bytes).map_err(|error| {
         let words = format!(
@@ -439,17 +439,17 @@ fn load(path: &Path) -> Result<Report, Failure> {
             error.line(),
             error.column()
         );
-        Failure::new(Exit::Input, words)
+        VerbError::new(ExitKind::Input, words)
     })
 }
 
-fn failed(error: Error) -> Failure {
+fn to_failure(error: Error) -> VerbError {
     let exit = match error {
-        Error::NoDevice(_) | Error::System { .. } => Exit::Network,
-        Error::Unfit(_) => Exit::System,
-        Error::Stopped => Exit::Untested,
+        Error::NoDevice(_) | Error::System { .. } => ExitKind::Network,
+        Error::Unfit(_) => ExitKind::System,
+        Error::Stopped => ExitKind::Untested,
     };
-    Failure::new(exit, error.to_string())
+    VerbError::new(exit, error.to_string())
 }
 
 /// Returns the command line. None of its options can hold a secret.

@@ -6,25 +6,25 @@ use std::time::{Duration, Instant};
 use fencelab_fabric::bench::{Plan, Report, Watcher};
 use indicatif::{ProgressBar, ProgressStyle};
 
-use super::fabric::Files;
+use super::fabric::ReportFiles;
 use crate::report::fabric as render;
-use crate::terminal::{self, Pen};
+use crate::terminal::{self, TermPainter};
 
 /// How often a line is printed if standard error is not a terminal.
 const LINE_EVERY: Duration = Duration::from_secs(10);
 
 /// The progress display of a benchmark on standard error: a bar on a terminal, and an occasional line
 /// elsewhere.
-pub(super) struct Watch<'a> {
+pub(super) struct FabricProgress<'a> {
     bar: Option<ProgressBar>,
     last: Option<Instant>,
-    pen: Pen,
-    files: &'a Files,
+    pen: TermPainter,
+    files: &'a ReportFiles,
 }
 
-impl<'a> Watch<'a> {
+impl<'a> FabricProgress<'a> {
     /// Prints how long the benchmark will take, and starts the display.
-    pub(super) fn begin(plan: &Plan, files: &'a Files, pen: Pen) -> Self {
+    pub(super) fn begin(plan: &Plan, files: &'a ReportFiles, pen: TermPainter) -> Self {
         let first = plan.expected_first().map_or(String::new(), |first| {
             format!(" The first answer comes after about {}.", duration(first))
         });
@@ -49,7 +49,7 @@ impl<'a> Watch<'a> {
     }
 }
 
-impl Watcher for Watch<'_> {
+impl Watcher for FabricProgress<'_> {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a part of a thousand")]
     fn doing(&mut self, doing: &str, done: f64, left: Duration) {
         let words = format!("{} left: {doing}", duration(left));

@@ -7,7 +7,7 @@ use std::net::{IpAddr, SocketAddr, TcpListener, ToSocketAddrs};
 use anyhow::anyhow;
 use clap::Args;
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::output;
 
 /// The text below the options of `bench node --help`.
@@ -20,7 +20,7 @@ Examples:
 
 /// Options of `bench node`.
 #[derive(Args, Debug)]
-pub(crate) struct NodeArgs {
+pub(crate) struct BenchNodeArgs {
     /// The address to listen on. The transports use the same address. With port 0, the system chooses a free port.
     ///
     /// Any client that reaches this port can make the node send test traffic to any address. Listen only on a network whose machines you
@@ -38,7 +38,7 @@ pub(crate) struct WorkerArgs {
 }
 
 /// Resolves the `HOST:PORT` of a node.
-pub(super) fn address(text: &str) -> Result<SocketAddr, String> {
+pub(super) fn parse_address(text: &str) -> Result<SocketAddr, String> {
     let found = text.to_socket_addrs().map_err(|error| format!("expected HOST:PORT: {error}"))?;
     only_address(found.collect())
 }
@@ -64,30 +64,30 @@ fn only_address(mut found: Vec<SocketAddr>) -> Result<SocketAddr, String> {
 }
 
 /// Returns the command that starts the process of a node. `--ip` and an address may be appended.
-pub(super) fn worker() -> Result<Vec<OsString>, Failure> {
+pub(super) fn worker_command() -> Result<Vec<OsString>, VerbError> {
     let own = std::env::current_exe()
         .map_err(|error| anyhow!("cannot find this program: {error}"))
-        .or_exit(Exit::System)?;
+        .or_exit(ExitKind::System)?;
     Ok(vec![own.into(), "bench".into(), "worker".into()])
 }
 
-pub(super) fn serve(args: &NodeArgs) -> Result<Exit, Failure> {
+pub(super) fn serve(args: &BenchNodeArgs) -> Result<ExitKind, VerbError> {
     let network = |error: std::io::Error| anyhow!("cannot listen on {}: {error}", args.listen);
-    let listener = TcpListener::bind(args.listen).map_err(network).or_exit(Exit::Network)?;
-    let address = listener.local_addr().map_err(network).or_exit(Exit::Network)?;
+    let listener = TcpListener::bind(args.listen).map_err(network).or_exit(ExitKind::Network)?;
+    let address = listener.local_addr().map_err(network).or_exit(ExitKind::Network)?;
     output::line(format_args!(
         "a node at {address}; lead it with `fencelab bench fabric --node {address} ...`"
     ))?;
-    let mut worker = worker()?;
+    let mut worker = worker_command()?;
     worker.extend(["--ip".into(), address.ip().to_string().into()]);
-    fencelab_fabric::serve(&listener, &worker).map_err(network).or_exit(Exit::Network)?;
-    Ok(Exit::Success)
+    fencelab_fabric::serve(&listener, &worker).map_err(network).or_exit(ExitKind::Network)?;
+    Ok(ExitKind::Success)
 }
 
-pub(super) fn work(args: &WorkerArgs) -> Result<Exit, Failure> {
+pub(super) fn work(args: &WorkerArgs) -> Result<ExitKind, VerbError> {
     // An error means that the leader has gone, so there is nobody to report it to.
     let _ = fencelab_fabric::work(BufReader::new(std::io::stdin()), std::io::stdout(), args.ip);
-    Ok(Exit::Success)
+    Ok(ExitKind::Success)
 }
 
 #[cfg(test)]
@@ -96,9 +96,9 @@ mod tests {
 
     #[test]
     fn a_node_is_named_by_its_host_or_its_address() {
-        assert_eq!(address("localhost:7400").unwrap().to_string(), "127.0.0.1:7400");
-        assert_eq!(address("[::1]:7400").unwrap().to_string(), "[::1]:7400");
-        assert!(address("localhost").unwrap_err().starts_with("expected HOST:PORT"));
+        assert_eq!(parse_address("localhost:7400").unwrap().to_string(), "127.0.0.1:7400");
+        assert_eq!(parse_address("[::1]:7400").unwrap().to_string(), "[::1]:7400");
+        assert!(parse_address("localhost").unwrap_err().starts_with("expected HOST:PORT"));
     }
 
     #[test]

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use fencelab_fabric::load::{Offer, Said};
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::input;
 
 /// The messages that the nodes of a recorded cluster sent.
-pub(super) struct Recorded {
+pub(super) struct RecordedLoad {
     path: PathBuf,
     /// The number of nodes that send messages.
     pub(super) nodes: usize,
@@ -17,12 +17,12 @@ pub(super) struct Recorded {
     said: Vec<Said>,
 }
 
-impl Recorded {
-    pub(super) fn of(path: &Path) -> Result<Self, Failure> {
+impl RecordedLoad {
+    pub(super) fn read(path: &Path) -> Result<Self, VerbError> {
         let mut read = Ok(());
         let events = input::events(path)?.map_while(|event| event.map_err(|error| read = Err(error)).ok());
         let messages = fencelab_recorder::fabric::load_of_events(events);
-        read.or_exit(Exit::Input)?;
+        read.or_exit(ExitKind::Input)?;
         let nodes: BTreeSet<u32> = messages.iter().map(|message| message.node).collect();
         let said = messages.iter().filter_map(|message| {
             let node = nodes.iter().position(|node| *node == message.node)?;
@@ -36,7 +36,7 @@ impl Recorded {
     }
 
     /// Returns the messages as the load for a benchmark with `count` nodes.
-    pub(super) fn offered_by(self, count: usize) -> Result<Offer, Failure> {
+    pub(super) fn into_offer(self, count: usize) -> Result<Offer, VerbError> {
         if self.nodes > count {
             let words = format!("{} nodes speak in it, and {count} are there", self.nodes);
             return Err(self.failure(&format!("{words}; give as many with --nodes, or --node for each")));
@@ -44,7 +44,7 @@ impl Recorded {
         Ok(Offer::Schedule(self.said))
     }
 
-    fn failure(&self, words: &str) -> Failure {
-        Failure::new(Exit::Input, format!("{}: {words}", self.path.display()))
+    fn failure(&self, words: &str) -> VerbError {
+        VerbError::new(ExitKind::Input, format!("{}: {words}", self.path.display()))
     }
 }

@@ -13,10 +13,10 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::net::unix::pipe::Receiver;
 use tokio::process::{Child, Command};
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::output;
-use crate::signals::Signals;
-use crate::terminal::{self, ColorChoice, Ink, Pen};
+use crate::signals::ShutdownSignals;
+use crate::terminal::{self, ColorChoice, TermPainter, TextRole};
 
 /// The prefix of each line that a command prints.
 const INDENT: &str = "  ";
@@ -33,32 +33,33 @@ const PORT_ATTEMPTS: usize = 50;
 
 /// The runner of the demo's `fencelab` commands. An interrupt ends the running command, and is returned as an
 /// error.
-pub(super) struct Runner {
+pub(super) struct CommandRunner {
     program: PathBuf,
-    signals: Signals,
-    pen: Pen,
+    signals: ShutdownSignals,
+    pen: TermPainter,
 }
 
 /// A running `fencelab emulate`.
-pub(super) struct Emulator {
+pub(super) struct RunningEmulator {
     pub(super) port: u16,
-    process: Process,
+    process: ChildProcess,
 }
 
 /// A child process, whose standard output and standard error share one pipe. That keeps its lines in order, and lets it
 /// finish when the reader of our own output has gone (`| head`).
-struct Process {
+struct ChildProcess {
     child: Child,
     pid: Pid,
     output: BufReader<Receiver>,
 }
 
-impl Runner {
-    pub(super) fn new() -> Result<Self, Failure> {
-        let program = std::env::current_exe().context("cannot find this program").or_exit(Exit::System)?;
+impl CommandRunner {
+    pub(super) fn new() -> Result<Self, VerbError> {
+        let program =
+            std::env::current_exe().context("cannot find this program").or_exit(ExitKind::System)?;
         // Process 1 of a container may never reap the children of an agent that was killed.
-        adopt_orphans().context("cannot adopt orphans").or_exit(Exit::System)?;
-        Ok(Self { program, signals: Signals::catch()?, pen: Pen::stdout(ColorChoice::Auto) })
+        adopt_orphans().context("cannot adopt orphans").or_exit(ExitKind::System)?;
+        Ok(Self { program, signals: ShutdownSignals::catch()?, pen: TermPainter::stdout(ColorChoice::Auto) })
     }
 
     /// Returns the folder of this program, unless typing `fencelab` already starts it.
@@ -70,8 +71,8 @@ impl Runner {
     }
 
     /// Prints a command after a prompt.
-    pub(super) fn print_command(&self, command: &str) -> Result<(), Failure> {
-        output::line(format_args!("$ {}", self.pen.ink(Ink::Agent, command)))
+    pub(super) fn print_command(&self, command: &str) -> Result<(), VerbError> {
+        output::line(format_args!("$ {}", self.pen.paint(TextRole::Agent, command)))
     }
 
     /// Prints and runs `fencelab ARGUMENTS`, which must end with one of the `accepted` codes. The arguments are separated by
@@ -80,8 +81,8 @@ impl Runner {
         &mut self,
         folder: &Path,
         arguments: &str,
-        accepted: &[Exit],
-    ) -> Result<(), Failure> {
+        accepted: &[ExitKind],
+    ) -> Result<(), VerbError> {
         self.print_command(&broken_into_lines(arguments))?;
         self.execute(folder, arguments, accepted).await
     }
@@ -92,19 +93,24 @@ impl Runner {
         folder: &Path,
         actions: &[&str],
         arguments: &str,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), VerbError> {
         let body = broken_into_lines(&format!("{arguments}; done"));
         self.print_command(&format!("for action in {}; do \\\n{CONTINUED}{body}", actions.join(" ")))?;
         for action in actions {
-            self.execute(folder, &arguments.replace("$action", action), &[Exit::Success]).await?;
+            self.execute(folder, &arguments.replace("$action", action), &[ExitKind::Success]).await?;
         }
         Ok(())
     }
 
-    async fn execute(&mut self, folder: &Path, arguments: &str, accepted: &[Exit]) -> Result<(), Failure> {
+    async fn execute(
+        &mut self,
+        folder: &Path,
+        arguments: &str,
+        accepted: &[ExitKind],
+    ) -> Result<(), VerbError> {
         // In a group of its own, the command gets one signal for Ctrl-C and not two. A second one would end a hunt before
         // it has stopped its agents.
-        let mut process = Process::start(self.command(folder, arguments).process_group(0))?;
+        let mut process = ChildProcess::start(self.command(folder, arguments).process_group(0))?;
         let ended = tokio::select! {
             biased;
             () = self.signals.wait() => Err(interrupted()),
@@ -130,7 +136,11 @@ impl Runner {
     }
 
     /// Starts an emulator on a free port, and prints the command and its first line.
-    pub(super) async fn emulate(&mut self, folder: &Path, device: &str) -> Result<Emulator, Failure> {
+    pub(super) async fn emulate(
+        &mut self,
+        folder: &Path,
+        device: &str,
+    ) -> Result<RunningEmulator, VerbError> {
         // The device needs two ports, for telnet and SSH. Demos that run at the same time start at different ones.
         let ports = PORTS.step_by(2);
         let first = std::process::id() as usize % ports.len();
@@ -138,33 +148,33 @@ impl Runner {
         for port in ports.cycle().skip(first).take(PORT_ATTEMPTS) {
             let arguments = format!("emulate {device} --port {port}");
             // It stays in our process group, so that it also ends when the terminal is closed.
-            let mut process = Process::start(&mut self.command(folder, &arguments))?;
+            let mut process = ChildProcess::start(&mut self.command(folder, &arguments))?;
             let started = tokio::select! {
                 biased;
                 () = self.signals.wait() => Err(interrupted()),
                 started = process.wait_until_ready() => started,
             };
             let printed = match started {
-                Ok(Start::Failed(printed)) => printed,
-                Ok(Start::Ready(line)) => {
+                Ok(StartResult::Failed(printed)) => printed,
+                Ok(StartResult::Ready(line)) => {
                     self.print_command(&format!("fencelab {arguments} &"))?;
                     print_line(&line)?;
-                    return Ok(Emulator { port, process });
+                    return Ok(RunningEmulator { port, process });
                 }
                 Err(failure) => {
-                    Emulator { port, process }.stop().await;
+                    RunningEmulator { port, process }.stop().await;
                     return Err(failure);
                 }
             };
             let status = process.wait().await?;
-            if !has_code(status, Exit::Network) {
+            if !has_code(status, ExitKind::Network) {
                 printed.lines().try_for_each(print_line)?;
                 return Err(failed(&arguments, status));
             }
             last_error = printed;
         }
-        Err(Failure::new(
-            Exit::Network,
+        Err(VerbError::new(
+            ExitKind::Network,
             format!("the emulator found no free port:\n{}", last_error.trim_end()),
         ))
     }
@@ -183,14 +193,14 @@ impl Runner {
     }
 }
 
-impl Drop for Runner {
+impl Drop for CommandRunner {
     fn drop(&mut self) {
         while waitpid(None, Some(WaitPidFlag::WNOHANG)).is_ok_and(|status| status != WaitStatus::StillAlive) {
         }
     }
 }
 
-impl Emulator {
+impl RunningEmulator {
     pub(super) async fn stop(self) {
         let _ = kill(self.process.pid, Signal::SIGTERM);
         let _ = self.process.wait().await;
@@ -198,15 +208,15 @@ impl Emulator {
 }
 
 /// The result of starting an emulator.
-enum Start {
+enum StartResult {
     /// It listens, and has printed this line of JSON.
     Ready(String),
     /// It has printed this and ended.
     Failed(String),
 }
 
-impl Process {
-    fn start(command: &mut Command) -> Result<Self, Failure> {
+impl ChildProcess {
+    fn start(command: &mut Command) -> Result<Self, VerbError> {
         let mut start = || -> io::Result<Self> {
             let (reader, writer) = io::pipe()?;
             let output = BufReader::new(Receiver::from_owned_fd(reader.into())?);
@@ -217,38 +227,38 @@ impl Process {
             let pid = child.id().and_then(|id| i32::try_from(id).ok()).ok_or(io::ErrorKind::NotFound)?;
             Ok(Self { child, pid: Pid::from_raw(pid), output })
         };
-        start().context("cannot start fencelab as a child process").or_exit(Exit::System)
+        start().context("cannot start fencelab as a child process").or_exit(ExitKind::System)
     }
 
-    async fn next_line(&mut self) -> Result<Option<String>, Failure> {
+    async fn next_line(&mut self) -> Result<Option<String>, VerbError> {
         let mut line = Vec::new();
         let read = self.output.read_until(b'\n', &mut line).await;
-        let length = read.context("cannot read the output of a command").or_exit(Exit::System)?;
+        let length = read.context("cannot read the output of a command").or_exit(ExitKind::System)?;
         Ok((length > 0).then(|| String::from_utf8_lossy(&line).trim_end().to_owned()))
     }
 
-    async fn print_output(&mut self) -> Result<(), Failure> {
+    async fn print_output(&mut self) -> Result<(), VerbError> {
         while let Some(line) = self.next_line().await? {
             print_line(&line)?;
         }
         Ok(())
     }
 
-    async fn wait_until_ready(&mut self) -> Result<Start, Failure> {
+    async fn wait_until_ready(&mut self) -> Result<StartResult, VerbError> {
         let mut printed = String::new();
         while let Some(line) = self.next_line().await? {
             if line.starts_with('{') {
-                return Ok(Start::Ready(line));
+                return Ok(StartResult::Ready(line));
             }
             printed += &format!("{line}\n");
         }
-        Ok(Start::Failed(printed))
+        Ok(StartResult::Failed(printed))
     }
 
     /// Waits for the end, and discards further output so that a full pipe cannot block the process.
-    async fn wait(mut self) -> Result<ExitStatus, Failure> {
+    async fn wait(mut self) -> Result<ExitStatus, VerbError> {
         let _ = tokio::io::copy(&mut self.output, &mut tokio::io::sink()).await;
-        self.child.wait().await.context("cannot wait for a command").or_exit(Exit::System)
+        self.child.wait().await.context("cannot wait for a command").or_exit(ExitKind::System)
     }
 }
 
@@ -257,7 +267,7 @@ pub(super) fn width() -> u16 {
     terminal::width().map_or(100, |width| width.min(120))
 }
 
-fn print_line(line: &str) -> Result<(), Failure> {
+fn print_line(line: &str) -> Result<(), VerbError> {
     output::line(format!("{INDENT}{line}").trim_end())
 }
 
@@ -278,18 +288,18 @@ fn broken_into_lines(arguments: &str) -> String {
     lines.join(&format!(" \\\n{CONTINUED}"))
 }
 
-fn has_code(status: ExitStatus, exit: Exit) -> bool {
+fn has_code(status: ExitStatus, exit: ExitKind) -> bool {
     status.code() == Some(exit.code().into())
 }
 
-fn interrupted() -> Failure {
-    Failure::new(Exit::Untested, "the demo was interrupted")
+fn interrupted() -> VerbError {
+    VerbError::new(ExitKind::Untested, "the demo was interrupted")
 }
 
-fn failed(arguments: &str, status: ExitStatus) -> Failure {
+fn failed(arguments: &str, status: ExitStatus) -> VerbError {
     let verb = arguments.split(' ').next().unwrap_or_default();
-    Failure::new(
-        Exit::Command,
+    VerbError::new(
+        ExitKind::Command,
         format!("the demo stopped because `fencelab {verb}` failed ({status}); its output is above"),
     )
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use nix::unistd::{AccessFlags, access};
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 
 const REPORT: &str = "report.html";
 
@@ -30,14 +30,14 @@ const FILES: [(&str, u32, &str); 6] = [
 ];
 
 /// The demo's folder. When a temporary one is dropped, everything in it but the HTML report is removed.
-pub(super) struct Folder {
+pub(super) struct DemoFolder {
     path: PathBuf,
     is_kept: bool,
 }
 
-impl Folder {
+impl DemoFolder {
     /// Creates the folder that the user has named, or else a temporary one, and writes the files.
-    pub(super) fn create(keep: Option<&Path>) -> Result<Self, Failure> {
+    pub(super) fn create(keep: Option<&Path>) -> Result<Self, VerbError> {
         let path = match keep {
             Some(path) => new_or_empty(path)?,
             None => temporary()?,
@@ -48,14 +48,14 @@ impl Folder {
             let file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&path);
             file.and_then(|mut file| file.write_all(content.as_bytes()))
                 .with_context(|| format!("cannot write {}", path.display()))
-                .or_exit(Exit::System)?;
+                .or_exit(ExitKind::System)?;
         }
         if access(&folder.path.join("fence_mine"), AccessFlags::X_OK).is_err() {
             let words = format!(
                 "programs cannot be run in {}, perhaps because it is mounted with noexec; name another folder with --keep DIR",
                 folder.path.display()
             );
-            return Err(Failure::new(Exit::System, words));
+            return Err(VerbError::new(ExitKind::System, words));
         }
         Ok(folder)
     }
@@ -87,7 +87,7 @@ impl Folder {
     }
 }
 
-impl Drop for Folder {
+impl Drop for DemoFolder {
     fn drop(&mut self) {
         if !self.is_kept
             && let Err(error) = self.remove_all_but_the_report()
@@ -97,23 +97,23 @@ impl Drop for Folder {
     }
 }
 
-fn new_or_empty(path: &Path) -> Result<PathBuf, Failure> {
+fn new_or_empty(path: &Path) -> Result<PathBuf, VerbError> {
     let name = path.display();
     let mut entries = fs::create_dir_all(path)
         .and_then(|()| fs::read_dir(path))
         .with_context(|| format!("cannot use {name} as a folder"))
-        .or_exit(Exit::System)?;
+        .or_exit(ExitKind::System)?;
     if entries.next().is_some() {
         let words = format!(
             "{name} is not empty, and the demo could overwrite its files; name a new or empty folder"
         );
-        return Err(Failure::new(Exit::Refused, words));
+        return Err(VerbError::new(ExitKind::Refused, words));
     }
-    path.canonicalize().with_context(|| format!("cannot find {name}")).or_exit(Exit::System)
+    path.canonicalize().with_context(|| format!("cannot find {name}")).or_exit(ExitKind::System)
 }
 
-fn temporary() -> Result<PathBuf, Failure> {
+fn temporary() -> Result<PathBuf, VerbError> {
     let folder = tempfile::Builder::new().prefix("fencelab-demo-").tempdir();
     let folder = folder.context("cannot create a temporary folder; set TMPDIR, or use --keep DIR");
-    Ok(folder.or_exit(Exit::System)?.keep())
+    Ok(folder.or_exit(ExitKind::System)?.keep())
 }

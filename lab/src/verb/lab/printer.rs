@@ -5,27 +5,27 @@ use std::thread::JoinHandle;
 
 use fencelab_suites::Progress;
 
-use crate::progress::Bar;
+use crate::progress::SuiteProgressBar;
 use crate::terminal::harmless;
 
 /// A message to the thread that prints.
-enum Message {
+enum PrintRequest {
     Line(String),
     Progress(Progress),
 }
 
 /// A handle to the thread that prints. Dropping it waits until everything is shown.
-pub(super) struct Printer(Option<(Sender<Message>, JoinHandle<()>)>);
+pub(super) struct BackgroundPrinter(Option<(Sender<PrintRequest>, JoinHandle<()>)>);
 
-impl Printer {
+impl BackgroundPrinter {
     pub(super) fn start() -> Self {
         let (sender, messages) = mpsc::channel();
         let thread = std::thread::spawn(move || {
-            let mut bar = Bar::new();
+            let mut bar = SuiteProgressBar::new();
             for message in messages {
                 match message {
-                    Message::Line(line) => bar.say(&line),
-                    Message::Progress(progress) => bar.show(&progress),
+                    PrintRequest::Line(line) => bar.print(&line),
+                    PrintRequest::Progress(progress) => bar.show(&progress),
                 }
             }
             bar.end();
@@ -33,21 +33,21 @@ impl Printer {
         Self(Some((sender, thread)))
     }
 
-    pub(super) fn say(&self, words: &str) {
-        self.send(Message::Line(harmless(words)));
+    pub(super) fn print(&self, words: &str) {
+        self.send(PrintRequest::Line(harmless(words)));
     }
 
     pub(super) fn show(&self, progress: &Progress) {
-        self.send(Message::Progress(progress.clone()));
+        self.send(PrintRequest::Progress(progress.clone()));
     }
 
-    fn send(&self, message: Message) {
+    fn send(&self, message: PrintRequest) {
         // The run goes on without output if the thread has ended.
         let _ = self.0.as_ref().map(|(sender, _)| sender.send(message));
     }
 }
 
-impl Drop for Printer {
+impl Drop for BackgroundPrinter {
     fn drop(&mut self) {
         if let Some((sender, thread)) = self.0.take() {
             drop(sender);

@@ -8,13 +8,13 @@ use anyhow::Context;
 use fencelab_hardware::inventory::{Lab, Node};
 use fencelab_hardware::{LabSources, Store, UnfinishedRun};
 
-use super::NodeArgs;
+use super::LabNodeArgs;
 use crate::corpus::CorpusArgs;
-use crate::exit::{Exit, Failure, OrExit};
-use crate::terminal::{harmless, tell};
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::terminal::{harmless, print_notice};
 use crate::{output, signals};
 
-pub(super) fn run(args: &NodeArgs, forgets: bool) -> Result<Exit, Failure> {
+pub(super) fn run(args: &LabNodeArgs, forgets: bool) -> Result<ExitKind, VerbError> {
     let corpus = args.corpus.all()?;
     let lab = Lab::load(&args.files.path(), &corpus);
     let store = Store::open_for_restoring(&args.files.state)?;
@@ -44,18 +44,22 @@ pub(super) fn run(args: &NodeArgs, forgets: bool) -> Result<Exit, Failure> {
     let results = runs.iter().filter(wanted).map(|run| {
         if forgets { run.forget(sources, &store, &say) } else { run.restore(sources, &store, true, &say) }
     });
-    let mut exit = Exit::Success;
+    let mut exit = ExitKind::Success;
     let are_all_read = unreadable.is_empty();
     // One broken node must not keep the others off.
-    for failure in results.filter_map(Result::err).chain(unreadable).map(Failure::from) {
-        tell(failure.error);
+    for failure in results.filter_map(Result::err).chain(unreadable).map(VerbError::from) {
+        print_notice(failure.error);
         exit = failure.exit;
     }
     for name in idle.iter().filter(|_| are_all_read) {
         output::line(format!("{} has nothing to restore.", harmless(name)))?;
     }
     for run in others.iter().filter(|_| args.names.is_empty()) {
-        tell(format!("a run on {} of another lab's file has not finished: {}", run.node, run.lab.display()));
+        print_notice(format!(
+            "a run on {} of another lab's file has not finished: {}",
+            run.node,
+            run.lab.display()
+        ));
     }
     Ok(exit)
 }
@@ -73,7 +77,7 @@ pub(super) fn resume(
     sources: LabSources<'_>,
     store: &Store,
     say: &dyn Fn(&str),
-) -> Result<(), Failure> {
+) -> Result<(), VerbError> {
     // Reserving the node reports those of its journals that cannot be read.
     let (runs, _) = UnfinishedRun::all(store);
     let mut own = runs.iter().filter(|run| run.concerns(node) && run.node == node.name);
@@ -89,12 +93,12 @@ pub(super) fn supervisor() -> Command {
 }
 
 /// Becomes a process that outlives the test, and restores its node.
-pub(super) fn supervise(corpus: &CorpusArgs) -> Result<Exit, Failure> {
+pub(super) fn supervise(corpus: &CorpusArgs) -> Result<ExitKind, VerbError> {
     // A session of its own gets no signals from the terminal, and none that are meant for the test's process group.
-    nix::unistd::setsid().context("cannot start a session").or_exit(Exit::System)?;
+    nix::unistd::setsid().context("cannot start a session").or_exit(ExitKind::System)?;
     // The supervisor takes another name, so that `killall -9 fencelab` does not end it.
     let _ = nix::sys::prctl::set_name(c"lab-supervisor");
     signals::ignore_all()?;
     fencelab_hardware::supervise(io::stdin().lock(), io::stdout(), &corpus.all()?)?;
-    Ok(Exit::Success)
+    Ok(ExitKind::Success)
 }

@@ -10,10 +10,10 @@ use fencelab_hardware::inventory::{Lab, Node};
 use fencelab_hardware::{LabSources, Session, Store, TestPlan};
 use fencelab_suites::{Finding, Plan, Report, Suite};
 
-use super::printer::Printer;
-use super::{Files, STATE, restore};
-use crate::exit::{Exit, Failure, OrExit};
-use crate::scratch::Scratch;
+use super::printer::BackgroundPrinter;
+use super::{LabFileArgs, STATE, restore};
+use crate::exit::{ExitKind, OrExit, VerbError};
+use crate::scratch::ScratchFolder;
 use crate::terminal::{harmless, harmless_lines};
 use crate::verb::suite_run;
 use crate::verb::test::{self, TestArgs};
@@ -24,7 +24,7 @@ use crate::{output, report, signals};
 #[command(next_help_heading = "Real hardware")]
 pub(in crate::verb) struct HardwareArgs {
     #[command(flatten)]
-    files: Files,
+    files: LabFileArgs,
     /// The id that `fencelab lab plan` has printed. Without it, the plan is only shown.
     #[arg(long, value_name = "ID")]
     plan: Option<String>,
@@ -41,12 +41,12 @@ pub(in crate::verb) struct HardwareArgs {
 
 impl HardwareArgs {
     /// Returns whether the test is to run on hardware.
-    pub(in crate::verb) fn is_wanted(&self) -> Result<bool, Failure> {
+    pub(in crate::verb) fn is_wanted(&self) -> Result<bool, VerbError> {
         if self.files.lab.is_none()
             && [&self.plan, &self.via, &self.finding].iter().any(|option| option.is_some())
         {
-            return Err(Failure::new(
-                Exit::Usage,
+            return Err(VerbError::new(
+                ExitKind::Usage,
                 "--plan, --via and --finding are for real hardware; add --lab FILE",
             ));
         }
@@ -55,7 +55,7 @@ impl HardwareArgs {
 }
 
 /// A planned test on a real node, with the lab and the state folder that it needs.
-struct Prepared {
+struct PreparedTest {
     lab: Lab,
     node: Arc<Node>,
     store: Store,
@@ -64,10 +64,10 @@ struct Prepared {
     finding: Option<Finding>,
 }
 
-fn prepare(args: &TestArgs) -> Result<Prepared, Failure> {
+fn prepare(args: &TestArgs) -> Result<PreparedTest, VerbError> {
     let HardwareArgs { files, via, finding, report, .. } = &args.hardware;
     let ([name], [_]) = (&args.devices[..], &args.agent[..]) else {
-        return Err(Failure::new(Exit::Usage, "a test on hardware needs one node and one --agent"));
+        return Err(VerbError::new(ExitKind::Usage, "a test on hardware needs one node and one --agent"));
     };
     let (lab, store): (Lab, Store) = files.open(&args.search.corpus)?;
     let node = Arc::clone(lab.node(name)?);
@@ -78,8 +78,8 @@ fn prepare(args: &TestArgs) -> Result<Prepared, Failure> {
         || args.search.baseline.is_some()
         || !args.device.is_empty()
     {
-        return Err(Failure::new(
-            Exit::Usage,
+        return Err(VerbError::new(
+            ExitKind::Usage,
             "--shape, --impostor, --by-name, --baseline and --device work only with emulated devices",
         ));
     }
@@ -96,14 +96,15 @@ fn prepare(args: &TestArgs) -> Result<Prepared, Failure> {
             "finding {} needs a node with several outlets on one device, and {name} has one",
             finding.id
         );
-        return Err(Failure::new(Exit::Input, words));
+        return Err(VerbError::new(ExitKind::Input, words));
     }
-    Ok(Prepared { lab, node, store, plan, test, finding })
+    Ok(PreparedTest { lab, node, store, plan, test, finding })
 }
 
 /// Narrows a plan to the case of a finding. The plugs are those of the node.
-fn narrow(plan: &mut Plan, id: &str, file: &Path) -> Result<Finding, Failure> {
-    let wrong = |what: &str| Failure::new(Exit::Input, format!("{}: finding {id} {what}", file.display()));
+fn narrow(plan: &mut Plan, id: &str, file: &Path) -> Result<Finding, VerbError> {
+    let wrong =
+        |what: &str| VerbError::new(ExitKind::Input, format!("{}: finding {id} {what}", file.display()));
     let report = report::json::load(file)?.report;
     let found = report.findings().into_iter().find(|finding| finding.id.eq_ignore_ascii_case(id));
     let finding = found.ok_or_else(|| wrong("is not in this report"))?;
@@ -113,9 +114,9 @@ fn narrow(plan: &mut Plan, id: &str, file: &Path) -> Result<Finding, Failure> {
     plan.property = finding.check.parse().ok();
     // Checks that are no properties belong to the conformance suite.
     plan.suites = vec![plan.property.map_or(Suite::Conformance, |_| Suite::Properties)];
-    plan.faults = Some(Fault::parse_all(&finding.fault).or_exit(Exit::Input)?);
+    plan.faults = Some(Fault::parse_all(&finding.fault).or_exit(ExitKind::Input)?);
     (plan.action, plan.power, plan.seed) =
-        (Some(finding.action), test::power(&finding.power).ok(), finding.seed);
+        (Some(finding.action), test::parse_power(&finding.power).ok(), finding.seed);
     plan.call = (finding.mode, finding.login, finding.service);
     for (name, value) in finding.options.iter().filter_map(|option| option.split_once('=')) {
         plan.options.entry(name.to_owned()).or_insert(value.to_owned());
@@ -123,9 +124,9 @@ fn narrow(plan: &mut Plan, id: &str, file: &Path) -> Result<Finding, Failure> {
     Ok(finding.clone())
 }
 
-impl Prepared {
+impl PreparedTest {
     /// Prints the plan and its id.
-    fn show(&self) -> Result<String, Failure> {
+    fn show(&self) -> Result<String, VerbError> {
         let id = self.test.issue(&self.store)?;
         output::line(format!(
             "{}Plan id: {id} (valid for one hour)",
@@ -136,34 +137,34 @@ impl Prepared {
 }
 
 /// Runs `fencelab lab plan`.
-pub(super) fn plan(args: &TestArgs) -> Result<Exit, Failure> {
+pub(super) fn plan(args: &TestArgs) -> Result<ExitKind, VerbError> {
     let id = prepare(args)?.show()?;
     let lab = if args.hardware.files.lab.is_none() { " --lab lab.toml" } else { "" };
     output::line(format!(
         "Run it with: {}{lab} --plan {id}",
         suite_run::command_line().replacen("lab plan", "test", 1)
     ))?;
-    Ok(Exit::Success)
+    Ok(ExitKind::Success)
 }
 
 /// Runs `fencelab test --lab`.
-pub(in crate::verb) fn test(args: &TestArgs) -> Result<Exit, Failure> {
-    let _scratch = Scratch::start();
+pub(in crate::verb) fn test(args: &TestArgs) -> Result<ExitKind, VerbError> {
+    let _scratch = ScratchFolder::start();
     let prepared = prepare(args)?;
-    let Prepared { lab, node, store, plan, test, finding } = &prepared;
+    let PreparedTest { lab, node, store, plan, test, finding } = &prepared;
     let access = Access::new()?;
-    let printer = Printer::start();
-    let say = |words: &str| printer.say(words);
+    let printer = BackgroundPrinter::start();
+    let say = |words: &str| printer.print(words);
     signals::ask_to_stop(plan.stop.clone())?;
     let sources = LabSources { lab: Some(lab), corpus: &args.search.corpus.all()? };
     restore::resume(node, sources, store, &say)?;
     let Some(id) = &args.hardware.plan else {
         let words = format!("this plan was not run; to run it, add --plan {}", prepared.show()?);
-        return Err(Failure::new(Exit::Refused, words));
+        return Err(VerbError::new(ExitKind::Refused, words));
     };
     test.redeem(store, id)?;
     let session = Session::open(node, &access, store, restore::supervisor(), &say)?;
-    let outcome = suite_run::outcome_of("test", plan);
+    let outcome = suite_run::start_outcome("test", plan);
     let report = session.run(test, plan, &mut |progress| printer.show(progress));
     let restored = session.restore();
     drop(session);
@@ -176,7 +177,7 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<Exit, Failure> {
         output::line(harmless(&format!(
             "Finding {} {} on {}.",
             finding.id,
-            fate(finding, &outcome.report),
+            describe_confirmation(finding, &outcome.report),
             node.name
         )))?;
     }
@@ -184,7 +185,7 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<Exit, Failure> {
 }
 
 /// Returns whether the run on hardware confirmed a finding from emulation, in words.
-fn fate(finding: &Finding, report: &Report) -> &'static str {
+fn describe_confirmation(finding: &Finding, report: &Report) -> &'static str {
     if report.findings().iter().any(|found| found.check == finding.check && found.class == finding.class) {
         "is confirmed"
     } else if report.cells.iter().any(|cell| cell.check == finding.check && cell.judged > 0)

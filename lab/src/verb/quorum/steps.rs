@@ -7,10 +7,10 @@ use fencelab_quorum::step::Step;
 use fencelab_quorum::{Nodes, list};
 
 /// A function that parses the value of an option into a step.
-type Reader = fn(&Rules, &str) -> anyhow::Result<Step>;
+type StepParser = fn(&Rules, &str) -> anyhow::Result<Step>;
 
 /// The name, value, help and meaning of each option.
-const OPTIONS: [(&str, &str, &str, Reader); 12] = [
+const OPTIONS: [(&str, &str, &str, StepParser); 12] = [
     (
         "split",
         "NODES/NODES",
@@ -71,9 +71,9 @@ fn nodes_or_all(rules: &Rules, text: &str) -> anyhow::Result<Nodes> {
 
 /// The steps on the command line, each as its position, its row of `OPTIONS` and its value.
 #[derive(Debug)]
-pub(super) struct Steps(Vec<(usize, usize, String)>);
+pub(super) struct StepArgs(Vec<(usize, usize, String)>);
 
-impl Steps {
+impl StepArgs {
     pub(super) fn read(&self, rules: &Rules) -> anyhow::Result<Vec<Step>> {
         self.0
             .iter()
@@ -84,7 +84,7 @@ impl Steps {
     }
 }
 
-impl clap::Args for Steps {
+impl clap::Args for StepArgs {
     fn augment_args(command: Command) -> Command {
         command.args(OPTIONS.map(|(name, value, help, _)| {
             let option = Arg::new(name)
@@ -105,7 +105,7 @@ impl clap::Args for Steps {
     }
 }
 
-impl clap::FromArgMatches for Steps {
+impl clap::FromArgMatches for StepArgs {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let mut steps = Vec::new();
         for (row, (name, ..)) in OPTIONS.iter().enumerate() {

@@ -8,12 +8,12 @@ use fencelab_recorder::proxy::Summary;
 use fencelab_recorder::run::{Intent, exit_code};
 use fencelab_transcript::{Body, Kind, Transcript, review};
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::LinkName;
-use crate::terminal::tell;
+use crate::terminal::print_notice;
 
 /// The circumstances of a recording in which the device never answered.
-pub(super) struct Nothing<'a> {
+pub(super) struct EmptyRecording<'a> {
     pub(super) device: &'a str,
     /// Where the recorder listened.
     pub(super) place: &'a Place,
@@ -22,20 +22,20 @@ pub(super) struct Nothing<'a> {
     pub(super) ended: Option<ExitStatus>,
 }
 
-impl Nothing<'_> {
+impl EmptyRecording<'_> {
     /// Returns an error that says why nothing was recorded, and what to do.
-    pub(super) fn failure(&self, command: &[String], summary: &Summary) -> Failure {
+    pub(super) fn failure(&self, command: &[String], summary: &Summary) -> VerbError {
         let Self { device, place, link, .. } = self;
         let words = match &summary.unreachable {
-            _ if summary.clients == 0 => self.nobody_came(command),
-            Some(why) => format!("{device}: {why}; {}", link.row().if_silent),
-            None => format!("the device at {device} never answered; {}", link.row().if_silent),
+            _ if summary.clients == 0 => self.describe_no_client(command),
+            Some(why) => format!("{device}: {why}; {}", link.facts().if_silent),
+            None => format!("the device at {device} never answered; {}", link.facts().if_silent),
         };
         tracing::debug!("the recorder listened at {place}");
-        Failure::new(Exit::Network, format!("{words}. No transcript was written."))
+        VerbError::new(ExitKind::Network, format!("{words}. No transcript was written."))
     }
 
-    fn nobody_came(&self, command: &[String]) -> String {
+    fn describe_no_client(&self, command: &[String]) -> String {
         let place = self.place;
         let (placeholders, needed) = match place {
             Place::Address(_) => ("{host} and {port}", ["{host}", "{port}"]),
@@ -58,8 +58,13 @@ impl Nothing<'_> {
 }
 
 /// Prints what was recorded, and what is odd about it.
-pub(super) fn report(path: &Path, link: LinkName, summary: &Summary, intent: &Intent) -> Result<(), Failure> {
-    let transcript = Transcript::load(path).or_exit(Exit::System)?;
+pub(super) fn report(
+    path: &Path,
+    link: LinkName,
+    summary: &Summary,
+    intent: &Intent,
+) -> Result<(), VerbError> {
+    let transcript = Transcript::load(path).or_exit(ExitKind::System)?;
     let unread = transcript
         .events
         .iter()
@@ -77,7 +82,7 @@ pub(super) fn report(path: &Path, link: LinkName, summary: &Summary, intent: &In
         "fencelab: {name}: {} events, {} {} to the device, {} from it{marked}",
         summary.events,
         summary.to_device,
-        if summary.to_device == 1 { link.row().unit.trim_end_matches('s') } else { link.row().unit },
+        if summary.to_device == 1 { link.facts().unit.trim_end_matches('s') } else { link.facts().unit },
         summary.from_device
     );
     if unread > 0 {
@@ -86,7 +91,7 @@ pub(super) fn report(path: &Path, link: LinkName, summary: &Summary, intent: &In
              prints the reasons"
         );
     }
-    review::of_transcript(&transcript).lines().iter().for_each(tell);
+    review::of_transcript(&transcript).lines().iter().for_each(print_notice);
     if summary.masked > 0 {
         eprintln!("fencelab: {} events contained a secret and are masked completely", summary.masked);
     }
@@ -94,7 +99,7 @@ pub(super) fn report(path: &Path, link: LinkName, summary: &Summary, intent: &In
     for warning in summary.warnings.iter().chain(&unechoed) {
         eprintln!("fencelab: warning: {warning}");
     }
-    let is_one = link.row().has_one_plug;
+    let is_one = link.facts().has_one_plug;
     if intent.is_unclear(!is_one) {
         let example = if is_one { "--action off" } else { "--action off --plug 3" };
         eprintln!(

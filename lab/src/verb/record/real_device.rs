@@ -10,37 +10,37 @@ use fencelab_wire::serial::Line;
 
 use super::RecordArgs;
 use crate::address;
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::LinkName;
 
 /// The address or the serial port of the device that is recorded.
 #[derive(Clone, Debug)]
-pub(super) enum Real {
+pub(super) enum RecordedDevice {
     At(SocketAddr),
     Port(PathBuf, Line),
 }
 
-impl Real {
+impl RecordedDevice {
     /// Returns the device that `--device` names, and the link to it.
-    pub(super) fn of(args: &RecordArgs) -> Result<(Self, Link), Failure> {
+    pub(super) fn from_args(args: &RecordArgs) -> Result<(Self, Link), VerbError> {
         let credentials = args.credentials.as_deref();
         if args.link == LinkName::Serial {
-            let (path, line) = port(&args.device)?;
+            let (path, line) = parse_serial_port(&args.device)?;
             return Ok((Self::Port(path, line), LinkName::serial(line, credentials)?));
         }
-        let link = args.link.of_device(credentials)?;
+        let link = args.link.with_logins(credentials)?;
         let usual = link.protocol().ports().first().copied().unwrap_or_default();
         let device = address::resolve(&args.device, usual)?;
         if device.port() == 0 {
             let words =
                 format!("{} has no usual port; name the device as HOST:PORT", link.protocol().spelling());
-            return Err(Failure::new(Exit::Usage, words));
+            return Err(VerbError::new(ExitKind::Usage, words));
         }
         Ok((Self::At(device), link))
     }
 
     /// Returns the network port for the header, or `None` for a serial port.
-    pub(super) fn number(&self) -> Option<u16> {
+    pub(super) fn port_number(&self) -> Option<u16> {
         match self {
             Self::At(address) => Some(address.port()),
             Self::Port(..) => None,
@@ -48,12 +48,12 @@ impl Real {
     }
 
     /// Starts the proxy in front of it.
-    pub(super) fn proxy(&self, args: &RecordArgs, link: Link, tape: Tape) -> Result<Proxy, Failure> {
+    pub(super) fn proxy(&self, args: &RecordArgs, link: Link, tape: Tape) -> Result<Proxy, VerbError> {
         match self {
             Self::At(address) => Proxy::start(args.listen, named(&args.device, *address), link, tape),
             Self::Port(path, _) => Proxy::at_port(path, link, tape),
         }
-        .or_exit(Exit::Network)
+        .or_exit(ExitKind::Network)
     }
 }
 
@@ -68,13 +68,13 @@ fn named(device: &str, socket: SocketAddr) -> DeviceAddress {
 }
 
 /// Parses a serial port such as `/dev/ttyUSB0`, `/dev/ttyUSB0,19200` or `/dev/ttyUSB0,9600,7E1`.
-fn port(text: &str) -> Result<(PathBuf, Line), Failure> {
+fn parse_serial_port(text: &str) -> Result<(PathBuf, Line), VerbError> {
     let (path, settings) = text.split_once(',').unwrap_or((text, ""));
     let line = if settings.is_empty() { Ok(Line::default()) } else { settings.parse() };
-    Ok((PathBuf::from(path), line.or_exit(Exit::Usage)?))
+    Ok((PathBuf::from(path), line.or_exit(ExitKind::Usage)?))
 }
 
-impl fmt::Display for Real {
+impl fmt::Display for RecordedDevice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::At(address) => address.fmt(f),
@@ -94,9 +94,9 @@ mod tests {
             ("/dev/ttyS1,19200", "/dev/ttyS1", "19200,8N1"),
             ("/dev/ttyS1,9600,7E1,xonxoff", "/dev/ttyS1", "9600,7E1,xonxoff"),
         ] {
-            let (at, set) = port(text).unwrap();
+            let (at, set) = parse_serial_port(text).unwrap();
             assert_eq!((at, set.to_string().as_str()), (PathBuf::from(path), line));
         }
-        assert!(port("/dev/ttyS1,fast").is_err());
+        assert!(parse_serial_port("/dev/ttyS1,fast").is_err());
     }
 }

@@ -9,7 +9,7 @@ use fencelab_transcript::{Body, Event, Kind, Side};
 use crate::credentials;
 
 /// Explains why a client made no request, and how to fix that. `said` is its whole dialogue.
-pub(super) fn reason(said: &[Event], place: &str) -> String {
+pub(super) fn explain(said: &[Event], place: &str) -> String {
     if !said.iter().any(|event| matches!(event.kind, Kind::Say { from: Side::Agent, .. } | Kind::Open(_))) {
         return format!(
             "the command never connected to the replay at {place}; write {{host}} and {{port}} in its arguments in place of the \
@@ -25,7 +25,7 @@ pub(super) fn reason(said: &[Event], place: &str) -> String {
 }
 
 /// Explains what is wrong with a login at a console.
-pub(super) fn at_console(came: &str) -> String {
+pub(super) fn explain_console(came: &str) -> String {
     let lab = credentials::lab();
     match came.trim_matches('`') {
         // The replay never says what the other password was.
@@ -82,10 +82,10 @@ mod tests {
             let details = [("user".to_owned(), user.into()), ("error".to_owned(), "refused".into())];
             [Event::open(Duration::ZERO, 1, details.into_iter().collect())]
         };
-        assert_eq!(reason(&open("admin"), "x"), "the client logged in as admin; a replay expects lab");
-        assert!(reason(&open("lab"), "x").ends_with("a replay expects `fencelab`"));
-        assert_eq!(at_console("`admin`"), "the client logged in as admin; a replay expects lab");
-        assert!(reason(&[], "127.0.0.1:7").contains("never connected to the replay at 127.0.0.1:7"));
+        assert_eq!(explain(&open("admin"), "x"), "the client logged in as admin; a replay expects lab");
+        assert!(explain(&open("lab"), "x").ends_with("a replay expects `fencelab`"));
+        assert_eq!(explain_console("`admin`"), "the client logged in as admin; a replay expects lab");
+        assert!(explain(&[], "127.0.0.1:7").contains("never connected to the replay at 127.0.0.1:7"));
     }
 
     #[test]

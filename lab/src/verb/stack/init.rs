@@ -10,7 +10,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, wait, waitpid};
 use nix::unistd::Pid;
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::output;
 
 /// The steps of the test: the action, the state before it, its correct exit codes, and the correct code of
@@ -43,29 +43,31 @@ pub(super) struct InitArgs {
     pidfile: Option<PathBuf>,
 }
 
-pub(super) fn run(args: &InitArgs) -> Result<Exit, Failure> {
-    let script = std::path::absolute(&args.script).or_exit(Exit::Input)?;
+pub(super) fn run(args: &InitArgs) -> Result<ExitKind, VerbError> {
+    let script = std::path::absolute(&args.script).or_exit(ExitKind::Input)?;
     // Many scripts take a zombie for a running daemon, and in many containers process 1 reaps no orphans. So this process does.
-    nix::sys::prctl::set_child_subreaper(true).context("cannot adopt the daemon").or_exit(Exit::System)?;
+    nix::sys::prctl::set_child_subreaper(true)
+        .context("cannot adopt the daemon")
+        .or_exit(ExitKind::System)?;
     let call =
-        |action: &str| run_script(&script, action).context("cannot run timeout").or_exit(Exit::Command);
+        |action: &str| run_script(&script, action).context("cannot run timeout").or_exit(ExitKind::Command);
     match call("status")? {
         0 => {
-            return Err(Failure::new(
-                Exit::Refused,
+            return Err(VerbError::new(
+                ExitKind::Refused,
                 "`status` says that the service runs; stop it first, or fix `status` if it is stopped",
             ));
         }
-        126 | 127 => return Err(Failure::new(Exit::Input, format!("cannot run {}", script.display()))),
+        126 | 127 => return Err(VerbError::new(ExitKind::Input, format!("cannot run {}", script.display()))),
         _ => {}
     }
-    let mut exit = Exit::Success;
+    let mut exit = ExitKind::Success;
     let mut status = 3;
     for (action, before, right, after) in WALK {
         let code = match &args.pidfile {
             _ if action != KILL => call(action)?,
             // The process id in the file can be trusted only while the service runs.
-            Some(file) if status == 0 => i32::from(end(file).is_none()),
+            Some(file) if status == 0 => i32::from(kill_daemon(file).is_none()),
             _ => continue,
         };
         status = call("status")?;
@@ -75,7 +77,7 @@ pub(super) fn run(args: &InitArgs) -> Result<Exit, Failure> {
             output::line(format!(
                 "wrong  {action} while {before}: exit {code}, then status {status}; LSB wants {right:?}, then {after}"
             ))?;
-            exit = Exit::Findings;
+            exit = ExitKind::Findings;
         }
     }
     call("stop").map(|_| exit)
@@ -99,7 +101,7 @@ fn run_script(script: &Path, action: &str) -> std::io::Result<i32> {
 }
 
 /// Kills the daemon, and waits until it is gone.
-fn end(pidfile: &Path) -> Option<()> {
+fn kill_daemon(pidfile: &Path) -> Option<()> {
     let id = std::fs::read_to_string(pidfile).ok()?.trim().parse().ok().filter(|id| *id > 1)?;
     let begun = Instant::now();
     kill(Pid::from_raw(id), Signal::SIGKILL).ok()?;

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::Context;
 
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 
 const CLUSTER: &str = include_str!("../../../../suites/pacemaker/cluster.sh");
 const SCENARIOS: &str = include_str!("../../../../suites/pacemaker/scenarios.sh");
@@ -24,21 +24,21 @@ pub(super) struct PacemakerArgs {
     keep: Option<PathBuf>,
 }
 
-pub(super) fn run(args: &PacemakerArgs) -> Result<Exit, Failure> {
-    let program = std::env::current_exe().or_exit(Exit::System)?;
+pub(super) fn run(args: &PacemakerArgs) -> Result<ExitKind, VerbError> {
+    let program = std::env::current_exe().or_exit(ExitKind::System)?;
     let ours = [("fence-agents", !args.installed_agents), ("fencelab-fenced", !args.our_fencer.is_empty())];
     let ours =
         ours.into_iter().filter(|(_, is_needed)| *is_needed).map(|(name, _)| program.with_file_name(name));
     let theirs = ["corosync", "pacemakerd", "stonith_admin", "fence_ilo4"]
         .map(|name| Path::new("/usr/sbin").join(name));
     if let Some(missing) = ours.chain(theirs).find(|path| !path.exists()) {
-        return Err(Failure::new(
-            Exit::Untested,
+        return Err(VerbError::new(
+            ExitKind::Untested,
             format!("{} is missing; docs/stack/pacemaker.md says what to install", missing.display()),
         ));
     }
     if !nix::unistd::geteuid().is_root() {
-        return Err(Failure::new(Exit::Untested, "Pacemaker runs as two users, so this needs root"));
+        return Err(VerbError::new(ExitKind::Untested, "Pacemaker runs as two users, so this needs root"));
     }
     let status = Command::new("setpriv")
         .args(
@@ -52,12 +52,17 @@ pub(super) fn run(args: &PacemakerArgs) -> Result<Exit, Failure> {
         .env("OUR_FENCER", args.our_fencer.join(" "))
         .env(
             "KEEP",
-            args.keep.as_ref().map(std::path::absolute).transpose().or_exit(Exit::Input)?.unwrap_or_default(),
+            args.keep
+                .as_ref()
+                .map(std::path::absolute)
+                .transpose()
+                .or_exit(ExitKind::Input)?
+                .unwrap_or_default(),
         )
         .status();
-    match status.context("cannot run setpriv of util-linux").or_exit(Exit::Command)?.code() {
-        Some(0) => Ok(Exit::Success),
-        Some(99) => Ok(Exit::Findings),
-        _ => Err(Failure::new(Exit::Untested, "the cluster did not work; --keep DIR saves its logs")),
+    match status.context("cannot run setpriv of util-linux").or_exit(ExitKind::Command)?.code() {
+        Some(0) => Ok(ExitKind::Success),
+        Some(99) => Ok(ExitKind::Findings),
+        _ => Err(VerbError::new(ExitKind::Untested, "the cluster did not work; --keep DIR saves its logs")),
     }
 }

@@ -7,11 +7,11 @@ use fencelab_splits::Subject;
 use fencelab_suites::Stop;
 use indicatif::ProgressBar;
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 use crate::{output, signals};
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
-enum Part {
+enum SearchedPart {
     /// Our fencing daemon.
     Fencing,
     /// The rules of votequorum, with our quorum device and arbiter.
@@ -23,16 +23,16 @@ enum Part {
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct SearchArgs {
+pub(super) struct StackSearchArgs {
     /// What to search.
     #[arg(value_enum, default_value = "fencing")]
-    part: Part,
+    part: SearchedPart,
     #[command(flatten)]
-    seeds: Seeds,
+    seeds: SeedArgs,
 }
 
 #[derive(clap::Args, Debug)]
-pub(super) struct Seeds {
+pub(super) struct SeedArgs {
     /// The number of scenarios.
     #[arg(long, value_name = "N", default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]
     scenarios: u64,
@@ -41,9 +41,9 @@ pub(super) struct Seeds {
     seed: u64,
 }
 
-impl Seeds {
+impl SeedArgs {
     /// Returns the seeds, which end at Ctrl-C, and the bar that counts them.
-    pub(super) fn start(&self, stop: &Stop) -> Result<(impl Iterator<Item = u64>, ProgressBar), Failure> {
+    pub(super) fn start(&self, stop: &Stop) -> Result<(impl Iterator<Item = u64>, ProgressBar), VerbError> {
         signals::ask_to_stop(stop.clone())?;
         let bar = ProgressBar::new(self.scenarios);
         let counter = bar.clone();
@@ -57,7 +57,7 @@ impl Seeds {
     }
 }
 
-pub(super) fn run(args: &SearchArgs) -> Result<Exit, Failure> {
+pub(super) fn run(args: &StackSearchArgs) -> Result<ExitKind, VerbError> {
     let stop = Stop::default();
     let mut tally = Tally::default();
     let mut gains = 0;
@@ -70,10 +70,10 @@ pub(super) fn run(args: &SearchArgs) -> Result<Exit, Failure> {
         .then(|| tracing::dispatcher::set_default(&tracing::Dispatch::none()));
     for seed in seeds {
         let result = match args.part {
-            Part::Fencing => play(seed, &mut tally).map(|()| 0),
-            Part::Quorum => Subject::Quorum.play(seed),
-            Part::Tickets => Subject::Tickets.play(seed),
-            Part::Booth => Subject::Booth.play(seed),
+            SearchedPart::Fencing => play(seed, &mut tally).map(|()| 0),
+            SearchedPart::Quorum => Subject::Quorum.play(seed),
+            SearchedPart::Tickets => Subject::Tickets.play(seed),
+            SearchedPart::Booth => Subject::Booth.play(seed),
         };
         gains += result.as_ref().unwrap_or(&0);
         if let Some(finding) = result.err().filter(|finding| broken.insert(finding.property)) {
@@ -84,16 +84,16 @@ pub(super) fn run(args: &SearchArgs) -> Result<Exit, Failure> {
     let played = bar.position();
     bar.finish_and_clear();
     if !broken.is_empty() {
-        return Ok(Exit::Findings);
+        return Ok(ExitKind::Findings);
     }
     let Tally { requests, successes, deceived } = tally;
     let figures = match args.part {
-        Part::Fencing => format!(
+        SearchedPart::Fencing => format!(
             "Of {requests} requests, {successes} succeeded, {deceived} of them because an agent lied."
         ),
-        Part::Quorum => format!("A partition became quorate {gains} times."),
-        Part::Tickets | Part::Booth => format!("The ticket was granted {gains} times."),
+        SearchedPart::Quorum => format!("A partition became quorate {gains} times."),
+        SearchedPart::Tickets | SearchedPart::Booth => format!("The ticket was granted {gains} times."),
     };
     output::line(format!("All holds in {played} scenarios. {figures}"))?;
-    Ok(if stop.is_asked() { Exit::Untested } else { Exit::Success })
+    Ok(if stop.is_asked() { ExitKind::Untested } else { ExitKind::Success })
 }

@@ -4,15 +4,15 @@ use anyhow::Context;
 use fencelab_splits::vqsim::{Comparison, compare};
 use fencelab_suites::Stop;
 
-use super::search::Seeds;
-use crate::exit::{Exit, Failure, OrExit};
+use super::search::SeedArgs;
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::output;
 
 // Options of `stack vqsim`.
 #[derive(clap::Args, Debug)]
 pub(super) struct VqsimArgs {
     #[command(flatten)]
-    seeds: Seeds,
+    seeds: SeedArgs,
     /// The number of sequences that run at the same time. They mostly wait.
     #[arg(long, value_name = "N", default_value_t = 24, value_parser = clap::value_parser!(u8).range(1..))]
     jobs: u8,
@@ -24,7 +24,7 @@ pub(super) struct VqsimArgs {
     verbose: bool,
 }
 
-pub(super) fn run(args: &VqsimArgs) -> Result<Exit, Failure> {
+pub(super) fn run(args: &VqsimArgs) -> Result<ExitKind, VerbError> {
     let stop = Stop::default();
     let (seeds, bar) = args.seeds.start(&stop)?;
     let results = fencelab_base::parallel::map(args.jobs.into(), seeds, |seed| {
@@ -34,7 +34,7 @@ pub(super) fn run(args: &VqsimArgs) -> Result<Exit, Failure> {
             .with_context(|| format!("seed {seed}"))
     });
     bar.finish_and_clear();
-    let all: Vec<_> = results.into_iter().collect::<anyhow::Result<_>>().or_exit(Exit::Untested)?;
+    let all: Vec<_> = results.into_iter().collect::<anyhow::Result<_>>().or_exit(ExitKind::Untested)?;
     for (seed, it) in &all {
         let kind = match it {
             Comparison { is_explained: false, .. } => "differs",
@@ -54,10 +54,10 @@ pub(super) fn run(args: &VqsimArgs) -> Result<Exit, Failure> {
         count(|it| it.has_split_brain),
     ))?;
     Ok(if different > 0 {
-        Exit::Findings
+        ExitKind::Findings
     } else if stop.is_asked() {
-        Exit::Untested
+        ExitKind::Untested
     } else {
-        Exit::Success
+        ExitKind::Success
     })
 }

@@ -12,7 +12,7 @@ use fencelab_suites::exec::discovery::find;
 use fencelab_suites::{Action, AgentChoice, AgentError, Environment, Plan, Property};
 
 use crate::corpus::CorpusArgs;
-use crate::exit::{Exit, Failure, OrExit};
+use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::output;
 use crate::terminal::ColorChoice;
 
@@ -56,20 +56,20 @@ pub(crate) struct SearchArgs {
 #[derive(Args, Debug)]
 pub(crate) struct AgentArgs {
     /// Give the agent this option in every case. May be repeated.
-    #[arg(long, value_name = "KEY=VALUE", value_parser = option)]
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_option)]
     pub(crate) option: Vec<(String, String)>,
     /// Give external agents this variable, or the one of this name in your environment. May be repeated.
     ///
     /// Agents start with an almost empty environment. Reports show values that are written here, and of other variables only the
     /// names.
-    #[arg(long, value_name = "NAME[=VALUE]", value_parser = variable)]
-    pub(crate) env: Vec<Variable>,
+    #[arg(long, value_name = "NAME[=VALUE]", value_parser = parse_variable)]
+    pub(crate) env: Vec<AgentVariable>,
 }
 
 impl AgentArgs {
     pub(crate) fn environment(&self) -> Environment {
         let mut environment = Environment::default();
-        for Variable { name, value, is_typed } in &self.env {
+        for AgentVariable { name, value, is_typed } in &self.env {
             if *is_typed {
                 environment.set(name, value);
             } else {
@@ -82,7 +82,7 @@ impl AgentArgs {
 
 /// An environment variable for external agents.
 #[derive(Clone, Debug)]
-pub(crate) struct Variable {
+pub(crate) struct AgentVariable {
     name: String,
     value: String,
     /// Whether the value was written on the command line.
@@ -127,12 +127,12 @@ impl SearchArgs {
     }
 
     /// Refuses a folder for findings that cannot be written, before any work is done.
-    pub(crate) fn check(&self) -> Result<(), Failure> {
+    pub(crate) fn check(&self) -> Result<(), VerbError> {
         let folder = &self.findings;
         if folder.exists() && !folder.is_dir() {
             let words =
                 format!("{} is a file; findings are saved in a folder: --findings DIR", folder.display());
-            return Err(Failure::new(Exit::System, words));
+            return Err(VerbError::new(ExitKind::System, words));
         }
         // The folder is made only when there is something to save. To check now that this will work, a trial
         // folder is made and removed.
@@ -148,20 +148,20 @@ impl SearchArgs {
                     "cannot save findings in {folder}: {parent}: {error}; name another folder by --findings"
                 )
             })
-            .or_exit(Exit::System)
+            .or_exit(ExitKind::System)
     }
 }
 
 impl ReportArgs {
     /// Checks before the work starts that the report files can be written.
-    pub(crate) fn check(&self) -> Result<(), Failure> {
+    pub(crate) fn check(&self) -> Result<(), VerbError> {
         [&self.junit, &self.html, &self.json].into_iter().flatten().try_for_each(|path| check_file(path))
     }
 }
 
 /// Refuses a file that cannot be written. Its contents are not changed.
-pub(crate) fn check_file(path: &Path) -> Result<(), Failure> {
-    output::may_write(path, true)?;
+pub(crate) fn check_file(path: &Path) -> Result<(), VerbError> {
+    output::check_writable(path, true)?;
     let is_new = !path.exists();
     if !is_new && !path.is_file() && !path.is_dir() {
         // Opening and closing a pipe would end its reader.
@@ -172,14 +172,14 @@ pub(crate) fn check_file(path: &Path) -> Result<(), Failure> {
         .append(true)
         .open(path)
         .map_err(|error| anyhow!("cannot write {}: {error}", path.display()))
-        .or_exit(Exit::System)?;
+        .or_exit(ExitKind::System)?;
     if is_new {
         let _ = std::fs::remove_file(path);
     }
     Ok(())
 }
 
-fn option(text: &str) -> Result<(String, String), String> {
+fn parse_option(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or("write KEY=VALUE")?;
     if fencelab_suites::is_secret_option(&key.replace('-', "_")) {
         return Err(String::from("fencelab gives passwords and communities to the agent itself"));
@@ -187,7 +187,7 @@ fn option(text: &str) -> Result<(String, String), String> {
     Ok((key.to_owned(), value.to_owned()))
 }
 
-fn variable(text: &str) -> Result<Variable, String> {
+fn parse_variable(text: &str) -> Result<AgentVariable, String> {
     let (name, value) = match text.split_once('=') {
         Some((name, value)) => (name, Some(value.to_owned())),
         None => (text, None),
@@ -202,20 +202,20 @@ fn variable(text: &str) -> Result<Variable, String> {
             std::env::var(name).map_err(|error| format!("{name}: {error}; set it, or write {name}=VALUE"))?
         }
     };
-    Ok(Variable { name: name.to_owned(), value, is_typed })
+    Ok(AgentVariable { name: name.to_owned(), value, is_typed })
 }
 
 /// Returns the paths of the devices that were named by a path, by their ids. The command that reproduces a
 /// finding names them in the same way.
-pub(crate) fn paths(names: &[String], devices: &[Arc<DeviceSpec>]) -> BTreeMap<String, String> {
+pub(crate) fn device_paths(names: &[String], devices: &[Arc<DeviceSpec>]) -> BTreeMap<String, String> {
     let is_path = |(name, _): &(&String, &Arc<DeviceSpec>)| Path::new(name).join("device.toml").is_file();
     names.iter().zip(devices).filter(is_path).map(|(name, spec)| (spec.id.clone(), name.clone())).collect()
 }
 
 /// Returns the error for an agent that cannot be tested.
-pub(crate) fn unfit(error: AgentError) -> Failure {
-    let exit = if error.is_there() { Exit::Untested } else { Exit::Input };
-    Failure { exit, error: error.into() }
+pub(crate) fn agent_failure(error: AgentError) -> VerbError {
+    let exit = if error.is_there() { ExitKind::Untested } else { ExitKind::Input };
+    VerbError { exit, error: error.into() }
 }
 
 /// Makes the path of an agent absolute, because agents run in folders of their own. Links are not resolved,
@@ -229,7 +229,7 @@ pub(crate) fn absolute(choice: AgentChoice) -> AgentChoice {
 
 /// Returns the external agents that the devices list but this machine lacks, if the plan asks for external
 /// agents.
-pub(crate) fn missing(plan: &Plan) -> Vec<String> {
+pub(crate) fn missing_agents(plan: &Plan) -> Vec<String> {
     if !plan.agents.contains(&AgentChoice::Found) {
         return Vec::new();
     }
@@ -243,12 +243,12 @@ mod tests {
 
     #[test]
     fn a_variable_is_given_or_taken_from_the_environment() {
-        let typed = variable("A=b=c").unwrap();
+        let typed = parse_variable("A=b=c").unwrap();
         assert_eq!((typed.name.as_str(), typed.value.as_str(), typed.is_typed), ("A", "b=c", true));
-        let own = variable("PATH").unwrap();
+        let own = parse_variable("PATH").unwrap();
         assert!(!own.is_typed && own.value == std::env::var("PATH").unwrap());
-        assert!(variable("FENCELAB_NOT_SET").unwrap_err().contains("FENCELAB_NOT_SET=VALUE"));
-        assert!(variable("=b").is_err());
+        assert!(parse_variable("FENCELAB_NOT_SET").unwrap_err().contains("FENCELAB_NOT_SET=VALUE"));
+        assert!(parse_variable("=b").is_err());
     }
 
     #[test]
@@ -260,6 +260,6 @@ mod tests {
         std::fs::write(&file, "old").unwrap();
         check_file(&file).unwrap();
         assert_eq!(std::fs::read_to_string(&file).unwrap(), "old");
-        assert_eq!(check_file(folder.path()).unwrap_err().exit, Exit::System);
+        assert_eq!(check_file(folder.path()).unwrap_err().exit, ExitKind::System);
     }
 }

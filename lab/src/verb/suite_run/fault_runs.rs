@@ -3,22 +3,22 @@
 
 use fencelab_suites::{Finding, Gap, Judgement, Report, Trial};
 
-use crate::dialogue::{self, Line};
-use crate::terminal::{Ink, Pen, harmless};
+use crate::dialogue::{self, DialogueLine};
+use crate::terminal::{TermPainter, TextRole, harmless};
 use crate::verb::show;
 
 /// Renders every run that is not shown as a finding.
-pub(crate) fn render(report: &Report, pen: Pen) -> String {
+pub(crate) fn render(report: &Report, pen: TermPainter) -> String {
     let findings = report.findings();
     let is_its = |trial: &Trial, finding: &Finding| {
         (&trial.agent, &trial.device, trial.action) == (&finding.agent, &finding.device, finding.action)
             && finding.expected.is_none()
     };
     let others = report.trials.iter().filter(|trial| !findings.iter().any(|finding| is_its(trial, finding)));
-    others.map(|trial| one(trial, pen)).collect()
+    others.map(|trial| render_run(trial, pen)).collect()
 }
 
-fn one(trial: &Trial, pen: Pen) -> String {
+fn render_run(trial: &Trial, pen: TermPainter) -> String {
     let fault = if trial.fault.is_empty() { "without a fault" } else { &trial.fault };
     let title = format!(
         "{} on {}: {}, plug {} is {}, {fault}",
@@ -28,13 +28,14 @@ fn one(trial: &Trial, pen: Pen) -> String {
         trial.plugs.join(","),
         trial.power
     );
-    let mut text = format!("{}\n", pen.ink(Ink::Strong, title));
+    let mut text = format!("{}\n", pen.paint(TextRole::Strong, title));
     if let Some(transcript) = &trial.transcript {
-        text += &spoken(&dialogue::lines(&transcript.events), pen);
+        text += &render_dialogue(&dialogue::lines(&transcript.events), pen);
     }
     let mut field = |name: &str, value: &str| {
         if !value.is_empty() {
-            text += &format!("  {} {}\n", pen.ink(Ink::Faint, format_args!("{name:<8}")), harmless(value));
+            text +=
+                &format!("  {} {}\n", pen.paint(TextRole::Faint, format_args!("{name:<8}")), harmless(value));
         }
     };
     field("called", &trial.call.command.join(" "));
@@ -56,16 +57,17 @@ fn one(trial: &Trial, pen: Pen) -> String {
 }
 
 /// Renders the dialogue. A line that is repeated without an answer is shown once.
-fn spoken(lines: &[Line], pen: Pen) -> String {
-    let is_again =
-        |one: &Line, next: &Line| one.side.is_some() && (one.side, &one.text) == (next.side, &next.text);
+fn render_dialogue(lines: &[DialogueLine], pen: TermPainter) -> String {
+    let is_again = |one: &DialogueLine, next: &DialogueLine| {
+        one.side.is_some() && (one.side, &one.text) == (next.side, &next.text)
+    };
     let mut text = String::new();
     for same in lines.chunk_by(is_again) {
         let [first, more @ ..] = same else { continue };
-        text += &show::one(pen, first);
+        text += &show::render_line(pen, first);
         if let Some(last) = more.last() {
             let words = format!("the same {} times more, until {:.3} s", more.len(), last.at.as_secs_f64());
-            text += &format!("{:>22} {}\n", "·", pen.ink(Ink::Faint, words));
+            text += &format!("{:>22} {}\n", "·", pen.paint(TextRole::Faint, words));
         }
     }
     text
@@ -103,7 +105,7 @@ mod tests {
 
     #[test]
     fn a_request_that_nobody_answers_is_shown_once() {
-        let line = |at, side, text: &str| Line {
+        let line = |at, side, text: &str| DialogueLine {
             at: Duration::from_secs(at),
             session: 1,
             side: Some(side),
@@ -118,7 +120,7 @@ mod tests {
             line(2, Side::Agent, "Get"),
             line(3, Side::Device, "Get"),
         ];
-        let text = spoken(&lines, Pen::stdout(ColorChoice::Never));
+        let text = render_dialogue(&lines, TermPainter::stdout(ColorChoice::Never));
         assert_eq!(text.lines().count(), 3, "{text}");
         assert!(text.contains("the same 2 times more, until 2.000 s"), "{text}");
     }

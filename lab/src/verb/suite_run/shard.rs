@@ -1,31 +1,31 @@
 //! Parses `--shard`, which says what part of the work this machine does.
 
 /// A job scheduler that numbers its machines in environment variables.
-struct Scheduler {
+struct JobScheduler {
     index: &'static str,
     /// The number of the first machine.
-    first: First,
+    first: FirstIndex,
     /// The variable with the number of machines. Without one, the user must give that number.
     count: Option<&'static str>,
 }
 
 /// The number that a scheduler gives its first machine: a fixed one, or that in a variable.
-enum First {
+enum FirstIndex {
     Number(u32),
     Variable(&'static str),
 }
 
-const SCHEDULERS: [Scheduler; 3] = [
+const SCHEDULERS: [JobScheduler; 3] = [
     // An Indexed Job of Kubernetes.
-    Scheduler { index: "JOB_COMPLETION_INDEX", first: First::Number(0), count: None },
+    JobScheduler { index: "JOB_COMPLETION_INDEX", first: FirstIndex::Number(0), count: None },
     // A job array of Slurm.
-    Scheduler {
+    JobScheduler {
         index: "SLURM_ARRAY_TASK_ID",
-        first: First::Variable("SLURM_ARRAY_TASK_MIN"),
+        first: FirstIndex::Variable("SLURM_ARRAY_TASK_MIN"),
         count: Some("SLURM_ARRAY_TASK_COUNT"),
     },
     // `parallel:` of GitLab.
-    Scheduler { index: "CI_NODE_INDEX", first: First::Number(1), count: Some("CI_NODE_TOTAL") },
+    JobScheduler { index: "CI_NODE_INDEX", first: FirstIndex::Number(1), count: Some("CI_NODE_TOTAL") },
 ];
 
 /// Reads `2/8`, the second of eight parts; `auto` and `auto/8` take the number of the part from the scheduler.
@@ -39,7 +39,7 @@ fn parse_with(text: &str, variable: &dyn Fn(&str) -> Option<String>) -> Result<(
         None => (text, None),
     };
     let shard = match part {
-        "auto" => automatic(count, variable)?,
+        "auto" => from_scheduler(count, variable)?,
         part => (part.parse().ok(), count.and_then(|count| count.parse().ok())),
     };
     match shard {
@@ -49,20 +49,20 @@ fn parse_with(text: &str, variable: &dyn Fn(&str) -> Option<String>) -> Result<(
 }
 
 /// Returns the shard that the scheduler assigns, counted from 1, and the number of shards.
-fn automatic(
+fn from_scheduler(
     count: Option<&str>,
     variable: &dyn Fn(&str) -> Option<String>,
 ) -> Result<(Option<u32>, Option<u32>), String> {
     let number = |name: &str| variable(name)?.parse::<u32>().ok();
     // GitLab sets only the total where a job is not divided.
-    let is_there = |it: &&Scheduler| variable(it.index).is_some() || it.count.and_then(number) == Some(1);
+    let is_there = |it: &&JobScheduler| variable(it.index).is_some() || it.count.and_then(number) == Some(1);
     let Some(scheduler) = SCHEDULERS.iter().find(is_there) else {
         let names = SCHEDULERS.map(|it| it.index).join(", ");
         return Err(format!("no scheduler has numbered this machine: none of {names} is set; write K/N"));
     };
     let first = match scheduler.first {
-        First::Number(first) => Some(first),
-        First::Variable(name) => number(name),
+        FirstIndex::Number(first) => Some(first),
+        FirstIndex::Variable(name) => number(name),
     };
     let count = match count {
         Some(count) => count.parse().ok(),

@@ -10,43 +10,46 @@ use fencelab_devices::DeviceSpec;
 use fencelab_suites::exec::discovery::find;
 use fencelab_suites::{AgentChoice, Plan, agents_for};
 
-use super::args::{absolute, paths, unfit};
+use super::args::{absolute, agent_failure, device_paths};
 use crate::corpus::CorpusArgs;
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitKind, VerbError};
 
 /// The meaning that a verb gives a bare word which could be both an agent and a device, or is neither.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Usual {
+pub(crate) enum DefaultMeaning {
     Agent,
     Device,
 }
 
 /// The agents and devices that the user has named.
-pub(crate) struct Targets {
+pub(crate) struct TestTargets {
     agents: Vec<AgentChoice>,
     devices: Vec<String>,
     /// Whether, without a device, an agent is tried only on the devices that list its name.
     follows_lists: bool,
 }
 
-impl Targets {
+impl TestTargets {
     /// Sorts the bare words into agents and devices, and adds those of `--agent` and `--device`.
     pub(crate) fn new(
         words: &[String],
-        usual: Usual,
+        usual: DefaultMeaning,
         agents: &[AgentChoice],
         devices: &[String],
         corpus: &CorpusArgs,
-    ) -> Result<Self, Failure> {
-        let mut targets =
-            Targets { agents: Vec::new(), devices: Vec::new(), follows_lists: usual == Usual::Agent };
+    ) -> Result<Self, VerbError> {
+        let mut targets = TestTargets {
+            agents: Vec::new(),
+            devices: Vec::new(),
+            follows_lists: usual == DefaultMeaning::Agent,
+        };
         let corpus = corpus.all()?;
         for word in words {
             let Ok(choice) = word.parse::<AgentChoice>();
             let is_device = || Path::new(word).join("device.toml").is_file() || corpus.find(word).is_ok();
             let is_agent = match usual {
-                Usual::Device => is_agent(&choice) && !is_device(),
-                Usual::Agent => is_agent(&choice) || !(is_device() || looks_like_id(word)),
+                DefaultMeaning::Device => is_agent(&choice) && !is_device(),
+                DefaultMeaning::Agent => is_agent(&choice) || !(is_device() || looks_like_id(word)),
             };
             if is_agent {
                 targets.agents.push(choice);
@@ -61,23 +64,23 @@ impl Targets {
     }
 
     /// Puts them into a plan, whose agents stay if none was named.
-    pub(crate) fn fill(self, plan: &mut Plan, corpus: &CorpusArgs) -> Result<(), Failure> {
+    pub(crate) fn fill(self, plan: &mut Plan, corpus: &CorpusArgs) -> Result<(), VerbError> {
         let devices = corpus.devices(&self.devices)?;
-        plan.paths = paths(&self.devices, &devices);
+        plan.paths = device_paths(&self.devices, &devices);
         let agents = if self.agents.is_empty() { std::mem::take(&mut plan.agents) } else { self.agents };
         (plan.devices, plan.agents) = if self.devices.is_empty() && self.follows_lists {
-            of_the_corpus(devices, agents)?
+            match_agents_to_devices(devices, agents)?
         } else {
             (devices, agents)
         };
         let mut tried = 0;
         for spec in &plan.devices {
-            tried += agents_for(spec, &plan.agents).map_err(unfit)?.len();
+            tried += agents_for(spec, &plan.agents).map_err(agent_failure)?.len();
         }
         if tried == 0 {
             let words = "no agent for these devices is on this machine; install one, or name one by --agent (`fencelab list` \
                          shows devices and agents)";
-            return Err(Failure::new(Exit::Input, words));
+            return Err(VerbError::new(ExitKind::Input, words));
         }
         Ok(())
     }
@@ -111,10 +114,10 @@ fn looks_like_id(word: &str) -> bool {
 ///
 /// A plan tries each choice on each of its devices. Where the agents are for different devices, each device therefore gets its own
 /// list of agents, and the plan chooses by that list.
-fn of_the_corpus(
+fn match_agents_to_devices(
     devices: Vec<Arc<DeviceSpec>>,
     choices: Vec<AgentChoice>,
-) -> Result<(Vec<Arc<DeviceSpec>>, Vec<AgentChoice>), Failure> {
+) -> Result<(Vec<Arc<DeviceSpec>>, Vec<AgentChoice>), VerbError> {
     let named: Vec<(&AgentChoice, String)> =
         choices.iter().filter_map(|choice| Some((choice, base_name(choice)?))).collect();
     if named.is_empty() {
@@ -122,13 +125,13 @@ fn of_the_corpus(
     }
     for (choice, name) in &named {
         // No device lists a missing agent either, but the error should say that it is missing.
-        agents_for_one(&devices, choice)?;
+        check_agent_exists(&devices, choice)?;
         if !devices.iter().any(|spec| spec.agents.contains(name)) {
             let words = format!(
                 "no device lists an agent `{name}`; say which device it is for: --device vendor/model (`fencelab list` shows \
                  the devices)"
             );
-            return Err(Failure::new(Exit::Input, words));
+            return Err(VerbError::new(ExitKind::Input, words));
         }
     }
     let all_named = named.len() == choices.len();
@@ -144,7 +147,7 @@ fn of_the_corpus(
     if choices.iter().any(ours) {
         let words = "these built-in and external agents are for different devices; name the devices by --device, or test the \
                      agents one after another";
-        return Err(Failure::new(Exit::Input, words));
+        return Err(VerbError::new(ExitKind::Input, words));
     }
     let mut who: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (choice, name) in &named {
@@ -166,9 +169,9 @@ fn of_the_corpus(
 }
 
 /// Refuses an agent that was named and is not there.
-fn agents_for_one(devices: &[Arc<DeviceSpec>], choice: &AgentChoice) -> Result<(), Failure> {
+fn check_agent_exists(devices: &[Arc<DeviceSpec>], choice: &AgentChoice) -> Result<(), VerbError> {
     if let Some(spec) = devices.first() {
-        agents_for(spec, std::slice::from_ref(choice)).map_err(unfit)?;
+        agents_for(spec, std::slice::from_ref(choice)).map_err(agent_failure)?;
     }
     Ok(())
 }
@@ -200,12 +203,12 @@ mod tests {
         let devices =
             || vec![spec("v/one", &["sh"]), spec("v/two", &["sh", "cat"]), spec("v/three", &["ls"])];
         let named = |name: &str| AgentChoice::Named(name.to_owned());
-        let (specs, choices) = of_the_corpus(devices(), vec![named("sh")]).unwrap();
+        let (specs, choices) = match_agents_to_devices(devices(), vec![named("sh")]).unwrap();
         assert_eq!(specs.iter().map(|spec| spec.id.as_str()).collect::<Vec<_>>(), ["v/one", "v/two"]);
         assert_eq!(choices, [named("sh")], "so that it is tried in full");
 
         let path = AgentChoice::Path("/bin/cat".into());
-        let (specs, choices) = of_the_corpus(devices(), vec![named("sh"), path]).unwrap();
+        let (specs, choices) = match_agents_to_devices(devices(), vec![named("sh"), path]).unwrap();
         let lists: Vec<Vec<String>> = specs.iter().map(|spec| spec.agents.clone()).collect();
         assert_eq!(lists, [vec!["sh"], vec!["sh", "/bin/cat"]]);
         assert_eq!(choices, [AgentChoice::Found]);
@@ -213,7 +216,7 @@ mod tests {
         assert_eq!(programs.len(), 2, "{programs:?}");
         assert!(programs.contains(&fencelab_suites::Agent::External("/bin/cat".into())), "{programs:?}");
 
-        let error = of_the_corpus(devices(), vec![named("sed")]).unwrap_err();
+        let error = match_agents_to_devices(devices(), vec![named("sed")]).unwrap_err();
         assert!(error.error.to_string().contains("--device"), "{}", error.error);
     }
 }

@@ -9,7 +9,7 @@ use crate::support::control;
 
 /// An emulated BMC without delays, with users of several privileges. Its true state is read through the
 /// control interface.
-pub(crate) struct Bmc {
+pub(crate) struct EmulatedBmc {
     pub(crate) emulator: Emulator,
     _folder: tempfile::TempDir,
 }
@@ -36,7 +36,7 @@ users         = [{ name = "lab" }, { name = "guest", privilege = "user" }]
 sessions      = { limit = 4, idle = "60s" }
 "#;
 
-impl Bmc {
+impl EmulatedBmc {
     pub(crate) fn start() -> Self {
         Self::start_with(&[])
     }

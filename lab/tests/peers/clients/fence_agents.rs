@@ -4,7 +4,7 @@ use std::process::Command;
 
 use fencelab_peers::{Ran, run};
 
-use super::bmc::{Bmc, LOGIN};
+use super::bmc::{EmulatedBmc, LOGIN};
 use crate::support::programs::LONG_TIMEOUTS;
 
 const NAMES: &[&str] = &[
@@ -17,7 +17,7 @@ const NAMES: &[&str] = &[
     "fence_imm",
 ];
 
-fn agent(name: &str, bmc: &Bmc, args: &[&str]) -> Ran {
+fn agent(name: &str, bmc: &EmulatedBmc, args: &[&str]) -> Ran {
     let script = format!("--password-script=printf %s {}", LOGIN.1);
     run(Command::new(format!("/usr/sbin/{name}"))
         .args([
@@ -34,7 +34,7 @@ fn agent(name: &str, bmc: &Bmc, args: &[&str]) -> Ran {
 #[test]
 fn every_name_does_every_action() {
     for name in NAMES {
-        let bmc = Bmc::start();
+        let bmc = EmulatedBmc::start();
         let exits = |args: &[&str], expected: i32| {
             let ran = agent(name, &bmc, args);
             assert_eq!(ran.code, Some(expected), "{name} {args:?}: {ran:?}");
@@ -66,7 +66,7 @@ fn both_versions_of_the_protocol_serve_the_plain_name() {
         &["--auth=md5"],
         &["--auth=password"],
     ] {
-        let bmc = Bmc::start();
+        let bmc = EmulatedBmc::start();
         let ran = agent("fence_ipmilan", &bmc, &[args, &["--action=off"]].concat());
         assert_eq!(ran.code, Some(0), "{args:?}: {ran:?}");
         assert!(!bmc.is_on(), "{args:?}");
@@ -75,7 +75,7 @@ fn both_versions_of_the_protocol_serve_the_plain_name() {
 
 #[test]
 fn the_bmc_key_is_given_in_hexadecimal() {
-    let bmc = Bmc::start_with(&[("FENCELAB_KG", "bmc-key")]);
+    let bmc = EmulatedBmc::start_with(&[("FENCELAB_KG", "bmc-key")]);
     let key: String = "bmc-key".bytes().map(|byte| format!("{byte:02x}")).collect();
     let status = |key: &str| {
         agent("fence_ipmilan", &bmc, &["--lanplus", "--cipher=3", "--action=status", "--hexadecimal-kg", key])
@@ -86,7 +86,7 @@ fn the_bmc_key_is_given_in_hexadecimal() {
 
 #[test]
 fn a_reboot_of_a_node_that_is_off_ends_with_it_on() {
-    let bmc = Bmc::start();
+    let bmc = EmulatedBmc::start();
     bmc.set("off");
     let ran = agent("fence_ipmilan", &bmc, &["--lanplus", "--action=reboot"]);
     assert_eq!(ran.code, Some(0), "{ran:?}");

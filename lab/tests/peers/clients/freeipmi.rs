@@ -4,7 +4,7 @@ use std::process::Command;
 
 use fencelab_peers::{Ran, run};
 
-use super::bmc::{Bmc, LOGIN};
+use super::bmc::{EmulatedBmc, LOGIN};
 
 /// IPMI 1.5, then RMCP+ with suites of each kind; each with and without the workaround that `ipmi_sim` needs.
 const INTERFACES: &[&[&str]] = &[
@@ -17,7 +17,7 @@ const INTERFACES: &[&[&str]] = &[
     &["-D", "LAN", "-W", "authcap"],
 ];
 
-fn freeipmi(program: &str, bmc: &Bmc, interface: &[&str], args: &[&str]) -> Ran {
+fn freeipmi(program: &str, bmc: &EmulatedBmc, interface: &[&str], args: &[&str]) -> Ran {
     // FreeIPMI takes a password only from an argument or a configuration file. This one is not a real secret.
     run(Command::new(program)
         .args(["-h", &format!("{}:{}", bmc.host(), bmc.port()), "-u", LOGIN.0, "-p", LOGIN.1, "-l", "ADMIN"])
@@ -28,7 +28,7 @@ fn freeipmi(program: &str, bmc: &Bmc, interface: &[&str], args: &[&str]) -> Ran 
 #[test]
 fn ipmipower_switches() {
     for interface in INTERFACES {
-        let bmc = Bmc::start();
+        let bmc = EmulatedBmc::start();
         let says = |args: &[&str], expected: &str| {
             let ran = freeipmi("ipmipower", &bmc, interface, args);
             let said = ran.stdout.trim().rsplit(": ").next().unwrap_or_default().to_owned();
@@ -50,7 +50,7 @@ fn ipmipower_switches() {
 #[test]
 fn ipmi_chassis_reads_and_controls() {
     for interface in INTERFACES {
-        let bmc = Bmc::start();
+        let bmc = EmulatedBmc::start();
         let status = freeipmi("ipmi-chassis", &bmc, interface, &["--get-chassis-status"]);
         assert_eq!(status.code, Some(0), "{interface:?}: {status:?}");
         assert!(status.stdout.contains("System Power                        : on"), "{status:?}");
@@ -63,7 +63,7 @@ fn ipmi_chassis_reads_and_controls() {
 #[test]
 fn bmc_info_reads_who_it_is() {
     for interface in INTERFACES {
-        let bmc = Bmc::start();
+        let bmc = EmulatedBmc::start();
         let ran = freeipmi("bmc-info", &bmc, interface, &[]);
         assert_eq!(ran.code, Some(0), "{interface:?}: {ran:?}");
         assert!(ran.stdout.contains("IPMI Version"), "{ran:?}");

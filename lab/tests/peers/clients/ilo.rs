@@ -5,22 +5,22 @@ use std::process::Command;
 
 use fencelab_peers::{Ran, run};
 
-use crate::support::pdu::{PASSWORD, Pdu};
+use crate::support::pdu::{EmulatedPdu, PASSWORD};
 use crate::support::programs::{LONG_TIMEOUTS, our_agents};
 
 const FENCELAB: &str = env!("CARGO_BIN_EXE_fencelab");
 const THEIRS: &str = "/usr/sbin/fence_ilo2";
 
 /// Starts an iLO 2 that switches at once, with one more key in `[device]`.
-fn start(folder: &Path, key: &str) -> Pdu {
+fn start(folder: &Path, key: &str) -> EmulatedPdu {
     let text = include_str!("../../../../transcripts/corpus/hpe/ilo2-ribcl/device.toml");
     let text = text.replace("[device]", &format!("[device]\n{key}")).replace("delay =", "# delay =");
     std::fs::write(folder.join("device.toml"), text).unwrap();
-    Pdu::start(folder.to_str().unwrap())
+    EmulatedPdu::start(folder.to_str().unwrap())
 }
 
 /// Runs an agent under a verb of fencelab that fills in the address.
-fn under(verb: &mut Command, agent: &[&str], password: &str, action: &str) -> Ran {
+fn run_under(verb: &mut Command, agent: &[&str], password: &str, action: &str) -> Ran {
     verb.arg("--").args(agent).args(LONG_TIMEOUTS).args([
         "--ip={host}",
         "--ipport={port}",
@@ -31,11 +31,11 @@ fn under(verb: &mut Command, agent: &[&str], password: &str, action: &str) -> Ra
     run(verb.args([format!("--action={action}"), format!("--password-script=printf %s {password}")]))
 }
 
-fn record(ilo: &Pdu, tape: &Path, agent: &[&str], action: &str) {
+fn record(ilo: &EmulatedPdu, tape: &Path, agent: &[&str], action: &str) {
     let mut record = Command::new(FENCELAB);
     let device = format!("{}:{}", ilo.host(), ilo.port());
     record.args(["record", "--link", "ribcl", "--device", &device, "--force", "-o"]).arg(tape);
-    let ran = under(&mut record, agent, PASSWORD, action);
+    let ran = run_under(&mut record, agent, PASSWORD, action);
     assert_eq!(ran.code, Some(0), "{action} of {agent:?}: {ran:?}");
 }
 
@@ -48,7 +48,7 @@ fn what_is_recorded_replays_with_another_password() {
         record(&ilo, &tape, agent, action);
         let text = std::fs::read_to_string(&tape).unwrap();
         assert!(text.contains("HOST_POWER") && !text.contains(PASSWORD), "{text}");
-        let ran = under(Command::new(FENCELAB).arg("replay").arg(&tape), agent, "fencelab", action);
+        let ran = run_under(Command::new(FENCELAB).arg("replay").arg(&tape), agent, "fencelab", action);
         assert_eq!(ran.code, Some(0), "{action} of {agent:?}: {ran:?}");
     }
     assert_eq!(ilo.changes("system"), "01");

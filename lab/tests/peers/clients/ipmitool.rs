@@ -4,9 +4,9 @@ use std::process::Command;
 
 use fencelab_peers::{Ran, run};
 
-use super::bmc::{Bmc, LOGIN};
+use super::bmc::{EmulatedBmc, LOGIN};
 
-pub(crate) fn ipmitool(bmc: &Bmc, interface: &[&str], args: &[&str]) -> Ran {
+pub(crate) fn ipmitool(bmc: &EmulatedBmc, interface: &[&str], args: &[&str]) -> Ran {
     run(Command::new("ipmitool")
         .args(["-H", &bmc.host(), "-p", &bmc.port(), "-U", LOGIN.0, "-E", "-N", "120"])
         .args(interface)
@@ -16,7 +16,7 @@ pub(crate) fn ipmitool(bmc: &Bmc, interface: &[&str], args: &[&str]) -> Ran {
 
 /// Switches off and on, and checks both the reported and the true states.
 fn switches(interface: &[&str]) {
-    let bmc = Bmc::start();
+    let bmc = EmulatedBmc::start();
     let says = |args: &[&str], expected: &str| {
         let ran = ipmitool(&bmc, interface, args);
         assert_eq!((ran.code, ran.stdout.trim()), (Some(0), expected), "{interface:?} {args:?}: {ran:?}");
@@ -81,7 +81,7 @@ fn lanplus_without_a_suite_asks_for_the_suites() {
 /// (`-K`).
 #[test]
 fn a_bmc_key_is_needed_where_there_is_one() {
-    let bmc = Bmc::start_with(&[("FENCELAB_KG", "fifteen-byte-kg")]);
+    let bmc = EmulatedBmc::start_with(&[("FENCELAB_KG", "fifteen-byte-kg")]);
     let status = |key: Option<&str>| {
         let mut command = Command::new("ipmitool");
         command.args([
@@ -110,7 +110,7 @@ fn a_bmc_key_is_needed_where_there_is_one() {
 
 #[test]
 fn the_inventory_is_answered() {
-    let bmc = Bmc::start();
+    let bmc = EmulatedBmc::start();
     for args in [
         &["mc", "info"][..],
         &["mc", "guid"],
@@ -133,7 +133,7 @@ fn the_inventory_is_answered() {
 
 #[test]
 fn an_unknown_command_is_called_invalid() {
-    let bmc = Bmc::start();
+    let bmc = EmulatedBmc::start();
     let ran = ipmitool(&bmc, &["-I", "lanplus", "-C", "3"], &["raw", "0x2e", "0x55"]);
     assert_eq!(ran.code, Some(1), "{ran:?}");
     assert!(ran.stderr.contains("rsp=0xc1): Invalid command"), "{ran:?}");

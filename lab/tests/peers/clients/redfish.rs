@@ -6,7 +6,7 @@ use std::process::Command;
 use fencelab_peers::{Emulator, run};
 use serde_json::json;
 
-use crate::support::pdu::{PASSWORD, Pdu};
+use crate::support::pdu::{EmulatedPdu, PASSWORD};
 use crate::support::programs::{LONG_TIMEOUTS, our_agent};
 use crate::support::redfish::{agent, every_action};
 
@@ -112,7 +112,7 @@ fn a_mockup_becomes_a_device() {
     let ran = run(import.arg("import").arg(folder.path().join("mockup")).arg("--folder").arg(&device));
     assert_eq!(ran.code, Some(0), "{ran:?}");
 
-    let service = Pdu::start(device.to_str().unwrap());
+    let service = EmulatedPdu::start(device.to_str().unwrap());
     for (action, expected) in [("status", 0), ("off", 0), ("status", 2), ("on", 0)] {
         let ran = agent(Path::new(THEIRS), &service, action);
         assert_eq!(ran.code, Some(expected), "{action}: {ran:?}");
@@ -132,7 +132,7 @@ fn a_mockup_becomes_a_device() {
 fn what_is_recorded_becomes_a_device() {
     let folder = tempfile::tempdir().unwrap();
     let fencelab = Path::new(env!("CARGO_BIN_EXE_fencelab"));
-    let service = Pdu::start("hpe/ilo5-redfish");
+    let service = EmulatedPdu::start("hpe/ilo5-redfish");
     // The agent reads the state twice before its order. Its next look sees the plug still on, however late it comes.
     service.set_fault("stale(1h)@status,nth=3");
     let device = format!("{}:{}", service.host(), service.port());
@@ -152,7 +152,7 @@ fn what_is_recorded_becomes_a_device() {
     let learned = run(learn.arg("-o").arg(folder.path().join("my/ilo")));
     assert_eq!(learned.code, Some(0), "{learned:?}");
     assert!(learned.stdout.contains("switching off takes between"), "{learned:?}");
-    let learnt = Pdu::start(folder.path().join("my/ilo").to_str().unwrap());
+    let learnt = EmulatedPdu::start(folder.path().join("my/ilo").to_str().unwrap());
     for (action, expected) in [("off", 0), ("status", 2), ("on", 0), ("status", 0)] {
         let ran = agent(Path::new(THEIRS), &learnt, action);
         assert_eq!(ran.code, Some(expected), "{action}: {ran:?}");

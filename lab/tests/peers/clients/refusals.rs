@@ -8,10 +8,10 @@ use fencelab_peers::{HANG_LIMIT, IpmiSim, Setup, run};
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
 
-use super::bmc::{Bmc, LOGIN};
+use super::bmc::{EmulatedBmc, LOGIN};
 
 /// A login that must fail: the client, its arguments, and its password.
-struct Attempt {
+struct LoginAttempt {
     what: &'static str,
     program: &'static str,
     args: &'static [&'static str],
@@ -21,8 +21,8 @@ struct Attempt {
 const IPMITOOL: &str = "ipmitool";
 const STATUS: [&str; 3] = ["chassis", "power", "status"];
 
-fn attempts() -> Vec<Attempt> {
-    let attempt = |what, program, args, password| Attempt { what, program, args, password };
+fn attempts() -> Vec<LoginAttempt> {
+    let attempt = |what, program, args, password| LoginAttempt { what, program, args, password };
     vec![
         attempt("wrong password, lan", IPMITOOL, &["-I", "lan", "-U", "admin"], "wrong"),
         attempt("wrong password, lanplus", IPMITOOL, &["-I", "lanplus", "-C", "3", "-U", "admin"], "wrong"),
@@ -48,7 +48,7 @@ fn attempts() -> Vec<Attempt> {
 }
 
 /// Returns the client's exit code and its output, without the address of the BMC.
-fn says(attempt: &Attempt, bmc: SocketAddr) -> (Option<i32>, String) {
+fn run_client(attempt: &LoginAttempt, bmc: SocketAddr) -> (Option<i32>, String) {
     let mut command = Command::new(attempt.program);
     if attempt.program == IPMITOOL {
         command.args([
@@ -74,10 +74,10 @@ fn says(attempt: &Attempt, bmc: SocketAddr) -> (Option<i32>, String) {
 #[test]
 fn refusals_read_as_those_of_ipmi_sim() {
     let real = IpmiSim::start(Setup::default());
-    let ours = Bmc::start();
+    let ours = EmulatedBmc::start();
     for attempt in attempts() {
-        let expected = says(&attempt, real.address);
-        assert_eq!(says(&attempt, ours.emulator.address()), expected, "{}", attempt.what);
+        let expected = run_client(&attempt, real.address);
+        assert_eq!(run_client(&attempt, ours.emulator.address()), expected, "{}", attempt.what);
         assert_ne!(expected.1.trim(), "", "{}: the peer says nothing to compare", attempt.what);
     }
 }
@@ -86,8 +86,13 @@ fn refusals_read_as_those_of_ipmi_sim() {
 #[test]
 fn a_full_table_reads_as_that_of_ipmi_sim() {
     let attempts = [
-        Attempt { what: "lan", program: IPMITOOL, args: &["-I", "lan", "-U", "admin"], password: LOGIN.1 },
-        Attempt {
+        LoginAttempt {
+            what: "lan",
+            program: IPMITOOL,
+            args: &["-I", "lan", "-U", "admin"],
+            password: LOGIN.1,
+        },
+        LoginAttempt {
             what: "lanplus",
             program: IPMITOOL,
             args: &["-I", "lanplus", "-C", "3", "-U", "admin"],
@@ -95,11 +100,16 @@ fn a_full_table_reads_as_that_of_ipmi_sim() {
         },
     ];
     let real = IpmiSim::start(Setup::default());
-    let ours = Bmc::start();
+    let ours = EmulatedBmc::start();
     let _kept_by_real: Vec<UdpSocket> = (0..63).map(|_| held_session(real.address)).collect();
     let _kept_by_ours: Vec<UdpSocket> = (0..4).map(|_| held_session(ours.emulator.address())).collect();
     for attempt in attempts {
-        assert_eq!(says(&attempt, ours.emulator.address()), says(&attempt, real.address), "{}", attempt.what);
+        assert_eq!(
+            run_client(&attempt, ours.emulator.address()),
+            run_client(&attempt, real.address),
+            "{}",
+            attempt.what
+        );
     }
 }
 

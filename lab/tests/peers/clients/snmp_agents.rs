@@ -6,11 +6,11 @@ use std::thread;
 
 use fencelab_peers::{Ran, is_campaign, run};
 
-use crate::support::pdu::{PASSWORD, Pdu};
+use crate::support::pdu::{EmulatedPdu, PASSWORD};
 use crate::support::programs::LONG_TIMEOUTS;
 
 /// The description of a test of one agent on one device.
-struct Trial {
+struct SnmpAgentTest {
     agent: &'static str,
     device: &'static str,
     /// The name of the plug in the device.
@@ -25,15 +25,15 @@ struct Trial {
     lists_states: bool,
 }
 
-const fn power(agent: &'static str, device: &'static str, plug: &'static str) -> Trial {
-    Trial { agent, device, plug, option: plug, lists: "", reboots: true, lists_states: true }
+const fn power(agent: &'static str, device: &'static str, plug: &'static str) -> SnmpAgentTest {
+    SnmpAgentTest { agent, device, plug, option: plug, lists: "", reboots: true, lists_states: true }
 }
 
-const fn fabric(agent: &'static str, device: &'static str, plug: &'static str) -> Trial {
-    Trial { reboots: false, ..power(agent, device, plug) }
+const fn fabric(agent: &'static str, device: &'static str, plug: &'static str) -> SnmpAgentTest {
+    SnmpAgentTest { reboots: false, ..power(agent, device, plug) }
 }
 
-fn agent(trial: &Trial, pdu: &Pdu, version: &str, args: &[&str]) -> Ran {
+fn agent(trial: &SnmpAgentTest, pdu: &EmulatedPdu, version: &str, args: &[&str]) -> Ran {
     let mut command = Command::new(format!("/usr/sbin/{}", trial.agent));
     command.args([
         format!("--ip={}", pdu.host()),
@@ -57,8 +57,8 @@ fn agent(trial: &Trial, pdu: &Pdu, version: &str, args: &[&str]) -> Ran {
 }
 
 /// Tries `off` over one version, and with `in_full` every other action, too.
-fn over(trial: &Trial, version: &str, in_full: bool) {
-    let pdu = Pdu::start(trial.device);
+fn try_version(trial: &SnmpAgentTest, version: &str, in_full: bool) {
+    let pdu = EmulatedPdu::start(trial.device);
     let name = format!("{} on {} over version {version}", trial.agent, trial.device);
     let before = pdu.plugs();
     assert_eq!(before.get(trial.plug), Some(&true), "{name}: {before:?}");
@@ -106,10 +106,10 @@ fn over(trial: &Trial, version: &str, in_full: bool) {
 }
 
 /// `off` already reads and writes. The other actions differ in their objects, which are the same in each version.
-fn over_every_version(trial: &Trial, in_full: &str) {
+fn over_every_version(trial: &SnmpAgentTest, in_full: &str) {
     thread::scope(|scope| {
         for version in ["1", "2c", "3"] {
-            scope.spawn(move || over(trial, version, version == in_full || is_campaign()));
+            scope.spawn(move || try_version(trial, version, version == in_full || is_campaign()));
         }
     });
 }
@@ -135,10 +135,10 @@ trials! {
     emerson, "3": power("fence_emerson", "emerson/mph2", "1.2.3");
     ibm_pdu, "1": power("fence_ipdu", "ibm/ipdu", "24");
     // The agent asks only one of two chained units at a time, by default the first.
-    lindy, "2c": Trial { option: "8", lists: "1:", ..power("fence_lindypdu", "lindy/ipower-classic-8", "1:8") };
+    lindy, "2c": SnmpAgentTest { option: "8", lists: "1:", ..power("fence_lindypdu", "lindy/ipower-classic-8", "1:8") };
     ibm_bladecenter, "3": power("fence_ibmblade", "ibm/bladecenter", "14");
     intel_modular_server, "1": power("fence_intelmodular", "intel/modular-server", "6");
     any_switch, "2c": fabric("fence_ifmib", "generic/if-mib", "GigabitEthernet0/28");
     // The agent looks up the option `plug`, which a list does not need, and ends in a traceback (KeyError).
-    cisco_mds, "3": Trial { lists_states: false, ..fabric("fence_cisco_mds", "cisco/mds", "fc1/4") };
+    cisco_mds, "3": SnmpAgentTest { lists_states: false, ..fabric("fence_cisco_mds", "cisco/mds", "fc1/4") };
 }

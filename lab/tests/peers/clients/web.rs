@@ -4,7 +4,7 @@ use std::process::Command;
 
 use fencelab_peers::run;
 
-use crate::support::pdu::{PASSWORD, Pdu};
+use crate::support::pdu::{EmulatedPdu, PASSWORD};
 use crate::support::programs::LONG_TIMEOUTS;
 
 fn is_learnt(id: &str, agent: &str, plugs: [&str; 2]) {
@@ -17,7 +17,7 @@ fn is_learnt(id: &str, agent: &str, plugs: [&str; 2]) {
         let login = ["--username=lab".to_owned(), format!("--password-script=printf %s {PASSWORD}")];
         options.split(' ').chain(LONG_TIMEOUTS).map(str::to_owned).chain(login).collect::<Vec<_>>()
     };
-    let real = Pdu::start(id);
+    let real = EmulatedPdu::start(id);
     let agent = format!("/usr/sbin/{agent}");
     let mut learn = fencelab();
     learn.args(["learn", "-o", "my/device"]).current_dir(&folder);
@@ -33,7 +33,7 @@ fn is_learnt(id: &str, agent: &str, plugs: [&str; 2]) {
     let ran = run(&mut learn);
     assert_eq!(ran.code, Some(0), "{ran:?}");
 
-    let learnt = Pdu::start(folder.path().join("my/device").to_str().unwrap());
+    let learnt = EmulatedPdu::start(folder.path().join("my/device").to_str().unwrap());
     let [other, plug] = plugs;
     for (plug, action, exit) in [(plug, "off", 0), (plug, "status", 2), (other, "status", 0), (plug, "on", 0)]
     {

@@ -9,14 +9,14 @@ use fencelab_devices::ConsoleCarrier;
 use fencelab_recorder::link::console::Login;
 use fencelab_transcript::{Kind, Mark, Side};
 
-use super::device::{Console, PASSWORD, Recording, STRANGER, link, login, said};
+use super::device::{EmulatedConsole, PASSWORD, ProxyRecording, STRANGER, link, login, sent_text};
 use crate::support::programs::{LONG_TIMEOUTS, script};
 
 /// A wrong password.
 const WRONG: &str = "Tr0ub4dor&3";
 
 /// The description of a test of one agent at one console.
-struct Trial {
+struct ConsoleAgentTest {
     agent: &'static str,
     device: &'static str,
     carrier: ConsoleCarrier,
@@ -25,7 +25,7 @@ struct Trial {
     word: &'static str,
 }
 
-impl Trial {
+impl ConsoleAgentTest {
     /// Returns the agent's command line, with the placeholders `{host}` and `{port}`.
     fn words(&self, action: &str, script: &str) -> Vec<String> {
         let mut words = vec![
@@ -55,9 +55,9 @@ impl Trial {
     }
 
     fn run_with(&self, logins: &[Login]) {
-        let direct = Console::start(self.device, self.carrier);
-        let recorded = Console::start(self.device, self.carrier);
-        let recording = Recording::start(recorded.served.address, link(self.carrier, logins));
+        let direct = EmulatedConsole::start(self.device, self.carrier);
+        let recorded = EmulatedConsole::start(self.device, self.carrier);
+        let recording = ProxyRecording::start(recorded.served.address, link(self.carrier, logins));
         let script = |password| script(recording.folder.path(), password).display().to_string();
         let right = script(PASSWORD);
         let wrong = script(WRONG);
@@ -79,7 +79,7 @@ impl Trial {
             let address = direct.served.address;
             // Agents mostly wait, so both run at once.
             let (expected, through) = thread::scope(|scope| {
-                let alone = scope.spawn(|| alone(&words, address));
+                let alone = scope.spawn(|| run_without_proxy(&words, address));
                 let through = recording.run(&words);
                 (alone.join().expect("the agent ran"), through)
             });
@@ -101,14 +101,14 @@ impl Trial {
             })
             .collect();
         assert_eq!(ends, expected.map(|exit| (exit, Some(self.plug))), "{transcript}");
-        assert!(said(&transcript, Side::Device).contains(self.word), "{transcript}");
+        assert!(sent_text(&transcript, Side::Device).contains(self.word), "{transcript}");
         let opened = transcript.events.iter().filter(|event| matches!(event.kind, Kind::Open(_))).count();
         assert!(opened >= 7, "{opened} sessions of 7 runs: {transcript}");
     }
 }
 
 /// Runs an agent without the proxy, and returns its exit code.
-fn alone(words: &[String], device: SocketAddr) -> Option<i32> {
+fn run_without_proxy(words: &[String], device: SocketAddr) -> Option<i32> {
     let words = fencelab_recorder::Place::Address(device).filled_in(words);
     let ran = Command::new(&words[0]).args(&words[1..]).stdin(Stdio::null()).output();
     ran.unwrap_or_else(|error| panic!("{}: {error}; install fence-agents", words[0])).status.code()
@@ -119,7 +119,7 @@ macro_rules! trials {
         #[test]
         fn $name() {
             let (agent, device, carrier) = ($agent, $device, ConsoleCarrier::$carrier);
-            Trial { agent, device, carrier, plug: $plug, word: $word }.run();
+            ConsoleAgentTest { agent, device, carrier, plug: $plug, word: $word }.run();
         }
     )+};
 }

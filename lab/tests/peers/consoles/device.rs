@@ -26,18 +26,18 @@ pub(crate) fn anywhere() -> SocketAddr {
 }
 
 /// An emulated device with a console, which switches without delay.
-pub(crate) struct Console {
+pub(crate) struct EmulatedConsole {
     pub(crate) served: BoundEndpoint,
     /// The runtime that serves the device.
     _runtime: Runtime,
 }
 
-impl Console {
+impl EmulatedConsole {
     pub(crate) fn start(id: &str, carrier: ConsoleCarrier) -> Self {
-        Self::of(described(id), carrier)
+        Self::from_spec(load_spec(id), carrier)
     }
 
-    pub(crate) fn of(spec: DeviceSpec, carrier: ConsoleCarrier) -> Self {
+    pub(crate) fn from_spec(spec: DeviceSpec, carrier: ConsoleCarrier) -> Self {
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
         let face = spec.faces.iter().position(|face| face.carrier() == Some(carrier)).unwrap();
         let credentials = Credentials { password: PASSWORD.to_owned(), ..Credentials::default() };
@@ -64,7 +64,7 @@ impl Console {
     }
 }
 
-pub(crate) fn described(id: &str) -> DeviceSpec {
+pub(crate) fn load_spec(id: &str) -> DeviceSpec {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
     let mut spec = (*corpus::find(&root, id).unwrap_or_else(|error| panic!("{error}"))).clone();
     spec.plant.timing.off = Duration::ZERO;
@@ -85,22 +85,22 @@ pub(crate) fn link(carrier: ConsoleCarrier, logins: &[Login]) -> Link {
 }
 
 /// A running recording proxy, with a folder for its transcript.
-pub(crate) struct Recording {
+pub(crate) struct ProxyRecording {
     pub(crate) proxy: Proxy,
     pub(crate) folder: tempfile::TempDir,
     link: Link,
 }
 
-impl Recording {
+impl ProxyRecording {
     pub(crate) fn start(device: SocketAddr, link: Link) -> Self {
-        Self::of(link, |link, tape| Proxy::start(anywhere(), device, link, tape).unwrap())
+        Self::with_proxy(link, |link, tape| Proxy::start(anywhere(), device, link, tape).unwrap())
     }
 
     pub(crate) fn at_port(port: &Path, link: Link) -> Self {
-        Self::of(link, |link, tape| Proxy::at_port(port, link, tape).unwrap())
+        Self::with_proxy(link, |link, tape| Proxy::at_port(port, link, tape).unwrap())
     }
 
-    fn of(link: Link, proxy: impl FnOnce(Link, Tape) -> Proxy) -> Self {
+    fn with_proxy(link: Link, proxy: impl FnOnce(Link, Tape) -> Proxy) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let captured = Some(fencelab_recorder::tape::captured_now());
         let header =
@@ -129,7 +129,7 @@ impl Recording {
         assert_eq!(transcript.find_leaks(&scan), [], "{text}");
         // A secret must not appear split over several events either.
         for side in [Side::Agent, Side::Device] {
-            let all = said(&transcript, side);
+            let all = sent_text(&transcript, side);
             assert!(!secrets.iter().any(|secret| all.contains(secret)), "{all}");
         }
         let findings = lint::lint("t.jsonl", &text, &Rules { scan, scratch: true });
@@ -140,7 +140,7 @@ impl Recording {
 }
 
 /// Returns all text that one side sent, joined together.
-pub(crate) fn said(transcript: &Transcript, side: Side) -> String {
+pub(crate) fn sent_text(transcript: &Transcript, side: Side) -> String {
     let text = |kind: &Kind| match kind {
         Kind::Say { from, body: Body::Text(text) } if *from == side => Some(text.clone()),
         _ => None,

@@ -7,7 +7,7 @@ use fencelab_peers::terminal::{self, wait_for};
 use fencelab_transcript::{Body, Kind, Side};
 use rexpect::session::PtySession;
 
-use super::device::{Console, PASSWORD, Recording, link, said};
+use super::device::{EmulatedConsole, PASSWORD, ProxyRecording, link, sent_text};
 
 /// Types one key at a time, and waits for each to appear on the screen as `echo`.
 fn type_in(terminal: &mut PtySession, text: &str, echo: Option<&str>) {
@@ -23,8 +23,8 @@ fn type_in(terminal: &mut PtySession, text: &str, echo: Option<&str>) {
 
 #[test]
 fn what_a_person_types_is_recorded_but_for_the_password() {
-    let device = Console::start("apc/rpdu-cli", ConsoleCarrier::Telnet);
-    let recording = Recording::start(device.served.address, link(ConsoleCarrier::Telnet, &[]));
+    let device = EmulatedConsole::start("apc/rpdu-cli", ConsoleCarrier::Telnet);
+    let recording = ProxyRecording::start(device.served.address, link(ConsoleCarrier::Telnet, &[]));
     let address = recording.proxy.place().address().unwrap();
     let mut telnet = Command::new("telnet");
     telnet.args([address.ip().to_string(), address.port().to_string()]).env("TERM", "vt100");
@@ -45,10 +45,10 @@ fn what_a_person_types_is_recorded_but_for_the_password() {
     device.wait_until_nobody_is_there();
     recording.proxy.settle();
     let transcript = recording.finish(&["Tr0ub4dor&3", PASSWORD]);
-    let typed = said(&transcript, Side::Agent).replace(['\0', '\n'], "");
+    let typed = sent_text(&transcript, Side::Agent).replace(['\0', '\n'], "");
     assert_eq!(typed, "lab\r********\rlab\r********\rolOff 3\rexit\r");
     // The transcript has no asterisks that would reveal the length of the password.
-    assert!(!said(&transcript, Side::Device).contains('*'), "{transcript}");
+    assert!(!sent_text(&transcript, Side::Device).contains('*'), "{transcript}");
     let Kind::Open(details) = &transcript.events[0].kind else { panic!("{transcript}") };
     assert_eq!(details["device"].as_array().unwrap().first().unwrap(), "ECHO", "{details:?}");
     let keys = transcript.events.iter().filter(

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use nix::sys::signal::Signal;
 
-use crate::process::{Serving, fencelab, run, told, workspace};
+use crate::process::{ServingProgram, all_output, fencelab, run, workspace};
 use crate::support::programs::{LONG_TIMEOUTS, script};
 
 /// Returns the command line of ClusterLabs' agent over telnet, with a script for the password.
@@ -27,12 +27,12 @@ fn a_console_is_replayed_and_another_action_is_told_by_its_line() {
     let mut emulate = fencelab();
     emulate.args(["emulate", "apc/rpdu-cli", "--port", "0", "--corpus"]);
     emulate.arg(workspace().join("transcripts/corpus")).arg("--record").arg(&tape);
-    let mut emulation = Serving::start(&mut emulate);
+    let mut emulation = ServingProgram::start(&mut emulate);
     let face = emulation.ready();
     let words = agent("127.0.0.1", &face["port"].to_string(), "status", &script);
     let (program, args) = words.split_first().unwrap();
     let status = run(std::process::Command::new(program).args(args).args(LONG_TIMEOUTS));
-    assert_eq!(status.status.code(), Some(0), "{}", told(&status));
+    assert_eq!(status.status.code(), Some(0), "{}", all_output(&status));
     assert_eq!(emulation.end(Signal::SIGINT), Some(0));
 
     let replay = |action: &str, timeouts: &[&str]| {
@@ -40,10 +40,10 @@ fn a_console_is_replayed_and_another_action_is_told_by_its_line() {
         run(fencelab().arg("replay").arg(&tape).arg("--").args(words).args(timeouts))
     };
     let same = replay("status", &LONG_TIMEOUTS);
-    assert_eq!(same.status.code(), Some(0), "{}", told(&same));
-    assert!(told(&same).contains("Status: ON"), "{}", told(&same));
+    assert_eq!(same.status.code(), Some(0), "{}", all_output(&same));
+    assert!(all_output(&same).contains("Status: ON"), "{}", all_output(&same));
     let other = replay("off", &[]);
-    let text = told(&other);
+    let text = all_output(&other);
     assert_eq!(other.status.code(), Some(1), "{text}");
     let line = text.lines().find(|line| line.contains("said `olOff 3`")).unwrap_or_else(|| panic!("{text}"));
     assert!(line.starts_with(&format!("{}:", tape.display())) && !text.contains("fencelab\n"), "{line}");

@@ -13,17 +13,17 @@ use fencelab_transcript::{Kind, Side, Transcript};
 use rexpect::session::PtySession;
 use tokio::runtime::{Builder, Runtime};
 
-use super::device::{PASSWORD, Recording, described, login, said};
+use super::device::{PASSWORD, ProxyRecording, load_spec, login, sent_text};
 
 /// An emulated device at a pseudo-terminal of its own.
-struct Line {
+struct SerialDevice {
     pty: PtyEndpoint,
     _runtime: Runtime,
 }
 
-impl Line {
+impl SerialDevice {
     fn start(id: &str) -> Self {
-        let spec = described(id);
+        let spec = load_spec(id);
         let face = spec.faces.iter().position(|face| face.carrier() == Some(ConsoleCarrier::Serial)).unwrap();
         let credentials = Credentials { password: PASSWORD.to_owned(), ..Credentials::default() };
         let device = DeviceHandle::new(Device::new(Arc::new(spec), &credentials, 7));
@@ -40,7 +40,7 @@ impl Line {
     }
 }
 
-fn picocom(recording: &Recording, speed: &str) -> PtySession {
+fn picocom(recording: &ProxyRecording, speed: &str) -> PtySession {
     let Place::Path(path) = recording.proxy.place() else { panic!("a line has no address") };
     let mut command = Command::new("picocom");
     command.args(["--baud", speed, "--nolock"]).arg(path);
@@ -55,7 +55,7 @@ fn types(terminal: &mut PtySession, text: &str) {
 }
 
 /// Ends picocom with Ctrl-A Ctrl-X.
-fn leave(mut terminal: PtySession, recording: &Recording) {
+fn leave(mut terminal: PtySession, recording: &ProxyRecording) {
     terminal.send("\x01\x18").unwrap();
     terminal.flush().unwrap();
     assert_eq!(terminal::end(&mut terminal).1, 0);
@@ -63,7 +63,7 @@ fn leave(mut terminal: PtySession, recording: &Recording) {
 }
 
 /// Removes what the device sent while no client was connected.
-fn of_clients(mut transcript: Transcript) -> Transcript {
+fn only_sessions(mut transcript: Transcript) -> Transcript {
     let alone = transcript.events.iter().filter(|event| event.kind == Kind::Close(Side::Device));
     let alone: Vec<u32> = alone.map(|event| event.session).collect();
     transcript.events.retain(|event| !alone.contains(&event.session));
@@ -81,11 +81,11 @@ fn opens(transcript: &Transcript) -> Vec<String> {
 
 #[test]
 fn who_comes_to_a_line_and_goes_is_a_session() {
-    let line = Line::start("wti/nps");
+    let line = SerialDevice::start("wti/nps");
     let logins = [vec![], vec![login()]];
     for (round, logins) in logins.iter().enumerate() {
         let link = console::serial("9600".parse().unwrap(), logins);
-        let recording = Recording::at_port(&line.pty.path, link);
+        let recording = ProxyRecording::at_port(&line.pty.path, link);
         let mut first = picocom(&recording, "9600");
         types(&mut first, "");
         wait_for(&mut first, "Username: ");
@@ -103,21 +103,21 @@ fn who_comes_to_a_line_and_goes_is_a_session() {
         leave(second, &recording);
         assert_eq!(line.power("2"), Some(Power::Off), "round {round}");
 
-        let transcript = of_clients(recording.finish(&[PASSWORD]));
+        let transcript = only_sessions(recording.finish(&[PASSWORD]));
         assert_eq!(transcript.header.link.transport, "serial");
         assert_eq!(opens(&transcript), [r#"{"line":"9600,8N1"}"#; 2], "{transcript}");
         let closed = transcript.events.iter().filter(|event| event.kind == Kind::Close(Side::Agent));
         assert_eq!(closed.count(), 2, "{transcript}");
-        let typed = said(&transcript, Side::Agent);
+        let typed = sent_text(&transcript, Side::Agent);
         assert_eq!(typed, "\rlab\r********\r/off 2,y\r/x\r", "{transcript}");
-        assert!(said(&transcript, Side::Device).contains("NPS> "), "{transcript}");
+        assert!(sent_text(&transcript, Side::Device).contains("NPS> "), "{transcript}");
     }
 }
 
 #[test]
 fn a_client_at_another_speed_sets_the_port() {
-    let line = Line::start("wti/nps");
-    let recording = Recording::at_port(&line.pty.path, console::serial("9600".parse().unwrap(), &[]));
+    let line = SerialDevice::start("wti/nps");
+    let recording = ProxyRecording::at_port(&line.pty.path, console::serial("9600".parse().unwrap(), &[]));
     let mut terminal = picocom(&recording, "19200");
     types(&mut terminal, "");
     // The device is still at 9600 baud, so each side receives only noise.

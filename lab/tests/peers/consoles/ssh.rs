@@ -11,10 +11,10 @@ use fencelab_recorder::link::console::{self, Login};
 use fencelab_transcript::{Event, Kind, Side};
 use serde_json::{Value, json};
 
-use super::device::{Console, PASSWORD, Recording, STRANGER, described, link, said};
+use super::device::{EmulatedConsole, PASSWORD, ProxyRecording, STRANGER, link, load_spec, sent_text};
 
 /// Returns the command for the client, which ignores the settings of the user who runs the tests.
-fn ssh(recording: &Recording, user: &str, options: &[&str], command: &[&str]) -> Command {
+fn ssh(recording: &ProxyRecording, user: &str, options: &[&str], command: &[&str]) -> Command {
     let mut ssh = Command::new("ssh");
     ssh.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default());
     ssh.env("HOME", recording.folder.path()).env("TERM", "vt100");
@@ -33,8 +33,8 @@ fn opens(events: &[Event]) -> Vec<Value> {
 
 #[test]
 fn each_way_of_giving_a_password_is_passed_on_and_none_is_written() {
-    let device = Console::start("apc/rpdu-cli", ConsoleCarrier::Ssh);
-    let recording = Recording::start(device.served.address, link(ConsoleCarrier::Ssh, &[]));
+    let device = EmulatedConsole::start("apc/rpdu-cli", ConsoleCarrier::Ssh);
+    let recording = ProxyRecording::start(device.served.address, link(ConsoleCarrier::Ssh, &[]));
     for way in ["password", "keyboard-interactive"] {
         let option = format!("PreferredAuthentications={way}");
         let mut terminal = terminal::start(ssh(&recording, "lab", &["-o", &option], &[]));
@@ -59,7 +59,7 @@ fn each_way_of_giving_a_password_is_passed_on_and_none_is_written() {
     let transcript = recording.finish(&["Tr0ub4dor&3", PASSWORD]);
     let methods: Vec<Value> = opens(&transcript.events).iter().map(|open| open["auth"].clone()).collect();
     assert_eq!(methods, ["password", "keyboard-interactive"], "{transcript}");
-    assert!(said(&transcript, Side::Agent).contains("olOff 3"), "{transcript}");
+    assert!(sent_text(&transcript, Side::Agent).contains("olOff 3"), "{transcript}");
     let closes: Vec<_> =
         transcript.events.iter().filter(|event| matches!(event.kind, Kind::Close(_))).collect();
     assert_eq!(closes.len(), 2);
@@ -70,8 +70,8 @@ fn each_way_of_giving_a_password_is_passed_on_and_none_is_written() {
 
 #[test]
 fn refusals_are_the_devices_own() {
-    let device = Console::start("apc/rpdu-cli", ConsoleCarrier::Ssh);
-    let recording = Recording::start(device.served.address, link(ConsoleCarrier::Ssh, &[]));
+    let device = EmulatedConsole::start("apc/rpdu-cli", ConsoleCarrier::Ssh);
+    let recording = ProxyRecording::start(device.served.address, link(ConsoleCarrier::Ssh, &[]));
     let options = ["-o", "PreferredAuthentications=password", "-o", "NumberOfPasswordPrompts=9"];
     let mut terminal = terminal::start(ssh(&recording, "lab", &options, &[]));
     // The device hangs up after the third one, whatever the fourth is.
@@ -88,7 +88,7 @@ fn refusals_are_the_devices_own() {
 
 #[test]
 fn a_device_that_asks_in_the_terminal_is_not_asked_for_a_password_before() {
-    let mut spec = described("apc/rpdu-cli");
+    let mut spec = load_spec("apc/rpdu-cli");
     for face in &mut spec.faces {
         if let Some(mut asking) = face.downcast_ref::<ConsoleFace>().cloned() {
             let mut console = (*asking.console).clone();
@@ -97,8 +97,8 @@ fn a_device_that_asks_in_the_terminal_is_not_asked_for_a_password_before() {
             *face = Arc::new(asking);
         }
     }
-    let device = Console::of(spec, ConsoleCarrier::Ssh);
-    let recording = Recording::start(device.served.address, link(ConsoleCarrier::Ssh, &[]));
+    let device = EmulatedConsole::from_spec(spec, ConsoleCarrier::Ssh);
+    let recording = ProxyRecording::start(device.served.address, link(ConsoleCarrier::Ssh, &[]));
     let mut terminal = terminal::start(ssh(&recording, "lab", &["-o", "PreferredAuthentications=none"], &[]));
     wait_for(&mut terminal, "User Name : ");
     terminal.send_line("lab").unwrap();
@@ -112,7 +112,7 @@ fn a_device_that_asks_in_the_terminal_is_not_asked_for_a_password_before() {
     device.wait_until_nobody_is_there();
     recording.proxy.settle();
     let transcript = recording.finish(&[PASSWORD]);
-    assert!(said(&transcript, Side::Agent).contains("********"), "{transcript}");
+    assert!(sent_text(&transcript, Side::Agent).contains("********"), "{transcript}");
     let close = transcript.events.iter().find(|event| matches!(event.kind, Kind::Close(_)));
     assert_eq!(close.map(|event| &event.kind), Some(&Kind::Close(Side::Agent)), "{transcript}");
 }
@@ -124,7 +124,7 @@ fn a_device_of_any_age_finds_common_ground_with_a_client_of_any_age() {
         let sshd = Sshd::start(lines);
         let identity = Some(sshd.identity());
         let link = console::ssh(&[Login { identity, ..Login::default() }]).unwrap();
-        let recording = Recording::start(sshd.address, link);
+        let recording = ProxyRecording::start(sshd.address, link);
         for cipher in ["aes128-cbc", "aes256-gcm@openssh.com"] {
             let key = sshd.identity().display().to_string();
             let ciphers = format!("Ciphers={cipher}");
@@ -148,7 +148,7 @@ fn a_device_of_any_age_finds_common_ground_with_a_client_of_any_age() {
         let transcript = recording.finish(&[]);
         let open = json!({"user": Sshd::user(), "auth": "publickey", "command": "cat; echo no >&2; exit 7"});
         assert_eq!(opens(&transcript.events), [open.clone(), open]);
-        assert_eq!(said(&transcript, Side::Agent).len(), 600_000);
+        assert_eq!(sent_text(&transcript, Side::Agent).len(), 600_000);
     }
 }
 
@@ -157,7 +157,7 @@ fn a_terminal_and_its_window_reach_the_device() {
     let sshd = Sshd::start("");
     let identity = Some(sshd.identity());
     let link = console::ssh(&[Login { identity, ..Login::default() }]).unwrap();
-    let recording = Recording::start(sshd.address, link);
+    let recording = ProxyRecording::start(sshd.address, link);
     let key = sshd.identity().display().to_string();
     let command = "trap 'stty size; kill $!; exit 3' WINCH; sleep 120 >/dev/null 2>&1 & echo ready; wait";
     let mut terminal = terminal::start(ssh(&recording, &Sshd::user(), &["-t", "-i", &key], &[command]));

@@ -9,7 +9,7 @@ use fencelab_peers::run;
 use fencelab_suites::{Agent, AgentChoice, Environment, Stop, Subject, agents_for};
 use tokio::runtime::Runtime;
 
-use crate::support::guard::{GIVE_UP, Standing, find, pairs, permit, try_all};
+use crate::support::guard::{GIVE_UP, StandInDevice, find, pairs, permit, try_all};
 use crate::support::rack::PASSWORD;
 
 #[test]
@@ -39,7 +39,7 @@ fn an_agent_that_forgets_to_count_from_zero_is_stopped() {
     let runtime = Runtime::new().unwrap();
     let spec = find("eaton/managed-epdu");
     let agent = agents_for(&spec, &[AgentChoice::Found]).unwrap().remove(0);
-    let standing = Standing::new(&runtime, &spec, 0);
+    let standing = StandInDevice::new(&runtime, &spec, 0);
     let subject = Subject::meet(agent, &Environment::default()).unwrap();
     let dropped = standing.off(
         &Access::new().unwrap(),
@@ -63,7 +63,7 @@ fn orders_for_more_than_the_plug_and_unexplained_requests_are_dropped() {
     const OUTLET: &str = "1.3.6.1.4.1.318.1.1.12.3.3.1.1.4";
     let runtime = Runtime::new().unwrap();
     let is_dropped = |device: &str, line: &str| {
-        let standing = Standing::new(&runtime, &find(device), 0);
+        let standing = StandInDevice::new(&runtime, &find(device), 0);
         let guard =
             runtime.block_on(async { Guard::start(&standing.real, permit(vec![0]), Vec::new()) }).unwrap();
         run(Command::new("sh")
@@ -91,7 +91,7 @@ fn orders_for_more_than_the_plug_and_unexplained_requests_are_dropped() {
 fn a_request_that_still_waits_in_the_socket_is_judged_before_the_guard_ends() {
     // Nothing drives this runtime, as if the machine had no time for it.
     let idle = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let standing = Standing::new(&idle, &find("apc/rpdu"), 0);
+    let standing = StandInDevice::new(&idle, &find("apc/rpdu"), 0);
     let _inside = idle.enter();
     let guard = Guard::start(&standing.real, permit(vec![0]), Vec::new()).unwrap();
     let address = format!("127.0.0.1:{}", guard.place.port);

@@ -7,7 +7,7 @@ use fencelab_peers::{Server, run};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::support::rack::{FENCELAB, GIVES_UP, ONE_OFF, Rack, ends, moves};
+use crate::support::rack::{FENCELAB, GIVES_UP, ONE_OFF, TestRack, ends, moves};
 
 /// Returns the folder of labgrid's programs.
 fn programs() -> PathBuf {
@@ -18,13 +18,13 @@ fn programs() -> PathBuf {
 }
 
 /// A running coordinator of labgrid with the place `rack1`, which holds the node of a rack.
-struct Coordinator {
+struct LabgridCoordinator {
     server: Server,
     bin: PathBuf,
 }
 
-impl Coordinator {
-    fn start(rack: &Rack) -> Self {
+impl LabgridCoordinator {
+    fn start(rack: &TestRack) -> Self {
         let bin = programs();
         let server = Server::start(&bin.join("labgrid-coordinator"), "-l 127.0.0.1:{port}");
         let coordinator = Self { server, bin };
@@ -33,7 +33,7 @@ impl Coordinator {
         coordinator
     }
 
-    fn add(&self, rack: &Rack) {
+    fn add(&self, rack: &TestRack) {
         rack.edit("lab.toml", "[limits]", &format!("coordinator = '{}'\n[limits]", self.server.address));
         rack.edit("lab.toml", "allow =", "reserve = 'labgrid:rack1'\nallow =");
     }
@@ -51,8 +51,8 @@ impl Coordinator {
 
 #[test]
 fn restoring_needs_no_coordinator() {
-    let rack = Rack::new();
-    let coordinator = Coordinator::start(&rack);
+    let rack = TestRack::new();
+    let coordinator = LabgridCoordinator::start(&rack);
     let (mut run, held) = rack.wire.hold(1, || rack.spawn(&rack.plan(ONE_OFF)));
     drop(coordinator);
     run.kill().unwrap();
@@ -64,8 +64,8 @@ fn restoring_needs_no_coordinator() {
 
 #[test]
 fn a_place_is_found_by_its_alias_and_may_be_lent() {
-    let rack = Rack::new();
-    let coordinator = Coordinator::start(&rack);
+    let rack = TestRack::new();
+    let coordinator = LabgridCoordinator::start(&rack);
     rack.edit("lab.toml", "labgrid:rack1", "labgrid:top");
     coordinator.client("add-alias top");
     coordinator.client("acquire");
@@ -77,8 +77,8 @@ fn a_place_is_found_by_its_alias_and_may_be_lent() {
 
 #[test]
 fn the_last_of_two_tests_in_one_place_releases_it() {
-    let racks = [Rack::new(), Rack::with_serial("PDU-0002")];
-    let coordinator = Coordinator::start(&racks[0]);
+    let racks = [TestRack::new(), TestRack::with_serial("PDU-0002")];
+    let coordinator = LabgridCoordinator::start(&racks[0]);
     coordinator.add(&racks[1]);
     let options = format!("{ONE_OFF} --state {}", racks[0].path("state"));
     let runs = racks.each_ref().map(|rack| rack.wire.hold(0, || rack.spawn(&rack.plan(&options))));
@@ -91,8 +91,8 @@ fn the_last_of_two_tests_in_one_place_releases_it() {
 
 #[test]
 fn a_place_is_held_for_the_run_and_checked_before_each_order() {
-    let rack = Rack::new();
-    let coordinator = Coordinator::start(&rack);
+    let rack = TestRack::new();
+    let coordinator = LabgridCoordinator::start(&rack);
     let client = |line: &str| coordinator.client(line);
     let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(&format!("{ONE_OFF} {GIVES_UP}"))));
     // The run would acquire a free place again, as it must after a restart of the coordinator.

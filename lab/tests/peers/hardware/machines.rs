@@ -6,7 +6,7 @@ use std::process::Command;
 use fencelab_peers::{Emulator, run};
 
 use crate::support::programs::LONG_TIMEOUTS;
-use crate::support::rack::{Desk, FENCELAB, PASSWORD, PROCESS, Rack, emulate, get};
+use crate::support::rack::{FENCELAB, PASSWORD, PROCESS, TestRack, WorkFolder, emulate, get};
 
 /// Runs one of ClusterLabs' agents, and returns its exit code.
 fn fence(agent: &str, emulator: &Emulator, endpoint: usize, options: &str) -> i32 {
@@ -20,7 +20,8 @@ fn fence(agent: &str, emulator: &Emulator, endpoint: usize, options: &str) -> i3
 
 #[test]
 fn a_node_lives_on_one_feed_and_its_load_follows() {
-    let rack = Rack::with(Desk::new(), &format!("unshare --map-root-user --pid --kill-child {PROCESS}"));
+    let rack =
+        TestRack::with(WorkFolder::new(), &format!("unshare --map-root-user --pid --kill-child {PROCESS}"));
     assert_eq!(fence("apc_snmp", &rack.devices, 0, "-n node1-a -o off"), 0);
     assert_eq!(rack.states(), "on off on on");
     rack.expect("lab check", 0, "outlet 3 of pdu: off, 0 W\n  outlet 11 of pdu: on, 2");
@@ -31,7 +32,7 @@ fn a_node_lives_on_one_feed_and_its_load_follows() {
 
 #[test]
 fn a_plug_is_off_only_when_its_machine_is() {
-    let desk = Desk::new();
+    let desk = WorkFolder::new();
     let file = desk.path("runs");
     desk.write("nodes.toml", &format!("[node.a]\nplugs = ['system']\npower = '{{mkdir|rmdir}} {file}'\nstatus = 'test -d {file} || exit 3'\nshutdown = '1s'"));
     let bmc = emulate(&format!("generic/bmc --nodes {}", desk.path("nodes.toml")), 2);
@@ -47,7 +48,7 @@ fn a_plug_is_off_only_when_its_machine_is() {
 /// libvirt's test driver starts anew for each call of virsh, so the calls show what was switched.
 #[test]
 fn a_domain_is_found_by_its_name_and_is_on_while_it_has_a_saved_state() {
-    let desk = Desk::new();
+    let desk = WorkFolder::new();
     let uuid = |number: usize| format!("00000000-0000-4000-8000-00000000000{number}");
     let shut_off = "<test:runstate>5</test:runstate>";
     let saved = format!("{shut_off}<test:hasmanagedsave>yes</test:hasmanagedsave>");

@@ -5,11 +5,11 @@ use std::process::Command;
 use fencelab_peers::run;
 use serde_json::Value;
 
-use crate::support::rack::{Desk, PASSWORD, Rack, moves};
+use crate::support::rack::{PASSWORD, TestRack, WorkFolder, moves};
 
 #[test]
 fn the_agent_that_switches_one_of_two_feeds_is_found_in_emulation_and_confirmed_on_the_node() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     rack.expect("lab check", 0, "witness heartbeat: on");
     assert!(moves(&rack.devices).is_empty());
     rack.write("none.toml", "");
@@ -44,7 +44,7 @@ fn the_agent_that_switches_one_of_two_feeds_is_found_in_emulation_and_confirmed_
 
 #[test]
 fn a_guest_whose_init_is_the_static_heartbeat_is_rebooted_by_fence_ipmilan() {
-    let desk = Desk::new();
+    let desk = WorkFolder::new();
     let kernel = fencelab_guest::Image::ready().unwrap().kernel;
     let made =
         run(Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/beat/initrd.sh")).arg(desk.path("beat.cpio")));
@@ -55,7 +55,7 @@ fn a_guest_whose_init_is_the_static_heartbeat_is_rebooted_by_fence_ipmilan() {
         kernel.display(),
         desk.path("beat.cpio")
     );
-    let rack = Rack::with(desk, &guest);
+    let rack = TestRack::with(desk, &guest);
     rack.use_bmc();
     rack.expect(
         &rack.plan("node1 --agent fence_ipmilan --action reboot --fault= --property no-false-off"),

@@ -1,10 +1,10 @@
 //! The lab's file, and the files that it is drafted from.
 
-use crate::support::rack::{Desk, PASSWORD, Rack};
+use crate::support::rack::{PASSWORD, TestRack, WorkFolder};
 
 #[test]
 fn a_draft_from_labgrid_leads_to_the_serial_number() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     let port = format!("{{model: apc, host: '{}', index: {{{{ n + 2 }}}} }}", rack.wire.address);
     rack.write("exporter.yaml", &format!("## rack 1\n# for n in range(1, 3)\nnode{{{{ n }}}}:\n  location: here\n  NetworkPowerPort: {port}\n# endfor\n"));
     rack.expect("lab import exporter.yaml -o lab.toml", 4, "--force");
@@ -17,7 +17,7 @@ fn a_draft_from_labgrid_leads_to_the_serial_number() {
 
 #[test]
 fn the_links_of_sonic_give_the_same_draft_however_they_were_saved() {
-    let desk = Desk::new();
+    let desk = WorkFolder::new();
     let links = "StartDevice,StartPort,EndDevice,EndPort,EndFeed\npdu-1,3,sw1,PSU1,A\npdu-2,11,sw1,PSU2,B\n";
     desk.write("links.csv", links);
     let draft = desk.expect(
@@ -36,7 +36,7 @@ fn the_links_of_sonic_give_the_same_draft_however_they_were_saved() {
 
 #[test]
 fn mistakes_in_the_file_are_named() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     let right = rack.read("lab.toml");
     for (from, to, words) in [
         ("cycles-per-hour", "cycles", "lab.toml:2:1"),

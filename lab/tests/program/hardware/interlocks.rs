@@ -5,11 +5,11 @@ use std::io::{BufRead, BufReader};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::support::rack::{GIVES_UP, ONE_OFF, Rack, crash, emulate, ends, moves};
+use crate::support::rack::{GIVES_UP, ONE_OFF, TestRack, crash, emulate, ends, moves};
 
 #[test]
 fn ctrl_c_restores_and_nobody_else_gets_the_outlets_meanwhile() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     rack.write(
         "other.toml",
         &rack
@@ -30,7 +30,7 @@ fn ctrl_c_restores_and_nobody_else_gets_the_outlets_meanwhile() {
 
 #[test]
 fn outlets_that_one_value_switches_are_reserved_together() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     let device = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
     rack.edit("lab.toml", "apc/rpdu", "lindy/ipower-classic-8");
     rack.edit("lab.toml", &rack.wire.address.to_string(), &device.local_addr().unwrap().to_string());
@@ -55,7 +55,7 @@ fn outlets_that_one_value_switches_are_reserved_together() {
 
 #[test]
 fn only_the_very_plan_runs_and_only_for_an_hour() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     rack.expect(&format!("test {ONE_OFF} --lab lab.toml"), 4, "this plan was not run");
     rack.expect(&format!("test {ONE_OFF} --lab lab.toml --plan 7f3a"), 4, "does not exist");
     rack.expect(&rack.plan(ONE_OFF).replace("action off", "action reboot"), 4, "other options");
@@ -76,7 +76,7 @@ fn only_the_very_plan_runs_and_only_for_an_hour() {
 
 #[test]
 fn identities_must_match_and_protection_wins() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     let right = rack.read("lab.toml");
     for (from, to, words) in [
         ("PDU-0001", "PDU-000", "reports PDU-0001"),
@@ -99,7 +99,7 @@ fn identities_must_match_and_protection_wins() {
 
 #[test]
 fn protection_covers_every_entry_of_a_device() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     let right = rack.read("lab.toml");
     let port = rack.wire.address.port();
     let outlet = "outlets = [{ device = 'twin', outlet = 3 }]";
@@ -129,7 +129,7 @@ fn protection_covers_every_entry_of_a_device() {
 
 #[test]
 fn a_plan_ends_when_a_file_of_the_device_folder_changes() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     std::fs::create_dir(rack.path("own")).unwrap();
     let device = include_str!("../../../../transcripts/corpus/generic/bmc/device.toml");
     rack.write("own/device.toml", &format!("{device}resources = 'resources.json'\n"));
@@ -146,7 +146,7 @@ fn a_plan_ends_when_a_file_of_the_device_folder_changes() {
 
 #[test]
 fn a_device_that_takes_over_the_address_during_a_run_is_not_switched() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     let stranger = emulate("apc/rpdu --plug 11=off --serial PDU-0002", 1);
     let before = moves(&stranger);
     let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(ONE_OFF)));
@@ -163,7 +163,7 @@ fn a_device_that_takes_over_the_address_during_a_run_is_not_switched() {
 
 #[test]
 fn no_order_passes_that_is_not_in_the_journal() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(&format!("{ONE_OFF} {GIVES_UP}"))));
     let journal = rack.path("state/PDU-0001.3.journal");
     std::fs::remove_file(&journal).unwrap();
@@ -175,7 +175,7 @@ fn no_order_passes_that_is_not_in_the_journal() {
 
 #[test]
 fn the_cycles_of_an_hour_count_across_runs() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     rack.edit("lab.toml", "= 100", "= 1");
     rack.expect(&rack.plan(ONE_OFF), 0, "no findings: 5 checks held");
     let mut run = rack.spawn(&rack.plan(ONE_OFF));
@@ -192,7 +192,7 @@ fn the_cycles_of_an_hour_count_across_runs() {
 
 #[test]
 fn an_agent_cannot_switch_on_too_early() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     rack.edit("lab.toml", "off-at-least = \"1s\"", "off-at-least = \"20s\"");
     let hasty = ONE_OFF.replace("off", &format!("reboot --option power_wait=0 {GIVES_UP}"));
     rack.expect(&rack.plan(&hasty), 8, "must stay off for 20 s");
@@ -201,7 +201,7 @@ fn an_agent_cannot_switch_on_too_early() {
 
 #[test]
 fn a_feed_that_the_file_lacks_accuses_no_agent() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     rack.edit("lab.toml", r#", { device = "pdu", outlet = "11", name = "node1-b" }"#, "");
     rack.shorten_off_within();
 
@@ -212,7 +212,7 @@ fn a_feed_that_the_file_lacks_accuses_no_agent() {
 #[test]
 fn unknown_never_passes() {
     // The load of each feed stays between the two thresholds.
-    let rack = Rack::with_standby("100W");
+    let rack = TestRack::with_standby("100W");
     rack.edit("lab.toml", "feeds =", "bmc = 'bmc'\nfeeds =");
     rack.shorten_off_within();
 
@@ -226,7 +226,7 @@ fn unknown_never_passes() {
 
 #[test]
 fn a_second_machine_of_the_same_name_stops_the_run() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(ONE_OFF)));
     let mut twin = rack.spawn(&format!("beat --to {} --node node1", rack.beats));
     held.deliver();

@@ -10,11 +10,11 @@ use fencelab_peers::{Emulator, HANG_LIMIT};
 use serde_json::Value;
 
 use crate::process::request;
-use crate::support::rack::{Desk, FENCELAB, Rack, get};
+use crate::support::rack::{FENCELAB, TestRack, WorkFolder, get};
 
 #[test]
 fn a_process_ends_when_the_emulator_is_killed() {
-    let desk = Desk::new();
+    let desk = WorkFolder::new();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let power =
         format!("3=run:bash -c 'cat </dev/tcp/127.0.0.1/{}' | cat", listener.local_addr().unwrap().port());
@@ -60,7 +60,7 @@ fn off_ends_every_process_that_the_command_has_started() {
 
 #[test]
 fn a_container_is_off_only_if_it_stays_stopped() {
-    let desk = Desk::new();
+    let desk = WorkFolder::new();
     let state = desk.path("state");
     // As with podman, a container between two runs cannot be killed.
     let engine = format!(
@@ -84,7 +84,7 @@ fn browsers_get_a_page_in_which_names_stay_text() {
         assert_eq!(status, 200, "{page}");
         page
     };
-    let rack = Rack::new();
+    let rack = TestRack::new();
     rack.put("/devices/0/plugs/5", r#"{"power":"off"}"#);
     let page = browse(&rack.devices.faces[0].line);
     assert!(

@@ -13,13 +13,13 @@ use nix::unistd::Pid;
 use serde_json::Value;
 
 use crate::support::rack::{
-    FENCELAB, GIVES_UP, ONE_OFF, PASSWORD, Rack, crash, emulate, ends, moves, supervisor_of,
+    FENCELAB, GIVES_UP, ONE_OFF, PASSWORD, TestRack, crash, emulate, ends, find_supervisor, moves,
 };
 
 /// Ends a run at each of its four orders, and gives no further command.
-fn is_restored_after(end: impl Fn(&mut Child) + Sync, check: impl Fn(&Rack) + Sync) {
+fn is_restored_after(end: impl Fn(&mut Child) + Sync, check: impl Fn(&TestRack) + Sync) {
     let end_at = |order: usize| {
-        let rack = Rack::new();
+        let rack = TestRack::new();
         let mut command = rack.command(&rack.plan(ONE_OFF));
         command.process_group(0).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let (mut run, held) = rack.wire.hold(order, || command.spawn().unwrap());
@@ -34,7 +34,7 @@ fn is_restored_after(end: impl Fn(&mut Child) + Sync, check: impl Fn(&Rack) + Sy
     std::thread::scope(|scope| (0..4).for_each(|order| drop(scope.spawn(move || end_at(order)))));
 }
 
-fn is_released(rack: &Rack) {
+fn is_released(rack: &TestRack) {
     rack.expect("lab restore", 0, "nothing to restore");
 }
 
@@ -74,7 +74,7 @@ fn a_closed_pipe_restores() {
 #[test]
 fn a_full_disk_restores() {
     let forbid_writing = |test: &mut Child| {
-        for pid in [supervisor_of(test).to_string(), test.id().to_string()] {
+        for pid in [find_supervisor(test).to_string(), test.id().to_string()] {
             assert_eq!(run(Command::new("prlimit").args(["--fsize=0", "--pid", &pid])).code, Some(0));
         }
     };
@@ -84,11 +84,11 @@ fn a_full_disk_restores() {
 
 #[test]
 fn the_supervisor_needs_no_files_and_ignores_signals() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     let (mut run, held) = rack.wire.hold(1, || rack.spawn(&rack.plan(ONE_OFF)));
     let lock = std::fs::File::open(rack.path("state/PDU-0001.3.supervised")).unwrap();
     for signal in [Signal::SIGHUP, Signal::SIGINT, Signal::SIGQUIT, Signal::SIGTERM] {
-        kill(supervisor_of(&run), signal).unwrap();
+        kill(find_supervisor(&run), signal).unwrap();
     }
     for file in ["lab.toml", "lab.credentials"] {
         std::fs::remove_file(rack.path(file)).unwrap();
@@ -103,9 +103,9 @@ fn the_supervisor_needs_no_files_and_ignores_signals() {
 
 #[test]
 fn a_test_without_its_supervisor_switches_nothing_more() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     let (run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(&format!("{ONE_OFF} {GIVES_UP}"))));
-    kill(supervisor_of(&run), Signal::SIGKILL).unwrap();
+    kill(find_supervisor(&run), Signal::SIGKILL).unwrap();
     rack.wait_for_supervisor();
     held.deliver();
     ends(run, 8, "the supervisor has ended");
@@ -114,7 +114,7 @@ fn a_test_without_its_supervisor_switches_nothing_more() {
 
 #[test]
 fn a_command_waits_for_the_supervisor() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     let (mut run, held) = rack.wire.hold(1, || rack.spawn(&rack.plan(ONE_OFF)));
     run.kill().unwrap();
     run.wait().unwrap();
@@ -128,8 +128,8 @@ fn a_command_waits_for_the_supervisor() {
 }
 
 /// Returns a rack whose node is off after a crash.
-fn crashed() -> Rack {
-    let rack = Rack::new();
+fn crashed() -> TestRack {
+    let rack = TestRack::new();
     rack.edit("lab.toml", "[limits]", &format!("# The community is {PASSWORD}.\n[limits]"));
     let (run, held) = rack.wire.hold(1, || rack.spawn(&rack.plan(ONE_OFF)));
     crash(run);
@@ -184,8 +184,8 @@ fn a_journal_of_an_earlier_release_restores_all_its_outlets_or_fails() {
 }
 
 /// Returns a rack whose node was found off, and is on after a crash.
-fn crashed_while_on() -> Rack {
-    let rack = Rack::new();
+fn crashed_while_on() -> TestRack {
+    let rack = TestRack::new();
     for outlet in [3, 11] {
         rack.put(&format!("/devices/0/plugs/{outlet}"), r#"{"power":"off"}"#);
     }
@@ -220,7 +220,7 @@ fn restoring_switches_nothing_off_that_is_protected_or_belongs_to_another_machin
 
 #[test]
 fn restoring_tries_again_while_a_device_does_not_answer_as_it_should() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     let other = emulate("eaton/managed-epdu", 1);
     let (mut run, held) = rack.wire.hold(1, || rack.spawn(&rack.plan(ONE_OFF)));
     kill(Pid::from_raw(run.id().cast_signed()), Signal::SIGINT).unwrap();
@@ -235,7 +235,7 @@ fn restoring_tries_again_while_a_device_does_not_answer_as_it_should() {
 
 #[test]
 fn a_reader_that_has_stopped_reading_keeps_no_node_off() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     let (reader, full) = UnixStream::pair().unwrap();
     full.set_nonblocking(true).unwrap();
     while (&full).write(b"x").is_ok() {}
@@ -274,7 +274,7 @@ fn restoring_switches_without_witnesses_but_claims_no_success() {
 #[test]
 fn after_a_crash_before_or_after_any_order_the_journal_restores() {
     let kill_at = |order: usize, arrives: bool| {
-        let rack = Rack::new();
+        let rack = TestRack::new();
         if order < 2 && !arrives {
             // Restoring waits that long for a lost order to switch off.
             rack.shorten_off_within();
@@ -315,7 +315,7 @@ fn a_node_that_was_off_ends_off_even_if_restoring_is_killed_too() {
 
 #[test]
 fn restoring_waits_for_an_order_that_a_slow_device_has_not_carried_out_yet() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     rack.put("/devices/0/faults", r#"["done-late(3s)@off"]"#);
     let (mut run, held) = rack.wire.hold(0, || rack.spawn(&rack.plan(ONE_OFF)));
     run.kill().unwrap();

@@ -1,11 +1,11 @@
 //! The suites with our agents on a node, judged by its witnesses.
 
-use crate::support::rack::Rack;
+use crate::support::rack::TestRack;
 
 #[test]
 fn a_truthful_agent_passes_through_the_pdu_and_through_both_protocols_of_the_bmc() {
     let passes = |agent: &str, options: &str| {
-        let rack = Rack::new();
+        let rack = TestRack::new();
         if options.contains("conformance") {
             // A witness has to see the node without power during the reboot, also on a busy machine.
             rack.edit("lab.toml", "off-at-least = \"1s\"", "off-at-least = \"10s\"");

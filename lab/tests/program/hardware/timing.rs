@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-use crate::support::rack::Desk;
+use crate::support::rack::WorkFolder;
 
 #[test]
 fn counts_are_compared_with_a_baseline() {
-    let desk = Desk::new();
+    let desk = WorkFolder::new();
     let bench = "bench agent builtin:fence_ipmilan --device generic/bmc --option power_wait=0 --rounds 1 \
          --option login_timeout=120 --option shell_timeout=120 --option power_timeout=120";
     desk.expect(&format!("{bench} --json before.json"), 0, "truly off");

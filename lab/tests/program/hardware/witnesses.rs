@@ -1,10 +1,12 @@
 //! Power moves only if a witness can judge the result.
 
-use crate::support::rack::{Desk, FENCELAB, ONE_OFF, PASSWORD, Rack, emulate, moves, unused_address};
+use crate::support::rack::{
+    FENCELAB, ONE_OFF, PASSWORD, TestRack, WorkFolder, emulate, moves, unused_address,
+};
 
 #[test]
 fn a_plan_that_no_witness_could_judge_is_refused() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     rack.edit("lab.toml", "feeds =", "bmc = 'bmc'\nfeeds =");
     let right = rack.read("lab.toml");
     for (from, to, words) in [
@@ -19,7 +21,7 @@ fn a_plan_that_no_witness_could_judge_is_refused() {
 
 #[test]
 fn a_bmc_that_falls_silent_with_the_feeds_judges_off_but_no_reboot() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     rack.edit("lab.toml", "feeds =", "bmc = 'bmc'\nfeeds =");
     rack.edit("lab.toml", "load =", "bmc = 'reader'\n# load =");
     rack.expect(
@@ -33,7 +35,7 @@ fn a_bmc_that_falls_silent_with_the_feeds_judges_off_but_no_reboot() {
 
 #[test]
 fn a_meter_that_shows_no_load_of_a_running_node_stops_the_test_before_any_order() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     rack.edit("lab.toml", "\"60W\", off-below = \"25W\"", "\"900W\", off-below = \"800W\"");
     rack.shorten_off_within();
     rack.expect(&rack.plan(ONE_OFF), 4, "its load is below `off-below` while it runs");
@@ -42,7 +44,7 @@ fn a_meter_that_shows_no_load_of_a_running_node_stops_the_test_before_any_order(
 
 #[test]
 fn redfish_gives_the_load_also_when_the_agent_speaks_ipmi() {
-    let rack = Rack::new();
+    let rack = TestRack::new();
     rack.edit("lab.toml", "feeds =", "bmc = 'bmc'\n# feeds =");
     rack.expect("lab check", 3, "describes no load for bmc");
     let twin = format!(
@@ -64,7 +66,7 @@ fn redfish_gives_the_load_also_when_the_agent_speaks_ipmi() {
 
 #[test]
 fn a_console_that_takes_one_session_gives_the_load_between_the_calls_of_the_agent() {
-    let desk = Desk::new();
+    let desk = WorkFolder::new();
     let beats = unused_address();
     desk.write(
         "nodes.toml",

@@ -14,7 +14,7 @@ pub(super) const ROUNDS_MIN: usize = 6;
 
 /// The way in which a figure is compared.
 #[derive(Clone, Copy, Eq, PartialEq)]
-pub(super) enum Kind {
+pub(super) enum FigureKind {
     /// It is exact, and worse if each run has more than each earlier run.
     Count,
     /// It is compared by its interval.
@@ -24,103 +24,105 @@ pub(super) enum Kind {
 }
 
 /// A measured quantity, which is a column of the table.
-pub(super) struct Figure {
+pub(super) struct BenchFigure {
     pub(super) name: &'static str,
-    pub(super) kind: Kind,
+    pub(super) kind: FigureKind,
     of: fn(&Lap) -> Option<f64>,
 }
 
 /// The time at which the agent reported success.
-pub(super) const SAID: Figure = Figure { name: "said", kind: Kind::Time, of: |lap| Some(lap.said) };
+pub(super) const SAID: BenchFigure =
+    BenchFigure { name: "said", kind: FigureKind::Time, of: |lap| Some(lap.said) };
 
 /// All figures, in the order in which they are compared.
-pub(super) const FIGURES: [Figure; 8] = [
-    Figure { name: "requests", kind: Kind::Count, of: |lap| Some(lap.requests.into()) },
-    Figure { name: "unanswered", kind: Kind::Count, of: |lap| Some(lap.unanswered.into()) },
-    Figure { name: "attempts", kind: Kind::Count, of: |lap| Some(lap.attempts.into()) },
-    Figure { name: "truly off", kind: Kind::Time, of: |lap| lap.truly_off },
+pub(super) const FIGURES: [BenchFigure; 8] = [
+    BenchFigure { name: "requests", kind: FigureKind::Count, of: |lap| Some(lap.requests.into()) },
+    BenchFigure { name: "unanswered", kind: FigureKind::Count, of: |lap| Some(lap.unanswered.into()) },
+    BenchFigure { name: "attempts", kind: FigureKind::Count, of: |lap| Some(lap.attempts.into()) },
+    BenchFigure { name: "truly off", kind: FigureKind::Time, of: |lap| lap.truly_off },
     SAID,
-    Figure { name: "margin", kind: Kind::Shown, of: |lap| Some(lap.said - lap.truly_off?) },
-    Figure { name: "node back", kind: Kind::Time, of: |lap| lap.node_back },
-    Figure { name: "processor", kind: Kind::Shown, of: |lap| lap.processor },
+    BenchFigure { name: "margin", kind: FigureKind::Shown, of: |lap| Some(lap.said - lap.truly_off?) },
+    BenchFigure { name: "node back", kind: FigureKind::Time, of: |lap| lap.node_back },
+    BenchFigure { name: "processor", kind: FigureKind::Shown, of: |lap| lap.processor },
 ];
 
 /// The results of a whole benchmark, as `--json` writes them.
 #[derive(Deserialize, Serialize)]
-pub(super) struct Sheet {
+pub(super) struct TimingFile {
     pub(super) format: String,
     pub(super) action: String,
-    pub(super) rows: Vec<Row>,
+    pub(super) rows: Vec<BenchRow>,
 }
 
 /// The results of one agent on one device.
 #[derive(Deserialize, Serialize)]
-pub(super) struct Row {
+pub(super) struct BenchRow {
     pub(super) device: String,
     #[serde(flatten)]
-    pub(super) series: Series,
-    pub(super) against: Option<Series>,
+    pub(super) series: RunSeries,
+    pub(super) against: Option<RunSeries>,
 }
 
 /// The timed runs of one agent, up to its first failure.
 #[derive(Clone, Default, Deserialize, Serialize)]
-pub(super) struct Series {
+pub(super) struct RunSeries {
     pub(super) agent: String,
     #[serde(rename = "runs")]
     pub(super) laps: Vec<Lap>,
     pub(super) failure: Option<String>,
 }
 
-impl Sheet {
+impl TimingFile {
     /// Returns the runs of the same agent on the same device. A checkout may have moved since, so the agent's folder does not count.
-    pub(super) fn series_for(&self, row: &Row) -> Option<Series> {
+    pub(super) fn series_for(&self, row: &BenchRow) -> Option<RunSeries> {
         let old = self
             .rows
             .iter()
             .find(|old| old.device == row.device && old.series.name() == row.series.name())?;
-        Some(Series { agent: "baseline".to_owned(), ..old.series.clone() })
+        Some(RunSeries { agent: "baseline".to_owned(), ..old.series.clone() })
     }
 }
 
-impl Series {
+impl RunSeries {
     pub(super) fn name(&self) -> &str {
         self.agent.rsplit('/').next().unwrap_or_default()
     }
 
-    pub(super) fn is_whole(&self) -> bool {
+    pub(super) fn is_complete(&self) -> bool {
         self.failure.is_none() && !self.laps.is_empty()
     }
 
-    fn values(&self, figure: &Figure) -> impl Iterator<Item = f64> {
+    fn values(&self, figure: &BenchFigure) -> impl Iterator<Item = f64> {
         self.laps.iter().filter_map(figure.of)
     }
 
-    pub(super) fn median(&self, figure: &Figure) -> Option<f64> {
+    pub(super) fn median(&self, figure: &BenchFigure) -> Option<f64> {
         median(self.values(figure).collect())
     }
 }
 
-impl Row {
+impl BenchRow {
     /// Returns the median of the ratios of all rounds, with its interval.
-    pub(super) fn ratio(&self, figure: &Figure) -> Option<Interval> {
+    pub(super) fn ratio(&self, figure: &BenchFigure) -> Option<Interval> {
         let pairs = self.series.values(figure).zip(self.against.as_ref()?.values(figure));
         let ratios: Vec<f64> = pairs.filter(|(_, old)| *old > 0.0).map(|(new, old)| new / old).collect();
-        (figure.kind != Kind::Count && ratios.len() >= ROUNDS_MIN).then(|| Interval::of_pairs(&ratios))
+        (figure.kind != FigureKind::Count && ratios.len() >= ROUNDS_MIN).then(|| Interval::of_pairs(&ratios))
     }
 
     /// Returns what is worse than in the runs that the row is compared with.
     pub(super) fn regressions(&self) -> Vec<String> {
-        let Some(old) = self.against.as_ref().filter(|old| old.is_whole()) else { return Vec::new() };
-        let worse = |figure: &Figure| {
+        let Some(old) = self.against.as_ref().filter(|old| old.is_complete()) else { return Vec::new() };
+        let worse = |figure: &BenchFigure| {
             let now = self.series.median(figure)?;
             let before = old.median(figure)?;
-            if figure.kind == Kind::Count {
+            if figure.kind == FigureKind::Count {
                 let is_more =
                     self.series.values(figure).reduce(f64::min) > old.values(figure).reduce(f64::max);
                 return is_more.then(|| format!("{}: {now} instead of {before}", figure.name));
             }
-            let is_slower =
-                figure.kind == Kind::Time && self.ratio(figure)?.low > TOLERANCE && now - before > NEGLIGIBLE;
+            let is_slower = figure.kind == FigureKind::Time
+                && self.ratio(figure)?.low > TOLERANCE
+                && now - before > NEGLIGIBLE;
             is_slower.then(|| format!("{}: {now:.2} s instead of {before:.2} s", figure.name))
         };
         self.series.failure.iter().cloned().chain(FIGURES.iter().filter_map(worse)).collect()
@@ -135,7 +137,7 @@ mod tests {
     use super::*;
 
     /// Returns 15 rounds whose times scatter by 3 %, on a machine that becomes slower with each round.
-    fn row(seed: u64, factor: f64) -> Row {
+    fn row(seed: u64, factor: f64) -> BenchRow {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let mut series = |factor: f64| {
             let time = |round: u8| {
@@ -143,12 +145,12 @@ mod tests {
                     * f64::from(10 + round)
                     * (0.97 + 0.06 * f64::from(random.next_u32()) / f64::from(u32::MAX))
             };
-            Series {
+            RunSeries {
                 laps: (0..15).map(time).map(|said| Lap { said, requests: 8, ..Lap::default() }).collect(),
-                ..Series::default()
+                ..RunSeries::default()
             }
         };
-        Row { device: String::new(), series: series(factor), against: Some(series(1.0)) }
+        BenchRow { device: String::new(), series: series(factor), against: Some(series(1.0)) }
     }
 
     #[test]

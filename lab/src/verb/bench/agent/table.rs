@@ -1,13 +1,13 @@
 //! Renders the figures of `bench agent` for a terminal.
 
-use super::figures::{FIGURES, Figure, Kind, ROUNDS_MIN, Row, SAID, Series, Sheet};
+use super::figures::{BenchFigure, BenchRow, FIGURES, FigureKind, ROUNDS_MIN, RunSeries, SAID, TimingFile};
 use crate::terminal::{self, harmless};
 use crate::text_table::TextTable;
 
 /// Pacemaker's default of `stonith-timeout`, in seconds.
 const PACEMAKER: f64 = 60.0;
 
-pub(super) fn render(sheet: &Sheet, compares: bool) -> String {
+pub(super) fn render(sheet: &TimingFile, compares: bool) -> String {
     let mut text = tables(&sheet.rows, terminal::width());
     text += &format!(
         "The figures are medians for {}. Times are seconds from the start of the agent.\n",
@@ -23,7 +23,7 @@ pub(super) fn render(sheet: &Sheet, compares: bool) -> String {
 
 /// Draws one table with a column for each figure. If that is too wide, each device and agent gets a table with a row for each
 /// figure, so that no figure is lost.
-fn tables(rows: &[Row], width: Option<u16>) -> String {
+fn tables(rows: &[BenchRow], width: Option<u16>) -> String {
     let names = FIGURES.map(|figure| figure.name);
     let mut table = TextTable::new(["device", "agent"].into_iter().chain(names)).align_right(&names);
     for row in rows {
@@ -35,11 +35,11 @@ fn tables(rows: &[Row], width: Option<u16>) -> String {
     if table.fits(width) {
         table.render(width)
     } else {
-        rows.iter().map(|row| turned(row).render(width)).collect()
+        rows.iter().map(|row| transposed(row).render(width)).collect()
     }
 }
 
-fn turned(row: &Row) -> TextTable {
+fn transposed(row: &BenchRow) -> TextTable {
     let columns = labelled_values(row);
     let labels: Vec<&str> = columns.iter().map(|(label, _)| label.as_str()).collect();
     let device = harmless(&row.device);
@@ -54,8 +54,8 @@ fn turned(row: &Row) -> TextTable {
 }
 
 /// Returns the figures of the agent, those of the one that it is compared with, and their ratios.
-fn labelled_values(row: &Row) -> Vec<(String, [String; FIGURES.len()])> {
-    let values = |series: &Series| FIGURES.map(|figure| value(series, &figure));
+fn labelled_values(row: &BenchRow) -> Vec<(String, [String; FIGURES.len()])> {
+    let values = |series: &RunSeries| FIGURES.map(|figure| value(series, &figure));
     let mut all = vec![(harmless(row.series.name()), values(&row.series))];
     all.extend(row.against.iter().map(|old| (format!("against {}", harmless(old.name())), values(old))));
     if row.ratio(&SAID).is_some() {
@@ -69,13 +69,13 @@ fn labelled_values(row: &Row) -> Vec<(String, [String; FIGURES.len()])> {
     all
 }
 
-fn value(series: &Series, figure: &Figure) -> String {
+fn value(series: &RunSeries, figure: &BenchFigure) -> String {
     series.median(figure).map_or("-".to_owned(), |value| {
-        if figure.kind == Kind::Count { value.to_string() } else { format!("{value:.2}") }
+        if figure.kind == FigureKind::Count { value.to_string() } else { format!("{value:.2}") }
     })
 }
 
-fn notes(row: &Row, compares: bool) -> Vec<(&'static str, String)> {
+fn notes(row: &BenchRow, compares: bool) -> Vec<(&'static str, String)> {
     let mut notes: Vec<_> = row.regressions().into_iter().map(|what| ("worse", what)).collect();
     if notes.is_empty() {
         notes.extend(row.series.failure.clone().map(|why| ("not measured", why)));
@@ -92,9 +92,9 @@ fn notes(row: &Row, compares: bool) -> Vec<(&'static str, String)> {
         notes.push(("warning", "it reports success before the plug is off".to_owned()));
     }
     let why = match &row.against {
-        _ if !compares || !row.series.is_whole() => None,
+        _ if !compares || !row.series.is_complete() => None,
         None => Some("there is nothing to compare it with".to_owned()),
-        Some(Series { agent, failure: Some(why), .. }) => Some(format!("{agent}: {why}")),
+        Some(RunSeries { agent, failure: Some(why), .. }) => Some(format!("{agent}: {why}")),
         Some(_) => row.ratio(&SAID).is_none().then(|| format!("times need at least {ROUNDS_MIN} rounds")),
     };
     notes.extend(why.map(|why| ("not compared", why)));
@@ -111,8 +111,8 @@ mod tests {
     fn a_narrow_terminal_loses_no_figure() {
         let lap = Lap { said: 2.5, truly_off: Some(1.0), ..Lap::default() };
         let series =
-            Series { agent: "builtin:fence_idrac".to_owned(), laps: vec![lap; ROUNDS_MIN], failure: None };
-        let rows = [Row { device: "dell/idrac9".to_owned(), against: Some(series.clone()), series }];
+            RunSeries { agent: "builtin:fence_idrac".to_owned(), laps: vec![lap; ROUNDS_MIN], failure: None };
+        let rows = [BenchRow { device: "dell/idrac9".to_owned(), against: Some(series.clone()), series }];
         for width in [Some(80), Some(120), None] {
             let text = tables(&rows, width);
             for word in
@@ -128,11 +128,11 @@ mod tests {
     #[test]
     fn a_run_beyond_the_limit_of_pacemaker_gets_a_warning() {
         let notes = |said| {
-            let series = Series {
+            let series = RunSeries {
                 laps: vec![Lap { said, truly_off: Some(32.4), ..Lap::default() }],
-                ..Series::default()
+                ..RunSeries::default()
             };
-            notes(&Row { device: String::new(), series, against: None }, false)
+            notes(&BenchRow { device: String::new(), series, against: None }, false)
         };
         assert_eq!(notes(74.7)[0].1, "it takes 74.7 s, and Pacemaker gives up after 60 s by default");
         assert_eq!(notes(59.0), []);
