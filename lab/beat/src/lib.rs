@@ -13,7 +13,7 @@ pub const INTERVAL: Duration = Duration::from_millis(100);
 
 /// One line of a node's heartbeat.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Beat<'a> {
+pub struct Heartbeat<'a> {
     /// The name of the node in the lab's file.
     pub node: &'a str,
     /// A random number that is drawn when the heartbeat starts.
@@ -24,30 +24,35 @@ pub struct Beat<'a> {
     pub nonce: u64,
 }
 
-impl<'a> Beat<'a> {
+impl<'a> Heartbeat<'a> {
     /// Reads a line. On a serial console, other text may come before the beat.
     #[must_use]
     pub fn parse(line: &'a str) -> Option<Self> {
         let words: Vec<&str> = line.rsplit_once("fencelab-beat ")?.1.split_whitespace().collect();
         let [node, boot, counter, nonce] = words[..] else { return None };
-        Some(Self { node, boot: number(boot)?, counter: counter.parse().ok()?, nonce: number(nonce)? })
+        Some(Self {
+            node,
+            boot: parse_number(boot)?,
+            counter: counter.parse().ok()?,
+            nonce: parse_number(nonce)?,
+        })
     }
 }
 
-impl fmt::Display for Beat<'_> {
+impl fmt::Display for Heartbeat<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "fencelab-beat {} {:016x} {} {:016x}", self.node, self.boot, self.counter, self.nonce)
     }
 }
 
 /// Parses a number of fixed length, so that one that has lost a digit is not taken for another.
-fn number(text: &str) -> Option<u64> {
+fn parse_number(text: &str) -> Option<u64> {
     u64::from_str_radix(text, 16).ok().filter(|_| text.len() == 16)
 }
 
 /// Returns a new random number, and the line that sends it as a nonce.
 #[must_use]
-pub fn nonce() -> (u64, String) {
+pub fn new_nonce() -> (u64, String) {
     // Early in a boot the kernel has little randomness, so the time counts too.
     let nonce = RandomState::new().hash_one(SystemTime::now());
     (nonce, format!("{nonce:016x}\n"))
@@ -62,8 +67,9 @@ pub fn run(to: &str, node: &str) -> io::Result<()> {
     if node.is_empty() || node.contains(char::is_whitespace) {
         return Err(io::Error::other("the name of a node must be one word"));
     }
-    let hear =
-        |line: &str| number(line.trim()).into_iter().for_each(|nonce| NONCE.store(nonce, Ordering::Relaxed));
+    let hear = |line: &str| {
+        parse_number(line.trim()).into_iter().for_each(|nonce| NONCE.store(nonce, Ordering::Relaxed))
+    };
     let lab = (to != "-").then(|| open(to)).transpose()?;
     match &lab {
         None => {
@@ -80,9 +86,9 @@ pub fn run(to: &str, node: &str) -> io::Result<()> {
             })
         }
     };
-    let (boot, _) = nonce();
+    let (boot, _) = new_nonce();
     for counter in 0.. {
-        let line = Beat { node, boot, counter, nonce: NONCE.load(Ordering::Relaxed) }.to_string();
+        let line = Heartbeat { node, boot, counter, nonce: NONCE.load(Ordering::Relaxed) }.to_string();
         match &lab {
             // The network may not be up yet.
             Some((socket, address)) => drop(socket.send_to(line.as_bytes(), address)),
@@ -109,8 +115,8 @@ mod tests {
 
     #[test]
     fn a_beat_is_read_only_if_it_is_whole() {
-        let beat = Beat { node: "node1", boot: 7, counter: 12, nonce: 9 };
-        assert_eq!(Beat::parse(&format!("[ 1.5] kernel{beat}")), Some(beat));
-        assert_eq!(Beat::parse(&beat.to_string().replacen('0', "", 1)), None);
+        let beat = Heartbeat { node: "node1", boot: 7, counter: 12, nonce: 9 };
+        assert_eq!(Heartbeat::parse(&format!("[ 1.5] kernel{beat}")), Some(beat));
+        assert_eq!(Heartbeat::parse(&beat.to_string().replacen('0', "", 1)), None);
     }
 }

@@ -8,7 +8,7 @@ use std::net::{SocketAddr, UdpSocket};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 
-use fencelab_beat::{Beat, INTERVAL};
+use fencelab_beat::{Heartbeat, INTERVAL};
 use fencelab_devices::Power;
 use fencelab_suites::Stop;
 
@@ -211,13 +211,13 @@ impl Ear {
         text.extend(&buffer[..length]);
         while let Some(end) = text.iter().position(|byte| *byte == b'\n') {
             let line = String::from_utf8_lossy(text.drain(..=end).as_slice()).into_owned();
-            let Some(beat) = Beat::parse(&line).filter(|beat| beat.node == self.node) else { continue };
+            let Some(beat) = Heartbeat::parse(&line).filter(|beat| beat.node == self.node) else { continue };
             // The beat may have been delayed. It proves only that the node was alive after its nonce was
             // sent.
             if let Some((_, sent)) = self.nonces.iter().find(|(nonce, _)| *nonce == beat.nonce) {
                 lock(seen).evidence.add(*sent, Sign::Beat(beat.boot));
             }
-            let (nonce, answer) = fencelab_beat::nonce();
+            let (nonce, answer) = fencelab_beat::new_nonce();
             self.nonces.truncate(KEPT);
             self.nonces.push_front((nonce, clock::now()));
             // If it is lost, the next beat gets another one.
