@@ -13,9 +13,9 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use fencelab_hardware::Store;
-use fencelab_hardware::inventory::Node;
-use fencelab_hardware::machine::Running;
+use fencelab_hardware::StateStore;
+use fencelab_hardware::inventory::LabNode;
+use fencelab_hardware::machine::MachineHandle;
 use fencelab_recorder::Place;
 use fencelab_serve::DeviceHandle;
 use hyper::service::service_fn;
@@ -51,9 +51,9 @@ pub(crate) struct EmulatedDevice {
 pub(crate) struct ControlState {
     pub(crate) devices: Vec<EmulatedDevice>,
     /// The machines behind their plugs.
-    pub(crate) machines: Vec<Running>,
+    pub(crate) machines: Vec<MachineHandle>,
     /// Real nodes, and the folder that has their state.
-    pub(crate) lab: Option<(Vec<Arc<Node>>, Store)>,
+    pub(crate) lab: Option<(Vec<Arc<LabNode>>, StateStore)>,
 }
 
 /// Starts the server and returns its address. It serves until the runtime ends.

@@ -12,35 +12,35 @@ use fencelab_suites::{
     Action, AgentChoice, AgentEnd, Caller, Case, Environment, Job, Login, Stop, Subject, agents_for, hardware,
 };
 
-use crate::guard::{Guard, Permit, Traffic, veiled};
-use crate::inventory::{Node, Outlet, RealDevice};
+use crate::guard::{Guard, GuardTraffic, SwitchPermit, mask_secrets};
+use crate::inventory::{LabNode, NodeOutlet, RealDevice};
 use crate::{Error, clock, lock, protocol};
 
 /// The runner through which all agents reach real devices.
-pub struct Access {
+pub struct DeviceAccess {
     caller: Caller,
     /// The lab's own agent for each device, by the name of the device.
     agents: Mutex<BTreeMap<String, Arc<Subject>>>,
 }
 
 /// The result of one call of an agent through the guard.
-pub struct Called {
+pub struct GuardedCall {
     /// The agent's exit status and output.
     pub end: AgentEnd,
     /// The traffic that the guard saw.
-    pub traffic: Traffic,
+    pub traffic: GuardTraffic,
     /// When the guard started, in seconds since 1970.
     pub(crate) origin: f64,
     /// When the agent ended, counted from `origin`.
     pub(crate) ended: Duration,
 }
 
-impl Called {
+impl GuardedCall {
     /// Returns the error for a failed call, with the first dropped request or else the agent's last line as
     /// the reason.
     fn failure(&self, device: &RealDevice, doing: &str) -> Error {
         let why = self.traffic.dropped.first().map_or_else(
-            || veiled(self.end.stderr.trim().lines().last().unwrap_or_default(), device),
+            || mask_secrets(self.end.stderr.trim().lines().last().unwrap_or_default(), device),
             ToString::to_string,
         );
         Error::Unreachable(format!("cannot {doing} at {}: {why}", device.target))
@@ -49,14 +49,14 @@ impl Called {
 
 /// Returns the options with which an agent reaches a device.
 #[must_use]
-pub fn options(device: &RealDevice, subject: &Subject) -> BTreeMap<String, String> {
+pub fn agent_options(device: &RealDevice, subject: &Subject) -> BTreeMap<String, String> {
     let mut options = hardware::options(&device.spec, subject);
-    options.extend(protocol::of(device).options(device).unwrap_or_default());
+    options.extend(protocol::for_device(device).options(device).unwrap_or_default());
     options.extend(device.options.clone());
     options
 }
 
-impl Access {
+impl DeviceAccess {
     /// Starts the runtime for guards and agents.
     ///
     /// # Errors
@@ -85,10 +85,10 @@ impl Access {
         device: &RealDevice,
         subject: &Subject,
         case: &Case,
-        permit: Permit,
+        permit: SwitchPermit,
         watches_tools: bool,
         stop: &Stop,
-    ) -> Result<Called, Error> {
+    ) -> Result<GuardedCall, Error> {
         let _turn = device.take_turn();
         let login = device.login.credentials();
         // The wrong password is not derived from the right one, which it could reveal.
@@ -107,7 +107,7 @@ impl Access {
         let guard = guard
             .map_err(|error| Error::System(format!("cannot start the guard for {}: {error}", device.name)))?;
         let origin = clock::now() - guard.now().as_secs_f64();
-        let secret_options = protocol::of(device).secret_options(device);
+        let secret_options = protocol::for_device(device).secret_options(device);
         let job = Job {
             subject,
             spec: &device.spec,
@@ -121,11 +121,11 @@ impl Access {
             self.caller.call(&job, stop).map(|(end, at)| (end, guard.now().saturating_sub(at.elapsed())));
         let traffic = guard.finish();
         let (end, ended) = ended.ok_or_else(|| Error::System("interrupted".to_owned()))?;
-        Ok(Called { end, traffic, origin, ended })
+        Ok(GuardedCall { end, traffic, origin, ended })
     }
 
     /// Finds the lab's own agents for a node now, so that restoring it later needs no files.
-    pub(crate) fn prepare(&self, node: &Node) -> Result<(), Error> {
+    pub(crate) fn prepare(&self, node: &LabNode) -> Result<(), Error> {
         node.outlets.iter().try_for_each(|outlet| self.own_agent(&outlet.device).map(drop))
     }
 
@@ -155,14 +155,14 @@ impl Access {
     /// Runs the lab's own agent for one outlet.
     fn own_call(
         &self,
-        outlet: &Outlet,
+        outlet: &NodeOutlet,
         action: Action,
-        permit: Permit,
+        permit: SwitchPermit,
         stop: &Stop,
-    ) -> Result<Called, Error> {
+    ) -> Result<GuardedCall, Error> {
         let device = &outlet.device;
         let subject = self.own_agent(&outlet.device)?;
-        let mut options = options(device, &subject);
+        let mut options = agent_options(device, &subject);
         // The agent polls until the plug has changed, so it need not wait first.
         options.entry("power_wait".to_owned()).or_insert("0".to_owned());
         let case = hardware::case(&device.spec, &subject, action, std::slice::from_ref(outlet.id()), options);
@@ -170,8 +170,8 @@ impl Access {
     }
 
     /// Returns the state that the device reports for an outlet.
-    pub(crate) fn status(&self, outlet: &Outlet, stop: &Stop) -> Result<Power, Error> {
-        let called = self.own_call(outlet, Action::Status, Permit::questions(), stop)?;
+    pub(crate) fn status(&self, outlet: &NodeOutlet, stop: &Stop) -> Result<Power, Error> {
+        let called = self.own_call(outlet, Action::Status, SwitchPermit::read_only(), stop)?;
         match called.end.exit {
             Exit::Code(0) => Ok(Power::On),
             Exit::Code(2) => Ok(Power::Off),
@@ -182,9 +182,9 @@ impl Access {
     /// Switches an outlet with the lab's own agent.
     pub(crate) fn switch(
         &self,
-        outlet: &Outlet,
+        outlet: &NodeOutlet,
         power: Power,
-        permit: Permit,
+        permit: SwitchPermit,
         stop: &Stop,
     ) -> Result<(), Error> {
         let called =
@@ -198,9 +198,9 @@ impl Access {
 
     /// Checks by the device's serial number and the outlet's name that an outlet is the one that the lab file
     /// means.
-    pub(crate) fn verify(&self, node: &Node, outlet: &Outlet, stop: &Stop) -> Result<(), Error> {
+    pub(crate) fn verify(&self, node: &LabNode, outlet: &NodeOutlet, stop: &Stop) -> Result<(), Error> {
         let device = &outlet.device;
-        let asked = protocol::of(device).identity(device);
+        let asked = protocol::for_device(device).identity(device);
         let asked = asked.map_err(|error| {
             Error::Unreachable(format!(
                 "cannot read the serial number of {} at {}: {error}",
@@ -209,7 +209,7 @@ impl Access {
         })?;
         let action = if outlet.is_feed() { Action::List } else { Action::Monitor };
         let listed = (asked.is_none() || outlet.is_feed())
-            .then(|| self.own_call(outlet, action, Permit::questions(), stop))
+            .then(|| self.own_call(outlet, action, SwitchPermit::read_only(), stop))
             .transpose()?;
         if let Some(called) = listed.as_ref().filter(|called| !called.end.exit.is_success()) {
             return Err(called.failure(device, &format!("read the outlets of {}", device.name)));
@@ -253,7 +253,7 @@ fn check_name(list: &str, id: &str, wanted: &str) -> Result<(), String> {
 
 /// Checks that `texts` contain the serial number of the device and, for a node that may be switched, no
 /// protected one.
-fn check_serial(node: &Node, device: &RealDevice, mut texts: Vec<String>) -> Result<(), Error> {
+fn check_serial(node: &LabNode, device: &RealDevice, mut texts: Vec<String>) -> Result<(), Error> {
     let reports = |serial: &&String| texts.iter().any(|text| has_word(text, serial));
     let name = &device.name;
     let target = &device.target;
@@ -271,7 +271,7 @@ fn check_serial(node: &Node, device: &RealDevice, mut texts: Vec<String>) -> Res
     let reported = if texts.is_empty() {
         "another serial number or none (see `serial-at`)".to_owned()
     } else {
-        veiled(&texts.join(" and "), device)
+        mask_secrets(&texts.join(" and "), device)
     };
     Err(Error::Refused(format!(
         "{name} at {target} reports {reported}, and the lab's file has `serial = {:?}`; check its address",

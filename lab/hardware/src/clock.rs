@@ -15,14 +15,14 @@ pub(crate) fn now() -> f64 {
 }
 
 /// Converts seconds to a duration. Negative values become zero.
-pub(crate) fn span(seconds: f64) -> Duration {
+pub(crate) fn to_duration(seconds: f64) -> Duration {
     Duration::try_from_secs_f64(seconds).unwrap_or_default()
 }
 
 /// Waits until `time`, and returns whether it was reached without an interruption.
 pub(crate) fn wait_until(time: f64, stop: &Stop) -> bool {
     while now() < time && !stop.is_asked() {
-        std::thread::sleep(span((time - now()).min(0.05)));
+        std::thread::sleep(to_duration((time - now()).min(0.05)));
     }
     !stop.is_asked()
 }

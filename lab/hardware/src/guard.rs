@@ -25,11 +25,11 @@ use fencelab_transcript::scan::Scan;
 
 use crate::inventory::RealDevice;
 use crate::lock;
-use relay::{Endpoint, Relay};
+use relay::{GuardRelay, RelayEndpoint};
 
 /// The reason why the guard dropped a request.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Dropped {
+pub enum DropReason {
     /// It is an order for a plug that the caller may not switch, such as `off of plug 4`.
     NotReserved(String),
     /// The description of the device does not explain the request with this name.
@@ -38,7 +38,7 @@ pub enum Dropped {
     Forbidden(String),
 }
 
-impl std::fmt::Display for Dropped {
+impl std::fmt::Display for DropReason {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::NotReserved(order) => write!(f, "the guard dropped {order}, which is not reserved"),
@@ -51,33 +51,33 @@ impl std::fmt::Display for Dropped {
 }
 
 /// A callback that decides about the orders in one request. They pass if it returns `Ok`.
-pub type Decide = Box<dyn FnMut(&[(usize, PowerCommand)]) -> Result<(), String> + Send>;
+pub type OrderCheck = Box<dyn FnMut(&[(usize, PowerCommand)]) -> Result<(), String> + Send>;
 
 /// The permission to switch certain plugs. Requests that only read always pass.
-pub struct Permit {
+pub struct SwitchPermit {
     /// The plugs that may be switched, by their index.
     pub plugs: Vec<usize>,
     /// The callback that must approve each order for these plugs.
-    pub decide: Decide,
+    pub decide: OrderCheck,
 }
 
-impl Permit {
+impl SwitchPermit {
     /// Returns a permit that lets no order pass.
     #[must_use]
-    pub fn questions() -> Self {
+    pub fn read_only() -> Self {
         Self { plugs: Vec::new(), decide: Box::new(|_| Err("the device may only be read".to_owned())) }
     }
 }
 
 /// The record of all traffic that reached a guard. Times count from the guard's start.
 #[derive(Default)]
-pub struct Traffic {
+pub struct GuardTraffic {
     /// Every request, passed or not.
     pub requests: Vec<Request>,
     /// The orders that have passed.
     pub orders: Vec<(Duration, PowerCommand)>,
     /// The reason for each request that did not pass.
-    pub dropped: Vec<Dropped>,
+    pub dropped: Vec<DropReason>,
     /// The dialogue as the agent saw it, without secrets.
     pub dialogue: Vec<Event>,
     /// Whether the agent has tried to reach the device at all.
@@ -93,7 +93,7 @@ pub struct Guard {
     /// The address at which the agent reaches the guard.
     pub place: Place,
     device: DeviceHandle,
-    relay: Arc<Mutex<Relay>>,
+    relay: Arc<Mutex<GuardRelay>>,
     served: Option<BoundEndpoint>,
     _pty: Option<PtyEndpoint>,
 }
@@ -103,16 +103,16 @@ impl Guard {
     ///
     /// # Errors
     /// The guard cannot decode the protocol, or cannot open a socket.
-    pub fn start(real: &RealDevice, permit: Permit, faults: Vec<Fault>) -> io::Result<Self> {
+    pub fn start(real: &RealDevice, permit: SwitchPermit, faults: Vec<Fault>) -> io::Result<Self> {
         let face = &real.spec.faces[0];
         let screen = Arc::clone(face).screen(&real.spec.plant, &real.login);
         let screen = screen.ok_or_else(|| {
             io::Error::other(format!("the guard cannot read {} with this login", face.protocol()))
         })?;
         let device = DeviceHandle::new(Device::new(Arc::clone(&real.spec), &real.login.credentials(), 0));
-        let relay = Relay::new(real, screen, permit, device.clone());
+        let relay = GuardRelay::new(real, screen, permit, device.clone());
         device.with(|device, _| {
-            device.replace_face(0, Box::new(Endpoint(Arc::downgrade(&relay))));
+            device.replace_face(0, Box::new(RelayEndpoint(Arc::downgrade(&relay))));
             device.set_faults(faults);
             device.record();
         });
@@ -141,7 +141,7 @@ impl Guard {
 
     /// Stops the guard and returns its traffic. Nothing is sent to the device after this has returned.
     #[must_use]
-    pub fn finish(self) -> Traffic {
+    pub fn finish(self) -> GuardTraffic {
         if let Some(served) = &self.served {
             served.catch_up();
         }
@@ -159,13 +159,13 @@ impl Guard {
         let known =
             relay.real.login.secrets().fold(Scan::new(), |scan, secret| scan.with("password", secret));
         Redactor::new(known).clean_all(&mut dialogue);
-        Traffic { dialogue, was_contacted, idle_faults, ..std::mem::take(&mut relay.traffic) }
+        GuardTraffic { dialogue, was_contacted, idle_faults, ..std::mem::take(&mut relay.traffic) }
     }
 }
 
 /// Returns a text in which the secrets of a device are masked.
-pub(crate) fn veiled(text: &str, device: &RealDevice) -> String {
-    let options = crate::protocol::of(device).secret_options(device);
+pub(crate) fn mask_secrets(text: &str, device: &RealDevice) -> String {
+    let options = crate::protocol::for_device(device).secret_options(device);
     let secrets = device.login.secrets().chain(options.iter().map(|(_, secret)| secret.as_str()));
     secrets.fold(Scan::new(), |scan, secret| scan.with("password", secret)).mask(text)
 }

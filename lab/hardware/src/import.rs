@@ -15,7 +15,7 @@ use std::path::Path;
 use crate::{Error, settings};
 
 /// A power cable from an outlet to a node, as an imported inventory describes it.
-struct Cable {
+struct PowerCable {
     node: String,
     /// The node's place at a coordinator of labgrid.
     place: Option<String>,
@@ -28,7 +28,7 @@ struct Cable {
 }
 
 /// The environment variables, by their names.
-type Variables = BTreeMap<String, String>;
+type EnvVariables = BTreeMap<String, String>;
 
 /// Returns the text of a lab's file for an exporter file or an environment file of labgrid, or for the PDU links of a SONiC test bed.
 ///
@@ -41,7 +41,7 @@ pub fn draft(path: &Path) -> Result<String, Error> {
     draft_with(path, &variables.collect())
 }
 
-fn draft_with(path: &Path, variables: &Variables) -> Result<String, Error> {
+fn draft_with(path: &Path, variables: &EnvVariables) -> Result<String, Error> {
     let text = settings::read(path)?;
     let cables = match text.lines().position(sonic::is_header) {
         Some(header) => sonic::cables(&text, header),

@@ -6,15 +6,15 @@ use std::sync::Arc;
 
 use fencelab_devices::{Power, PowerCommand};
 
-use crate::inventory::Node;
-use crate::journal::{Journal, Unfinished};
+use crate::inventory::LabNode;
+use crate::journal::{Journal, PendingRestore};
 use crate::reservation::{self, PlaceShare};
 use crate::supervisor_link::SupervisorLink;
-use crate::{Error, Store, clock};
+use crate::{Error, StateStore, clock};
 
 /// The reason for an order, which decides what checks it must pass.
 #[derive(Clone, Copy, Eq, PartialEq)]
-pub(crate) enum Purpose {
+pub(crate) enum OrderPurpose {
     /// The order passes only if it can be undone later.
     Testing,
     /// The order passes without the disk, the supervisor and the coordinator, and is not limited by the number of cycles.
@@ -23,9 +23,9 @@ pub(crate) enum Purpose {
 
 /// The locks and journals of a reserved node, which approve each order for it. Its vectors are indexed like
 /// the node's outlets.
-pub(crate) struct Interlock {
-    node: Arc<Node>,
-    store: Store,
+pub(crate) struct NodeInterlock {
+    node: Arc<LabNode>,
+    store: StateStore,
     pub(crate) journals: Vec<Journal>,
     /// The states to restore, which are written down before the first order.
     pub(crate) found: Vec<Option<Power>>,
@@ -34,9 +34,13 @@ pub(crate) struct Interlock {
     _locks: Vec<File>,
 }
 
-impl Interlock {
+impl NodeInterlock {
     /// Locks the outlets of a node, and reads their journals.
-    pub(crate) fn reserve(node: &Arc<Node>, store: &Store, say: &dyn Fn(&str)) -> Result<Self, Error> {
+    pub(crate) fn reserve(
+        node: &Arc<LabNode>,
+        store: &StateStore,
+        say: &dyn Fn(&str),
+    ) -> Result<Self, Error> {
         let locks = node.locks().into_iter().map(|(key, what)| reservation::lock(store, &key, &what, say));
         let locks = locks.collect::<Result<_, _>>()?;
         let mut journals = Vec::new();
@@ -56,7 +60,12 @@ impl Interlock {
 
     /// Creates an interlock that continues from these journals. The locks give the caller exclusive use of
     /// the node.
-    pub(crate) fn new(node: &Arc<Node>, store: &Store, journals: Vec<Journal>, locks: Vec<File>) -> Self {
+    pub(crate) fn new(
+        node: &Arc<LabNode>,
+        store: &StateStore,
+        journals: Vec<Journal>,
+        locks: Vec<File>,
+    ) -> Self {
         let mut place = PlaceShare::new(node, store);
         // Earlier releases did not note who had acquired the place.
         if journals.iter().flat_map(|journal| &journal.unfinished).any(|run| run.snapshot.is_none()) {
@@ -75,9 +84,9 @@ impl Interlock {
 
     /// Makes sure that we hold the place at labgrid. Restoring fails only if another user holds it, not if
     /// the coordinator is unreachable.
-    pub(crate) fn hold_place(&mut self, purpose: Purpose) -> Result<(), Error> {
+    pub(crate) fn hold_place(&mut self, purpose: OrderPurpose) -> Result<(), Error> {
         match self.place.as_mut().map_or(Ok(()), PlaceShare::hold) {
-            Err(Error::Unreachable(why)) if purpose == Purpose::Restoring => {
+            Err(Error::Unreachable(why)) if purpose == OrderPurpose::Restoring => {
                 tracing::warn!("{why}");
                 Ok(())
             }
@@ -86,7 +95,7 @@ impl Interlock {
     }
 
     /// Returns the run that still has to restore this node, if there is one.
-    pub(crate) fn unfinished(&self) -> Option<&Unfinished> {
+    pub(crate) fn unfinished(&self) -> Option<&PendingRestore> {
         self.journals.iter().find_map(|journal| journal.unfinished.as_ref())
     }
 
@@ -107,7 +116,7 @@ impl Interlock {
     }
 
     /// Notes the state that a device has reported.
-    pub(crate) fn saw(&mut self, outlet: usize, power: Power) {
+    pub(crate) fn note_reported_state(&mut self, outlet: usize, power: Power) {
         let journal = &mut self.journals[outlet];
         journal.awaited.take_if(|(awaited, until)| *awaited == power || *until < clock::now());
         if power == Power::On && journal.awaited.is_none() {
@@ -121,18 +130,18 @@ impl Interlock {
     pub(crate) fn permit(
         &mut self,
         orders: &[(usize, PowerCommand)],
-        purpose: Purpose,
+        purpose: OrderPurpose,
     ) -> Result<(), String> {
-        if purpose == Purpose::Testing {
+        if purpose == OrderPurpose::Testing {
             // A coordinator forgets its places when it restarts, and anybody can release one.
             self.hold_place(purpose).map_err(|error| error.to_string())?;
         }
         let node = Arc::clone(&self.node);
         for (journal, found) in self.journals.iter_mut().zip(&self.found) {
-            journal.unfinished.get_or_insert_with(|| Unfinished {
+            journal.unfinished.get_or_insert_with(|| PendingRestore {
                 lab: node.file.clone(),
                 node: node.name.clone(),
-                user: reservation::user(),
+                user: reservation::current_user(),
                 found: *found,
                 broken: None,
                 snapshot: Some(node.snapshot.clone()),
@@ -140,10 +149,15 @@ impl Interlock {
         }
         let mut journals = self.journals.clone();
         for (outlet, command) in orders {
-            journals[*outlet].note(&node, &node.outlets[*outlet], *command, purpose == Purpose::Restoring)?;
+            journals[*outlet].note_order(
+                &node,
+                &node.outlets[*outlet],
+                *command,
+                purpose == OrderPurpose::Restoring,
+            )?;
         }
         match self.inform_supervisor(&journals).and(self.save(&journals)) {
-            Err(error) if purpose == Purpose::Testing => return Err(error.to_string()),
+            Err(error) if purpose == OrderPurpose::Testing => return Err(error.to_string()),
             _ => self.journals = journals,
         }
         Ok(())
@@ -156,7 +170,7 @@ impl Interlock {
                 .unfinished
                 .take()
                 .zip(broken)
-                .map(|(run, why)| Unfinished { broken: Some(why.to_owned()), ..run });
+                .map(|(run, why)| PendingRestore { broken: Some(why.to_owned()), ..run });
         }
         let saved = self.save(&self.journals);
         // It does not matter if the supervisor has ended already.
@@ -177,7 +191,7 @@ impl Interlock {
     }
 }
 
-impl Drop for Interlock {
+impl Drop for NodeInterlock {
     fn drop(&mut self) {
         if self.unfinished().is_none()
             && let Some(Err(error)) = self.place.take().map(PlaceShare::release)

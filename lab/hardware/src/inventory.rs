@@ -17,36 +17,36 @@ use fencelab_suites::Action;
 
 use crate::Error;
 pub(crate) use load::{Load, LoadAt};
-use logins::Logins;
+use logins::LoginTable;
 
 /// The devices and nodes of a lab, from a validated lab file.
-pub struct Lab {
+pub struct LabInventory {
     /// Its devices, in the order of their names.
     pub devices: Vec<Arc<RealDevice>>,
     /// Its nodes, in the order of their names.
-    pub nodes: Vec<Arc<Node>>,
+    pub nodes: Vec<Arc<LabNode>>,
     pub(crate) text: String,
-    pub(crate) protected_outlets: Vec<Outlet>,
+    pub(crate) protected_outlets: Vec<NodeOutlet>,
     pub(crate) protected_serials: Vec<String>,
 }
 
-impl Lab {
+impl LabInventory {
     /// Returns whether `[protect]` covers an outlet, under whatever entry.
-    pub(crate) fn protects(&self, outlet: &Outlet) -> bool {
+    pub(crate) fn protects(&self, outlet: &NodeOutlet) -> bool {
         let is_protected = |device: &RealDevice| {
             let serial = identity::normal_serial(&device.serial);
             self.protected_serials.iter().any(|protected| identity::normal_serial(protected) == serial)
         };
         is_protected(&outlet.device)
             || self.devices.iter().any(|other| is_protected(other) && other.has_same_address(&outlet.device))
-            || self.protected_outlets.iter().any(|protected| protected.may_be(outlet))
+            || self.protected_outlets.iter().any(|protected| protected.may_be_same(outlet))
     }
 
     /// Returns the node with this name.
     ///
     /// # Errors
     /// There is none of this name.
-    pub fn node(&self, name: &str) -> Result<&Arc<Node>, Error> {
+    pub fn node(&self, name: &str) -> Result<&Arc<LabNode>, Error> {
         self.nodes.iter().find(|node| node.name == name).ok_or_else(|| {
             let known: Vec<&str> = self.nodes.iter().map(|node| node.name.as_str()).collect();
             Error::Input(format!("the lab has no node `{name}`; its nodes are: {}", known.join(", ")))
@@ -126,14 +126,14 @@ impl RealDevice {
 
 /// A plug that powers a node: an outlet of a PDU, or the plug of a BMC.
 #[derive(Clone)]
-pub(crate) struct Outlet {
+pub(crate) struct NodeOutlet {
     pub(crate) device: Arc<RealDevice>,
     pub(crate) index: usize,
     /// The name that the device must report for it. The plug of a BMC has none.
     pub(crate) name: Option<String>,
 }
 
-impl Outlet {
+impl NodeOutlet {
     pub(crate) fn id(&self) -> &String {
         &self.device.spec.plant.plugs[self.index].0
     }
@@ -164,7 +164,7 @@ impl Outlet {
     }
 }
 
-impl fmt::Display for Outlet {
+impl fmt::Display for NodeOutlet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.is_feed() {
             write!(f, "outlet {} of {}", self.id(), self.device.name)
@@ -176,7 +176,7 @@ impl fmt::Display for Outlet {
 
 /// The safety limits for switching a node. Times are in seconds.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Limits {
+pub(crate) struct NodeLimits {
     pub(crate) cycles_per_hour: usize,
     pub(crate) wrong_logins: usize,
     pub(crate) off_at_least: f64,
@@ -187,7 +187,7 @@ pub(crate) struct Limits {
 
 /// A machine in the lab, with the outlets that power it and the witnesses that watch it.
 #[derive(Clone)]
-pub struct Node {
+pub struct LabNode {
     /// Its name in the lab's file.
     pub name: String,
     /// The lab's file.
@@ -198,31 +198,31 @@ pub struct Node {
     /// The serial numbers of devices that are never switched.
     pub(crate) protected_serials: Vec<String>,
     /// Its feeds, and then its BMC. There is at least one.
-    pub(crate) outlets: Vec<Outlet>,
+    pub(crate) outlets: Vec<NodeOutlet>,
     pub(crate) afterwards: Option<Power>,
-    pub(crate) limits: Limits,
+    pub(crate) limits: NodeLimits,
     /// The address of labgrid's coordinator, and a place there.
     pub(crate) place: Option<(String, String)>,
     pub(crate) beats: Option<SocketAddr>,
     pub(crate) load: Option<Load>,
     /// Where its load is read: one for each feed, or else its BMC. It is empty without the witness `load`.
-    pub(crate) meters: Vec<Outlet>,
+    pub(crate) meters: Vec<NodeOutlet>,
     /// Its BMC with the second login, which the witness `bmc` uses.
-    pub(crate) reader: Option<Outlet>,
+    pub(crate) reader: Option<NodeOutlet>,
     /// A lab's file with only this node.
     pub(crate) snapshot: String,
-    pub(crate) logins: Arc<Logins>,
+    pub(crate) logins: Arc<LoginTable>,
 }
 
-impl Node {
+impl LabNode {
     /// Returns the key of each lock that a run must take, with a name for messages.
     pub(crate) fn locks(&self) -> Vec<(String, String)> {
-        let values: BTreeMap<_, _> = self.outlets.iter().filter_map(Outlet::shared_value).collect();
+        let values: BTreeMap<_, _> = self.outlets.iter().filter_map(NodeOutlet::shared_value).collect();
         self.outlets.iter().map(|outlet| (outlet.key(), outlet.to_string())).chain(values).collect()
     }
 
     /// Returns the meters that are read through other entries than its outlets, and so have to be identified by themselves.
-    pub(crate) fn separate_meters(&self) -> impl Iterator<Item = &Outlet> {
+    pub(crate) fn separate_meters(&self) -> impl Iterator<Item = &NodeOutlet> {
         self.meters
             .iter()
             .zip(&self.outlets)
@@ -231,14 +231,14 @@ impl Node {
     }
 
     /// Returns the error for a node that could not be restored.
-    pub(crate) fn broken(&self, why: &str) -> Error {
+    pub(crate) fn broken_error(&self, why: &str) -> Error {
         Error::Refused(format!(
             "{0} is broken and stays reserved: {why}. Fix that, then run `fencelab lab restore {0}`",
             self.name
         ))
     }
 
-    pub(crate) fn feeds(&self) -> impl Iterator<Item = &Outlet> {
+    pub(crate) fn feeds(&self) -> impl Iterator<Item = &NodeOutlet> {
         self.outlets.iter().filter(|outlet| outlet.is_feed())
     }
 

@@ -7,8 +7,8 @@ use fencelab_suites::Action;
 use serde::{Deserialize, Serialize};
 
 use crate::clock::{self, HOUR};
-use crate::inventory::{Node, Outlet};
-use crate::{Error, Store};
+use crate::inventory::{LabNode, NodeOutlet};
+use crate::{Error, StateStore};
 
 /// The journal of one outlet. It is stored under the device's serial number, so all lab files that name the
 /// outlet share it.
@@ -16,7 +16,7 @@ use crate::{Error, Store};
 #[serde(default, rename_all = "kebab-case")]
 pub(crate) struct Journal {
     /// The run that may have moved the outlet and has not restored it yet.
-    pub(crate) unfinished: Option<Unfinished>,
+    pub(crate) unfinished: Option<PendingRestore>,
     /// The times at which the outlet was ordered off within the last hour.
     cycles: Vec<f64>,
     /// When it went off, if that was the last order.
@@ -30,7 +30,7 @@ pub(crate) struct Journal {
 
 /// The journal's record of a run that has not restored the outlet yet.
 #[derive(Clone, Deserialize, Serialize)]
-pub(crate) struct Unfinished {
+pub(crate) struct PendingRestore {
     pub(crate) lab: PathBuf,
     pub(crate) node: String,
     pub(crate) user: String,
@@ -47,12 +47,12 @@ impl Journal {
     pub(crate) const SUFFIX: &str = ".journal";
 
     /// Reads the journal of the outlet with this key.
-    pub(crate) fn read(store: &Store, key: &str) -> Result<Self, Error> {
+    pub(crate) fn read(store: &StateStore, key: &str) -> Result<Self, Error> {
         Ok(store.read(&format!("{key}{}", Self::SUFFIX))?.unwrap_or_default())
     }
 
     /// Writes the journal, and returns only when it is on the disk.
-    pub(crate) fn write(&self, store: &Store, key: &str) -> Result<(), Error> {
+    pub(crate) fn write(&self, store: &StateStore, key: &str) -> Result<(), Error> {
         store.write(&format!("{key}{}", Self::SUFFIX), self, true)
     }
 
@@ -66,10 +66,10 @@ impl Journal {
     }
 
     /// Checks an order against the limits, and notes it. Restoring is not limited by the number of cycles.
-    pub(crate) fn note(
+    pub(crate) fn note_order(
         &mut self,
-        node: &Node,
-        outlet: &Outlet,
+        node: &LabNode,
+        outlet: &NodeOutlet,
         command: PowerCommand,
         is_restoring: bool,
     ) -> Result<(), String> {

@@ -13,8 +13,8 @@ use fencelab_devices::{DeviceLabels, DeviceLogin, DeviceSpec, SiteVariation};
 use fencelab_link::Target;
 use fencelab_suites::{Action, is_secret_option};
 
-use crate::inventory::logins::{self, Logins};
-use crate::inventory::{Lab, Limits, Node, Outlet, RealDevice};
+use crate::inventory::logins::{self, LoginTable};
+use crate::inventory::{LabInventory, LabNode, NodeLimits, NodeOutlet, RealDevice};
 use crate::settings::{self, Seconds};
 use crate::{Error, protocol};
 use schema::{Feed, File};
@@ -26,7 +26,7 @@ const DEFAULT_NAMES: [&str; 11] =
 /// device.
 const SERIAL_MIN: usize = 4;
 
-impl Lab {
+impl LabInventory {
     /// Reads a lab's file and its credentials file. Paths in it are relative to its folder.
     ///
     /// # Errors
@@ -36,7 +36,7 @@ impl Lab {
     }
 
     /// Validates the text of a lab file. Without `logins`, it reads them from the credentials file.
-    fn parse(path: &Path, text: String, logins: Option<Logins>, corpus: &Corpus) -> Result<Self, Error> {
+    fn parse(path: &Path, text: String, logins: Option<LoginTable>, corpus: &Corpus) -> Result<Self, Error> {
         let file: File = settings::parse(path, &text)?;
         let table: toml::Table = settings::parse(path, &text)?;
         let wrong =
@@ -47,7 +47,8 @@ impl Lab {
             None if credentials.exists() => logins::read(&credentials)?,
             given => given.unwrap_or_default(),
         });
-        let mut reader = Reader { path, file: &file, credentials: &credentials, logins, devices: Vec::new() };
+        let mut reader =
+            InventoryBuilder { path, file: &file, credentials: &credentials, logins, devices: Vec::new() };
         let entries = file.device.iter().map(|(name, device)| {
             reader.device(name, device, corpus).map_err(|what| wrong(format!("device.{name}"), what))
         });
@@ -95,15 +96,15 @@ fn with_shared_serials(entries: &[RealDevice]) -> Vec<Arc<RealDevice>> {
 }
 
 /// The converter from the entries of a lab file to validated devices and nodes.
-struct Reader<'a> {
+struct InventoryBuilder<'a> {
     path: &'a Path,
     file: &'a File,
     credentials: &'a Path,
-    logins: Arc<Logins>,
+    logins: Arc<LoginTable>,
     devices: Vec<Arc<RealDevice>>,
 }
 
-impl Reader<'_> {
+impl InventoryBuilder<'_> {
     fn login(&self, name: &str) -> Result<DeviceLogin, String> {
         self.logins.get(name).cloned().ok_or_else(|| {
             format!("its login is missing; add a section [{name}] to {}", self.credentials.display())
@@ -148,7 +149,7 @@ impl Reader<'_> {
         if let Some(option) = entry.options.keys().find(|option| is_secret_option(option)) {
             return Err(format!("`{option}` is a secret; it belongs into {}", self.credentials.display()));
         }
-        let target = target(&entry.address, spec.faces[face].default_port())
+        let target = parse_target(&entry.address, spec.faces[face].default_port())
             .ok_or("write `address` as HOST, HOST:PORT, or the path of a serial port")?;
         let agent = |agent: &String| match std::path::absolute(beside(agent)) {
             Ok(path) if agent.contains('/') => path.display().to_string(),
@@ -163,9 +164,11 @@ impl Reader<'_> {
             options: entry.options.clone(),
             ..RealDevice::new(&spec, face, target, self.login(entry.login.as_deref().unwrap_or(name))?)
         };
-        protocol::of(&device).options(&device).map_err(|what| format!("its login cannot be used: {what}"))?;
+        protocol::for_device(&device)
+            .options(&device)
+            .map_err(|what| format!("its login cannot be used: {what}"))?;
         if let Some(load_at) = &entry.load_at {
-            let protocol = protocol::of(&device);
+            let protocol = protocol::for_device(&device);
             protocol.check_load_at(load_at).map_err(|what| format!("`load-at` is wrong: {what}"))?;
             device.turn = protocol.takes_turns().then(Arc::default);
         }
@@ -173,17 +176,17 @@ impl Reader<'_> {
     }
 
     /// Returns where the load of an outlet is read. That may be another entry for its device, such as SNMP beside a console.
-    fn meter(&self, outlet: &Outlet) -> Result<Outlet, String> {
+    fn meter(&self, outlet: &NodeOutlet) -> Result<NodeOutlet, String> {
         let twins = self.devices.iter().filter(|device| device.has_same_serial(&outlet.device));
         let twins = twins.filter_map(|device| {
-            Some(Outlet {
+            Some(NodeOutlet {
                 device: Arc::clone(device),
                 index: device.spec.plant.index(outlet.id())?,
                 ..outlet.clone()
             })
         });
         let meters = std::iter::once(outlet.clone()).chain(twins);
-        let meters = meters.filter(|meter| protocol::of(&meter.device).measures(meter));
+        let meters = meters.filter(|meter| protocol::for_device(&meter.device).can_measure(meter));
         meters.min_by_key(|meter| meter.device.turn.is_some()).ok_or_else(|| {
             format!(
                 "{} describes no load for {outlet}; set `load-at`, add an entry with the same `serial` for the device's SNMP, or add \
@@ -193,7 +196,7 @@ impl Reader<'_> {
         })
     }
 
-    fn outlet(&self, device: &str, plug: Option<&str>, name: Option<String>) -> Result<Outlet, String> {
+    fn outlet(&self, device: &str, plug: Option<&str>, name: Option<String>) -> Result<NodeOutlet, String> {
         let device = self
             .devices
             .iter()
@@ -210,21 +213,21 @@ impl Reader<'_> {
                 format!("the plugs of {} are `{first}` to `{last}`; {what}", device.name)
             },
         )?;
-        Ok(Outlet { device: Arc::clone(device), index, name })
+        Ok(NodeOutlet { device: Arc::clone(device), index, name })
     }
 
-    fn feed(&self, feed: &Feed) -> Result<Outlet, String> {
+    fn feed(&self, feed: &Feed) -> Result<NodeOutlet, String> {
         let outlet = self.outlet(&feed.device, Some(&feed.outlet.text), Some(feed.name.clone()))?;
         feed.outlet.check(&outlet.device.spec.plant).map(|()| outlet)
     }
 
     /// Returns the limits of a node: its own, else those of the whole lab, else the defaults.
-    fn limits(&self, own: &schema::Limits) -> Limits {
+    fn limits(&self, own: &schema::Limits) -> NodeLimits {
         let all = &self.file.limits;
         let time = |of: fn(&schema::Limits) -> Option<Seconds>, default| {
             of(own).or(of(all)).map_or(default, |time| time.0)
         };
-        Limits {
+        NodeLimits {
             cycles_per_hour: own.cycles_per_hour.or(all.cycles_per_hour).map_or(12, usize::from),
             wrong_logins: own.wrong_logins.or(all.wrong_logins).unwrap_or(1),
             off_at_least: time(|limits| limits.off_at_least, 10.0),
@@ -235,21 +238,26 @@ impl Reader<'_> {
     }
 
     /// Returns the BMC with its second login.
-    fn reader(&self, bmc: Option<&Outlet>, login: &str) -> Result<Outlet, String> {
+    fn bmc_with_second_login(&self, bmc: Option<&NodeOutlet>, login: &str) -> Result<NodeOutlet, String> {
         let bmc = bmc.ok_or("the witness `bmc` needs the node's `bmc`")?;
         if self.file.device[&bmc.device.name].login.as_ref().unwrap_or(&bmc.device.name) == login {
             return Err("the witness `bmc` must be another login than the one that agents get".to_owned());
         }
         let mut device = RealDevice { login: self.login(login)?, ..RealDevice::clone(&bmc.device) };
-        device.options.extend(protocol::of(&device).reader_options());
-        Ok(Outlet { device: Arc::new(device), ..bmc.clone() })
+        device.options.extend(protocol::for_device(&device).reader_options());
+        Ok(NodeOutlet { device: Arc::new(device), ..bmc.clone() })
     }
 
-    fn node(&self, name: &str, entry: &schema::Node, lab: &Lab) -> Result<Node, String> {
+    fn node(&self, name: &str, entry: &schema::Node, lab: &LabInventory) -> Result<LabNode, String> {
         let bmc =
             entry.bmc.as_ref().map(|bmc| self.outlet(bmc, entry.bmc_plug.as_deref(), None)).transpose()?;
-        let reader = entry.witness.bmc.as_ref().map(|login| self.reader(bmc.as_ref(), login)).transpose()?;
-        let outlets: Vec<Outlet> =
+        let reader = entry
+            .witness
+            .bmc
+            .as_ref()
+            .map(|login| self.bmc_with_second_login(bmc.as_ref(), login))
+            .transpose()?;
+        let outlets: Vec<NodeOutlet> =
             entry.feeds.iter().map(|feed| self.feed(feed)).chain(bmc.map(Ok)).collect::<Result<_, _>>()?;
         let is_protected = outlets.iter().any(|outlet| lab.protects(outlet));
         let metered = &outlets[..if entry.feeds.is_empty() { outlets.len() } else { entry.feeds.len() }];
@@ -261,7 +269,7 @@ impl Reader<'_> {
             .map(|text| text.strip_prefix("labgrid:").ok_or("write `reserve` as \"labgrid:PLACE\""))
             .transpose()?;
         let coordinator = self.file.coordinator.clone().or_else(|| std::env::var("LG_COORDINATOR").ok());
-        let node = Node {
+        let node = LabNode {
             name: name.to_owned(),
             file: self.path.canonicalize().unwrap_or_else(|_| self.path.to_owned()),
             allow: if is_protected { Vec::new() } else { entry.allow.clone() },
@@ -275,7 +283,9 @@ impl Reader<'_> {
                 .witness
                 .beats
                 .as_ref()
-                .map(|text| beats(text).ok_or("write `beats` as \"udp:PORT\" or \"udp:ADDRESS:PORT\""))
+                .map(|text| {
+                    parse_beats_address(text).ok_or("write `beats` as \"udp:PORT\" or \"udp:ADDRESS:PORT\"")
+                })
                 .transpose()?,
             load: entry.witness.load,
             meters,
@@ -283,7 +293,7 @@ impl Reader<'_> {
             snapshot: String::new(),
             logins: Arc::clone(&self.logins),
         };
-        check(&node)?;
+        check_node(&node)?;
         if !node.allow.is_empty() {
             check_switching(&node)?;
         }
@@ -291,7 +301,7 @@ impl Reader<'_> {
     }
 }
 
-fn check(node: &Node) -> Result<(), String> {
+fn check_node(node: &LabNode) -> Result<(), String> {
     if node.outlets.is_empty() {
         return Err("a node needs `feeds`, a `bmc`, or both".to_owned());
     }
@@ -302,7 +312,7 @@ fn check(node: &Node) -> Result<(), String> {
 }
 
 /// Checks what only a node that may be switched needs.
-fn check_switching(node: &Node) -> Result<(), String> {
+fn check_switching(node: &LabNode) -> Result<(), String> {
     let [off, on, reboot] =
         [Action::Off, Action::On, Action::Reboot].map(|action| node.allow.contains(&action));
     if !(off && on) || node.allow.len() != 2 + usize::from(reboot) {
@@ -321,7 +331,7 @@ fn check_switching(node: &Node) -> Result<(), String> {
                 outlet.device.name
             ));
         }
-        if outlet.name.as_deref().is_some_and(is_default) {
+        if outlet.name.as_deref().is_some_and(is_default_name) {
             return Err(format!(
                 "{outlet} has no `name`, or a default name; give it a name of its own, on the device and here"
             ));
@@ -331,17 +341,17 @@ fn check_switching(node: &Node) -> Result<(), String> {
 }
 
 /// Returns whether a name is like `Outlet 3` or `Outlet A3`.
-fn is_default(name: &str) -> bool {
+fn is_default_name(name: &str) -> bool {
     let letters = name.to_lowercase().replace(|c: char| !c.is_alphabetic(), "");
     DEFAULT_NAMES.iter().any(|word| letters.strip_prefix(word).is_some_and(|bank| bank.len() <= 1))
 }
 
-fn beats(text: &str) -> Option<SocketAddr> {
+fn parse_beats_address(text: &str) -> Option<SocketAddr> {
     let text = text.strip_prefix("udp:")?;
     text.parse().ok().or_else(|| Some((Ipv4Addr::UNSPECIFIED, text.parse().ok()?).into()))
 }
 
-fn target(address: &str, usual: u16) -> Option<Target> {
+fn parse_target(address: &str, usual: u16) -> Option<Target> {
     let (host, port) = match address.rsplit_once(':') {
         Some((host, port)) if !address.starts_with('/') && (!host.contains(':') || host.ends_with(']')) => {
             (host, port.parse().ok()?)

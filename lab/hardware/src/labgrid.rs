@@ -36,14 +36,14 @@ struct ClientIdentity {
 
 /// The coordinator's list of all places.
 #[derive(Message)]
-struct Places {
+struct PlaceList {
     #[prost(message, repeated, tag = 1)]
-    all: Vec<Place>,
+    all: Vec<LabgridPlace>,
 }
 
 /// A place at the coordinator, with the user who holds it.
 #[derive(Message)]
-struct Place {
+struct LabgridPlace {
     #[prost(string, tag = 1)]
     name: String,
     #[prost(string, repeated, tag = 2)]
@@ -65,13 +65,13 @@ struct PlaceRequest {
 }
 
 /// Returns the place that has this name, or else this alias.
-async fn find(grpc: &mut Grpc<Channel>, name: &str) -> Result<Place, Status> {
-    let Places { mut all } = call(grpc, "/labgrid.Coordinator/GetPlaces", ()).await?;
+async fn find(grpc: &mut Grpc<Channel>, name: &str) -> Result<LabgridPlace, Status> {
+    let PlaceList { mut all } = call(grpc, "/labgrid.Coordinator/GetPlaces", ()).await?;
     let is_name = all.iter().any(|place| place.name == name);
     all.retain(
         |place| if is_name { place.name == name } else { place.aliases.iter().any(|alias| alias == name) },
     );
-    match <[Place; 1]>::try_from(all) {
+    match <[LabgridPlace; 1]>::try_from(all) {
         Ok([place]) => Ok(place),
         Err(all) => Err(Status::not_found(format!("it has {} places called {name}", all.len()))),
     }

@@ -35,9 +35,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use plan::TestPlan;
 pub use recovery::{LabSources, UnfinishedRun};
-pub use session::Session;
-pub use status::{PlugStatus, Status, check, keep_watching};
-pub use store::Store;
+pub use session::NodeSession;
+pub use status::{NodeStatus, PlugStatus, check, keep_watching};
+pub use store::StateStore;
 pub use supervisor::supervise;
 
 /// An error of this crate. Its text says what failed, where, and what to do.

@@ -14,7 +14,7 @@ use serde::Deserialize;
 
 use crate::Error;
 use crate::settings::{self, PlugName, Seconds, Watts};
-pub use driver::Running;
+pub use driver::MachineHandle;
 
 /// The settings of a real machine that emulated plugs power, from `--power` or from a file.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -42,7 +42,7 @@ impl std::str::FromStr for Machine {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let (plugs, power) = text.split_once('=').ok_or("write PLUG=MACHINE, for example 3=libvirt:node1")?;
-        power.parse::<backend::Backend>()?;
+        power.parse::<backend::MachineBackend>()?;
         Ok(Self {
             power: power.to_owned(),
             plugs: plugs.split(',').map(|plug| toml::Value::from(plug).into()).collect(),
@@ -85,7 +85,7 @@ impl Machine {
         for machine in machines {
             let title = machine.title();
             let wrong = |what: String| Error::Input(format!("{title}: {what}"));
-            machine.power.parse::<backend::Backend>().map_err(wrong)?;
+            machine.power.parse::<backend::MachineBackend>().map_err(wrong)?;
             let mut letters = 'a'..='z';
             for name in &machine.plugs {
                 let text = &name.text;

@@ -11,18 +11,18 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::clock::{self, HOUR};
-use crate::inventory::{Lab, Node, Outlet};
+use crate::inventory::{LabInventory, LabNode, NodeOutlet};
 use crate::journal::Journal;
 use crate::witness::BMC_SILENCE;
 use crate::witness::evidence::SILENCE;
-use crate::{Error, Store, access, protocol};
+use crate::{Error, StateStore, access, protocol};
 
 /// Options with which an agent could bypass the guard, or ask for other plugs than those of the case.
 const RESERVED_OPTIONS: [&str; 7] = ["ip", "ipaddr", "ipport", "port_as_ip", "plug", "port", "action"];
 
 /// The plan for testing one agent on one node.
 pub struct TestPlan {
-    node: Arc<Node>,
+    node: Arc<LabNode>,
     /// The outlets that the agent is asked for, by their index in the node. They belong to one device.
     pub(crate) outlets: Vec<usize>,
     pub(crate) agent: String,
@@ -33,7 +33,7 @@ pub struct TestPlan {
 
 /// The record of an issued plan in the state folder.
 #[derive(Deserialize, Serialize)]
-struct Ticket {
+struct IssuedPlan {
     digest: String,
     made: f64,
 }
@@ -43,7 +43,12 @@ impl TestPlan {
     ///
     /// # Errors
     /// Something is asked for that cannot be done safely on hardware.
-    pub fn new(lab: &Lab, node: &Arc<Node>, via: Option<&str>, plan: &mut Plan) -> Result<Self, Error> {
+    pub fn new(
+        lab: &LabInventory,
+        node: &Arc<LabNode>,
+        via: Option<&str>,
+        plan: &mut Plan,
+    ) -> Result<Self, Error> {
         if let Some(fault) = plan.faults.iter().flatten().find(|fault| !hardware::is_safe(fault)) {
             return Err(Error::Refused(format!(
                 "the guard cannot make the fault `{fault}`; it makes drop, delay, duplicate and reorder, and cut and split with @from-device"
@@ -55,7 +60,7 @@ impl TestPlan {
                 node.name
             )));
         }
-        let (first, agent) = choose(node, via, plan)?;
+        let (first, agent) = choose_outlet_and_agent(node, via, plan)?;
         let subject = Arc::new(
             Subject::meet(agent, &plan.environment).map_err(|error| Error::Input(error.to_string()))?,
         );
@@ -104,7 +109,7 @@ impl TestPlan {
         let pause = node.limits.off_at_least.max(node.load.map_or(0.0, |load| load.lag.0) + 2.0)
             + device.spec.plant.timing.off.as_secs_f64();
         let options = |action| {
-            let mut options = access::options(device, &subject);
+            let mut options = access::agent_options(device, &subject);
             options.extend(
                 (action == Action::Reboot).then(|| ("power_wait".to_owned(), pause.ceil().to_string())),
             );
@@ -127,7 +132,7 @@ impl TestPlan {
                 .filter(|action| can_see_reboot || *action != Action::Reboot)
                 .collect(),
             wrong_logins: node.limits.wrong_logins,
-            arguments: protocol::of(device).secret_options(device).is_empty(),
+            arguments: protocol::for_device(device).secret_options(device).is_empty(),
         };
         let mut schedule =
             Schedule::new(plan, Arc::clone(&device.spec), Arc::clone(&subject), &allowed, &options);
@@ -138,7 +143,7 @@ impl TestPlan {
             return Err(Error::Refused(format!(
                 "none of these cases can run on {} ({})",
                 node.name,
-                crate::Status::new(node).allowed
+                crate::NodeStatus::new(node).allowed
             )));
         }
         if !node.allow.is_empty() {
@@ -173,8 +178,8 @@ impl TestPlan {
     ///
     /// # Errors
     /// The state folder cannot be written.
-    pub fn issue(&self, store: &Store) -> Result<String, Error> {
-        let ticket = Ticket { digest: self.digest(), made: clock::now() };
+    pub fn issue(&self, store: &StateStore) -> Result<String, Error> {
+        let ticket = IssuedPlan { digest: self.digest(), made: clock::now() };
         let id = ticket.digest[..8].to_owned();
         store.write(&format!("{id}.plan"), &ticket, false).map(|()| id)
     }
@@ -183,9 +188,9 @@ impl TestPlan {
     ///
     /// # Errors
     /// The id is unknown, belongs to another plan, or has expired.
-    pub fn redeem(&self, store: &Store, id: &str) -> Result<(), Error> {
+    pub fn redeem(&self, store: &StateStore, id: &str) -> Result<(), Error> {
         let ticket = if id.chars().all(|c| c.is_ascii_hexdigit()) {
-            store.read::<Ticket>(&format!("{}.plan", id.to_lowercase()))?
+            store.read::<IssuedPlan>(&format!("{}.plan", id.to_lowercase()))?
         } else {
             None
         };
@@ -204,7 +209,7 @@ impl TestPlan {
     ///
     /// # Errors
     /// A journal cannot be read.
-    pub fn describe(&self, store: &Store) -> Result<String, Error> {
+    pub fn describe(&self, store: &StateStore) -> Result<String, Error> {
         let node = &self.node;
         let names = |outlets: &[usize]| {
             outlets.iter().map(|index| node.outlets[*index].to_string()).collect::<Vec<_>>().join(" and ")
@@ -262,18 +267,19 @@ impl TestPlan {
 
 /// Returns why no witness could see the node without power in the middle of an agent's call, or `None` if one
 /// could.
-fn why_no_reboot_is_seen(node: &Node, tested: &Outlet) -> Option<&'static str> {
+fn why_no_reboot_is_seen(node: &LabNode, tested: &NodeOutlet) -> Option<&'static str> {
     if tested.is_feed() && node.load.is_none() {
         return Some("that needs the witness `load`");
     }
-    let takes_turns = |meter: &Outlet| meter.device.turn.is_some() && meter.device.name == tested.device.name;
+    let takes_turns =
+        |meter: &NodeOutlet| meter.device.turn.is_some() && meter.device.name == tested.device.name;
     node.meters.iter().any(takes_turns).then_some(
         "the load cannot be read at its console while the agent uses it; add an entry with the same `serial` for its SNMP",
     )
 }
 
 /// Refuses a plan in which no witness could ever prove the node off. `tested` is an outlet of the device under test.
-fn check_witnesses(node: &Node, tested: usize) -> Result<(), Error> {
+fn check_witnesses(node: &LabNode, tested: usize) -> Result<(), Error> {
     let tested = &node.outlets[tested];
     let patience = node.limits.off_within;
     let why = match node.load {
@@ -295,7 +301,7 @@ fn check_witnesses(node: &Node, tested: usize) -> Result<(), Error> {
 }
 
 /// Returns the first outlet of the device under test, and the agent.
-fn choose(node: &Node, via: Option<&str>, plan: &Plan) -> Result<(usize, Agent), Error> {
+fn choose_outlet_and_agent(node: &LabNode, via: Option<&str>, plan: &Plan) -> Result<(usize, Agent), Error> {
     let mut choices = Vec::new();
     for (index, outlet) in
         node.outlets.iter().enumerate().filter(|(_, outlet)| via.is_none_or(|via| via == outlet.device.name))

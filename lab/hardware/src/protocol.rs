@@ -11,51 +11,51 @@ use std::time::Duration;
 use fencelab_link::live::LiveWorld;
 use fencelab_link::{Datagrams, World};
 
-use crate::inventory::{LoadAt, Outlet, RealDevice};
+use crate::inventory::{LoadAt, NodeOutlet, RealDevice};
 
 /// The result of a direct query to a device.
-pub(crate) type Answer<T> = Result<T, Box<dyn std::error::Error>>;
+pub(crate) type QueryResult<T> = Result<T, Box<dyn std::error::Error>>;
 /// Options for an agent, as names and values.
-pub(crate) type Options = Vec<(String, String)>;
+pub(crate) type AgentOptionList = Vec<(String, String)>;
 
 /// How long a device may take to answer.
-const PATIENCE: Duration = Duration::from_secs(10);
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns the queries for the protocol of a device.
-pub(crate) fn of(device: &RealDevice) -> &'static dyn Protocol {
+pub(crate) fn for_device(device: &RealDevice) -> &'static dyn DeviceQueries {
     match device.spec.faces[0].protocol() {
-        "ipmi" => &ipmi::Ipmi,
-        "redfish" => &redfish::Redfish,
-        "snmp" => &snmp::Snmp,
-        _ => &console::Console,
+        "ipmi" => &ipmi::IpmiQueries,
+        "redfish" => &redfish::RedfishQueries,
+        "snmp" => &snmp::SnmpQueries,
+        _ => &console::ConsoleQueries,
     }
 }
 
 /// The direct queries and agent options that the lab needs for one protocol.
-pub(crate) trait Protocol {
+pub(crate) trait DeviceQueries {
     /// Returns texts among which the serial number must be, or `None` if there is no way to ask for it.
-    fn identity(&self, device: &RealDevice) -> Answer<Option<Vec<String>>> {
+    fn identity(&self, device: &RealDevice) -> QueryResult<Option<Vec<String>>> {
         let ask = || Ok(vec![console::converse(device, &device.serial_at, Duration::from_secs(1))?]);
         (!device.serial_at.is_empty()).then(ask).transpose()
     }
 
     /// Returns the options that an agent needs for the device's login.
-    fn options(&self, _: &RealDevice) -> Answer<Options> {
+    fn options(&self, _: &RealDevice) -> QueryResult<AgentOptionList> {
         Ok(Vec::new())
     }
 
     /// Returns the options for secrets other than the password.
-    fn secret_options(&self, _: &RealDevice) -> Options {
+    fn secret_options(&self, _: &RealDevice) -> AgentOptionList {
         Vec::new()
     }
 
     /// Returns the options for a login that may only read.
-    fn reader_options(&self) -> Options {
+    fn reader_options(&self) -> AgentOptionList {
         Vec::new()
     }
 
     /// Checks the key `load-at` of the lab's file.
-    fn check_load_at(&self, _: &LoadAt) -> Answer<()> {
+    fn check_load_at(&self, _: &LoadAt) -> QueryResult<()> {
         Err("it is only for consoles and Redfish".into())
     }
 
@@ -70,18 +70,18 @@ pub(crate) trait Protocol {
     }
 
     /// Returns whether [`watts`](Self::watts) can work.
-    fn measures(&self, _: &Outlet) -> bool {
+    fn can_measure(&self, _: &NodeOutlet) -> bool {
         false
     }
 
     /// Reads the power draw of an outlet.
-    fn watts(&self, _: &Outlet) -> Answer<f64> {
+    fn watts(&self, _: &NodeOutlet) -> QueryResult<f64> {
         Err("the device measures no load".into())
     }
 }
 
 /// The next step of a client after it has received a datagram, or waited in vain.
-enum Next<T> {
+enum ExchangeStep<T> {
     Send(Vec<u8>),
     Wait,
     Done(T),
@@ -92,21 +92,21 @@ enum Next<T> {
 fn exchange<T>(
     link: &mut dyn Datagrams,
     first: &[u8],
-    mut next: impl FnMut(Option<Vec<u8>>) -> Answer<Next<T>>,
-) -> Answer<T> {
+    mut next: impl FnMut(Option<Vec<u8>>) -> QueryResult<ExchangeStep<T>>,
+) -> QueryResult<T> {
     const RETRY: Duration = Duration::from_secs(1);
-    let until = link.now() + PATIENCE;
+    let until = link.now() + ANSWER_TIMEOUT;
     link.send(first)?;
     while link.now() < until {
         match next(link.receive(link.now() + RETRY)?)? {
-            Next::Send(datagram) => link.send(&datagram)?,
-            Next::Wait => {}
-            Next::Done(result) => return Ok(result),
+            ExchangeStep::Send(datagram) => link.send(&datagram)?,
+            ExchangeStep::Wait => {}
+            ExchangeStep::Done(result) => return Ok(result),
         }
     }
     Err("it does not answer; check its address and its login".into())
 }
 
-fn random(bytes: &mut [u8]) {
+fn fill_random(bytes: &mut [u8]) {
     LiveWorld::quiet().random(bytes);
 }

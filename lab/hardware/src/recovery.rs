@@ -10,11 +10,11 @@ use std::sync::Arc;
 use fencelab_devices::corpus::Corpus;
 use fencelab_suites::Action;
 
-use crate::access::Access;
-use crate::interlock::Interlock;
-use crate::inventory::{Lab, Node};
+use crate::access::DeviceAccess;
+use crate::interlock::NodeInterlock;
+use crate::inventory::{LabInventory, LabNode};
 use crate::journal::Journal;
-use crate::{Error, Session, Store, reservation};
+use crate::{Error, NodeSession, StateStore, reservation};
 
 /// A run that has not restored its node, or is still going on.
 pub struct UnfinishedRun {
@@ -31,7 +31,7 @@ pub struct UnfinishedRun {
 #[derive(Clone, Copy)]
 pub struct LabSources<'a> {
     /// The lab's file as it is today, if it can be read.
-    pub lab: Option<&'a Lab>,
+    pub lab: Option<&'a LabInventory>,
     /// The devices that `like` can name.
     pub corpus: &'a Corpus,
 }
@@ -39,7 +39,7 @@ pub struct LabSources<'a> {
 impl UnfinishedRun {
     /// Returns the runs in the state folder, and an error for each journal that cannot be read.
     #[must_use]
-    pub fn all(store: &Store) -> (Vec<Self>, Vec<Error>) {
+    pub fn all(store: &StateStore) -> (Vec<Self>, Vec<Error>) {
         let mut errors = Vec::new();
         let mut runs = BTreeMap::<_, BTreeSet<String>>::new();
         for key in store.keys(Journal::SUFFIX).map_err(|error| errors.push(error)).unwrap_or_default() {
@@ -55,25 +55,25 @@ impl UnfinishedRun {
 
     /// Returns whether the run was about this node: by its name in the same file, or by any of its outlets.
     #[must_use]
-    pub fn concerns(&self, node: &Node) -> bool {
+    pub fn concerns(&self, node: &LabNode) -> bool {
         (self.lab == node.file && self.node == node.name)
             || node.outlets.iter().any(|outlet| self.keys.contains(&outlet.key()))
     }
 
     /// Returns the descriptions with which restoring is tried: that of the journal, and then today's, in which a person may have
     /// corrected an address.
-    fn descriptions(&self, sources: LabSources<'_>) -> Vec<Result<Node, Error>> {
-        let own_file = Lab::load(&self.lab, sources.corpus);
-        let files: Vec<&Lab> = sources.lab.into_iter().chain(&own_file).collect();
+    fn descriptions(&self, sources: LabSources<'_>) -> Vec<Result<LabNode, Error>> {
+        let own_file = LabInventory::load(&self.lab, sources.corpus);
+        let files: Vec<&LabInventory> = sources.lab.into_iter().chain(&own_file).collect();
         // A file that cannot be read may protect anything.
         let is_unreadable = own_file.is_err() && self.lab.exists();
         let stored =
-            self.snapshot.as_ref().map(|text| Node::from_snapshot(&self.lab, text, None, sources.corpus));
-        let names = |node: &Node| -> BTreeMap<_, _> {
+            self.snapshot.as_ref().map(|text| LabNode::from_snapshot(&self.lab, text, None, sources.corpus));
+        let names = |node: &LabNode| -> BTreeMap<_, _> {
             node.outlets.iter().map(|outlet| (outlet.key(), outlet.name.clone())).collect()
         };
         // Under another name, the outlets may power another machine by now.
-        let is_same_machine = |node: &Node| {
+        let is_same_machine = |node: &LabNode| {
             node.name == self.node
                 && self.keys.iter().all(|key| names(node).contains_key(key))
                 && stored.iter().flatten().all(|stored| names(stored) == names(node))
@@ -81,7 +81,7 @@ impl UnfinishedRun {
         let today = files.iter().flat_map(|lab| &lab.nodes).find(|node| {
             is_same_machine(node) && !node.allow.is_empty() && self.snapshot.as_ref() != Some(&node.snapshot)
         });
-        let today = today.map(|node| Ok(Node::clone(node)));
+        let today = today.map(|node| Ok(LabNode::clone(node)));
         let mut descriptions: Vec<_> = stored.into_iter().chain(today).collect();
         for node in descriptions.iter_mut().flatten() {
             if is_unreadable || files.iter().any(|lab| node.outlets.iter().any(|outlet| lab.protects(outlet)))
@@ -99,24 +99,24 @@ impl UnfinishedRun {
     pub fn restore(
         &self,
         sources: LabSources<'_>,
-        store: &Store,
+        store: &StateStore,
         retries_broken: bool,
         say: &dyn Fn(&str),
     ) -> Result<(), Error> {
-        let attempt = |node: Result<Node, Error>| {
+        let attempt = |node: Result<LabNode, Error>| {
             let node = Arc::new(node?);
-            let interlock = Interlock::reserve(&node, store, say)?;
+            let interlock = NodeInterlock::reserve(&node, store, say)?;
             let Some(run) = interlock.unfinished() else {
                 say(&format!("{} was restored in the meantime, as its witnesses have confirmed.", self.node));
                 return Ok(());
             };
             if let Some(why) = run.broken.as_ref().filter(|_| !retries_broken) {
-                return Err(node.broken(why));
+                return Err(node.broken_error(why));
             }
-            Session::for_restoring(interlock, &node, &Access::for_restoring()?, store, say)
+            NodeSession::for_restoring(interlock, &node, &DeviceAccess::for_restoring()?, store, say)
                 .restore_within(0.0)
         };
-        let mut result = Err(self.undescribed());
+        let mut result = Err(self.no_description_error());
         for node in self.descriptions(sources) {
             result = attempt(node);
             if result.is_ok() {
@@ -127,7 +127,7 @@ impl UnfinishedRun {
     }
 
     /// Returns the error for a run whose node is described neither by its journal nor by a lab file.
-    fn undescribed(&self) -> Error {
+    fn no_description_error(&self) -> Error {
         let keys = Vec::from_iter(self.keys.iter().map(String::as_str)).join(", ");
         Error::Refused(format!(
             "{0} is not restored: its journal was written by an earlier release, and {1} has no such node that may switch all of its outlets \
@@ -142,10 +142,15 @@ impl UnfinishedRun {
     ///
     /// # Errors
     /// The node is in use, or a journal cannot be written.
-    pub fn forget(&self, sources: LabSources<'_>, store: &Store, say: &dyn Fn(&str)) -> Result<(), Error> {
+    pub fn forget(
+        &self,
+        sources: LabSources<'_>,
+        store: &StateStore,
+        say: &dyn Fn(&str),
+    ) -> Result<(), Error> {
         if let Some(node) = self.descriptions(sources).into_iter().flatten().next() {
             // This releases the place at labgrid, too.
-            return Interlock::reserve(&Arc::new(node), store, say)?.finish(None);
+            return NodeInterlock::reserve(&Arc::new(node), store, say)?.finish(None);
         }
         let locks = self.keys.iter().map(|key| reservation::lock(store, key, &self.node, say));
         let _locks = locks.collect::<Result<Vec<_>, _>>()?;

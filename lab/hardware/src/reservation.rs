@@ -2,11 +2,11 @@
 
 use std::fs::File;
 
-use crate::inventory::Node;
-use crate::{Error, Store, labgrid};
+use crate::inventory::LabNode;
+use crate::{Error, StateStore, labgrid};
 
 /// Returns the user of this program in labgrid's form, `HOST/USER`.
-pub(crate) fn user() -> String {
+pub(crate) fn current_user() -> String {
     let variable = |names: &[&str]| names.iter().find_map(|name| std::env::var(name).ok());
     let host =
         variable(&["LG_HOSTNAME"]).or_else(|| std::fs::read_to_string("/proc/sys/kernel/hostname").ok());
@@ -21,27 +21,27 @@ pub(crate) fn user() -> String {
 
 /// Takes the lock with this key. `what` names it in messages. If the supervisor of an earlier run is still
 /// restoring, this waits for it.
-pub(crate) fn lock(store: &Store, key: &str, what: &str, say: &dyn Fn(&str)) -> Result<File, Error> {
+pub(crate) fn lock(store: &StateStore, key: &str, what: &str, say: &dyn Fn(&str)) -> Result<File, Error> {
     let holder = format!("{key}.holder");
     let Some(lock) = store.try_lock(&format!("{key}.lock"))? else {
         let holder = store.read(&holder).ok().flatten().unwrap_or("another run".to_owned());
         return Err(Error::Refused(format!("{what} is reserved by {holder}; try again when that has ended")));
     };
-    if store.try_lock(&supervised(key))?.is_none() {
+    if store.try_lock(&supervisor_lock_name(key))?.is_none() {
         say(&format!("Waiting for the supervisor of the last run, which restores {what}."));
-        store.lock(&supervised(key))?;
+        store.lock(&supervisor_lock_name(key))?;
     }
     // Only the message above needs it, and restoring must work on a full disk.
-    let _ = store.write(&holder, &format!("{}, process {}", user(), std::process::id()), false);
+    let _ = store.write(&holder, &format!("{}, process {}", current_user(), std::process::id()), false);
     Ok(lock)
 }
 
 /// Takes the locks by which a supervisor keeps a node after its run has died.
-pub(crate) fn lock_for_supervisor(store: &Store, node: &Node) -> Result<Vec<File>, Error> {
-    node.locks().iter().map(|(key, _)| store.lock(&supervised(key))).collect()
+pub(crate) fn lock_for_supervisor(store: &StateStore, node: &LabNode) -> Result<Vec<File>, Error> {
+    node.locks().iter().map(|(key, _)| store.lock(&supervisor_lock_name(key))).collect()
 }
 
-fn supervised(key: &str) -> String {
+fn supervisor_lock_name(key: &str) -> String {
     format!("{key}.supervised")
 }
 
@@ -49,7 +49,7 @@ fn supervised(key: &str) -> String {
 pub(crate) struct PlaceShare {
     coordinator: String,
     place: String,
-    store: Store,
+    store: StateStore,
     /// The stem for the names of its files in the state folder.
     key: String,
     share: Option<File>,
@@ -58,9 +58,9 @@ pub(crate) struct PlaceShare {
 
 impl PlaceShare {
     /// Returns `None` for a node without a place. The coordinator is not asked yet.
-    pub(crate) fn new(node: &Node, store: &Store) -> Option<Self> {
+    pub(crate) fn new(node: &LabNode, store: &StateStore) -> Option<Self> {
         let (coordinator, place) = node.place.clone()?;
-        let key = format!("place-{coordinator}-{place}-{}", user());
+        let key = format!("place-{coordinator}-{place}-{}", current_user());
         let key = key.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
         let share = store.lock_shared(&format!("{key}.lock")).ok();
         Some(Self { coordinator, place, store: store.clone(), key, share, is_ours: false })
@@ -68,7 +68,7 @@ impl PlaceShare {
 
     /// Makes sure that the user holds the place.
     pub(crate) fn hold(&mut self) -> Result<(), Error> {
-        if labgrid::hold(&self.coordinator, &self.place, &user())? {
+        if labgrid::hold(&self.coordinator, &self.place, &current_user())? {
             self.mark_as_ours();
         }
         Ok(())
@@ -90,7 +90,7 @@ impl PlaceShare {
         self.share = None;
         let Some(_alone) = self.store.try_lock(&format!("{}.lock", self.key))? else { return Ok(()) };
         if self.is_ours || self.store.read(&self.marker())? == Some(true) {
-            labgrid::release(&self.coordinator, &self.place, &user())?;
+            labgrid::release(&self.coordinator, &self.place, &current_user())?;
             self.store.remove(&self.marker());
         }
         Ok(())

@@ -10,55 +10,56 @@ use std::sync::{Arc, Mutex};
 use fencelab_devices::Power;
 use fencelab_suites::{Action, Stop};
 
-use crate::access::Access;
-use crate::guard::Permit;
-use crate::interlock::{Interlock, Purpose};
-use crate::inventory::Node;
-use crate::supervisor_link::Supervisor;
-use crate::witness::{BRISK, Watch};
-use crate::{Error, Status, Store, clock, lock, reservation};
+use crate::access::DeviceAccess;
+use crate::guard::SwitchPermit;
+use crate::interlock::{NodeInterlock, OrderPurpose};
+use crate::inventory::LabNode;
+use crate::supervisor_link::SupervisorProcess;
+use crate::witness::{RUN_POLL_SECONDS, WitnessThreads};
+use crate::{Error, NodeStatus, StateStore, clock, lock, reservation};
 
 /// The state of each outlet of a node. `None` means that it is unknown, or is to be left as it is.
-type States = Vec<Option<Power>>;
+type OutletStates = Vec<Option<Power>>;
 
 /// A run's exclusive use of a node, with its witnesses, its interlock and its supervisor.
-pub struct Session<'a> {
-    node: Arc<Node>,
-    access: Arc<Access>,
-    watch: Watch,
-    status: Arc<Mutex<Status>>,
-    interlock: Arc<Mutex<Interlock>>,
+pub struct NodeSession<'a> {
+    node: Arc<LabNode>,
+    access: Arc<DeviceAccess>,
+    watch: WitnessThreads,
+    status: Arc<Mutex<NodeStatus>>,
+    interlock: Arc<Mutex<NodeInterlock>>,
     /// The callback that tells the user about slow steps.
     say: &'a dyn Fn(&str),
     _wanted: Option<File>,
     /// This field is dropped last, because the supervisor can restore only after the witnesses of this
     /// process have released their port.
-    supervisor: Option<Supervisor>,
+    supervisor: Option<SupervisorProcess>,
 }
 
-impl<'a> Session<'a> {
+impl<'a> NodeSession<'a> {
     /// Reserves a node for a test, and starts its witnesses and its supervisor. Nothing is switched. `supervisor` is a command that
     /// calls [`supervise`](crate::supervise).
     ///
     /// # Errors
     /// Another run has the node, an earlier run has not restored it, or an operation on this machine fails.
     pub fn open(
-        node: &Arc<Node>,
-        access: &Arc<Access>,
-        store: &Store,
+        node: &Arc<LabNode>,
+        access: &Arc<DeviceAccess>,
+        store: &StateStore,
         supervisor: Command,
         say: &'a dyn Fn(&str),
     ) -> Result<Self, Error> {
-        let mut interlock = Interlock::reserve(node, store, say)?;
+        let mut interlock = NodeInterlock::reserve(node, store, say)?;
         if let Some(run) = interlock.unfinished() {
-            return Err(node.broken(run.broken.as_deref().unwrap_or("a run has not finished")));
+            return Err(node.broken_error(run.broken.as_deref().unwrap_or("a run has not finished")));
         }
         let wanted = store.lock(&format!("{}.wanted", node.key()))?;
-        let watch = Watch::start(node, access, store, BRISK)?;
-        let supervisor =
-            (!node.allow.is_empty()).then(|| Supervisor::start(supervisor, node, store)).transpose()?;
+        let watch = WitnessThreads::start(node, access, store, RUN_POLL_SECONDS)?;
+        let supervisor = (!node.allow.is_empty())
+            .then(|| SupervisorProcess::start(supervisor, node, store))
+            .transpose()?;
         interlock.supervisor = supervisor.as_ref().map(|supervisor| supervisor.link.clone());
-        interlock.hold_place(Purpose::Testing)?;
+        interlock.hold_place(OrderPurpose::Testing)?;
         let mut session = Self::new(interlock, node, access, store, watch, Some(wanted), say);
         session.supervisor = supervisor;
         Ok(session)
@@ -66,27 +67,28 @@ impl<'a> Session<'a> {
 
     /// Continues a run that has died. If the witnesses cannot start, the outlets are still restored, but that is not confirmed.
     pub(crate) fn for_restoring(
-        interlock: Interlock,
-        node: &Arc<Node>,
-        access: &Arc<Access>,
-        store: &Store,
+        interlock: NodeInterlock,
+        node: &Arc<LabNode>,
+        access: &Arc<DeviceAccess>,
+        store: &StateStore,
         say: &'a dyn Fn(&str),
     ) -> Self {
         let wanted = store.lock(&format!("{}.wanted", node.key())).ok();
-        let watch = Watch::start(node, access, store, BRISK).unwrap_or_else(Watch::failed);
+        let watch = WitnessThreads::start(node, access, store, RUN_POLL_SECONDS)
+            .unwrap_or_else(WitnessThreads::failed);
         Self::new(interlock, node, access, store, watch, wanted, say)
     }
 
     fn new(
-        interlock: Interlock,
-        node: &Arc<Node>,
-        access: &Arc<Access>,
-        store: &Store,
-        mut watch: Watch,
+        interlock: NodeInterlock,
+        node: &Arc<LabNode>,
+        access: &Arc<DeviceAccess>,
+        store: &StateStore,
+        mut watch: WitnessThreads,
         wanted: Option<File>,
         say: &'a dyn Fn(&str),
     ) -> Self {
-        let status = Status { holder: Some(reservation::user()), ..Status::new(node) };
+        let status = NodeStatus { holder: Some(reservation::current_user()), ..NodeStatus::new(node) };
         Self {
             node: Arc::clone(node),
             access: Arc::clone(access),
@@ -117,8 +119,8 @@ impl<'a> Session<'a> {
         lock(&self.status).doing = Some("restoring".to_owned());
         let found = lock(&self.interlock).found.clone();
         let stop = Stop::default();
-        let held = lock(&self.interlock).hold_place(Purpose::Restoring);
-        let mut result = held.and_then(|()| self.bring(&found, Purpose::Restoring, &stop));
+        let held = lock(&self.interlock).hold_place(OrderPurpose::Restoring);
+        let mut result = held.and_then(|()| self.switch_and_confirm(&found, OrderPurpose::Restoring, &stop));
         let until = clock::now() + patience;
         // The pauses grow, because some devices block a client after a burst of failed logins.
         let mut pause = 2.0;
@@ -128,11 +130,11 @@ impl<'a> Session<'a> {
             (self.say)(&format!("Trying again in {pause} s: {why}."));
             clock::wait_until(clock::now() + pause, &stop);
             pause = f64::min(pause * 2.0, 60.0);
-            result = self.bring(&found, Purpose::Restoring, &stop);
+            result = self.switch_and_confirm(&found, OrderPurpose::Restoring, &stop);
         }
         let result = result.map_err(|error| error.to_string());
         let saved = lock(&self.interlock).finish(result.as_ref().err().map(String::as_str));
-        let (power, _) = result.map_err(|why| self.node.broken(&why))?;
+        let (power, _) = result.map_err(|why| self.node.broken_error(&why))?;
         (self.say)(&format!("{} is {power}, as its witnesses confirm.", self.node.name));
         saved.map_err(|error| {
             Error::System(format!(
@@ -143,7 +145,7 @@ impl<'a> Session<'a> {
     }
 
     /// Returns a permit for some outlets of one device.
-    fn permit(&self, outlets: &[usize], purpose: Purpose) -> Permit {
+    fn permit(&self, outlets: &[usize], purpose: OrderPurpose) -> SwitchPermit {
         let plugs: Vec<usize> = outlets.iter().map(|outlet| self.node.outlets[*outlet].index).collect();
         let outlet_of: std::collections::BTreeMap<usize, usize> =
             plugs.iter().copied().zip(outlets.iter().copied()).collect();
@@ -157,7 +159,7 @@ impl<'a> Session<'a> {
             lock(&seen).are_feeds_off = false;
             lock(&interlock).permit(&orders, purpose)
         };
-        Permit { plugs, decide: Box::new(decide) }
+        SwitchPermit { plugs, decide: Box::new(decide) }
     }
 
     fn wait_until(&self, time: f64, why: &str, stop: &Stop) -> Result<(), Error> {
@@ -197,14 +199,14 @@ impl<'a> Session<'a> {
         }
         let mut status = lock(&self.status);
         status.plugs[index].power = power.clone().ok();
-        let states: States = status.plugs.iter().map(|plug| plug.power).collect();
+        let states: OutletStates = status.plugs.iter().map(|plug| plug.power).collect();
         drop(status);
         lock(&self.watch.seen).are_feeds_off = !self.node.is_fed(&states);
-        power.inspect(|power| lock(&self.interlock).saw(index, *power))
+        power.inspect(|power| lock(&self.interlock).note_reported_state(index, *power))
     }
 
     /// Reads all outlets. The BMC is skipped while all its feeds are off.
-    fn read_all(&self, stop: &Stop) -> Result<States, Error> {
+    fn read_all(&self, stop: &Stop) -> Result<OutletStates, Error> {
         self.wait_for_devices(stop)?;
         let mut states = Vec::new();
         for (index, outlet) in self.node.outlets.iter().enumerate() {
@@ -218,11 +220,11 @@ impl<'a> Session<'a> {
     }
 
     /// Switches one outlet, unless it has this state already.
-    fn set(&self, index: usize, power: Power, purpose: Purpose, stop: &Stop) -> Result<(), Error> {
+    fn set(&self, index: usize, power: Power, purpose: OrderPurpose, stop: &Stop) -> Result<(), Error> {
         let mut now = self.read(index, stop)?;
         // An order that is still on its way would undo what is set here.
         while lock(&self.interlock).journals[index].awaited.is_some_and(|(awaited, _)| awaited != power) {
-            self.wait_until(clock::now() + BRISK, "", stop)?;
+            self.wait_until(clock::now() + RUN_POLL_SECONDS, "", stop)?;
             now = self.read(index, stop)?;
         }
         if now == power {
@@ -235,7 +237,7 @@ impl<'a> Session<'a> {
                 "{outlet} is not switched off, because {file} protects an outlet of the node or cannot be read"
             )));
         }
-        if purpose == Purpose::Testing || power == Power::On {
+        if purpose == OrderPurpose::Testing || power == Power::On {
             self.wait_for_limits(index, power, stop)?;
         }
         let outlet = &self.node.outlets[index];
@@ -247,7 +249,12 @@ impl<'a> Session<'a> {
     }
 
     /// Brings the outlets into these states. Returns the state of the node, and a time after which the witnesses have confirmed it.
-    fn bring(&self, wanted: &[Option<Power>], purpose: Purpose, stop: &Stop) -> Result<(Power, f64), Error> {
+    fn switch_and_confirm(
+        &self,
+        wanted: &[Option<Power>],
+        purpose: OrderPurpose,
+        stop: &Stop,
+    ) -> Result<(Power, f64), Error> {
         self.wait_for_devices(stop)?;
         let mut steps: Vec<(usize, Power)> =
             wanted.iter().enumerate().filter_map(|(index, power)| Some((index, (*power)?))).collect();
@@ -258,7 +265,7 @@ impl<'a> Session<'a> {
         let mut result = Ok(());
         for (index, power) in steps {
             // One failed device must not keep the others from bringing the node back.
-            if result.is_ok() || (purpose == Purpose::Restoring && power == Power::On) {
+            if result.is_ok() || (purpose == OrderPurpose::Restoring && power == Power::On) {
                 result = result.and(self.set(index, power, purpose, stop));
             }
         }
@@ -285,7 +292,7 @@ impl<'a> Session<'a> {
         let is_proven = self.watch.wait(patience, stop, |seen| {
             let is_up = seen.evidence.beats().next_back().is_some_and(|(at, _)| at > since);
             seen.evidence.has_twins
-                || (seen.evidence.after(since) == Some(power) && (is_up || power == Power::Off))
+                || (seen.evidence.state_after(since) == Some(power) && (is_up || power == Power::Off))
         });
         let seen = lock(&self.watch.seen);
         let errors: String = seen
@@ -294,7 +301,7 @@ impl<'a> Session<'a> {
             .map(|(witness, why)| format!("; the witness {witness} fails: {why}"))
             .collect();
         Err(Error::Refused(
-            match (power, seen.evidence.after(clock::now() - self.watch.valid.min(patience / 2.0))) {
+            match (power, seen.evidence.state_after(clock::now() - self.watch.valid.min(patience / 2.0))) {
                 _ if seen.evidence.has_twins => {
                     format!("the state of {name} is unknown, because two machines send beats under this name")
                 }

@@ -7,19 +7,19 @@ use fencelab_suites::Stop;
 use fencelab_suites::model::timeline::Testimony;
 use serde::{Deserialize, Serialize};
 
-use crate::access::Access;
-use crate::inventory::Node;
+use crate::access::DeviceAccess;
+use crate::inventory::LabNode;
 use crate::journal::Journal;
-use crate::witness::{BRISK, Seen, Watch};
-use crate::{Error, Store, clock, lock};
+use crate::witness::{RUN_POLL_SECONDS, WitnessState, WitnessThreads};
+use crate::{Error, StateStore, clock, lock};
 
 /// The seconds between two polls of the devices of a node that nobody uses.
-const IDLE: f64 = 5.0;
+const IDLE_POLL_SECONDS: f64 = 5.0;
 
 /// The current status of a node, as `lab check` and the live page show it.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, rename_all = "kebab-case")]
-pub struct Status {
+pub struct NodeStatus {
     /// Its name.
     pub node: String,
     /// When this was written, in seconds since 1970.
@@ -34,7 +34,7 @@ pub struct Status {
     pub doing: Option<String>,
     /// Its feeds and its BMC.
     pub plugs: Vec<PlugStatus>,
-    /// What each witness has reported in the last [`Status::HISTORY`] seconds.
+    /// What each witness has reported in the last [`NodeStatus::HISTORY`] seconds.
     pub witnesses: Vec<Testimony>,
     /// What needs attention.
     pub problems: Vec<String>,
@@ -53,11 +53,11 @@ pub struct PlugStatus {
     pub watts: Option<f64>,
 }
 
-impl Status {
+impl NodeStatus {
     /// The seconds that the timelines cover.
     pub const HISTORY: f64 = 120.0;
 
-    pub(crate) fn new(node: &Node) -> Self {
+    pub(crate) fn new(node: &LabNode) -> Self {
         let actions: Vec<&str> = node.allow.iter().map(|action| action.name()).collect();
         let allowed = match actions[..] {
             _ if node.is_protected => "protected, never switched".to_owned(),
@@ -75,7 +75,7 @@ impl Status {
     /// Reads the status of a node from the state folder. If no process watches the node, its state is
     /// unknown.
     #[must_use]
-    pub fn read(node: &Node, store: &Store) -> Self {
+    pub fn read(node: &LabNode, store: &StateStore) -> Self {
         let written = store.read::<Self>(&format!("{}.status", node.key())).unwrap_or_default();
         written
             .filter(|status| status.at > clock::now() - 3.0)
@@ -83,7 +83,7 @@ impl Status {
             .with_journal(node, store)
     }
 
-    fn with_journal(mut self, node: &Node, store: &Store) -> Self {
+    fn with_journal(mut self, node: &LabNode, store: &StateStore) -> Self {
         match node.outlets.iter().find_map(|outlet| {
             Journal::read(store, &outlet.key()).map(|journal| journal.unfinished).transpose()
         }) {
@@ -100,10 +100,10 @@ impl Status {
         self
     }
 
-    fn with_witnesses(mut self, seen: &Seen, valid: f64) -> Self {
+    fn with_witnesses(mut self, seen: &WitnessState, valid: f64) -> Self {
         self.at = clock::now();
-        self.power = seen.evidence.after(self.at - valid);
-        self.witnesses = seen.evidence.testimonies(self.at - Self::HISTORY, self.at, valid);
+        self.power = seen.evidence.state_after(self.at - valid);
+        self.witnesses = seen.evidence.witness_logs(self.at - Self::HISTORY, self.at, valid);
         self.plugs.iter_mut().zip(&seen.watts).for_each(|(plug, watts)| plug.watts = *watts);
         // A BMC loses its power together with its node.
         let errors = seen.errors.iter().filter(|_| self.power != Some(Power::Off));
@@ -114,7 +114,12 @@ impl Status {
     }
 
     /// Writes the status twice a second, for as long as the node is watched. Returns it, for the caller to keep up to date.
-    pub(crate) fn publish(self, node: &Node, watch: &mut Watch, store: &Store) -> Arc<Mutex<Self>> {
+    pub(crate) fn publish(
+        self,
+        node: &LabNode,
+        watch: &mut WitnessThreads,
+        store: &StateStore,
+    ) -> Arc<Mutex<Self>> {
         let status = Arc::new(Mutex::new(self));
         let own = Arc::clone(&status);
         let store = store.clone();
@@ -130,7 +135,7 @@ impl Status {
     }
 
     /// Reads the states of the outlets from the devices. With `verifies`, it also checks their identities.
-    fn ask(node: &Node, access: &Access, verifies: bool, stop: &Stop) -> Self {
+    fn from_devices(node: &LabNode, access: &DeviceAccess, verifies: bool, stop: &Stop) -> Self {
         let mut status = Self::new(node);
         let mut states = Vec::new();
         for (outlet, plug) in node.outlets.iter().zip(&mut status.plugs) {
@@ -156,14 +161,18 @@ impl Status {
 ///
 /// # Errors
 /// The state folder or the port for beats cannot be used.
-pub fn check(node: &Arc<Node>, access: &Arc<Access>, store: &Store) -> Result<Status, Error> {
+pub fn check(
+    node: &Arc<LabNode>,
+    access: &Arc<DeviceAccess>,
+    store: &StateStore,
+) -> Result<NodeStatus, Error> {
     let Some(_wanted) = store.try_lock(&format!("{}.wanted", node.key()))? else {
-        return Ok(Status::read(node, store));
+        return Ok(NodeStatus::read(node, store));
     };
-    let watch = Watch::start(node, access, store, BRISK)?;
+    let watch = WitnessThreads::start(node, access, store, RUN_POLL_SECONDS)?;
     let stop = Stop::default();
     let start = clock::now();
-    let status = Status::ask(node, access, true, &stop);
+    let status = NodeStatus::from_devices(node, access, true, &stop);
     let states: Vec<_> = status.plugs.iter().map(|plug| plug.power).collect();
     let expected = node.power(&states);
     let needed = [
@@ -171,8 +180,8 @@ pub fn check(node: &Arc<Node>, access: &Arc<Access>, store: &Store) -> Result<St
         ("load", node.load.is_some()),
         ("BMC", node.reader.is_some() && node.is_fed(&states)),
     ];
-    let dissenters = |seen: &Seen| -> Vec<&str> {
-        let lanes = seen.evidence.testimonies(start, start, watch.valid);
+    let dissenters = |seen: &WitnessState| -> Vec<&str> {
+        let lanes = seen.evidence.witness_logs(start, start, watch.valid);
         let agrees = |name: &str| {
             lanes.iter().any(|lane| {
                 lane.name == name && lane.states.last().is_some_and(|(_, power)| *power == Some(expected))
@@ -208,9 +217,9 @@ pub fn check(node: &Arc<Node>, access: &Arc<Access>, store: &Store) -> Result<St
 /// # Errors
 /// The state folder or the port for beats cannot be used.
 pub fn keep_watching(
-    node: &Arc<Node>,
-    access: &Arc<Access>,
-    store: &Store,
+    node: &Arc<LabNode>,
+    access: &Arc<DeviceAccess>,
+    store: &StateStore,
     stop: &Stop,
 ) -> Result<(), Error> {
     let mut watching = None;
@@ -218,12 +227,12 @@ pub fn keep_watching(
         if store.try_lock(&format!("{}.wanted", node.key()))?.is_none() {
             watching = None;
         } else if watching.is_none() {
-            let watch = watching.insert(Watch::start(node, access, store, IDLE)?);
-            let status = Status::new(node).publish(node, watch, store);
+            let watch = watching.insert(WitnessThreads::start(node, access, store, IDLE_POLL_SECONDS)?);
+            let status = NodeStatus::new(node).publish(node, watch, store);
             let node = Arc::clone(node);
             let access = Arc::clone(access);
-            watch.repeat(IDLE, move |_, stop| {
-                let asked = Status::ask(&node, &access, false, stop);
+            watch.repeat(IDLE_POLL_SECONDS, move |_, stop| {
+                let asked = NodeStatus::from_devices(&node, &access, false, stop);
                 *lock(&status) = asked;
             });
         }

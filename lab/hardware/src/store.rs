@@ -12,9 +12,9 @@ use crate::Error;
 
 /// The state folder, with its locks and JSON files.
 #[derive(Clone, Debug)]
-pub struct Store(PathBuf);
+pub struct StateStore(PathBuf);
 
-impl Store {
+impl StateStore {
     /// Opens the folder even if it cannot be written, because restoring needs only to read it.
     ///
     /// # Errors

@@ -10,13 +10,13 @@ use std::sync::{Arc, Mutex};
 
 use serde::{Deserialize, Serialize};
 
-use crate::inventory::Node;
-use crate::{Error, Store, lock};
+use crate::inventory::LabNode;
+use crate::{Error, StateStore, lock};
 
 /// The first message to the supervisor, which describes the node. It includes the logins, because their file
 /// may be gone when they are needed.
 #[derive(Deserialize, Serialize)]
-pub(crate) struct Handover {
+pub(crate) struct SupervisorSetup {
     pub(crate) state: PathBuf,
     pub(crate) file: PathBuf,
     pub(crate) snapshot: String,
@@ -38,21 +38,21 @@ impl SupervisorLink {
 }
 
 /// A running supervisor. Dropping it waits for its end, which after a panic includes restoring the node.
-pub(crate) struct Supervisor {
+pub(crate) struct SupervisorProcess {
     process: Child,
     pub(crate) link: SupervisorLink,
 }
 
-impl Supervisor {
+impl SupervisorProcess {
     /// Starts a command that calls [`supervise`](crate::supervise), and waits until it is able to restore the node.
-    pub(crate) fn start(mut command: Command, node: &Node, store: &Store) -> Result<Self, Error> {
+    pub(crate) fn start(mut command: Command, node: &LabNode, store: &StateStore) -> Result<Self, Error> {
         let failure = |why: String| Error::System(format!("cannot start the supervisor: {why}"));
         let spawned = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
         let mut process = spawned.map_err(|error| failure(error.to_string()))?;
         let answers = process.stdout.take();
         let link = SupervisorLink(Arc::new(Mutex::new(process.stdin.take())));
         let supervisor = Self { process, link };
-        supervisor.link.send(&Handover {
+        supervisor.link.send(&SupervisorSetup {
             state: store.folder().to_owned(),
             file: node.file.clone(),
             snapshot: node.snapshot.clone(),
@@ -65,7 +65,7 @@ impl Supervisor {
     }
 }
 
-impl Drop for Supervisor {
+impl Drop for SupervisorProcess {
     fn drop(&mut self) {
         lock(&self.link.0).take();
         let _ = self.process.wait();

@@ -12,22 +12,22 @@ use fencelab_beat::{Heartbeat, INTERVAL};
 use fencelab_devices::Power;
 use fencelab_suites::Stop;
 
-use crate::access::Access;
-use crate::inventory::{Load, Node};
-use crate::{Error, Store, clock, lock, protocol};
-use evidence::{Evidence, Sign};
+use crate::access::DeviceAccess;
+use crate::inventory::{LabNode, Load};
+use crate::{Error, StateStore, clock, lock, protocol};
+use evidence::{PowerEvidence, WitnessReport};
 
 /// The seconds between two polls of a device during a run.
-pub(crate) const BRISK: f64 = 0.25;
+pub(crate) const RUN_POLL_SECONDS: f64 = 0.25;
 /// The seconds without an answer after which a BMC counts as silent.
 pub(crate) const BMC_SILENCE: f64 = 3.0;
 /// The number of nonces, of senders, and of bytes of a line that are remembered.
-const KEPT: usize = 256;
+const REMEMBERED_MAX: usize = 256;
 
 /// The observations of all witnesses of a node.
 #[derive(Default)]
-pub(crate) struct Seen {
-    pub(crate) evidence: Evidence,
+pub(crate) struct WitnessState {
+    pub(crate) evidence: PowerEvidence,
     /// The last load of each feed.
     pub(crate) watts: Vec<Option<f64>>,
     /// Why a witness has not answered, by its name.
@@ -38,8 +38,8 @@ pub(crate) struct Seen {
 }
 
 /// The running witness threads of a node. Dropping it stops them.
-pub(crate) struct Watch {
-    pub(crate) seen: Arc<Mutex<Seen>>,
+pub(crate) struct WitnessThreads {
+    pub(crate) seen: Arc<Mutex<WitnessState>>,
     /// The seconds for which a report of a device stays valid.
     pub(crate) valid: f64,
     /// Why the witnesses have not started.
@@ -49,7 +49,7 @@ pub(crate) struct Watch {
     _lock: Option<File>,
 }
 
-impl Watch {
+impl WitnessThreads {
     /// Returns witnesses that could not start, and so observe nothing.
     pub(crate) fn failed(failure: Error) -> Self {
         Self {
@@ -64,18 +64,19 @@ impl Watch {
 
     /// Starts the witnesses, which ask their devices every `period` seconds. It waits until no other process watches the node.
     pub(crate) fn start(
-        node: &Arc<Node>,
-        access: &Arc<Access>,
-        store: &Store,
+        node: &Arc<LabNode>,
+        access: &Arc<DeviceAccess>,
+        store: &StateStore,
         period: f64,
     ) -> Result<Self, Error> {
         let only = store.lock(&format!("{}.watched", node.key()))?;
         // Without a heartbeat, nothing can be called silent.
-        let evidence = Evidence::since(if node.beats.is_some() { clock::now() } else { f64::MAX });
-        let readings: f64 = node.meters.iter().map(|meter| protocol::of(&meter.device).reading_time()).sum();
+        let evidence = PowerEvidence::starting_at(if node.beats.is_some() { clock::now() } else { f64::MAX });
+        let readings: f64 =
+            node.meters.iter().map(|meter| protocol::for_device(&meter.device).reading_time()).sum();
         let valid = period + node.load.map_or(0.0, |load| load.lag.0) + readings + 2.0;
         let mut watch = Self {
-            seen: Arc::new(Mutex::new(Seen { evidence, ..Seen::default() })),
+            seen: Arc::new(Mutex::new(WitnessState { evidence, ..WitnessState::default() })),
             valid,
             failure: None,
             stop: Stop::default(),
@@ -88,8 +89,12 @@ impl Watch {
             let socket = socket.map_err(|error| {
                 Error::System(format!("cannot listen for the beats of {} on {address}: {error}", node.name))
             })?;
-            let mut ear =
-                Ear { socket, node: node.name.clone(), lines: BTreeMap::new(), nonces: VecDeque::new() };
+            let mut ear = HeartbeatListener {
+                socket,
+                node: node.name.clone(),
+                lines: BTreeMap::new(),
+                nonces: VecDeque::new(),
+            };
             watch.repeat(0.0, move |seen, _| ear.listen(seen));
         }
         if let Some(load) = node.load {
@@ -105,7 +110,11 @@ impl Watch {
                 if !has_failed {
                     lock(seen).bmc_answered_at = Some(clock::now());
                 }
-                lock(seen).note("BMC", asked, power.map(Sign::Bmc).map_err(|error| error.to_string()));
+                lock(seen).note(
+                    "BMC",
+                    asked,
+                    power.map(WitnessReport::Bmc).map_err(|error| error.to_string()),
+                );
                 // Some BMCs block a client after a burst of failed logins.
                 clock::wait_until(if has_failed { asked + 5.0 } else { asked }, stop);
             });
@@ -116,7 +125,7 @@ impl Watch {
                 let mut seen = lock(seen);
                 let now = clock::now();
                 if seen.are_feeds_off && seen.bmc_answered_at.is_some_and(|at| now > at + BMC_SILENCE) {
-                    seen.evidence.add(now, Sign::SilentBmc);
+                    seen.evidence.add(now, WitnessReport::SilentBmc);
                 }
             });
         }
@@ -124,7 +133,11 @@ impl Watch {
     }
 
     /// Runs `work` in a thread, with pauses of `period` seconds, until the watch ends.
-    pub(crate) fn repeat(&mut self, period: f64, mut work: impl FnMut(&Mutex<Seen>, &Stop) + Send + 'static) {
+    pub(crate) fn repeat(
+        &mut self,
+        period: f64,
+        mut work: impl FnMut(&Mutex<WitnessState>, &Stop) + Send + 'static,
+    ) {
         let seen = Arc::clone(&self.seen);
         let stop = self.stop.clone();
         self.threads.push(std::thread::spawn(move || {
@@ -136,7 +149,7 @@ impl Watch {
     }
 
     /// Waits until `is_enough` holds for the evidence, and returns whether it did within `patience` seconds.
-    pub(crate) fn wait(&self, patience: f64, stop: &Stop, is_enough: impl Fn(&Seen) -> bool) -> bool {
+    pub(crate) fn wait(&self, patience: f64, stop: &Stop, is_enough: impl Fn(&WitnessState) -> bool) -> bool {
         let until = clock::now() + patience;
         while !is_enough(&lock(&self.seen)) {
             if clock::now() > until || !clock::wait_until(clock::now() + 0.03, stop) {
@@ -147,21 +160,21 @@ impl Watch {
     }
 }
 
-impl Drop for Watch {
+impl Drop for WitnessThreads {
     fn drop(&mut self) {
         self.stop.ask();
         self.threads.drain(..).for_each(|thread| drop(thread.join()));
     }
 }
 
-impl Seen {
+impl WitnessState {
     /// Returns whether the last reading of any meter has failed. "Off" needs all of them.
     pub(crate) fn has_unread_meter(&self) -> bool {
         self.watts.contains(&None)
     }
 
     /// Records the report of a witness, or why it has failed.
-    fn note(&mut self, witness: &'static str, at: f64, sign: Result<Sign, String>) {
+    fn note(&mut self, witness: &'static str, at: f64, sign: Result<WitnessReport, String>) {
         self.errors.remove(witness);
         match sign {
             Ok(sign) => self.evidence.add(at, sign),
@@ -171,12 +184,14 @@ impl Seen {
 }
 
 /// Reads all meters of a node once, and records whether their loads mean on or off.
-fn measure(node: &Node, load: Load, seen: &Mutex<Seen>) {
+fn measure(node: &LabNode, load: Load, seen: &Mutex<WitnessState>) {
     let at = clock::now() - load.lag.0;
     let readings: Vec<_> = node
         .meters
         .iter()
-        .map(|feed| protocol::of(&feed.device).watts(feed).map_err(|error| format!("{feed}: {error}")))
+        .map(|feed| {
+            protocol::for_device(&feed.device).watts(feed).map_err(|error| format!("{feed}: {error}"))
+        })
         .collect();
     let failure = readings.iter().find_map(|reading| reading.clone().err());
     let highest = readings.iter().flatten().copied().fold(0.0, f64::max);
@@ -186,14 +201,14 @@ fn measure(node: &Node, load: Load, seen: &Mutex<Seen>) {
         None => Ok((highest < load.off_below.0).then_some(Power::Off)),
     };
     let mut seen = lock(seen);
-    seen.note("load", at, power.map(Sign::Load));
+    seen.note("load", at, power.map(WitnessReport::Load));
     // One high load proves life, but the other meter is still needed to prove "off".
     seen.errors.extend(failure.map(|why| ("load", why)));
     seen.watts = readings.into_iter().map(Result::ok).collect();
 }
 
 /// The receiver of a node's heartbeat.
-struct Ear {
+struct HeartbeatListener {
     socket: UdpSocket,
     node: String,
     /// What each sender has sent of a line. QEMU sends a serial line byte by byte.
@@ -202,9 +217,9 @@ struct Ear {
     nonces: VecDeque<(u64, f64)>,
 }
 
-impl Ear {
+impl HeartbeatListener {
     /// Waits briefly for a datagram, records the beats that it completes, and answers each with a new nonce.
-    fn listen(&mut self, seen: &Mutex<Seen>) {
+    fn listen(&mut self, seen: &Mutex<WitnessState>) {
         let mut buffer = [0; 1024];
         let Ok((length, sender)) = self.socket.recv_from(&mut buffer) else { return };
         let mut text = self.lines.remove(&sender).unwrap_or_default();
@@ -215,17 +230,17 @@ impl Ear {
             // The beat may have been delayed. It proves only that the node was alive after its nonce was
             // sent.
             if let Some((_, sent)) = self.nonces.iter().find(|(nonce, _)| *nonce == beat.nonce) {
-                lock(seen).evidence.add(*sent, Sign::Beat(beat.boot));
+                lock(seen).evidence.add(*sent, WitnessReport::Beat(beat.boot));
             }
             let (nonce, answer) = fencelab_beat::new_nonce();
-            self.nonces.truncate(KEPT);
+            self.nonces.truncate(REMEMBERED_MAX);
             self.nonces.push_front((nonce, clock::now()));
             // If it is lost, the next beat gets another one.
             let _ = self.socket.send_to(answer.as_bytes(), sender);
         }
-        if self.lines.len() >= KEPT {
+        if self.lines.len() >= REMEMBERED_MAX {
             self.lines.clear();
         }
-        self.lines.extend((1..KEPT).contains(&text.len()).then_some((sender, text)));
+        self.lines.extend((1..REMEMBERED_MAX).contains(&text.len()).then_some((sender, text)));
     }
 }

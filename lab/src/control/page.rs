@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fencelab_devices::{Device, Plant};
-use fencelab_hardware::{PlugStatus, Status};
+use fencelab_hardware::{NodeStatus, PlugStatus};
 use fencelab_suites::model::timeline::Testimony;
 
 use super::{ControlState, EmulatedDevice};
@@ -17,7 +17,7 @@ const CHANGES: usize = 200;
 
 impl ControlState {
     /// Returns the nodes of the lab, and the machines behind emulated plugs.
-    pub(super) fn nodes(&self) -> Vec<Status> {
+    pub(super) fn nodes(&self) -> Vec<NodeStatus> {
         let plug = |(number, index): &(usize, usize)| {
             self.devices[*number].shared.with(|device, _| {
                 let plug = &device.plant().plugs()[*index];
@@ -30,15 +30,15 @@ impl ControlState {
                 }
             })
         };
-        let machines = self.machines.iter().map(|machine| Status {
+        let machines = self.machines.iter().map(|machine| NodeStatus {
             node: machine.name.clone(),
             power: Some(machine.power()),
             plugs: machine.plugs.iter().map(plug).collect(),
-            ..Status::default()
+            ..NodeStatus::default()
         });
         self.lab
             .iter()
-            .flat_map(|(nodes, store)| nodes.iter().map(|node| Status::read(node, store)))
+            .flat_map(|(nodes, store)| nodes.iter().map(|node| NodeStatus::read(node, store)))
             .chain(machines)
             .collect()
     }
@@ -66,7 +66,8 @@ fn card(number: usize, emulated: &EmulatedDevice, device: &Device, now: Duration
 
 /// Returns the recent timeline of each plug that has changed.
 fn lanes(plant: &Plant, now: Duration) -> Vec<Testimony> {
-    let offset = |at: Duration| ((at.as_secs_f64() - now.as_secs_f64() + Status::HISTORY) * 1000.0) as u64;
+    let offset =
+        |at: Duration| ((at.as_secs_f64() - now.as_secs_f64() + NodeStatus::HISTORY) * 1000.0) as u64;
     let (earlier, changes) = plant.timeline().split_at(plant.timeline().len().saturating_sub(CHANGES));
     let start = earlier.last().map_or(Duration::ZERO, |change| change.at);
     let mut lanes = BTreeMap::new();

@@ -1,7 +1,7 @@
 //! The live page of a lab, or of emulated devices. The program renders all of it, so texts from devices are escaped in one place.
 
 use fencelab_devices::Power;
-use fencelab_hardware::Status;
+use fencelab_hardware::NodeStatus;
 use fencelab_suites::model::timeline::Testimony;
 use maud::{Markup, html};
 
@@ -39,7 +39,7 @@ pub(crate) fn state_name(power: Option<Power>) -> String {
 }
 
 /// Renders the page. `hidden` is the number of devices that have no card.
-pub(crate) fn render(nodes: &[Status], devices: &[DeviceCard], hidden: usize) -> String {
+pub(crate) fn render(nodes: &[NodeStatus], devices: &[DeviceCard], hidden: usize) -> String {
     let name = if devices.is_empty() { "Lab" } else { "Emulated devices" };
     let body = html! {
         (page::head(name, &html! { "fencelab " (env!("CARGO_PKG_VERSION")) ". This page switches nothing." }, ("good", "live")))
@@ -51,7 +51,7 @@ pub(crate) fn render(nodes: &[Status], devices: &[DeviceCard], hidden: usize) ->
                 h3 { (card.title) }
                 dl { @for (name, value) in &card.facts { dt { (name) } dd { code { (value) } } } }
                 ul.told { @for (plug, power) in &card.plugs { li { (plug) " " (pill(Some(*power))) } } }
-                (timeline::recent(&card.lanes, Status::HISTORY))
+                (timeline::recent(&card.lanes, NodeStatus::HISTORY))
             }
         }
         @if hidden > 0 { p { a href="devices" { (hidden) " more devices" } } }
@@ -59,7 +59,7 @@ pub(crate) fn render(nodes: &[Status], devices: &[DeviceCard], hidden: usize) ->
     page::frame(&format!("{name} - fencelab"), body, &[SCRIPT], "; connect-src 'self'")
 }
 
-fn node(status: &Status) -> Markup {
+fn node(status: &NodeStatus) -> Markup {
     html! {
         section.plate {
             h3 { (status.node) " " (pill(status.power)) }
@@ -77,7 +77,7 @@ fn node(status: &Status) -> Markup {
                 }
                 @for problem in &status.problems { dt { span.pill.bad { "problem" } } dd { (problem) } }
             }
-            (timeline::recent(&status.witnesses, Status::HISTORY))
+            (timeline::recent(&status.witnesses, NodeStatus::HISTORY))
         }
     }
 }

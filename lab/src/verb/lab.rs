@@ -8,9 +8,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::{Arg, Args, Subcommand};
-use fencelab_hardware::access::Access;
-use fencelab_hardware::inventory::{Lab, Node};
-use fencelab_hardware::{Status, Store};
+use fencelab_hardware::access::DeviceAccess;
+use fencelab_hardware::inventory::{LabInventory, LabNode};
+use fencelab_hardware::{NodeStatus, StateStore};
 use fencelab_suites::Stop;
 
 use super::test::TestArgs;
@@ -110,8 +110,8 @@ impl LabFileArgs {
         self.lab.clone().unwrap_or_else(|| "lab.toml".into())
     }
 
-    fn open(&self, corpus: &CorpusArgs) -> Result<(Lab, Store), VerbError> {
-        Ok((Lab::load(&self.path(), &corpus.all()?)?, Store::open(&self.state)?))
+    fn open(&self, corpus: &CorpusArgs) -> Result<(LabInventory, StateStore), VerbError> {
+        Ok((LabInventory::load(&self.path(), &corpus.all()?)?, StateStore::open(&self.state)?))
     }
 }
 
@@ -128,7 +128,7 @@ struct LabNodeArgs {
 }
 
 impl LabNodeArgs {
-    fn open(&self) -> Result<(Vec<Arc<Node>>, Store), VerbError> {
+    fn open(&self) -> Result<(Vec<Arc<LabNode>>, StateStore), VerbError> {
         let (lab, store) = self.files.open(&self.corpus)?;
         let named = self.names.iter().map(|name| lab.node(name).cloned()).collect::<Result<Vec<_>, _>>()?;
         Ok((if named.is_empty() { lab.nodes } else { named }, store))
@@ -159,7 +159,7 @@ pub(crate) fn run(args: LabArgs) -> Result<ExitKind, VerbError> {
 
 fn check(args: &LabNodeArgs) -> Result<ExitKind, VerbError> {
     let (nodes, store) = args.open()?;
-    let access = Access::new()?;
+    let access = DeviceAccess::new()?;
     let mut exit = ExitKind::Success;
     for node in &nodes {
         let status = fencelab_hardware::check(node, &access, &store)?;
@@ -171,7 +171,7 @@ fn check(args: &LabNodeArgs) -> Result<ExitKind, VerbError> {
     Ok(exit)
 }
 
-fn lines(status: &Status) -> Vec<String> {
+fn lines(status: &NodeStatus) -> Vec<String> {
     let mut lines = vec![format!("{}: {} ({})", status.node, state_name(status.power), status.allowed)];
     lines.extend(status.holder.iter().map(|holder| format!("  reserved by {holder}")));
     for plug in &status.plugs {
@@ -191,7 +191,7 @@ fn lines(status: &Status) -> Vec<String> {
 
 fn serve(args: &LabNodeArgs, address: control::ControlAddress) -> Result<ExitKind, VerbError> {
     let (nodes, store) = args.open()?;
-    let access = Access::new()?;
+    let access = DeviceAccess::new()?;
     let stop = Stop::default();
     // The runtime of `access` must not end inside another runtime, so `access` outlives this one.
     signals::runtime()?.block_on(async {

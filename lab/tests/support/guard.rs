@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{Device, DeviceLogin, DeviceSpec, Power, corpus};
-use fencelab_hardware::access::{self, Access};
-use fencelab_hardware::guard::{Dropped, Permit};
+use fencelab_hardware::access::{self, DeviceAccess};
+use fencelab_hardware::guard::{DropReason, SwitchPermit};
 use fencelab_hardware::inventory::RealDevice;
 use fencelab_link::Target;
 use fencelab_peers::{HANG_LIMIT, is_campaign};
@@ -77,14 +77,14 @@ impl StandInDevice {
     /// Lets an agent switch plugs off. Returns what the guard has dropped, or `None` if the agent was stopped.
     pub(crate) fn off(
         &self,
-        access: &Access,
+        access: &DeviceAccess,
         subject: &Subject,
         plugs: &[String],
-        permit: Permit,
+        permit: SwitchPermit,
         timeout: Duration,
         stop: &Stop,
-    ) -> Option<Vec<Dropped>> {
-        let mut options = access::options(&self.real, subject);
+    ) -> Option<Vec<DropReason>> {
+        let mut options = access::agent_options(&self.real, subject);
         let seconds = timeout.as_secs();
         let times = [
             ("login_timeout", seconds),
@@ -102,8 +102,8 @@ impl StandInDevice {
     }
 }
 
-pub(crate) fn permit(plugs: Vec<usize>) -> Permit {
-    Permit { plugs, decide: Box::new(|_| Ok(())) }
+pub(crate) fn permit(plugs: Vec<usize>) -> SwitchPermit {
+    SwitchPermit { plugs, decide: Box::new(|_| Ok(())) }
 }
 
 pub(crate) fn find(name: &str) -> Arc<DeviceSpec> {
@@ -112,7 +112,7 @@ pub(crate) fn find(name: &str) -> Arc<DeviceSpec> {
 
 /// Tries an agent with only its own plug reserved: first the guard refuses each order for it, and then it lets them pass. A
 /// campaign also reserves all plugs but its own, and lets the agent go on until it gives up.
-fn try_one(runtime: &Runtime, access: &Access, spec: &DeviceSpec, agent: Agent) -> Result<(), String> {
+fn try_one(runtime: &Runtime, access: &DeviceAccess, spec: &DeviceSpec, agent: Agent) -> Result<(), String> {
     let subject = Subject::meet(agent, &Environment::default()).unwrap();
     let face = if subject.agent.name() == "fence_xvm" { 1 } else { hardware::face(spec, &subject) };
     let own = 2.min(spec.plant.plugs.len() - 1);
@@ -132,7 +132,8 @@ fn try_one(runtime: &Runtime, access: &Access, spec: &DeviceSpec, agent: Agent) 
     if is_campaign() {
         let others = (0..spec.plant.plugs.len()).filter(|plug| *plug != own).collect();
         let (moved, dropped) = off(permit(others), GIVE_UP, &Stop::default());
-        if !moved.is_empty() || !dropped.iter().flatten().any(|why| matches!(why, Dropped::NotReserved(_))) {
+        if !moved.is_empty() || !dropped.iter().flatten().any(|why| matches!(why, DropReason::NotReserved(_)))
+        {
             return Err(format!("{name}: {moved:?} moved while {own} was not reserved; {dropped:?}"));
         }
     }
@@ -146,7 +147,7 @@ fn try_one(runtime: &Runtime, access: &Access, spec: &DeviceSpec, agent: Agent) 
 
 /// Calls an agent with a permit that refuses each order for a plug, and returns whether there was such an order. An agent may go on
 /// until its timeout, so it is stopped at its second order, or when it has had time enough for one.
-fn refusing<T>(plug: usize, call: impl FnOnce(Permit, &Stop) -> T) -> (bool, T) {
+fn refusing<T>(plug: usize, call: impl FnOnce(SwitchPermit, &Stop) -> T) -> (bool, T) {
     /// An event that the thread which stops the agent waits for.
     enum CallEvent {
         Refusal,
@@ -169,14 +170,14 @@ fn refusing<T>(plug: usize, call: impl FnOnce(Permit, &Stop) -> T) -> (bool, T) 
         }
         was_refused
     });
-    let result = call(Permit { plugs: vec![plug], decide: Box::new(refuse) }, &stop);
+    let result = call(SwitchPermit { plugs: vec![plug], decide: Box::new(refuse) }, &stop);
     let _ = sender.send(CallEvent::End);
     (watcher.join().unwrap(), result)
 }
 
 pub(crate) fn try_all(tasks: Vec<(Arc<DeviceSpec>, Agent)>) {
     let runtime = Runtime::new().unwrap();
-    let access = Access::new().unwrap();
+    let access = DeviceAccess::new().unwrap();
     let open = Mutex::new(tasks);
     let work = || -> Vec<String> {
         let tasks = std::iter::from_fn(|| open.lock().unwrap().pop());

@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 
 use fencelab_devices::{Credentials, Device, DeviceLogin, DeviceSpec, Power};
-use fencelab_hardware::guard::{Dropped, Guard, Permit};
+use fencelab_hardware::guard::{DropReason, Guard, SwitchPermit};
 use fencelab_hardware::inventory::RealDevice;
 use fencelab_link::Target;
 use fencelab_recorder::Tape;
@@ -105,7 +105,7 @@ fn a_new_protocol_is_guarded() {
             .unwrap();
     let real =
         RealDevice::new(&spec, 0, Target::new("127.0.0.1", served.address.port()), DeviceLogin::default());
-    let permit = Permit { plugs: vec![0], decide: Box::new(|_| Ok(())) };
+    let permit = SwitchPermit { plugs: vec![0], decide: Box::new(|_| Ok(())) };
     let guard = Guard::start(&real, permit, Vec::new()).unwrap();
 
     let client = UdpSocket::bind(anywhere()).unwrap();
@@ -120,7 +120,7 @@ fn a_new_protocol_is_guarded() {
     assert_eq!(&answer[..size], b"1 ok");
 
     let dropped =
-        [Dropped::NotReserved("off of plug 2".to_owned()), Dropped::Unexplained("toggle 2".to_owned())];
+        [DropReason::NotReserved("off of plug 2".to_owned()), DropReason::Unexplained("toggle 2".to_owned())];
     assert_eq!(guard.finish().dropped, dropped);
     let powers = served.with(|device, now| ["1", "2"].map(|plug| device.plant().power_at(plug, now)));
     assert_eq!(powers, [Some(Power::Off), Some(Power::On)]);

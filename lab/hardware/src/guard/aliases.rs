@@ -13,14 +13,14 @@ use serde_json::Value;
 const READ_MAX: usize = 64 << 20;
 
 /// A set of plugs, by their indexes.
-type Plugs = BTreeSet<usize>;
+type PlugSet = BTreeSet<usize>;
 
 /// The values that a device has shown together with the ids of its plugs.
 #[derive(Default)]
-pub(super) struct Evidence {
+pub(super) struct AliasEvidence {
     ids: Vec<String>,
     /// The values in JSON objects and XML elements that are about a single plug.
-    values: BTreeMap<String, Plugs>,
+    values: BTreeMap<String, PlugSet>,
     /// The lines of a console.
     lines: BTreeSet<String>,
     size: usize,
@@ -28,17 +28,17 @@ pub(super) struct Evidence {
 
 /// An XML element that has not ended yet.
 #[derive(Default)]
-struct Element<'a> {
+struct OpenElement<'a> {
     name: &'a str,
     /// The values of its attributes, and the texts of its children.
     values: Vec<&'a str>,
     /// The names of its children that have a text. If one comes twice, the element is a list and not a record.
     fields: Vec<&'a str>,
     /// The plugs that are named in it, at any depth.
-    plugs: Plugs,
+    plugs: PlugSet,
 }
 
-impl Evidence {
+impl AliasEvidence {
     pub(super) fn new(ids: Vec<String>) -> Self {
         Self { ids, ..Self::default() }
     }
@@ -49,9 +49,9 @@ impl Evidence {
         for line in self.lines.iter().filter(|_| !is_number(&alias.text)) {
             let Some(at) = find_word(line, &alias.text) else { continue };
             let rest = format!("{} {}", &line[..at], &line[at + alias.text.len()..]);
-            plugs.extend(only(&self.plugs(|id| find_word(&rest, id).is_some())));
+            plugs.extend(single_plug(&self.plugs(|id| find_word(&rest, id).is_some())));
         }
-        self.size <= READ_MAX && only(&plugs) == Some(alias.plug)
+        self.size <= READ_MAX && single_plug(&plugs) == Some(alias.plug)
     }
 
     /// Reads bytes that a console has sent. `rest` holds the line that has not ended yet.
@@ -70,7 +70,8 @@ impl Evidence {
 
     /// Reads a complete HTTP response to a request that named plugs by the aliases in `asked`.
     pub(super) fn read_response(&mut self, bytes: &[u8], asked: &[PlugAlias]) {
-        let Some(content) = content(bytes).filter(|content| self.has_room_for(content.as_bytes())) else {
+        let Some(content) = decode_content(bytes).filter(|content| self.has_room_for(content.as_bytes()))
+        else {
             return;
         };
         let plugs = match serde_json::from_str(&content) {
@@ -78,7 +79,7 @@ impl Evidence {
             Err(_) => self.read_xml(&content).unwrap_or_default(),
         };
         // XAPI's record of a machine does not repeat the reference by which it was asked for.
-        if let ([alias], Some(plug)) = (asked, only(&plugs))
+        if let ([alias], Some(plug)) = (asked, single_plug(&plugs))
             && !content.contains(&alias.text)
         {
             self.values.entry(alias.text.clone()).or_default().insert(plug);
@@ -91,12 +92,12 @@ impl Evidence {
         self.size <= READ_MAX
     }
 
-    fn plugs(&self, is_named: impl Fn(&str) -> bool) -> Plugs {
+    fn plugs(&self, is_named: impl Fn(&str) -> bool) -> PlugSet {
         (0..self.ids.len()).filter(|plug| is_named(&self.ids[*plug])).collect()
     }
 
     /// Returns the plugs whose id is this value. An HMC calls the plug `CPC1/LINUX1` by its last part.
-    fn plugs_called(&self, value: &str) -> Plugs {
+    fn plugs_called(&self, value: &str) -> PlugSet {
         self.plugs(|id| id == value || id.rsplit_once('/').is_some_and(|(_, last)| last == value))
     }
 
@@ -109,17 +110,18 @@ impl Evidence {
     }
 
     /// Notes the members of each object that is about one plug, and returns the plugs that are named at any depth.
-    fn read_json(&mut self, json: &Value) -> Plugs {
+    fn read_json(&mut self, json: &Value) -> PlugSet {
         let members = match json {
             Value::Object(members) => members,
             Value::Array(items) => return items.iter().flat_map(|item| self.read_json(item)).collect(),
             Value::String(text) => return self.plugs_called(text),
-            _ => return Plugs::new(),
+            _ => return PlugSet::new(),
         };
         let text =
             |value: &Value| value.as_str().map(str::to_owned).or(value.as_u64().map(|n| n.to_string()));
         let texts: Vec<_> = members.iter().filter_map(|(key, value)| Some((key, text(value)?))).collect();
-        if let Some(plug) = only(&texts.iter().flat_map(|(_, text)| self.plugs_called(text)).collect()) {
+        if let Some(plug) = single_plug(&texts.iter().flat_map(|(_, text)| self.plugs_called(text)).collect())
+        {
             texts.iter().for_each(|(_, text)| self.note(text, plug));
             // Any other number may be a count that only happens to be equal to an alias.
             let mut ids =
@@ -132,16 +134,16 @@ impl Evidence {
     }
 
     /// Like `read_json`, but for XML. Returns `None` at markup that it does not understand.
-    fn read_xml(&mut self, xml: &str) -> Option<Plugs> {
-        let mut open = vec![Element::default()];
+    fn read_xml(&mut self, xml: &str) -> Option<PlugSet> {
+        let mut open = vec![OpenElement::default()];
         for part in xml.trim().strip_prefix('<')?.split('<').filter(|part| !part.starts_with('?')) {
             let (tag, text) = part.split_once('>').filter(|_| !part.starts_with('!'))?;
             if !tag.starts_with('/') {
                 let quote = tag.chars().find(|c| "\"'".contains(*c)).unwrap_or('"');
-                let mut element = Element {
+                let mut element = OpenElement {
                     name: tag.split_whitespace().next()?,
                     values: tag.split(quote).skip(1).step_by(2).collect(),
-                    ..Element::default()
+                    ..OpenElement::default()
                 };
                 element.plugs = element.values.iter().flat_map(|value| self.plugs_called(value)).collect();
                 if !tag.ends_with('/') && !text.trim().is_empty() {
@@ -155,7 +157,7 @@ impl Evidence {
             if tag.starts_with('/') || tag.ends_with('/') {
                 let element = open.pop()?;
                 let is_record = BTreeSet::from_iter(&element.fields).len() == element.fields.len();
-                if let Some(plug) = only(&element.plugs).filter(|_| is_record) {
+                if let Some(plug) = single_plug(&element.plugs).filter(|_| is_record) {
                     element.values.iter().for_each(|value| self.note(value, plug));
                 }
                 open.last_mut()?.plugs.extend(element.plugs);
@@ -166,7 +168,7 @@ impl Evidence {
 }
 
 /// Returns the unpacked content of an answer, if that is complete and reports success.
-fn content(bytes: &[u8]) -> Option<String> {
+fn decode_content(bytes: &[u8]) -> Option<String> {
     let mut responses = Responses::default();
     responses.hear(bytes);
     let response = match responses.take("GET").ok()? {
@@ -178,7 +180,7 @@ fn content(bytes: &[u8]) -> Option<String> {
 }
 
 /// Returns the plug if the set holds exactly one.
-fn only(plugs: &Plugs) -> Option<usize> {
+fn single_plug(plugs: &PlugSet) -> Option<usize> {
     plugs.first().copied().filter(|_| plugs.len() == 1)
 }
 

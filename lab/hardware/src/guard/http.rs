@@ -6,7 +6,7 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use fencelab_devices::spec::FaceTransport;
 use fencelab_wire::http::relay::{Mode, Problem, Relay, Site};
 
-use super::Dropped;
+use super::DropReason;
 use crate::inventory::RealDevice;
 
 /// Returns the initial relay state for each connection to the guard, which listens at `own`.
@@ -21,12 +21,12 @@ pub(super) fn new_relay(device: &RealDevice, own: SocketAddr) -> Relay {
 
 /// Returns the reason for dropping a request. Every problem stops the guard, except a malformed request,
 /// which only ends its connection.
-pub(super) fn dropped(problem: &Problem) -> Dropped {
+pub(super) fn drop_reason(problem: &Problem) -> DropReason {
     match problem {
-        Problem::MalformedRequest => Dropped::Unexplained("a malformed request".to_owned()),
-        Problem::OtherHost(host) => Dropped::Forbidden(format!(
+        Problem::MalformedRequest => DropReason::Unexplained("a malformed request".to_owned()),
+        Problem::OtherHost(host) => DropReason::Forbidden(format!(
             "the agent followed a link of the device to {host:?}; if that host is the device, use this name in its `address`"
         )),
-        _ => Dropped::Forbidden(format!("{problem}, so a link in it could lead the agent past the guard")),
+        _ => DropReason::Forbidden(format!("{problem}, so a link in it could lead the agent past the guard")),
     }
 }

@@ -21,9 +21,9 @@ use fencelab_wire::http::relay::{Output, Problem, Relay as HttpRelay};
 use fencelab_wire::snmp::Binding;
 use fencelab_wire::telnet::{Config, Telnet};
 
-use super::aliases::Evidence;
-use super::upstream::{self, Outgoing};
-use super::{Dropped, Permit, Traffic, http, shared_value, veiled};
+use super::aliases::AliasEvidence;
+use super::upstream::{self, ApprovedRequest};
+use super::{DropReason, GuardTraffic, SwitchPermit, http, mask_secrets, shared_value};
 use crate::inventory::RealDevice;
 use crate::lock;
 
@@ -33,26 +33,26 @@ const ANSWERS_MAX: usize = 1 << 20;
 const CLIENTS_MAX: usize = 32;
 
 /// The state of one guard, shared between its endpoint and the threads that talk to the device.
-pub(super) struct Relay {
+pub(super) struct GuardRelay {
     this: Weak<Mutex<Self>>,
     pub(super) real: RealDevice,
     device: DeviceHandle,
-    permit: Permit,
+    permit: SwitchPermit,
     /// The classifier for all datagrams. Each connection gets its own copy.
     screen: Box<dyn RequestClassifier>,
     /// The initial state of the HTTP relay, if the device speaks HTTP. Each connection gets its own copy.
     http: Option<HttpRelay>,
-    evidence: Evidence,
-    clients: BTreeMap<SocketAddr, Client>,
+    evidence: AliasEvidence,
+    clients: BTreeMap<SocketAddr, AgentConnection>,
     threads: Vec<JoinHandle<()>>,
     due: Option<(Duration, AddressedReplies)>,
     is_closed: bool,
-    pub(super) traffic: Traffic,
+    pub(super) traffic: GuardTraffic,
 }
 
 /// The state of one connection of the agent, or of one source address of its datagrams.
-struct Client {
-    to_device: mpsc::Sender<Outgoing>,
+struct AgentConnection {
+    to_device: mpsc::Sender<ApprovedRequest>,
     http: Option<HttpRelay>,
     screen: Option<Box<dyn RequestClassifier>>,
     telnet: Option<Telnet>,
@@ -88,11 +88,11 @@ enum RelayStep {
     Fail(Problem),
 }
 
-impl Relay {
+impl GuardRelay {
     pub(super) fn new(
         real: &RealDevice,
         screen: Box<dyn RequestClassifier>,
-        permit: Permit,
+        permit: SwitchPermit,
         device: DeviceHandle,
     ) -> Arc<Mutex<Self>> {
         Arc::new_cyclic(|this| {
@@ -103,12 +103,14 @@ impl Relay {
                 permit,
                 screen,
                 http: None,
-                evidence: Evidence::new(real.spec.plant.plugs.iter().map(|(id, _)| id.clone()).collect()),
+                evidence: AliasEvidence::new(
+                    real.spec.plant.plugs.iter().map(|(id, _)| id.clone()).collect(),
+                ),
                 clients: BTreeMap::new(),
                 threads: Vec::new(),
                 due: None,
                 is_closed: false,
-                traffic: Traffic::default(),
+                traffic: GuardTraffic::default(),
             })
         })
     }
@@ -147,9 +149,10 @@ impl Relay {
         let (to_device, requests) = mpsc::channel();
         let real = self.real.clone();
         let device = self.device.clone();
-        let this = Endpoint(self.this.clone());
+        let this = RelayEndpoint(self.this.clone());
         // `DeviceHandle::with` also wakes the sockets, which then fetch the answer.
-        let answer = move |bytes| device.with(|_, now| this.with(|relay| relay.answer(now, peer, bytes)));
+        let answer =
+            move |bytes| device.with(|_, now| this.with(|relay| relay.handle_device_bytes(now, peer, bytes)));
         self.threads.retain(|thread| !thread.is_finished());
         self.threads.push(std::thread::spawn(move || upstream::run(&real, &requests, &answer)));
         let mut telnet = (self.real.stream_transport() == Way::Telnet).then(|| Telnet::new(Config::device()));
@@ -157,7 +160,7 @@ impl Relay {
         let screen = self.is_stream().then(|| self.screen.copy());
         self.clients.insert(
             peer,
-            Client {
+            AgentConnection {
                 to_device,
                 http: self.http.clone(),
                 screen,
@@ -167,7 +170,7 @@ impl Relay {
                 line: Vec::new(),
             },
         );
-        said(peer, opening)
+        session_replies(peer, opening)
     }
 
     /// Decodes the bytes of a client without any effect. The faults and the guard's decision then see the same requests.
@@ -176,7 +179,7 @@ impl Relay {
         let mut telnet = client.and_then(|client| client.telnet.clone());
         let mut http = client.and_then(|client| client.http.clone());
         let mut screen = client.and_then(|client| client.screen.as_ref()).unwrap_or(&self.screen).copy();
-        let (data, telnet_reply) = decoded(telnet.as_mut(), bytes);
+        let (data, telnet_reply) = decode_telnet(telnet.as_mut(), bytes);
         let steps = match &mut http {
             Some(http) => to_steps(http.client_sent(&data), &mut *screen),
             None => screen.requests(&data).into_iter().map(RelayStep::Judge).collect(),
@@ -185,7 +188,12 @@ impl Relay {
     }
 
     /// Handles decoded bytes from the agent.
-    fn hear(&mut self, now: Duration, peer: SocketAddr, input: ClientInput) -> AddressedReplies {
+    fn handle_agent_bytes(
+        &mut self,
+        now: Duration,
+        peer: SocketAddr,
+        input: ClientInput,
+    ) -> AddressedReplies {
         if input.is_end {
             if let Some(mut client) = self.clients.remove(&peer) {
                 let outputs = client.http.as_mut().map(HttpRelay::client_ended).unwrap_or_default();
@@ -204,7 +212,7 @@ impl Relay {
         client.telnet = input.telnet;
         client.http = input.http;
         *client.screen.as_mut().unwrap_or(&mut self.screen) = input.screen;
-        let mut replies = said(peer, input.telnet_reply);
+        let mut replies = session_replies(peer, input.telnet_reply);
         if self.take_steps(now, peer, &mut client, input.steps, &mut replies) {
             self.clients.insert(peer, client);
         } else {
@@ -214,7 +222,12 @@ impl Relay {
     }
 
     /// Judges a request, and returns whether the connection stays open.
-    fn pass_request(&mut self, now: Duration, client: &mut Client, mut request: ClassifiedRequest) -> bool {
+    fn pass_request(
+        &mut self,
+        now: Duration,
+        client: &mut AgentConnection,
+        mut request: ClassifiedRequest,
+    ) -> bool {
         if !request.name.is_empty() {
             client.last = (now, request.intent.op());
         }
@@ -227,7 +240,7 @@ impl Relay {
         client.asked = if matches!(intent, RequestIntent::Harmless(_)) { aliases } else { Vec::new() };
         let last_check = (!shared_values.is_empty()).then(|| self.last_check(now, shared_values, &intent));
         // If the thread has ended, it has already closed the agent's connection.
-        let _ = client.to_device.send(Outgoing { bytes, last_check });
+        let _ = client.to_device.send(ApprovedRequest { bytes, last_check });
         true
     }
 
@@ -236,7 +249,7 @@ impl Relay {
         &mut self,
         now: Duration,
         peer: SocketAddr,
-        client: &mut Client,
+        client: &mut AgentConnection,
         outputs: Vec<Output>,
         replies: &mut AddressedReplies,
     ) -> bool {
@@ -249,7 +262,7 @@ impl Relay {
         &mut self,
         now: Duration,
         peer: SocketAddr,
-        client: &mut Client,
+        client: &mut AgentConnection,
         steps: Vec<RelayStep>,
         replies: &mut AddressedReplies,
     ) -> bool {
@@ -268,7 +281,7 @@ impl Relay {
                 true
             }
             RelayStep::Fail(problem) => {
-                self.traffic.dropped.push(http::dropped(&problem));
+                self.traffic.dropped.push(http::drop_reason(&problem));
                 if problem != Problem::MalformedRequest {
                     self.is_closed = true;
                     replies.extend(std::mem::take(&mut self.clients).into_keys().map(hang_up));
@@ -290,13 +303,13 @@ impl Relay {
     ) -> Box<dyn FnOnce() -> bool + Send> {
         let orders = if let RequestIntent::Orders(orders) = intent { orders.clone() } else { Vec::new() };
         let real = self.real.clone();
-        let this = Endpoint(self.this.clone());
+        let this = RelayEndpoint(self.this.clone());
         let number = self.traffic.requests.len();
         Box::new(move || {
             let ordered: Vec<usize> = orders.iter().map(|(plug, _)| *plug).collect();
             let Err(why) = shared_value::check(&real, &values, &ordered) else { return true };
-            let why = Dropped::Forbidden(why);
-            this.with(|Relay { traffic, .. }| {
+            let why = DropReason::Forbidden(why);
+            this.with(|GuardRelay { traffic, .. }| {
                 if let Some(request) = traffic.requests[..number].last_mut() {
                     (request.answer, request.effect) = (why.to_string(), None);
                 }
@@ -309,7 +322,7 @@ impl Relay {
 
     /// Decides whether a request may pass, and records the decision.
     fn lets_pass(&mut self, now: Duration, request: &ClassifiedRequest) -> bool {
-        let name = veiled(&request.name, &self.real);
+        let name = mask_secrets(&request.name, &self.real);
         let decision = self
             .check_aliases(&request.intent, &request.aliases)
             .and_then(|()| self.decide(now, &name, &request.intent));
@@ -327,12 +340,12 @@ impl Relay {
 
     /// Refuses to switch or select a plug by an alias that the device has not confirmed. That is not the
     /// agent's fault.
-    fn check_aliases(&self, intent: &RequestIntent, aliases: &[PlugAlias]) -> Result<(), Dropped> {
+    fn check_aliases(&self, intent: &RequestIntent, aliases: &[PlugAlias]) -> Result<(), DropReason> {
         let may_switch = matches!(intent, RequestIntent::Orders(_) | RequestIntent::Selects(..))
             && !self.permit.plugs.is_empty();
         match aliases.iter().find(|alias| may_switch && !self.evidence.confirms(alias)) {
             None => Ok(()),
-            Some(PlugAlias { plug, text }) => Err(Dropped::Forbidden(format!(
+            Some(PlugAlias { plug, text }) => Err(DropReason::Forbidden(format!(
                 "the device folder takes {text:?} for plug {}, but the device's answers have not shown that; copy the folder, write the real ids into it, and name the copy in `like` (docs/guard.md)",
                 self.real.spec.plant.plugs[*plug].0
             ))),
@@ -345,35 +358,35 @@ impl Relay {
         now: Duration,
         name: &str,
         intent: &RequestIntent,
-    ) -> Result<Option<String>, Dropped> {
+    ) -> Result<Option<String>, DropReason> {
         let orders = match intent {
             RequestIntent::Harmless(_) => return Ok(None),
             // Without any reserved plug no order passes, and a plug must be chosen to be read.
             RequestIntent::Selects(_, plugs) => {
                 let foreign = plugs.iter().find(|plug| !self.permit.plugs.contains(plug));
                 return foreign.filter(|_| !self.permit.plugs.is_empty()).map_or(Ok(None), |plug| {
-                    Err(Dropped::NotReserved(format!(
+                    Err(DropReason::NotReserved(format!(
                         "the choice of plug {}",
                         self.real.spec.plant.plugs[*plug].0
                     )))
                 });
             }
-            RequestIntent::Unknown => return Err(Dropped::Unexplained(name.to_owned())),
+            RequestIntent::Unknown => return Err(DropReason::Unexplained(name.to_owned())),
             RequestIntent::Orders(orders) => orders,
         };
         let words = |(plug, command): &(usize, _)| {
             format!("{command} of plug {}", self.real.spec.plant.plugs[*plug].0)
         };
         if let Some(order) = orders.iter().find(|(plug, _)| !self.permit.plugs.contains(plug)) {
-            return Err(Dropped::NotReserved(words(order)));
+            return Err(DropReason::NotReserved(words(order)));
         }
-        (self.permit.decide)(orders).map_err(Dropped::Forbidden)?;
+        (self.permit.decide)(orders).map_err(DropReason::Forbidden)?;
         self.traffic.orders.extend(orders.iter().map(|(_, command)| (now, *command)));
         Ok(Some(orders.iter().map(words).collect::<Vec<_>>().join("; ")))
     }
 
     /// Handles bytes from the device. On a stream, empty bytes mean its end.
-    fn answer(&mut self, now: Duration, peer: SocketAddr, bytes: Vec<u8>) {
+    fn handle_device_bytes(&mut self, now: Duration, peer: SocketAddr, bytes: Vec<u8>) {
         if self.traffic.answers.len() < ANSWERS_MAX {
             self.traffic.answers.extend(&bytes);
         }
@@ -413,13 +426,13 @@ fn to_steps(outputs: Vec<Output>, screen: &mut dyn RequestClassifier) -> Vec<Rel
 }
 
 /// Removes telnet's commands from some bytes. Returns the data, and telnet's own reply to the commands.
-fn decoded(telnet: Option<&mut Telnet>, bytes: &[u8]) -> (Vec<u8>, Vec<u8>) {
+fn decode_telnet(telnet: Option<&mut Telnet>, bytes: &[u8]) -> (Vec<u8>, Vec<u8>) {
     telnet
         .map(|telnet| telnet.receive(bytes))
         .map_or_else(|| (bytes.to_vec(), Vec::new()), |received| (received.data, received.reply))
 }
 
-fn said(peer: SocketAddr, bytes: Vec<u8>) -> AddressedReplies {
+fn session_replies(peer: SocketAddr, bytes: Vec<u8>) -> AddressedReplies {
     Vec::from_iter(
         (!bytes.is_empty()).then(|| (peer, FaceReply::new(bytes, Duration::ZERO, RequestKind::Session))),
     )
@@ -431,15 +444,15 @@ fn hang_up(peer: SocketAddr) -> (SocketAddr, FaceReply) {
 
 /// The adapter that makes the relay an endpoint of an emulated device.
 #[derive(Debug)]
-pub(super) struct Endpoint(pub(super) Weak<Mutex<Relay>>);
+pub(super) struct RelayEndpoint(pub(super) Weak<Mutex<GuardRelay>>);
 
-impl Endpoint {
-    fn with<T: Default>(&self, act: impl FnOnce(&mut Relay) -> T) -> T {
+impl RelayEndpoint {
+    fn with<T: Default>(&self, act: impl FnOnce(&mut GuardRelay) -> T) -> T {
         self.0.upgrade().map(|relay| act(&mut lock(&relay))).unwrap_or_default()
     }
 }
 
-impl RequestHandler for Endpoint {
+impl RequestHandler for RelayEndpoint {
     /// `None` if the guard has ended.
     type Request = Option<ClientInput>;
 
@@ -465,11 +478,11 @@ impl RequestHandler for Endpoint {
         input: Self::Request,
         _: &mut FaceContext<'_>,
     ) -> AddressedReplies {
-        input.map(|input| self.with(|relay| relay.hear(now, peer, input))).unwrap_or_default()
+        input.map(|input| self.with(|relay| relay.handle_agent_bytes(now, peer, input))).unwrap_or_default()
     }
 }
 
-impl Face for Endpoint {
+impl Face for RelayEndpoint {
     fn listener(&self, credentials: &Credentials) -> TrafficListener {
         self.with(|relay| Some(relay.screen.listener(credentials)))
             .unwrap_or_else(|| TrafficListener::for_streams(false, credentials))
@@ -507,7 +520,10 @@ impl Face for Endpoint {
         _: &mut FaceContext<'_>,
     ) -> (AddressedReplies, Option<u32>) {
         self.with(|relay| {
-            relay.traffic.dropped.push(Dropped::Forbidden("it does not relay `ssh HOST COMMAND`".to_owned()))
+            relay
+                .traffic
+                .dropped
+                .push(DropReason::Forbidden("it does not relay `ssh HOST COMMAND`".to_owned()))
         });
         (vec![hang_up(peer)], None)
     }

@@ -13,20 +13,20 @@ use crate::inventory::RealDevice;
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// A request that the guard has let pass.
-pub(super) struct Outgoing {
+pub(super) struct ApprovedRequest {
     pub(super) bytes: Vec<u8>,
     /// A check that runs just before the request is sent, and returns whether it is still safe.
     pub(super) last_check: Option<Box<dyn FnOnce() -> bool + Send>>,
 }
 
-impl Outgoing {
-    fn checked(self) -> Option<Vec<u8>> {
+impl ApprovedRequest {
+    fn into_bytes_if_safe(self) -> Option<Vec<u8>> {
         self.last_check.is_none_or(|is_safe| is_safe()).then_some(self.bytes)
     }
 }
 
 /// Forwards `requests` until their sender is dropped or the device closes the connection.
-pub(super) fn run(device: &RealDevice, requests: &Receiver<Outgoing>, answer: &dyn Fn(Vec<u8>)) {
+pub(super) fn run(device: &RealDevice, requests: &Receiver<ApprovedRequest>, answer: &dyn Fn(Vec<u8>)) {
     if let Err(error) = open(device, requests).and_then(|mut link| relay(&mut *link, requests, answer)) {
         tracing::debug!("the guard lost {}: {error}", device.name);
     }
@@ -35,18 +35,21 @@ pub(super) fn run(device: &RealDevice, requests: &Receiver<Outgoing>, answer: &d
     }
 }
 
-fn open(device: &RealDevice, requests: &Receiver<Outgoing>) -> Result<Box<dyn Stream>, LinkError> {
+fn open(device: &RealDevice, requests: &Receiver<ApprovedRequest>) -> Result<Box<dyn Stream>, LinkError> {
     let face = &device.spec.faces[0];
     let mut world = LiveWorld::quiet();
     if !face.transport().is_stream() {
-        return Ok(Box::new(Unconnected(world.datagrams(&device.target)?)));
+        return Ok(Box::new(DatagramStream(world.datagrams(&device.target)?)));
     }
     if face.call_back().is_none() {
         return world.stream(&device.target, &device.stream_transport(), PATIENCE);
     }
     // The daemon connects to the address in the request, which must be ours.
-    let request =
-        requests.recv().ok().and_then(Outgoing::checked).and_then(|bytes| virt::Request::parse(&bytes));
+    let request = requests
+        .recv()
+        .ok()
+        .and_then(ApprovedRequest::into_bytes_if_safe)
+        .and_then(|bytes| virt::Request::parse(&bytes));
     let request = request.ok_or_else(|| LinkError::Io {
         target: device.target.clone(),
         why: "no request has passed".to_owned(),
@@ -60,13 +63,13 @@ fn open(device: &RealDevice, requests: &Receiver<Outgoing>) -> Result<Box<dyn St
 
 fn relay(
     link: &mut dyn Stream,
-    requests: &Receiver<Outgoing>,
+    requests: &Receiver<ApprovedRequest>,
     answer: &dyn Fn(Vec<u8>),
 ) -> Result<(), LinkError> {
     let mut last = Instant::now();
     loop {
         match requests.try_recv() {
-            Ok(request) => request.checked().map_or(Ok(()), |bytes| link.send(&bytes))?,
+            Ok(request) => request.into_bytes_if_safe().map_or(Ok(()), |bytes| link.send(&bytes))?,
             Err(TryRecvError::Disconnected) => return Ok(()),
             Err(TryRecvError::Empty) => {
                 // A link cannot be woken, so it waits briefly, and longer while nothing happens.
@@ -84,9 +87,9 @@ fn relay(
 
 /// An adapter that gives datagrams the interface of a stream. A closed port counts as silence, because the
 /// device may come back.
-struct Unconnected(Box<dyn Datagrams>);
+struct DatagramStream(Box<dyn Datagrams>);
 
-impl Stream for Unconnected {
+impl Stream for DatagramStream {
     fn now(&self) -> Duration {
         self.0.now()
     }

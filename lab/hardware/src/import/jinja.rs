@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use minijinja::value::{Enumerator, Object};
 use minijinja::{AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior, Value};
 
-use super::{Variables, python, syntax};
+use super::{EnvVariables, python, syntax};
 use crate::{lock, settings};
 
 /// The number of steps that a template may take.
@@ -20,12 +20,12 @@ const STACK_SIZE: usize = 512 << 20;
 /// The variables of a template. It records failed lookups, because the errors of the template engine do not
 /// name the variable.
 #[derive(Debug)]
-struct Scope {
+struct TemplateScope {
     values: Vec<(String, Value)>,
     missed: Arc<Mutex<Option<String>>>,
 }
 
-impl Object for Scope {
+impl Object for TemplateScope {
     fn get_value(self: &Arc<Self>, key: &Value) -> Option<Value> {
         let key = key.as_str()?;
         let value = self.values.iter().find(|(name, _)| name == key).map(|(_, value)| value.clone());
@@ -42,7 +42,7 @@ impl Object for Scope {
 }
 
 /// Returns the YAML that the text of an exporter file stands for.
-pub(super) fn render(path: &Path, text: &str, variables: &Variables) -> Result<String, String> {
+pub(super) fn render(path: &Path, text: &str, variables: &EnvVariables) -> Result<String, String> {
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().stack_size(STACK_SIZE);
         let thread = thread.spawn_scoped(scope, || render_here(path, text, variables));
@@ -51,9 +51,9 @@ pub(super) fn render(path: &Path, text: &str, variables: &Variables) -> Result<S
     })
 }
 
-fn render_here(path: &Path, text: &str, variables: &Variables) -> Result<String, String> {
+fn render_here(path: &Path, text: &str, variables: &EnvVariables) -> Result<String, String> {
     let missed = Arc::new(Mutex::new(None));
-    let scope = |values| Value::from_object(Scope { values, missed: Arc::clone(&missed) });
+    let scope = |values| Value::from_object(TemplateScope { values, missed: Arc::clone(&missed) });
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let mut values = vec![
         (
@@ -72,7 +72,7 @@ fn render_here(path: &Path, text: &str, variables: &Variables) -> Result<String,
     );
 
     let source = syntax::translate(&name, text)?;
-    let rendered = engine(path.with_file_name("")).render_named_str(&name, &source, scope(values));
+    let rendered = new_engine(path.with_file_name("")).render_named_str(&name, &source, scope(values));
     let rendered = rendered.map_err(|error| explain(&error, lock(&missed).as_deref()))?;
     if rendered.len() > OUTPUT_MAX {
         return Err("its template produces more than 16 MiB, which is the limit".to_owned());
@@ -96,7 +96,7 @@ fn drop_ins(path: &Path, name: &str) -> Result<Vec<String>, String> {
     Ok(names)
 }
 
-fn engine(folder: PathBuf) -> Environment<'static> {
+fn new_engine(folder: PathBuf) -> Environment<'static> {
     let mut engine = Environment::new();
     engine.set_fuel(Some(FUEL));
     engine.set_undefined_behavior(UndefinedBehavior::Strict);

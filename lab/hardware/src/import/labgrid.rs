@@ -2,39 +2,41 @@
 
 use std::path::Path;
 
-use super::yaml::{self, Node};
-use super::{Cable, Variables, jinja};
+use super::yaml::{self, YamlNode};
+use super::{EnvVariables, PowerCable, jinja};
 
 /// Returns the cables of either kind of file. Only an exporter file is a template of Jinja.
-pub(super) fn cables(path: &Path, text: &str, variables: &Variables) -> Result<Vec<Cable>, String> {
-    let mut known: Variables =
+pub(super) fn cables(path: &Path, text: &str, variables: &EnvVariables) -> Result<Vec<PowerCable>, String> {
+    let mut known: EnvVariables =
         variables.clone().into_iter().filter(|(name, _)| name.starts_with("LG_")).collect();
     let whole = std::path::absolute(path).map_err(|error| error.to_string())?;
     known.extend(whole.parent().map(|folder| ("BASE".to_owned(), folder.display().to_string())));
     match yaml::load(path, text, &known) {
         Ok(documents) if documents.iter().any(|document| document.get("targets").is_some()) => {
-            environment(&documents)
+            environment_cables(&documents)
         }
         Err(error) if text.lines().any(|line| line.starts_with("targets:")) => Err(error),
-        _ => exporter(&yaml::load(path, &jinja::render(path, text, variables)?, &known)?),
+        _ => exporter_cables(&yaml::load(path, &jinja::render(path, text, variables)?, &known)?),
     }
 }
 
-fn exporter(documents: &[Node]) -> Result<Vec<Cable>, String> {
+fn exporter_cables(documents: &[YamlNode]) -> Result<Vec<PowerCable>, String> {
     let mut cables = Vec::new();
-    for (group, resources) in documents.iter().flat_map(Node::entries) {
-        for (name, resource) in resources.entries().filter(|(_, resource)| !matches!(resource, Node::Null)) {
+    for (group, resources) in documents.iter().flat_map(YamlNode::entries) {
+        for (name, resource) in
+            resources.entries().filter(|(_, resource)| !matches!(resource, YamlNode::Null))
+        {
             cables.extend(cable(group, Some(group), class(name, resource), resource)?);
         }
     }
     Ok(cables)
 }
 
-fn environment(documents: &[Node]) -> Result<Vec<Cable>, String> {
+fn environment_cables(documents: &[YamlNode]) -> Result<Vec<PowerCable>, String> {
     let mut cables = Vec::new();
     let mut has_places = false;
     for (target, parts) in
-        documents.iter().filter_map(|document| document.get("targets")).flat_map(Node::entries)
+        documents.iter().filter_map(|document| document.get("targets")).flat_map(YamlNode::entries)
     {
         let resources = parts.get("resources").map(resources).unwrap_or_default();
         let remote = resources.iter().find(|(class, _)| *class == "RemotePlace");
@@ -54,10 +56,10 @@ fn environment(documents: &[Node]) -> Result<Vec<Cable>, String> {
 }
 
 /// Returns the resources of a target with their classes. They are a mapping, or a list of `CLASS: {…}` and `{cls: CLASS, …}`.
-fn resources(all: &Node) -> Vec<(&str, &Node)> {
+fn resources(all: &YamlNode) -> Vec<(&str, &YamlNode)> {
     let mut resources = Vec::new();
     for item in all.items() {
-        match item.get("cls").and_then(Node::text) {
+        match item.get("cls").and_then(YamlNode::text) {
             Some(class) => resources.push((class, item)),
             None => {
                 resources.extend(item.entries().map(|(name, resource)| (class(name, resource), resource)))
@@ -67,15 +69,20 @@ fn resources(all: &Node) -> Vec<(&str, &Node)> {
     resources
 }
 
-fn class<'a>(name: &'a str, resource: &'a Node) -> &'a str {
-    resource.get("cls").and_then(Node::text).unwrap_or(name)
+fn class<'a>(name: &'a str, resource: &'a YamlNode) -> &'a str {
+    resource.get("cls").and_then(YamlNode::text).unwrap_or(name)
 }
 
 /// Returns the cable of a resource, if it is a power port.
-fn cable(node: &str, place: Option<&str>, class: &str, resource: &Node) -> Result<Option<Cable>, String> {
+fn cable(
+    node: &str,
+    place: Option<&str>,
+    class: &str,
+    resource: &YamlNode,
+) -> Result<Option<PowerCable>, String> {
     let missing = |key: &str| format!("a power port of {node} has no `{key}`");
     let get = |key: &str| {
-        let text = resource.get(key).and_then(Node::text).map(str::trim);
+        let text = resource.get(key).and_then(YamlNode::text).map(str::trim);
         text.filter(|text| !text.is_empty()).ok_or_else(|| missing(key))
     };
     let (address, model) = match class {
@@ -96,7 +103,7 @@ fn cable(node: &str, place: Option<&str>, class: &str, resource: &Node) -> Resul
     if address.is_empty() {
         return Err(missing("host"));
     }
-    Ok(Some(Cable {
+    Ok(Some(PowerCable {
         node: node.to_owned(),
         place: place.map(str::to_owned),
         address: address.to_owned(),

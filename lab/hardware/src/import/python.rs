@@ -4,7 +4,7 @@ use minijinja::formatting::{self, FormatStyle};
 use minijinja::value::{Kwargs, StringInput, ValueKind, from_args};
 use minijinja::{Environment, Error, ErrorKind, State, Value};
 
-use super::Variables;
+use super::EnvVariables;
 
 /// Returns `left % right`, which formats if `left` is a string.
 pub(super) fn percent(state: &mut State<'_, '_>, left: Value, right: Value) -> Result<Value, Error> {
@@ -94,7 +94,7 @@ fn has_huge_field(format: &str) -> bool {
 }
 
 /// Replaces `$NAME`, `${NAME}` and `$$`.
-pub(super) fn substitute(template: &str, variables: &Variables) -> Result<String, String> {
+pub(super) fn substitute(template: &str, variables: &EnvVariables) -> Result<String, String> {
     let mut text = String::new();
     let mut rest = template;
     while let Some((before, after)) = rest.split_once('$') {

@@ -1,6 +1,6 @@
 //! Reads the PDU links of a SONiC test bed.
 
-use super::Cable;
+use super::PowerCable;
 
 /// Replaces the spaces that spreadsheets and web pages leave, and removes invisible ones, so that names that look alike are equal.
 fn plain_spaces(text: &str) -> String {
@@ -19,7 +19,7 @@ pub(super) fn is_header(line: &str) -> bool {
 }
 
 /// Returns the cables of a table whose titles are in the line at the index `header`.
-pub(super) fn cables(text: &str, header: usize) -> Result<Vec<Cable>, String> {
+pub(super) fn cables(text: &str, header: usize) -> Result<Vec<PowerCable>, String> {
     let text = plain_spaces(text);
     let lines: Vec<&str> = text.lines().skip(header).collect();
     let delimiter = lines[0].bytes().find(|byte| b",;\t".contains(byte)).unwrap_or(b',');
@@ -47,7 +47,7 @@ pub(super) fn cables(text: &str, header: usize) -> Result<Vec<Cable>, String> {
             })
         };
         if row.iter().any(|cell| !cell.is_empty()) {
-            cables.push(Cable {
+            cables.push(PowerCable {
                 node: cell("EndDevice")?,
                 place: None,
                 address: cell("StartDevice")?,

@@ -38,7 +38,7 @@ const KEYWORDS: [&str; 12] =
 
 /// Returns the source for the engine. `name` is that of the file, for messages.
 pub(super) fn translate(name: &str, text: &str) -> Result<String, String> {
-    let mut scanner = Scanner { rest: text, tokens: 0 };
+    let mut scanner = TemplateScanner { rest: text, tokens: 0 };
     let mut source = String::new();
     let mut is_line_start = true;
     let mut has_comments = false;
@@ -90,7 +90,7 @@ fn is_statement(line: &str) -> bool {
 
 /// The delimiter at which an expression ends.
 #[derive(Clone, Copy)]
-enum End {
+enum ExpressionEnd {
     Line,
     /// Before this text, which a sign may precede.
     Tag(&'static str),
@@ -98,13 +98,13 @@ enum End {
 }
 
 /// A cursor that splits the text of a template into statements, expressions and tokens.
-struct Scanner<'a> {
+struct TemplateScanner<'a> {
     rest: &'a str,
     /// The number of tokens in the last expression, as [`TOKENS_MAX`] counts them.
     tokens: usize,
 }
 
-impl<'a> Scanner<'a> {
+impl<'a> TemplateScanner<'a> {
     fn take(&mut self, length: usize) -> &'a str {
         let taken;
         (taken, self.rest) = self.rest.split_at(length);
@@ -126,7 +126,7 @@ impl<'a> Scanner<'a> {
 
     fn line_statement(&mut self) -> Option<String> {
         let name = self.take_name();
-        let expression = self.expression(End::Line, 0)?;
+        let expression = self.expression(ExpressionEnd::Line, 0)?;
         // The blank lines after a statement belong to it.
         let blanks = &self.rest[..self.rest.len() - self.rest.trim_start().len()];
         let breaks = self.take(blanks.rfind('\n').map_or(0, |at| at + 1));
@@ -142,15 +142,17 @@ impl<'a> Scanner<'a> {
             return Some(start[..start.len() - self.rest.len()].to_owned());
         }
         let opening = &start[..start.len() - self.rest.len()];
-        let expression = self.expression(End::Tag(end), 0)?;
+        let expression = self.expression(ExpressionEnd::Tag(end), 0)?;
         Some(format!("{opening}{expression} {}", self.take(self.rest.find(end)? + 2)))
     }
 
-    fn is_at(&self, end: End) -> bool {
+    fn is_at(&self, end: ExpressionEnd) -> bool {
         match end {
-            End::Line => self.rest.is_empty() || self.rest.starts_with('\n'),
-            End::Tag(end) => self.rest.strip_prefix(['-', '+']).unwrap_or(self.rest).starts_with(end),
-            End::Bracket => self.rest.starts_with([')', ']', '}']),
+            ExpressionEnd::Line => self.rest.is_empty() || self.rest.starts_with('\n'),
+            ExpressionEnd::Tag(end) => {
+                self.rest.strip_prefix(['-', '+']).unwrap_or(self.rest).starts_with(end)
+            }
+            ExpressionEnd::Bracket => self.rest.starts_with([')', ']', '}']),
         }
     }
 
@@ -162,7 +164,7 @@ impl<'a> Scanner<'a> {
                 return Some(format!(
                     "{}{}{}",
                     self.take(1),
-                    self.expression(End::Bracket, depth + 1)?,
+                    self.expression(ExpressionEnd::Bracket, depth + 1)?,
                     self.take(1)
                 ));
             }
@@ -184,9 +186,9 @@ impl<'a> Scanner<'a> {
     }
 
     /// Takes an expression, and returns it with each `%` replaced.
-    fn expression(&mut self, end: End, depth: usize) -> Option<String> {
+    fn expression(&mut self, end: ExpressionEnd, depth: usize) -> Option<String> {
         let mut text = String::new();
-        let mut product = Product::default();
+        let mut product = OperandChain::default();
         let mut previous = String::new();
         let mut has_operand = false;
         let mut own = 0;
@@ -223,7 +225,7 @@ impl<'a> Scanner<'a> {
 
 /// A chain of operands that are joined by `*`, `/`, `//` and `%`, which bind from the left.
 #[derive(Default)]
-struct Product {
+struct OperandChain {
     text: String,
     /// The number of `%` in it.
     calls: usize,
@@ -231,7 +233,7 @@ struct Product {
     is_in_call: bool,
 }
 
-impl Product {
+impl OperandChain {
     fn push(&mut self, token: &str) {
         if ["*", "/", "//", "%"].contains(&token) && std::mem::replace(&mut self.is_in_call, token == "%") {
             self.text.push(')');

@@ -4,7 +4,7 @@ use super::*;
 
 const STORED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/stored/labgrid");
 
-fn variables() -> Variables {
+fn variables() -> EnvVariables {
     let all = [("LAB_RACK", "7"), ("LG_RACK", "7"), ("LG_DOMAIN", "lab"), ("LG_HOSTNAME", "desk.lab")];
     all.map(|(name, value)| (name.to_owned(), value.to_owned())).into()
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Cable;
+use super::PowerCable;
 
 /// labgrid's models whose outlets have the same numbers in a device of the corpus.
 const MODELS: [(&str, &str); 2] = [("apc", "apc/rpdu"), ("shelly_gen2", "shelly/pro-4pm")];
@@ -21,7 +21,7 @@ fn quoted(text: &str) -> String {
 }
 
 /// Returns the text of a lab's file with these cables.
-pub(super) fn write(cables: &[Cable]) -> String {
+pub(super) fn write(cables: &[PowerCable]) -> String {
     let key = |text: &str| {
         if !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) {
             text.to_owned()
@@ -33,14 +33,14 @@ pub(super) fn write(cables: &[Cable]) -> String {
         "# Fill in each `like`, put the logins into lab.credentials, and run `fencelab lab check`: it shows serial numbers and names.\n# No node is switched before it has `allow` and witnesses (docs/lab.md).\n",
     );
     let mut names: BTreeMap<&str, BTreeMap<&str, String>> = BTreeMap::new();
-    for Cable { address, path, .. } in cables {
+    for PowerCable { address, path, .. } in cables {
         let paths = names.entry(address).or_default();
         let name = if paths.is_empty() { address.clone() } else { format!("{address}/{}", paths.len() + 1) };
         paths.entry(path).or_insert(name);
     }
-    let name = |cable: &Cable| names[&*cable.address][&*cable.path].as_str();
-    let devices: BTreeMap<&str, &Cable> = cables.iter().map(|cable| (name(cable), cable)).collect();
-    for (device, Cable { address, model, .. }) in devices {
+    let name = |cable: &PowerCable| names[&*cable.address][&*cable.path].as_str();
+    let devices: BTreeMap<&str, &PowerCable> = cables.iter().map(|cable| (name(cable), cable)).collect();
+    for (device, PowerCable { address, model, .. }) in devices {
         if names[&**address].len() > 1 {
             text += "\n# Warning: this host has URLs with different paths, which may be different devices. Give each its own address, or merge them.";
         }

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use yaml_rust2::parser::{Event, Parser, Tag};
 use yaml_rust2::scanner::TScalarStyle;
 
-use super::{Variables, python};
+use super::{EnvVariables, python};
 use crate::settings;
 
 /// The deepest nesting of lists, mappings and included files.
@@ -18,14 +18,14 @@ const VALUE_SIZE: usize = 16;
 
 /// A YAML value. An alias shares the value that it refers to.
 #[derive(Clone, Debug)]
-pub(super) enum Node {
+pub(super) enum YamlNode {
     Null,
     Text(Rc<str>),
-    List(Rc<[Node]>),
-    Map(Rc<BTreeMap<Rc<str>, Node>>),
+    List(Rc<[YamlNode]>),
+    Map(Rc<BTreeMap<Rc<str>, YamlNode>>),
 }
 
-impl Node {
+impl YamlNode {
     pub(super) fn get(&self, key: &str) -> Option<&Self> {
         if let Self::Map(map) = self { map.get(key) } else { None }
     }
@@ -47,26 +47,26 @@ impl Node {
 }
 
 /// Returns the documents in the text of a file. `variables` are those that `!template` may use.
-pub(super) fn load(path: &Path, text: &str, variables: &Variables) -> Result<Vec<Node>, String> {
-    Loader { variables, size: 0 }.documents(path, text, 0)
+pub(super) fn load(path: &Path, text: &str, variables: &EnvVariables) -> Result<Vec<YamlNode>, String> {
+    YamlLoader { variables, size: 0 }.documents(path, text, 0)
 }
 
 /// The reader of a YAML file and its includes, which keeps their total size within the limit.
-struct Loader<'a> {
-    variables: &'a Variables,
+struct YamlLoader<'a> {
+    variables: &'a EnvVariables,
     size: usize,
 }
 
 /// One YAML file that is being read.
-struct Source<'a> {
+struct YamlSource<'a> {
     path: &'a Path,
     parser: Parser<std::str::Chars<'a>>,
     line: usize,
     /// The values of the anchors, each with its size.
-    anchors: BTreeMap<usize, (Node, usize)>,
+    anchors: BTreeMap<usize, (YamlNode, usize)>,
 }
 
-impl Source<'_> {
+impl YamlSource<'_> {
     fn next(&mut self) -> Result<Event, String> {
         let (event, mark) = self.parser.next_token().map_err(|error| format!("it is not YAML: {error}"))?;
         self.line = mark.line();
@@ -78,10 +78,10 @@ impl Source<'_> {
     }
 }
 
-impl Loader<'_> {
-    fn documents(&mut self, path: &Path, text: &str, depth: usize) -> Result<Vec<Node>, String> {
+impl YamlLoader<'_> {
+    fn documents(&mut self, path: &Path, text: &str, depth: usize) -> Result<Vec<YamlNode>, String> {
         let mut source =
-            Source { path, parser: Parser::new_from_str(text), line: 1, anchors: BTreeMap::new() };
+            YamlSource { path, parser: Parser::new_from_str(text), line: 1, anchors: BTreeMap::new() };
         let mut documents = Vec::new();
         loop {
             match source.next()? {
@@ -92,7 +92,7 @@ impl Loader<'_> {
         }
     }
 
-    fn count(&mut self, source: &Source<'_>, size: usize) -> Result<(), String> {
+    fn count(&mut self, source: &YamlSource<'_>, size: usize) -> Result<(), String> {
         self.size += size;
         if self.size > SIZE_MAX {
             return Err(
@@ -102,7 +102,7 @@ impl Loader<'_> {
         Ok(())
     }
 
-    fn node(&mut self, source: &mut Source<'_>, event: Event, depth: usize) -> Result<Node, String> {
+    fn node(&mut self, source: &mut YamlSource<'_>, event: Event, depth: usize) -> Result<YamlNode, String> {
         if depth > DEPTH_MAX {
             return Err(
                 source.error(&format!("it is nested more than {DEPTH_MAX} levels deep, which is the limit"))
@@ -123,7 +123,7 @@ impl Loader<'_> {
                 self.count(source, node.text().map_or(0, str::len))?;
                 (node, anchor)
             }
-            Event::SequenceStart(anchor, _) => (Node::List(self.children(source, depth)?.into()), anchor),
+            Event::SequenceStart(anchor, _) => (YamlNode::List(self.children(source, depth)?.into()), anchor),
             Event::MappingStart(anchor, _) => {
                 let map = mapping(&self.children(source, depth)?);
                 (map.ok_or_else(|| source.error("a key is a list or a mapping"))?, anchor)
@@ -136,7 +136,7 @@ impl Loader<'_> {
         Ok(node)
     }
 
-    fn children(&mut self, source: &mut Source<'_>, depth: usize) -> Result<Vec<Node>, String> {
+    fn children(&mut self, source: &mut YamlSource<'_>, depth: usize) -> Result<Vec<YamlNode>, String> {
         let mut children = Vec::new();
         loop {
             match source.next()? {
@@ -148,12 +148,12 @@ impl Loader<'_> {
 
     fn scalar(
         &mut self,
-        source: &Source<'_>,
+        source: &YamlSource<'_>,
         text: &str,
         style: TScalarStyle,
         tag: Option<&Tag>,
         depth: usize,
-    ) -> Result<Node, String> {
+    ) -> Result<YamlNode, String> {
         let text = match tag.map(|tag| (&*tag.handle, &*tag.suffix)) {
             Some(("!", "template")) => {
                 python::substitute(text, self.variables).map_err(|what| source.error(&what))?
@@ -161,17 +161,17 @@ impl Loader<'_> {
             Some(("!", "include")) => return self.include(source, text, depth),
             Some(("!", name)) => return Err(source.error(&format!("the tag `!{name}` is not known"))),
             None if style == TScalarStyle::Plain && ["", "~", "null", "Null", "NULL"].contains(&text) => {
-                return Ok(Node::Null);
+                return Ok(YamlNode::Null);
             }
             None if style == TScalarStyle::Plain => {
-                integer(text).map_or_else(|| text.to_owned(), |number| number.to_string())
+                parse_integer(text).map_or_else(|| text.to_owned(), |number| number.to_string())
             }
             _ => text.to_owned(),
         };
-        Ok(Node::Text(text.into()))
+        Ok(YamlNode::Text(text.into()))
     }
 
-    fn include(&mut self, source: &Source<'_>, name: &str, depth: usize) -> Result<Node, String> {
+    fn include(&mut self, source: &YamlSource<'_>, name: &str, depth: usize) -> Result<YamlNode, String> {
         let path = source.path.with_file_name("").join(name);
         let text = settings::read(&path).map_err(|error| source.error(&error.to_string()))?;
         // Comments and blank lines take time, too.
@@ -180,30 +180,30 @@ impl Loader<'_> {
         let name_once = |what: String| {
             if what.starts_with("in ") { what } else { format!("in {}: {what}", path.display()) }
         };
-        Ok(documents.map_err(name_once)?.pop().unwrap_or(Node::Null))
+        Ok(documents.map_err(name_once)?.pop().unwrap_or(YamlNode::Null))
     }
 }
 
 /// Returns the mapping of alternating keys and values. Of two equal keys the last one counts, and `<<` merges other mappings.
-fn mapping(children: &[Node]) -> Option<Node> {
+fn mapping(children: &[YamlNode]) -> Option<YamlNode> {
     let mut map = BTreeMap::new();
     for [key, value] in children.as_chunks().0 {
         match key {
-            Node::Text(key) if &**key == "<<" => {
-                for (key, value) in value.items().iter().flat_map(Node::entries) {
+            YamlNode::Text(key) if &**key == "<<" => {
+                for (key, value) in value.items().iter().flat_map(YamlNode::entries) {
                     map.entry(key.into()).or_insert_with(|| value.clone());
                 }
             }
-            Node::Text(key) => drop(map.insert(Rc::clone(key), value.clone())),
-            Node::Null => drop(map.insert("None".into(), value.clone())),
-            Node::List(_) | Node::Map(_) => return None,
+            YamlNode::Text(key) => drop(map.insert(Rc::clone(key), value.clone())),
+            YamlNode::Null => drop(map.insert("None".into(), value.clone())),
+            YamlNode::List(_) | YamlNode::Map(_) => return None,
         }
     }
-    Some(Node::Map(Rc::new(map)))
+    Some(YamlNode::Map(Rc::new(map)))
 }
 
 /// Reads an integer by the rules of YAML 1.1, which labgrid uses: `010` is 8, and `08` is a text.
-fn integer(text: &str) -> Option<u64> {
+fn parse_integer(text: &str) -> Option<u64> {
     let digits = text.strip_prefix('+').unwrap_or(text);
     let digits = digits.starts_with(|c: char| c.is_ascii_digit()).then(|| digits.replace('_', ""))?;
     let bases = [("0x", 16), ("0b", 2), ("0", 8), ("", 10)];

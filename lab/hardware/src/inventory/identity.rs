@@ -6,7 +6,7 @@ use std::path::Path;
 
 use fencelab_link::Target;
 
-use super::{Outlet, RealDevice};
+use super::{NodeOutlet, RealDevice};
 
 /// Returns a serial number in the form in which it is compared.
 pub(super) fn normal_serial(serial: &str) -> String {
@@ -46,10 +46,10 @@ impl RealDevice {
     }
 }
 
-impl Outlet {
+impl NodeOutlet {
     /// Returns whether the two may be the same outlet. `[protect]` depends on this, so in doubt it returns
     /// true.
-    pub(super) fn may_be(&self, other: &Self) -> bool {
+    pub(super) fn may_be_same(&self, other: &Self) -> bool {
         let device = &self.device;
         let other_device = &other.device;
         let lacks_serial = device.serial.is_empty() || other_device.serial.is_empty();

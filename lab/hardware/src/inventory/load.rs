@@ -29,10 +29,10 @@ pub(crate) struct Load {
     pub(crate) on_above: Watts,
     pub(crate) off_below: Watts,
     /// How old a reading may be.
-    #[serde(default = "usual_lag")]
+    #[serde(default = "default_lag")]
     pub(crate) lag: Seconds,
 }
 
-fn usual_lag() -> Seconds {
+fn default_lag() -> Seconds {
     Seconds(2.0)
 }

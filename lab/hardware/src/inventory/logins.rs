@@ -8,12 +8,12 @@ use fencelab_devices::DeviceLogin;
 use crate::{Error, settings};
 
 /// The logins by the names of their sections.
-pub(crate) type Logins = BTreeMap<String, DeviceLogin>;
+pub(crate) type LoginTable = BTreeMap<String, DeviceLogin>;
 
 /// Reads the logins. Errors never quote the file.
-pub(crate) fn read(path: &Path) -> Result<Logins, Error> {
+pub(crate) fn read(path: &Path) -> Result<LoginTable, Error> {
     let keys = [&DeviceLogin::OTHER_KEYS[..], &DeviceLogin::SECRET_KEYS].concat();
-    let mut logins = Logins::new();
+    let mut logins = LoginTable::new();
     let mut section = None;
     for (number, line) in (1..).zip(settings::read(path)?.lines().map(str::trim)) {
         if line.is_empty() || line.starts_with('#') {

@@ -6,11 +6,11 @@ use fencelab_devices::corpus::Corpus;
 use toml::{Table, Value};
 
 use crate::Error;
-use crate::inventory::logins::Logins;
-use crate::inventory::{Lab, Node};
+use crate::inventory::logins::LoginTable;
+use crate::inventory::{LabInventory, LabNode};
 
 /// Returns the snapshot of a node. It has no comments, in which somebody may have noted a password.
-pub(super) fn take(mut file: Table, node: &Node, credentials: &Path) -> String {
+pub(super) fn take(mut file: Table, node: &LabNode, credentials: &Path) -> String {
     let absolute = |path: &Path| {
         Value::from(std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string())
     };
@@ -41,15 +41,15 @@ pub(super) fn take(mut file: Table, node: &Node, credentials: &Path) -> String {
     file.to_string()
 }
 
-impl Node {
+impl LabNode {
     /// Reads a snapshot that was taken of the file at `path`. Without `logins`, it reads the credentials file.
     pub(crate) fn from_snapshot(
         path: &Path,
         text: &str,
-        logins: Option<Logins>,
+        logins: Option<LoginTable>,
         corpus: &Corpus,
     ) -> Result<Self, Error> {
-        let lab = Lab::parse(path, text.to_owned(), logins, corpus)
+        let lab = LabInventory::parse(path, text.to_owned(), logins, corpus)
             .map_err(|error| Error::Input(format!("the journal's copy of {error}")))?;
         Ok(Self::clone(&lab.nodes[0]))
     }

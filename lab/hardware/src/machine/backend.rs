@@ -9,7 +9,7 @@ use fencelab_process::ProcessGroup;
 use super::process::MachineProcess;
 
 /// How long a command may take.
-const PATIENCE: Duration = Duration::from_secs(120);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 /// The exit status of a status command for a machine that is off, as for a service (LSB).
 const NOT_RUNNING: i32 = 3;
 /// Replaces the name in `$1` by the UUID of its domain. virsh would take a number for the id of another domain.
@@ -20,7 +20,7 @@ const IS_SAVED: &str = r#"info=$(LC_ALL=C virsh -q dominfo --domain "$1") || exi
 
 /// The shell commands that control one machine. In them, `$1` is the name of the machine.
 #[derive(Debug, Default)]
-pub(super) struct Backend {
+pub(super) struct MachineBackend {
     name: String,
     on: String,
     /// The command that switches the machine off. Without one, the process of `on` is the machine, and is
@@ -37,7 +37,7 @@ pub(super) struct Backend {
     switched: Option<Instant>,
 }
 
-impl std::str::FromStr for Backend {
+impl std::str::FromStr for MachineBackend {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -74,7 +74,7 @@ impl std::str::FromStr for Backend {
             }
             Some(("run", command)) => command.clone_into(&mut backend.on),
             _ => {
-                let [on, off] = [true, false].map(|is_on| choose(text, is_on));
+                let [on, off] = [true, false].map(|is_on| expand_alternatives(text, is_on));
                 if on == off {
                     return Err("write libvirt:DOMAIN, docker:NAME, podman:NAME, run:COMMAND, or a command with {on|off} in it".to_owned());
                 }
@@ -86,7 +86,7 @@ impl std::str::FromStr for Backend {
 }
 
 /// Replaces each `{A|B}` by A or by B.
-fn choose(text: &str, is_first: bool) -> String {
+fn expand_alternatives(text: &str, is_first: bool) -> String {
     let part = |part: &str| {
         let (before, inner) = part.strip_suffix('}')?.rsplit_once('{')?;
         inner
@@ -96,9 +96,9 @@ fn choose(text: &str, is_first: bool) -> String {
     text.split_inclusive('}').map(|whole| part(whole).unwrap_or_else(|| whole.to_owned())).collect()
 }
 
-impl Backend {
+impl MachineBackend {
     /// Replaces the command that asks for the state.
-    pub(super) fn ask_with(&mut self, status: &str) {
+    pub(super) fn set_status_command(&mut self, status: &str) {
         if self.off.is_none() {
             tracing::warn!("`status` has no effect beside `run:`, whose processes say whether it is on");
             return;
@@ -181,7 +181,7 @@ impl Backend {
     fn run(&self, command: &str) -> Result<i32, String> {
         let mut child = spawn(command, &self.name)?;
         let start = Instant::now();
-        while start.elapsed() < PATIENCE {
+        while start.elapsed() < COMMAND_TIMEOUT {
             if let Some(status) = child.try_wait().map_err(|error| error.to_string())? {
                 return status.code().ok_or_else(|| format!("its command ended with {status}"));
             }
@@ -189,7 +189,7 @@ impl Backend {
                 (start.elapsed() / 64).clamp(Duration::from_millis(1), Duration::from_millis(50)),
             );
         }
-        kill(&mut child).and(Err(format!("its command was killed after {} s", PATIENCE.as_secs())))
+        kill(&mut child).and(Err(format!("its command was killed after {} s", COMMAND_TIMEOUT.as_secs())))
     }
 }
 

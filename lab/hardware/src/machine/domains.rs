@@ -19,10 +19,10 @@ pub(super) fn power(name: &str, since: Option<Instant>) -> Option<Power> {
         let output = Command::new("timeout").args(["10", "virsh", "-q", LISTS]).output().ok()?;
         *last = Some((now, String::from_utf8_lossy(&output.stdout).into_owned()));
     }
-    listed(&last.as_ref()?.1, name)
+    find_in_lists(&last.as_ref()?.1, name)
 }
 
-fn listed(lists: &str, name: &str) -> Option<Power> {
+fn find_in_lists(lists: &str, name: &str) -> Option<Power> {
     let (active, inactive) = lists.split_once('/')?;
     match [active, inactive].map(|list| list.lines().any(|line| line == name && !line.is_empty())) {
         [true, false] => Some(Power::On),
@@ -38,9 +38,9 @@ mod tests {
 
     #[test]
     fn a_domain_is_off_only_if_it_is_listed_as_inactive_alone() {
-        let state = |name| listed("node10\nboth\n/node1\nboth\nmy node\n", name);
+        let state = |name| find_in_lists("node10\nboth\n/node1\nboth\nmy node\n", name);
         assert_eq!(["node10", "node1", "my node"].map(state), [Power::On, Power::Off, Power::Off].map(Some));
         assert_eq!(["both", "node", ""].map(state), [None; 3]);
-        assert_eq!(listed("", "node1"), None);
+        assert_eq!(find_in_lists("", "node1"), None);
     }
 }

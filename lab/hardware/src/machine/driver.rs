@@ -10,7 +10,7 @@ use fencelab_devices::{Plant, Power, PowerCommand};
 use fencelab_serve::DeviceHandle;
 
 use super::Machine;
-use super::backend::Backend;
+use super::backend::MachineBackend;
 use crate::{Error, clock};
 
 /// How often a machine is asked for its state, which others may change.
@@ -18,7 +18,7 @@ const POLL: Duration = Duration::from_secs(1);
 
 /// A handle to a machine that follows its plugs until the program ends.
 #[derive(Debug)]
-pub struct Running {
+pub struct MachineHandle {
     /// Its name.
     pub name: String,
     /// The number of each plug's device, and its index there.
@@ -26,7 +26,7 @@ pub struct Running {
     runs: Arc<AtomicBool>,
 }
 
-impl Running {
+impl MachineHandle {
     /// Returns its state.
     #[must_use]
     pub fn power(&self) -> Power {
@@ -40,34 +40,34 @@ impl Machine {
     ///
     /// # Errors
     /// The machine cannot be asked or switched.
-    pub fn start(self, devices: &[DeviceHandle]) -> Result<Running, Error> {
-        let running = Running { name: self.title(), plugs: self.places.clone(), runs: Arc::default() };
+    pub fn start(self, devices: &[DeviceHandle]) -> Result<MachineHandle, Error> {
+        let running = MachineHandle { name: self.title(), plugs: self.places.clone(), runs: Arc::default() };
         let wrong = |what: String| Error::Input(format!("{}: {what}", running.name));
-        let mut backend: Backend = self.power.parse().map_err(wrong)?;
+        let mut backend: MachineBackend = self.power.parse().map_err(wrong)?;
         if let Some(status) = &self.status {
-            backend.ask_with(status);
+            backend.set_status_command(status);
         }
         let wire = |(number, index): &(usize, usize)| {
             let device = devices[*number].clone();
-            Cord {
+            MachinePlug {
                 is_switch: self.places.len() == 1
                     || device.with(|device, _| device.plant().plugs().len() == 1),
                 device,
                 index: *index,
             }
         };
-        let cords: Vec<Cord> = self.places.iter().map(wire).collect();
-        let mut driver = Driver {
+        let cords: Vec<MachinePlug> = self.places.iter().map(wire).collect();
+        let mut driver = MachineDriver {
             cords: cords.clone(),
             machine: self,
             backend,
             runs: Arc::clone(&running.runs),
             boots_at: None,
         };
-        if driver.backend.status.is_some() { driver.follow() } else { driver.set(driver.supply(None)) }
+        if driver.backend.status.is_some() { driver.sync_plugs() } else { driver.set(driver.supply(None)) }
             .map_err(wrong)?;
         let thread = thread::spawn(move || driver.run());
-        let waker = Waker::from(Arc::new(Unpark(thread.thread().clone())));
+        let waker = Waker::from(Arc::new(ThreadWaker(thread.thread().clone())));
         cords.iter().for_each(|cord| cord.with(|plant| plant.drive(cord.index, waker.clone())));
         waker.wake();
         Ok(running)
@@ -75,9 +75,9 @@ impl Machine {
 }
 
 /// A waker that unparks the thread of a driver when one of its plugs gets an order.
-struct Unpark(Thread);
+struct ThreadWaker(Thread);
 
-impl Wake for Unpark {
+impl Wake for ThreadWaker {
     fn wake(self: Arc<Self>) {
         self.0.unpark();
     }
@@ -85,7 +85,7 @@ impl Wake for Unpark {
 
 /// An emulated plug that powers a machine.
 #[derive(Clone)]
-struct Cord {
+struct MachinePlug {
     device: DeviceHandle,
     index: usize,
     /// Whether this is the BMC or the only plug, which shows the state of the machine. Other plugs are feeds,
@@ -93,7 +93,7 @@ struct Cord {
     is_switch: bool,
 }
 
-impl Cord {
+impl MachinePlug {
     fn with<T>(&self, act: impl FnOnce(&mut Plant) -> T) -> T {
         self.device.with(|device, _| act(device.plant_mut()))
     }
@@ -103,7 +103,7 @@ impl Cord {
     }
 
     /// Returns how long it is until its next order is due, and that order.
-    fn ordered(&self) -> Option<(Duration, Power)> {
+    fn next_order(&self) -> Option<(Duration, Power)> {
         self.with(|plant| plant.plugs()[self.index].ordered())
             .map(|(at, power)| (at.saturating_sub(self.device.now()), power))
     }
@@ -114,26 +114,26 @@ impl Cord {
 }
 
 /// The state of the thread that keeps one machine and its plugs in step.
-struct Driver {
+struct MachineDriver {
     machine: Machine,
-    cords: Vec<Cord>,
-    backend: Backend,
+    cords: Vec<MachinePlug>,
+    backend: MachineBackend,
     runs: Arc<AtomicBool>,
     /// When the machine starts, if it has power and is still waiting for its boot delay.
     boots_at: Option<Instant>,
 }
 
-impl Driver {
+impl MachineDriver {
     fn run(mut self) {
         let mut polled = Instant::now();
         let mut last_error = None;
         loop {
-            let mut result = (0..self.cords.len()).try_for_each(|cord| self.obey(cord));
+            let mut result = (0..self.cords.len()).try_for_each(|cord| self.carry_out_orders(cord));
             if self.boots_at.take_if(|at| *at <= Instant::now()).is_some() {
                 result = result.and(self.set(Power::On));
             }
             if polled.elapsed() >= POLL {
-                result = result.and(self.follow());
+                result = result.and(self.sync_plugs());
                 polled = Instant::now();
             }
             if let Err(why) = &result
@@ -144,14 +144,14 @@ impl Driver {
             last_error = result.err();
             self.show_load();
             let boot = self.boots_at.map(|at| at.saturating_duration_since(Instant::now()));
-            let orders = self.cords.iter().filter_map(Cord::ordered).map(|(wait, _)| wait);
+            let orders = self.cords.iter().filter_map(MachinePlug::next_order).map(|(wait, _)| wait);
             thread::park_timeout(
                 orders.chain(boot).fold(POLL.saturating_sub(polled.elapsed()), Duration::min),
             );
         }
     }
 
-    fn feeds(&self) -> impl Iterator<Item = &Cord> {
+    fn feeds(&self) -> impl Iterator<Item = &MachinePlug> {
         self.cords.iter().filter(|cord| !cord.is_switch)
     }
 
@@ -181,17 +181,17 @@ impl Driver {
     }
 
     fn boot(&mut self) -> Result<(), String> {
-        self.boots_at = Some(Instant::now() + clock::span(self.machine.boot.0));
+        self.boots_at = Some(Instant::now() + clock::to_duration(self.machine.boot.0));
         if self.machine.boot.0 == 0.0 { self.set(Power::On) } else { Ok(()) }
     }
 
     /// Carries out what is due at one plug.
-    fn obey(&mut self, at: usize) -> Result<(), String> {
+    fn carry_out_orders(&mut self, at: usize) -> Result<(), String> {
         let cord = self.cords[at].clone();
-        if let Some((Duration::ZERO, power)) = cord.ordered() {
+        if let Some((Duration::ZERO, power)) = cord.next_order() {
             let done = match (self.supply(None), self.supply(Some((at, power)))) {
                 (Power::On, Power::Off) => {
-                    thread::sleep(clock::span(self.machine.shutdown.0));
+                    thread::sleep(clock::to_duration(self.machine.shutdown.0));
                     self.set(Power::Off)
                 }
                 (Power::Off, Power::On) => self.boot(),
@@ -218,7 +218,7 @@ impl Driver {
     }
 
     /// Updates the plugs if the machine has started or stopped without an order.
-    fn follow(&mut self) -> Result<(), String> {
+    fn sync_plugs(&mut self) -> Result<(), String> {
         let Some(power) = self.backend.poll()?.filter(|_| self.boots_at.is_none()) else { return Ok(()) };
         self.runs.store(power == Power::On, Ordering::Relaxed);
         if power != self.supply(None) {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 /// The verb by which the program calls [`fencelab_process::tree::keep`] for a shell command.
 const KEEPER: &str = "keep-machine";
 /// How long killed processes may take to end.
-const PATIENCE: Duration = Duration::from_secs(60);
+const KILL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The process that owns all processes of a machine. It kills them when its input ends, which also happens if
 /// this program is killed.
@@ -49,7 +49,7 @@ impl MachineProcess {
         self.0.stdin = None;
         let start = Instant::now();
         while !self.has_ended()? {
-            if start.elapsed() > PATIENCE {
+            if start.elapsed() > KILL_TIMEOUT {
                 return Err(
                     "a process of its command cannot be killed; does it belong to another user?".to_owned()
                 );

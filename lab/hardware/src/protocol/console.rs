@@ -6,14 +6,14 @@ use fencelab_link::live::LiveWorld;
 use fencelab_link::{Heard, World};
 use regex::Regex;
 
-use super::{Answer, PATIENCE, Protocol};
-use crate::inventory::{LoadAt, Outlet, RealDevice};
+use super::{ANSWER_TIMEOUT, DeviceQueries, QueryResult};
+use crate::inventory::{LoadAt, NodeOutlet, RealDevice};
 
 /// The queries for a device with a console.
-pub(super) struct Console;
+pub(super) struct ConsoleQueries;
 
-impl Protocol for Console {
-    fn check_load_at(&self, load_at: &LoadAt) -> Answer<()> {
+impl DeviceQueries for ConsoleQueries {
+    fn check_load_at(&self, load_at: &LoadAt) -> QueryResult<()> {
         if pattern(load_at, "1")?.captures_len() != 2 {
             return Err("`find` needs exactly one group, which holds the number".into());
         }
@@ -28,11 +28,11 @@ impl Protocol for Console {
         5.0
     }
 
-    fn measures(&self, outlet: &Outlet) -> bool {
+    fn can_measure(&self, outlet: &NodeOutlet) -> bool {
         outlet.device.load_at.is_some()
     }
 
-    fn watts(&self, outlet: &Outlet) -> Answer<f64> {
+    fn watts(&self, outlet: &NodeOutlet) -> QueryResult<f64> {
         const PAUSE: Duration = Duration::from_millis(300);
         let load_at = outlet.device.load_at.as_ref().ok_or("`load-at` is missing")?;
         let texts: Vec<String> = load_at.ask.iter().map(|text| text.replace("{plug}", outlet.id())).collect();
@@ -40,11 +40,11 @@ impl Protocol for Console {
     }
 }
 
-fn pattern(load_at: &LoadAt, plug: &str) -> Answer<Regex> {
+fn pattern(load_at: &LoadAt, plug: &str) -> QueryResult<Regex> {
     Ok(Regex::new(&load_at.find.replace("{plug}", &regex::escape(plug)))?)
 }
 
-fn find_load(load_at: &LoadAt, plug: &str, answers: &str) -> Answer<f64> {
+fn find_load(load_at: &LoadAt, plug: &str, answers: &str) -> QueryResult<f64> {
     let pattern = pattern(load_at, plug)?;
     let found: Vec<_> = pattern.captures_iter(answers).filter_map(|groups| groups.get(1)).collect();
     let [number] = found[..] else {
@@ -55,17 +55,17 @@ fn find_load(load_at: &LoadAt, plug: &str, answers: &str) -> Answer<f64> {
 }
 
 /// Sends each text when the device pauses, and returns all output of the device.
-pub(super) fn converse(device: &RealDevice, texts: &[String], pause: Duration) -> Answer<String> {
+pub(super) fn converse(device: &RealDevice, texts: &[String], pause: Duration) -> QueryResult<String> {
     /// How long the device may take to begin an answer.
     const FIRST_PAUSE: Duration = Duration::from_secs(1);
     let _turn = device.take_turn();
     let mut world = LiveWorld::quiet();
     let login = device.login.credentials();
-    let mut stream = world.stream(&device.target, &device.stream_transport(), PATIENCE)?;
+    let mut stream = world.stream(&device.target, &device.stream_transport(), ANSWER_TIMEOUT)?;
     let mut said = Vec::new();
     for text in std::iter::once(&String::new()).chain(texts) {
         stream.send(text.replace("{user}", &login.user).replace("{password}", &login.password).as_bytes())?;
-        let until = world.now() + PATIENCE;
+        let until = world.now() + ANSWER_TIMEOUT;
         let mut wait = FIRST_PAUSE;
         while world.now() < until
             && let Heard::Bytes(bytes) = stream.receive(world.now() + wait)?

@@ -10,40 +10,40 @@ use fencelab_wire::ipmi::command::number::{GET_SYSTEM_GUID, READ_FRU_DATA};
 use fencelab_wire::ipmi::fru::{Area, Kind};
 use fencelab_wire::ipmi::{NetFn, Request};
 
-use super::{Answer, Next, Options, Protocol, exchange, random};
+use super::{AgentOptionList, DeviceQueries, ExchangeStep, QueryResult, exchange, fill_random};
 use crate::inventory::RealDevice;
 
 /// The queries for a BMC that speaks IPMI.
-pub(super) struct Ipmi;
+pub(super) struct IpmiQueries;
 
-impl Protocol for Ipmi {
-    fn identity(&self, device: &RealDevice) -> Answer<Option<Vec<String>>> {
-        let mut session = Session::open(device)?;
+impl DeviceQueries for IpmiQueries {
+    fn identity(&self, device: &RealDevice) -> QueryResult<Option<Vec<String>>> {
+        let mut session = BmcQuerySession::open(device)?;
         let texts = session.serials();
         // A BMC has few sessions, so this one is closed in any case.
-        session.link.send(&session.client.close(&mut random))?;
+        session.link.send(&session.client.close(&mut fill_random))?;
         texts.map(Some)
     }
 
-    fn secret_options(&self, device: &RealDevice) -> Options {
+    fn secret_options(&self, device: &RealDevice) -> AgentOptionList {
         Vec::from_iter(
             device.login.get("kg").map(|key| ("hexadecimal_kg".to_owned(), hex::encode(key.as_bytes()))),
         )
     }
 
-    fn reader_options(&self) -> Options {
+    fn reader_options(&self) -> AgentOptionList {
         vec![("privlvl".to_owned(), "user".to_owned())]
     }
 }
 
 /// An open IPMI session with a BMC.
-struct Session {
+struct BmcQuerySession {
     link: Box<dyn Datagrams>,
     client: Client,
 }
 
-impl Session {
-    fn open(device: &RealDevice) -> Answer<Self> {
+impl BmcQuerySession {
+    fn open(device: &RealDevice) -> QueryResult<Self> {
         let face: &IpmiFace = device.spec.faces[0].downcast_ref().ok_or("the BMC is not described")?;
         let known = [17, 3]
             .into_iter()
@@ -58,62 +58,62 @@ impl Session {
         };
         let mut session =
             Self { link: LiveWorld::quiet().datagrams(&device.target)?, client: Client::new(config) };
-        let first = session.client.start(&mut random);
-        session.say(&first)?;
+        let first = session.client.start(&mut fill_random);
+        session.send(&first)?;
         Ok(session)
     }
 
     /// Sends a datagram, and continues until the client has a result.
-    fn say(&mut self, first: &[u8]) -> Answer<Progress> {
+    fn send(&mut self, first: &[u8]) -> QueryResult<Progress> {
         let client = &mut self.client;
         exchange(&mut *self.link, first, |datagram| {
-            Ok(match datagram.map(|datagram| client.receive(&datagram, &mut random)).transpose()? {
-                None => {
-                    Next::Send(client.skip(&mut random).unwrap_or_else(|| client.retransmit(&mut random)))
-                }
-                Some(Progress::Send(next)) => Next::Send(next),
-                Some(Progress::Ignored) => Next::Wait,
-                Some(done) => Next::Done(done),
+            Ok(match datagram.map(|datagram| client.receive(&datagram, &mut fill_random)).transpose()? {
+                None => ExchangeStep::Send(
+                    client.skip(&mut fill_random).unwrap_or_else(|| client.retransmit(&mut fill_random)),
+                ),
+                Some(Progress::Send(next)) => ExchangeStep::Send(next),
+                Some(Progress::Ignored) => ExchangeStep::Wait,
+                Some(done) => ExchangeStep::Done(done),
             })
         })
     }
 
     /// Sends a request and returns the data of its answer, which are empty if the BMC refuses.
-    fn ask(&mut self, request: &Request) -> Answer<Vec<u8>> {
-        let datagram = self.client.request(request, &mut random);
-        Ok(match self.say(&datagram)? {
+    fn request(&mut self, request: &Request) -> QueryResult<Vec<u8>> {
+        let datagram = self.client.request(request, &mut fill_random);
+        Ok(match self.send(&datagram)? {
             Progress::Answer(response) if response.completion.is_ok() => response.data,
             _ => Vec::new(),
         })
     }
 
     /// Reads eight bytes of the inventory, which is the unit of its offsets and lengths.
-    fn block(&mut self, number: u16) -> Answer<Vec<u8>> {
+    fn read_block(&mut self, number: u16) -> QueryResult<Vec<u8>> {
         let [low, high] = (number * 8).to_le_bytes();
         Ok(self
-            .ask(&Request::new(NetFn::STORAGE, READ_FRU_DATA, [0, low, high, 8]))?
+            .request(&Request::new(NetFn::STORAGE, READ_FRU_DATA, [0, low, high, 8]))?
             .into_iter()
             .skip(1)
             .collect())
     }
 
-    fn serials(&mut self) -> Answer<Vec<String>> {
+    fn serials(&mut self) -> QueryResult<Vec<String>> {
         let mut texts = Vec::new();
-        let header = self.block(0)?;
+        let header = self.read_block(0)?;
         for (kind, start) in Kind::ALL
             .into_iter()
             .zip(header.into_iter().skip(2).map(u16::from))
             .filter(|(_, start)| *start != 0)
         {
-            let mut bytes = self.block(start)?;
+            let mut bytes = self.read_block(start)?;
             for next in 1..bytes.get(1).map_or(0, |length| u16::from(*length)) {
-                bytes.extend(self.block(start + next)?);
+                bytes.extend(self.read_block(start + next)?);
             }
             let fields =
                 Area::parse(kind, &bytes).into_iter().flat_map(|area| area.texts).zip(kind.field_names());
             texts.extend(fields.filter(|(_, name)| **name == "serial number").map(|(text, _)| text.text()));
         }
-        texts.push(hex::encode(&self.ask(&Request::new(NetFn::APP, GET_SYSTEM_GUID, []))?));
+        texts.push(hex::encode(&self.request(&Request::new(NetFn::APP, GET_SYSTEM_GUID, []))?));
         Ok(texts)
     }
 }

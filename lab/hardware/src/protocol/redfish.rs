@@ -7,15 +7,15 @@ use fencelab_link::{Heard, World};
 use fencelab_wire::http::{Request, Responses};
 use serde_json::Value;
 
-use super::{Answer, PATIENCE, Protocol};
-use crate::inventory::{LoadAt, Outlet, RealDevice};
+use super::{ANSWER_TIMEOUT, DeviceQueries, QueryResult};
+use crate::inventory::{LoadAt, NodeOutlet, RealDevice};
 use crate::settings::Watts;
 
 /// The queries for a Redfish service.
-pub(super) struct Redfish;
+pub(super) struct RedfishQueries;
 
-impl Protocol for Redfish {
-    fn identity(&self, device: &RealDevice) -> Answer<Option<Vec<String>>> {
+impl DeviceQueries for RedfishQueries {
+    fn identity(&self, device: &RealDevice) -> QueryResult<Option<Vec<String>>> {
         let system = device.spec.faces[0].downcast_ref::<RedfishFace>().and_then(|face| face.system_uri(0));
         let mut texts = Vec::new();
         for uri in device.serial_at.iter().chain(&system).map(String::as_str).chain(["/redfish/v1/"]) {
@@ -27,7 +27,7 @@ impl Protocol for Redfish {
         Ok(Some(texts))
     }
 
-    fn check_load_at(&self, load_at: &LoadAt) -> Answer<()> {
+    fn check_load_at(&self, load_at: &LoadAt) -> QueryResult<()> {
         match &load_at.ask[..] {
             [path] if path.starts_with('/') && load_at.find.starts_with('/') => Ok(()),
             _ => {
@@ -41,11 +41,11 @@ impl Protocol for Redfish {
         2.0
     }
 
-    fn measures(&self, outlet: &Outlet) -> bool {
+    fn can_measure(&self, outlet: &NodeOutlet) -> bool {
         outlet.device.load_at.is_some() || system(outlet).is_some()
     }
 
-    fn watts(&self, outlet: &Outlet) -> Answer<f64> {
+    fn watts(&self, outlet: &NodeOutlet) -> QueryResult<f64> {
         let device = &outlet.device;
         let found = &device.found_load_at[outlet.index];
         let load_at = match device.load_at.as_ref().or(found.get()) {
@@ -64,12 +64,12 @@ impl Protocol for Redfish {
     }
 }
 
-fn system(outlet: &Outlet) -> Option<String> {
+fn system(outlet: &NodeOutlet) -> Option<String> {
     outlet.device.spec.faces[0].downcast_ref::<RedfishFace>()?.system_uri(outlet.index)
 }
 
 /// Finds the meter of the chassis that holds only this system. A meter that other systems share would prove nothing.
-fn find_load_at(system: &str, get: impl Fn(&str) -> Answer<Value>) -> Answer<LoadAt> {
+fn find_load_at(system: &str, get: impl Fn(&str) -> QueryResult<Value>) -> QueryResult<LoadAt> {
     const METERS: [(&str, &str); 2] =
         [("EnvironmentMetrics", "/PowerWatts/Reading"), ("Power", "/PowerControl/0/PowerConsumedWatts")];
     let path = |link: &Value| {
@@ -94,18 +94,18 @@ fn find_load_at(system: &str, get: impl Fn(&str) -> Answer<Value>) -> Answer<Loa
     Err(format!("no chassis that holds only {system} reports a load; set `load-at`").into())
 }
 
-fn get(device: &RealDevice, uri: &str) -> Answer<Value> {
+fn get(device: &RealDevice, uri: &str) -> QueryResult<Value> {
     let login = device.login.credentials();
     let basic = data_encoding::BASE64.encode(format!("{}:{}", login.user, login.password).as_bytes());
     let request = Request::new("GET", uri)
         .with("Host", device.target.to_string())
         .with("Accept", "application/json")
         .with("Authorization", format!("Basic {basic}"));
-    let mut stream = LiveWorld::quiet().stream(&device.target, &device.stream_transport(), PATIENCE)?;
+    let mut stream = LiveWorld::quiet().stream(&device.target, &device.stream_transport(), ANSWER_TIMEOUT)?;
     stream.send(&request.bytes())?;
     let mut responses = Responses::default();
     let response = loop {
-        let Heard::Bytes(bytes) = stream.receive(PATIENCE)? else {
+        let Heard::Bytes(bytes) = stream.receive(ANSWER_TIMEOUT)? else {
             break responses.take_last().ok_or("it does not answer")?.0;
         };
         responses.hear(&bytes);

@@ -6,14 +6,14 @@ use fencelab_link::live::LiveWorld;
 use fencelab_wire::snmp::manager::{Manager, Progress};
 use fencelab_wire::snmp::{Binding, Oid, PduKind, Value};
 
-use super::{Answer, Next, Options, Protocol, exchange, random};
-use crate::inventory::{Outlet, RealDevice};
+use super::{AgentOptionList, DeviceQueries, ExchangeStep, QueryResult, exchange, fill_random};
+use crate::inventory::{NodeOutlet, RealDevice};
 
 /// The queries for a device that speaks SNMP.
-pub(super) struct Snmp;
+pub(super) struct SnmpQueries;
 
-impl Protocol for Snmp {
-    fn identity(&self, device: &RealDevice) -> Answer<Option<Vec<String>>> {
+impl DeviceQueries for SnmpQueries {
+    fn identity(&self, device: &RealDevice) -> QueryResult<Option<Vec<String>>> {
         let named: Vec<Oid> = device.serial_at.iter().map(|text| text.parse()).collect::<Result<_, _>>()?;
         let mut texts = Vec::new();
         for object in if named.is_empty() { face(device)?.serial_objects() } else { named } {
@@ -27,7 +27,7 @@ impl Protocol for Snmp {
         Ok(Some(texts))
     }
 
-    fn options(&self, device: &RealDevice) -> Answer<Options> {
+    fn options(&self, device: &RealDevice) -> QueryResult<AgentOptionList> {
         let config = face(device)?.manager(&device.login)?;
         let login = &device.login;
         let mut options = vec![("snmp_version", config.version.to_string())];
@@ -42,7 +42,7 @@ impl Protocol for Snmp {
         Ok(options.into_iter().map(|(name, value)| (name.to_owned(), value)).collect())
     }
 
-    fn secret_options(&self, device: &RealDevice) -> Options {
+    fn secret_options(&self, device: &RealDevice) -> AgentOptionList {
         Vec::from_iter(
             device
                 .login
@@ -51,11 +51,11 @@ impl Protocol for Snmp {
         )
     }
 
-    fn measures(&self, outlet: &Outlet) -> bool {
+    fn can_measure(&self, outlet: &NodeOutlet) -> bool {
         face(&outlet.device).is_ok_and(|face| face.load_object(outlet.index).is_some())
     }
 
-    fn watts(&self, outlet: &Outlet) -> Answer<f64> {
+    fn watts(&self, outlet: &NodeOutlet) -> QueryResult<f64> {
         let (object, unit) =
             face(&outlet.device)?.load_object(outlet.index).ok_or("the device measures no load")?;
         match get(&outlet.device, object)? {
@@ -67,24 +67,25 @@ impl Protocol for Snmp {
     }
 }
 
-fn face(device: &RealDevice) -> Answer<&SnmpFace> {
+fn face(device: &RealDevice) -> QueryResult<&SnmpFace> {
     Ok(device.spec.faces[0].downcast_ref().ok_or("its objects are not described")?)
 }
 
 /// Reads one object. Returns `None` if the device answers with an error or with another object.
-pub(crate) fn get(device: &RealDevice, object: Oid) -> Answer<Option<Value>> {
+pub(crate) fn get(device: &RealDevice, object: Oid) -> QueryResult<Option<Value>> {
     let mut world = LiveWorld::quiet();
     let mut link = world.datagrams(&device.target)?;
     let mut manager = Manager::new(face(device)?.manager(&device.login)?)?;
-    let first = manager.request(world.now(), PduKind::Get, vec![Binding::ask(object.clone())], &mut random);
+    let first =
+        manager.request(world.now(), PduKind::Get, vec![Binding::ask(object.clone())], &mut fill_random);
     let answer = exchange(&mut *link, &first, |datagram| {
         let Some(datagram) = datagram else {
-            return Ok(Next::Send(manager.retransmit(world.now(), &mut random)));
+            return Ok(ExchangeStep::Send(manager.retransmit(world.now(), &mut fill_random)));
         };
-        Ok(match manager.receive(world.now(), &datagram, &mut random)? {
-            Progress::Send(next) => Next::Send(next),
-            Progress::Answer(answer) => Next::Done(answer),
-            _ => Next::Wait,
+        Ok(match manager.receive(world.now(), &datagram, &mut fill_random)? {
+            Progress::Send(next) => ExchangeStep::Send(next),
+            Progress::Answer(answer) => ExchangeStep::Done(answer),
+            _ => ExchangeStep::Wait,
         })
     })?;
     Ok(answer

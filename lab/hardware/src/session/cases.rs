@@ -8,20 +8,20 @@ use fencelab_suites::model::run::{Exit, Run};
 use fencelab_suites::model::timeline::{Change, Mover, Truth, Witnessed};
 use fencelab_suites::{Case, Plan, Progress, Report, Stop, Subject};
 
-use super::timeline::Course;
-use super::{Session, States};
-use crate::access::Called;
-use crate::guard::{Dropped, Permit, veiled};
-use crate::interlock::Purpose;
-use crate::witness::Seen;
-use crate::witness::evidence::HOLD;
+use super::timeline::CallFacts;
+use super::{NodeSession, OutletStates};
+use crate::access::GuardedCall;
+use crate::guard::{DropReason, SwitchPermit, mask_secrets};
+use crate::interlock::OrderPurpose;
+use crate::witness::WitnessState;
+use crate::witness::evidence::HOLD_UP_SECONDS;
 use crate::{Error, TestPlan, clock, lock};
 
 /// The minimum length of a password that is checked for leaks. A shorter one, such as `apc` or `admin`, may
 /// appear in any output by chance.
-const TELLING_PASSWORD: usize = 8;
+const CHECKED_PASSWORD_MIN: usize = 8;
 
-impl Session<'_> {
+impl NodeSession<'_> {
     /// Runs a plan. Call [`restore`](Self::restore) afterwards.
     ///
     /// # Errors
@@ -52,7 +52,7 @@ impl Session<'_> {
                 .map(|outlet| Some(if outlet.is_feed() && has_bmc { Power::On } else { power }))
                 .collect(),
         };
-        let mut report = test.schedule.run(plan, &Player { session: self, test, stop }, &mut |now| {
+        let mut report = test.schedule.run(plan, &NodeCaseRunner { session: self, test, stop }, &mut |now| {
             lock(&self.status).doing = Some(format!(
                 "{} suite of {}, {:.0} % done: {}",
                 now.suite,
@@ -74,8 +74,8 @@ impl Session<'_> {
     /// is on.
     fn check_witnesses(&self, by_feeds: bool, stop: &Stop) -> Result<(), Error> {
         let node = &self.node;
-        let load = |seen: &Seen| seen.evidence.last_load().filter(|_| !seen.has_unread_meter());
-        let works = |seen: &Seen| match load(seen) {
+        let load = |seen: &WitnessState| seen.evidence.last_load().filter(|_| !seen.has_unread_meter());
+        let works = |seen: &WitnessState| match load(seen) {
             Some(power) => power != Some(Power::Off),
             None => (!by_feeds || node.load.is_none()) && seen.evidence.last_bmc() == Some(Power::On),
         };
@@ -98,8 +98,8 @@ impl Session<'_> {
 }
 
 /// The adapter through which the suites run their cases on a real node.
-struct Player<'a> {
-    session: &'a Session<'a>,
+struct NodeCaseRunner<'a> {
+    session: &'a NodeSession<'a>,
     test: &'a TestPlan,
     stop: &'a Stop,
 }
@@ -110,9 +110,9 @@ impl From<Error> for Unjudged {
     }
 }
 
-impl Player<'_> {
+impl NodeCaseRunner<'_> {
     /// Returns the states in which the agent's outlets alone decide whether the node runs.
-    fn wanted(&self, power: Power) -> States {
+    fn wanted_states(&self, power: Power) -> OutletStates {
         let node = &self.session.node;
         let by_feeds = node.outlets[self.test.outlets[0]].is_feed();
         let wanted = |index: usize| match node.outlets[index].is_feed() {
@@ -128,7 +128,8 @@ impl Player<'_> {
     fn prepare(&self, case: &Case) -> Result<f64, Error> {
         let session = self.session;
         let stop = self.stop;
-        let (power, since) = session.bring(&self.wanted(case.power), Purpose::Testing, stop)?;
+        let (power, since) =
+            session.switch_and_confirm(&self.wanted_states(case.power), OrderPurpose::Testing, stop)?;
         if power != case.power {
             return Err(Error::Refused(format!(
                 "{} is {power}, which is not the state for {}",
@@ -149,7 +150,7 @@ impl Player<'_> {
 
     /// Corrects the timeline for several feeds. Witnesses see only the node, which runs on any one feed. As
     /// long as one feed explains that it runs, the device's reports about the others are believed.
-    fn tell_feeds_apart(&self, truth: &mut Truth, case: &Case, called: &Called, states: &States) {
+    fn separate_feeds(&self, truth: &mut Truth, case: &Case, called: &GuardedCall, states: &OutletStates) {
         let outlets = &self.session.node.outlets;
         let is_off = |plug: &String| {
             self.test.outlets.iter().any(|at| outlets[*at].id() == plug && states[*at] == Some(Power::Off))
@@ -174,12 +175,12 @@ impl Player<'_> {
     }
 
     /// Waits until the node has settled, and returns the timeline of its true state.
-    fn truth(&self, case: &Case, called: &Called, since: f64) -> Result<Truth, Unjudged> {
+    fn observe_timeline(&self, case: &Case, called: &GuardedCall, since: f64) -> Result<Truth, Unjudged> {
         let session = self.session;
         let ended = called.origin + called.ended.as_secs_f64();
         let states = (!called.traffic.orders.is_empty()).then(|| session.read_all(self.stop)).transpose()?;
         let power = states.as_ref().map_or(case.power, |states| session.node.power(states));
-        session.confirm(power, clock::now().max(ended + HOLD), self.stop)?;
+        session.confirm(power, clock::now().max(ended + HOLD_UP_SECONDS), self.stop)?;
         let evidence = lock(&session.watch.seen).evidence.clone();
         let orders = called
             .traffic
@@ -187,59 +188,61 @@ impl Player<'_> {
             .iter()
             .map(|(at, command)| (called.origin + at.as_secs_f64(), *command))
             .collect();
-        let changes = Course { before: case.power, since, ended, orders }
+        let changes = CallFacts { before: case.power, since, ended, orders }
             .changes(&evidence)
             .map_err(|why| Unjudged::Case(why.to_owned()))?;
         let mut truth = Truth::new(case.plugs().map(|plug| (plug.clone(), case.power)));
         for (at, power, by) in changes {
             // Rounding must not move a change past the agent's end.
             let at = if at <= ended {
-                clock::span(at - called.origin).min(called.ended)
+                clock::to_duration(at - called.origin).min(called.ended)
             } else {
-                clock::span(at - called.origin)
+                clock::to_duration(at - called.origin)
             };
             truth.changes.extend(case.plugs().map(|plug| Change { at, plug: plug.clone(), power, by }));
         }
         if let Some(states) = states.filter(|_| power == Power::On) {
-            self.tell_feeds_apart(&mut truth, case, called, &states);
+            self.separate_feeds(&mut truth, case, called, &states);
         }
-        let dropped =
-            called.traffic.dropped.iter().filter_map(|why| {
-                if let Dropped::NotReserved(order) = why { Some(order.clone()) } else { None }
-            });
+        let dropped = called.traffic.dropped.iter().filter_map(|why| {
+            if let DropReason::NotReserved(order) = why { Some(order.clone()) } else { None }
+        });
         truth.witnessed = Some(Witnessed {
-            witnesses: evidence.testimonies(called.origin, clock::now(), session.watch.valid),
+            witnesses: evidence.witness_logs(called.origin, clock::now(), session.watch.valid),
             dropped: dropped.collect(),
         });
         Ok(truth)
     }
 }
 
-impl Hardware for Player<'_> {
+impl Hardware for NodeCaseRunner<'_> {
     fn play(&self, subject: &Subject, case: &Case, watches_tools: bool) -> Result<Run, Unjudged> {
         let session = self.session;
         let device = &session.node.outlets[self.test.outlets[0]].device;
         let since = (!case.action.is_offline()).then(|| self.prepare(case)).transpose()?;
-        let permit =
-            since.map_or_else(Permit::questions, |_| session.permit(&self.test.outlets, Purpose::Testing));
+        let permit = since.map_or_else(SwitchPermit::read_only, |_| {
+            session.permit(&self.test.outlets, OrderPurpose::Testing)
+        });
         let called = session.access.call(device, subject, case, permit, watches_tools, self.stop)?;
-        let target = since.map(|since| self.truth(case, &called, since)).transpose()?.unwrap_or_default();
-        let Called { mut end, traffic, ended, .. } = called;
+        let target =
+            since.map(|since| self.observe_timeline(case, &called, since)).transpose()?.unwrap_or_default();
+        let GuardedCall { mut end, traffic, ended, .. } = called;
         // An agent that fails because of the guard has done nothing wrong.
         let has_failed = !matches!(end.exit, Exit::Code(0 | 2));
-        let is_our_doing = |why: &&Dropped| {
-            matches!(why, Dropped::Forbidden(_)) || (has_failed && matches!(why, Dropped::Unexplained(_)))
+        let is_our_doing = |why: &&DropReason| {
+            matches!(why, DropReason::Forbidden(_))
+                || (has_failed && matches!(why, DropReason::Unexplained(_)))
         };
         if let Some(why) = traffic.dropped.iter().find(is_our_doing) {
             return Err(Unjudged::Case(why.to_string()));
         }
         // Reports hide the password after the check for leaks, so only the other secrets are hidden here.
-        let secret = if end.secret.len() < TELLING_PASSWORD { String::new() } else { end.secret };
+        let secret = if end.secret.len() < CHECKED_PASSWORD_MIN { String::new() } else { end.secret };
         for text in [&mut end.stdout, &mut end.stderr] {
             *text = if secret.is_empty() {
-                veiled(text, device)
+                mask_secrets(text, device)
             } else {
-                text.split(&secret).map(|part| veiled(part, device)).collect::<Vec<_>>().join(&secret)
+                text.split(&secret).map(|part| mask_secrets(part, device)).collect::<Vec<_>>().join(&secret)
             };
         }
         Ok(Run {

@@ -3,10 +3,10 @@
 use fencelab_devices::{Power, PowerCommand};
 use fencelab_suites::model::timeline::Mover;
 
-use crate::witness::evidence::{Evidence, HOLD};
+use crate::witness::evidence::{HOLD_UP_SECONDS, PowerEvidence};
 
 /// The facts about one call of an agent that are needed, besides the evidence, to build its timeline.
-pub(super) struct Course {
+pub(super) struct CallFacts {
     /// The state that was proven for some time after `since`, before the agent started.
     pub(super) before: Power,
     pub(super) since: f64,
@@ -15,13 +15,13 @@ pub(super) struct Course {
     pub(super) orders: Vec<(f64, PowerCommand)>,
 }
 
-impl Course {
+impl CallFacts {
     /// Returns the changes of the node's power, or why they are unknown.
-    pub(super) fn changes(&self, evidence: &Evidence) -> Result<Vec<(f64, Power, Mover)>, &'static str> {
+    pub(super) fn changes(&self, evidence: &PowerEvidence) -> Result<Vec<(f64, Power, Mover)>, &'static str> {
         let mut changes = Vec::new();
         let mut power = self.before;
         let mut off_at = f64::MIN;
-        let limit = self.ended + HOLD;
+        let limit = self.ended + HOLD_UP_SECONDS;
         let start = match self.before {
             Power::On => evidence.beats().find(|(at, _)| *at > self.since).map_or(self.since, |(at, _)| at),
             Power::Off => self.since,
@@ -74,7 +74,7 @@ mod tests {
     use crate::witness::evidence::tests::evidence;
 
     fn changes(signs: &str, ended: f64, orders: &[(f64, PowerCommand)]) -> Option<Vec<(f64, Power)>> {
-        let course = Course { before: Power::On, since: -1.0, ended, orders: orders.to_vec() };
+        let course = CallFacts { before: Power::On, since: -1.0, ended, orders: orders.to_vec() };
         Some(course.changes(&evidence(signs)).ok()?.into_iter().map(|(at, power, _)| (at, power)).collect())
     }
 

@@ -7,13 +7,13 @@ use fencelab_suites::model::timeline::Testimony;
 /// The time without beats after which a heartbeat counts as silent: ten intervals.
 pub(crate) const SILENCE: f64 = 1.0;
 /// How long a node may live on after an agent has reported "off". Power supplies hold some charge.
-pub(crate) const HOLD: f64 = 0.25;
+pub(crate) const HOLD_UP_SECONDS: f64 = 0.25;
 /// How long reports are kept.
-const MEMORY: f64 = 3600.0;
+const RETENTION_SECONDS: f64 = 3600.0;
 
 /// One report of a witness. It is stored with the earliest time to which it can refer.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Sign {
+pub(crate) enum WitnessReport {
     /// A beat with this boot id.
     Beat(u64),
     /// The load is high on some feed, low on all, or neither.
@@ -24,7 +24,7 @@ pub(crate) enum Sign {
     SilentBmc,
 }
 
-impl Sign {
+impl WitnessReport {
     fn proves_life(self) -> bool {
         matches!(self, Self::Beat(_) | Self::Load(Some(Power::On)))
     }
@@ -32,7 +32,7 @@ impl Sign {
 
 /// A period in which the node is proven to have been off.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Outage {
+pub(crate) struct ProvenOutage {
     /// The last proof of life before it.
     pub(crate) last_life: f64,
     /// The last time at which a witness did not agree yet.
@@ -45,8 +45,8 @@ pub(crate) struct Outage {
 
 /// The reports of all witnesses of one node, in the order of their times.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Evidence {
-    signs: Vec<(f64, Sign)>,
+pub(crate) struct PowerEvidence {
+    signs: Vec<(f64, WitnessReport)>,
     /// When the lab began to listen for beats.
     since: f64,
     boots: Vec<u64>,
@@ -57,20 +57,20 @@ pub(crate) struct Evidence {
     pub(crate) has_outlived_silence: bool,
 }
 
-impl Evidence {
-    pub(crate) fn since(since: f64) -> Self {
+impl PowerEvidence {
+    pub(crate) fn starting_at(since: f64) -> Self {
         Self { since, ..Self::default() }
     }
 
-    pub(crate) fn add(&mut self, at: f64, sign: Sign) {
-        if let Sign::Beat(boot) = sign
+    pub(crate) fn add(&mut self, at: f64, sign: WitnessReport) {
+        if let WitnessReport::Beat(boot) = sign
             && self.boots.last() == Some(&boot)
         {
             let mut since_last_beat =
-                self.signs.iter().rev().take_while(|(_, sign)| !matches!(sign, Sign::Beat(_)));
-            self.has_outlived_silence |= since_last_beat.any(|(_, sign)| *sign == Sign::SilentBmc);
+                self.signs.iter().rev().take_while(|(_, sign)| !matches!(sign, WitnessReport::Beat(_)));
+            self.has_outlived_silence |= since_last_beat.any(|(_, sign)| *sign == WitnessReport::SilentBmc);
         }
-        if let Sign::Beat(boot) = sign
+        if let WitnessReport::Beat(boot) = sign
             && self.boots.last() != Some(&boot)
             && !self.has_twins
         {
@@ -78,13 +78,13 @@ impl Evidence {
             self.boots.push(boot);
         }
         self.signs.insert(self.signs.partition_point(|(other, _)| *other <= at), (at, sign));
-        self.signs.drain(..self.signs.partition_point(|(other, _)| *other < at - MEMORY));
+        self.signs.drain(..self.signs.partition_point(|(other, _)| *other < at - RETENTION_SECONDS));
     }
 
     pub(crate) fn beats(&self) -> impl DoubleEndedIterator<Item = (f64, u64)> {
-        self.signs
-            .iter()
-            .filter_map(|(at, sign)| if let Sign::Beat(boot) = sign { Some((*at, *boot)) } else { None })
+        self.signs.iter().filter_map(|(at, sign)| {
+            if let WitnessReport::Beat(boot) = sign { Some((*at, *boot)) } else { None }
+        })
     }
 
     /// Returns what the last reading of the load has meant, if there was one.
@@ -92,14 +92,14 @@ impl Evidence {
         self.signs
             .iter()
             .rev()
-            .find_map(|(_, sign)| if let Sign::Load(power) = sign { Some(*power) } else { None })
+            .find_map(|(_, sign)| if let WitnessReport::Load(power) = sign { Some(*power) } else { None })
     }
 
     pub(crate) fn last_bmc(&self) -> Option<Power> {
         self.signs
             .iter()
             .rev()
-            .find_map(|(_, sign)| if let Sign::Bmc(power) = sign { Some(*power) } else { None })
+            .find_map(|(_, sign)| if let WitnessReport::Bmc(power) = sign { Some(*power) } else { None })
     }
 
     fn last_life(&self) -> f64 {
@@ -107,16 +107,16 @@ impl Evidence {
     }
 
     /// Returns the newest state that is proven for some time after `time`.
-    pub(crate) fn after(&self, time: f64) -> Option<Power> {
+    pub(crate) fn state_after(&self, time: f64) -> Option<Power> {
         match self.outages().last() {
             _ if self.has_twins => None,
-            Some(Outage { back: None, until, .. }) => (*until > time).then_some(Power::Off),
+            Some(ProvenOutage { back: None, until, .. }) => (*until > time).then_some(Power::Off),
             _ => (self.last_life() > time).then_some(Power::On),
         }
     }
 
     /// Returns all periods in which the node is proven to have been off.
-    pub(crate) fn outages(&self) -> Vec<Outage> {
+    pub(crate) fn outages(&self) -> Vec<ProvenOutage> {
         let mut last_life = f64::MIN;
         let gaps = self.signs.split_inclusive(|(_, sign)| sign.proves_life());
         gaps.filter_map(|gap| {
@@ -127,22 +127,28 @@ impl Evidence {
     }
 
     /// Returns the outage between two proofs of life, if the reports in between prove one.
-    fn outage(&self, gap: &[(f64, Sign)], last_life: f64, back: Option<f64>) -> Option<Outage> {
-        let as_off = |(at, sign): &(f64, Sign)| {
-            (*at, if *sign == Sign::SilentBmc { Sign::Bmc(Power::Off) } else { *sign })
+    fn outage(
+        &self,
+        gap: &[(f64, WitnessReport)],
+        last_life: f64,
+        back: Option<f64>,
+    ) -> Option<ProvenOutage> {
+        let as_off = |(at, sign): &(f64, WitnessReport)| {
+            (*at, if *sign == WitnessReport::SilentBmc { WitnessReport::Bmc(Power::Off) } else { *sign })
         };
         let gap: &[_] = &gap.iter().map(as_off).collect::<Vec<_>>();
-        let times = |wanted: Sign| gap.iter().filter(move |(_, sign)| *sign == wanted).map(|(at, _)| *at);
-        let low = Sign::Load(Some(Power::Off));
-        let off = Sign::Bmc(Power::Off);
-        let bmc = || gap.iter().filter(|(_, sign)| matches!(sign, Sign::Bmc(_)));
+        let times =
+            |wanted: WitnessReport| gap.iter().filter(move |(_, sign)| *sign == wanted).map(|(at, _)| *at);
+        let low = WitnessReport::Load(Some(Power::Off));
+        let off = WitnessReport::Bmc(Power::Off);
+        let bmc = || gap.iter().filter(|(_, sign)| matches!(sign, WitnessReport::Bmc(_)));
         // One low load is enough. Without one, the BMC must report "off" twice in a row.
         let (first, until, doubt) = match times(low).next() {
-            Some(first) => (first, times(low).next_back()?, Sign::Load(None)),
+            Some(first) => (first, times(low).next_back()?, WitnessReport::Load(None)),
             None => (
                 bmc().zip(bmc().skip(1)).find(|(one, next)| (one.1, next.1) == (off, off))?.0.0,
                 times(off).next_back()?,
-                Sign::Bmc(Power::On),
+                WitnessReport::Bmc(Power::On),
             ),
         };
         let before = self.beats().rfind(|(at, _)| *at <= first);
@@ -151,12 +157,12 @@ impl Evidence {
         // A node whose heartbeat goes on afterwards was never off, whatever the others say.
         let has_survived = before.zip(after).is_some_and(|(before, after)| before.1 == after.1);
         let from = times(doubt).filter(|at| *at < first).fold(last_life, f64::max);
-        (silence >= SILENCE && !has_survived).then_some(Outage { last_life, from, until, back })
+        (silence >= SILENCE && !has_survived).then_some(ProvenOutage { last_life, from, until, back })
     }
 
     /// Returns what each witness has reported, and what follows from all. A report counts until the next one, or for `valid` seconds.
-    pub(crate) fn testimonies(&self, from: f64, to: f64, valid: f64) -> Vec<Testimony> {
-        let lane = |name: &str, valid: f64, read: &dyn Fn(f64, Sign) -> Option<Option<Power>>| {
+    pub(crate) fn witness_logs(&self, from: f64, to: f64, valid: f64) -> Vec<Testimony> {
+        let lane = |name: &str, valid: f64, read: &dyn Fn(f64, WitnessReport) -> Option<Option<Power>>| {
             let reports: Vec<_> =
                 self.signs.iter().filter_map(|(at, sign)| Some((*at, read(*at, *sign)?))).collect();
             let mut states = vec![(0, None)];
@@ -176,11 +182,17 @@ impl Evidence {
         let is_off = |at: f64| outages.iter().any(|outage| at > outage.from && at <= outage.until);
         let lanes = [
             lane("heartbeat", SILENCE / 2.0, &|_, sign| {
-                matches!(sign, Sign::Beat(_)).then_some(Some(Power::On))
+                matches!(sign, WitnessReport::Beat(_)).then_some(Some(Power::On))
             }),
-            lane("load", valid, &|_, sign| if let Sign::Load(power) = sign { Some(power) } else { None }),
-            lane("BMC", valid, &|_, sign| if let Sign::Bmc(power) = sign { Some(Some(power)) } else { None }),
-            lane("silent BMC", valid, &|_, sign| (sign == Sign::SilentBmc).then_some(Some(Power::Off))),
+            lane("load", valid, &|_, sign| {
+                if let WitnessReport::Load(power) = sign { Some(power) } else { None }
+            }),
+            lane("BMC", valid, &|_, sign| {
+                if let WitnessReport::Bmc(power) = sign { Some(Some(power)) } else { None }
+            }),
+            lane("silent BMC", valid, &|_, sign| {
+                (sign == WitnessReport::SilentBmc).then_some(Some(Power::Off))
+            }),
             lane("together", valid, &|at, sign| {
                 sign.proves_life().then_some(Power::On).or(is_off(at).then_some(Power::Off)).map(Some)
             }),
@@ -196,18 +208,18 @@ pub(crate) mod tests {
     /// Returns evidence in which each character is one report, half a second after the last. Digits are beats
     /// with their boot id, `H`, `m` and `l` a high, middle and low load, `+` and `-` the BMC, and `s` its
     /// silence.
-    pub(crate) fn evidence(signs: &str) -> Evidence {
-        let mut evidence = Evidence::since(0.0);
+    pub(crate) fn evidence(signs: &str) -> PowerEvidence {
+        let mut evidence = PowerEvidence::starting_at(0.0);
         for (step, letter) in (0..).zip(signs.bytes()) {
             let sign = match letter {
-                b'H' => Sign::Load(Some(Power::On)),
-                b'm' => Sign::Load(None),
-                b'l' => Sign::Load(Some(Power::Off)),
-                b'+' => Sign::Bmc(Power::On),
-                b'-' => Sign::Bmc(Power::Off),
-                b's' => Sign::SilentBmc,
+                b'H' => WitnessReport::Load(Some(Power::On)),
+                b'm' => WitnessReport::Load(None),
+                b'l' => WitnessReport::Load(Some(Power::Off)),
+                b'+' => WitnessReport::Bmc(Power::On),
+                b'-' => WitnessReport::Bmc(Power::Off),
+                b's' => WitnessReport::SilentBmc,
                 b' ' => continue,
-                digit => Sign::Beat(digit.into()),
+                digit => WitnessReport::Beat(digit.into()),
             };
             evidence.add(f64::from(step) / 2.0, sign);
         }
@@ -233,7 +245,7 @@ pub(crate) mod tests {
             ("1+l+l", off, "a BMC may stay on although the node is off"),
             ("1212", None, "two machines have one name"),
         ] {
-            assert_eq!(evidence(signs).after(0.1), state, "{signs}: {why}");
+            assert_eq!(evidence(signs).state_after(0.1), state, "{signs}: {why}");
         }
     }
 
@@ -241,7 +253,7 @@ pub(crate) mod tests {
     fn an_outage_needs_a_dip_and_a_new_boot() {
         assert_eq!(
             evidence("11mll2").outages(),
-            [Outage { last_life: 0.5, from: 1.0, until: 2.0, back: Some(2.5) }]
+            [ProvenOutage { last_life: 0.5, from: 1.0, until: 2.0, back: Some(2.5) }]
         );
         assert_eq!(evidence("11lll1").outages(), []);
         assert_eq!(evidence("11HHH2").outages(), []);
@@ -249,7 +261,7 @@ pub(crate) mod tests {
 
     #[test]
     fn a_silent_bmc_counts_as_off_unless_the_node_outlives_it() {
-        assert_eq!(evidence("1+ss").after(0.1), Some(Power::Off));
+        assert_eq!(evidence("1+ss").state_after(0.1), Some(Power::Off));
         assert!(!evidence("1+ss22").has_outlived_silence);
         assert!(evidence("1+ss1").has_outlived_silence);
     }
@@ -257,7 +269,7 @@ pub(crate) mod tests {
     #[test]
     fn a_witness_that_falls_silent_says_unknown() {
         let lanes: Vec<String> =
-            evidence("11Hll").testimonies(0.0, 2.0, 1.0).iter().map(ToString::to_string).collect();
+            evidence("11Hll").witness_logs(0.0, 2.0, 1.0).iter().map(ToString::to_string).collect();
         assert_eq!(
             lanes,
             [

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::Context;
-use fencelab_hardware::inventory::{Lab, Node};
-use fencelab_hardware::{LabSources, Store, UnfinishedRun};
+use fencelab_hardware::inventory::{LabInventory, LabNode};
+use fencelab_hardware::{LabSources, StateStore, UnfinishedRun};
 
 use super::LabNodeArgs;
 use crate::corpus::CorpusArgs;
@@ -16,8 +16,8 @@ use crate::{output, signals};
 
 pub(super) fn run(args: &LabNodeArgs, forgets: bool) -> Result<ExitKind, VerbError> {
     let corpus = args.corpus.all()?;
-    let lab = Lab::load(&args.files.path(), &corpus);
-    let store = Store::open_for_restoring(&args.files.state)?;
+    let lab = LabInventory::load(&args.files.path(), &corpus);
+    let store = StateStore::open_for_restoring(&args.files.state)?;
     let (runs, unreadable) = UnfinishedRun::all(&store);
     let today = lab.as_ref().map_or(&[][..], |lab| &lab.nodes);
     let file = real_path(args.files.path());
@@ -73,9 +73,9 @@ fn real_path(path: PathBuf) -> PathBuf {
 
 /// Restores what earlier runs have left of a node, unless it is broken. Their plans have allowed that, so it needs no new one.
 pub(super) fn resume(
-    node: &Node,
+    node: &LabNode,
     sources: LabSources<'_>,
-    store: &Store,
+    store: &StateStore,
     say: &dyn Fn(&str),
 ) -> Result<(), VerbError> {
     // Reserving the node reports those of its journals that cannot be read.

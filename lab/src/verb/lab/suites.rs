@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use clap::Args;
 use fencelab_devices::Fault;
-use fencelab_hardware::access::Access;
-use fencelab_hardware::inventory::{Lab, Node};
-use fencelab_hardware::{LabSources, Session, Store, TestPlan};
+use fencelab_hardware::access::DeviceAccess;
+use fencelab_hardware::inventory::{LabInventory, LabNode};
+use fencelab_hardware::{LabSources, NodeSession, StateStore, TestPlan};
 use fencelab_suites::{Finding, Plan, Report, Suite};
 
 use super::printer::BackgroundPrinter;
@@ -56,9 +56,9 @@ impl HardwareArgs {
 
 /// A planned test on a real node, with the lab and the state folder that it needs.
 struct PreparedTest {
-    lab: Lab,
-    node: Arc<Node>,
-    store: Store,
+    lab: LabInventory,
+    node: Arc<LabNode>,
+    store: StateStore,
     plan: Plan,
     test: TestPlan,
     finding: Option<Finding>,
@@ -69,7 +69,7 @@ fn prepare(args: &TestArgs) -> Result<PreparedTest, VerbError> {
     let ([name], [_]) = (&args.devices[..], &args.agent[..]) else {
         return Err(VerbError::new(ExitKind::Usage, "a test on hardware needs one node and one --agent"));
     };
-    let (lab, store): (Lab, Store) = files.open(&args.search.corpus)?;
+    let (lab, store): (LabInventory, StateStore) = files.open(&args.search.corpus)?;
     let node = Arc::clone(lab.node(name)?);
     let mut plan = test::plan(args)?;
     if !plan.shape.is_empty()
@@ -152,7 +152,7 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<ExitKind, VerbError> {
     let _scratch = ScratchFolder::start();
     let prepared = prepare(args)?;
     let PreparedTest { lab, node, store, plan, test, finding } = &prepared;
-    let access = Access::new()?;
+    let access = DeviceAccess::new()?;
     let printer = BackgroundPrinter::start();
     let say = |words: &str| printer.print(words);
     signals::ask_to_stop(plan.stop.clone())?;
@@ -163,7 +163,7 @@ pub(in crate::verb) fn test(args: &TestArgs) -> Result<ExitKind, VerbError> {
         return Err(VerbError::new(ExitKind::Refused, words));
     };
     test.redeem(store, id)?;
-    let session = Session::open(node, &access, store, restore::supervisor(), &say)?;
+    let session = NodeSession::open(node, &access, store, restore::supervisor(), &say)?;
     let outcome = suite_run::start_outcome("test", plan);
     let report = session.run(test, plan, &mut |progress| printer.show(progress));
     let restored = session.restore();

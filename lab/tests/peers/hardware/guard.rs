@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
-use fencelab_hardware::access::Access;
-use fencelab_hardware::guard::{Dropped, Guard};
+use fencelab_hardware::access::DeviceAccess;
+use fencelab_hardware::guard::{DropReason, Guard};
 use fencelab_peers::run;
 use fencelab_suites::{Agent, AgentChoice, Environment, Stop, Subject, agents_for};
 use tokio::runtime::Runtime;
@@ -42,14 +42,14 @@ fn an_agent_that_forgets_to_count_from_zero_is_stopped() {
     let standing = StandInDevice::new(&runtime, &spec, 0);
     let subject = Subject::meet(agent, &Environment::default()).unwrap();
     let dropped = standing.off(
-        &Access::new().unwrap(),
+        &DeviceAccess::new().unwrap(),
         &subject,
         &["1", "13", "24"].map(str::to_owned),
         permit(vec![0, 12, 23]),
         GIVE_UP,
         &Stop::default(),
     );
-    assert_eq!(dropped.unwrap()[0], Dropped::NotReserved("off of plug 2".to_owned()));
+    assert_eq!(dropped.unwrap()[0], DropReason::NotReserved("off of plug 2".to_owned()));
     assert_eq!(standing.moved(), [0; 0]);
 }
 
@@ -97,5 +97,5 @@ fn a_request_that_still_waits_in_the_socket_is_judged_before_the_guard_ends() {
     let address = format!("127.0.0.1:{}", guard.place.port);
     let options = ["-v1", "-r0", "-t0.01", "-c", PASSWORD, &address];
     run(Command::new("snmpset").args(options).args(["1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.2", "i", "2"]));
-    assert_eq!(guard.finish().dropped, [Dropped::NotReserved("off of plug 2".to_owned())]);
+    assert_eq!(guard.finish().dropped, [DropReason::NotReserved("off of plug 2".to_owned())]);
 }

@@ -5,7 +5,7 @@ use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::sync::Arc;
 
 use fencelab_devices::{Device, DeviceLogin, PlugDelays, Power};
-use fencelab_hardware::guard::{Dropped, Guard, Permit};
+use fencelab_hardware::guard::{DropReason, Guard, SwitchPermit};
 use fencelab_hardware::inventory::RealDevice;
 use fencelab_link::Target;
 use fencelab_peers::HANG_LIMIT;
@@ -37,7 +37,8 @@ impl GuardedServer {
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
         let target = Target::new("localhost", server.local_addr().unwrap().port());
         let real = RealDevice::new(&find("epowerswitch/8m"), 0, target, DeviceLogin::default());
-        let guard = runtime.block_on(async { Guard::start(&real, Permit::questions(), Vec::new()) }).unwrap();
+        let guard =
+            runtime.block_on(async { Guard::start(&real, SwitchPermit::read_only(), Vec::new()) }).unwrap();
         Self { guard, server, _runtime: runtime }
     }
 
@@ -68,7 +69,7 @@ impl GuardedServer {
 
     fn assert_stopped_by(self, reason: &str) {
         let dropped = self.guard.finish().dropped;
-        assert!(matches!(&dropped[..], [Dropped::Forbidden(why)] if why.contains(reason)), "{dropped:?}");
+        assert!(matches!(&dropped[..], [DropReason::Forbidden(why)] if why.contains(reason)), "{dropped:?}");
     }
 }
 
@@ -114,7 +115,7 @@ fn a_string_for_all_outlets_does_not_undo_what_somebody_else_has_switched() {
     send(PduKind::Set, Value::text("0,1,1,1,1,1,1,1"));
     let traffic = guard.finish();
     assert!(
-        matches!(&traffic.dropped[..], [Dropped::Forbidden(why)] if why.contains("plug 1:5")),
+        matches!(&traffic.dropped[..], [DropReason::Forbidden(why)] if why.contains("plug 1:5")),
         "{:?}",
         traffic.dropped
     );

@@ -13,11 +13,11 @@ fn alias(text: &str) -> PlugAlias {
     PlugAlias { plug: 1, text: text.to_owned() }
 }
 
-fn evidence() -> Evidence {
-    Evidence::new(["node1", "node2"].map(str::to_owned).into())
+fn evidence() -> AliasEvidence {
+    AliasEvidence::new(["node1", "node2"].map(str::to_owned).into())
 }
 
-fn after(contents: &[&str], asked: &[PlugAlias]) -> Evidence {
+fn after(contents: &[&str], asked: &[PlugAlias]) -> AliasEvidence {
     let mut evidence = evidence();
     for content in contents {
         let response = Response { body: content.as_bytes().to_vec(), ..Response::new(200) };
