@@ -16,7 +16,7 @@ use std::time::Duration;
 use fencelab_hardware::StateStore;
 use fencelab_hardware::inventory::LabNode;
 use fencelab_hardware::machine::MachineHandle;
-use fencelab_recorder::Place;
+use fencelab_recorder::ListenLocation;
 use fencelab_serve::DeviceHandle;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -41,7 +41,7 @@ pub(crate) struct EmulatedDevice {
     /// The device itself.
     pub(crate) shared: DeviceHandle,
     /// The protocol and the address of each endpoint.
-    pub(crate) faces: Vec<(String, Place)>,
+    pub(crate) faces: Vec<(String, ListenLocation)>,
     /// Whether it was ever given faults. Only then can it have orders for a neighbouring device.
     pub(crate) faulty: AtomicBool,
 }

@@ -7,7 +7,7 @@ use clap::Args;
 use fencelab_base::input::Whole;
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::corpus::Corpus;
-use fencelab_recorder::import::{Kind, recognise};
+use fencelab_recorder::import::{ImportKind, recognise};
 use fencelab_suites::{Expected, quoted};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -111,7 +111,7 @@ fn advice_for_file(name: &str) -> Option<String> {
         Err(error) => return Some(format!("`{name}` is no device, and cannot be read: {error}")),
     };
     let steps = match recognise(&bytes) {
-        Ok(Kind::Walk) => {
+        Ok(ImportKind::Walk) => {
             format!("is a walk. Make a device of it first:\n  fencelab import {file} --folder {folder}")
         }
         Ok(_) => format!(

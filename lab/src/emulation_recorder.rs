@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use fencelab_devices::DeviceSpec;
-use fencelab_recorder::Tape;
+use fencelab_recorder::RedactingWriter;
 use fencelab_recorder::tape::captured_now;
 use fencelab_serve::DeviceHandle;
 use fencelab_transcript::scan::Scan;
@@ -14,7 +14,7 @@ use crate::exit::{ExitKind, OrExit, VerbError};
 
 /// The writer of a transcript of all traffic between an emulated device and its clients.
 pub(crate) struct EmulationRecorder {
-    tape: Tape,
+    tape: RedactingWriter,
     device: DeviceHandle,
 }
 
@@ -47,7 +47,7 @@ impl EmulationRecorder {
         if let Some(kg) = &login.kg {
             secrets = secrets.with("the lab's BMC key", kg);
         }
-        let start = if force { Tape::replace } else { Tape::create };
+        let start = if force { RedactingWriter::replace } else { RedactingWriter::create };
         secrets.warnings().for_each(crate::terminal::print_notice);
         let tape = start(path, header, secrets).or_exit(ExitKind::System)?;
         device.with(|device, _| device.record());
@@ -67,7 +67,7 @@ impl EmulationRecorder {
 
     fn write_events(&mut self, is_last: bool) -> Result<(), VerbError> {
         let (events, secrets) = self.device.with(|device, _| device.take_events_and_secrets(is_last));
-        self.tape.know(&secrets);
+        self.tape.add_secrets(&secrets);
         events.into_iter().try_for_each(|event| self.tape.record(event)).or_exit(ExitKind::System)
     }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use fencelab_base::encoding;
 use fencelab_base::input::packed;
-use fencelab_recorder::memory::Room;
+use fencelab_recorder::memory::MemoryBudget;
 use fencelab_transcript::{Reader, Transcript};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -34,11 +34,11 @@ pub(crate) fn events(path: &Path) -> Result<Reader<Box<dyn BufRead>>, VerbError>
 /// Reads a whole transcript, if it fits into the memory.
 pub(crate) fn transcript(path: &Path) -> Result<Transcript, VerbError> {
     let reader = events(path)?;
-    let mut room = Room::one_of(2);
+    let mut room = MemoryBudget::with_share(2);
     let mut transcript = Transcript { header: reader.header().clone(), events: Vec::new() };
     for event in reader {
         transcript.events.push(event.or_exit(ExitKind::Input)?);
-        if !room.take() {
+        if !room.admit_item() {
             let lines = transcript.events.len() / 2;
             let reason = format!(
                 "it does not fit into the memory; use a part of it, such as the output of `head -n {lines}`"

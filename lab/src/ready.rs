@@ -3,18 +3,18 @@
 use std::net::SocketAddr;
 
 use fencelab_devices::spec::FaceSpec;
-use fencelab_recorder::Place;
+use fencelab_recorder::ListenLocation;
 use serde_json::{Map, Value, json};
 
 use crate::credentials;
 
 /// Returns the JSON fields of an address: `address` and `port`, or `path`.
-pub(crate) fn address_fields(place: &Place) -> Map<String, Value> {
+pub(crate) fn address_fields(place: &ListenLocation) -> Map<String, Value> {
     let pairs = match place {
-        Place::Address(address) => {
+        ListenLocation::Address(address) => {
             vec![("address", json!(address.ip().to_string())), ("port", json!(address.port()))]
         }
-        Place::Path(path) => vec![("path", json!(path.display().to_string()))],
+        ListenLocation::Path(path) => vec![("path", json!(path.display().to_string()))],
     };
     pairs.into_iter().map(|(key, value)| (key.to_owned(), value)).collect()
 }
@@ -24,7 +24,7 @@ pub(crate) fn ready_line(
     device: &str,
     number: usize,
     face: &str,
-    place: &Place,
+    place: &ListenLocation,
     control: Option<SocketAddr>,
 ) -> Map<String, Value> {
     let login = credentials::lab();
@@ -45,7 +45,7 @@ pub(crate) fn ready_line(
 }
 
 /// Returns a command that reads from an endpoint, and that can be typed as it is.
-pub(crate) fn example_command(face: &dyn FaceSpec, place: &Place) -> String {
+pub(crate) fn example_command(face: &dyn FaceSpec, place: &ListenLocation) -> String {
     let login = credentials::lab();
     let password = match credentials::variable(credentials::LAB_PASSWORD) {
         Some(_) => format!("\"${}\"", credentials::LAB_PASSWORD),
@@ -58,10 +58,10 @@ pub(crate) fn example_command(face: &dyn FaceSpec, place: &Place) -> String {
         format!("    # user {}, password {password}", login.user)
     };
     let client = match place {
-        Place::Address(address) => {
+        ListenLocation::Address(address) => {
             client.replace("{host}", &address.ip().to_string()).replace("{port}", &address.port().to_string())
         }
-        Place::Path(path) => client.replace("{path}", &path.display().to_string()),
+        ListenLocation::Path(path) => client.replace("{path}", &path.display().to_string()),
     };
     client.replace("{user}", &login.user).replace("{password}", &password) + &note
 }

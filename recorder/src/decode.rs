@@ -43,17 +43,17 @@ pub fn decode(datagram: &[u8]) -> Result<Message, String> {
     let ours = Message::parse(datagram);
     let theirs = parse_snmp_generic_message(datagram);
     match (ours, theirs) {
-        (Ok(ours), Ok((_, theirs))) => match message(&theirs, &ours) {
+        (Ok(ours), Ok((_, theirs))) => match compare_message(&theirs, &ours) {
             Ok(()) => Ok(ours),
-            Err(Difference { what, theirs, ours }) => {
+            Err(DecoderMismatch { what, theirs, ours }) => {
                 Err(format!("two decoders disagree on {what}: snmp-parser reads {theirs}, our own {ours}"))
             }
         },
         (Ok(ours), Err(_)) if blind_spot(&ours).is_some() => Ok(ours),
         (Ok(ours), Err(error)) => Err(format!(
             "two decoders disagree: our own reads {}, snmp-parser refuses it ({})",
-            words(&ours),
-            refusal(&error)
+            describe_message(&ours),
+            describe_error(&error)
         )),
         (Err(error), Ok(_)) => {
             Err(format!("two decoders disagree: snmp-parser reads it, our own refuses it ({error})"))
@@ -65,8 +65,8 @@ pub fn decode(datagram: &[u8]) -> Result<Message, String> {
 /// Returns the feature of a message that snmp-parser cannot read, if it has one. The module lists them.
 pub fn blind_spot(message: &Message) -> Option<&'static str> {
     let of_body = |body: &Body, is_v1: bool| match body {
-        Body::Pdu(pdu) => of_pdu(pdu, is_v1),
-        Body::TrapV1(trap) => of_trap(trap),
+        Body::Pdu(pdu) => pdu_blind_spot(pdu, is_v1),
+        Body::TrapV1(trap) => trap_blind_spot(trap),
     };
     match message {
         Message::Community { version, community, body } => {
@@ -90,7 +90,7 @@ pub fn blind_spot(message: &Message) -> Option<&'static str> {
     }
 }
 
-fn of_pdu(pdu: &Pdu, is_v1: bool) -> Option<&'static str> {
+fn pdu_blind_spot(pdu: &Pdu, is_v1: bool) -> Option<&'static str> {
     let last = if is_v1 { 0xa3 } else { 0xa8 };
     if !(0xa0..=last).contains(&pdu.kind.tag()) {
         return Some("a kind of PDU that it does not know");
@@ -98,17 +98,17 @@ fn of_pdu(pdu: &Pdu, is_v1: bool) -> Option<&'static str> {
     if pdu.request_id < 0 || pdu.error.0 < 0 || pdu.index < 0 {
         return Some("a negative number");
     }
-    of_bindings(&pdu.bindings)
+    bindings_blind_spot(&pdu.bindings)
 }
 
-fn of_trap(trap: &TrapV1) -> Option<&'static str> {
+fn trap_blind_spot(trap: &TrapV1) -> Option<&'static str> {
     if trap.generic < 0 || trap.specific < 0 {
         return Some("a negative number");
     }
-    of_bindings(&trap.bindings)
+    bindings_blind_spot(&trap.bindings)
 }
 
-fn of_bindings(bindings: &[Binding]) -> Option<&'static str> {
+fn bindings_blind_spot(bindings: &[Binding]) -> Option<&'static str> {
     bindings.iter().find_map(|binding| match &binding.value {
         Value::Integer(number) if i32::try_from(*number).is_err() => Some("an integer of more than 32 bits"),
         Value::Unknown(tag::IP_ADDRESS, _) => Some("an address of another length than 4"),
@@ -131,63 +131,75 @@ fn of_bindings(bindings: &[Binding]) -> Option<&'static str> {
 }
 
 /// The first difference between the results of the two decoders.
-struct Difference {
+struct DecoderMismatch {
     what: String,
     theirs: String,
     ours: String,
 }
 
 /// The result of comparing one part of a message.
-type Same = Result<(), Difference>;
+type ComparisonResult = Result<(), DecoderMismatch>;
 
-fn same<T: PartialEq + std::fmt::Debug>(what: &str, theirs: T, ours: T) -> Same {
+fn require_equal<T: PartialEq + std::fmt::Debug>(what: &str, theirs: T, ours: T) -> ComparisonResult {
     if theirs == ours {
         return Ok(());
     }
-    Err(Difference { what: what.into(), theirs: format!("{theirs:?}"), ours: format!("{ours:?}") })
+    Err(DecoderMismatch { what: what.into(), theirs: format!("{theirs:?}"), ours: format!("{ours:?}") })
 }
 
-fn message(theirs: &SnmpGenericMessage<'_>, ours: &Message) -> Same {
+fn compare_message(theirs: &SnmpGenericMessage<'_>, ours: &Message) -> ComparisonResult {
     match (theirs, ours) {
         (SnmpGenericMessage::V1(theirs), Message::Community { version: Version::V1, community, body })
         | (SnmpGenericMessage::V2(theirs), Message::Community { version: Version::V2c, community, body }) => {
-            of_community(theirs, community.expose(), body)
+            compare_community(theirs, community.expose(), body)
         }
-        (SnmpGenericMessage::V3(theirs), Message::V3(ours)) => of_v3(theirs, ours),
+        (SnmpGenericMessage::V3(theirs), Message::V3(ours)) => compare_v3(theirs, ours),
         (theirs, ours) => {
             let version = match theirs {
                 SnmpGenericMessage::V1(_) => "v1",
                 SnmpGenericMessage::V2(_) => "v2c",
                 SnmpGenericMessage::V3(_) => "v3",
             };
-            Err(Difference { what: "the version".into(), theirs: version.into(), ours: words(ours) })
+            Err(DecoderMismatch {
+                what: "the version".into(),
+                theirs: version.into(),
+                ours: describe_message(ours),
+            })
         }
     }
 }
 
-fn of_community(theirs: &SnmpMessage<'_>, community: &[u8], ours: &Body) -> Same {
+fn compare_community(theirs: &SnmpMessage<'_>, community: &[u8], ours: &Body) -> ComparisonResult {
     if theirs.community.as_bytes() != community {
         // Neither community may appear in the message about a difference.
         let hidden = || String::from("another one");
-        return Err(Difference { what: "the community".into(), theirs: hidden(), ours: hidden() });
+        return Err(DecoderMismatch { what: "the community".into(), theirs: hidden(), ours: hidden() });
     }
-    body(&theirs.pdu, ours)
+    compare_body(&theirs.pdu, ours)
 }
 
-fn of_v3(theirs: &SnmpV3Message<'_>, ours: &V3Message) -> Same {
+fn compare_v3(theirs: &SnmpV3Message<'_>, ours: &V3Message) -> ComparisonResult {
     let header = &theirs.header_data;
-    same("the message id", i64::from(header.msg_id), i64::from(ours.id))?;
-    same("the largest size", i64::from(header.msg_max_size), i64::from(ours.max_size))?;
-    same("the flags", header.msg_flags, ours.flags)?;
-    same("the security model", i64::from(header.msg_security_model.0), i64::from(ours.model))?;
+    require_equal("the message id", i64::from(header.msg_id), i64::from(ours.id))?;
+    require_equal("the largest size", i64::from(header.msg_max_size), i64::from(ours.max_size))?;
+    require_equal("the flags", header.msg_flags, ours.flags)?;
+    require_equal("the security model", i64::from(header.msg_security_model.0), i64::from(ours.model))?;
     match &theirs.security_params {
         SecurityParameters::USM(usm) => {
             let UsmParameters { engine_id, boots, time, user, auth, privacy } = &ours.usm;
-            same("the engine id", usm.msg_authoritative_engine_id, engine_id)?;
-            same("the engine's boots", i64::from(usm.msg_authoritative_engine_boots), i64::from(*boots))?;
-            same("the engine's time", i64::from(usm.msg_authoritative_engine_time), i64::from(*time))?;
-            same("the user", usm.msg_user_name.as_bytes(), user)?;
-            same(
+            require_equal("the engine id", usm.msg_authoritative_engine_id, engine_id)?;
+            require_equal(
+                "the engine's boots",
+                i64::from(usm.msg_authoritative_engine_boots),
+                i64::from(*boots),
+            )?;
+            require_equal(
+                "the engine's time",
+                i64::from(usm.msg_authoritative_engine_time),
+                i64::from(*time),
+            )?;
+            require_equal("the user", usm.msg_user_name.as_bytes(), user)?;
+            require_equal(
                 "the authentication parameters' length",
                 usm.msg_authentication_parameters.len(),
                 auth.len(),
@@ -195,25 +207,25 @@ fn of_v3(theirs: &SnmpV3Message<'_>, ours: &V3Message) -> Same {
             if usm.msg_authentication_parameters != auth.as_slice() {
                 let hidden = || String::from("other bytes");
                 let what = "the authentication parameters".into();
-                return Err(Difference { what, theirs: hidden(), ours: hidden() });
+                return Err(DecoderMismatch { what, theirs: hidden(), ours: hidden() });
             }
-            same("the privacy parameters", usm.msg_privacy_parameters, privacy)?;
+            require_equal("the privacy parameters", usm.msg_privacy_parameters, privacy)?;
         }
         SecurityParameters::Raw(_) => {
-            same("whether the security model is known", false, ours.model == V3Message::USM)?;
+            require_equal("whether the security model is known", false, ours.model == V3Message::USM)?;
         }
     }
     match (&theirs.data, &ours.data) {
         (ScopedPduData::Encrypted(theirs), Scoped::Encrypted(ours)) => {
-            same("the encrypted data", *theirs, ours.as_slice())
+            require_equal("the encrypted data", *theirs, ours.as_slice())
         }
         (ScopedPduData::Plaintext(theirs), Scoped::Plain(ours)) => {
             let ScopedPdu { engine_id, context, body: ours } = ours;
-            same("the context's engine id", theirs.ctx_engine_id, engine_id)?;
-            same("the context", theirs.ctx_engine_name, context)?;
-            body(&theirs.data, ours)
+            require_equal("the context's engine id", theirs.ctx_engine_id, engine_id)?;
+            require_equal("the context", theirs.ctx_engine_name, context)?;
+            compare_body(&theirs.data, ours)
         }
-        (theirs, ours) => same(
+        (theirs, ours) => require_equal(
             "whether it is encrypted",
             matches!(theirs, ScopedPduData::Encrypted(_)),
             matches!(ours, Scoped::Encrypted(_)),
@@ -221,51 +233,51 @@ fn of_v3(theirs: &SnmpV3Message<'_>, ours: &V3Message) -> Same {
     }
 }
 
-fn body(theirs: &SnmpPdu<'_>, ours: &Body) -> Same {
+fn compare_body(theirs: &SnmpPdu<'_>, ours: &Body) -> ComparisonResult {
     let variables = match (theirs, ours) {
         (SnmpPdu::Generic(theirs), Body::Pdu(ours)) => {
-            same("the kind of PDU", 0xa0 | theirs.pdu_type.0, u32::from(ours.kind.tag()))?;
-            same("the request id", i64::from(theirs.req_id), i64::from(ours.request_id))?;
-            same("the error", i64::from(theirs.err.0), i64::from(ours.error.0))?;
-            same("the error's index", i64::from(theirs.err_index), i64::from(ours.index))?;
+            require_equal("the kind of PDU", 0xa0 | theirs.pdu_type.0, u32::from(ours.kind.tag()))?;
+            require_equal("the request id", i64::from(theirs.req_id), i64::from(ours.request_id))?;
+            require_equal("the error", i64::from(theirs.err.0), i64::from(ours.error.0))?;
+            require_equal("the error's index", i64::from(theirs.err_index), i64::from(ours.index))?;
             (&theirs.var, &ours.bindings)
         }
         (SnmpPdu::Bulk(theirs), Body::Pdu(ours)) => {
-            same("the kind of PDU", 0xa5, ours.kind.tag())?;
-            same("the request id", i64::from(theirs.req_id), i64::from(ours.request_id))?;
-            same("the non-repeaters", i64::from(theirs.non_repeaters), i64::from(ours.error.0))?;
-            same("the repetitions", i64::from(theirs.max_repetitions), i64::from(ours.index))?;
+            require_equal("the kind of PDU", 0xa5, ours.kind.tag())?;
+            require_equal("the request id", i64::from(theirs.req_id), i64::from(ours.request_id))?;
+            require_equal("the non-repeaters", i64::from(theirs.non_repeaters), i64::from(ours.error.0))?;
+            require_equal("the repetitions", i64::from(theirs.max_repetitions), i64::from(ours.index))?;
             (&theirs.var, &ours.bindings)
         }
         (SnmpPdu::TrapV1(theirs), Body::TrapV1(ours)) => {
-            trap(theirs, ours)?;
+            compare_trap(theirs, ours)?;
             (&theirs.var, &ours.bindings)
         }
         (theirs, Body::Pdu(ours)) => {
-            return same("the kind of PDU", 0xa0 | theirs.pdu_type().0, u32::from(ours.kind.tag()));
+            return require_equal("the kind of PDU", 0xa0 | theirs.pdu_type().0, u32::from(ours.kind.tag()));
         }
         (theirs, Body::TrapV1(_)) => {
-            return same("the kind of PDU", 0xa0 | theirs.pdu_type().0, u32::from(TrapV1::TAG));
+            return require_equal("the kind of PDU", 0xa0 | theirs.pdu_type().0, u32::from(TrapV1::TAG));
         }
     };
-    same("the number of objects", variables.0.len(), variables.1.len())?;
-    variables.0.iter().zip(variables.1).try_for_each(|(theirs, ours)| variable(theirs, ours))
+    require_equal("the number of objects", variables.0.len(), variables.1.len())?;
+    variables.0.iter().zip(variables.1).try_for_each(|(theirs, ours)| compare_binding(theirs, ours))
 }
 
-fn trap(theirs: &SnmpTrapPdu<'_>, ours: &TrapV1) -> Same {
+fn compare_trap(theirs: &SnmpTrapPdu<'_>, ours: &TrapV1) -> ComparisonResult {
     let NetworkAddress::IPv4(address) = theirs.agent_addr;
-    oid("the enterprise", &theirs.enterprise, &ours.enterprise)?;
-    same("the agent's address", address.octets(), ours.agent)?;
+    compare_oid("the enterprise", &theirs.enterprise, &ours.enterprise)?;
+    require_equal("the agent's address", address.octets(), ours.agent)?;
     // snmp-parser keeps eight bits of it.
-    same("the generic trap", i64::from(theirs.generic_trap.0), i64::from(ours.generic) & 0xff)?;
-    same("the specific trap", i64::from(theirs.specific_trap), i64::from(ours.specific))?;
-    same("the time stamp", theirs.timestamp, ours.ticks)
+    require_equal("the generic trap", i64::from(theirs.generic_trap.0), i64::from(ours.generic) & 0xff)?;
+    require_equal("the specific trap", i64::from(theirs.specific_trap), i64::from(ours.specific))?;
+    require_equal("the time stamp", theirs.timestamp, ours.ticks)
 }
 
-fn variable(theirs: &SnmpVariable<'_>, ours: &Binding) -> Same {
-    oid("an object", &theirs.oid, &ours.object)?;
+fn compare_binding(theirs: &SnmpVariable<'_>, ours: &Binding) -> ComparisonResult {
+    compare_oid("an object", &theirs.oid, &ours.object)?;
     // Kinds only: the values may be long, or secret.
-    let differ = || Difference {
+    let differ = || DecoderMismatch {
         what: format!("the value of {}", ours.object),
         theirs: kind(&theirs.val).into(),
         ours: format!("a value of tag 0x{:02x}", ours.value.tag()),
@@ -280,7 +292,7 @@ fn variable(theirs: &SnmpVariable<'_>, ours: &Binding) -> Same {
         (VarBindValue::NoSuchObject, Value::Unknown(tag::NO_SUCH_OBJECT, _))
         | (VarBindValue::NoSuchInstance, Value::Unknown(tag::NO_SUCH_INSTANCE, _))
         | (VarBindValue::EndOfMibView, Value::Unknown(tag::END_OF_MIB_VIEW, _)) => true,
-        (VarBindValue::Value(theirs), ours) => value(theirs, ours),
+        (VarBindValue::Value(theirs), ours) => is_same_value(theirs, ours),
         _ => false,
     };
     if is_same { Ok(()) } else { Err(differ()) }
@@ -311,12 +323,12 @@ fn kind(value: &VarBindValue<'_>) -> &'static str {
     }
 }
 
-fn value(theirs: &ObjectSyntax<'_>, ours: &Value) -> bool {
+fn is_same_value(theirs: &ObjectSyntax<'_>, ours: &Value) -> bool {
     match (theirs, ours) {
         (ObjectSyntax::Number(theirs), Value::Integer(ours)) => i64::from(*theirs) == *ours,
         (ObjectSyntax::String(theirs), Value::OctetString(ours))
         | (ObjectSyntax::Opaque(theirs), Value::Opaque(ours)) => theirs == ours,
-        (ObjectSyntax::Object(theirs), Value::ObjectId(ours)) => oid("", theirs, ours).is_ok(),
+        (ObjectSyntax::Object(theirs), Value::ObjectId(ours)) => compare_oid("", theirs, ours).is_ok(),
         (ObjectSyntax::IpAddress(NetworkAddress::IPv4(theirs)), Value::IpAddress(ours)) => {
             theirs.octets() == *ours
         }
@@ -345,13 +357,13 @@ fn value(theirs: &ObjectSyntax<'_>, ours: &Value) -> bool {
         (
             ObjectSyntax::UnknownSimple(theirs) | ObjectSyntax::UnknownApplication(theirs),
             Value::Unknown(tag, ours),
-        ) => any(theirs, *tag, ours),
+        ) => is_same_raw_value(theirs, *tag, ours),
         (ObjectSyntax::Empty, ours) => is_empty(ours),
         _ => false,
     }
 }
 
-fn any(theirs: &Any<'_>, tag: u8, ours: &[u8]) -> bool {
+fn is_same_raw_value(theirs: &Any<'_>, tag: u8, ours: &[u8]) -> bool {
     // The tag's class and constructed bits are in its upper three bits; those with longer numbers have 0x1f below.
     let number = theirs.tag().0;
     theirs.data == ours && (u32::from(tag & 0x1f) == number || tag & 0x1f == 0x1f && number >= 0x1f)
@@ -375,7 +387,7 @@ fn unsigned(bytes: &[u8]) -> Option<u64> {
 }
 
 /// Compares the sub-identifiers as they are encoded: snmp-parser's own numbers are wrong for the first two of `2.40` and above.
-fn oid(what: &str, theirs: &asn1_rs::Oid<'_>, ours: &Oid) -> Same {
+fn compare_oid(what: &str, theirs: &asn1_rs::Oid<'_>, ours: &Oid) -> ComparisonResult {
     let theirs = arcs(theirs.as_bytes());
     // An identifier without content, and one of a single arc, mean the same as `0.0` to some decoders.
     let plain = match ours.as_arcs() {
@@ -389,7 +401,7 @@ fn oid(what: &str, theirs: &asn1_rs::Oid<'_>, ours: &Oid) -> Same {
     if theirs.is_empty() && plain == [0] {
         return Ok(());
     }
-    same(what, theirs, plain)
+    require_equal(what, theirs, plain)
 }
 
 /// Returns the sub-identifiers in the content of an object identifier (seven bits per byte). A truncated last
@@ -407,7 +419,7 @@ fn arcs(content: &[u8]) -> Vec<u64> {
     arcs
 }
 
-fn words(message: &Message) -> String {
+fn describe_message(message: &Message) -> String {
     let of_body = |body: &Body| match body {
         Body::Pdu(pdu) => {
             format!("{} {} with {} objects", pdu.kind.name(), pdu.request_id, pdu.bindings.len())
@@ -424,7 +436,7 @@ fn words(message: &Message) -> String {
 }
 
 /// Returns snmp-parser's error without the bytes at which it stopped, because they may contain the community.
-fn refusal<E: std::fmt::Debug>(error: &snmp_parser::asn1_rs::nom::Err<E>) -> String {
+fn describe_error<E: std::fmt::Debug>(error: &snmp_parser::asn1_rs::nom::Err<E>) -> String {
     use snmp_parser::asn1_rs::nom::Err;
     match error {
         Err::Incomplete(_) => "it ends too early".into(),

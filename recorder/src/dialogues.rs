@@ -13,19 +13,19 @@ use fencelab_transcript::turns::Turns;
 use fencelab_transcript::{Event, Map, Side};
 use fencelab_wire::Secret;
 
-use crate::link::Streams;
-use dialogue::Dialogue;
-pub(crate) use echo::is_shown;
+use crate::link::StreamSettings;
+use dialogue::StreamState;
+pub(crate) use echo::device_echoes;
 pub use echo::unechoed_warning;
-use queue::{Queue, Times};
+use queue::{OrderedEvents, StreamTimes};
 
 /// The silence after which a side's turn is over (FORMAT.md, 3). It also limits how long an unfinished turn
 /// delays the turns of other streams.
-pub const WAITS: Duration = Duration::from_secs(10);
+pub const TURN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Something that happened on one stream; the input of [`Dialogues`].
 #[derive(Clone, Debug)]
-pub enum Said {
+pub enum StreamEvent {
     /// The stream begins, with the details of its `open`. If they include `error`, nothing follows.
     Begins(Map),
     /// A secret was given outside the stream, and may also occur in it.
@@ -49,42 +49,42 @@ pub enum Said {
 /// The converter from all streams of one recording to events in chronological order. The caller identifies
 /// each stream by a number, which it must not reuse.
 #[derive(Debug)]
-pub struct Dialogues {
-    link: Streams,
+pub struct StreamTranscriber {
+    link: StreamSettings,
     redactor: Redactor,
-    by_stream: HashMap<u64, Dialogue>,
+    by_stream: HashMap<u64, StreamState>,
     /// The number of the last session in the transcript.
     last: u32,
-    waiting: Queue,
+    waiting: OrderedEvents,
     /// For each stream, the start of its earliest event that is not complete yet.
-    begun: Times,
+    begun: StreamTimes,
     /// For each stream with an unfinished turn, the time of its last bytes.
-    heard: Times,
+    heard: StreamTimes,
     /// The secrets that the streams have shown since the caller last took them.
     found: Vec<scan::Secret>,
 }
 
-impl Dialogues {
+impl StreamTranscriber {
     /// Creates a converter without streams. The given secrets are masked wherever they occur.
-    pub fn new(link: &Streams, secrets: &Scan) -> Self {
+    pub fn new(link: &StreamSettings, secrets: &Scan) -> Self {
         let redactor = Redactor::new(secrets.clone());
         Self {
             link: link.clone(),
             redactor,
             by_stream: HashMap::new(),
             last: 0,
-            waiting: Queue::default(),
-            begun: Times::default(),
-            heard: Times::default(),
+            waiting: OrderedEvents::default(),
+            begun: StreamTimes::default(),
+            heard: StreamTimes::default(),
             found: Vec::new(),
         }
     }
 
     /// Handles one event of a stream. Time must not go back.
-    pub fn hear(&mut self, at: Duration, stream: u64, said: Said) {
-        if let Said::Begins(details) = said {
+    pub fn handle_event(&mut self, at: Duration, stream: u64, said: StreamEvent) {
+        if let StreamEvent::Begins(details) = said {
             self.begin(at, stream, details);
-        } else if let Said::Ends(side, more) = said {
+        } else if let StreamEvent::Ends(side, more) = said {
             if let Some(mut dialogue) = self.by_stream.remove(&stream) {
                 self.waiting.extend(dialogue.flush());
                 self.found.extend(dialogue.take_secrets());
@@ -92,45 +92,45 @@ impl Dialogues {
                 self.waiting.push(Event { extra: more, ..end });
             }
         } else if let Some(dialogue) = self.by_stream.get_mut(&stream) {
-            self.waiting.extend(dialogue.hear(at, said));
+            self.waiting.extend(dialogue.handle_event(at, said));
             self.found.extend(dialogue.take_secrets());
         }
         let dialogue = self.by_stream.get(&stream);
-        self.begun.set(stream, dialogue.and_then(Dialogue::since));
-        self.heard.set(stream, dialogue.map(Dialogue::heard));
+        self.begun.set(stream, dialogue.and_then(StreamState::pending_since));
+        self.heard.set(stream, dialogue.map(StreamState::last_activity));
     }
 
     /// Adds an event that belongs to no stream.
-    pub fn note(&mut self, event: Event) {
+    pub fn add_event(&mut self, event: Event) {
         self.waiting.push(event);
     }
 
     /// Removes and returns the events that can be written, because no earlier event can arrive any more.
-    pub fn ready(&mut self, now: Duration) -> Vec<Event> {
+    pub fn take_ready(&mut self, now: Duration) -> Vec<Event> {
         // End the turns that have been silent too long, or one idle stream would delay all others.
         while let Some((heard, stream)) = self.heard.first()
-            && now.saturating_sub(heard) >= WAITS
+            && now.saturating_sub(heard) >= TURN_TIMEOUT
         {
             if let Some(dialogue) = self.by_stream.get_mut(&stream) {
                 self.waiting.extend(dialogue.give_up());
                 self.found.extend(dialogue.take_secrets());
             }
-            self.begun.set(stream, self.by_stream.get(&stream).and_then(Dialogue::since));
+            self.begun.set(stream, self.by_stream.get(&stream).and_then(StreamState::pending_since));
             self.heard.set(stream, None);
         }
         self.waiting.take(self.begun.first().map(|(until, _)| until))
     }
 
     /// Returns all remaining events. Streams that have not ended get no `close`.
-    pub fn end(&mut self) -> Vec<Event> {
+    pub fn finish(&mut self) -> Vec<Event> {
         // Sort by session, so that events with equal times have a fixed order.
-        let mut left: Vec<&mut Dialogue> = self.by_stream.values_mut().collect();
+        let mut left: Vec<&mut StreamState> = self.by_stream.values_mut().collect();
         left.sort_by_key(|dialogue| dialogue.session());
         for dialogue in left {
             self.waiting.extend(dialogue.flush());
             self.found.extend(dialogue.take_secrets());
         }
-        self.begun = Times::default();
+        self.begun = StreamTimes::default();
         self.waiting.take(None)
     }
 
@@ -147,19 +147,19 @@ impl Dialogues {
             return;
         }
         let turns = Turns::new(self.last, self.redactor.clone()).with_prompts(self.link.prompts.clone());
-        self.by_stream.insert(stream, Dialogue::new(turns, &self.link.carrier, at, details));
+        self.by_stream.insert(stream, StreamState::new(turns, &self.link.carrier, at, details));
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::link::{Carries, console};
+    use crate::link::{LinkKind, console};
 
-    fn dialogues() -> Dialogues {
+    fn dialogues() -> StreamTranscriber {
         let link = console::telnet(&[]);
-        let Carries::Streams(streams) = link.carries() else { panic!("{link:?}") };
-        Dialogues::new(streams, link.secrets())
+        let LinkKind::Streams(streams) = link.kind() else { panic!("{link:?}") };
+        StreamTranscriber::new(streams, link.secrets())
     }
 
     fn at(seconds: u64) -> Duration {
@@ -170,51 +170,51 @@ mod tests {
         events.iter().map(|event| (event.at.as_secs(), event.session)).collect()
     }
 
-    fn bytes(side: Side, bytes: &[u8]) -> Said {
-        Said::Bytes(side, bytes.to_vec())
+    fn bytes(side: Side, bytes: &[u8]) -> StreamEvent {
+        StreamEvent::Bytes(side, bytes.to_vec())
     }
 
     #[test]
     fn what_began_first_is_written_first() {
         let mut dialogues = dialogues();
         for stream in [7, 8] {
-            dialogues.hear(at(1), stream, Said::Begins(Map::new()));
+            dialogues.handle_event(at(1), stream, StreamEvent::Begins(Map::new()));
         }
-        dialogues.hear(at(2), 7, bytes(Side::Device, b"login: "));
-        dialogues.hear(at(3), 8, bytes(Side::Device, b"login: "));
-        dialogues.hear(at(4), 8, bytes(Side::Agent, b"lab\r"));
-        dialogues.hear(at(5), 8, Said::Ends(Side::Agent, Map::new()));
-        assert_eq!(dialogues.ready(at(5)), []);
-        dialogues.hear(at(6), 7, bytes(Side::Agent, b"lab\r"));
-        assert_eq!(lines(&dialogues.ready(at(6))), [(1, 2), (1, 1), (2, 1), (3, 2), (4, 2), (5, 2)]);
-        assert_eq!(lines(&dialogues.end()), [(6, 1)]);
+        dialogues.handle_event(at(2), 7, bytes(Side::Device, b"login: "));
+        dialogues.handle_event(at(3), 8, bytes(Side::Device, b"login: "));
+        dialogues.handle_event(at(4), 8, bytes(Side::Agent, b"lab\r"));
+        dialogues.handle_event(at(5), 8, StreamEvent::Ends(Side::Agent, Map::new()));
+        assert_eq!(dialogues.take_ready(at(5)), []);
+        dialogues.handle_event(at(6), 7, bytes(Side::Agent, b"lab\r"));
+        assert_eq!(lines(&dialogues.take_ready(at(6))), [(1, 2), (1, 1), (2, 1), (3, 2), (4, 2), (5, 2)]);
+        assert_eq!(lines(&dialogues.finish()), [(6, 1)]);
     }
 
     #[test]
     fn who_says_nothing_more_keeps_nobody_waiting() {
         let mut dialogues = dialogues();
-        dialogues.hear(at(1), 1, Said::Begins(Map::new()));
-        dialogues.hear(at(1), 1, bytes(Side::Device, b"Password: "));
-        dialogues.note(Event::mark(at(2), 0, fencelab_transcript::Mark::new("note")));
-        assert_eq!(dialogues.ready(at(10)), []);
-        assert_eq!(lines(&dialogues.ready(at(11))), [(1, 1), (1, 1), (2, 0)]);
+        dialogues.handle_event(at(1), 1, StreamEvent::Begins(Map::new()));
+        dialogues.handle_event(at(1), 1, bytes(Side::Device, b"Password: "));
+        dialogues.add_event(Event::mark(at(2), 0, fencelab_transcript::Mark::new("note")));
+        assert_eq!(dialogues.take_ready(at(10)), []);
+        assert_eq!(lines(&dialogues.take_ready(at(11))), [(1, 1), (1, 1), (2, 0)]);
         // The prompt has been written, and is remembered.
-        dialogues.hear(at(60), 1, bytes(Side::Agent, b"geheim\r"));
-        assert_eq!(dialogues.end(), [Event::say_text(at(60), 1, Side::Agent, "********\r")]);
+        dialogues.handle_event(at(60), 1, bytes(Side::Agent, b"geheim\r"));
+        assert_eq!(dialogues.finish(), [Event::say_text(at(60), 1, Side::Agent, "********\r")]);
     }
 
     #[test]
     fn what_was_negotiated_stands_in_the_open() {
         let mut dialogues = dialogues();
-        dialogues.hear(at(1), 1, Said::Begins(Map::new()));
-        dialogues.hear(at(1), 1, bytes(Side::Device, b"\xff\xfb\x01\xff\xfd\x1fUser: "));
-        dialogues.hear(
+        dialogues.handle_event(at(1), 1, StreamEvent::Begins(Map::new()));
+        dialogues.handle_event(at(1), 1, bytes(Side::Device, b"\xff\xfb\x01\xff\xfd\x1fUser: "));
+        dialogues.handle_event(
             at(1),
             1,
             bytes(Side::Agent, b"\xff\xfd\x01\xff\xfb\x1f\xff\xfa\x1f\0\x50\0\x18\xff\xf0"),
         );
-        dialogues.hear(at(2), 1, bytes(Side::Agent, b"lab\r\n"));
-        let events = dialogues.end();
+        dialogues.handle_event(at(2), 1, bytes(Side::Agent, b"lab\r\n"));
+        let events = dialogues.finish();
         let details = serde_json::json!({"agent": ["NAWS"], "device": ["ECHO"]});
         assert_eq!(events[0], Event::open(at(1), 1, details.as_object().unwrap().clone()));
         assert_eq!(
@@ -229,7 +229,7 @@ mod tests {
     #[test]
     fn what_is_typed_while_telnet_hides_it_is_a_secret() {
         let mut dialogues = dialogues();
-        dialogues.hear(at(1), 1, Said::Begins(Map::new()));
+        dialogues.handle_event(at(1), 1, StreamEvent::Begins(Map::new()));
         for (side, text) in [
             (Side::Device, &b"Who? "[..]),
             (Side::Agent, b"lab\r\n"),
@@ -239,9 +239,9 @@ mod tests {
             (Side::Device, b"\xff\xfc\x01\r\n> "),
             (Side::Agent, b"status\r\n"),
         ] {
-            dialogues.hear(at(1), 1, bytes(side, text));
+            dialogues.handle_event(at(1), 1, bytes(side, text));
         }
-        let said = dialogues.end();
+        let said = dialogues.finish();
         let agent =
             |event: &&Event| matches!(event.kind, fencelab_transcript::Kind::Say { from: Side::Agent, .. });
         let agent: Vec<Event> = said.iter().filter(agent).cloned().collect();
@@ -253,13 +253,13 @@ mod tests {
     fn a_line_that_is_masked_only_for_its_missing_echo_is_reported() {
         for (prompt, is_reported) in [("Password: ", false), ("Magic word? ", true)] {
             let mut dialogues = dialogues();
-            dialogues.hear(at(1), 1, Said::Begins(Map::new()));
-            dialogues.hear(at(1), 1, Said::Echoes);
+            dialogues.handle_event(at(1), 1, StreamEvent::Begins(Map::new()));
+            dialogues.handle_event(at(1), 1, StreamEvent::Echoes);
             for (side, text) in [(Side::Device, prompt), (Side::Agent, "sesame\r"), (Side::Device, "\r\n> ")]
             {
-                dialogues.hear(at(1), 1, bytes(side, text.as_bytes()));
+                dialogues.handle_event(at(1), 1, bytes(side, text.as_bytes()));
             }
-            let warning = unechoed_warning(&dialogues.end());
+            let warning = unechoed_warning(&dialogues.finish());
             assert_eq!(warning.is_some_and(|text| text.starts_with("1 typed line is masked")), is_reported);
         }
     }
@@ -268,8 +268,8 @@ mod tests {
     fn a_refusal_is_an_open_with_an_error() {
         let mut dialogues = dialogues();
         let details: Map = [("error".to_owned(), "refused".into())].into_iter().collect();
-        dialogues.hear(at(1), 1, Said::Begins(details.clone()));
-        dialogues.hear(at(1), 1, Said::Ends(Side::Device, Map::new()));
-        assert_eq!(dialogues.ready(at(1)), [Event::open(at(1), 1, details)]);
+        dialogues.handle_event(at(1), 1, StreamEvent::Begins(details.clone()));
+        dialogues.handle_event(at(1), 1, StreamEvent::Ends(Side::Device, Map::new()));
+        assert_eq!(dialogues.take_ready(at(1)), [Event::open(at(1), 1, details)]);
     }
 }

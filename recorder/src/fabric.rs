@@ -7,6 +7,6 @@ mod load;
 mod statistics;
 mod times;
 
-pub use load::{Message, load, load_of_events};
-pub use statistics::{Counter, Messages, Statistics};
-pub use times::Times;
+pub use load::{LoadMessage, load, load_of_events};
+pub use statistics::{Counter, MessageTotals, Statistics};
+pub use times::TimePercentiles;

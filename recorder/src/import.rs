@@ -18,4 +18,4 @@ pub mod telnet;
 mod udp;
 pub mod walk;
 
-pub use recognise::{Kind, recognise};
+pub use recognise::{ImportKind, recognise};

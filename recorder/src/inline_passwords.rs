@@ -10,13 +10,13 @@ const KSHELL: &[u8] = b"100 HELLO ";
 /// A detector of login commands that contain a password. It examines each piece by itself, because programs
 /// send such a line at once.
 #[derive(Debug, Default)]
-pub(crate) struct InLine {
+pub(crate) struct InlinePasswords {
     is_kshell: bool,
 }
 
-impl InLine {
+impl InlinePasswords {
     /// Returns the range of a password in the bytes that one side sent.
-    pub(crate) fn secret(&mut self, from: Side, bytes: &[u8]) -> Option<Range<usize>> {
+    pub(crate) fn find_password(&mut self, from: Side, bytes: &[u8]) -> Option<Range<usize>> {
         if from == Side::Device {
             self.is_kshell |= find(bytes, KSHELL).is_some();
             return None;
@@ -52,9 +52,9 @@ mod tests {
     use super::*;
 
     fn secret<'a>(greeting: &str, line: &'a str) -> Option<&'a str> {
-        let mut in_line = InLine::default();
-        assert_eq!(in_line.secret(Side::Device, greeting.as_bytes()), None);
-        in_line.secret(Side::Agent, line.as_bytes()).map(|range| &line[range])
+        let mut in_line = InlinePasswords::default();
+        assert_eq!(in_line.find_password(Side::Device, greeting.as_bytes()), None);
+        in_line.find_password(Side::Agent, line.as_bytes()).map(|range| &line[range])
     }
 
     #[test]

@@ -24,7 +24,7 @@ pub mod run;
 pub mod tape;
 pub mod walk;
 
-pub use link::Link;
-pub use place::Place;
-pub use proxy::Proxy;
-pub use tape::Tape;
+pub use link::DeviceLink;
+pub use place::ListenLocation;
+pub use proxy::RecordingProxy;
+pub use tape::RedactingWriter;

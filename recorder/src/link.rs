@@ -14,11 +14,11 @@ use fencelab_transcript::LinkInfo;
 use fencelab_transcript::scan::Scan;
 use serde_json::Value;
 
-pub use console::Streams;
-pub use datagrams::{DatagramProtocol, Datagrams, Session, Taps};
+pub use console::StreamSettings;
+pub use datagrams::{DatagramProtocol, DatagramSettings, SessionContext, TapFactory};
 
 /// A protocol that the recorder supports: its names, ports and secrets.
-pub trait Protocol: fmt::Debug + Send + Sync {
+pub trait RecordedProtocol: fmt::Debug + Send + Sync {
     /// Returns the header's `link.protocol`.
     fn name(&self) -> &'static str;
 
@@ -46,41 +46,41 @@ pub trait Protocol: fmt::Debug + Send + Sync {
 
 /// A protocol with the credentials that may occur in it. A recording needs nothing else.
 #[derive(Clone)]
-pub struct Link {
-    protocol: &'static dyn Protocol,
-    carries: Carries,
+pub struct DeviceLink {
+    protocol: &'static dyn RecordedProtocol,
+    carries: LinkKind,
     secrets: Scan,
     knows_credentials: bool,
 }
 
 /// Whether a link carries datagrams or streams, with the settings for that kind.
 #[derive(Clone)]
-pub enum Carries {
+pub enum LinkKind {
     /// Datagrams, which are decoded into messages.
-    Datagrams(Datagrams),
+    Datagrams(DatagramSettings),
     /// Byte streams, which are recorded as text.
-    Streams(Streams),
+    Streams(StreamSettings),
 }
 
-impl Link {
+impl DeviceLink {
     /// Creates a datagram link with the secrets that must not be written.
     #[must_use]
-    pub fn of_datagrams(datagrams: Datagrams, secrets: Scan) -> Self {
-        Self::new(datagrams.protocol(), Carries::Datagrams(datagrams), secrets)
+    pub fn from_datagrams(datagrams: DatagramSettings, secrets: Scan) -> Self {
+        Self::new(datagrams.protocol(), LinkKind::Datagrams(datagrams), secrets)
     }
 
-    fn new(protocol: &'static dyn Protocol, carries: Carries, secrets: Scan) -> Self {
+    fn new(protocol: &'static dyn RecordedProtocol, carries: LinkKind, secrets: Scan) -> Self {
         let knows_credentials = !secrets.is_empty();
         Self { protocol, carries, secrets, knows_credentials }
     }
 
     /// Returns the protocol.
-    pub fn protocol(&self) -> &'static dyn Protocol {
+    pub fn protocol(&self) -> &'static dyn RecordedProtocol {
         self.protocol
     }
 
     /// Returns whether the link carries datagrams or streams.
-    pub fn carries(&self) -> &Carries {
+    pub fn kind(&self) -> &LinkKind {
         &self.carries
     }
 
@@ -100,8 +100,8 @@ impl Link {
     /// `redacted`.
     pub(crate) fn clean(&self, body: &mut Value) -> Vec<&'static str> {
         match &self.carries {
-            Carries::Datagrams(datagrams) => datagrams.clean(body),
-            Carries::Streams(_) => Vec::new(),
+            LinkKind::Datagrams(datagrams) => datagrams.clean(body),
+            LinkKind::Streams(_) => Vec::new(),
         }
     }
 
@@ -117,7 +117,7 @@ impl Link {
     }
 }
 
-impl fmt::Debug for Link {
+impl fmt::Debug for DeviceLink {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Link")
             .field("protocol", &self.protocol.name())
@@ -127,22 +127,22 @@ impl fmt::Debug for Link {
 }
 
 /// Returns the supported protocols, sorted by name.
-pub fn protocols() -> &'static [&'static dyn Protocol] {
+pub fn protocols() -> &'static [&'static dyn RecordedProtocol] {
     &[
         &web::HTTP,
         &web::HTTPS,
-        &ipmi::Ipmi,
-        &console::Raw,
+        &ipmi::IpmiOverLan,
+        &console::RawConsole,
         &web::REDFISH,
-        &console::Serial,
-        &snmp::Snmp,
-        &console::Ssh,
-        &console::Telnet,
+        &console::SerialConsole,
+        &snmp::SnmpOverUdp,
+        &console::SshConsole,
+        &console::TelnetConsole,
         &web::TLS,
     ]
 }
 
 /// Returns the protocol with this name in a header.
-pub fn protocol(name: &str) -> Option<&'static dyn Protocol> {
+pub fn protocol(name: &str) -> Option<&'static dyn RecordedProtocol> {
     protocols().iter().copied().find(|protocol| protocol.name() == name)
 }

@@ -9,15 +9,15 @@ use fencelab_transcript::scan::Secret;
 use fencelab_transcript::{Bytes, Event, Map, Side};
 use fencelab_wire::tap::{Direction, Seen, Tap};
 
-use crate::link::{Datagrams, Taps};
+use crate::link::{DatagramSettings, TapFactory};
 
 /// The converter from the datagrams between one device and all its clients to events. `C` identifies a
 /// client.
-pub struct Listeners<C> {
-    link: Datagrams,
-    taps: Taps,
-    by_client: HashMap<C, Listener>,
-    numbers: Sessions,
+pub struct DatagramTranscriber<C> {
+    link: DatagramSettings,
+    taps: TapFactory,
+    by_client: HashMap<C, ClientTap>,
+    numbers: SessionAllocator,
     redacted: BTreeSet<&'static str>,
     secrets: Vec<Secret>,
 }
@@ -25,11 +25,11 @@ pub struct Listeners<C> {
 /// The number of secrets that are taken from datagrams. Each one is searched for in every event.
 const SECRETS_MAX: usize = 256;
 
-impl<C: Eq + Hash> Listeners<C> {
+impl<C: Eq + Hash> DatagramTranscriber<C> {
     /// Creates a converter for a link and its credentials.
-    pub fn new(link: &Datagrams) -> Self {
+    pub fn new(link: &DatagramSettings) -> Self {
         let by_client = HashMap::new();
-        let numbers = Sessions::default();
+        let numbers = SessionAllocator::default();
         let redacted = BTreeSet::new();
         Self { link: link.clone(), taps: link.taps(), by_client, numbers, redacted, secrets: Vec::new() }
     }
@@ -40,10 +40,10 @@ impl<C: Eq + Hash> Listeners<C> {
         let secret = link.protocol().clear_secret(datagram);
         let new = secret.filter(|secret| secrets.len() < SECRETS_MAX && !secrets.contains(secret));
         secrets.extend(new);
-        let listener = by_client.entry(client).or_insert_with(|| Listener::new(taps()));
-        let mut recording = Recording { at, link, numbers, redacted, events: Vec::new() };
+        let listener = by_client.entry(client).or_insert_with(|| ClientTap::new(taps()));
+        let mut recording = DatagramContext { at, link, numbers, redacted, events: Vec::new() };
         for seen in listener.tap.observe(direction, datagram) {
-            listener.event(seen, &mut recording);
+            listener.handle_event(seen, &mut recording);
         }
         recording.events
     }
@@ -65,22 +65,22 @@ impl<C: Eq + Hash> Listeners<C> {
 }
 
 /// The events of the current datagram, and the state that all clients share.
-struct Recording<'a> {
+struct DatagramContext<'a> {
     at: Duration,
-    link: &'a Datagrams,
-    numbers: &'a mut Sessions,
+    link: &'a DatagramSettings,
+    numbers: &'a mut SessionAllocator,
     redacted: &'a mut BTreeSet<&'static str>,
     events: Vec<Event>,
 }
 
 /// A source of session numbers, starting at 1.
 #[derive(Debug, Default)]
-struct Sessions {
+struct SessionAllocator {
     last: u32,
 }
 
-impl Sessions {
-    fn next(&mut self) -> u32 {
+impl SessionAllocator {
+    fn allocate(&mut self) -> u32 {
         self.last = self.last.saturating_add(1);
         self.last
     }
@@ -91,54 +91,54 @@ const SESSIONS_MAX: usize = 4096;
 
 /// The tap and the sessions of one client.
 #[derive(Debug)]
-struct Listener {
+struct ClientTap {
     tap: Box<dyn Tap>,
     /// The sessions by the number that the tap gave them.
-    sessions: BTreeMap<u32, Session>,
+    sessions: BTreeMap<u32, TrackedSession>,
 }
 
 /// The state of one session of a tap.
 #[derive(Clone, Copy, Debug)]
-struct Session {
+struct TrackedSession {
     /// Its number in the transcript.
     number: u32,
-    stage: Stage,
+    stage: SessionPhase,
 }
 
 /// The phase of a session.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum Stage {
+enum SessionPhase {
     SettingUp,
     Open,
     Closed,
 }
 
-impl Listener {
+impl ClientTap {
     fn new(tap: Box<dyn Tap>) -> Self {
         Self { tap, sessions: BTreeMap::new() }
     }
 
-    fn event(&mut self, seen: Seen, recording: &mut Recording<'_>) {
+    fn handle_event(&mut self, seen: Seen, recording: &mut DatagramContext<'_>) {
         let at = recording.at;
         match seen {
             Seen::Open { session, details } => {
                 let mut known = self.session(session, recording.numbers);
-                if known.stage != Stage::SettingUp {
+                if known.stage != SessionPhase::SettingUp {
                     // This number already belongs to a session whose start was not captured, so the new one
                     // needs another.
-                    known.number = recording.numbers.next();
+                    known.number = recording.numbers.allocate();
                 }
-                self.sessions.insert(session, Session { stage: Stage::Open, ..known });
+                self.sessions.insert(session, TrackedSession { stage: SessionPhase::Open, ..known });
                 recording.events.push(Event::open(at, known.number, details));
             }
             Seen::Say { session, from_device, protocol, mut value, redacted, sets_up } => {
                 recording.redacted.extend(redacted);
                 recording.redacted.extend(recording.link.clean(&mut value));
-                let number = self.speaking(session, sets_up, recording);
+                let number = self.session_number(session, sets_up, recording);
                 recording.events.push(Event::say_object(at, number, side(from_device), protocol, value));
             }
             Seen::Opaque { session, from_device, bytes, why } => {
-                let known = self.sessions.get(&session).filter(|known| known.stage == Stage::Open);
+                let known = self.sessions.get(&session).filter(|known| known.stage == SessionPhase::Open);
                 let number = known.map_or(0, |known| known.number);
                 // The tap could not decode these bytes, so the protocol must locate the secrets in them.
                 let mut masked = Bytes::from(bytes.as_slice());
@@ -151,9 +151,9 @@ impl Listener {
             }
             Seen::Close { session, by_device } => {
                 if let Some(known) =
-                    self.sessions.get_mut(&session).filter(|known| known.stage == Stage::Open)
+                    self.sessions.get_mut(&session).filter(|known| known.stage == SessionPhase::Open)
                 {
-                    known.stage = Stage::Closed;
+                    known.stage = SessionPhase::Closed;
                     recording.events.push(Event::close(at, known.number, side(by_device)));
                 }
             }
@@ -161,33 +161,33 @@ impl Listener {
     }
 
     /// Returns a session of the tap, and creates it if necessary.
-    fn session(&mut self, session: u32, numbers: &mut Sessions) -> Session {
+    fn session(&mut self, session: u32, numbers: &mut SessionAllocator) -> TrackedSession {
         if self.sessions.len() >= SESSIONS_MAX && !self.sessions.contains_key(&session) {
             self.sessions.pop_first();
         }
-        let new = || Session { number: numbers.next(), stage: Stage::SettingUp };
+        let new = || TrackedSession { number: numbers.allocate(), stage: SessionPhase::SettingUp };
         *self.sessions.entry(session).or_insert_with(new)
     }
 
     /// Returns the transcript's session number for a message. Only setup messages precede the `open`, so any
     /// other message opens a session whose setup was not captured. Messages after the `close` belong to no
     /// session.
-    fn speaking(&mut self, session: u32, sets_up: bool, recording: &mut Recording<'_>) -> u32 {
+    fn session_number(&mut self, session: u32, sets_up: bool, recording: &mut DatagramContext<'_>) -> u32 {
         if session == 0 {
             return 0;
         }
         let known = self.session(session, recording.numbers);
         match known.stage {
-            Stage::Open => known.number,
-            Stage::SettingUp if sets_up => known.number,
-            Stage::SettingUp => {
-                self.sessions.insert(session, Session { stage: Stage::Open, ..known });
+            SessionPhase::Open => known.number,
+            SessionPhase::SettingUp if sets_up => known.number,
+            SessionPhase::SettingUp => {
+                self.sessions.insert(session, TrackedSession { stage: SessionPhase::Open, ..known });
                 let mut details = Map::new();
                 details.insert("unheard".into(), "the start of this session was not recorded".into());
                 recording.events.push(Event::open(recording.at, known.number, details));
                 known.number
             }
-            Stage::Closed => 0,
+            SessionPhase::Closed => 0,
         }
     }
 }

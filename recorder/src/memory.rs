@@ -9,22 +9,22 @@ const INTERVAL: u64 = 1024;
 
 /// A budget of memory: a share of what was free when the budget was created.
 #[derive(Clone, Copy, Debug)]
-pub struct Room {
+pub struct MemoryBudget {
     /// The size to which the process may grow.
     limit: u64,
     items: u64,
     is_full: bool,
 }
 
-impl Room {
+impl MemoryBudget {
     /// Allows one of `parts` equal parts. The others are for growing lists and for the work on what was read.
     #[must_use]
-    pub fn one_of(parts: u64) -> Self {
+    pub fn with_share(parts: u64) -> Self {
         let free = [
             available(),
-            of_group(),
-            of_limit(Resource::RLIMIT_AS, "VmSize:"),
-            of_limit(Resource::RLIMIT_DATA, "VmData:"),
+            left_in_cgroup(),
+            left_in_rlimit(Resource::RLIMIT_AS, "VmSize:"),
+            left_in_rlimit(Resource::RLIMIT_DATA, "VmData:"),
         ]
         .into_iter()
         .flatten()
@@ -34,7 +34,7 @@ impl Room {
     }
 
     /// Counts an item that is kept, and returns whether there is room for more.
-    pub fn take(&mut self) -> bool {
+    pub fn admit_item(&mut self) -> bool {
         self.items += 1;
         self.is_full |= self.items.is_multiple_of(INTERVAL) && size() > Some(self.limit);
         !self.is_full
@@ -59,14 +59,14 @@ fn available() -> Option<u64> {
 }
 
 /// Returns the memory that the process's control group has left, if it has a limit, as in a container.
-fn of_group() -> Option<u64> {
+fn left_in_cgroup() -> Option<u64> {
     let read = |name: &str| fs::read_to_string(format!("/sys/fs/cgroup/{name}")).ok();
     // Cached files do not count, because the kernel frees them on demand.
     number(&read("memory.max")?, "")?.checked_sub(number(&read("memory.stat")?, "anon ")?)
 }
 
 /// Returns what is left of `ulimit -v` or `ulimit -d`.
-fn of_limit(resource: Resource, usage: &str) -> Option<u64> {
+fn left_in_rlimit(resource: Resource, usage: &str) -> Option<u64> {
     let (limit, _) = getrlimit(resource).ok()?;
     let used = in_kilobytes(&fs::read_to_string("/proc/self/status").ok()?, usage)?;
     Some(limit.saturating_sub(used))

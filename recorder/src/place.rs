@@ -6,16 +6,16 @@ use std::path::PathBuf;
 
 /// The socket address or terminal path at which clients reach a proxy or an emulated device.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Place {
+pub enum ListenLocation {
     /// At a socket.
     Address(SocketAddr),
     /// At a pseudo-terminal that stands in for a serial port.
     Path(PathBuf),
 }
 
-impl Place {
+impl ListenLocation {
     /// Converts a listening address. An unspecified address becomes loopback.
-    pub(crate) fn of(address: SocketAddr) -> Self {
+    pub(crate) fn from_address(address: SocketAddr) -> Self {
         let ip = match address.ip() {
             IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
             IpAddr::V6(ip) if ip.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
@@ -35,7 +35,7 @@ impl Place {
 
     /// Returns the words with `{host}` and `{port}`, or `{path}`, replaced.
     #[must_use]
-    pub fn filled_in(&self, words: &[String]) -> Vec<String> {
+    pub fn substitute(&self, words: &[String]) -> Vec<String> {
         let fill = |word: &String| match self {
             Self::Address(address) => word
                 .replace("{host}", &address.ip().to_string())
@@ -46,7 +46,7 @@ impl Place {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for ListenLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Address(address) => address.fmt(f),
@@ -65,12 +65,12 @@ mod tests {
 
     #[test]
     fn places_are_filled_in_wherever_they_stand() {
-        let address = Place::of("[::]:623".parse().unwrap());
-        let filled = address.filled_in(&words("x {host}:{port} --ip={host} {path} {other}"));
+        let address = ListenLocation::from_address("[::]:623".parse().unwrap());
+        let filled = address.substitute(&words("x {host}:{port} --ip={host} {path} {other}"));
         assert_eq!(filled, words("x ::1:623 --ip=::1 {path} {other}"));
-        let path = Place::Path(PathBuf::from("/dev/pts/7"));
+        let path = ListenLocation::Path(PathBuf::from("/dev/pts/7"));
         assert_eq!(
-            path.filled_in(&words("x --ip={path},19200 {port}")),
+            path.substitute(&words("x --ip={path},19200 {port}")),
             words("x --ip=/dev/pts/7,19200 {port}")
         );
     }

@@ -22,15 +22,15 @@ use std::time::{Duration, Instant};
 use fencelab_transcript::Mark;
 use fencelab_wire::tap::Direction;
 
-use crate::dialogues::Said;
-use crate::link::console::Carrier;
-use crate::link::{Carries, Streams};
-use crate::{Link, Place, Tape};
-use datagrams::Relay;
+use crate::dialogues::StreamEvent;
+use crate::link::console::StreamCarrier;
+use crate::link::{LinkKind, StreamSettings};
+use crate::{DeviceLink, ListenLocation, RedactingWriter};
+use datagrams::DatagramRelay;
 #[cfg(feature = "fuzzing")]
 pub use streams::ssh::fuzz::take as fuzz_ssh;
-use streams::{Clients, Exchange};
-use writer::Scribe;
+use streams::{ConnectedClients, ReporterFactory};
+use writer::EventWriter;
 
 /// The time that the stream relay may take to stop.
 const STOP: Duration = Duration::from_secs(2);
@@ -41,7 +41,7 @@ const QUEUE_MAX: usize = 65_536;
 
 /// The limits on the clients that a proxy keeps and waits for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Limits {
+pub struct ProxyLimits {
     /// The most datagram clients at a time. For a new one, the client that has been silent longest is
     /// forgotten.
     pub clients_max: usize,
@@ -51,7 +51,7 @@ pub struct Limits {
     pub settle: Duration,
 }
 
-impl Default for Limits {
+impl Default for ProxyLimits {
     /// 256 clients, 5 minutes, half a second.
     fn default() -> Self {
         Self { clients_max: 256, idle: Duration::from_secs(300), settle: Duration::from_millis(500) }
@@ -60,7 +60,7 @@ impl Default for Limits {
 
 /// The totals and warnings of a finished recording.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Summary {
+pub struct RecordingSummary {
     /// The number of clients, including those that sent nothing.
     pub clients: u64,
     /// The last reason why the device could not be reached.
@@ -96,24 +96,24 @@ impl From<SocketAddr> for DeviceAddress {
 
 /// A running proxy. If it is dropped without [`finish`](Self::finish), it stops and still writes what it has
 /// relayed.
-pub struct Proxy {
-    place: Place,
+pub struct RecordingProxy {
+    place: ListenLocation,
     started: Instant,
     settle_limit: Duration,
-    notes: SyncSender<Note>,
-    relaying: Mutex<Option<Relaying>>,
-    writer_thread: Mutex<Option<JoinHandle<Result<Summary, fencelab_transcript::Error>>>>,
+    notes: SyncSender<RelayMessage>,
+    relaying: Mutex<Option<RelayHandle>>,
+    writer_thread: Mutex<Option<JoinHandle<Result<RecordingSummary, fencelab_transcript::Error>>>>,
 }
 
 /// The handle of the thread or runtime that relays.
-enum Relaying {
+enum RelayHandle {
     /// The thread ends when this socket is closed.
     Datagrams(UnixStream, JoinHandle<()>),
-    Streams(tokio::runtime::Runtime, Arc<Clients>),
+    Streams(tokio::runtime::Runtime, Arc<ConnectedClients>),
 }
 
 /// A message from the relay to the thread that writes the transcript.
-enum Note {
+enum RelayMessage {
     Datagram {
         at: Instant,
         client: u64,
@@ -134,7 +134,7 @@ enum Note {
     Stream {
         at: Instant,
         stream: u64,
-        said: Said,
+        said: StreamEvent,
     },
     Mark {
         at: Instant,
@@ -143,7 +143,7 @@ enum Note {
     Finish,
 }
 
-impl Proxy {
+impl RecordingProxy {
     /// Starts relaying from `listen` to `device`, and recording to `tape`. With port 0, the kernel chooses a
     /// port. With the link's credentials, encrypted sessions are recorded in plain text.
     ///
@@ -152,31 +152,31 @@ impl Proxy {
     pub fn start(
         listen: SocketAddr,
         device: impl Into<DeviceAddress>,
-        link: Link,
-        tape: Tape,
+        link: DeviceLink,
+        tape: RedactingWriter,
     ) -> io::Result<Self> {
-        Self::start_limited(listen, device, link, tape, Limits::default())
+        Self::start_limited(listen, device, link, tape, ProxyLimits::default())
     }
 
-    /// Starts a proxy like [`Proxy::start`], with other limits.
+    /// Starts a proxy like [`RecordingProxy::start`], with other limits.
     ///
     /// # Errors
-    /// As [`Proxy::start`].
+    /// As [`RecordingProxy::start`].
     pub fn start_limited(
         listen: SocketAddr,
         device: impl Into<DeviceAddress>,
-        link: Link,
-        tape: Tape,
-        limits: Limits,
+        link: DeviceLink,
+        tape: RedactingWriter,
+        limits: ProxyLimits,
     ) -> io::Result<Self> {
         let device = device.into();
         Self::begin(link, tape, limits.settle, |carries, notes| match carries {
-            Carries::Datagrams(_) => relay_datagrams(listen, device.socket, limits, notes),
-            Carries::Streams(streams) => {
-                let exchange = Exchange::new(notes);
+            LinkKind::Datagrams(_) => relay_datagrams(listen, device.socket, limits, notes),
+            LinkKind::Streams(streams) => {
+                let exchange = ReporterFactory::new(notes);
                 let clients = Arc::clone(exchange.clients());
                 let (address, runtime) = streams::start(listen, device, streams, exchange)?;
-                Ok((Place::of(address), Relaying::Streams(runtime, clients)))
+                Ok((ListenLocation::from_address(address), RelayHandle::Streams(runtime, clients)))
             }
         })
     }
@@ -187,30 +187,30 @@ impl Proxy {
     /// # Errors
     /// The port cannot be opened or configured, no pseudo-terminal is available, or the link is not a serial
     /// line.
-    pub fn at_port(port: &Path, link: Link, tape: Tape) -> io::Result<Self> {
-        Self::begin(link, tape, Limits::default().settle, |carries, notes| match carries {
-            Carries::Streams(Streams { carrier: Carrier::Serial(line), .. }) => {
-                let exchange = Exchange::new(notes);
+    pub fn start_serial(port: &Path, link: DeviceLink, tape: RedactingWriter) -> io::Result<Self> {
+        Self::begin(link, tape, ProxyLimits::default().settle, |carries, notes| match carries {
+            LinkKind::Streams(StreamSettings { carrier: StreamCarrier::Serial(line), .. }) => {
+                let exchange = ReporterFactory::new(notes);
                 let clients = Arc::clone(exchange.clients());
                 let (path, runtime) = serial::start(port, *line, exchange)?;
-                Ok((Place::Path(path), Relaying::Streams(runtime, clients)))
+                Ok((ListenLocation::Path(path), RelayHandle::Streams(runtime, clients)))
             }
             _ => Err(io::Error::new(io::ErrorKind::Unsupported, "that link has no port but an address")),
         })
     }
 
     fn begin(
-        link: Link,
-        tape: Tape,
+        link: DeviceLink,
+        tape: RedactingWriter,
         settle_limit: Duration,
-        relay: impl FnOnce(&Carries, SyncSender<Note>) -> io::Result<(Place, Relaying)>,
+        relay: impl FnOnce(&LinkKind, SyncSender<RelayMessage>) -> io::Result<(ListenLocation, RelayHandle)>,
     ) -> io::Result<Self> {
         let started = Instant::now();
         let (notes, heard) = sync_channel(QUEUE_MAX);
-        let (place, relaying) = relay(link.carries(), notes.clone())?;
+        let (place, relaying) = relay(link.kind(), notes.clone())?;
         let writer_thread = std::thread::Builder::new()
             .name("fencelab-scribe".into())
-            .spawn(move || Scribe::new(tape, &link, started).write(&heard))?;
+            .spawn(move || EventWriter::new(tape, &link, started).write(&heard))?;
         Ok(Self {
             place,
             started,
@@ -222,7 +222,7 @@ impl Proxy {
     }
 
     /// Returns where clients reach the proxy.
-    pub fn place(&self) -> &Place {
+    pub fn location(&self) -> &ListenLocation {
         &self.place
     }
 
@@ -234,15 +234,15 @@ impl Proxy {
     /// Adds a mark to the transcript, after everything that has been relayed so far.
     pub fn mark(&self, mark: Mark) {
         // The writer lives until `finish`, which reports any failure.
-        let _ = self.notes.send(Note::Mark { at: Instant::now(), mark: Box::new(mark) });
+        let _ = self.notes.send(RelayMessage::Mark { at: Instant::now(), mark: Box::new(mark) });
     }
 
     /// Waits briefly until all connections are closed, so that the last bytes of clients that have exited
     /// come before the next mark. Connections that stay open only cost the time limit. With datagrams it
     /// returns at once.
     pub fn settle(&self) {
-        let clients = match &*taken(&self.relaying) {
-            Some(Relaying::Streams(_, clients)) => Arc::clone(clients),
+        let clients = match &*lock_ignoring_poison(&self.relaying) {
+            Some(RelayHandle::Streams(_, clients)) => Arc::clone(clients),
             _ => return,
         };
         clients.wait_until_gone(self.settle_limit);
@@ -253,33 +253,33 @@ impl Proxy {
     ///
     /// # Errors
     /// The first event that could not be written, if any.
-    pub fn finish(&self) -> Result<Summary, fencelab_transcript::Error> {
-        self.end().unwrap_or(Ok(Summary::default()))
+    pub fn finish(&self) -> Result<RecordingSummary, fencelab_transcript::Error> {
+        self.end().unwrap_or(Ok(RecordingSummary::default()))
     }
 
-    fn end(&self) -> Option<Result<Summary, fencelab_transcript::Error>> {
-        let relaying = taken(&self.relaying).take();
+    fn end(&self) -> Option<Result<RecordingSummary, fencelab_transcript::Error>> {
+        let relaying = lock_ignoring_poison(&self.relaying).take();
         let mut connected = 0;
         match relaying {
-            Some(Relaying::Datagrams(stop, relay)) => {
+            Some(RelayHandle::Datagrams(stop, relay)) => {
                 drop(stop);
                 // If the relay panicked, its thread has printed that. What it relayed is still written.
                 let _ = relay.join();
             }
-            Some(Relaying::Streams(runtime, clients)) => {
+            Some(RelayHandle::Streams(runtime, clients)) => {
                 runtime.shutdown_timeout(STOP);
-                connected = clients.seen();
+                connected = clients.total();
             }
             None => {}
         }
-        let _ = self.notes.send(Note::Finish);
-        let writer_thread = taken(&self.writer_thread).take();
+        let _ = self.notes.send(RelayMessage::Finish);
+        let writer_thread = lock_ignoring_poison(&self.writer_thread).take();
         let summary = writer_thread?.join().ok()?;
-        Some(summary.map(|summary| Summary { clients: summary.clients.max(connected), ..summary }))
+        Some(summary.map(|summary| RecordingSummary { clients: summary.clients.max(connected), ..summary }))
     }
 }
 
-impl Drop for Proxy {
+impl Drop for RecordingProxy {
     fn drop(&mut self) {
         if let Some(Err(error)) = self.end() {
             tracing::error!("the recording is not complete: {error}");
@@ -289,25 +289,25 @@ impl Drop for Proxy {
 
 /// Locks a mutex and ignores poisoning. No thread panics while it holds one, and the data would be valid
 /// anyway.
-fn taken<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+fn lock_ignoring_poison<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn relay_datagrams(
     listen: SocketAddr,
     device: SocketAddr,
-    limits: Limits,
-    notes: SyncSender<Note>,
-) -> io::Result<(Place, Relaying)> {
+    limits: ProxyLimits,
+    notes: SyncSender<RelayMessage>,
+) -> io::Result<(ListenLocation, RelayHandle)> {
     let socket = UdpSocket::bind(listen)
         .map_err(|error| io::Error::new(error.kind(), format!("cannot listen on {listen}: {error}")))?;
     let address = socket.local_addr()?;
     let (stop, stopped) = UnixStream::pair()?;
-    let relay = Relay::new(socket, device, limits, notes, stopped)?;
+    let relay = DatagramRelay::new(socket, device, limits, notes, stopped)?;
     let relay = std::thread::Builder::new().name("fencelab-relay".into()).spawn(move || {
         if let Err(error) = relay.run() {
             tracing::error!("the proxy on {address} ends: {error}");
         }
     })?;
-    Ok((Place::of(address), Relaying::Datagrams(stop, relay)))
+    Ok((ListenLocation::from_address(address), RelayHandle::Datagrams(stop, relay)))
 }

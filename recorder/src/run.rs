@@ -8,40 +8,40 @@ use std::process::{Command, ExitStatus, Stdio};
 
 use fencelab_transcript::Mark;
 
-use crate::Proxy;
-use input::Input;
-pub use intent::Intent;
+use crate::RecordingProxy;
+use input::PipedOptions;
+pub use intent::CommandIntent;
 
 /// A command that is to run against a proxy.
 #[derive(Debug)]
-pub struct Run {
+pub struct RecordedCommand {
     command: Vec<String>,
-    input: Option<Input>,
-    intent: Intent,
+    input: Option<PipedOptions>,
+    intent: CommandIntent,
 }
 
-impl Run {
+impl RecordedCommand {
     /// Reads the action and the plug from a command's arguments. A command without arguments gets its options
     /// on standard input, as fence agents do, so that is read too unless it is a terminal.
     pub fn new(command: &[String]) -> Self {
-        let input = if command.len() == 1 { Input::take() } else { None };
-        let intent = match input.as_ref().and_then(Input::text) {
-            Some(text) => Intent::of_input(text),
-            None => Intent::of(command),
+        let input = if command.len() == 1 { PipedOptions::take() } else { None };
+        let intent = match input.as_ref().and_then(PipedOptions::text) {
+            Some(text) => CommandIntent::from_input(text),
+            None => CommandIntent::from_command(command),
         };
         Self { command: command.to_vec(), input, intent }
     }
 
     /// Overrides the action and the plug with those that `intent` has.
     #[must_use]
-    pub fn with(mut self, intent: Intent) -> Self {
+    pub fn with_intent(mut self, intent: CommandIntent) -> Self {
         self.intent.action = intent.action.or(self.intent.action);
         self.intent.plug = intent.plug.or(self.intent.plug);
         self
     }
 
     /// Returns the command's action and plug.
-    pub fn intent(&self) -> &Intent {
+    pub fn intent(&self) -> &CommandIntent {
         &self.intent
     }
 
@@ -51,9 +51,9 @@ impl Run {
     ///
     /// # Errors
     /// The command cannot be started.
-    pub fn against(self, proxy: &Proxy) -> io::Result<ExitStatus> {
+    pub fn run_against(self, proxy: &RecordingProxy) -> io::Result<ExitStatus> {
         let Self { command, input, intent } = self;
-        let command = proxy.place().filled_in(&command);
+        let command = proxy.location().substitute(&command);
         let Some((program, args)) = command.split_first() else {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "no command is given after `--`"));
         };
@@ -65,7 +65,7 @@ impl Run {
         proxy.mark(intent.mark(Mark::BEGIN));
         let status = child.spawn().and_then(|mut child| {
             if let (Some(input), Some(stdin)) = (input, child.stdin.take()) {
-                input.pass_on(stdin, proxy.place());
+                input.pass_on(stdin, proxy.location());
             }
             child.wait()
         });
@@ -76,19 +76,20 @@ impl Run {
     }
 }
 
-impl Intent {
+impl CommandIntent {
     /// Returns the mark for the begin or the end of the command.
     pub fn mark(&self, phase: &str) -> Mark {
         Mark { action: self.action.clone(), plug: self.plug.clone(), ..Mark::new(phase) }
     }
 }
 
-/// Runs a command against the proxy as [`Run::against`] does. It inherits standard input.
+/// Runs a command against the proxy as [`RecordedCommand::run_against`] does. It inherits standard input.
 ///
 /// # Errors
 /// The command cannot be started.
-pub fn run(command: &[String], proxy: &Proxy) -> io::Result<ExitStatus> {
-    Run { command: command.to_vec(), input: None, intent: Intent::of(command) }.against(proxy)
+pub fn run(command: &[String], proxy: &RecordingProxy) -> io::Result<ExitStatus> {
+    RecordedCommand { command: command.to_vec(), input: None, intent: CommandIntent::from_command(command) }
+        .run_against(proxy)
 }
 
 /// Returns the exit code as a shell reports it: 128 plus the signal if the command was killed.

@@ -25,7 +25,7 @@ const REREAD_BYTES: u64 = 4 << 20;
 /// secret is not dropped; its whole content is masked instead. If a secret becomes known after the file
 /// already contains it, the file is replaced by a masked copy. The same happens at the end of a line in which
 /// a secret was typed key by key.
-pub struct Tape {
+pub struct RedactingWriter {
     writer: Writer<Box<dyn Write + Send>>,
     redactor: Redactor,
     last: Duration,
@@ -45,11 +45,11 @@ pub struct Tape {
     has_spread_secret: bool,
 }
 
-impl Tape {
+impl RedactingWriter {
     /// Starts a new file. An existing file is never overwritten.
     ///
     /// If the header's `redacted` is empty, it becomes what its link's protocol
-    /// [masks](crate::link::Protocol::redacted).
+    /// [masks](crate::link::RecordedProtocol::redacted).
     ///
     /// # Errors
     /// The file exists or cannot be written, or the header holds a secret.
@@ -57,8 +57,8 @@ impl Tape {
         let file = File::options().write(true).create_new(true).open(path);
         let file = file.map_err(|source| Error::Io { doing: "create", path: PathBuf::from(path), source })?;
         // An empty file would keep the next attempt from using the name.
-        let mut tape =
-            Self::to(Box::new(file), header, secrets).inspect_err(|_| _ = std::fs::remove_file(path))?;
+        let mut tape = Self::from_writer(Box::new(file), header, secrets)
+            .inspect_err(|_| _ = std::fs::remove_file(path))?;
         (tape.path, tape.is_started) = (Some(path.into()), Arc::new(AtomicBool::new(true)));
         Ok(tape)
     }
@@ -68,7 +68,7 @@ impl Tape {
     /// # Errors
     /// The file cannot be written, or the header holds a secret.
     pub fn replace(path: &Path, header: Header, secrets: Scan) -> Result<Self, Error> {
-        Self::late(path, true, Arc::new(AtomicBool::new(true)), header, secrets)
+        Self::create_deferred(path, true, Arc::new(AtomicBool::new(true)), header, secrets)
     }
 
     /// Creates the file only when the device first sends something. If it never does, no file is created and
@@ -76,7 +76,12 @@ impl Tape {
     ///
     /// # Errors
     /// The file exists and `overwrite` is false, it cannot be written, or the header holds a secret.
-    pub fn once_answered(path: &Path, overwrite: bool, header: Header, secrets: Scan) -> Result<Self, Error> {
+    pub fn create_on_answer(
+        path: &Path,
+        overwrite: bool,
+        header: Header,
+        secrets: Scan,
+    ) -> Result<Self, Error> {
         let cannot = |source| Error::Io { doing: "create", path: PathBuf::from(path), source };
         // Check the path now, so that an error is reported before any traffic.
         if overwrite && path.exists() {
@@ -84,24 +89,24 @@ impl Tape {
         } else {
             File::create_new(path).and_then(|_| std::fs::remove_file(path)).map_err(cannot)?;
         }
-        Self::late(path, overwrite, Arc::default(), header, secrets)
+        Self::create_deferred(path, overwrite, Arc::default(), header, secrets)
     }
 
-    fn late(
+    fn create_deferred(
         path: &Path,
         overwrite: bool,
         is_answered: Arc<AtomicBool>,
         header: Header,
         secrets: Scan,
     ) -> Result<Self, Error> {
-        let late = LateFile {
+        let late = DeferredFile {
             path: PathBuf::from(path),
             overwrite,
             is_answered: Arc::clone(&is_answered),
             held: Vec::new(),
             file: None,
         };
-        let mut tape = Self::to(Box::new(late), header, secrets)?;
+        let mut tape = Self::from_writer(Box::new(late), header, secrets)?;
         (tape.path, tape.is_started) = (Some(path.into()), is_answered);
         Ok(tape)
     }
@@ -111,7 +116,11 @@ impl Tape {
     ///
     /// # Errors
     /// The header cannot be written or holds a secret.
-    pub fn to(destination: Box<dyn Write + Send>, mut header: Header, secrets: Scan) -> Result<Self, Error> {
+    pub fn from_writer(
+        destination: Box<dyn Write + Send>,
+        mut header: Header,
+        secrets: Scan,
+    ) -> Result<Self, Error> {
         if header.redacted.is_empty() {
             let protocol = link::protocol(&header.link.protocol);
             let names = protocol.map_or(&[][..], |protocol| protocol.redacted());
@@ -134,7 +143,7 @@ impl Tape {
     }
 
     /// Masks these secrets too, also in what has been written.
-    pub fn know(&mut self, secrets: &[Secret]) {
+    pub fn add_secrets(&mut self, secrets: &[Secret]) {
         self.redactor.extend(secrets);
     }
 
@@ -257,7 +266,7 @@ impl Tape {
     }
 }
 
-impl Drop for Tape {
+impl Drop for RedactingWriter {
     fn drop(&mut self) {
         if let Err(error) = self.finish() {
             tracing::error!("{error}");
@@ -266,7 +275,7 @@ impl Drop for Tape {
 }
 
 /// A file that is created with the device's first answer. Earlier output is buffered until then.
-struct LateFile {
+struct DeferredFile {
     path: PathBuf,
     overwrite: bool,
     is_answered: Arc<AtomicBool>,
@@ -274,7 +283,7 @@ struct LateFile {
     file: Option<File>,
 }
 
-impl Write for LateFile {
+impl Write for DeferredFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if let Some(file) = &mut self.file {
             return file.write(bytes);
@@ -304,11 +313,11 @@ impl Write for LateFile {
 
 /// Returns the current time in the format of the header's `captured`.
 pub fn captured_now() -> String {
-    captured(jiff::Timestamp::now())
+    format_captured(jiff::Timestamp::now())
 }
 
 /// Formats a time for the header's `captured`: RFC 3339 in UTC, truncated to microseconds.
-pub(crate) fn captured(time: jiff::Timestamp) -> String {
+pub(crate) fn format_captured(time: jiff::Timestamp) -> String {
     let micros = jiff::Timestamp::from_microsecond(time.as_microsecond());
     micros.unwrap_or(time).to_string()
 }
@@ -324,9 +333,9 @@ mod tests {
 
     /// A buffer that a test can read while the writer owns a clone.
     #[derive(Clone, Default)]
-    struct Shared(Arc<Mutex<Vec<u8>>>);
+    struct SharedBuffer(Arc<Mutex<Vec<u8>>>);
 
-    impl Write for Shared {
+    impl Write for SharedBuffer {
         fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
             self.0.lock().unwrap().write(bytes)
         }
@@ -342,9 +351,10 @@ mod tests {
 
     #[test]
     fn what_is_on_the_tape_can_be_read_at_any_moment_and_holds_no_secret() {
-        let shared = Shared::default();
+        let shared = SharedBuffer::default();
         let scan = Scan::new().with("password", "calvin");
-        let mut tape = Tape::to(Box::new(shared.clone()), header(), scan.clone()).unwrap();
+        let mut tape =
+            RedactingWriter::from_writer(Box::new(shared.clone()), header(), scan.clone()).unwrap();
         let at = Duration::from_millis;
         let events = [
             Event::say_text(at(3), 0, Side::Agent, "root/calvin"),
@@ -371,7 +381,7 @@ mod tests {
             format!("HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n{{\"value\":\"{value}\"}}")
         };
         let request = |value| format!("GET / HTTP/1.1\r\nvmware-api-session-id: {value}\r\n\r\n");
-        let mut tape = Tape::once_answered(&path, false, header(), Scan::new()).unwrap();
+        let mut tape = RedactingWriter::create_on_answer(&path, false, header(), Scan::new()).unwrap();
         tape.record(say(Side::Device, &answer(22, "7f3c9a51e2"))).unwrap();
         tape.record(say(Side::Agent, &request("7f3c9a51e2"))).unwrap();
         tape.record(say(Side::Device, "bye")).unwrap();
@@ -390,7 +400,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("t.jsonl");
         std::fs::write(&path, "precious").unwrap();
-        let error = Tape::create(&path, header(), Scan::new()).err().unwrap().to_string();
+        let error = RedactingWriter::create(&path, header(), Scan::new()).err().unwrap().to_string();
         assert!(error.starts_with("cannot create ") && error.contains("exists"), "{error}");
         assert_eq!(std::fs::read_to_string(&path).unwrap(), "precious");
     }
@@ -400,15 +410,15 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("t.jsonl");
         let say = |side| Event::say_text(Duration::ZERO, 1, side, "x");
-        let mut tape = Tape::once_answered(&path, false, header(), Scan::new()).unwrap();
+        let mut tape = RedactingWriter::create_on_answer(&path, false, header(), Scan::new()).unwrap();
         tape.record(say(Side::Agent)).unwrap();
         assert!(!path.exists());
         tape.record(say(Side::Device)).unwrap();
         tape.record(say(Side::Agent)).unwrap();
         assert_eq!(Transcript::load(&path).unwrap().events.len(), 3);
 
-        assert!(Tape::once_answered(&path, false, header(), Scan::new()).is_err());
-        let mut tape = Tape::once_answered(&path, true, header(), Scan::new()).unwrap();
+        assert!(RedactingWriter::create_on_answer(&path, false, header(), Scan::new()).is_err());
+        let mut tape = RedactingWriter::create_on_answer(&path, true, header(), Scan::new()).unwrap();
         tape.record(say(Side::Agent)).unwrap();
         assert_eq!(
             Transcript::load(&path).unwrap().events.len(),
@@ -419,7 +429,7 @@ mod tests {
         assert_eq!(Transcript::load(&path).unwrap().events.len(), 2);
     }
 
-    fn type_keys(tape: &mut Tape, text: &str) {
+    fn type_keys(tape: &mut RedactingWriter, text: &str) {
         for key in text.chars() {
             for side in [Side::Agent, Side::Device] {
                 tape.record(Event::say_text(Duration::ZERO, 1, side, key)).unwrap();
@@ -439,7 +449,8 @@ mod tests {
             };
             texts.iter().flat_map(both).collect()
         };
-        let mut tape = Tape::create(&path, header(), scan.clone().with("password", secret)).unwrap();
+        let mut tape =
+            RedactingWriter::create(&path, header(), scan.clone().with("password", secret)).unwrap();
         type_keys(&mut tape, &format!("a {secret}\r"));
         assert_eq!(Transcript::load(&path).unwrap().events, line(&["a", " ", "********", "\r"]));
         type_keys(&mut tape, secret);
@@ -447,8 +458,12 @@ mod tests {
         assert_eq!(Transcript::load(&path).unwrap().events, line(&["a", " ", "********", "\r", "********"]));
         assert_eq!(tape.events(), 10);
 
-        let mut piped =
-            Tape::to(Box::new(Shared::default()), header(), scan.with("password", secret)).unwrap();
+        let mut piped = RedactingWriter::from_writer(
+            Box::new(SharedBuffer::default()),
+            header(),
+            scan.with("password", secret),
+        )
+        .unwrap();
         type_keys(&mut piped, secret);
         assert!(piped.finish().is_err());
     }
@@ -460,10 +475,10 @@ mod tests {
         let new = directory.path().join("new.jsonl");
         std::fs::write(&path, "precious").unwrap();
         let in_header = || Scan::new().with("password", "V");
-        assert!(Tape::replace(&path, header(), in_header()).is_err());
+        assert!(RedactingWriter::replace(&path, header(), in_header()).is_err());
         assert_eq!(std::fs::read_to_string(&path).unwrap(), "precious");
-        assert!(Tape::create(&new, header(), in_header()).is_err() && !new.exists());
-        let _tape = Tape::replace(&path, header(), Scan::new()).unwrap();
+        assert!(RedactingWriter::create(&new, header(), in_header()).is_err() && !new.exists());
+        let _tape = RedactingWriter::replace(&path, header(), Scan::new()).unwrap();
         assert_eq!(Transcript::load(&path).unwrap().events, []);
     }
 }

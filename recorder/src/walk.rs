@@ -15,14 +15,14 @@ use fencelab_wire::snmp::tap::Credential;
 use fencelab_wire::snmp::{Binding, Oid, PduKind, Version};
 use fencelab_wire::tap::Direction;
 
-use crate::listen::Listeners;
-use crate::{Link, Tape, link};
-use cursor::{Course, Question};
-pub use private::LeftOut;
+use crate::listen::DatagramTranscriber;
+use crate::{DeviceLink, RedactingWriter, link};
+use cursor::{WalkCursor, WalkRequest};
+pub use private::PrivateSubtree;
 
 /// The settings of a live walk.
 #[derive(Clone, Debug)]
-pub struct Walk {
+pub struct WalkSettings {
     /// Version, and community or user.
     pub login: manager::Config,
     /// The subtrees in the order of the walk. An empty list means 1.3.6.1.
@@ -40,7 +40,7 @@ pub struct Walk {
     pub any_order: bool,
 }
 
-impl Walk {
+impl WalkSettings {
     /// Returns the defaults: 25 objects per request, a timeout of 2 s, 3 retries and at most a million
     /// objects.
     pub fn new(login: manager::Config, roots: Vec<Oid>) -> Self {
@@ -50,7 +50,7 @@ impl Walk {
     }
 
     /// Returns the link that decodes this login's traffic and keeps its secrets out of the transcript.
-    pub fn link(&self) -> Link {
+    pub fn link(&self) -> DeviceLink {
         link::snmp::link(self.credentials())
     }
 
@@ -63,7 +63,7 @@ impl Walk {
 
 /// The progress of a running walk.
 #[derive(Clone, Copy, Debug)]
-pub struct Standing<'a> {
+pub struct WalkProgress<'a> {
     /// Objects read so far.
     pub objects: u64,
     /// The last of them.
@@ -72,7 +72,7 @@ pub struct Standing<'a> {
 
 /// The result of a finished walk.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Walked {
+pub struct WalkSummary {
     /// Objects read.
     pub objects: u64,
     /// Whether the caller stopped the walk before its end.
@@ -80,7 +80,7 @@ pub struct Walked {
     /// Warnings for the user about odd behaviour of the device.
     pub warnings: Vec<String>,
     /// The private subtrees that were skipped, because they were not requested explicitly.
-    pub left_out: Vec<LeftOut>,
+    pub left_out: Vec<PrivateSubtree>,
 }
 
 /// Why a walk could not be made.
@@ -119,18 +119,18 @@ pub enum WalkError {
 /// The device cannot be reached, never answers or refuses the user, or the transcript cannot be written. The
 /// traffic until then has been recorded.
 pub fn live(
-    walk: &Walk,
+    walk: &WalkSettings,
     target: &Target,
     world: &mut dyn World,
-    tape: &mut Tape,
-    progress: &mut dyn FnMut(Standing<'_>) -> bool,
-) -> Result<Walked, WalkError> {
+    tape: &mut RedactingWriter,
+    progress: &mut dyn FnMut(WalkProgress<'_>) -> bool,
+) -> Result<WalkSummary, WalkError> {
     let datagrams = world.datagrams(target)?;
     let listening = link::snmp::datagrams(walk.credentials());
-    let recording = Heard { listeners: Listeners::new(&listening), start: world.now() };
+    let recording = WalkRecording { listeners: DatagramTranscriber::new(&listening), start: world.now() };
     let manager = Manager::new(walk.login.clone())?;
     let to_leave_out = Vec::new();
-    let mut dialogue = Dialogue { walk, target, world, tape, datagrams, manager, recording, to_leave_out };
+    let mut dialogue = LiveWalk { walk, target, world, tape, datagrams, manager, recording, to_leave_out };
     dialogue.mark(Mark::begin("walk", None))?;
     let walked = dialogue.walk(progress);
     for left_out in walked.iter().flat_map(|walked| &walked.left_out) {
@@ -142,42 +142,42 @@ pub fn live(
 }
 
 /// The state for converting the walk's datagrams into events.
-struct Heard {
+struct WalkRecording {
     /// The only client is the walk.
-    listeners: Listeners<()>,
+    listeners: DatagramTranscriber<()>,
     start: Duration,
 }
 
 /// A walk in progress, with its connection to the device and its recording.
-struct Dialogue<'a> {
-    walk: &'a Walk,
+struct LiveWalk<'a> {
+    walk: &'a WalkSettings,
     target: &'a Target,
     world: &'a mut dyn World,
-    tape: &'a mut Tape,
+    tape: &'a mut RedactingWriter,
     datagrams: Box<dyn Datagrams>,
     manager: Manager,
-    recording: Heard,
-    to_leave_out: Vec<LeftOut>,
+    recording: WalkRecording,
+    to_leave_out: Vec<PrivateSubtree>,
 }
 
-impl Dialogue<'_> {
-    fn walk(&mut self, progress: &mut dyn FnMut(Standing<'_>) -> bool) -> Result<Walked, WalkError> {
+impl LiveWalk<'_> {
+    fn walk(&mut self, progress: &mut dyn FnMut(WalkProgress<'_>) -> bool) -> Result<WalkSummary, WalkError> {
         let repetitions = if self.walk.login.version == Version::V1 { 0 } else { self.walk.repetitions };
-        let mut cursor = Course::new(&self.walk.roots, repetitions, self.walk.objects_max);
+        let mut cursor = WalkCursor::new(&self.walk.roots, repetitions, self.walk.objects_max);
         if self.walk.any_order {
             cursor = cursor.in_any_order();
         }
         let mut goes_on = true;
         let mut has_answered = false;
         while goes_on {
-            let datagram = self.ask(&cursor.question());
-            self.to_leave_out = cursor.to_leave_out().to_vec();
+            let datagram = self.encode_request(&cursor.next_request());
+            self.to_leave_out = cursor.private_subtrees().to_vec();
             match self.exchange(datagram)? {
                 Some(Progress::Answer(answer)) => {
                     has_answered = true;
-                    goes_on = cursor.hear(&answer);
-                    if !progress(Standing { objects: cursor.objects, at: cursor.at() }) {
-                        return Ok(walked(cursor, goes_on));
+                    goes_on = cursor.handle_response(&answer);
+                    if !progress(WalkProgress { objects: cursor.objects, at: cursor.position() }) {
+                        return Ok(summarise(cursor, goes_on));
                     }
                 }
                 Some(_) => {}
@@ -188,11 +188,11 @@ impl Dialogue<'_> {
                 None => return Err(WalkError::Silent { target: self.target.clone() }),
             }
         }
-        Ok(walked(cursor, false))
+        Ok(summarise(cursor, false))
     }
 
     /// Returns the datagram for a request. In v3, an unknown engine is discovered first.
-    fn ask(&mut self, question: &Question) -> Vec<u8> {
+    fn encode_request(&mut self, question: &WalkRequest) -> Vec<u8> {
         let bindings = vec![Binding::ask(question.object.clone())];
         let now = self.world.now();
         let world = &mut *self.world;
@@ -213,13 +213,13 @@ impl Dialogue<'_> {
                 Some(datagram) => datagram,
                 None => self.manager.retransmit(now, &mut |bytes| world.random(bytes)),
             };
-            self.say(&datagram)?;
+            self.send(&datagram)?;
             let until = self.world.now().saturating_add(self.walk.timeout);
             while let Some(answer) = self.receive(until)? {
                 let now = self.world.now();
                 let world = &mut *self.world;
                 match self.manager.receive(now, &answer, &mut |bytes| world.random(bytes)) {
-                    Ok(Progress::Send(again)) => self.say(&again)?,
+                    Ok(Progress::Send(again)) => self.send(&again)?,
                     Ok(Progress::Ignored(_)) => {}
                     Ok(progress) => return Ok(Some(progress)),
                     Err(refused) => return Err(WalkError::Refused { target: self.target.clone(), refused }),
@@ -229,7 +229,7 @@ impl Dialogue<'_> {
         Ok(None)
     }
 
-    fn say(&mut self, datagram: &[u8]) -> Result<(), WalkError> {
+    fn send(&mut self, datagram: &[u8]) -> Result<(), WalkError> {
         self.record(Direction::ToDevice, datagram)?;
         match self.datagrams.send(datagram) {
             // The error belongs to an earlier datagram, and the device may come back.
@@ -254,10 +254,10 @@ impl Dialogue<'_> {
     }
 
     fn record(&mut self, direction: Direction, datagram: &[u8]) -> Result<(), WalkError> {
-        let Heard { listeners, start } = &mut self.recording;
+        let WalkRecording { listeners, start } = &mut self.recording;
         let at = self.world.now().saturating_sub(*start);
         for mut event in listeners.observe((), at, direction, datagram) {
-            private::take_out(&self.to_leave_out, &mut event);
+            private::remove_private_objects(&self.to_leave_out, &mut event);
             self.tape.record(event)?;
         }
         Ok(())
@@ -274,7 +274,7 @@ impl Dialogue<'_> {
     }
 }
 
-fn walked(cursor: Course, is_cancelled: bool) -> Walked {
-    let Course { objects, warnings, left_out, .. } = cursor;
-    Walked { objects, is_cancelled, warnings, left_out }
+fn summarise(cursor: WalkCursor, is_cancelled: bool) -> WalkSummary {
+    let WalkCursor { objects, warnings, left_out, .. } = cursor;
+    WalkSummary { objects, is_cancelled, warnings, left_out }
 }

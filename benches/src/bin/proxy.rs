@@ -12,7 +12,7 @@ use fencelab_benches::load::IpmiLoadClient;
 use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, USER, median, peer};
 use fencelab_peers::{IpmiSim, Power, Setup};
-use fencelab_recorder::{Link, Proxy, Tape, link};
+use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter, link};
 use fencelab_transcript::{DeviceIdentity, Header};
 use fencelab_wire::ipmi::client::Interface;
 use fencelab_wire::ipmi::tap::Credential;
@@ -76,17 +76,17 @@ fn measure_routes(
     let credential = Credential { username: Some(user.to_owned()), password: password.into(), kg: None };
     let link = link::ipmi::link(vec![credential]);
     let tape = tape(folder.path(), &link)?;
-    let proxy = Proxy::start("127.0.0.1:0".parse()?, bmc, link, tape)?;
-    let through = proxy.place().address().context("a socket has an address")?;
+    let proxy = RecordingProxy::start("127.0.0.1:0".parse()?, bmc, link, tape)?;
+    let through = proxy.location().address().context("a socket has an address")?;
     let times = measure([bmc, through, bare_relay(bmc)?])?;
     let recorded = proxy.finish()?;
     ensure!(recorded.events > 0, "the proxy has recorded nothing");
     Ok(times)
 }
 
-fn tape(folder: &Path, link: &Link) -> Result<Tape> {
+fn tape(folder: &Path, link: &DeviceLink) -> Result<RedactingWriter> {
     let header = Header::new(DeviceIdentity::new("bench", "bench"), link.info(None));
-    Ok(Tape::create(&folder.join("recorded.jsonl"), header, link.secrets().clone())?)
+    Ok(RedactingWriter::create(&folder.join("recorded.jsonl"), header, link.secrets().clone())?)
 }
 
 fn round_trips(

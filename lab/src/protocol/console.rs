@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use fencelab_recorder::link::console::Login;
+use fencelab_recorder::link::console::ConsoleCredential;
 use fencelab_wire::Secret;
 
 use crate::credentials::file::{self, LoginFileFormat};
@@ -18,7 +18,7 @@ const SHAPE: LoginFileFormat = LoginFileFormat {
 
 /// Reads the logins of a console from a file, or else from FENCELAB_CONSOLE_USER, FENCELAB_CONSOLE_PASSWORD,
 /// FENCELAB_CONSOLE_IDENTITY and FENCELAB_CONSOLE_PROMPT. A user name alone is not a login.
-pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<Login>, VerbError> {
+pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<ConsoleCredential>, VerbError> {
     let Some(path) = file else {
         let get = |name: &str| variable(&format!("FENCELAB_CONSOLE_{name}"));
         return Ok(login(get("USER"), get("PASSWORD"), get("IDENTITY"), get("PROMPT")).into_iter().collect());
@@ -37,18 +37,18 @@ fn login(
     password: Option<String>,
     identity: Option<String>,
     prompt: Option<String>,
-) -> Option<Login> {
+) -> Option<ConsoleCredential> {
     let password = password.map(Secret::from);
     let identity = identity.map(PathBuf::from);
     let is_some = password.is_some() || identity.is_some() || prompt.is_some();
-    is_some.then_some(Login { user, password, identity, prompt })
+    is_some.then_some(ConsoleCredential { user, password, identity, prompt })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn read(text: &str) -> Result<Vec<Login>, String> {
+    fn read(text: &str) -> Result<Vec<ConsoleCredential>, String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), text).unwrap();
         read_logins(Some(file.path())).map_err(|failure| failure.error.to_string())

@@ -16,9 +16,9 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use fencelab_base::input::Whole;
-use fencelab_recorder::import::fabric::Fabric;
-use fencelab_recorder::import::{self, Kind, console, walk};
-use fencelab_recorder::link::{Protocol, console as link};
+use fencelab_recorder::import::fabric::FabricProtocol;
+use fencelab_recorder::import::{self, ImportKind, console, walk};
+use fencelab_recorder::link::{RecordedProtocol, console as link};
 use fencelab_transcript::Transcript;
 use fencelab_transcript::scan::Scan;
 
@@ -118,8 +118,8 @@ enum ImportLink {
 #[derive(Clone, Copy, Debug)]
 enum ImporterKind {
     Datagrams(LinkName),
-    Console(&'static dyn Protocol),
-    Fabric(Fabric),
+    Console(&'static dyn RecordedProtocol),
+    Fabric(FabricProtocol),
 }
 
 impl ImportLink {
@@ -127,12 +127,12 @@ impl ImportLink {
         match self {
             Self::Ipmi => ImporterKind::Datagrams(LinkName::Ipmi),
             Self::Snmp => ImporterKind::Datagrams(LinkName::Snmp),
-            Self::Telnet => ImporterKind::Console(&link::Telnet),
-            Self::Ssh => ImporterKind::Console(&link::Ssh),
-            Self::Serial => ImporterKind::Console(&link::Serial),
-            Self::Raw => ImporterKind::Console(&link::Raw),
-            Self::Corosync => ImporterKind::Fabric(Fabric::Corosync),
-            Self::Infiniband => ImporterKind::Fabric(Fabric::InfiniBand),
+            Self::Telnet => ImporterKind::Console(&link::TelnetConsole),
+            Self::Ssh => ImporterKind::Console(&link::SshConsole),
+            Self::Serial => ImporterKind::Console(&link::SerialConsole),
+            Self::Raw => ImporterKind::Console(&link::RawConsole),
+            Self::Corosync => ImporterKind::Fabric(FabricProtocol::Corosync),
+            Self::Infiniband => ImporterKind::Fabric(FabricProtocol::InfiniBand),
         }
     }
 }
@@ -160,7 +160,7 @@ pub(crate) fn import(args: &ImportSourceArgs) -> Result<Option<Vec<ImportedTrans
         }
     };
     if let Some(folder) = &args.folder {
-        let mut walks = if kind == Kind::Walk {
+        let mut walks = if kind == ImportKind::Walk {
             walks::import(args, args.from.and_then(ImportFormat::walk_format))?
         } else {
             Vec::new()
@@ -170,10 +170,10 @@ pub(crate) fn import(args: &ImportSourceArgs) -> Result<Option<Vec<ImportedTrans
         return walks::write_device(folder, args.force, walk).map(|_| None);
     }
     let mut imported = match kind {
-        Kind::Capture => packets::import(args)?,
-        Kind::Walk => in_memory(walks::import(args, args.from.and_then(ImportFormat::walk_format))?),
-        Kind::Archive => in_memory(archives::import(args)?),
-        Kind::Console(format) => in_memory(consoles::import(args, format)?),
+        ImportKind::Capture => packets::import(args)?,
+        ImportKind::Walk => in_memory(walks::import(args, args.from.and_then(ImportFormat::walk_format))?),
+        ImportKind::Archive => in_memory(archives::import(args)?),
+        ImportKind::Console(format) => in_memory(consoles::import(args, format)?),
     };
     for one in &mut imported {
         args.identity.fill_header(&mut one.header);
@@ -217,15 +217,15 @@ fn not_a_walk(file: &Path, folder: &Path) -> VerbError {
 }
 
 /// Returns the kind of the file: from `--from`, or else from its contents.
-fn kind(args: &ImportSourceArgs) -> Result<Kind, VerbError> {
+fn kind(args: &ImportSourceArgs) -> Result<ImportKind, VerbError> {
     if let Some(format) = args.from {
         return Ok(format.kind());
     }
     // A capture may be larger than the memory, so it is recognised by its first bytes.
     let mut start = Vec::new();
     let read = std::fs::File::open(&args.file).and_then(|file| file.take(4).read_to_end(&mut start));
-    if read.is_ok() && import::recognise(&start) == Ok(Kind::Capture) {
-        return Ok(Kind::Capture);
+    if read.is_ok() && import::recognise(&start) == Ok(ImportKind::Capture) {
+        return Ok(ImportKind::Capture);
     }
     let bytes = output::read(&args.file, Whole::Recording)?;
     import::recognise(&bytes)
@@ -233,22 +233,22 @@ fn kind(args: &ImportSourceArgs) -> Result<Kind, VerbError> {
 }
 
 impl ImportFormat {
-    fn kind(self) -> Kind {
+    fn kind(self) -> ImportKind {
         match self {
-            Self::Pcap => Kind::Capture,
-            Self::Snmpwalk | Self::Snmprec => Kind::Walk,
-            Self::Har => Kind::Archive,
-            Self::Script => Kind::Console(console::Format::Script),
-            Self::Asciicast => Kind::Console(console::Format::Asciicast),
-            Self::AgentLog => Kind::Console(console::Format::AgentLog),
-            Self::Pexpect => Kind::Console(console::Format::Pexpect),
+            Self::Pcap => ImportKind::Capture,
+            Self::Snmpwalk | Self::Snmprec => ImportKind::Walk,
+            Self::Har => ImportKind::Archive,
+            Self::Script => ImportKind::Console(console::ConsoleFormat::Script),
+            Self::Asciicast => ImportKind::Console(console::ConsoleFormat::Asciicast),
+            Self::AgentLog => ImportKind::Console(console::ConsoleFormat::AgentLog),
+            Self::Pexpect => ImportKind::Console(console::ConsoleFormat::Pexpect),
         }
     }
 
-    fn walk_format(self) -> Option<walk::Format> {
+    fn walk_format(self) -> Option<walk::WalkFormat> {
         match self {
-            Self::Snmpwalk => Some(walk::Format::Snmpwalk),
-            Self::Snmprec => Some(walk::Format::Snmprec),
+            Self::Snmpwalk => Some(walk::WalkFormat::Snmpwalk),
+            Self::Snmprec => Some(walk::WalkFormat::Snmprec),
             _ => None,
         }
     }

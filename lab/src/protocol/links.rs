@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use clap::ValueEnum;
-use fencelab_recorder::{Link, link};
+use fencelab_recorder::{DeviceLink, link};
 use fencelab_wire::serial::Line;
 
 use super::{console, ipmi, snmp};
@@ -37,7 +37,7 @@ pub(crate) enum LinkName {
 /// The program's facts about one kind of link.
 pub(crate) struct LinkFacts {
     /// Makes the link, with the logins of a file or else of the environment.
-    open: fn(Option<&Path>) -> Result<Link, VerbError>,
+    open: fn(Option<&Path>) -> Result<DeviceLink, VerbError>,
     /// The advice for a user who gave no login, if the link cannot be decoded without one.
     pub(crate) without_login: Option<&'static str>,
     /// Whether an action is clear without the name of a plug.
@@ -117,13 +117,13 @@ impl LinkName {
 
     /// Creates the link with the device's logins, from a file or else from the environment. A serial line
     /// gets the usual speed.
-    pub(crate) fn with_logins(self, file: Option<&Path>) -> Result<Link, VerbError> {
+    pub(crate) fn with_logins(self, file: Option<&Path>) -> Result<DeviceLink, VerbError> {
         (self.facts().open)(file)
     }
 
     /// Creates a serial link with these settings, and with the device's logins as in
     /// [`of_device`](Self::with_logins).
-    pub(crate) fn serial(line: Line, file: Option<&Path>) -> Result<Link, VerbError> {
+    pub(crate) fn serial(line: Line, file: Option<&Path>) -> Result<DeviceLink, VerbError> {
         Ok(link::console::serial(line, &console::read_logins(file)?))
     }
 }

@@ -13,7 +13,7 @@ use fencelab_devices::fault::{Fault, FaultError};
 use fencelab_devices::spec::{DeviceLabels, FaceTransport};
 use fencelab_devices::{Device, DeviceSpec, Power};
 use fencelab_hardware::machine::Machine;
-use fencelab_recorder::Place;
+use fencelab_recorder::ListenLocation;
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint, SharedSocket};
 use serde_json::Value;
 
@@ -271,13 +271,13 @@ fn start(
         let mut faces = Vec::new();
         for (face, about) in spec.faces.iter().enumerate() {
             let place = match (&sockets.rack, about.transport()) {
-                (Some(rack), _) if in_rack == Some(face) => Place::Address(rack.address),
+                (Some(rack), _) if in_rack == Some(face) => ListenLocation::Address(rack.address),
                 (_, FaceTransport::Serial) => {
                     let pty =
                         PtyEndpoint::share(&shared, face).map_err(|error| no_terminal(&spec.id, &error))?;
                     let path = pty.path.clone();
                     sockets.terminals.push(pty);
-                    Place::Path(path)
+                    ListenLocation::Path(path)
                 }
                 (_, FaceTransport::Udp | FaceTransport::Tcp | FaceTransport::Tls | FaceTransport::Ssh) => {
                     let bind = bind_address(args, number, sockets.len())?;
@@ -285,7 +285,7 @@ fn start(
                     let socket = socket.map_err(|error| cannot_listen(&spec.id, bind, &error))?;
                     let address = socket.address;
                     sockets.served.push(socket);
-                    Place::Address(address)
+                    ListenLocation::Address(address)
                 }
             };
             faces.push((about.protocol().to_owned(), place));

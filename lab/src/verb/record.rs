@@ -9,8 +9,8 @@ use std::process::ExitStatus;
 use std::sync::Arc;
 
 use clap::{Args, ValueEnum};
-use fencelab_recorder::run::{Intent, Run};
-use fencelab_recorder::{Link, Proxy, Tape, tape};
+use fencelab_recorder::run::{CommandIntent, RecordedCommand};
+use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter, tape};
 use fencelab_transcript::{Header, Mark, Speaker};
 use real_device::RecordedDevice;
 use serde_json::{Map, Value, json};
@@ -128,8 +128,8 @@ pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
     let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
     let protocol = link.protocol().name();
     let proxy = device.proxy(&args, link, recording)?;
-    let place = proxy.place().clone();
-    let said = Intent { action: args.action.clone(), plug: args.plug.clone() };
+    let place = proxy.location().clone();
+    let said = CommandIntent { action: args.action.clone(), plug: args.plug.clone() };
     let (ended, intent, proxy) = if args.command.is_empty() {
         let mut ready = Map::from_iter([("link".to_owned(), json!(protocol))]);
         ready.extend(address_fields(&place));
@@ -145,7 +145,7 @@ pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
         }
         (Ok(None), said, Arc::new(proxy))
     } else {
-        let command = Run::new(&args.command).with(said);
+        let command = RecordedCommand::new(&args.command).with_intent(said);
         let intent = command.intent().clone();
         let (ended, proxy) = run_against(command, proxy, &runtime, &mut signals)?;
         (ended, intent, proxy)
@@ -168,7 +168,7 @@ pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
 }
 
 /// Starts the recording. The file is created with the first answer of the device.
-fn start(path: &Path, force: bool, header: Header, link: &Link) -> Result<Tape, VerbError> {
+fn start(path: &Path, force: bool, header: Header, link: &DeviceLink) -> Result<RedactingWriter, VerbError> {
     let secrets = link.secrets();
     let leak = secrets.header(&header).into_iter().next();
     if let Some(leak) = leak {
@@ -179,7 +179,7 @@ fn start(path: &Path, force: bool, header: Header, link: &Link) -> Result<Tape, 
         return Err(VerbError::new(ExitKind::Refused, words));
     }
     secrets.warnings().for_each(crate::terminal::print_notice);
-    Tape::once_answered(path, force, header, secrets.clone()).or_exit(ExitKind::System)
+    RedactingWriter::create_on_answer(path, force, header, secrets.clone()).or_exit(ExitKind::System)
 }
 
 /// The exit status of the recorded command, or `None` if a signal came first.
@@ -188,16 +188,16 @@ type CommandResult = Result<Option<ExitStatus>, std::io::Error>;
 /// Runs the command against the proxy. A signal ends the wait, so that the caller can still finish the
 /// recording.
 fn run_against(
-    command: Run,
-    proxy: Proxy,
+    command: RecordedCommand,
+    proxy: RecordingProxy,
     runtime: &tokio::runtime::Runtime,
     signals: &mut ShutdownSignals,
-) -> Result<(CommandResult, Arc<Proxy>), VerbError> {
+) -> Result<(CommandResult, Arc<RecordingProxy>), VerbError> {
     let proxy = Arc::new(proxy);
     let (done, ends) = tokio::sync::oneshot::channel();
     let shared = proxy.clone();
     std::thread::spawn(move || {
-        let status = command.against(&shared);
+        let status = command.run_against(&shared);
         drop(shared);
         // The receiver is gone if a signal came first.
         let _ = done.send(status);
@@ -211,7 +211,7 @@ fn run_against(
     Ok((ended, proxy))
 }
 
-fn header(args: &RecordArgs, link: &Link, port: Option<u16>) -> Header {
+fn header(args: &RecordArgs, link: &DeviceLink, port: Option<u16>) -> Header {
     let speaker =
         args.command.first().map(|program| Speaker::new(program.rsplit('/').next().unwrap_or(program)));
     let mut header = Header::new(args.identity.device(), link.info(port));

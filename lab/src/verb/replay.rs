@@ -12,7 +12,7 @@ use clap::Args;
 use fencelab_devices::recorded_requests;
 use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{Device, DeviceSpec};
-use fencelab_recorder::Place;
+use fencelab_recorder::ListenLocation;
 use fencelab_recorder::run::exit_code;
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
 use fencelab_transcript::{Kind, Mark, Transcript};
@@ -125,10 +125,10 @@ impl ReplayEndpoint {
         }
     }
 
-    fn place(&self) -> Place {
+    fn place(&self) -> ListenLocation {
         match self {
-            Self::Socket(served) => Place::Address(served.address),
-            Self::Terminal(pty) => Place::Path(pty.path.clone()),
+            Self::Socket(served) => ListenLocation::Address(served.address),
+            Self::Terminal(pty) => ListenLocation::Path(pty.path.clone()),
         }
     }
 }
@@ -164,10 +164,10 @@ impl RecordedRun {
 
 async fn command(
     words: &[String],
-    place: &Place,
+    place: &ListenLocation,
     signals: &mut ShutdownSignals,
 ) -> Result<std::process::ExitStatus, VerbError> {
-    let words = place.filled_in(words);
+    let words = place.substitute(words);
     let Some((program, args)) = words.split_first() else {
         return Err(VerbError::new(ExitKind::Usage, "no command is given after `--`"));
     };

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use fencelab_recorder::Place;
+use fencelab_recorder::ListenLocation;
 use nix::sys::signal::Signal;
 
 use crate::process::{ServingProgram, all_output, fencelab, run, succeed, workspace};
@@ -97,9 +97,9 @@ fn recorded_replayed_and_learnt(over: &str) {
     let mut emulation = ServingProgram::start(fencelab().arg("emulate").arg(&learnt));
     let face = emulation.ready();
     let port = face["port"].as_u64().unwrap() as u16;
-    let place = Place::Address(SocketAddr::from(([127, 0, 0, 1], port)));
+    let place = ListenLocation::Address(SocketAddr::from(([127, 0, 0, 1], port)));
     for (action, exit) in [("status", 0), ("off", 0), ("status", 2)] {
-        let words = place.filled_in(&wti(&agent, over, "4", action, &lab, &LONG_TIMEOUTS));
+        let words = place.substitute(&wti(&agent, over, "4", action, &lab, &LONG_TIMEOUTS));
         let ran = run(std::process::Command::new(&words[0]).args(&words[1..]));
         assert_eq!(ran.status.code(), Some(exit), "{action}: {}\n{proof}", all_output(&ran));
     }

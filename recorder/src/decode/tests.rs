@@ -89,7 +89,7 @@ fn only_readings_of_the_same_message_are_the_same() {
     for (datagram, said) in datagrams.iter().zip(&messages) {
         let (_, theirs) = parse_snmp_generic_message(datagram).unwrap();
         for ours in &messages {
-            let is_same = message(&theirs, ours).is_ok();
+            let is_same = compare_message(&theirs, ours).is_ok();
             assert_eq!(is_same, ours == said, "{said:?}\n{ours:?}");
         }
     }

@@ -10,20 +10,20 @@ use fencelab_wire::http;
 use fencelab_wire::telnet::{Listener, Opt};
 use serde_json::Value;
 
-use super::Said;
-use super::echo::{Echo, Step, unechoed_note};
-use crate::inline_passwords::InLine;
-use crate::link::console::Carrier;
+use super::StreamEvent;
+use super::echo::{EchoDetector, EchoStep, unechoed_note};
+use crate::inline_passwords::InlinePasswords;
+use crate::link::console::StreamCarrier;
 
 /// The state of one stream: its unfinished turn, telnet options and echo detection.
 #[derive(Debug)]
-pub(super) struct Dialogue {
+pub(super) struct StreamState {
     turns: Turns,
     telnet: Option<Listener>,
     /// Whether the stream carries HTTP messages instead of lines.
     is_web: bool,
-    in_line: InLine,
-    echo: Echo,
+    in_line: InlinePasswords,
+    echo: EchoDetector,
     /// The number of lines that were masked only because they were not echoed, since the last note about them.
     unechoed: usize,
     /// Whether telnet's option ECHO was on when the agent spoke last.
@@ -33,14 +33,14 @@ pub(super) struct Dialogue {
     heard: Duration,
 }
 
-impl Dialogue {
-    pub(super) fn new(turns: Turns, carrier: &Carrier, at: Duration, details: Map) -> Self {
-        let telnet = matches!(carrier, Carrier::Telnet).then(Listener::default);
-        let is_web = matches!(carrier, Carrier::Http | Carrier::Https);
+impl StreamState {
+    pub(super) fn new(turns: Turns, carrier: &StreamCarrier, at: Duration, details: Map) -> Self {
+        let telnet = matches!(carrier, StreamCarrier::Telnet).then(Listener::default);
+        let is_web = matches!(carrier, StreamCarrier::Http | StreamCarrier::Https);
         let turns = if is_web { turns.with_messages(http::unpacked) } else { turns };
         let open = Some((at, details));
-        let in_line = InLine::default();
-        let echo = Echo::default();
+        let in_line = InlinePasswords::default();
+        let echo = EchoDetector::default();
         Self { turns, telnet, is_web, in_line, echo, unechoed: 0, was_echo_on: None, open, heard: at }
     }
 
@@ -50,29 +50,29 @@ impl Dialogue {
     }
 
     /// Returns when the stream last carried bytes.
-    pub(super) fn heard(&self) -> Duration {
+    pub(super) fn last_activity(&self) -> Duration {
         self.heard
     }
 
     /// Handles an event of the stream, and returns the transcript events that it completes.
-    pub(super) fn hear(&mut self, at: Duration, said: Said) -> Vec<Event> {
+    pub(super) fn handle_event(&mut self, at: Duration, said: StreamEvent) -> Vec<Event> {
         match said {
-            Said::Secret(secret) => self.turns.know("password", secret.expose()),
-            Said::SecretDue => {
+            StreamEvent::Secret(secret) => self.turns.know("password", secret.expose()),
+            StreamEvent::SecretDue => {
                 let events = self.settle();
                 self.turns.expect_secret();
-                return if events.is_empty() { events } else { self.opened(events) };
+                return if events.is_empty() { events } else { self.prepend_open(events) };
             }
-            Said::Echoes => self.echo.expect(),
-            Said::Lost(side, words) => {
+            StreamEvent::Echoes => self.echo.assume_echo(),
+            StreamEvent::Lost(side, words) => {
                 let events = words.map(|words| self.note(at, words)).unwrap_or_default();
                 self.turns.lose(side);
                 return events;
             }
-            Said::Note(words) => return self.note(at, words),
-            Said::Waits => return self.pause(),
-            Said::Bytes(side, bytes) => return self.say(at, side, &bytes),
-            Said::Begins(_) | Said::Ends(..) => {}
+            StreamEvent::Note(words) => return self.note(at, words),
+            StreamEvent::Waits => return self.pause(),
+            StreamEvent::Bytes(side, bytes) => return self.handle_bytes(at, side, &bytes),
+            StreamEvent::Begins(_) | StreamEvent::Ends(..) => {}
         }
         Vec::new()
     }
@@ -86,11 +86,11 @@ impl Dialogue {
     }
 
     /// Handles bytes of one side, and returns the events that they complete.
-    fn say(&mut self, at: Duration, side: Side, bytes: &[u8]) -> Vec<Event> {
+    fn handle_bytes(&mut self, at: Duration, side: Side, bytes: &[u8]) -> Vec<Event> {
         self.heard = at;
         if self.is_web {
             let events = self.turns.say(at, side, bytes);
-            return if events.is_empty() { events } else { self.opened(events) };
+            return if events.is_empty() { events } else { self.prepend_open(events) };
         }
         let text = self.telnet.as_mut().map(|telnet| telnet.hear(side == Side::Device, bytes));
         let text = text.as_deref().unwrap_or(bytes);
@@ -104,20 +104,20 @@ impl Dialogue {
             events = self.settle();
             self.turns.expect_secret();
         }
-        let steps = match self.in_line.secret(side, text) {
+        let steps = match self.in_line.find_password(side, text) {
             Some(secret) => {
                 let (before, rest) = text.split_at(secret.start);
                 let (secret, behind) = rest.split_at(secret.len());
                 self.turns.know("password", secret);
                 // The masked line differs from the device's echo, so it must bypass the echo detection.
                 let mut steps = self.echo.settle();
-                steps.push(Step::Say(at, side, [before, PLACEHOLDER.as_bytes(), behind].concat()));
+                steps.push(EchoStep::Say(at, side, [before, PLACEHOLDER.as_bytes(), behind].concat()));
                 steps
             }
-            None => self.echo.hear(at, side, text),
+            None => self.echo.handle_bytes(at, side, text),
         };
-        events.extend(self.take(steps));
-        if events.is_empty() { events } else { self.opened(events) }
+        events.extend(self.apply_steps(steps));
+        if events.is_empty() { events } else { self.prepend_open(events) }
     }
 
     /// Returns whether the device has enabled the ECHO option since the agent's last input. A device that
@@ -129,16 +129,16 @@ impl Dialogue {
     }
 
     /// Applies the steps of the echo detection, and returns the events that they complete.
-    fn take(&mut self, steps: Vec<Step>) -> Vec<Event> {
+    fn apply_steps(&mut self, steps: Vec<EchoStep>) -> Vec<Event> {
         let mut events = Vec::new();
         for step in steps {
             match step {
-                Step::Say(at, side, bytes) => events.extend(self.turns.say(at, side, &bytes)),
-                Step::Secret => {
+                EchoStep::Say(at, side, bytes) => events.extend(self.turns.say(at, side, &bytes)),
+                EchoStep::Secret => {
                     self.unechoed += usize::from(!self.turns.awaits_secret());
                     self.turns.expect_secret();
                 }
-                Step::Masked => self.unechoed += 1,
+                EchoStep::Masked => self.unechoed += 1,
             }
         }
         events
@@ -146,16 +146,16 @@ impl Dialogue {
 
     fn settle(&mut self) -> Vec<Event> {
         let steps = self.echo.settle();
-        self.take(steps)
+        self.apply_steps(steps)
     }
 
     /// Ends the turn after a long silence, without waiting for more echoes.
     pub(super) fn give_up(&mut self) -> Vec<Event> {
         let steps = self.echo.give_up();
-        let mut events = self.take(steps);
+        let mut events = self.apply_steps(steps);
         events.extend(self.turns.pause());
         events.extend(unechoed_note(self.heard, self.session(), std::mem::take(&mut self.unechoed)));
-        self.opened(events)
+        self.prepend_open(events)
     }
 
     /// Ends the turn, unless the rest of a message is still to come.
@@ -163,7 +163,7 @@ impl Dialogue {
         let mut events = self.settle();
         events.extend(self.turns.pause());
         events.extend(unechoed_note(self.heard, self.session(), std::mem::take(&mut self.unechoed)));
-        self.opened(events)
+        self.prepend_open(events)
     }
 
     /// Returns the secrets that have been found since the last call.
@@ -176,11 +176,11 @@ impl Dialogue {
         let mut events = self.settle();
         events.extend(self.turns.flush());
         events.extend(unechoed_note(self.heard, self.session(), std::mem::take(&mut self.unechoed)));
-        self.opened(events)
+        self.prepend_open(events)
     }
 
     /// Puts the `open` event before `events`, if it has not been written yet.
-    fn opened(&mut self, events: Vec<Event>) -> Vec<Event> {
+    fn prepend_open(&mut self, events: Vec<Event>) -> Vec<Event> {
         let Some((at, mut details)) = self.open.take() else { return events };
         if let Some(telnet) = &self.telnet {
             for side in [Side::Agent, Side::Device] {
@@ -195,8 +195,8 @@ impl Dialogue {
     }
 
     /// Returns the start of the earliest event that is not complete yet.
-    pub(super) fn since(&self) -> Option<Duration> {
+    pub(super) fn pending_since(&self) -> Option<Duration> {
         let open = self.open.as_ref().map(|(at, _)| *at);
-        open.or_else(|| self.turns.since()).or_else(|| self.echo.since())
+        open.or_else(|| self.turns.since()).or_else(|| self.echo.pending_since())
     }
 }

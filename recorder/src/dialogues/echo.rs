@@ -26,7 +26,7 @@ const NOTE: &str = "typed lines that are masked because the device did not echo 
 
 /// A filter that holds back typed input until it is known whether the device echoes it.
 #[derive(Debug, Default)]
-pub(super) struct Echo {
+pub(super) struct EchoDetector {
     /// Whether the device has echoed anything.
     is_known: bool,
     /// The prompts at which it has echoed. Input there is a command, even if it is not echoed.
@@ -35,7 +35,7 @@ pub(super) struct Echo {
     line: Vec<u8>,
     /// The number of pieces that the device has sent.
     answers: usize,
-    reply: Reply,
+    reply: DeviceReply,
     /// The agent's unfinished line, if it has not been echoed yet, with its bytes.
     typing: Option<(TypedLine, Vec<u8>)>,
     waiting: WaitingLines,
@@ -57,7 +57,7 @@ struct EarlyPaste {
 
 /// The device's output since a line was typed while no other line was waiting.
 #[derive(Debug, Default)]
-struct Reply {
+struct DeviceReply {
     /// The prompt at which that line was typed.
     prompt: Vec<u8>,
     /// The end of what the device had sent by then.
@@ -72,7 +72,7 @@ struct Reply {
     words: String,
 }
 
-impl Reply {
+impl DeviceReply {
     /// Returns whether the line before the prompt may have asked for a password.
     fn follows_question(&self) -> bool {
         let mut lines = self.recent.rsplit(|byte| matches!(byte, b'\r' | b'\n')).skip(1);
@@ -81,10 +81,10 @@ impl Reply {
 }
 
 /// Returns whether the device echoes anything in a dialogue.
-pub(crate) fn is_shown<'a>(mut said: impl Iterator<Item = (Side, &'a [u8])>) -> bool {
-    let mut echo = Echo::default();
+pub(crate) fn device_echoes<'a>(mut said: impl Iterator<Item = (Side, &'a [u8])>) -> bool {
+    let mut echo = EchoDetector::default();
     said.any(|(side, bytes)| {
-        echo.hear(Duration::ZERO, side, bytes);
+        echo.handle_bytes(Duration::ZERO, side, bytes);
         echo.is_known
     })
 }
@@ -109,7 +109,7 @@ pub fn unechoed_warning(events: &[Event]) -> Option<String> {
 
 /// An instruction from the echo detection to its caller.
 #[derive(Debug, Eq, PartialEq)]
-pub(super) enum Step {
+pub(super) enum EchoStep {
     /// Record these bytes.
     Say(Duration, Side, Vec<u8>),
     /// The agent's next input is a secret, up to the end of its line.
@@ -118,9 +118,9 @@ pub(super) enum Step {
     Masked,
 }
 
-impl Echo {
+impl EchoDetector {
     /// Notes that the device echoes, which is known from elsewhere.
-    pub(super) fn expect(&mut self) {
+    pub(super) fn assume_echo(&mut self) {
         if !std::mem::replace(&mut self.is_known, true) && self.paste.take().is_none() {
             // These lines have been passed on already.
             (self.waiting, self.typing) = (WaitingLines::default(), None);
@@ -128,15 +128,15 @@ impl Echo {
     }
 
     /// Returns the time of the oldest bytes that are held back.
-    pub(super) fn since(&self) -> Option<Duration> {
-        self.held.since()
+    pub(super) fn pending_since(&self) -> Option<Duration> {
+        self.held.pending_since()
     }
 
     /// Handles bytes of one side, and returns the steps for those that can now be released.
-    pub(super) fn hear(&mut self, at: Duration, side: Side, bytes: &[u8]) -> Vec<Step> {
+    pub(super) fn handle_bytes(&mut self, at: Duration, side: Side, bytes: &[u8]) -> Vec<EchoStep> {
         match side {
-            Side::Agent => self.typed(bytes),
-            Side::Device => self.answered(bytes),
+            Side::Agent => self.handle_input(bytes),
+            Side::Device => self.handle_output(bytes),
         }
         self.held.push(at, side, bytes);
         if self.held.size() > HELD_MAX {
@@ -147,27 +147,27 @@ impl Echo {
     }
 
     /// Decides about all lines, because the device has had enough time to echo them.
-    pub(super) fn give_up(&mut self) -> Vec<Step> {
+    pub(super) fn give_up(&mut self) -> Vec<EchoStep> {
         self.answers += 1;
         self.settle()
     }
 
     /// Decides about all lines, because both sides have paused.
-    pub(super) fn settle(&mut self) -> Vec<Step> {
+    pub(super) fn settle(&mut self) -> Vec<EchoStep> {
         self.decide_all();
         self.held.release(None)
     }
 
     fn decide_all(&mut self) {
         let typing = self.typing.take().map(|(line, _)| line);
-        self.waiting.drain().into_iter().chain(typing).for_each(|line| self.missed(&line));
+        self.waiting.drain().into_iter().chain(typing).for_each(|line| self.handle_missing_echo(&line));
         self.paste = None;
     }
 
     /// Decides whether a line whose echo has not come is a secret, and masks it if so.
-    fn missed(&mut self, line: &TypedLine) {
+    fn handle_missing_echo(&mut self, line: &TypedLine) {
         let is_first = line.start == self.reply.start;
-        let reply = self.reply.first.clone().unwrap_or_else(|| words(&self.reply.line));
+        let reply = self.reply.first.clone().unwrap_or_else(|| visible_text(&self.reply.line));
         let is_secret = match line.text.as_str() {
             // Without an answer, nothing says whether it would have been echoed.
             _ if !self.is_known || line.answers == self.answers => false,
@@ -214,15 +214,16 @@ impl Echo {
 
     /// Returns whether the device may have begun to echo a paste.
     fn may_echo_paste(&self) -> bool {
-        let has_begun =
-            |line: &TypedLine| self.reply.first.is_none() && line.text.starts_with(&words(&self.reply.line));
+        let has_begun = |line: &TypedLine| {
+            self.reply.first.is_none() && line.text.starts_with(&visible_text(&self.reply.line))
+        };
         self.paste
             .as_ref()
             .is_some_and(|paste| paste.echoes > 0 || self.waiting.first().is_some_and(has_begun))
     }
 
     /// Splits the agent's bytes into lines that wait for their echo.
-    fn typed(&mut self, bytes: &[u8]) {
+    fn handle_input(&mut self, bytes: &[u8]) {
         let is_answered = self.reply.first.is_some() || !self.reply.line.is_empty();
         // New input means that the earlier lines have had their chance to be echoed, unless this is a paste.
         if self.is_turn_over() || !self.is_known && is_answered && !self.may_echo_paste() {
@@ -231,11 +232,11 @@ impl Echo {
         let mut start = self.held.typed();
         for part in bytes.split_inclusive(|byte| matches!(byte, b'\r' | b'\n')) {
             if self.typing.is_none() && self.waiting.len() == 0 {
-                self.reply = Reply {
+                self.reply = DeviceReply {
                     prompt: self.line.clone(),
                     recent: self.recent.clone(),
                     start,
-                    ..Reply::default()
+                    ..DeviceReply::default()
                 };
             }
             let new = || (TypedLine { start, answers: self.answers, text: String::new() }, Vec::new());
@@ -243,7 +244,7 @@ impl Echo {
             append(&mut typed, part);
             // A key such as Tab or an arrow makes the device show something else.
             let is_edited = typed.iter().any(|byte| matches!(byte, b'\t' | 0x1b));
-            line.text = if is_edited { String::new() } else { words(&typed) };
+            line.text = if is_edited { String::new() } else { visible_text(&typed) };
             keep_end(&mut line.text);
             if !matches!(part.last(), Some(b'\r' | b'\n')) {
                 self.typing = Some((line, typed));
@@ -259,7 +260,7 @@ impl Echo {
     }
 
     /// Searches the device's bytes for the echoes of the waiting lines.
-    fn answered(&mut self, bytes: &[u8]) {
+    fn handle_output(&mut self, bytes: &[u8]) {
         self.answers += 1;
         for part in bytes.split_inclusive(|byte| *byte == b'\n') {
             if self.typing.is_some() || self.waiting.len() > 0 {
@@ -267,10 +268,10 @@ impl Echo {
                 if let Some(paste) = &mut self.paste {
                     paste.has_asked |= Prompts::new().asks(&self.reply.line);
                 }
-                self.compare(part.ends_with(b"\n"));
+                self.find_echo(part.ends_with(b"\n"));
                 // One match may be chance. Two, or one and a password prompt, show that the device echoes.
                 if self.paste.as_ref().is_some_and(|paste| paste.echoes + usize::from(paste.has_asked) > 1) {
-                    self.expect();
+                    self.assume_echo();
                 }
             }
         }
@@ -283,8 +284,8 @@ impl Echo {
     }
 
     /// Looks for an echo in the device's current line.
-    fn compare(&mut self, is_complete: bool) {
-        let shown = words(&self.reply.line);
+    fn find_echo(&mut self, is_complete: bool) {
+        let shown = visible_text(&self.reply.line);
         let is_first_line = self.reply.first.is_none();
         if is_complete {
             self.reply.line.clear();
@@ -305,15 +306,15 @@ impl Echo {
                 self.prompts.insert(self.reply.prompt.clone());
             }
             if is_alone {
-                self.expect();
+                self.assume_echo();
             }
         } else if is_complete && !shown.is_empty() {
             // The echo of a pasted line follows a prompt or other output, so compare the end of the line.
             self.reply.words.push_str(&shown);
             keep_end(&mut self.reply.words);
             let waiting = self.waiting.len();
-            if let Some(line) = self.waiting.echoed(&self.reply.words) {
-                self.missed(&line);
+            if let Some(line) = self.waiting.remove_echoed(&self.reply.words) {
+                self.handle_missing_echo(&line);
             }
             if let Some(paste) = &mut self.paste {
                 paste.echoes += usize::from(self.waiting.len() < waiting);
@@ -325,7 +326,7 @@ impl Echo {
             self.waiting.pop_if(|line| !line.is_key() && shown.ends_with(&line.text));
         }
         if is_complete && let Some(key) = self.waiting.pop_if(TypedLine::is_key) {
-            self.missed(&key);
+            self.handle_missing_echo(&key);
         }
     }
 }
@@ -347,7 +348,7 @@ fn keep_end(text: &mut String) {
 }
 
 /// Returns the visible text of a line, without blanks, control characters and cursor movements.
-fn words(line: &[u8]) -> String {
+fn visible_text(line: &[u8]) -> String {
     let text = String::from_utf8_lossy(line).to_lowercase();
     let mut parts = text.split("\u{1b}[");
     let first = parts.next().unwrap_or_default();
@@ -364,18 +365,20 @@ mod tests {
     use Side::{Agent, Device};
 
     /// Returns the text of a dialogue, with `<` before each secret line.
-    fn told(known: bool, said: &[(Side, &str)]) -> String {
-        let mut echo = Echo::default();
+    fn mark_secrets(known: bool, said: &[(Side, &str)]) -> String {
+        let mut echo = EchoDetector::default();
         if known {
-            echo.expect();
+            echo.assume_echo();
         }
-        let mut steps: Vec<Step> =
-            said.iter().flat_map(|(side, text)| echo.hear(Duration::ZERO, *side, text.as_bytes())).collect();
+        let mut steps: Vec<EchoStep> = said
+            .iter()
+            .flat_map(|(side, text)| echo.handle_bytes(Duration::ZERO, *side, text.as_bytes()))
+            .collect();
         steps.extend(echo.settle());
-        let text = |step: Step| match step {
-            Step::Say(_, _, bytes) => String::from_utf8(bytes).unwrap(),
-            Step::Secret => "<".into(),
-            Step::Masked => "#".into(),
+        let text = |step: EchoStep| match step {
+            EchoStep::Say(_, _, bytes) => String::from_utf8(bytes).unwrap(),
+            EchoStep::Secret => "<".into(),
+            EchoStep::Masked => "#".into(),
         };
         steps.into_iter().map(text).collect()
     }
@@ -383,7 +386,7 @@ mod tests {
     #[test]
     fn a_line_that_the_device_does_not_show_is_a_secret() {
         let name = [(Device, "Who? "), (Agent, "lab\r"), (Device, "lab\r\nMagic word? ")];
-        let login = |rest: &[(Side, &str)]| told(false, &[&name[..], rest].concat());
+        let login = |rest: &[(Side, &str)]| mark_secrets(false, &[&name[..], rest].concat());
         let before = "Who? lab\rlab\r\nMagic word? ";
         let word = [(Agent, "sesame\r"), (Device, "\r\n"), (Device, "Hello lab\r\n$ ")];
         assert_eq!(login(&word), format!("{before}<sesame\r\r\nHello lab\r\n$ "));
@@ -392,7 +395,7 @@ mod tests {
         assert_eq!(login(&stars), format!("{before}<s*<es**\r\r\n$ "));
         let ahead = [(Agent, "sesame\rls\r"), (Device, "\r\n$ ls\r\n$ ")];
         assert_eq!(login(&ahead), format!("{before}<sesame\rls\r\r\n$ ls\r\n$ "));
-        assert_eq!(told(true, &[(Agent, "sesame\r"), (Device, "\r\n$ ")]), "<sesame\r\r\n$ ");
+        assert_eq!(mark_secrets(true, &[(Agent, "sesame\r"), (Device, "\r\n$ ")]), "<sesame\r\r\n$ ");
     }
 
     #[test]
@@ -408,17 +411,17 @@ mod tests {
             // The device has echoed at this prompt before.
             &[(Device, "> "), (Agent, "st\r"), (Device, "st\r\n> "), (Agent, "quit\r"), (Device, "bye\r\n")],
         ] {
-            assert!(!told(true, said).contains('<'), "{said:?}");
+            assert!(!mark_secrets(true, said).contains('<'), "{said:?}");
         }
         let silent =
             [(Agent, "status\r"), (Device, "status: on\r\n"), (Agent, "off\r"), (Device, "done\r\n")];
-        assert!(!told(false, &silent).contains('<'), "an answer is no echo");
-        let mut slow = Echo::default();
-        slow.expect();
-        assert_eq!(slow.hear(Duration::ZERO, Agent, b"sesame\r"), []);
-        assert_eq!(slow.give_up().first(), Some(&Step::Secret));
+        assert!(!mark_secrets(false, &silent).contains('<'), "an answer is no echo");
+        let mut slow = EchoDetector::default();
+        slow.assume_echo();
+        assert_eq!(slow.handle_bytes(Duration::ZERO, Agent, b"sesame\r"), []);
+        assert_eq!(slow.give_up().first(), Some(&EchoStep::Secret));
         assert_eq!(
-            told(false, &[(Agent, "status\r"), (Device, "on\r\n")]),
+            mark_secrets(false, &[(Agent, "status\r"), (Device, "on\r\n")]),
             "status\ron\r\n",
             "it shows nothing"
         );
@@ -448,7 +451,7 @@ mod tests {
             let piece: String = due.drain(..due.len().min(sizes[1])).collect();
             said.extend((!piece.is_empty()).then_some((Device, piece)));
         }
-        told(true, &said.iter().map(|(side, text)| (*side, text.as_str())).collect::<Vec<_>>())
+        mark_secrets(true, &said.iter().map(|(side, text)| (*side, text.as_str())).collect::<Vec<_>>())
     }
 
     #[test]
@@ -476,7 +479,7 @@ mod tests {
     fn the_number_of_secrets_that_are_searched_everywhere_is_limited() {
         let lines: String =
             (0..100).flat_map(|number| ["word".to_owned(), number.to_string(), "\r".to_owned()]).collect();
-        let said = told(true, &[(Agent, &lines), (Device, "\r\nBusy\r\n")]);
+        let said = mark_secrets(true, &[(Agent, &lines), (Device, "\r\nBusy\r\n")]);
         assert_eq!([said.matches("<word").count(), said.matches("#********\r").count()], [64, 36]);
         assert!(!said.contains("word64"));
     }
@@ -497,12 +500,12 @@ mod tests {
             ] {
                 said.extend(pieces(Device, shown, size));
                 said.extend([(Agent, "status\r"), (Device, "status\r\nOK\r\n> ")]);
-                let told = told(false, &said);
+                let told = mark_secrets(false, &said);
                 assert!(told.matches('<').count() == 1 && told.contains("<Zk7"), "{said:?}: {told:?}");
             }
         }
         let silent = [(Agent, "status\roff 3\ron 3\r"), (Device, "Wrong status\r\nOK\r\nOK\r\n")];
-        assert!(!told(false, &silent).contains('<'));
+        assert!(!mark_secrets(false, &silent).contains('<'));
     }
 
     #[test]
@@ -510,7 +513,10 @@ mod tests {
         let asked =
             [(Device, "> "), (Agent, "pw\r"), (Device, "pw\r\nEnter the password\r\n> "), (Agent, "off 3\r")];
         for (answer, is_secret) in [("\r\nOK\r\n> ", true), ("off 3\r\nOK\r\n> ", false)] {
-            assert_eq!(told(false, &[&asked[..], &[(Device, answer)]].concat()).contains('<'), is_secret);
+            assert_eq!(
+                mark_secrets(false, &[&asked[..], &[(Device, answer)]].concat()).contains('<'),
+                is_secret
+            );
         }
     }
 }

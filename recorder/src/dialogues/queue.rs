@@ -7,13 +7,13 @@ use fencelab_transcript::Event;
 
 /// A queue of complete events that wait for unfinished events that began earlier.
 #[derive(Debug, Default)]
-pub(super) struct Queue {
+pub(super) struct OrderedEvents {
     /// Sorted by time, and then by order of arrival.
     waiting: BTreeMap<(Duration, u64), Event>,
     next: u64,
 }
 
-impl Queue {
+impl OrderedEvents {
     pub(super) fn push(&mut self, event: Event) {
         self.waiting.insert((event.at, self.next), event);
         self.next += 1;
@@ -32,12 +32,12 @@ impl Queue {
 
 /// A map from streams to times that finds the earliest time quickly.
 #[derive(Debug, Default)]
-pub(super) struct Times {
+pub(super) struct StreamTimes {
     by_stream: HashMap<u64, Duration>,
     ordered: BTreeSet<(Duration, u64)>,
 }
 
-impl Times {
+impl StreamTimes {
     pub(super) fn set(&mut self, stream: u64, time: Option<Duration>) {
         let before = match time {
             Some(time) => self.by_stream.insert(stream, time),

@@ -22,7 +22,7 @@ use pcap_file::pcapng::blocks::opt_common::CommonOption;
 use pcap_file::pcapng::blocks::section_header::{SectionHeaderBlock, SectionHeaderOption};
 use pcap_file::{DataLink, Endianness};
 
-use crate::link::{DatagramProtocol, Session, datagrams};
+use crate::link::{DatagramProtocol, SessionContext, datagrams};
 
 /// The device in the exported packets.
 const DEVICE: [u8; 4] = [127, 0, 0, 2];
@@ -33,7 +33,7 @@ const PORTS: u32 = 16_384;
 
 /// The result of an export to pcapng.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Exported {
+pub struct PcapngExport {
     /// Packets written.
     pub packets: u64,
     /// Warnings for the user about events that could not be exported.
@@ -44,14 +44,14 @@ pub struct Exported {
 #[derive(Debug, thiserror::Error)]
 pub enum ExportError {
     /// The transcript is of another protocol.
-    #[error("a transcript of `{0}` cannot be exported to pcapng; only {known} can", known = known())]
+    #[error("a transcript of `{0}` cannot be exported to pcapng; only {known} can", known = supported_protocols())]
     Protocol(String),
     /// The capture could not be written.
     #[error("cannot write the capture: {0}")]
     Write(String),
 }
 
-fn known() -> String {
+fn supported_protocols() -> String {
     let names: Vec<_> = datagrams::protocols().map(|protocol| format!("`{}`", protocol.name())).collect();
     names.join(" and ")
 }
@@ -60,7 +60,7 @@ fn known() -> String {
 ///
 /// # Errors
 /// The transcript's protocol does not use datagrams, or the output cannot be written.
-pub fn export(transcript: &Transcript, to: impl Write) -> Result<Exported, ExportError> {
+pub fn export(transcript: &Transcript, to: impl Write) -> Result<PcapngExport, ExportError> {
     let protocol = &transcript.header.link.protocol;
     let Some(protocol) = datagrams::protocol(protocol) else {
         return Err(ExportError::Protocol(protocol.clone()));
@@ -69,16 +69,16 @@ pub fn export(transcript: &Transcript, to: impl Write) -> Result<Exported, Expor
         Kind::Open(details) => Some((event.session, details)),
         _ => None,
     });
-    let mut exporter = Exporter::new(&transcript.header, protocol, opens.collect(), to)?;
+    let mut exporter = PcapngExporter::new(&transcript.header, protocol, opens.collect(), to)?;
     for (index, event) in transcript.events.iter().enumerate() {
         // Line 1 is the header.
-        exporter.event(index + 2, event)?;
+        exporter.export_event(index + 2, event)?;
     }
     exporter.finish()
 }
 
 /// The state of an export in progress.
-struct Exporter<'a, W: Write> {
+struct PcapngExporter<'a, W: Write> {
     protocol: &'static dyn DatagramProtocol,
     /// The details of each session's `open`.
     opens: HashMap<u32, &'a Map>,
@@ -88,10 +88,10 @@ struct Exporter<'a, W: Write> {
     comments: Vec<String>,
     /// The last packet, held back for comments that may follow it.
     last: Option<EnhancedPacketBlock<'static>>,
-    exported: Exported,
+    exported: PcapngExport,
 }
 
-impl<'a, W: Write> Exporter<'a, W> {
+impl<'a, W: Write> PcapngExporter<'a, W> {
     fn new(
         header: &Header,
         protocol: &'static dyn DatagramProtocol,
@@ -110,13 +110,14 @@ impl<'a, W: Write> Exporter<'a, W> {
             ],
             ..SectionHeaderBlock::default()
         };
-        let mut writer = PcapNgWriter::with_section_header(to, section).map_err(|error| describe(&error))?;
+        let mut writer =
+            PcapNgWriter::with_section_header(to, section).map_err(|error| write_error(&error))?;
         let interface = InterfaceDescriptionBlock {
             linktype: DataLink::RAW,
             snaplen: 0,
             options: vec![InterfaceDescriptionOption::IfName(Cow::Borrowed("fencelab-export"))],
         };
-        writer.write_pcapng_block(interface).map_err(|error| describe(&error))?;
+        writer.write_pcapng_block(interface).map_err(|error| write_error(&error))?;
         let captured = header.captured.as_deref().and_then(|time| time.parse::<jiff::Timestamp>().ok());
         let start =
             captured.and_then(|time| u64::try_from(time.as_microsecond()).ok()).map(Duration::from_micros);
@@ -127,20 +128,20 @@ impl<'a, W: Write> Exporter<'a, W> {
             start: start.unwrap_or_default(),
             comments: Vec::new(),
             last: None,
-            exported: Exported::default(),
+            exported: PcapngExport::default(),
         })
     }
 
-    fn event(&mut self, line: usize, event: &Event) -> Result<(), ExportError> {
+    fn export_event(&mut self, line: usize, event: &Event) -> Result<(), ExportError> {
         let Kind::Say { from, body } = &event.kind else {
-            self.comments.push(words(event));
+            self.comments.push(event_line(event));
             return Ok(());
         };
         match self.payload(event.session, body) {
-            Ok(payload) => self.packet(event, *from, self.is_unasked(body), &payload),
+            Ok(payload) => self.write_packet(event, *from, self.is_unasked(body), &payload),
             Err(reason) => {
                 self.exported.warnings.push(format!("line {line} becomes a comment: {reason}"));
-                self.comments.push(words(event));
+                self.comments.push(event_line(event));
                 Ok(())
             }
         }
@@ -152,17 +153,17 @@ impl<'a, W: Write> Exporter<'a, W> {
             Body::Text(text) => Ok(text.as_bytes().into()),
             Body::Hex(bytes) => Ok(bytes.to_lossy()),
             Body::Object { protocol, value } => {
-                let session = Session { number: session, details: self.opens.get(&session).copied() };
+                let session = SessionContext { number: session, details: self.opens.get(&session).copied() };
                 self.protocol.datagram(&session, protocol, value)
             }
         }
     }
 
     fn is_unasked(&self, body: &Body) -> bool {
-        matches!(body, Body::Object { protocol, value } if self.protocol.is_unasked(protocol, value))
+        matches!(body, Body::Object { protocol, value } if self.protocol.is_notification(protocol, value))
     }
 
-    fn packet(
+    fn write_packet(
         &mut self,
         event: &Event,
         from: Side,
@@ -193,7 +194,7 @@ impl<'a, W: Write> Exporter<'a, W> {
     }
 
     /// Adds the events after the last packet to its comments, and writes it.
-    fn finish(mut self) -> Result<Exported, ExportError> {
+    fn finish(mut self) -> Result<PcapngExport, ExportError> {
         let comments = std::mem::take(&mut self.comments);
         match &mut self.last {
             Some(last) => last.options.extend(comments.into_iter().map(comment)),
@@ -209,7 +210,7 @@ impl<'a, W: Write> Exporter<'a, W> {
 
     fn flush_last(&mut self) -> Result<(), ExportError> {
         let Some(last) = self.last.take() else { return Ok(()) };
-        self.writer.write_pcapng_block(last).map_err(|error| describe(&error))?;
+        self.writer.write_pcapng_block(last).map_err(|error| write_error(&error))?;
         self.exported.packets += 1;
         Ok(())
     }
@@ -220,13 +221,13 @@ fn comment<'a>(text: String) -> EnhancedPacketOption<'a> {
 }
 
 /// Returns an event's line in a transcript.
-fn words(event: &Event) -> String {
+fn event_line(event: &Event) -> String {
     let header = Header::new(Default::default(), Default::default());
     let text = Transcript { header, events: vec![event.clone()] }.canonical();
     text.lines().nth(1).unwrap_or_default().into()
 }
 
-fn describe(error: &dyn std::error::Error) -> ExportError {
+fn write_error(error: &dyn std::error::Error) -> ExportError {
     let cause = error.source().map(|cause| format!(": {cause}")).unwrap_or_default();
     ExportError::Write(format!("{error}{cause}"))
 }

@@ -12,7 +12,7 @@ use crate::link::snmp::BODY;
 
 /// The result of an export to `.snmprec`.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Exported {
+pub struct SnmprecExport {
     /// The contents of the file: one line for each object, in the order of a walk.
     pub text: String,
     /// The number of objects.
@@ -35,7 +35,7 @@ pub enum ExportError {
 ///
 /// # Errors
 /// The transcript is not of SNMP.
-pub fn export(transcript: &Transcript) -> Result<Exported, ExportError> {
+pub fn export(transcript: &Transcript) -> Result<SnmprecExport, ExportError> {
     let protocol = &transcript.header.link.protocol;
     if protocol != "snmp" {
         return Err(ExportError::Protocol(protocol.clone()));
@@ -63,7 +63,7 @@ pub fn export(transcript: &Transcript) -> Result<Exported, ExportError> {
                     let reason = if is_redacted(value, place) {
                         Some("its value was redacted".into())
                     } else {
-                        inexpressible(&binding.value)
+                        unsupported_reason(&binding.value)
                     };
                     if let Some(reason) = reason {
                         warnings.push(format!("line {line}: {} is left out: {reason}", binding.object));
@@ -77,7 +77,7 @@ pub fn export(transcript: &Transcript) -> Result<Exported, ExportError> {
         }
     }
     let entries: Vec<Entry> = objects.into_iter().map(|(object, value)| Entry { object, value }).collect();
-    Ok(Exported { text: walk::to_snmprec(&entries), objects: entries.len(), warnings })
+    Ok(SnmprecExport { text: walk::to_snmprec(&entries), objects: entries.len(), warnings })
 }
 
 /// Returns whether part of a value was masked, as in `["1.3.6.1","hex","00xx"]`.
@@ -88,7 +88,7 @@ fn is_redacted(body: &serde_json::Value, place: usize) -> bool {
 }
 
 /// Returns why a snmprec file cannot represent a value, if it cannot.
-fn inexpressible(value: &Value) -> Option<String> {
+fn unsupported_reason(value: &Value) -> Option<String> {
     match value {
         Value::Unknown(tag, _) => Some(format!("snmprec has no type for the tag 0x{tag:02x}")),
         _ => None,

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 /// A message that one node sent to all others.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Message {
+pub struct LoadMessage {
     /// When it was first sent, in seconds from the start of the transcript.
     pub seconds: f64,
     /// The node that created it.
@@ -21,26 +21,26 @@ pub struct Message {
 /// Returns the messages of a corosync transcript in chronological order. Each counts once, even if it was
 /// sent to several nodes, retransmitted, or recovered on a new ring. Encrypted traffic and other protocols
 /// have no load.
-pub fn load(transcript: &Transcript) -> Vec<Message> {
+pub fn load(transcript: &Transcript) -> Vec<LoadMessage> {
     load_of_events(transcript.events.iter())
 }
 
 /// Returns the [`load`] of events that need not be in memory at the same time.
-pub fn load_of_events(events: impl Iterator<Item = impl Borrow<Event>>) -> Vec<Message> {
-    let mut known = Known::default();
-    events.filter_map(|event| known.message(event.borrow())).collect()
+pub fn load_of_events(events: impl Iterator<Item = impl Borrow<Event>>) -> Vec<LoadMessage> {
+    let mut known = DuplicateFilter::default();
+    events.filter_map(|event| known.take_if_new(event.borrow())).collect()
 }
 
 /// A filter that remembers which messages have been counted.
 #[derive(Default)]
-pub(super) struct Known {
+pub(super) struct DuplicateFilter {
     /// The message numbers of each ring. Messages without a number are kept separately.
-    rings: HashMap<(Option<String>, bool), Numbers>,
+    rings: HashMap<(Option<String>, bool), RangeSet>,
 }
 
-impl Known {
+impl DuplicateFilter {
     /// Returns the message in an event, unless it has been counted before.
-    pub(super) fn message(&mut self, event: &Event) -> Option<Message> {
+    pub(super) fn take_if_new(&mut self, event: &Event) -> Option<LoadMessage> {
         let Kind::Say { body: Body::Object { protocol, value }, .. } = &event.kind else { return None };
         let number = |field: &str| value.get(field).and_then(Value::as_u64);
         let text = |field: &str| value.get(field).and_then(Value::as_str);
@@ -51,19 +51,19 @@ impl Known {
         let bytes = usize::try_from(number("bytes")?).ok()?;
         let seq = number("seq");
         let ring = self.rings.entry((text("ring").map(str::to_owned), seq.is_some())).or_default();
-        let message = Message { seconds: event.at.as_secs_f64(), node, bytes };
+        let message = LoadMessage { seconds: event.at.as_secs_f64(), node, bytes };
         ring.insert(seq.unwrap_or_default()).then_some(message)
     }
 }
 
 /// A set of numbers, stored as ranges. The messages of a ring are numbered consecutively, so it stays small.
 #[derive(Default)]
-struct Numbers {
+struct RangeSet {
     /// The first and the last number of each range.
     rows: BTreeMap<u64, u64>,
 }
 
-impl Numbers {
+impl RangeSet {
     /// Adds a number, and returns whether it is new.
     fn insert(&mut self, number: u64) -> bool {
         let before = self.rows.range(..=number).next_back().map(|(first, last)| (*first, *last));
@@ -89,7 +89,7 @@ mod tests {
     proptest! {
         #[test]
         fn numbers_are_a_set(all in prop::collection::vec(prop_oneof![0..40_u64, u64::MAX - 3..=u64::MAX], 0..60)) {
-            let mut numbers = Numbers::default();
+            let mut numbers = RangeSet::default();
             let mut set = BTreeSet::new();
             for number in all {
                 prop_assert_eq!(numbers.insert(number), set.insert(number));

@@ -7,12 +7,12 @@ use std::time::Duration;
 use fencelab_transcript::{Body, Event, Header, Kind, Transcript};
 use serde_json::Value;
 
-use super::load::Known;
-use super::times::{Measured, Times};
+use super::load::DuplicateFilter;
+use super::times::{DurationHistogram, TimePercentiles};
 
 /// The totals of the multicast messages of totem.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Messages {
+pub struct MessageTotals {
     /// The number of distinct messages.
     pub count: usize,
     /// The length of their contents.
@@ -30,9 +30,9 @@ pub struct Statistics {
     /// ConnectRequest`, `mad SubnAdm Get PathRecord` or `malformed`.
     pub kinds: BTreeMap<String, u64>,
     /// For each node, the time between two tokens that it receives. Retransmitted tokens do not count.
-    pub rotations: BTreeMap<u32, Times>,
+    pub rotations: BTreeMap<u32, TimePercentiles>,
     /// The multicast messages of totem.
-    pub messages: Messages,
+    pub messages: MessageTotals,
     /// Multicast messages that were retransmitted.
     pub retransmitted: u64,
     /// Multicast messages that went to the same node through several sockets at once.
@@ -44,7 +44,7 @@ pub struct Statistics {
     /// The time and description of each new ring and other change of membership.
     pub membership: Vec<(Duration, String)>,
     /// From a ping of knet to its pong, for each link.
-    pub pongs: BTreeMap<u64, Times>,
+    pub pongs: BTreeMap<u64, TimePercentiles>,
     /// Pings without a pong.
     pub unanswered: u64,
     /// The number of acknowledgments of each kind, such as `ACK`, `RNR NAK` or `NAK PSN sequence error`.
@@ -64,13 +64,13 @@ pub struct Statistics {
 
 impl Statistics {
     /// Computes the statistics of a transcript. Returns `None` if it is not cluster traffic.
-    pub fn of(transcript: &Transcript) -> Option<Self> {
+    pub fn from_transcript(transcript: &Transcript) -> Option<Self> {
         let mut counter = Counter::new(&transcript.header)?;
         transcript.events.iter().for_each(|event| counter.take(event));
         Some(counter.end())
     }
 
-    fn count(&mut self, event: &Event, protocol: &str, value: &Value, seen: &mut Seen) {
+    fn count(&mut self, event: &Event, protocol: &str, value: &Value, seen: &mut RawMeasurements) {
         let text = |field: &str| value.get(field).and_then(Value::as_str).unwrap_or_default();
         let number = |field: &str| value.get(field).and_then(Value::as_u64);
         let is = |field: &str| u64::from(value.get(field).is_some());
@@ -141,15 +141,19 @@ impl Statistics {
 /// A builder of [`Statistics`] that takes one event at a time, so the transcript need not be in memory.
 pub struct Counter {
     all: Statistics,
-    seen: Seen,
-    load: Known,
+    seen: RawMeasurements,
+    load: DuplicateFilter,
 }
 
 impl Counter {
     /// Creates a counter for a transcript with this header. Returns `None` if it is not cluster traffic.
     pub fn new(header: &Header) -> Option<Self> {
         let is_known = ["corosync", "infiniband"].contains(&header.link.protocol.as_str());
-        is_known.then(|| Self { all: Statistics::default(), seen: Seen::default(), load: Known::default() })
+        is_known.then(|| Self {
+            all: Statistics::default(),
+            seen: RawMeasurements::default(),
+            load: DuplicateFilter::default(),
+        })
     }
 
     /// Takes the next event.
@@ -162,7 +166,7 @@ impl Counter {
             Kind::Mark(_) => self.all.remark(event),
             _ => {}
         }
-        if let Some(message) = self.load.message(event) {
+        if let Some(message) = self.load.take_if_new(event) {
             self.all.messages.count += 1;
             self.all.messages.bytes += message.bytes;
         }
@@ -184,15 +188,15 @@ impl Counter {
 
 /// The intermediate measurements from which the statistics are computed.
 #[derive(Default)]
-struct Seen {
+struct RawMeasurements {
     last_token: BTreeMap<u32, Duration>,
-    rotations: BTreeMap<u32, Measured>,
+    rotations: BTreeMap<u32, DurationHistogram>,
     pings: u64,
     answered: u64,
-    pongs: BTreeMap<u64, Measured>,
+    pongs: BTreeMap<u64, DurationHistogram>,
 }
 
-impl Seen {
+impl RawMeasurements {
     fn token(&mut self, to: u32, at: Duration) {
         if let Some(last) = self.last_token.insert(to, at) {
             self.rotations.entry(to).or_default().push(at.saturating_sub(last));
@@ -200,8 +204,8 @@ impl Seen {
     }
 }
 
-fn times<K: Copy + Ord>(all: &BTreeMap<K, Measured>) -> BTreeMap<K, Times> {
-    all.iter().filter_map(|(key, measured)| Some((*key, measured.times()?))).collect()
+fn times<K: Copy + Ord>(all: &BTreeMap<K, DurationHistogram>) -> BTreeMap<K, TimePercentiles> {
+    all.iter().filter_map(|(key, measured)| Some((*key, measured.percentiles()?))).collect()
 }
 
 /// Formats one figure per line.
@@ -214,7 +218,7 @@ impl Display for Statistics {
         for (node, times) in &self.rotations {
             writeln!(f, "token rotation at node {node}: {} times, {times}", times.count)?;
         }
-        let Messages { count, bytes, per_second } = self.messages;
+        let MessageTotals { count, bytes, per_second } = self.messages;
         if count > 0 {
             writeln!(f, "messages: {count} of {bytes} bytes, {per_second:.1} a second")?;
         }

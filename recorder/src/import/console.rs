@@ -27,28 +27,28 @@ use fencelab_transcript::scan::Scan;
 use fencelab_transcript::turns::Prompts;
 use fencelab_transcript::{DeviceIdentity, Transcript};
 
-use super::recognise::reason;
-use crate::link::console::Carrier;
-use crate::link::{self, Protocol, Streams};
-use session::Session;
-pub use source::Source;
+use super::recognise::describe_unknown;
+use crate::link::console::StreamCarrier;
+use crate::link::{self, RecordedProtocol, StreamSettings};
+use session::ImportedSession;
+pub use source::SourceFile;
 use transcript::transcript;
 pub(super) use typescript::is_timing;
 
 /// Returns the protocol that a recorded command uses to reach its device.
-fn protocol_of(command: &str) -> Option<&'static dyn Protocol> {
+fn command_protocol(command: &str) -> Option<&'static dyn RecordedProtocol> {
     Some(match client::program(command)? {
-        "telnet" => &link::console::Telnet,
-        "ssh" | "plink" => &link::console::Ssh,
-        "nc" => &link::console::Raw,
-        "screen" | "minicom" | "picocom" | "cu" | "tio" => &link::console::Serial,
+        "telnet" => &link::console::TelnetConsole,
+        "ssh" | "plink" => &link::console::SshConsole,
+        "nc" => &link::console::RawConsole,
+        "screen" | "minicom" | "picocom" | "cu" | "tio" => &link::console::SerialConsole,
         _ => return None,
     })
 }
 
 /// A file format of console recordings.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Format {
+pub enum ConsoleFormat {
     /// A typescript of script(1).
     Script,
     /// A recording of asciinema.
@@ -63,9 +63,9 @@ pub enum Format {
     Pexpect,
 }
 
-impl Format {
+impl ConsoleFormat {
     /// Detects the format of a file from its contents.
-    pub fn of(bytes: &[u8]) -> Option<Self> {
+    pub fn detect(bytes: &[u8]) -> Option<Self> {
         if typescript::is_typescript(bytes) {
             Some(Self::Script)
         } else if putty::is_log(bytes) {
@@ -84,11 +84,11 @@ impl Format {
 
 /// The options for importing a console session.
 #[derive(Clone, Debug, Default)]
-pub struct Options {
+pub struct ConsoleOptions {
     /// The format. `None` detects it from the contents.
-    pub format: Option<Format>,
+    pub format: Option<ConsoleFormat>,
     /// The protocol, one of [`link::console`]. `None` derives it from the recorded command.
-    pub protocol: Option<&'static dyn Protocol>,
+    pub protocol: Option<&'static dyn RecordedProtocol>,
     /// The device's port, if it is not the usual one. In a packet capture, the port to look for.
     pub port: Option<u16>,
     /// The secrets that must not be written. Input at a password prompt is always masked.
@@ -103,7 +103,7 @@ pub struct Options {
 
 /// The paths of the files of one recording.
 #[derive(Clone, Debug)]
-pub struct Files {
+pub struct RecordingPaths {
     /// The terminal's output, or the whole recording.
     pub file: PathBuf,
     /// The timing file of script(1).
@@ -114,18 +114,18 @@ pub struct Files {
 
 /// The contents of the files of one recording.
 #[derive(Clone, Copy, Debug)]
-pub struct Sources<'a> {
+pub struct RecordingSources<'a> {
     /// The terminal's output, or the whole recording.
-    pub file: Source<'a>,
+    pub file: SourceFile<'a>,
     /// The timing file of script(1).
-    pub timing: Option<Source<'a>>,
+    pub timing: Option<SourceFile<'a>>,
     /// The input, if it is in a separate file.
-    pub input: Option<Source<'a>>,
+    pub input: Option<SourceFile<'a>>,
 }
 
 /// The result of importing a console recording.
 #[derive(Clone, Debug)]
-pub struct Imported {
+pub struct ConsoleImport {
     /// One transcript for each protocol; nearly always one.
     pub transcripts: Vec<Transcript>,
     /// Warnings for the user about what could not be read or determined, with positions.
@@ -155,7 +155,7 @@ pub enum ImportError {
     #[error("{0}")]
     Unreadable(String),
     /// The file contains no dialogue.
-    #[error("{file}: nothing is said in it{}", first(.warnings))]
+    #[error("{file}: nothing is said in it{}", first_warning(.warnings))]
     Nothing {
         /// The file.
         file: String,
@@ -172,7 +172,7 @@ pub enum ImportError {
     },
 }
 
-fn first(warnings: &[String]) -> String {
+fn first_warning(warnings: &[String]) -> String {
     warnings.first().map(|warning| format!("; {warning}")).unwrap_or_default()
 }
 
@@ -180,7 +180,7 @@ fn first(warnings: &[String]) -> String {
 ///
 /// # Errors
 /// A file cannot be read, has an unknown format, or holds no dialogue.
-pub fn import_file(files: &Files, options: &Options) -> Result<Imported, ImportError> {
+pub fn import_file(files: &RecordingPaths, options: &ConsoleOptions) -> Result<ConsoleImport, ImportError> {
     let read = |path: &PathBuf| {
         let name = path.display().to_string();
         match Whole::Recording.read(path) {
@@ -191,60 +191,66 @@ pub fn import_file(files: &Files, options: &Options) -> Result<Imported, ImportE
     let file = read(&files.file)?;
     let timing = files.timing.as_ref().map(read).transpose()?;
     let input = files.input.as_ref().map(read).transpose()?;
-    fn source((name, bytes): &(String, Vec<u8>)) -> Source<'_> {
-        Source { name, bytes }
+    fn source((name, bytes): &(String, Vec<u8>)) -> SourceFile<'_> {
+        SourceFile { name, bytes }
     }
     let timing = timing.as_ref().map(source);
     let input = input.as_ref().map(source);
-    import(&Sources { file: source(&file), timing, input }, options)
+    import(&RecordingSources { file: source(&file), timing, input }, options)
 }
 
 /// Imports a recording whose files are already in memory.
 ///
 /// # Errors
 /// As [`import_file`], except that nothing is read from disk.
-pub fn import(sources: &Sources<'_>, options: &Options) -> Result<Imported, ImportError> {
+pub fn import(
+    sources: &RecordingSources<'_>,
+    options: &ConsoleOptions,
+) -> Result<ConsoleImport, ImportError> {
     let texts = [Some(sources.file), sources.timing, sources.input]
         .map(|source| source.map_or_else(Default::default, |source| to_utf8(source.bytes)));
     let [file, timing, input] = &texts;
     // The formats that are recognised consist of lines. In other files, a carriage return is what the device sent.
     let in_lines = with_line_feeds(file[..].into());
     let has_lines =
-        sources.timing.is_none() && in_lines.len() > file.len() && Format::of(&in_lines).is_some();
-    let file = Source { bytes: if has_lines { &in_lines } else { file }, ..sources.file };
-    let timing = sources.timing.map(|source| Source { bytes: timing, ..source });
-    let input = sources.input.map(|source| Source { bytes: input, ..source });
+        sources.timing.is_none() && in_lines.len() > file.len() && ConsoleFormat::detect(&in_lines).is_some();
+    let file = SourceFile { bytes: if has_lines { &in_lines } else { file }, ..sources.file };
+    let timing = sources.timing.map(|source| SourceFile { bytes: timing, ..source });
+    let input = sources.input.map(|source| SourceFile { bytes: input, ..source });
     let mut warnings = Vec::new();
     let unwrapped = agent_log::unwrap(file.bytes);
-    let file = Source { bytes: unwrapped.as_deref().unwrap_or(file.bytes), ..file };
-    let format = match (options.format, Format::of(file.bytes)) {
-        (Some(Format::Pexpect | Format::Script), Some(Format::AgentLog)) => {
+    let file = SourceFile { bytes: unwrapped.as_deref().unwrap_or(file.bytes), ..file };
+    let format = match (options.format, ConsoleFormat::detect(file.bytes)) {
+        (Some(ConsoleFormat::Pexpect | ConsoleFormat::Script), Some(ConsoleFormat::AgentLog)) => {
             warnings.push(format!("{}: this is the log of a fence agent, and is read as one", file.name));
-            Format::AgentLog
+            ConsoleFormat::AgentLog
         }
         (Some(format), _) | (None, Some(format)) => format,
         (None, None) => {
-            return Err(ImportError::Unknown { file: file.name.into(), reason: reason(file.bytes) });
+            return Err(ImportError::Unknown {
+                file: file.name.into(),
+                reason: describe_unknown(file.bytes),
+            });
         }
     };
     let needless = timing
-        .filter(|_| format != Format::Script)
-        .or(input.filter(|_| !matches!(format, Format::Script | Format::Pexpect)));
+        .filter(|_| format != ConsoleFormat::Script)
+        .or(input.filter(|_| !matches!(format, ConsoleFormat::Script | ConsoleFormat::Pexpect)));
     if let Some(needless) = needless {
         warnings.push(format!("{}: this file is not needed for the format, and is ignored", needless.name));
     }
     let sessions = match format {
-        Format::Script => {
-            let files = typescript::Files { log: file, typed: input, timing };
+        ConsoleFormat::Script => {
+            let files = typescript::TypescriptFiles { log: file, typed: input, timing };
             vec![typescript::read(&files, &options.prompts, &mut warnings)]
         }
-        Format::Asciicast => {
+        ConsoleFormat::Asciicast => {
             let version = cast::version(file.bytes)
-                .ok_or_else(|| ImportError::Unreadable(format!("{}: this is no cast", file.place(0))))?;
+                .ok_or_else(|| ImportError::Unreadable(format!("{}: this is no cast", file.position(0))))?;
             vec![cast::read(file, version, &mut warnings).map_err(ImportError::Unreadable)?]
         }
-        Format::AgentLog => agent_log::read(file, &options.prompts, &mut warnings),
-        Format::Putty => {
+        ConsoleFormat::AgentLog => agent_log::read(file, &options.prompts, &mut warnings),
+        ConsoleFormat::Putty => {
             if options.protocol.is_none() {
                 warnings.push(format!(
                     "{}: a log of PuTTY does not tell what carried the session; without PuTTY's own questions for SSH it is \
@@ -254,25 +260,27 @@ pub fn import(sources: &Sources<'_>, options: &Options) -> Result<Imported, Impo
             }
             putty::read(file)
         }
-        Format::Relayed => vec![relayed::read(file, &mut warnings)],
-        Format::Pexpect => vec![match input {
-            Some(sent) => pexpect::two(file, sent, &options.prompts, &mut warnings),
-            None => pexpect::one(file, &options.prompts, &mut warnings),
+        ConsoleFormat::Relayed => vec![relayed::read(file, &mut warnings)],
+        ConsoleFormat::Pexpect => vec![match input {
+            Some(sent) => pexpect::read_separate(file, sent, &options.prompts, &mut warnings),
+            None => pexpect::read_combined(file, &options.prompts, &mut warnings),
         }],
     };
-    let mut sessions: Vec<Session> = sessions
+    let mut sessions: Vec<ImportedSession> = sessions
         .into_iter()
-        .flat_map(|session| match agent_log::on_terminal(&session) {
+        .flat_map(|session| match agent_log::extract_from_terminal(&session) {
             // An agent ran in this terminal with --verbose, so its log shows the password.
-            Some(log) if matches!(format, Format::Script | Format::Asciicast) => {
-                agent_log::read(Source { bytes: &log, ..file }, &options.prompts, &mut warnings)
+            Some(log) if matches!(format, ConsoleFormat::Script | ConsoleFormat::Asciicast) => {
+                agent_log::read(SourceFile { bytes: &log, ..file }, &options.prompts, &mut warnings)
             }
             _ => shell::sessions(&session).unwrap_or_else(|| vec![session]),
         })
         .collect();
     for session in &mut sessions {
-        warnings
-            .extend(client::take_out(session, &options.prompts).map(|what| format!("{}: {what}", file.name)));
+        warnings.extend(
+            client::remove_client_messages(session, &options.prompts)
+                .map(|what| format!("{}: {what}", file.name)),
+        );
         session.port = options.port.or(session.port);
     }
     sessions.retain(|session| !session.is_silent() || session.error.is_some());
@@ -280,10 +288,11 @@ pub fn import(sources: &Sources<'_>, options: &Options) -> Result<Imported, Impo
         return Err(ImportError::Nothing { file: file.name.into(), warnings });
     }
     // These files contain only text, whatever the protocol was.
-    let streams = Streams { carrier: Carrier::Raw, prompts: options.prompts.clone() };
-    let mut by_protocol: BTreeMap<&str, (&'static dyn Protocol, Vec<Session>)> = BTreeMap::new();
+    let streams = StreamSettings { carrier: StreamCarrier::Raw, prompts: options.prompts.clone() };
+    let mut by_protocol: BTreeMap<&str, (&'static dyn RecordedProtocol, Vec<ImportedSession>)> =
+        BTreeMap::new();
     for session in sessions {
-        let told = options.protocol.or_else(|| session.command.as_deref().and_then(protocol_of));
+        let told = options.protocol.or_else(|| session.command.as_deref().and_then(command_protocol));
         let protocol = told.ok_or_else(|| ImportError::NoProtocol { file: file.name.into() })?;
         by_protocol.entry(protocol.name()).or_insert((protocol, Vec::new())).1.push(session);
     }
@@ -293,5 +302,5 @@ pub fn import(sources: &Sources<'_>, options: &Options) -> Result<Imported, Impo
         transcripts.map(|(protocol, sessions)| transcript(short, protocol, &streams, sessions, options));
     let transcripts: Vec<_> = transcripts.collect();
     warnings.extend(transcripts.iter().filter_map(|one| crate::dialogues::unechoed_warning(&one.events)));
-    Ok(Imported { transcripts, warnings })
+    Ok(ConsoleImport { transcripts, warnings })
 }

@@ -7,15 +7,15 @@ use std::time::Duration;
 
 use fencelab_wire::tap::Direction;
 
-use super::spool::{Slot, Spool};
-use super::udp::Udp;
+use super::spool::{DatagramSpool, SpoolSlot};
+use super::udp::UdpDatagram;
 use crate::link::DatagramProtocol;
 
 /// The index entry of one datagram of the link's protocol. Nothing else about a packet stays in memory.
-pub(super) struct Heard {
+pub(super) struct DatagramEntry {
     /// Microseconds since 1970.
     pub(super) micros: u64,
-    pub(super) slot: Slot,
+    pub(super) slot: SpoolSlot,
     /// The number of the flow (pair of addresses), which identifies the client.
     pub(super) flow: u32,
     pub(super) direction: Direction,
@@ -23,24 +23,24 @@ pub(super) struct Heard {
 
 /// A filter for the datagrams of one protocol: those of a given port, or else those of flows in which the
 /// protocol was recognised at least once.
-pub(super) struct Picker {
+pub(super) struct DatagramFilter {
     protocol: &'static dyn DatagramProtocol,
     port: Option<u16>,
     known: HashMap<(SocketAddr, SocketAddr), usize>,
-    flows: Vec<Flow>,
+    flows: Vec<UdpFlow>,
 }
 
 /// All datagrams between two addresses.
-struct Flow {
+struct UdpFlow {
     /// The sender and the receiver of the first datagram.
     ends: (SocketAddr, SocketAddr),
     /// Their directions assume that the first receiver is the device.
-    datagrams: Vec<Heard>,
+    datagrams: Vec<DatagramEntry>,
     /// Positive if the contents support that assumption.
     votes: i64,
 }
 
-impl Picker {
+impl DatagramFilter {
     pub(super) fn new(protocol: &'static dyn DatagramProtocol, port: Option<u16>) -> Self {
         Self { protocol, port, known: HashMap::new(), flows: Vec::new() }
     }
@@ -49,20 +49,20 @@ impl Picker {
     pub(super) fn offer(
         &mut self,
         time: Duration,
-        datagram: &Udp<'_>,
-        spool: &mut Spool,
+        datagram: &UdpDatagram<'_>,
+        spool: &mut DatagramSpool,
     ) -> io::Result<bool> {
-        let Udp { from, to, payload, .. } = *datagram;
+        let UdpDatagram { from, to, payload, .. } = *datagram;
         let ends = if from < to { (from, to) } else { (to, from) };
         let wanted = match self.port {
             Some(port) => from.port() == port || to.port() == port,
-            None => self.known.contains_key(&ends) || self.protocol.is_spoken(payload),
+            None => self.known.contains_key(&ends) || self.protocol.recognises(payload),
         };
         if !wanted {
             return Ok(false);
         }
         let number = *self.known.entry(ends).or_insert_with(|| {
-            self.flows.push(Flow { ends: (from, to), datagrams: Vec::new(), votes: 0 });
+            self.flows.push(UdpFlow { ends: (from, to), datagrams: Vec::new(), votes: 0 });
             self.flows.len() - 1
         });
         let flow = &mut self.flows[number];
@@ -73,7 +73,12 @@ impl Picker {
             flow.votes += if said == direction { weight } else { -weight };
         }
         let micros = u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
-        flow.datagrams.push(Heard { micros, slot: spool.add(payload)?, flow: number as u32, direction });
+        flow.datagrams.push(DatagramEntry {
+            micros,
+            slot: spool.add(payload)?,
+            flow: number as u32,
+            direction,
+        });
         Ok(true)
     }
 
@@ -81,12 +86,12 @@ impl Picker {
     ///
     /// A device sends notifications from a separate port. They are assigned to the device that is queried at
     /// the same IP address, if there is exactly one.
-    pub(super) fn dialogues(self) -> BTreeMap<SocketAddr, Vec<Heard>> {
-        let mut dialogues: BTreeMap<SocketAddr, Vec<Heard>> = BTreeMap::new();
+    pub(super) fn dialogues(self) -> BTreeMap<SocketAddr, Vec<DatagramEntry>> {
+        let mut dialogues: BTreeMap<SocketAddr, Vec<DatagramEntry>> = BTreeMap::new();
         let mut calls = Vec::new();
         for flow in self.flows {
             let device = flow.device(self.protocol, self.port);
-            if flow.is_call(self.protocol, device) {
+            if flow.is_notification(self.protocol, device) {
                 calls.push((device, flow));
             } else {
                 flow.add_to(dialogues.entry(device).or_default(), device);
@@ -108,7 +113,7 @@ impl Picker {
     }
 }
 
-impl Flow {
+impl UdpFlow {
     /// Returns the end that is the device. Known ports decide first (the protocol's or a client's), then the
     /// contents. Otherwise it is the end that did not send first.
     fn device(&self, protocol: &dyn DatagramProtocol, port: Option<u16>) -> SocketAddr {
@@ -125,7 +130,7 @@ impl Flow {
     }
 
     /// Returns whether this flow carries the device's notifications.
-    fn is_call(&self, protocol: &dyn DatagramProtocol, device: SocketAddr) -> bool {
+    fn is_notification(&self, protocol: &dyn DatagramProtocol, device: SocketAddr) -> bool {
         let (from, to) = self.ends;
         let client = if to == device { from } else { to };
         !protocol.client_ports().is_empty()
@@ -133,9 +138,9 @@ impl Flow {
                 || from == device && !protocol.ports().contains(&device.port()))
     }
 
-    fn add_to(mut self, dialogue: &mut Vec<Heard>, device: SocketAddr) {
+    fn add_to(mut self, dialogue: &mut Vec<DatagramEntry>, device: SocketAddr) {
         if device != self.ends.1 {
-            for Heard { direction, .. } in &mut self.datagrams {
+            for DatagramEntry { direction, .. } in &mut self.datagrams {
                 *direction = if *direction == Direction::ToDevice {
                     Direction::FromDevice
                 } else {
@@ -154,19 +159,19 @@ impl Flow {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::link::ipmi::Ipmi;
+    use crate::link::ipmi::IpmiOverLan;
     use crate::link::ipmi::tests::{CHASSIS_STATUS, PING};
 
-    fn datagram<'a>(from: &str, to: &str, payload: &'a [u8], at: u64) -> (Duration, Udp<'a>) {
+    fn datagram<'a>(from: &str, to: &str, payload: &'a [u8], at: u64) -> (Duration, UdpDatagram<'a>) {
         (
             Duration::from_secs(at),
-            Udp { from: from.parse().unwrap(), to: to.parse().unwrap(), payload, missing: 0 },
+            UdpDatagram { from: from.parse().unwrap(), to: to.parse().unwrap(), payload, missing: 0 },
         )
     }
 
-    fn devices(port: Option<u16>, datagrams: Vec<(Duration, Udp<'_>)>) -> Vec<(String, usize)> {
-        let mut picker = Picker::new(&Ipmi, port);
-        let mut spool = Spool::new();
+    fn devices(port: Option<u16>, datagrams: Vec<(Duration, UdpDatagram<'_>)>) -> Vec<(String, usize)> {
+        let mut picker = DatagramFilter::new(&IpmiOverLan, port);
+        let mut spool = DatagramSpool::new();
         for (time, datagram) in datagrams {
             picker.offer(time, &datagram, &mut spool).unwrap();
         }

@@ -22,23 +22,23 @@ use std::time::Duration;
 
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Transcript};
 
-use super::frames::Packet;
+use super::frames::CapturedPacket;
 use super::pcap::ImportError;
-use crate::memory::Room;
+use crate::memory::MemoryBudget;
 use crate::tape;
-use packets::Packets;
-use sessions::Events;
+use packets::RereadableCapture;
+use sessions::PendingEvents;
 
 /// A protocol family of cluster traffic.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Fabric {
+pub enum FabricProtocol {
     /// Corosync 3: knet and totem.
     Corosync,
     /// InfiniBand, and RoCE over Ethernet and UDP.
     InfiniBand,
 }
 
-impl Fabric {
+impl FabricProtocol {
     /// Returns the name as it is written in prose.
     pub fn spelling(self) -> &'static str {
         match self {
@@ -58,9 +58,9 @@ impl Fabric {
 
 /// The options for importing a capture of cluster traffic.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct FabricOptions {
     /// The protocol family to look for.
-    pub fabric: Fabric,
+    pub fabric: FabricProtocol,
     /// The UDP port whose traffic is all taken as corosync or RoCE. Without it, plain corosync is recognised
     /// on any port, encrypted corosync on its usual ports, and RoCE on its own.
     pub port: Option<u16>,
@@ -70,16 +70,16 @@ pub struct Options {
     pub by: Option<String>,
 }
 
-impl Options {
+impl FabricOptions {
     /// Returns the default options for a protocol family.
-    pub fn new(fabric: Fabric) -> Self {
+    pub fn new(fabric: FabricProtocol) -> Self {
         Self { fabric, port: None, device: None, by: None }
     }
 }
 
 /// The result of importing a capture of cluster traffic.
 #[derive(Clone, Debug)]
-pub struct Imported {
+pub struct FabricImport {
     /// The transcript of all traffic.
     pub transcript: Transcript,
     /// Warnings for the user about what could not be read or understood.
@@ -90,43 +90,47 @@ pub struct Imported {
 ///
 /// # Errors
 /// The file cannot be read, is not a capture, or has no traffic of the chosen family.
-pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportError> {
+pub fn import_file(path: &Path, options: &FabricOptions) -> Result<FabricImport, ImportError> {
     let name = path.display().to_string();
     let file = File::open(path).map_err(|source| ImportError::Read { file: name.clone(), source })?;
     // A pipe can be read only once.
     let is_file = file.metadata().is_ok_and(|file| file.is_file());
-    if is_file { whole(Capture::new(&name, file, options)?) } else { import(&name, file, options) }
+    if is_file { collect_events(Capture::new(&name, file, options)?) } else { import(&name, file, options) }
 }
 
 /// Imports any source into memory. `name` identifies it in errors and in the header's provenance.
 ///
 /// # Errors
 /// As [`import_file`].
-pub fn import(name: &str, mut source: impl Read, options: &Options) -> Result<Imported, ImportError> {
+pub fn import(
+    name: &str,
+    mut source: impl Read,
+    options: &FabricOptions,
+) -> Result<FabricImport, ImportError> {
     let mut bytes = Vec::new();
     source.read_to_end(&mut bytes).map_err(|source| ImportError::Read { file: name.into(), source })?;
-    whole(Capture::new(name, Cursor::new(bytes), options)?)
+    collect_events(Capture::new(name, Cursor::new(bytes), options)?)
 }
 
-fn whole(capture: Capture<impl Read + Seek>) -> Result<Imported, ImportError> {
+fn collect_events(capture: Capture<impl Read + Seek>) -> Result<FabricImport, ImportError> {
     let file = capture.name.clone();
     let header = capture.header.clone();
     let mut events = Vec::new();
     let mut warnings = Vec::new();
-    let mut room = Room::one_of(2);
-    capture.tell(|heard| {
+    let mut room = MemoryBudget::with_share(2);
+    capture.for_each_event(|heard| {
         match heard {
-            Heard::Event(_) if !room.take() => {
+            CaptureEvent::Event(_) if !room.admit_item() => {
                 // Each packet gives an event or more.
                 let packets = u64::try_from(events.len()).unwrap_or(u64::MAX);
                 return Err(ImportError::TooLarge { file: file.clone(), packets });
             }
-            Heard::Event(event) => events.push(event),
-            Heard::Warning(warning) => warnings.push(warning),
+            CaptureEvent::Event(event) => events.push(event),
+            CaptureEvent::Warning(warning) => warnings.push(warning),
         }
         Ok(())
     })?;
-    Ok(Imported { transcript: Transcript { header, events }, warnings })
+    Ok(FabricImport { transcript: Transcript { header, events }, warnings })
 }
 
 /// A capture that has been surveyed and can now be converted event by event, in nearly constant memory.
@@ -134,15 +138,15 @@ pub struct Capture<R> {
     /// The first line of its transcript.
     pub header: Header,
     name: String,
-    packets: Packets<R>,
-    known: Box<dyn Known>,
-    left_out: LeftOut,
+    packets: RereadableCapture<R>,
+    known: Box<dyn CaptureFacts>,
+    left_out: SkippedPackets,
 }
 
 /// One item of the output of a [`Capture`].
 #[derive(Clone, Debug)]
 #[expect(clippy::large_enum_variant, reason = "nearly all are events, and only one is there at a time")]
-pub enum Heard {
+pub enum CaptureEvent {
     /// The next event of the transcript.
     Event(Event),
     /// A warning for the user about what could not be read or understood.
@@ -154,13 +158,13 @@ impl<R: Read + Seek> Capture<R> {
     ///
     /// # Errors
     /// The source cannot be read, is not a capture, or has no traffic of the chosen family.
-    pub fn new(name: &str, source: R, options: &Options) -> Result<Self, ImportError> {
-        let mut packets = Packets::new(source);
+    pub fn new(name: &str, source: R, options: &FabricOptions) -> Result<Self, ImportError> {
+        let mut packets = RereadableCapture::new(source);
         let survey = match options.fabric {
-            Fabric::Corosync => corosync::survey(&mut packets, options.port),
-            Fabric::InfiniBand => infiniband::survey(&mut packets, options.port),
+            FabricProtocol::Corosync => corosync::survey(&mut packets, options.port),
+            FabricProtocol::InfiniBand => infiniband::survey(&mut packets, options.port),
         };
-        let Survey { start, link, left_out, known } =
+        let CaptureSurvey { start, link, left_out, known } =
             survey.map_err(|reason| ImportError::NoCapture { file: name.into(), reason })?;
         let Some(link) = link else {
             let mut warnings = packets.warnings;
@@ -174,7 +178,7 @@ impl<R: Read + Seek> Capture<R> {
         let captured = micros.and_then(|micros| jiff::Timestamp::from_microsecond(micros).ok());
         let short = name.rsplit('/').next().unwrap_or(name);
         let header = Header {
-            captured: captured.map(tape::captured),
+            captured: captured.map(tape::format_captured),
             by: options.by.clone(),
             provenance: Some(format!("imported from {short}")),
             redacted: options.fabric.redacted().iter().copied().map(String::from).collect(),
@@ -187,61 +191,60 @@ impl<R: Read + Seek> Capture<R> {
     ///
     /// # Errors
     /// The first error of `each`.
-    pub fn tell<E>(self, mut each: impl FnMut(Heard) -> Result<(), E>) -> Result<(), E> {
+    pub fn for_each_event<E>(self, mut each: impl FnMut(CaptureEvent) -> Result<(), E>) -> Result<(), E> {
         let Self { name, mut packets, known, left_out, .. } = self;
         let mut warnings = std::mem::take(&mut packets.warnings);
-        let mut speaker = known.speaker();
+        let mut speaker = known.converter();
         let mut told = Ok(());
         let read = packets.read_while(|packet| {
-            speaker.hear(packet, &mut warnings);
-            told = warnings
-                .drain(..)
-                .try_for_each(|warning| each(Heard::Warning(warning)))
-                .and_then(|()| speaker.events().ready().try_for_each(|event| each(Heard::Event(event))));
+            speaker.handle_packet(packet, &mut warnings);
+            told = warnings.drain(..).try_for_each(|warning| each(CaptureEvent::Warning(warning))).and_then(
+                |()| speaker.events().take_ready().try_for_each(|event| each(CaptureEvent::Event(event))),
+            );
             if told.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         });
         told?;
         if let Err(reason) = read {
-            each(Heard::Warning(format!("{name}: {reason}")))?;
+            each(CaptureEvent::Warning(format!("{name}: {reason}")))?;
         }
         let mut last = Duration::ZERO;
-        for event in speaker.events().rest() {
+        for event in speaker.events().take_all() {
             last = event.at;
-            each(Heard::Event(event))?;
+            each(CaptureEvent::Event(event))?;
         }
-        left_out.note(last).into_iter().try_for_each(|note| each(Heard::Event(note)))?;
-        left_out.warnings().into_iter().try_for_each(|warning| each(Heard::Warning(warning)))
+        left_out.note(last).into_iter().try_for_each(|note| each(CaptureEvent::Event(note)))?;
+        left_out.warnings().into_iter().try_for_each(|warning| each(CaptureEvent::Warning(warning)))
     }
 }
 
 /// The result of the first pass over a capture.
-struct Survey {
+struct CaptureSurvey {
     /// The time of the first event, since 1970.
     start: Duration,
     /// `None` if the capture has no traffic of the chosen family.
     link: Option<LinkInfo>,
-    left_out: LeftOut,
-    known: Box<dyn Known>,
+    left_out: SkippedPackets,
+    known: Box<dyn CaptureFacts>,
 }
 
 /// The facts about a whole capture that are needed before its first packet can be converted.
-trait Known {
-    fn speaker(&self) -> Box<dyn Speaker + '_>;
+trait CaptureFacts {
+    fn converter(&self) -> Box<dyn PacketConverter + '_>;
 }
 
 /// A converter from packets to events.
-trait Speaker {
-    fn hear(&mut self, packet: &Packet<'_>, warnings: &mut Vec<String>);
+trait PacketConverter {
+    fn handle_packet(&mut self, packet: &CapturedPacket<'_>, warnings: &mut Vec<String>);
 
     /// Returns the queue of events that have not been taken yet.
-    fn events(&mut self) -> &mut Events;
+    fn events(&mut self) -> &mut PendingEvents;
 }
 
 /// The packets that were skipped: for each reason, their count and the number of the first.
 #[derive(Clone, Debug, Default)]
-struct LeftOut(BTreeMap<String, (u64, u64)>);
+struct SkippedPackets(BTreeMap<String, (u64, u64)>);
 
-impl LeftOut {
+impl SkippedPackets {
     fn count(&mut self, reason: impl Into<String>, number: u64) {
         self.0.entry(reason.into()).or_insert((0, number)).0 += 1;
     }

@@ -11,11 +11,11 @@ use std::io::{BufReader, Cursor, Read};
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use bytes::Source;
+use bytes::CountingReader;
 use fencelab_base::input::packed;
 
 /// One captured packet.
-pub(super) struct Packet<'a> {
+pub(super) struct CapturedPacket<'a> {
     /// Its number in the file, from 1, as tools show it.
     pub(super) number: u64,
     /// The capture time since 1970.
@@ -32,7 +32,7 @@ pub(super) struct Packet<'a> {
 const PACKET_BYTES_MAX: u32 = 1 << 20;
 
 /// Describes what a file that is not a capture seems to be.
-pub(super) fn other(bytes: &[u8]) -> Option<&'static str> {
+pub(super) fn describe_other_format(bytes: &[u8]) -> Option<&'static str> {
     let is_transcript = bytes.starts_with(b"{\"");
     packed(bytes).or(is_transcript.then_some("it looks like a transcript already"))
 }
@@ -45,19 +45,19 @@ pub(super) fn other(bytes: &[u8]) -> Option<&'static str> {
 pub(super) fn read(
     mut source: impl Read,
     warnings: &mut Vec<String>,
-    mut each: impl FnMut(Packet<'_>) -> ControlFlow<()>,
+    mut each: impl FnMut(CapturedPacket<'_>) -> ControlFlow<()>,
 ) -> Result<(), String> {
     let mut start = Vec::new();
     source.by_ref().take(4).read_to_end(&mut start).map_err(|error| error.to_string())?;
-    if let Some(reason) = other(&start) {
+    if let Some(reason) = describe_other_format(&start) {
         return Err(reason.into());
     }
     let is_pcapng = start == pcapng::MAGIC;
-    let whole = Source::new(BufReader::new(Cursor::new(start).chain(source)));
+    let whole = CountingReader::new(BufReader::new(Cursor::new(start).chain(source)));
     if is_pcapng { pcapng::read(whole, warnings, &mut each) } else { pcap::read(whole, warnings, &mut each) }
 }
 
-fn damaged(number: u64, offset: u64, reason: &str) -> String {
+fn damage_warning(number: u64, offset: u64, reason: &str) -> String {
     format!(
         "the file is damaged or cut off after packet {number} (at byte {offset}): {reason}; what comes before is kept"
     )

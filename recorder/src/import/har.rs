@@ -11,19 +11,19 @@ use fencelab_transcript::{Side, Transcript};
 use fencelab_wire::http::{Headers, Request, Response};
 use serde_json::Value;
 
-use super::console::Options;
-use super::console::session::{Session, What};
+use super::console::ConsoleOptions;
+use super::console::session::{ImportedSession, SessionEventKind};
 use super::console::transcript::partly_masked;
-use crate::link::console::Carrier;
-use crate::link::web::{HTTP, HTTPS, REDFISH, Web};
-use crate::link::{Protocol, Streams};
+use crate::link::console::StreamCarrier;
+use crate::link::web::{HTTP, HTTPS, REDFISH, WebProtocol};
+use crate::link::{RecordedProtocol, StreamSettings};
 
 /// The header fields that describe the transfer and not the content. Lengths are recomputed.
-const OF_THE_WAY: [&str; 3] = ["content-encoding", "content-length", "transfer-encoding"];
+const TRANSFER_HEADERS: [&str; 3] = ["content-encoding", "content-length", "transfer-encoding"];
 
 /// The result of importing an HTTP archive.
 #[derive(Clone, Debug)]
-pub struct Imported {
+pub struct HarImport {
     /// One transcript for each server, by its name.
     pub dialogues: BTreeMap<String, Transcript>,
     /// Warnings for the user about what could not be read.
@@ -41,16 +41,16 @@ pub fn is_archive(bytes: &[u8]) -> bool {
 ///
 /// # Errors
 /// The bytes are not an archive, or it has no requests.
-pub fn import(name: &str, bytes: &[u8], options: &Options) -> Result<Imported, String> {
+pub fn import(name: &str, bytes: &[u8], options: &ConsoleOptions) -> Result<HarImport, String> {
     let archive: Value = serde_json::from_slice(&to_utf8(bytes)).map_err(|error| {
         format!("{name}:{}:{}: this is no whole HAR file: {error}", error.line(), error.column())
     })?;
     let entries = archive.pointer("/log/entries").and_then(Value::as_array);
     let entries = entries.ok_or_else(|| format!("{name}: this is no HAR file: it has no `log.entries`"))?;
     let mut warnings = Vec::new();
-    let mut read: Vec<Entry> = Vec::new();
+    let mut read: Vec<HarEntry> = Vec::new();
     for (number, entry) in (1..).zip(entries) {
-        match Entry::of(entry) {
+        match HarEntry::from_json(entry) {
             Some(entry) => read.push(entry),
             None => {
                 warnings.push(format!("{name}: entry {number} has no time or no address, and is left out"))
@@ -73,7 +73,7 @@ pub fn import(name: &str, bytes: &[u8], options: &Options) -> Result<Imported, S
     let Some(start) = read.iter().map(|entry| entry.at).min() else {
         return Err(format!("{name}: nothing is said in it"));
     };
-    let mut servers: BTreeMap<String, Vec<Entry>> = BTreeMap::new();
+    let mut servers: BTreeMap<String, Vec<HarEntry>> = BTreeMap::new();
     for entry in read {
         servers.entry(entry.server.name.clone()).or_default().push(entry);
     }
@@ -81,19 +81,19 @@ pub fn import(name: &str, bytes: &[u8], options: &Options) -> Result<Imported, S
     let mut redactor = Redactor::new(options.secrets.clone());
     let dialogues = servers.into_iter().map(|(name, entries)| {
         let web = protocol(&entries);
-        let carrier = if web.name() == HTTP.name() { Carrier::Http } else { Carrier::Https };
-        let streams = Streams { carrier, prompts: options.prompts.clone() };
-        let sessions = entries.into_iter().map(|entry| entry.session(start)).collect();
+        let carrier = if web.name() == HTTP.name() { StreamCarrier::Http } else { StreamCarrier::Https };
+        let streams = StreamSettings { carrier, prompts: options.prompts.clone() };
+        let sessions = entries.into_iter().map(|entry| entry.into_session(start)).collect();
         (name, partly_masked(short, web, &streams, sessions, options, &mut redactor))
     });
     let mut dialogues: BTreeMap<String, Transcript> = dialogues.collect();
     // One server may get a token from another.
     dialogues.values_mut().for_each(|transcript| redactor.clean_all(&mut transcript.events));
-    Ok(Imported { dialogues, warnings })
+    Ok(HarImport { dialogues, warnings })
 }
 
 /// Guesses a server's protocol from the requests to it.
-fn protocol(entries: &[Entry]) -> &'static Web {
+fn protocol(entries: &[HarEntry]) -> &'static WebProtocol {
     let is_redfish = entries.iter().any(|entry| entry.request.target.starts_with("/redfish/v1"));
     match entries.first() {
         Some(entry) if !entry.server.is_encrypted => &HTTP,
@@ -103,7 +103,7 @@ fn protocol(entries: &[Entry]) -> &'static Web {
 }
 
 /// The server to which a request went.
-struct Server {
+struct HarServer {
     /// Its host name, with the port if that is not the usual one.
     name: String,
     port: u16,
@@ -111,8 +111,8 @@ struct Server {
 }
 
 /// A request and its answer.
-struct Entry {
-    server: Server,
+struct HarEntry {
+    server: HarServer,
     at: jiff::Timestamp,
     /// The time until the response arrived.
     took: Duration,
@@ -124,11 +124,11 @@ struct Entry {
     secrets: Vec<Vec<u8>>,
 }
 
-impl Entry {
-    fn of(entry: &Value) -> Option<Self> {
+impl HarEntry {
+    fn from_json(entry: &Value) -> Option<Self> {
         let asked = entry.get("request")?;
         let answered = entry.get("response");
-        let (server, target) = address(asked.get("url")?.as_str()?)?;
+        let (server, target) = split_url(asked.get("url")?.as_str()?)?;
         let mut request = Request::new(asked.get("method")?.as_str()?, target);
         request.headers = headers(asked);
         if request.headers.get("host").is_none() {
@@ -161,28 +161,28 @@ impl Entry {
     }
 
     /// Converts the entry into a session of its own.
-    fn session(self, start: jiff::Timestamp) -> Session {
+    fn into_session(self, start: jiff::Timestamp) -> ImportedSession {
         let opened = Duration::try_from(self.at.duration_since(start)).unwrap_or_default();
-        let mut session = Session {
+        let mut session = ImportedSession {
             began: Some(start),
             opened,
             port: Some(self.server.port),
             hears_agent: true,
             secrets: self.secrets,
-            ..Session::default()
+            ..ImportedSession::default()
         };
-        session.say(opened, Side::Agent, &self.request.bytes());
+        session.push_bytes(opened, Side::Agent, &self.request.bytes());
         let end = opened + self.took;
         if let Some(response) = self.response {
-            session.say(end, Side::Device, &response.bytes(self.request.method == "HEAD"));
+            session.push_bytes(end, Side::Device, &response.bytes(self.request.method == "HEAD"));
         }
-        session.push(end, What::Closed(Side::Agent));
+        session.push(end, SessionEventKind::Closed(Side::Agent));
         session
     }
 }
 
 /// Splits a URL into the server and the request target. A login and a fragment are dropped.
-fn address(url: &str) -> Option<(Server, String)> {
+fn split_url(url: &str) -> Option<(HarServer, String)> {
     let (scheme, rest) = url.split_once("://")?;
     let is_encrypted = match scheme.to_ascii_lowercase().as_str() {
         "http" => false,
@@ -198,7 +198,7 @@ fn address(url: &str) -> Option<(Server, String)> {
         name.rsplit(']').next().and_then(|end| end.rsplit_once(':')).and_then(|(_, port)| port.parse().ok());
     let port = port.unwrap_or(if is_encrypted { 443 } else { 80 });
     let target = if target.starts_with('/') { target.to_owned() } else { format!("/{target}") };
-    Some((Server { name: name.to_owned(), port, is_encrypted }, target))
+    Some((HarServer { name: name.to_owned(), port, is_encrypted }, target))
 }
 
 fn headers(message: &Value) -> Headers {
@@ -207,7 +207,8 @@ fn headers(message: &Value) -> Headers {
         let part = |part: &str| field.get(part).and_then(Value::as_str);
         if let (Some(name), Some(value)) = (part("name"), part("value")) {
             // HTTP/2 writes method and target as fields, too.
-            let is_kept = !name.starts_with(':') && !OF_THE_WAY.contains(&name.to_ascii_lowercase().as_str());
+            let is_kept =
+                !name.starts_with(':') && !TRANSFER_HEADERS.contains(&name.to_ascii_lowercase().as_str());
             if is_kept {
                 // Browsers join the values of a repeated field, such as `Set-Cookie`, with line ends.
                 let lines = value.split(['\r', '\n']).filter(|line| !line.is_empty() || value.is_empty());
@@ -287,10 +288,10 @@ mod tests {
         })
     }
 
-    fn imported(entries: &[Value]) -> Result<Imported, String> {
+    fn imported(entries: &[Value]) -> Result<HarImport, String> {
         let archive = json!({"log": {"version": "1.2", "entries": entries}}).to_string();
         assert!(is_archive(archive.as_bytes()));
-        import("a/bmc.har", format!("\u{feff}{archive}").as_bytes(), &Options::default())
+        import("a/bmc.har", format!("\u{feff}{archive}").as_bytes(), &ConsoleOptions::default())
     }
 
     #[test]
@@ -346,7 +347,7 @@ mod tests {
     #[test]
     fn what_is_none_says_why() {
         assert!(imported(&[]).unwrap_err().contains("nothing is said"));
-        let error = import("x.har", b"{\"log\":{", &Options::default()).unwrap_err();
+        let error = import("x.har", b"{\"log\":{", &ConsoleOptions::default()).unwrap_err();
         assert!(error.starts_with("x.har:1:8: this is no whole HAR file"), "{error}");
         assert!(!is_archive(b"{\"transcript\":\"1.0\"}"));
     }

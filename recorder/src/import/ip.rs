@@ -7,7 +7,7 @@ use etherparse::{EtherType, IpEcn, LaxNetSlice, LaxSlicedPacket, TransportSlice,
 use super::link_layer;
 
 /// An unfragmented IP packet.
-pub(super) struct Packet<'a> {
+pub(super) struct IpPacket<'a> {
     pub(super) from: IpAddr,
     pub(super) to: IpAddr,
     pub(super) transport: Option<TransportSlice<'a>>,
@@ -19,7 +19,7 @@ pub(super) struct Packet<'a> {
 
 /// The reason why a captured packet is not used.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Other {
+pub(super) enum UnusablePacket {
     /// A fragment of an IP packet.
     Fragment,
     /// Its link-layer header has this unsupported type.
@@ -46,7 +46,7 @@ pub(super) mod link {
 }
 
 /// Finds the IP packet in a captured one.
-pub(super) fn packet(link: u32, packet: &[u8]) -> Result<Packet<'_>, Other> {
+pub(super) fn packet(link: u32, packet: &[u8]) -> Result<IpPacket<'_>, UnusablePacket> {
     let (link, packet) = link_layer::ip(link, packet)?;
     let sliced = match link {
         link::ETHERNET => LaxSlicedPacket::from_ethernet(packet).ok(),
@@ -56,11 +56,11 @@ pub(super) fn packet(link: u32, packet: &[u8]) -> Result<Packet<'_>, Other> {
         // Skip the four bytes of address family, whose order and values differ between systems. The IP header
         // has the version.
         link::NULL | link::LOOP => packet.get(4..).and_then(|ip| LaxSlicedPacket::from_ip(ip).ok()),
-        link::LINUX_SLL => behind(packet, 14, 16),
-        link::LINUX_SLL2 => behind(packet, 0, 20),
-        other => return Err(Other::Link(other)),
+        link::LINUX_SLL => parse_after_header(packet, 14, 16),
+        link::LINUX_SLL2 => parse_after_header(packet, 0, 20),
+        other => return Err(UnusablePacket::Link(other)),
     };
-    let sliced = sliced.ok_or(Other::Else)?;
+    let sliced = sliced.ok_or(UnusablePacket::Else)?;
     let (from, to, expected, payload, ecn): (IpAddr, IpAddr, usize, _, _) = match &sliced.net {
         Some(LaxNetSlice::Ipv4(ip)) => {
             let header = ip.header();
@@ -84,18 +84,22 @@ pub(super) fn packet(link: u32, packet: &[u8]) -> Result<Packet<'_>, Other> {
                 header.ecn(),
             )
         }
-        _ => return Err(Other::Else),
+        _ => return Err(UnusablePacket::Else),
     };
     if payload.fragmented {
-        return Err(Other::Fragment);
+        return Err(UnusablePacket::Fragment);
     }
     let missing = if payload.incomplete { expected.saturating_sub(payload.payload.len()) } else { 0 };
     let is_congested = ecn == IpEcn::CongestionExperienced;
-    Ok(Packet { from, to, transport: sliced.transport, missing, is_congested })
+    Ok(IpPacket { from, to, transport: sliced.transport, missing, is_congested })
 }
 
 /// Parses the packet after a link-layer header of fixed length that contains the EtherType.
-fn behind(packet: &[u8], ether_type_at: usize, header_length: usize) -> Option<LaxSlicedPacket<'_>> {
+fn parse_after_header(
+    packet: &[u8],
+    ether_type_at: usize,
+    header_length: usize,
+) -> Option<LaxSlicedPacket<'_>> {
     let kind: [u8; 2] = packet.get(ether_type_at..ether_type_at + 2)?.try_into().ok()?;
     let kind = EtherType(u16::from_be_bytes(kind));
     let known =

@@ -3,7 +3,7 @@
 use fencelab_wire::infiniband::{Packet, packet};
 use fencelab_wire::ipoib::{self, Ipoib};
 
-use super::ip::{Other, link};
+use super::ip::{UnusablePacket, link};
 
 /// The record types of ERF that are read (ERF types reference, section 2).
 mod erf {
@@ -21,50 +21,52 @@ mod erf {
 
 /// Removes an ERF header, and returns the link type (as tcpdump.org numbers it) and the bytes of the record.
 /// Other link types are returned unchanged.
-pub(super) fn unpacked(link: u32, packet: &[u8]) -> Result<(u32, &[u8]), Other> {
+pub(super) fn strip_erf(link: u32, packet: &[u8]) -> Result<(u32, &[u8]), UnusablePacket> {
     if link != link::ERF {
         return Ok((link, packet));
     }
-    let (Some(kind), Some(length)) = (packet.get(8), packet.get(14..16)) else { return Err(Other::Else) };
+    let (Some(kind), Some(length)) = (packet.get(8), packet.get(14..16)) else {
+        return Err(UnusablePacket::Else);
+    };
     let on_wire = length.iter().fold(0, |all, byte| all << 8 | usize::from(*byte));
-    let mut rest = packet.get(erf::HEADER..).ok_or(Other::Else)?;
+    let mut rest = packet.get(erf::HEADER..).ok_or(UnusablePacket::Else)?;
     let mut extended = kind & 0x80 != 0;
     while extended {
         extended = rest.first().is_some_and(|first| first & 0x80 != 0);
-        rest = rest.get(erf::EXTENSION..).ok_or(Other::Else)?;
+        rest = rest.get(erf::EXTENSION..).ok_or(UnusablePacket::Else)?;
     }
     let (link, rest) = match kind & 0x7f {
         kind if erf::ETHERNET.contains(&kind) => {
-            (link::ETHERNET, rest.get(erf::PADDING..).ok_or(Other::Else)?)
+            (link::ETHERNET, rest.get(erf::PADDING..).ok_or(UnusablePacket::Else)?)
         }
         kind if erf::IP.contains(&kind) => (link::RAW, rest),
         erf::INFINIBAND => (link::INFINIBAND, rest),
-        _ => return Err(Other::Link(link::ERF)),
+        _ => return Err(UnusablePacket::Link(link::ERF)),
     };
     // A record is padded to a multiple of eight bytes.
     Ok((link, rest.get(..on_wire).unwrap_or(rest)))
 }
 
 /// Returns the IP packet inside the headers of a fabric. Other packets are returned unchanged.
-pub(super) fn ip(link: u32, packet: &[u8]) -> Result<(u32, &[u8]), Other> {
-    match unpacked(link, packet)? {
+pub(super) fn ip(link: u32, packet: &[u8]) -> Result<(u32, &[u8]), UnusablePacket> {
+    match strip_erf(link, packet)? {
         (link::INFINIBAND, packet) => {
-            let inside = in_infiniband(packet).ok_or(Other::Else)?;
-            let (header, inside) = Ipoib::recognise(inside).ok_or(Other::Else)?;
-            if header.ether_type == ipoib::ARP { Err(Other::Else) } else { Ok((link::RAW, inside)) }
+            let inside = infiniband_payload(packet).ok_or(UnusablePacket::Else)?;
+            let (header, inside) = Ipoib::recognise(inside).ok_or(UnusablePacket::Else)?;
+            if header.ether_type == ipoib::ARP { Err(UnusablePacket::Else) } else { Ok((link::RAW, inside)) }
         }
         (link::IPOIB, packet) => {
             // Some tools also write the 40 bytes that the receiver of a datagram reserves for a GRH.
             let behind = || packet.get(packet::GRH..).and_then(Ipoib::recognise);
-            let (header, inside) = Ipoib::recognise(packet).or_else(behind).ok_or(Other::Else)?;
-            if header.ether_type == ipoib::ARP { Err(Other::Else) } else { Ok((link::RAW, inside)) }
+            let (header, inside) = Ipoib::recognise(packet).or_else(behind).ok_or(UnusablePacket::Else)?;
+            if header.ether_type == ipoib::ARP { Err(UnusablePacket::Else) } else { Ok((link::RAW, inside)) }
         }
         other => Ok(other),
     }
 }
 
 /// Returns the payload of an InfiniBand packet.
-pub(super) fn in_infiniband(bytes: &[u8]) -> Option<&[u8]> {
+pub(super) fn infiniband_payload(bytes: &[u8]) -> Option<&[u8]> {
     let packet = Packet::parse(bytes).ok()?;
     let packet::Body::Transport(grh, transport) = &packet.body else { return None };
     let before = 8 + if grh.is_some() { packet::GRH } else { 0 } + transport.header_length();
@@ -87,18 +89,18 @@ mod tests {
     #[test]
     fn a_record_gives_what_is_in_it_without_what_fills_it_up() {
         let plain = record(21, &[], &[7, 8, 9, 0, 0], 3);
-        assert_eq!(unpacked(197, &plain), Ok((247, &[7, 8, 9][..])));
+        assert_eq!(strip_erf(197, &plain), Ok((247, &[7, 8, 9][..])));
         let extended = record(0x80 | 21, &[0x80, 0, 0, 0, 0, 0, 0, 0, 3, 0, 0, 0, 0, 0, 0, 0], &[7], 1);
-        assert_eq!(unpacked(197, &extended), Ok((247, &[7][..])));
+        assert_eq!(strip_erf(197, &extended), Ok((247, &[7][..])));
         for ethernet in [2, 11, 16, 20] {
-            assert_eq!(unpacked(197, &record(ethernet, &[], &[0, 0, 7], 9)), Ok((1, &[7][..])));
+            assert_eq!(strip_erf(197, &record(ethernet, &[], &[0, 0, 7], 9)), Ok((1, &[7][..])));
         }
-        assert_eq!(unpacked(197, &record(22, &[], &[7, 0], 1)), Ok((101, &[7][..])));
-        assert_eq!(unpacked(197, &record(5, &[], &[7], 1)), Err(Other::Link(197)));
+        assert_eq!(strip_erf(197, &record(22, &[], &[7, 0], 1)), Ok((101, &[7][..])));
+        assert_eq!(strip_erf(197, &record(5, &[], &[7], 1)), Err(UnusablePacket::Link(197)));
         for length in 0..16 {
-            assert_eq!(unpacked(197, &plain[..length]), Err(Other::Else));
+            assert_eq!(strip_erf(197, &plain[..length]), Err(UnusablePacket::Else));
         }
-        assert_eq!(unpacked(197, &record(0x80, &[0x80], &[], 0)), Err(Other::Else));
-        assert_eq!(unpacked(1, &[7]), Ok((1, &[7][..])));
+        assert_eq!(strip_erf(197, &record(0x80, &[0x80], &[], 0)), Err(UnusablePacket::Else));
+        assert_eq!(strip_erf(1, &[7]), Ok((1, &[7][..])));
     }
 }

@@ -16,7 +16,7 @@ const COPYRIGHT: &str = "@Redfish.Copyright";
 
 /// A snapshot of all resources of a Redfish service.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Mockup {
+pub struct RedfishMockup {
     /// Resources by their address, which has no slash at its end.
     pub resources: BTreeMap<String, Value>,
     /// The copyright notice in its files.
@@ -53,9 +53,9 @@ pub enum MockupError {
 /// # Errors
 /// The mockup cannot be read, or does not hold exactly one service. A file that is not JSON only causes a
 /// warning.
-pub fn read(path: &Path, secrets: &Scan) -> Result<Mockup, MockupError> {
+pub fn read(path: &Path, secrets: &Scan) -> Result<RedfishMockup, MockupError> {
     let mut files = BTreeMap::new();
-    let mut mockup = Mockup::default();
+    let mut mockup = RedfishMockup::default();
     let mut add = |name: &str, bytes: &[u8]| match serde_json::from_str(&decode(bytes).text) {
         Ok(value) => drop(files.insert(name.to_owned(), value)),
         Err(error) => mockup.warnings.push(format!("{name} is no JSON, and is left out: {error}")),
@@ -93,7 +93,7 @@ pub fn read(path: &Path, secrets: &Scan) -> Result<Mockup, MockupError> {
         mockup.resources.insert(address.to_owned(), resource);
     }
     mockup.warnings.extend(mask(&mut mockup.resources, secrets)?.lines());
-    mockup.warnings.extend(missing(&mockup.resources));
+    mockup.warnings.extend(dangling_links_warning(&mockup.resources));
     Ok(mockup)
 }
 
@@ -148,7 +148,7 @@ fn mask_values(value: &mut Value, masker: &Masker, finder: Finder<'_>) {
 }
 
 /// Returns a warning about links to resources that the mockup lacks.
-fn missing(resources: &BTreeMap<String, Value>) -> Option<String> {
+fn dangling_links_warning(resources: &BTreeMap<String, Value>) -> Option<String> {
     fn links<'a>(value: &'a Value, found: &mut BTreeSet<&'a str>) {
         match value {
             Value::Object(fields) => {
@@ -181,11 +181,11 @@ mod tests {
 
     const SERVICE: &str = r##"{"@odata.type":"#ServiceRoot.v1_5_0.ServiceRoot","@odata.id":"/redfish/v1/","Systems":{"@odata.id":"/redfish/v1/Systems"}}"##;
 
-    fn imported(path: &Path) -> Result<Mockup, MockupError> {
+    fn imported(path: &Path) -> Result<RedfishMockup, MockupError> {
         read(path, &Scan::new())
     }
 
-    fn written(files: &[(&str, &str)]) -> tempfile::TempDir {
+    fn write_files(files: &[(&str, &str)]) -> tempfile::TempDir {
         let folder = tempfile::tempdir().unwrap();
         for (name, text) in files {
             let path = folder.path().join(name);
@@ -205,7 +205,7 @@ mod tests {
                 (format!("{base}odd/index.json"), "{"),
             ];
             let files: Vec<(&str, &str)> = files.iter().map(|(name, text)| (name.as_str(), *text)).collect();
-            let mockup = imported(written(&files).path()).unwrap();
+            let mockup = imported(write_files(&files).path()).unwrap();
             let addresses: Vec<&String> = mockup.resources.keys().collect();
             assert_eq!(addresses, ["/redfish/v1", "/redfish/v1/Systems/A B"]);
             let told = mockup.warnings.join("; ");
@@ -232,20 +232,20 @@ mod tests {
         let settings = r#"{"Users.2.Password":"Walnut77","SNMP":[{"CommunityString":"Hazel\"nut"}],"PIN":471108,"MinPasswordLength":8}"#;
         let log = r#"{"Message":"Walnut77 and Hazel\"nut","Count":471108}"#;
         let files = [("index.json", SERVICE), ("Log/index.json", log), ("Settings/index.json", settings)];
-        let text = format!("{:?}", imported(written(&files).path()).unwrap());
+        let text = format!("{:?}", imported(write_files(&files).path()).unwrap());
         assert!(!text.contains("nut") && !text.contains("471108") && text.contains("Number(8)"), "{text}");
     }
 
     #[test]
     fn the_outermost_root_is_the_service() {
         let files = [("index.json", SERVICE), ("JsonSchemas/ServiceRoot.json/index.json", SERVICE)];
-        assert_eq!(imported(written(&files).path()).unwrap().resources.len(), 1);
+        assert_eq!(imported(write_files(&files).path()).unwrap().resources.len(), 1);
     }
 
     #[test]
     fn nothing_and_several_services_are_refused() {
-        assert!(matches!(imported(written(&[("a.json", "{}")]).path()), Err(MockupError::NoService)));
-        let two = written(&[("a/index.json", SERVICE), ("b/index.json", SERVICE)]);
+        assert!(matches!(imported(write_files(&[("a.json", "{}")]).path()), Err(MockupError::NoService)));
+        let two = write_files(&[("a/index.json", SERVICE), ("b/index.json", SERVICE)]);
         assert_eq!(imported(two.path()).unwrap_err().to_string().split(": ").last(), Some("a/, b/"));
     }
 }

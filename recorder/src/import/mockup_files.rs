@@ -23,7 +23,7 @@ pub(super) fn read(path: &Path, add: &mut dyn FnMut(&str, &[u8])) -> Result<(), 
 fn read_folder(root: &Path, add: &mut dyn FnMut(&str, &[u8])) -> Result<(), MockupError> {
     let mut folders = vec![root.to_owned()];
     let mut files = Vec::new();
-    let mut announced = Usage::default();
+    let mut announced = LimitUsage::default();
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder)? {
             let entry = entry?;
@@ -39,7 +39,7 @@ fn read_folder(root: &Path, add: &mut dyn FnMut(&str, &[u8])) -> Result<(), Mock
             }
         }
     }
-    let mut usage = Usage::default();
+    let mut usage = LimitUsage::default();
     for (name, path) in files {
         add(&name, &usage.read(&name, File::open(path)?)?);
     }
@@ -51,7 +51,7 @@ fn read_archive(path: &Path, add: &mut dyn FnMut(&str, &[u8])) -> Result<(), Moc
     check_count(archive.len())?;
     // The announced sizes allow a refusal before any work. They may be false, so the bytes are counted as well.
     let mut files = Vec::new();
-    let mut announced = Usage::default();
+    let mut announced = LimitUsage::default();
     for index in 0..archive.len() {
         let file = archive.by_index_raw(index)?;
         let name = file.name()?.replace('\\', "/");
@@ -60,7 +60,7 @@ fn read_archive(path: &Path, add: &mut dyn FnMut(&str, &[u8])) -> Result<(), Moc
             files.push((name, index));
         }
     }
-    let mut usage = Usage::default();
+    let mut usage = LimitUsage::default();
     for (name, index) in files {
         add(&name, &usage.read(&name, archive.by_index(index)?)?);
     }
@@ -80,12 +80,12 @@ fn check_count(files: usize) -> Result<(), MockupError> {
 
 /// The amounts that the files read so far count against the limits.
 #[derive(Default)]
-struct Usage {
+struct LimitUsage {
     bytes: u64,
     values: usize,
 }
 
-impl Usage {
+impl LimitUsage {
     fn add_size(&mut self, name: &str, size: u64) -> Result<(), MockupError> {
         self.bytes = self.bytes.saturating_add(size);
         let excess = if size > FILE_BYTES_MAX {
@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn a_file_that_is_longer_than_announced_is_refused() {
-        let error = Usage::default().read("a.json", std::io::repeat(b' ')).unwrap_err();
+        let error = LimitUsage::default().read("a.json", std::io::repeat(b' ')).unwrap_err();
         assert!(error.to_string().contains("than 16 MiB"), "{error}");
     }
 }

@@ -13,21 +13,21 @@ use std::time::Duration;
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, Transcript};
 
-use super::dialogue::{Heard, Picker};
-use super::spool::Spool;
-use super::tally::Passed;
+use super::dialogue::{DatagramEntry, DatagramFilter};
+use super::spool::DatagramSpool;
+use super::tally::PacketTally;
 use super::{frames, udp};
-use crate::link::{Carries, Datagrams};
-use crate::listen::Listeners;
-use crate::memory::Room;
-use crate::{Link, tape};
+use crate::link::{DatagramSettings, LinkKind};
+use crate::listen::DatagramTranscriber;
+use crate::memory::MemoryBudget;
+use crate::{DeviceLink, tape};
 
 /// The options for importing a packet capture.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct CaptureOptions {
     /// The protocol to look for, with the credentials. Without the right ones, encrypted messages stay
     /// opaque.
-    pub link: Link,
+    pub link: DeviceLink,
     /// The device's UDP port. Without one, the link's protocol is recognised by its bytes on any port.
     pub port: Option<u16>,
     /// The identity for the transcript's header, which a capture does not contain.
@@ -36,16 +36,16 @@ pub struct Options {
     pub by: Option<String>,
 }
 
-impl Options {
+impl CaptureOptions {
     /// Returns the default options for a link.
-    pub fn new(link: Link) -> Self {
+    pub fn new(link: DeviceLink) -> Self {
         Self { link, port: None, device: None, by: None }
     }
 }
 
 /// The result of importing a packet capture.
 #[derive(Clone, Debug)]
-pub struct Imported<D = Dialogue> {
+pub struct CaptureImport<D = DeviceDialogue> {
     /// One dialogue for each device, in the order of their addresses.
     pub dialogues: Vec<D>,
     /// Warnings for the user about what could not be read or understood.
@@ -56,7 +56,7 @@ pub struct Imported<D = Dialogue> {
 
 /// The transcript of the traffic to and from one device.
 #[derive(Clone, Debug)]
-pub struct Dialogue {
+pub struct DeviceDialogue {
     /// The device's address in the capture.
     pub device: SocketAddr,
     /// The traffic.
@@ -130,7 +130,7 @@ fn list(warnings: &[String]) -> String {
 ///
 /// # Errors
 /// The file cannot be read, is not a capture, or has no traffic of the link's protocol.
-pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportError> {
+pub fn import_file(path: &Path, options: &CaptureOptions) -> Result<CaptureImport, ImportError> {
     let name = path.display().to_string();
     let file = File::open(path).map_err(|source| ImportError::Read { file: name.clone(), source })?;
     import(&name, file, options)
@@ -140,17 +140,20 @@ pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportErr
 ///
 /// # Errors
 /// As [`import_file`].
-pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Imported, ImportError> {
-    let Imported { dialogues, warnings, needs_login } = survey(name, source, options)?;
-    let whole = |spooled: Spooled| {
+pub fn import(name: &str, source: impl Read, options: &CaptureOptions) -> Result<CaptureImport, ImportError> {
+    let CaptureImport { dialogues, warnings, needs_login } = survey(name, source, options)?;
+    let whole = |spooled: SpooledDialogue| {
         let mut events = Vec::new();
         spooled.for_each(|event| {
             events.push(event);
             Ok::<_, ImportError>(())
         })?;
-        Ok(Dialogue { device: spooled.device, transcript: Transcript { header: spooled.header, events } })
+        Ok(DeviceDialogue {
+            device: spooled.device,
+            transcript: Transcript { header: spooled.header, events },
+        })
     };
-    Ok(Imported {
+    Ok(CaptureImport {
         dialogues: dialogues.into_iter().map(whole).collect::<Result<_, _>>()?,
         warnings,
         needs_login,
@@ -161,30 +164,36 @@ pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Import
 ///
 /// # Errors
 /// As [`import_file`].
-pub fn survey(name: &str, source: impl Read, options: &Options) -> Result<Imported<Spooled>, ImportError> {
-    let Carries::Datagrams(datagrams) = options.link.carries() else {
+pub fn survey(
+    name: &str,
+    source: impl Read,
+    options: &CaptureOptions,
+) -> Result<CaptureImport<SpooledDialogue>, ImportError> {
+    let LinkKind::Datagrams(datagrams) = options.link.kind() else {
         let spelling = options.link.protocol().spelling();
         return Err(ImportError::Streams { file: name.into(), spelling });
     };
     let mut warnings = Vec::new();
-    let mut picker = Picker::new(datagrams.protocol(), options.port);
-    let mut passed = Passed::default();
-    let mut room = Room::one_of(3);
-    let mut spool = Spool::new();
+    let mut picker = DatagramFilter::new(datagrams.protocol(), options.port);
+    let mut passed = PacketTally::default();
+    let mut room = MemoryBudget::with_share(3);
+    let mut spool = DatagramSpool::new();
     let mut failure = None;
     let read = frames::read(source, &mut warnings, |packet| {
         match udp::udp(packet.link, packet.data) {
             Ok(datagram) => {
                 passed.count();
                 match picker.offer(packet.time, &datagram, &mut spool) {
-                    Ok(true) if datagram.missing > 0 => passed.cut(packet.number, datagram.missing),
+                    Ok(true) if datagram.missing > 0 => {
+                        passed.count_truncated(packet.number, datagram.missing)
+                    }
                     Ok(_) => {}
                     Err(error) => failure = Some(ImportError::Spool(error)),
                 }
             }
-            Err(other) => passed.leave(&packet, other),
+            Err(other) => passed.count_skipped(&packet, other),
         }
-        if !room.take() {
+        if !room.admit_item() {
             failure = Some(ImportError::TooLarge { file: name.into(), packets: packet.number / 2 });
         }
         if failure.is_none() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
@@ -200,7 +209,7 @@ pub fn survey(name: &str, source: impl Read, options: &Options) -> Result<Import
         let header = header(name, device, &heard, options);
         let datagrams = datagrams.clone();
         let link = options.link.clone();
-        let mut spooled = Spooled {
+        let mut spooled = SpooledDialogue {
             device,
             header,
             heard,
@@ -218,15 +227,15 @@ pub fn survey(name: &str, source: impl Read, options: &Options) -> Result<Import
         let spelling = options.link.protocol().spelling();
         return Err(ImportError::Nothing { file: name.into(), spelling, packets, warnings });
     }
-    Ok(Imported { dialogues, warnings, needs_login })
+    Ok(CaptureImport { dialogues, warnings, needs_login })
 }
 
-fn header(file: &str, device: SocketAddr, heard: &[Heard], options: &Options) -> Header {
+fn header(file: &str, device: SocketAddr, heard: &[DatagramEntry], options: &CaptureOptions) -> Header {
     let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
     let start =
         heard.first().and_then(|first| jiff::Timestamp::from_microsecond(first.micros.try_into().ok()?).ok());
     Header {
-        captured: start.map(tape::captured),
+        captured: start.map(tape::format_captured),
         by: options.by.clone(),
         provenance: Some(format!("imported from {}", file.rsplit('/').next().unwrap_or(file))),
         ..Header::new(identity, options.link.info(Some(device.port())))
@@ -234,20 +243,20 @@ fn header(file: &str, device: SocketAddr, heard: &[Heard], options: &Options) ->
 }
 
 /// The dialogue of one device, whose events are decoded on demand.
-pub struct Spooled {
+pub struct SpooledDialogue {
     /// The device's address in the capture.
     pub device: SocketAddr,
     /// The first line of its transcript.
     pub header: Header,
-    heard: Vec<Heard>,
-    spool: Rc<RefCell<Spool>>,
-    datagrams: Datagrams,
-    link: Link,
+    heard: Vec<DatagramEntry>,
+    spool: Rc<RefCell<DatagramSpool>>,
+    datagrams: DatagramSettings,
+    link: DeviceLink,
     /// The secrets that the first pass has found, so that later passes mask them from the first event on.
     learnt: RefCell<Vec<fencelab_transcript::scan::Secret>>,
 }
 
-impl Spooled {
+impl SpooledDialogue {
     /// Hands each event to `each`, and returns the names of the secrets that were masked.
     ///
     /// # Errors
@@ -260,7 +269,7 @@ impl Spooled {
         let secrets = self.link.secrets();
         let mut redactor = Redactor::new(secrets.clone());
         redactor.extend(&self.learnt.borrow());
-        let mut listeners = Listeners::new(&self.datagrams);
+        let mut listeners = DatagramTranscriber::new(&self.datagrams);
         let mut redacted = BTreeSet::new();
         let mut last = HashMap::new();
         for (index, heard) in self.heard.iter().enumerate() {

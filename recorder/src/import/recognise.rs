@@ -7,13 +7,13 @@ use super::{console, frames, har};
 
 /// A kind of file that can be imported.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Kind {
+pub enum ImportKind {
     /// A packet capture: pcap or pcapng.
     Capture,
     /// A walk of SNMP as text: snmprec or the output of snmpwalk.
     Walk,
     /// A session at a console.
-    Console(console::Format),
+    Console(console::ConsoleFormat),
     /// An HTTP archive (HAR), as browsers save it.
     Archive,
 }
@@ -31,29 +31,29 @@ const MAGIC: [[u8; 4]; 5] = [
 ///
 /// # Errors
 /// The kind is unknown. The text says what the file seems to be, with a hint.
-pub fn recognise(bytes: &[u8]) -> Result<Kind, &'static str> {
+pub fn recognise(bytes: &[u8]) -> Result<ImportKind, &'static str> {
     if MAGIC.iter().any(|magic| bytes.starts_with(magic)) {
-        return Ok(Kind::Capture);
+        return Ok(ImportKind::Capture);
     }
     let bytes = &*with_line_feeds(to_utf8(bytes));
     if har::is_archive(bytes) {
-        return Ok(Kind::Archive);
+        return Ok(ImportKind::Archive);
     }
-    if let Some(format) = console::Format::of(bytes) {
-        return Ok(Kind::Console(format));
+    if let Some(format) = console::ConsoleFormat::detect(bytes) {
+        return Ok(ImportKind::Console(format));
     }
-    if walk::read(bytes).is_likely() { Ok(Kind::Walk) } else { Err(reason(bytes)) }
+    if walk::read(bytes).is_likely() { Ok(ImportKind::Walk) } else { Err(describe_unknown(bytes)) }
 }
 
 /// Describes why a file was not recognised.
-pub(super) fn reason(bytes: &[u8]) -> &'static str {
+pub(super) fn describe_unknown(bytes: &[u8]) -> &'static str {
     if bytes.is_empty() {
         return "the file is empty";
     }
     if console::is_timing(bytes) {
         return "this is the timing file of a typescript; name the typescript itself, and this file with --timing";
     }
-    frames::other(bytes).unwrap_or(
+    frames::describe_other_format(bytes).unwrap_or(
         "this is nothing that can be recognised: no packet capture, SNMP walk, HAR file, typescript, asciinema recording, log of PuTTY \
          or of a fence agent; if you know the format, name it with --from (a log of pexpect always needs that)",
     )
@@ -66,16 +66,19 @@ mod tests {
     #[test]
     fn each_kind_is_told_from_the_others() {
         for (bytes, kind) in [
-            (&b"\xd4\xc3\xb2\xa1\x02\0"[..], Ok(Kind::Capture)),
-            (b"\x0a\x0d\x0d\x0a", Ok(Kind::Capture)),
-            (b"1.3.6.1.2.1.1.1.0|4|PDU\n", Ok(Kind::Walk)),
-            (b".1.3.6.1.2.1.1.1.0 = STRING: \"PDU\"\n", Ok(Kind::Walk)),
-            (b"{\n  \"log\": {\n", Ok(Kind::Archive)),
-            (b"Script started on x\n", Ok(Kind::Console(console::Format::Script))),
-            (b"{\"version\": 2, \"width\": 80}\n", Ok(Kind::Console(console::Format::Asciicast))),
+            (&b"\xd4\xc3\xb2\xa1\x02\0"[..], Ok(ImportKind::Capture)),
+            (b"\x0a\x0d\x0d\x0a", Ok(ImportKind::Capture)),
+            (b"1.3.6.1.2.1.1.1.0|4|PDU\n", Ok(ImportKind::Walk)),
+            (b".1.3.6.1.2.1.1.1.0 = STRING: \"PDU\"\n", Ok(ImportKind::Walk)),
+            (b"{\n  \"log\": {\n", Ok(ImportKind::Archive)),
+            (b"Script started on x\n", Ok(ImportKind::Console(console::ConsoleFormat::Script))),
+            (
+                b"{\"version\": 2, \"width\": 80}\n",
+                Ok(ImportKind::Console(console::ConsoleFormat::Asciicast)),
+            ),
             (
                 b"2026-11-27 18:55:28,798 INFO: Running command: x\n",
-                Ok(Kind::Console(console::Format::AgentLog)),
+                Ok(ImportKind::Console(console::ConsoleFormat::AgentLog)),
             ),
             (b"", Err("empty")),
             (b"PK\x03\x04", Err("a ZIP archive")),

@@ -2,31 +2,31 @@
 
 use std::collections::BTreeMap;
 
-use super::frames::Packet;
-use super::ip::Other;
+use super::frames::CapturedPacket;
+use super::ip::UnusablePacket;
 
 /// The number of truncated packets that get a warning each. A short snap length truncates all of them.
 const NAMED_MAX: usize = 20;
 
 /// The count of a capture's packets, and of each problem with them.
 #[derive(Default)]
-pub(super) struct Passed {
+pub(super) struct PacketTally {
     packets: u64,
-    fragments: Several,
+    fragments: ProblemCount,
     links: BTreeMap<u32, u64>,
     cut: Vec<(u64, usize)>,
     more_cut: u64,
-    short: Several,
+    short: ProblemCount,
 }
 
 /// The number of packets that have one problem, and the first of them.
 #[derive(Default)]
-struct Several {
+struct ProblemCount {
     count: u64,
     first: u64,
 }
 
-impl Several {
+impl ProblemCount {
     fn push(&mut self, number: u64) {
         if self.count == 0 {
             self.first = number;
@@ -35,14 +35,14 @@ impl Several {
     }
 }
 
-impl Passed {
+impl PacketTally {
     /// Counts a packet that was used.
     pub(super) fn count(&mut self) {
         self.packets += 1;
     }
 
     /// Counts a packet that was used although its last bytes were not captured.
-    pub(super) fn cut(&mut self, number: u64, missing: usize) {
+    pub(super) fn count_truncated(&mut self, number: u64, missing: usize) {
         if self.cut.len() < NAMED_MAX {
             self.cut.push((number, missing));
         } else {
@@ -51,13 +51,13 @@ impl Passed {
     }
 
     /// Counts a packet that was skipped.
-    pub(super) fn leave(&mut self, packet: &Packet<'_>, other: Other) {
+    pub(super) fn count_skipped(&mut self, packet: &CapturedPacket<'_>, other: UnusablePacket) {
         self.packets += 1;
         match other {
-            Other::Fragment => self.fragments.push(packet.number),
-            Other::Link(link) => *self.links.entry(link).or_default() += 1,
-            Other::Else if packet.data.len() < packet.length => self.short.push(packet.number),
-            Other::Else => {}
+            UnusablePacket::Fragment => self.fragments.push(packet.number),
+            UnusablePacket::Link(link) => *self.links.entry(link).or_default() += 1,
+            UnusablePacket::Else if packet.data.len() < packet.length => self.short.push(packet.number),
+            UnusablePacket::Else => {}
         }
     }
 
@@ -77,12 +77,12 @@ impl Passed {
         if self.more_cut > 0 {
             warnings.push(format!("{} more packets were captured without their last bytes", self.more_cut));
         }
-        let Several { count, first } = self.fragments;
+        let ProblemCount { count, first } = self.fragments;
         if count > 0 {
             warnings
                 .push(format!("{count} fragments of IP packets are left out, the first is packet {first}"));
         }
-        let Several { count, first } = self.short;
+        let ProblemCount { count, first } = self.short;
         if count > 0 {
             warnings.push(format!(
                 "{count} packets were captured too short to tell what they are, the first is packet {first}"

@@ -5,7 +5,7 @@ mod half;
 mod order;
 mod segment;
 
-pub(super) use connection::{Connection, Connections};
-pub(super) use half::{At, Half, Piece};
-pub(super) use order::in_order;
-pub(super) use segment::{Segment, segment};
+pub(super) use connection::{ConnectionTable, TcpConnection};
+pub(super) use half::{HalfConnection, PacketTime, StreamPiece};
+pub(super) use order::merge_directions;
+pub(super) use segment::{TcpSegment, segment};

@@ -11,16 +11,16 @@ use std::time::Duration;
 use fencelab_transcript::Side;
 use fencelab_wire::telnet::command::{IAC, SB};
 
-use super::console::Options;
-use super::console::session::{Session, What};
+use super::console::ConsoleOptions;
+use super::console::session::{ImportedSession, SessionEventKind};
 use super::console::transcript::transcript;
 use super::frames;
-use super::pcap::{Dialogue, ImportError, Imported};
-use super::tally::Passed;
-use super::tcp::{self, Connection, Connections, Half, Piece};
-use crate::link::console::{Carrier, Raw, Telnet};
-use crate::link::{Protocol, Streams};
-use crate::memory::Room;
+use super::pcap::{CaptureImport, DeviceDialogue, ImportError};
+use super::tally::PacketTally;
+use super::tcp::{self, ConnectionTable, HalfConnection, StreamPiece, TcpConnection};
+use crate::link::console::{RawConsole, StreamCarrier, TelnetConsole};
+use crate::link::{RecordedProtocol, StreamSettings};
+use crate::memory::MemoryBudget;
 
 /// The usual port.
 const PORT: u16 = 23;
@@ -29,7 +29,7 @@ const PORT: u16 = 23;
 ///
 /// # Errors
 /// The file cannot be read, is not a capture, or holds no telnet.
-pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportError> {
+pub fn import_file(path: &Path, options: &ConsoleOptions) -> Result<CaptureImport, ImportError> {
     let name = path.display().to_string();
     let file = File::open(path).map_err(|source| ImportError::Read { file: name.clone(), source })?;
     import(&name, file, options)
@@ -39,17 +39,17 @@ pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportErr
 ///
 /// # Errors
 /// As [`import_file`].
-pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Imported, ImportError> {
+pub fn import(name: &str, source: impl Read, options: &ConsoleOptions) -> Result<CaptureImport, ImportError> {
     let mut warnings = Vec::new();
-    let mut connections = Connections::default();
-    let mut passed = Passed::default();
+    let mut connections = ConnectionTable::default();
+    let mut passed = PacketTally::default();
     // The bytes of a connection are copied into sessions, turns and events.
-    let mut room = Room::one_of(6);
+    let mut room = MemoryBudget::with_share(6);
     let read = frames::read(source, &mut warnings, |packet| {
         match tcp::segment(packet.link, packet.data) {
             Ok((from, to, segment)) => {
                 passed.count();
-                let connection = connections.take((packet.time, packet.number), (from, to), &segment);
+                let connection = connections.add_segment((packet.time, packet.number), (from, to), &segment);
                 // The other traffic of a network may be much larger than the telnet in it.
                 if let Some(connection) = connection.filter(|connection| connection.is_settled())
                     && !is_wanted(connection, options.port, &mut Vec::new())
@@ -57,9 +57,9 @@ pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Import
                     connection.forget();
                 }
             }
-            Err(other) => passed.leave(&packet, other),
+            Err(other) => passed.count_skipped(&packet, other),
         }
-        if room.take() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+        if room.admit_item() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });
     read.map_err(|reason| ImportError::NoCapture { file: name.into(), reason })?;
     let packets = passed.packets();
@@ -67,7 +67,7 @@ pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Import
         return Err(ImportError::TooLarge { file: name.into(), packets: packets / 2 });
     }
     warnings.extend(passed.warnings());
-    let mut devices: BTreeMap<SocketAddr, Vec<Connection>> = BTreeMap::new();
+    let mut devices: BTreeMap<SocketAddr, Vec<TcpConnection>> = BTreeMap::new();
     for connection in connections.all() {
         if is_wanted(&connection, options.port, &mut warnings) {
             let device = connection.ends(options.port.unwrap_or(PORT)).device;
@@ -81,60 +81,65 @@ pub fn import(name: &str, source: impl Read, options: &Options) -> Result<Import
     let mut dialogues = Vec::new();
     for (device, connections) in devices {
         let start = connections.iter().map(|connection| connection.began).min().unwrap_or_default();
-        let sessions: Vec<Session> = connections
+        let sessions: Vec<ImportedSession> = connections
             .iter()
             .map(|connection| session(connection, device, start, options, &mut warnings))
             .collect();
         // A raw console has no telnet commands, so 0xff is an ordinary byte.
         let is_telnet =
-            device.port() == PORT || connections.iter().flat_map(Connection::halves).any(negotiates);
-        let (protocol, carrier): (&'static dyn Protocol, _) =
-            if is_telnet { (&Telnet, Carrier::Telnet) } else { (&Raw, Carrier::Raw) };
-        let streams = Streams { carrier, prompts: options.prompts.clone() };
-        dialogues
-            .push(Dialogue { device, transcript: transcript(short, protocol, &streams, sessions, options) });
+            device.port() == PORT || connections.iter().flat_map(TcpConnection::halves).any(negotiates);
+        let (protocol, carrier): (&'static dyn RecordedProtocol, _) = if is_telnet {
+            (&TelnetConsole, StreamCarrier::Telnet)
+        } else {
+            (&RawConsole, StreamCarrier::Raw)
+        };
+        let streams = StreamSettings { carrier, prompts: options.prompts.clone() };
+        dialogues.push(DeviceDialogue {
+            device,
+            transcript: transcript(short, protocol, &streams, sessions, options),
+        });
     }
-    Ok(Imported { dialogues, warnings, needs_login: false })
+    Ok(CaptureImport { dialogues, warnings, needs_login: false })
 }
 
 /// Returns whether to import a connection. It must use the given port or, without one, the usual port or
 /// telnet negotiation.
-fn is_wanted(connection: &Connection, port: Option<u16>, warnings: &mut Vec<String>) -> bool {
+fn is_wanted(connection: &TcpConnection, port: Option<u16>, warnings: &mut Vec<String>) -> bool {
     let is_named = connection.has_port(port.unwrap_or(PORT));
     if is_named && connection.halves().iter().any(|half| begins_with(half, b"SSH-")) {
         warnings.push(format!(
             "the connection between {} is SSH, which is encrypted; record it with `fencelab record --link ssh`",
-            connection.names()
+            connection.describe_ends()
         ));
         return false;
     }
     is_named || port.is_none() && connection.halves().iter().any(negotiates_first)
 }
 
-fn begins_with(half: &Half, words: &[u8]) -> bool {
+fn begins_with(half: &HalfConnection, words: &[u8]) -> bool {
     half.captured().next().is_some_and(|bytes| bytes.starts_with(words))
 }
 
 /// Returns whether a side begins by negotiating a telnet option.
-fn negotiates_first(half: &Half) -> bool {
+fn negotiates_first(half: &HalfConnection) -> bool {
     half.captured().next().is_some_and(|bytes| matches!(bytes, [IAC, SB..=254, _, ..]))
 }
 
 /// Returns whether a side negotiates a telnet option anywhere.
-fn negotiates(half: &Half) -> bool {
+fn negotiates(half: &HalfConnection) -> bool {
     half.captured().any(|bytes| bytes.windows(2).any(|pair| matches!(pair, [IAC, SB..=254])))
 }
 
 /// Converts a connection into a session. The bytes still include telnet's commands.
 fn session(
-    connection: &Connection,
+    connection: &TcpConnection,
     device: SocketAddr,
     start: Duration,
-    options: &Options,
+    options: &ConsoleOptions,
     warnings: &mut Vec<String>,
-) -> Session {
+) -> ImportedSession {
     let ends = connection.ends(options.port.unwrap_or(PORT));
-    let names = connection.names();
+    let names = connection.describe_ends();
     if ends.guessed {
         warnings.push(format!(
             "the capture begins in the middle of the connection between {names}; that {device} is the device is only guessed by \
@@ -150,14 +155,14 @@ fn session(
         }
     }
     let since = |at: Duration| at.saturating_sub(start);
-    let mut session = Session {
+    let mut session = ImportedSession {
         began: i64::try_from(start.as_micros())
             .ok()
             .and_then(|micros| jiff::Timestamp::from_microsecond(micros).ok()),
         opened: since(connection.began),
         port: Some(device.port()),
         hears_agent: true,
-        ..Session::default()
+        ..ImportedSession::default()
     };
     if !(ends.from_client.has_begin() || ends.from_device.has_begin()) {
         session.unheard = Some("the capture began in the middle of the connection".into());
@@ -169,24 +174,24 @@ fn session(
         return session;
     }
     if !ends.from_device.has_begin() {
-        session.push(session.opened, What::Lost(Side::Device, None));
+        session.push(session.opened, SessionEventKind::Lost(Side::Device, None));
     }
     let mut last = session.opened;
-    for (time, side, piece) in tcp::in_order(&ends) {
+    for (time, side, piece) in tcp::merge_directions(&ends) {
         last = since(time);
         match piece {
-            Piece::Said(_, bytes) => session.say(last, side, &bytes),
-            Piece::Missing(_, bytes) => {
+            StreamPiece::Said(_, bytes) => session.push_bytes(last, side, &bytes),
+            StreamPiece::Missing(_, bytes) => {
                 warnings.push(format!("{bytes} bytes from the {side} between {names} were not captured"));
                 let words = format!("{bytes} bytes that the {side} said here were not captured");
-                session.push(last, What::Lost(side, Some(words)));
+                session.push(last, SessionEventKind::Lost(side, Some(words)));
             }
         }
     }
     if let Some((time, by_device)) = ends.ended {
         // The other side may still send after the first one has closed.
         let by = if by_device { Side::Device } else { Side::Agent };
-        session.push(since(time).max(last), What::Closed(by));
+        session.push(since(time).max(last), SessionEventKind::Closed(by));
     }
     session
 }

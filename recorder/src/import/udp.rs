@@ -4,10 +4,10 @@ use std::net::SocketAddr;
 
 use etherparse::TransportSlice;
 
-use super::ip::{self, Other};
+use super::ip::{self, UnusablePacket};
 
 /// A UDP datagram.
-pub(super) struct Udp<'a> {
+pub(super) struct UdpDatagram<'a> {
     pub(super) from: SocketAddr,
     pub(super) to: SocketAddr,
     pub(super) payload: &'a [u8],
@@ -16,11 +16,11 @@ pub(super) struct Udp<'a> {
 }
 
 /// Finds the datagram in a packet.
-pub(super) fn udp(link: u32, packet: &[u8]) -> Result<Udp<'_>, Other> {
+pub(super) fn udp(link: u32, packet: &[u8]) -> Result<UdpDatagram<'_>, UnusablePacket> {
     let ip = ip::packet(link, packet)?;
-    let Some(TransportSlice::Udp(udp)) = &ip.transport else { return Err(Other::Else) };
+    let Some(TransportSlice::Udp(udp)) = &ip.transport else { return Err(UnusablePacket::Else) };
     let payload = udp.payload();
-    Ok(Udp {
+    Ok(UdpDatagram {
         from: SocketAddr::new(ip.from, udp.source_port()),
         to: SocketAddr::new(ip.to, udp.destination_port()),
         payload,
@@ -95,15 +95,15 @@ mod tests {
         let packet = ipv4();
         let Ok(cut) = udp(101, &packet[..packet.len() - 3]) else { panic!("no datagram") };
         assert_eq!((cut.payload, cut.missing), (&PAYLOAD[..4], 3));
-        assert!(matches!(udp(101, &packet[..20]), Err(Other::Else)));
-        assert!(matches!(udp(999, &packet), Err(Other::Link(999))));
-        assert!(matches!(udp(101, &[]), Err(Other::Else)));
+        assert!(matches!(udp(101, &packet[..20]), Err(UnusablePacket::Else)));
+        assert!(matches!(udp(999, &packet), Err(UnusablePacket::Link(999))));
+        assert!(matches!(udp(101, &[]), Err(UnusablePacket::Else)));
     }
 
     #[test]
     fn a_fragment_is_told_from_a_datagram() {
         let mut packet = ipv4();
         packet[6] |= 0x20; // more fragments
-        assert!(matches!(udp(101, &packet), Err(Other::Fragment)));
+        assert!(matches!(udp(101, &packet), Err(UnusablePacket::Fragment)));
     }
 }

@@ -17,10 +17,10 @@ use fencelab_wire::snmp::body;
 use fencelab_wire::snmp::walk::{self, Entry, Walk};
 use fencelab_wire::snmp::{Oid, Pdu, PduKind, Value};
 
-use crate::Link;
-use crate::link::Protocol as _;
-use crate::link::snmp::{BODY, Snmp, heard_community};
-use crate::walk::LeftOut;
+use crate::DeviceLink;
+use crate::link::RecordedProtocol as _;
+use crate::link::snmp::{BODY, SnmpOverUdp, observed_community};
+use crate::walk::PrivateSubtree;
 
 /// The most objects in one turn.
 pub const OBJECTS: usize = 25;
@@ -41,7 +41,7 @@ const UNKNOWN: &str = "have names of a MIB that is not known here, and are skipp
 
 /// A text format of SNMP walks.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Format {
+pub enum WalkFormat {
     /// snmpsim's: `OID|TAG|VALUE`.
     Snmprec,
     /// net-snmp's: `OID = TYPE: VALUE`.
@@ -50,27 +50,27 @@ pub enum Format {
 
 /// The options for importing a walk.
 #[derive(Clone, Debug)]
-pub struct Options {
+pub struct WalkImportOptions {
     /// The link whose secrets are masked wherever they occur in the walk.
-    pub link: Link,
+    pub link: DeviceLink,
     /// The format. `None` detects it from the contents.
-    pub format: Option<Format>,
+    pub format: Option<WalkFormat>,
     /// The identity for the transcript's header, which a walk does not contain.
     pub device: Option<DeviceIdentity>,
     /// The program, as the header's `by`.
     pub by: Option<String>,
 }
 
-impl Options {
+impl WalkImportOptions {
     /// Returns the default options, which mask the secrets of this link.
-    pub fn new(link: Link) -> Self {
+    pub fn new(link: DeviceLink) -> Self {
         Self { link, format: None, device: None, by: None }
     }
 }
 
 /// The result of importing a walk.
 #[derive(Clone, Debug)]
-pub struct Imported {
+pub struct WalkImport {
     /// The transcript with the device's objects.
     pub transcript: Transcript,
     /// The number of objects.
@@ -139,7 +139,7 @@ pub fn objects(transcript: &Transcript) -> usize {
 ///
 /// # Errors
 /// It cannot be read, or holds no object.
-pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportError> {
+pub fn import_file(path: &Path, options: &WalkImportOptions) -> Result<WalkImport, ImportError> {
     let name = path.display().to_string();
     let bytes =
         Whole::Recording.read(path).map_err(|source| ImportError::Read { file: name.clone(), source })?;
@@ -151,16 +151,21 @@ pub fn import_file(path: &Path, options: &Options) -> Result<Imported, ImportErr
 ///
 /// # Errors
 /// As [`import_file`].
-pub fn import(name: &str, bytes: &[u8], options: &Options) -> Result<Imported, ImportError> {
+pub fn import(name: &str, bytes: &[u8], options: &WalkImportOptions) -> Result<WalkImport, ImportError> {
     import_named(name, name, bytes, options)
 }
 
-fn import_named(name: &str, short: &str, bytes: &[u8], options: &Options) -> Result<Imported, ImportError> {
+fn import_named(
+    name: &str,
+    short: &str,
+    bytes: &[u8],
+    options: &WalkImportOptions,
+) -> Result<WalkImport, ImportError> {
     let bytes = &*to_utf8(bytes);
     let Walk { mut entries, mut skipped, unsorted, guessed, unknown, mut writable } = match options.format {
         None => walk::read(bytes),
-        Some(Format::Snmprec) => walk::snmprec(bytes),
-        Some(Format::Snmpwalk) => walk::snmpwalk(bytes),
+        Some(WalkFormat::Snmprec) => walk::snmprec(bytes),
+        Some(WalkFormat::Snmpwalk) => walk::snmpwalk(bytes),
     };
     // An unknown MIB makes most lines fail in the same way, so that gets one warning.
     skipped.retain(|skipped| unknown.binary_search(&skipped.line).is_err());
@@ -198,14 +203,14 @@ fn import_named(name: &str, short: &str, bytes: &[u8], options: &Options) -> Res
     let note = |text| Event::mark(Duration::ZERO, 0, Mark::new(Mark::NOTE)).with("text", text);
     let end = transcript.events.pop();
     transcript.events.extend(notes.into_iter().map(note).chain(end));
-    Ok(Imported { transcript, objects, warnings })
+    Ok(WalkImport { transcript, objects, warnings })
 }
 
 /// Returns the communities that the device lists, because its own tables may hold them too.
 fn communities(entries: &[Entry]) -> Vec<Secret> {
     let names = entries.iter().filter(|entry| entry.object.as_arcs().starts_with(&COMMUNITY_NAME));
     let secret = |entry: &Entry| match &entry.value {
-        Value::OctetString(community) => heard_community(community),
+        Value::OctetString(community) => observed_community(community),
         _ => None,
     };
     names.filter_map(secret).collect()
@@ -214,7 +219,7 @@ fn communities(entries: &[Entry]) -> Vec<Secret> {
 /// Removes the subtrees that a live walk leaves out, and returns a note for each one that was there.
 fn leave_out_private(entries: &mut Vec<Entry>, writable: &mut BTreeSet<Oid>) -> Vec<String> {
     let mut notes = Vec::new();
-    for LeftOut { root, what } in LeftOut::of(&Oid::from([1, 3])) {
+    for PrivateSubtree { root, what } in PrivateSubtree::under_root(&Oid::from([1, 3])) {
         let count = entries.len();
         entries.retain(|entry| !entry.object.starts_with(&root));
         writable.retain(|object| !object.starts_with(&root));
@@ -238,7 +243,7 @@ fn transcript(
     entries: Vec<Entry>,
     writable: &BTreeSet<Oid>,
     communities: &[Secret],
-    options: &Options,
+    options: &WalkImportOptions,
 ) -> Transcript {
     let secrets = options.link.secrets();
     let start = Duration::ZERO;
@@ -277,7 +282,7 @@ fn transcript(
     }
     events.push(Event::mark(start, 0, Mark::end("walk", None, None)));
     let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
-    let names = if redacted { Snmp.redacted() } else { &[] };
+    let names = if redacted { SnmpOverUdp.redacted() } else { &[] };
     let header = Header {
         by: options.by.clone(),
         provenance: Some(format!("a walk, imported from {file}")),
@@ -301,7 +306,8 @@ mod tests {
 .1.3.6.1.6.3.18.1.1.1.2.1.97 = STRING: "Wr1teComm"
 "#;
         let imported =
-            import("w", walk.as_bytes(), &Options::new(crate::link::snmp::link(Vec::new()))).unwrap();
+            import("w", walk.as_bytes(), &WalkImportOptions::new(crate::link::snmp::link(Vec::new())))
+                .unwrap();
         let text = imported.transcript.canonical();
         for secret in ["Ur1passw", "Wr1teComm", "Opt1onPw", "Pr0cessPw"] {
             assert!(!text.contains(secret), "{text}");

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 /// A secret in the form that it has inside an object identifier.
 #[derive(Clone)]
-pub(super) struct Arcs {
+pub(super) struct OidSecret {
     /// Its bytes as numbers, such as `.112.117.98.`.
     numbers: String,
     /// The replacement: the letter x, equally often and in the same form.
@@ -14,7 +14,7 @@ pub(super) struct Arcs {
     name: &'static str,
 }
 
-impl Arcs {
+impl OidSecret {
     /// Returns `None` if the secret is too short to be searched for inside other data.
     pub(super) fn new(name: &'static str, secret: &[u8]) -> Option<Self> {
         let joined = |numbers: &mut dyn Iterator<Item = u8>| {
@@ -30,7 +30,7 @@ impl Arcs {
 
 /// Masks secrets in the object identifiers of a body, and returns the names of those found. The body stays
 /// valid, because each number becomes 120, the letter x.
-pub(super) fn mask(secrets: &[Arcs], body: &mut Value) -> Vec<&'static str> {
+pub(super) fn mask(secrets: &[OidSecret], body: &mut Value) -> Vec<&'static str> {
     let mut found = Vec::new();
     let bindings = body.get_mut("vars").and_then(Value::as_array_mut);
     for binding in bindings.into_iter().flatten().filter_map(Value::as_array_mut) {
@@ -44,7 +44,7 @@ pub(super) fn mask(secrets: &[Arcs], body: &mut Value) -> Vec<&'static str> {
     found
 }
 
-fn mask_one(secrets: &[Arcs], item: &mut Value, found: &mut Vec<&'static str>) {
+fn mask_one(secrets: &[OidSecret], item: &mut Value, found: &mut Vec<&'static str>) {
     let Value::String(text) = item else { return };
     for secret in secrets {
         let dotted = format!(".{text}.");
@@ -63,9 +63,9 @@ mod tests {
 
     #[test]
     fn an_index_that_is_a_community_is_masked_and_stays_an_index() {
-        let secrets: Vec<Arcs> = [("a", "public"), ("b", "abc")]
+        let secrets: Vec<OidSecret> = [("a", "public"), ("b", "abc")]
             .iter()
-            .filter_map(|(name, secret)| Arcs::new(name, secret.as_bytes()))
+            .filter_map(|(name, secret)| OidSecret::new(name, secret.as_bytes()))
             .collect();
         assert_eq!(secrets.len(), 1, "a short one would be found everywhere");
         let mut body = json!({"vars": [

@@ -8,14 +8,14 @@ use fencelab_transcript::turns::Prompts;
 use fencelab_wire::Secret;
 use fencelab_wire::serial::Line;
 
-use super::{Carries, Link, Protocol};
+use super::{DeviceLink, LinkKind, RecordedProtocol};
 
 /// The name in `redacted` for given passwords and for input at a password prompt.
 const REDACTED: &[&str] = &["password"];
 
 /// The credentials for a console. All are optional, because input at a password prompt is masked anyway.
 #[derive(Clone, Debug, Default)]
-pub struct Login {
+pub struct ConsoleCredential {
     /// The user.
     pub user: Option<String>,
     /// The password, or the passphrase of the identity if there is one.
@@ -28,32 +28,32 @@ pub struct Login {
 
 /// Telnet (RFC 854).
 #[derive(Clone, Copy, Debug)]
-pub struct Telnet;
+pub struct TelnetConsole;
 
 /// Sessions over SSH (RFC 4254, 6).
 #[derive(Clone, Copy, Debug)]
-pub struct Ssh;
+pub struct SshConsole;
 
 /// Raw TCP, as terminal servers offer it.
 #[derive(Clone, Copy, Debug)]
-pub struct Raw;
+pub struct RawConsole;
 
 /// A serial line.
 #[derive(Clone, Copy, Debug)]
-pub struct Serial;
+pub struct SerialConsole;
 
 /// The settings of a link that carries streams.
 #[derive(Clone, Debug)]
-pub struct Streams {
+pub struct StreamSettings {
     /// The transport of the streams.
-    pub carrier: Carrier,
+    pub carrier: StreamCarrier,
     /// Which prompts ask for a secret.
     pub prompts: Prompts,
 }
 
 /// The transport of a stream.
 #[derive(Clone)]
-pub enum Carrier {
+pub enum StreamCarrier {
     /// Plain HTTP.
     Http,
     /// HTTP inside TLS, which the proxy terminates on both sides.
@@ -63,57 +63,61 @@ pub enum Carrier {
     /// Telnet, whose commands are mixed with the data.
     Telnet,
     /// SSH, which the proxy terminates on both sides, with the key for the proxy's login.
-    Ssh(Option<Identity>),
+    Ssh(Option<SshIdentity>),
     /// A serial line with these settings.
     Serial(Line),
 }
 
 /// The private key with which the proxy logs in when a client uses a key.
-pub type Identity = std::sync::Arc<fencelab_link::live::PrivateKey>;
+pub type SshIdentity = std::sync::Arc<fencelab_link::live::PrivateKey>;
 
 /// Returns a telnet link with these logins.
-pub fn telnet(logins: &[Login]) -> Link {
-    link(&Telnet, Carrier::Telnet, logins)
+pub fn telnet(logins: &[ConsoleCredential]) -> DeviceLink {
+    link(&TelnetConsole, StreamCarrier::Telnet, logins)
 }
 
 /// Returns a raw TCP link with these logins.
-pub fn raw(logins: &[Login]) -> Link {
-    link(&Raw, Carrier::Raw, logins)
+pub fn raw(logins: &[ConsoleCredential]) -> DeviceLink {
+    link(&RawConsole, StreamCarrier::Raw, logins)
 }
 
 /// Returns a serial link with these settings and logins.
-pub fn serial(line: Line, logins: &[Login]) -> Link {
-    link(&Serial, Carrier::Serial(line), logins)
+pub fn serial(line: Line, logins: &[ConsoleCredential]) -> DeviceLink {
+    link(&SerialConsole, StreamCarrier::Serial(line), logins)
 }
 
 /// Returns an SSH link with these logins.
 ///
 /// # Errors
 /// The file of a key cannot be read, or its passphrase is wrong.
-pub fn ssh(logins: &[Login]) -> Result<Link, fencelab_link::LinkError> {
+pub fn ssh(logins: &[ConsoleCredential]) -> Result<DeviceLink, fencelab_link::LinkError> {
     let mut identity = None;
     for login in logins {
         if let Some(path) = &login.identity {
             let key = fencelab_link::live::private_key(path, login.password.as_ref())?;
-            identity = identity.or(Some(Identity::new(key)));
+            identity = identity.or(Some(SshIdentity::new(key)));
         }
     }
-    Ok(link(&Ssh, Carrier::Ssh(identity), logins))
+    Ok(link(&SshConsole, StreamCarrier::Ssh(identity), logins))
 }
 
-fn link(protocol: &'static dyn Protocol, carrier: Carrier, logins: &[Login]) -> Link {
+fn link(
+    protocol: &'static dyn RecordedProtocol,
+    carrier: StreamCarrier,
+    logins: &[ConsoleCredential],
+) -> DeviceLink {
     let words = logins.iter().filter_map(|login| login.prompt.as_deref());
     let prompts = words.fold(Prompts::new(), Prompts::with);
-    Link::new(protocol, Carries::Streams(Streams { carrier, prompts }), secrets(logins))
+    DeviceLink::new(protocol, LinkKind::Streams(StreamSettings { carrier, prompts }), secrets(logins))
 }
 
 /// Returns the secrets of these logins.
-pub(super) fn secrets(logins: &[Login]) -> Scan {
+pub(super) fn secrets(logins: &[ConsoleCredential]) -> Scan {
     let passwords = logins.iter().filter_map(|login| login.password.as_ref());
     passwords.fold(Scan::new(), |scan, password| scan.with("password", password.expose()))
 }
 
-impl fmt::Debug for Carrier {
+impl fmt::Debug for StreamCarrier {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Http => "Http",
@@ -126,7 +130,7 @@ impl fmt::Debug for Carrier {
     }
 }
 
-impl Protocol for Telnet {
+impl RecordedProtocol for TelnetConsole {
     fn name(&self) -> &'static str {
         "telnet"
     }
@@ -148,7 +152,7 @@ impl Protocol for Telnet {
     }
 }
 
-impl Protocol for Ssh {
+impl RecordedProtocol for SshConsole {
     fn name(&self) -> &'static str {
         "ssh"
     }
@@ -170,7 +174,7 @@ impl Protocol for Ssh {
     }
 }
 
-impl Protocol for Raw {
+impl RecordedProtocol for RawConsole {
     fn name(&self) -> &'static str {
         "raw"
     }
@@ -192,7 +196,7 @@ impl Protocol for Raw {
     }
 }
 
-impl Protocol for Serial {
+impl RecordedProtocol for SerialConsole {
     fn name(&self) -> &'static str {
         "serial"
     }

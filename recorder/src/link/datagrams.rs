@@ -9,23 +9,23 @@ use fencelab_transcript::scan::Secret;
 use fencelab_wire::tap::{Direction, Tap};
 use serde_json::Value;
 
-use super::Protocol;
+use super::RecordedProtocol;
 
 /// A datagram protocol that the recorder can recognise, mask and export, independent of any device.
-pub trait DatagramProtocol: Protocol {
+pub trait DatagramProtocol: RecordedProtocol {
     /// Returns the client's well-known ports, to which devices send notifications.
     fn client_ports(&self) -> &'static [u16] {
         &[]
     }
 
     /// Returns whether the bytes of a datagram belong to this protocol.
-    fn is_spoken(&self, datagram: &[u8]) -> bool;
+    fn recognises(&self, datagram: &[u8]) -> bool;
 
     /// Returns the direction that a datagram's contents imply, if they imply one.
     fn direction(&self, datagram: &[u8]) -> Option<Direction>;
 
     /// Returns the ranges that must be masked in a datagram that cannot be decoded, each with its name in
-    /// [`redacted`](Protocol::redacted).
+    /// [`redacted`](RecordedProtocol::redacted).
     fn secrets(&self, datagram: &[u8]) -> Vec<(Range<usize>, &'static str)> {
         let _ = datagram;
         Vec::new()
@@ -41,10 +41,10 @@ pub trait DatagramProtocol: Protocol {
     ///
     /// # Errors
     /// The value is not a message of this protocol.
-    fn datagram(&self, session: &Session<'_>, body: &str, value: &Value) -> Result<Vec<u8>, String>;
+    fn datagram(&self, session: &SessionContext<'_>, body: &str, value: &Value) -> Result<Vec<u8>, String>;
 
     /// Returns whether a message goes to one of [`client_ports`](Self::client_ports).
-    fn is_unasked(&self, body: &str, value: &Value) -> bool {
+    fn is_notification(&self, body: &str, value: &Value) -> bool {
         let _ = (body, value);
         false
     }
@@ -52,7 +52,7 @@ pub trait DatagramProtocol: Protocol {
 
 /// The facts about a session that are needed to encode its messages.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Session<'a> {
+pub struct SessionContext<'a> {
     /// Its number, or 0 outside any session.
     pub number: u32,
     /// The details of its `open`, if there was one.
@@ -61,29 +61,29 @@ pub struct Session<'a> {
 
 /// The settings of a datagram link: its protocol and a factory for its taps.
 #[derive(Clone)]
-pub struct Datagrams {
+pub struct DatagramSettings {
     protocol: &'static dyn DatagramProtocol,
-    taps: Arc<dyn Fn() -> Taps + Send + Sync>,
-    clean: Option<Arc<Clean>>,
+    taps: Arc<dyn Fn() -> TapFactory + Send + Sync>,
+    clean: Option<Arc<BodyMasker>>,
 }
 
 /// A factory for the taps of one recording, one for each client.
-pub type Taps = Box<dyn FnMut() -> Box<dyn Tap> + Send>;
+pub type TapFactory = Box<dyn FnMut() -> Box<dyn Tap> + Send>;
 
 /// A function that masks secrets in a body that the general scan cannot find, and returns their names.
-pub(super) type Clean = dyn Fn(&mut Value) -> Vec<&'static str> + Send + Sync;
+pub(super) type BodyMasker = dyn Fn(&mut Value) -> Vec<&'static str> + Send + Sync;
 
-impl Datagrams {
+impl DatagramSettings {
     /// Creates the settings from a protocol and a factory for its taps.
     pub fn new(
         protocol: &'static dyn DatagramProtocol,
-        taps: impl Fn() -> Taps + Send + Sync + 'static,
+        taps: impl Fn() -> TapFactory + Send + Sync + 'static,
     ) -> Self {
         Self { protocol, taps: Arc::new(taps), clean: None }
     }
 
     /// Adds a function that masks secrets in encodings that only this protocol has.
-    pub(super) fn cleaned_by(self, clean: Option<Arc<Clean>>) -> Self {
+    pub(super) fn with_masker(self, clean: Option<Arc<BodyMasker>>) -> Self {
         Self { clean, ..self }
     }
 
@@ -93,7 +93,7 @@ impl Datagrams {
     }
 
     /// Returns the factory for the taps of one recording. They may share state.
-    pub fn taps(&self) -> Taps {
+    pub fn taps(&self) -> TapFactory {
         (self.taps)()
     }
 
@@ -102,7 +102,7 @@ impl Datagrams {
     }
 }
 
-impl fmt::Debug for Datagrams {
+impl fmt::Debug for DatagramSettings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Datagrams").field(&self.protocol.name()).finish()
     }

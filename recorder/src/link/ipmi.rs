@@ -8,14 +8,14 @@ use fencelab_wire::ipmi::{LanMessage, rmcpplus, session};
 use fencelab_wire::tap::Direction;
 use serde_json::Value;
 
-use super::{DatagramProtocol, Datagrams, Link, Protocol, Session, Taps};
+use super::{DatagramProtocol, DatagramSettings, DeviceLink, RecordedProtocol, SessionContext, TapFactory};
 
 /// IPMI over LAN.
 #[derive(Clone, Copy, Debug)]
-pub struct Ipmi;
+pub struct IpmiOverLan;
 
 /// Returns a link to a BMC. With the right credentials, encrypted sessions are recorded in plain text.
-pub fn link(credentials: Vec<Credential>) -> Link {
+pub fn link(credentials: Vec<Credential>) -> DeviceLink {
     let secrets = credentials.iter().fold(Scan::new(), |scan, credential| {
         let scan = scan.with("password", credential.password.expose());
         match &credential.kg {
@@ -23,14 +23,14 @@ pub fn link(credentials: Vec<Credential>) -> Link {
             None => scan,
         }
     });
-    let taps = move || -> Taps {
+    let taps = move || -> TapFactory {
         let credentials = credentials.clone();
         Box::new(move || Box::new(Tap::new(credentials.clone())))
     };
-    Link::of_datagrams(Datagrams::new(&Ipmi, taps), secrets)
+    DeviceLink::from_datagrams(DatagramSettings::new(&IpmiOverLan, taps), secrets)
 }
 
-impl Protocol for Ipmi {
+impl RecordedProtocol for IpmiOverLan {
     fn name(&self) -> &'static str {
         "ipmi"
     }
@@ -53,9 +53,9 @@ impl Protocol for Ipmi {
     }
 }
 
-impl DatagramProtocol for Ipmi {
+impl DatagramProtocol for IpmiOverLan {
     /// Accepts RMCP that carries ASF or IPMI.
-    fn is_spoken(&self, datagram: &[u8]) -> bool {
+    fn recognises(&self, datagram: &[u8]) -> bool {
         match datagram {
             [6, 0, _, class, rest @ ..] => match class & 0x9f {
                 6 => rest.starts_with(&[0, 0, 0x11, 0xbe]),
@@ -85,17 +85,17 @@ impl DatagramProtocol for Ipmi {
     }
 
     /// IPMI messages travel in IPMI 1.5 packets without authentication, set-up payloads of RMCP+ in RMCP+ packets.
-    fn datagram(&self, session: &Session<'_>, body: &str, value: &Value) -> Result<Vec<u8>, String> {
+    fn datagram(&self, session: &SessionContext<'_>, body: &str, value: &Value) -> Result<Vec<u8>, String> {
         match body {
-            "ipmi" => message(session.number, value),
-            "rmcp+" => set_up(value),
+            "ipmi" => encode_message(session.number, value),
+            "rmcp+" => encode_setup(value),
             "asf" => Asf::from_json(value).map(|asf| asf.emit()).ok_or_else(|| "it is no asf message".into()),
             other => Err(format!("`{other}` is not known in a datagram")),
         }
     }
 }
 
-fn message(session: u32, value: &Value) -> Result<Vec<u8>, String> {
+fn encode_message(session: u32, value: &Value) -> Result<Vec<u8>, String> {
     let message: LanMessage =
         serde_json::from_value(value.clone()).map_err(|error| format!("it is no ipmi message: {error}"))?;
     let message = message.emit();
@@ -107,7 +107,7 @@ fn message(session: u32, value: &Value) -> Result<Vec<u8>, String> {
     Ok(rmcpplus::Packet { id: session, ..plain }.emit())
 }
 
-fn set_up(value: &Value) -> Result<Vec<u8>, String> {
+fn encode_setup(value: &Value) -> Result<Vec<u8>, String> {
     let field =
         |name: &str| value.get(name).and_then(Value::as_str).ok_or_else(|| format!("`{name}` is missing"));
     let name = field("payload")?;
@@ -126,7 +126,7 @@ pub(crate) mod tests {
 
     #[test]
     fn rmcp_is_known_by_its_bytes() {
-        let is_rmcp = |bytes: &[u8]| Ipmi.is_spoken(bytes);
+        let is_rmcp = |bytes: &[u8]| IpmiOverLan.recognises(bytes);
         assert!(is_rmcp(&PING) && is_rmcp(&CHASSIS_STATUS));
         assert!(
             !is_rmcp(&PING[..7]) && !is_rmcp(&[]) && !is_rmcp(&[6, 0, 0xff, 9, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0])

@@ -13,9 +13,9 @@ use fencelab_wire::snmp::{
 use fencelab_wire::tap::{Direction, Seen};
 use serde_json::Value;
 
-use super::arcs::{self, Arcs};
-use super::datagrams::Clean;
-use super::{DatagramProtocol, Datagrams, Link, Protocol, Session, Taps};
+use super::arcs::{self, OidSecret};
+use super::datagrams::BodyMasker;
+use super::{DatagramProtocol, DatagramSettings, DeviceLink, RecordedProtocol, SessionContext, TapFactory};
 use crate::decode::decode;
 
 /// The name of an SNMP body in a transcript (FORMAT.md, 6.5).
@@ -36,44 +36,45 @@ const PLACEHOLDER: &str = "redacted";
 
 /// SNMP over UDP.
 #[derive(Clone, Copy, Debug)]
-pub struct Snmp;
+pub struct SnmpOverUdp;
 
 /// Returns a link with these communities and users. With a user's passphrases, encrypted messages are
 /// recorded in plain text.
-pub fn link(credentials: Vec<Credential>) -> Link {
-    let named = named(&credentials);
+pub fn link(credentials: Vec<Credential>) -> DeviceLink {
+    let named = named_secrets(&credentials);
     let secrets = named.iter().fold(Scan::new(), |scan, (name, secret)| scan.with(*name, secret.expose()));
-    Link::of_datagrams(datagrams(credentials), secrets)
+    DeviceLink::from_datagrams(datagrams(credentials), secrets)
 }
 
 /// Returns the datagram settings for these communities and users.
-pub fn datagrams(credentials: Vec<Credential>) -> Datagrams {
-    let named = named(&credentials);
-    let arcs: Vec<Arcs> =
-        named.iter().filter_map(|(name, secret)| Arcs::new(name, secret.expose())).collect();
-    let clean = (!arcs.is_empty()).then(|| -> Arc<Clean> { Arc::new(move |body| arcs::mask(&arcs, body)) });
-    let taps = move || -> Taps {
+pub fn datagrams(credentials: Vec<Credential>) -> DatagramSettings {
+    let named = named_secrets(&credentials);
+    let arcs: Vec<OidSecret> =
+        named.iter().filter_map(|(name, secret)| OidSecret::new(name, secret.expose())).collect();
+    let clean =
+        (!arcs.is_empty()).then(|| -> Arc<BodyMasker> { Arc::new(move |body| arcs::mask(&arcs, body)) });
+    let taps = move || -> TapFactory {
         let credentials = credentials.clone();
         let heard = Arc::default();
         Box::new(move || {
             let tap = Tap::with_decoder(credentials.clone(), decode);
-            Box::new(Ear { tap, heard: Arc::clone(&heard) })
+            Box::new(RecordingTap { tap, heard: Arc::clone(&heard) })
         })
     };
-    Datagrams::new(&Snmp, taps).cleaned_by(clean)
+    DatagramSettings::new(&SnmpOverUdp, taps).with_masker(clean)
 }
 
 /// Turns a community that was only observed into a secret to search for. Short ones and the two defaults are
 /// exempt, because they would match ordinary text.
-pub(crate) fn heard_community(community: &[u8]) -> Option<scan::Secret> {
+pub(crate) fn observed_community(community: &[u8]) -> Option<scan::Secret> {
     let is_default = [&b"public"[..], b"private"].iter().any(|word| community.eq_ignore_ascii_case(word));
     (!is_default && (SHORTEST..=COMMUNITY_BYTES_MAX).contains(&community.len()))
         .then(|| scan::Secret { name: COMMUNITY.to_owned(), value: community.to_vec() })
 }
 
 /// Returns the secrets of these credentials with their names.
-fn named(credentials: &[Credential]) -> Vec<Named> {
-    let of = |credential: &Credential| -> Vec<Named> {
+fn named_secrets(credentials: &[Credential]) -> Vec<NamedSecret> {
+    let of = |credential: &Credential| -> Vec<NamedSecret> {
         match credential {
             Credential::Community(community) => vec![(COMMUNITY, community.clone())],
             Credential::User(user) => user.passphrases().map(|it| (PASSPHRASE, it.clone())).collect(),
@@ -85,7 +86,7 @@ fn named(credentials: &[Credential]) -> Vec<Named> {
 /// An SNMP tap that numbers communities across the whole recording (FORMAT.md, 6.6) instead of for each
 /// client. For a datagram that cannot be decoded, it reports the results of both decoders.
 #[derive(Debug)]
-struct Ear {
+struct RecordingTap {
     tap: Tap,
     heard: Arc<Mutex<Vec<Secret>>>,
 }
@@ -93,7 +94,7 @@ struct Ear {
 /// Communities that get a number of their own; all others share the last one.
 const COMMUNITIES_MAX: usize = 256;
 
-impl fencelab_wire::tap::Tap for Ear {
+impl fencelab_wire::tap::Tap for RecordingTap {
     fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<Seen> {
         let mut seen = self.tap.observe(direction, datagram);
         for seen in &mut seen {
@@ -104,8 +105,8 @@ impl fencelab_wire::tap::Tap for Ear {
                     }
                 }
                 Seen::Say { value, .. } => {
-                    let community = Snmp.clear_secret(datagram);
-                    let arcs = community.and_then(|community| Arcs::new(COMMUNITY, &community.value));
+                    let community = SnmpOverUdp.clear_secret(datagram);
+                    let arcs = community.and_then(|community| OidSecret::new(COMMUNITY, &community.value));
                     arcs::mask(arcs.as_slice(), value);
                 }
                 Seen::Opaque { why, .. } => {
@@ -120,9 +121,9 @@ impl fencelab_wire::tap::Tap for Ear {
     }
 }
 
-impl Ear {
+impl RecordingTap {
     fn number(&self, datagram: &[u8]) -> Option<usize> {
-        let Start { rest, .. } = start(datagram)?;
+        let MessageStart { rest, .. } = start(datagram)?;
         let community = rest.get(community(rest)?)?;
         // No thread panics while it holds the lock, and the data would be valid anyway.
         let mut heard = self.heard.lock().unwrap_or_else(PoisonError::into_inner);
@@ -138,9 +139,9 @@ impl Ear {
 }
 
 /// A secret with its name in `redacted`.
-type Named = (&'static str, Secret);
+type NamedSecret = (&'static str, Secret);
 
-impl Protocol for Snmp {
+impl RecordedProtocol for SnmpOverUdp {
     fn name(&self) -> &'static str {
         "snmp"
     }
@@ -162,7 +163,7 @@ impl Protocol for Snmp {
     }
 }
 
-impl DatagramProtocol for Snmp {
+impl DatagramProtocol for SnmpOverUdp {
     /// Traps and informs.
     fn client_ports(&self) -> &'static [u16] {
         &[162]
@@ -170,8 +171,8 @@ impl DatagramProtocol for Snmp {
 
     /// Accepts a sequence that begins with a version, followed by a community and a PDU or by the header of
     /// v3.
-    fn is_spoken(&self, datagram: &[u8]) -> bool {
-        let Some(Start { version, rest, .. }) = start(datagram) else { return false };
+    fn recognises(&self, datagram: &[u8]) -> bool {
+        let Some(MessageStart { version, rest, .. }) = start(datagram) else { return false };
         match (version, tlv(rest)) {
             (0 | 1, Some(community)) => {
                 let pdu = rest.get(community.end..).and_then(|pdu| pdu.first());
@@ -202,20 +203,20 @@ impl DatagramProtocol for Snmp {
 
     /// Finds the community or the authentication parameters, even if the rest of the message is malformed.
     fn secrets(&self, datagram: &[u8]) -> Vec<(Range<usize>, &'static str)> {
-        let Some(Start { version, rest, at }) = start(datagram) else { return Vec::new() };
+        let Some(MessageStart { version, rest, at }) = start(datagram) else { return Vec::new() };
         let found = if version == 3 { authentication(rest) } else { community(rest) };
         let name = if version == 3 { AUTHENTICATION } else { COMMUNITY };
         found.map(|range| (at + range.start..at + range.end, name)).into_iter().collect()
     }
 
     fn clear_secret(&self, datagram: &[u8]) -> Option<scan::Secret> {
-        let Start { rest, .. } = start(datagram).filter(|_| self.is_spoken(datagram))?;
-        heard_community(rest.get(community(rest)?)?)
+        let MessageStart { rest, .. } = start(datagram).filter(|_| self.recognises(datagram))?;
+        observed_community(rest.get(community(rest)?)?)
     }
 
     /// Uses the session's version, or else v2c, with a placeholder as the community. Messages of v3 get no
     /// authentication or encryption.
-    fn datagram(&self, session: &Session<'_>, body: &str, value: &Value) -> Result<Vec<u8>, String> {
+    fn datagram(&self, session: &SessionContext<'_>, body: &str, value: &Value) -> Result<Vec<u8>, String> {
         if body != BODY {
             return Err(format!("`{body}` is not known in a datagram"));
         }
@@ -233,19 +234,19 @@ impl DatagramProtocol for Snmp {
             Version::V1 | Version::V2c => {
                 Message::Community { version, community: Secret::from(PLACEHOLDER), body }
             }
-            Version::V3 => Message::V3(plain(session.details, body, context)),
+            Version::V3 => Message::V3(unsecured_message(session.details, body, context)),
         };
         Ok(message.emit())
     }
 
-    fn is_unasked(&self, body: &str, value: &Value) -> bool {
+    fn is_notification(&self, body: &str, value: &Value) -> bool {
         let pdu = value.get("pdu").and_then(Value::as_str);
         body == BODY && matches!(pdu, Some("trap" | "trap-v1" | "inform"))
     }
 }
 
 /// Returns a v3 message of the session's user without any security.
-fn plain(details: Option<&Map>, body: Body, context: Vec<u8>) -> V3Message {
+fn unsecured_message(details: Option<&Map>, body: Body, context: Vec<u8>) -> V3Message {
     let text = |name: &str| details.and_then(|details| details.get(name)).and_then(Value::as_str);
     let engine_id = text("engine").and_then(|hex| hex.parse::<fencelab_transcript::Bytes>().ok());
     let engine_id = engine_id.map(|bytes| bytes.to_lossy()).unwrap_or_default();
@@ -268,20 +269,20 @@ fn plain(details: Option<&Map>, body: Body, context: Vec<u8>) -> V3Message {
 }
 
 /// The start of a message: its version, and the bytes after that with their offset.
-struct Start<'a> {
+struct MessageStart<'a> {
     version: u8,
     rest: &'a [u8],
     at: usize,
 }
 
-fn start(datagram: &[u8]) -> Option<Start<'_>> {
+fn start(datagram: &[u8]) -> Option<MessageStart<'_>> {
     let outer = tlv(datagram).filter(|outer| outer.tag == 0x30)?;
     let inside = datagram.get(outer.start..)?;
     let number = tlv(inside).filter(|number| number.tag == 0x02)?;
     let (last, leading) = inside.get(number.start..number.end)?.split_last()?;
     let at = outer.start + number.end;
     leading.iter().all(|byte| *byte == 0).then_some(())?;
-    Some(Start { version: *last, rest: datagram.get(at..)?, at })
+    Some(MessageStart { version: *last, rest: datagram.get(at..)?, at })
 }
 
 fn community(rest: &[u8]) -> Option<Range<usize>> {
@@ -338,7 +339,7 @@ mod tests {
         let body = Body::Pdu(Pdu::new(kind, 7, bindings));
         match version {
             Version::V3 => {
-                let mut message = plain(None, body, b"ctx".to_vec());
+                let mut message = unsecured_message(None, body, b"ctx".to_vec());
                 message.usm.user = b"lab".to_vec();
                 message.usm.auth = b"0123456789ab".to_vec();
                 Message::V3(message).emit()
@@ -351,8 +352,11 @@ mod tests {
     fn snmp_is_known_by_its_bytes() {
         for version in Version::ALL {
             let datagram = message(version, PduKind::Get);
-            assert!(Snmp.is_spoken(&datagram), "{version}");
-            assert!(!Snmp.is_spoken(&datagram[1..]) && !Snmp.is_spoken(&datagram[..4]), "{version}");
+            assert!(SnmpOverUdp.recognises(&datagram), "{version}");
+            assert!(
+                !SnmpOverUdp.recognises(&datagram[1..]) && !SnmpOverUdp.recognises(&datagram[..4]),
+                "{version}"
+            );
         }
         // An LDAP bind and a Kerberos request, which are BER as well; DNS; nothing.
         for other in [
@@ -361,7 +365,7 @@ mod tests {
             b"\x12\x34\x01\x00\x00\x01",
             b"",
         ] {
-            assert!(!Snmp.is_spoken(other), "{other:x?}");
+            assert!(!SnmpOverUdp.recognises(other), "{other:x?}");
         }
     }
 
@@ -371,11 +375,11 @@ mod tests {
             for (kind, to_device) in
                 [(PduKind::Set, true), (PduKind::Response, false), (PduKind::Inform, false)]
             {
-                let direction = Snmp.direction(&message(version, kind));
+                let direction = SnmpOverUdp.direction(&message(version, kind));
                 assert_eq!(direction == Some(Direction::ToDevice), to_device, "{version} {kind:?}");
             }
         }
-        assert_eq!(Snmp.direction(b"junk"), None);
+        assert_eq!(SnmpOverUdp.direction(b"junk"), None);
     }
 
     #[test]
@@ -388,7 +392,7 @@ mod tests {
             // If the datagram ends within the secret, the part that is present is masked.
             for length in place..=datagram.len() {
                 let end = (place + secret.len()).min(length);
-                let found = Snmp.secrets(&datagram[..length]);
+                let found = SnmpOverUdp.secrets(&datagram[..length]);
                 assert_eq!(
                     found.first().map(|(range, _)| range.clone()),
                     Some(place..end),
@@ -397,10 +401,10 @@ mod tests {
             }
             let mut broken = datagram;
             broken[1] ^= 0x15;
-            assert_eq!(Snmp.secrets(&broken).len(), 1, "{version}");
+            assert_eq!(SnmpOverUdp.secrets(&broken).len(), 1, "{version}");
         }
         for junk in [&b""[..], b"0", &[0x30, 0x80], &[0x30, 0x84, 0xff, 0xff, 0xff, 0xff, 2, 1, 1, 4, 0x89]] {
-            let _ = Snmp.secrets(junk);
+            let _ = SnmpOverUdp.secrets(junk);
         }
     }
 
@@ -412,8 +416,8 @@ mod tests {
         let mut details = Map::new();
         details.insert("version".into(), "3".into());
         details.insert("user".into(), "lab".into());
-        let session = Session { number: 1, details: Some(&details) };
-        let datagram = Snmp.datagram(&session, BODY, &value).unwrap();
+        let session = SessionContext { number: 1, details: Some(&details) };
+        let datagram = SnmpOverUdp.datagram(&session, BODY, &value).unwrap();
         let Ok(Message::V3(V3Message { usm, data: Scoped::Plain(scoped), .. })) = Message::parse(&datagram)
         else {
             panic!("{datagram:x?}");
@@ -428,10 +432,10 @@ mod tests {
             bindings: Vec::new(),
         };
         let value = body::to_json(&trap.into(), b"");
-        let datagram = Snmp.datagram(&Session::default(), BODY, &value).unwrap();
+        let datagram = SnmpOverUdp.datagram(&SessionContext::default(), BODY, &value).unwrap();
         assert_eq!(Message::parse(&datagram).unwrap().version(), Version::V1);
-        assert!(Snmp.is_unasked(BODY, &value));
-        assert!(Snmp.datagram(&Session::default(), "ipmi", &value).is_err());
+        assert!(SnmpOverUdp.is_notification(BODY, &value));
+        assert!(SnmpOverUdp.datagram(&SessionContext::default(), "ipmi", &value).is_err());
     }
 
     #[test]
@@ -444,7 +448,7 @@ mod tests {
             let body = Body::Pdu(Pdu::new(PduKind::Response, 7, bindings));
             let answer =
                 Message::Community { version: Version::V2c, community: Secret::from(community), body };
-            let mut listeners = crate::listen::Listeners::new(&datagrams(Vec::new()));
+            let mut listeners = crate::listen::DatagramTranscriber::new(&datagrams(Vec::new()));
             let mut events =
                 listeners.observe(1, std::time::Duration::ZERO, Direction::FromDevice, &answer.emit());
             let mut redactor = Redactor::default();

@@ -2,8 +2,8 @@
 
 use fencelab_transcript::turns::Prompts;
 
-use super::console::{Carrier, Login};
-use super::{Carries, Link, Protocol, Streams, console};
+use super::console::{ConsoleCredential, StreamCarrier};
+use super::{DeviceLink, LinkKind, RecordedProtocol, StreamSettings, console};
 
 /// The names in `redacted`. These secrets are recognised by their field names, even if their values were not
 /// given.
@@ -11,7 +11,7 @@ const REDACTED: &[&str] = &["password", "token"];
 
 /// A protocol over HTTP.
 #[derive(Clone, Copy, Debug)]
-pub struct Web {
+pub struct WebProtocol {
     name: &'static str,
     spelling: &'static str,
     is_encrypted: bool,
@@ -19,25 +19,32 @@ pub struct Web {
 }
 
 /// Plain HTTP.
-pub const HTTP: Web = Web { name: "http", spelling: "HTTP", is_encrypted: false, ports: &[80] };
+pub const HTTP: WebProtocol =
+    WebProtocol { name: "http", spelling: "HTTP", is_encrypted: false, ports: &[80] };
 
 /// HTTP inside TLS.
-pub const HTTPS: Web = Web { name: "https", spelling: "HTTPS", is_encrypted: true, ports: &[443] };
+pub const HTTPS: WebProtocol =
+    WebProtocol { name: "https", spelling: "HTTPS", is_encrypted: true, ports: &[443] };
 
 /// Redfish, which is HTTPS.
-pub const REDFISH: Web = Web { name: "redfish", spelling: "Redfish", is_encrypted: true, ports: &[443] };
+pub const REDFISH: WebProtocol =
+    WebProtocol { name: "redfish", spelling: "Redfish", is_encrypted: true, ports: &[443] };
 
 /// A stream inside TLS, such as RIBCL. Its secrets are recognised by their names, as in HTTP.
-pub const TLS: Web = Web { name: "tls", spelling: "TLS", is_encrypted: true, ports: &[443] };
+pub const TLS: WebProtocol = WebProtocol { name: "tls", spelling: "TLS", is_encrypted: true, ports: &[443] };
 
 /// Returns a link over this protocol with these logins.
 #[must_use]
-pub fn link(web: &'static Web, logins: &[Login]) -> Link {
-    let carrier = if web.is_encrypted { Carrier::Https } else { Carrier::Http };
-    Link::new(web, Carries::Streams(Streams { carrier, prompts: Prompts::new() }), console::secrets(logins))
+pub fn link(web: &'static WebProtocol, logins: &[ConsoleCredential]) -> DeviceLink {
+    let carrier = if web.is_encrypted { StreamCarrier::Https } else { StreamCarrier::Http };
+    DeviceLink::new(
+        web,
+        LinkKind::Streams(StreamSettings { carrier, prompts: Prompts::new() }),
+        console::secrets(logins),
+    )
 }
 
-impl Protocol for Web {
+impl RecordedProtocol for WebProtocol {
     fn name(&self) -> &'static str {
         self.name
     }

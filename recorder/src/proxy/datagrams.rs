@@ -10,23 +10,23 @@ use std::time::{Duration, Instant};
 use fencelab_wire::tap::Direction;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
-use super::{Limits, Note};
+use super::{ProxyLimits, RelayMessage};
 
 /// The largest size of a datagram.
 const DATAGRAM_BYTES_MAX: usize = 65_536;
 
 /// The time for which the relay polls after a datagram before it sleeps. With a fast device the next datagram
 /// arrives within this time, and waking up would take longer than relaying it.
-const LOOK: Duration = Duration::from_micros(200);
+const POLL_TIME: Duration = Duration::from_micros(200);
 
 /// The longest time of polling before the relay checks all sockets, including the one that stops it.
-const LOOK_MAX: Duration = Duration::from_millis(20);
+const POLL_TIME_MAX: Duration = Duration::from_millis(20);
 
 /// Only clients that were active within this time are polled. The kernel watches the others.
-const LIVELY: Duration = Duration::from_millis(5);
+const ACTIVE_TIME: Duration = Duration::from_millis(5);
 
 /// One client, with its own socket to the device so that the device can distinguish clients.
-struct Client {
+struct DatagramClient {
     number: u64,
     address: SocketAddr,
     upstream: UdpSocket,
@@ -36,37 +36,37 @@ struct Client {
 
 /// Whether a socket had a datagram to relay.
 #[derive(PartialEq, Eq)]
-enum Passed {
+enum PollOutcome {
     Nothing,
     Something,
 }
 
 /// The relay between the listening socket and the device, with its table of clients.
-pub(super) struct Relay {
+pub(super) struct DatagramRelay {
     socket: UdpSocket,
     device: SocketAddr,
-    limits: Limits,
-    notes: SyncSender<Note>,
+    limits: ProxyLimits,
+    notes: SyncSender<RelayMessage>,
     /// Its other end is closed when the relay has to stop.
     stopped: UnixStream,
-    clients: Vec<Client>,
+    clients: Vec<DatagramClient>,
     clients_seen: u64,
     buffer: Vec<u8>,
     /// The polling time. It is zero on a single processor, which the client and the device need more.
     poll_time: Duration,
 }
 
-impl Relay {
+impl DatagramRelay {
     pub(super) fn new(
         socket: UdpSocket,
         device: SocketAddr,
-        limits: Limits,
-        notes: SyncSender<Note>,
+        limits: ProxyLimits,
+        notes: SyncSender<RelayMessage>,
         stopped: UnixStream,
     ) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
         let alone = std::thread::available_parallelism().map_or(1, usize::from) < 2;
-        let poll_time = if alone { Duration::ZERO } else { LOOK };
+        let poll_time = if alone { Duration::ZERO } else { POLL_TIME };
         let clients = Vec::new();
         let buffer = vec![0; DATAGRAM_BYTES_MAX];
         Ok(Self { socket, device, limits, notes, stopped, clients, clients_seen: 0, buffer, poll_time })
@@ -79,14 +79,15 @@ impl Relay {
             let mut passed = woken;
             loop {
                 let now = Instant::now();
-                if self.pass(now) == Passed::Something {
+                if self.pass(now) == PollOutcome::Something {
                     passed = now;
                 }
-                if now.duration_since(passed) >= self.poll_time || now.duration_since(woken) >= LOOK_MAX {
+                if now.duration_since(passed) >= self.poll_time || now.duration_since(woken) >= POLL_TIME_MAX
+                {
                     break;
                 }
             }
-            self.forget_the_silent();
+            self.expire_idle_clients();
             if self.wait()? {
                 return Ok(());
             }
@@ -94,29 +95,29 @@ impl Relay {
     }
 
     /// Passes on one datagram of each side that has one.
-    fn pass(&mut self, now: Instant) -> Passed {
+    fn pass(&mut self, now: Instant) -> PollOutcome {
         let mut passed = self.pass_to_device(now);
         for client in &mut self.clients {
-            if now.saturating_duration_since(client.last_active) < LIVELY
+            if now.saturating_duration_since(client.last_active) < ACTIVE_TIME
                 && pass_to_client(client, &self.socket, &mut self.buffer, &self.notes, now)
-                    == Passed::Something
+                    == PollOutcome::Something
             {
-                passed = Passed::Something;
+                passed = PollOutcome::Something;
             }
         }
         passed
     }
 
-    fn pass_to_device(&mut self, at: Instant) -> Passed {
+    fn pass_to_device(&mut self, at: Instant) -> PollOutcome {
         let (length, from) = match self.socket.recv_from(&mut self.buffer) {
             Ok(received) => received,
-            Err(error) if error.kind() == ErrorKind::WouldBlock => return Passed::Nothing,
+            Err(error) if error.kind() == ErrorKind::WouldBlock => return PollOutcome::Nothing,
             // The error belongs to an earlier send to a client that has gone. The socket still works.
-            Err(_) => return Passed::Something,
+            Err(_) => return PollOutcome::Something,
         };
-        let Some(client) = self.client(from, at) else { return Passed::Something };
+        let Some(client) = self.client(from, at) else { return PollOutcome::Something };
         let (Some(client), Some(datagram)) = (self.clients.get_mut(client), self.buffer.get(..length)) else {
-            return Passed::Something;
+            return PollOutcome::Something;
         };
         // The device may be down and come back. The client sees silence, as it would without the proxy.
         if let Err(error) = client.upstream.send(datagram) {
@@ -126,8 +127,8 @@ impl Relay {
         let client = client.number;
         let direction = Direction::ToDevice;
         // The writer lives as long as the proxy.
-        let _ = self.notes.send(Note::Datagram { at, client, direction, bytes: datagram.to_vec() });
-        Passed::Something
+        let _ = self.notes.send(RelayMessage::Datagram { at, client, direction, bytes: datagram.to_vec() });
+        PollOutcome::Something
     }
 
     /// Returns the index of the client at this address. A new client gets its own socket.
@@ -145,7 +146,7 @@ impl Relay {
             }
         };
         self.clients_seen += 1;
-        self.clients.push(Client { number: self.clients_seen, address, upstream, last_active: now });
+        self.clients.push(DatagramClient { number: self.clients_seen, address, upstream, last_active: now });
         Some(self.clients.len() - 1)
     }
 
@@ -155,18 +156,18 @@ impl Relay {
             let oldest = self.clients.iter().enumerate().min_by_key(|(_, client)| client.last_active);
             let Some((place, _)) = oldest else { return };
             let client = self.clients.swap_remove(place);
-            let _ = self.notes.send(Note::Gone { client: client.number });
+            let _ = self.notes.send(RelayMessage::Gone { client: client.number });
         }
     }
 
-    fn forget_the_silent(&mut self) {
+    fn expire_idle_clients(&mut self) {
         let now = Instant::now();
         let idle = self.limits.idle;
         let notes = &self.notes;
         self.clients.retain(|client| {
             let keep = now.saturating_duration_since(client.last_active) < idle;
             if !keep {
-                let _ = notes.send(Note::Gone { client: client.number });
+                let _ = notes.send(RelayMessage::Gone { client: client.number });
             }
             keep
         });
@@ -196,22 +197,22 @@ impl Relay {
 }
 
 fn pass_to_client(
-    client: &mut Client,
+    client: &mut DatagramClient,
     socket: &UdpSocket,
     buffer: &mut [u8],
-    notes: &SyncSender<Note>,
+    notes: &SyncSender<RelayMessage>,
     at: Instant,
-) -> Passed {
+) -> PollOutcome {
     let length = match client.upstream.recv(buffer) {
         Ok(length) => length,
-        Err(error) if error.kind() == ErrorKind::WouldBlock => return Passed::Nothing,
+        Err(error) if error.kind() == ErrorKind::WouldBlock => return PollOutcome::Nothing,
         // The error belongs to an earlier send (port unreachable). An answer may still come.
         Err(error) => {
             let _ = notes.send(unreachable(&error));
-            return Passed::Something;
+            return PollOutcome::Something;
         }
     };
-    let Some(datagram) = buffer.get(..length) else { return Passed::Something };
+    let Some(datagram) = buffer.get(..length) else { return PollOutcome::Something };
     if let Err(error) = socket.send_to(datagram, client.address) {
         tracing::debug!("to {}: {error}", client.address);
     }
@@ -219,12 +220,12 @@ fn pass_to_client(
     let client = client.number;
     let direction = Direction::FromDevice;
     // The writer lives as long as the proxy.
-    let _ = notes.send(Note::Datagram { at, client, direction, bytes: datagram.to_vec() });
-    Passed::Something
+    let _ = notes.send(RelayMessage::Datagram { at, client, direction, bytes: datagram.to_vec() });
+    PollOutcome::Something
 }
 
-fn unreachable(error: &io::Error) -> Note {
-    Note::Unreachable { why: format!("the device cannot be reached: {error}") }
+fn unreachable(error: &io::Error) -> RelayMessage {
+    RelayMessage::Unreachable { why: format!("the device cannot be reached: {error}") }
 }
 
 /// Returns a socket that is connected to the device, so that it receives from nobody else.

@@ -17,7 +17,7 @@ use tokio::io::unix::AsyncFd;
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::MissedTickBehavior;
 
-use super::streams::{Client, Exchange, Line};
+use super::streams::{ClientGuard, ReporterFactory, StreamReporter};
 
 /// The silence that ends a session after the last client has gone. It is shorter than the wait at the end of
 /// a command.
@@ -25,7 +25,7 @@ const SILENCE: Duration = Duration::from_millis(300);
 
 /// The interval at which a client's settings are polled, because the kernel does not report changes. At
 /// 115,200 bit/s it is short enough to keep a boot loader's first line intact.
-const LOOK: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The most bytes that are read at once.
 const PIECE: usize = 4096;
@@ -34,7 +34,11 @@ const PIECE: usize = 4096;
 const WAITING_MAX: usize = 16_384;
 
 /// Opens the port and the terminal, starts relaying, and returns the path of the terminal.
-pub(super) fn start(port: &Path, line: serial::Line, exchange: Exchange) -> io::Result<(PathBuf, Runtime)> {
+pub(super) fn start(
+    port: &Path,
+    line: serial::Line,
+    exchange: ReporterFactory,
+) -> io::Result<(PathBuf, Runtime)> {
     let target = Target::new(port.display().to_string(), 0);
     let real = SerialPort::open(&target, &line).map_err(|error| io::Error::other(error.to_string()))?;
     let runtime =
@@ -46,35 +50,35 @@ pub(super) fn start(port: &Path, line: serial::Line, exchange: Exchange) -> io::
     let path = pty.path().to_owned();
     let to_port = Vec::new();
     let to_client = Vec::new();
-    let relay = Relay { pty, port, line, exchange, present: false, session: None, to_port, to_client };
+    let relay = SerialRelay { pty, port, line, exchange, present: false, session: None, to_port, to_client };
     runtime.spawn(relay.run());
     Ok((path, runtime))
 }
 
 /// The relay between the pseudo-terminal and the serial port.
-struct Relay {
+struct SerialRelay {
     pty: Pty,
     port: AsyncFd<SerialPort>,
     /// The current settings of the port.
     line: serial::Line,
-    exchange: Exchange,
+    exchange: ReporterFactory,
     /// Whether anybody has the terminal open.
     present: bool,
-    session: Option<Session>,
+    session: Option<SerialSession>,
     to_port: Vec<u8>,
     to_client: Vec<u8>,
 }
 
 /// The session that is being recorded on the line.
-struct Session {
-    line: Line,
+struct SerialSession {
+    line: StreamReporter,
     /// Whether a client began it.
     of_client: bool,
     /// Counts as a connected client, so that the end of a command waits for the session's last bytes.
-    _client: Client,
+    _client: ClientGuard,
 }
 
-impl Relay {
+impl SerialRelay {
     async fn run(mut self) {
         let Err(error) = self.relay().await;
         tracing::error!("the serial line has ended: {error}");
@@ -84,19 +88,19 @@ impl Relay {
     /// Relays in both directions until one end fails.
     async fn relay(&mut self) -> io::Result<std::convert::Infallible> {
         let mut buffer = vec![0; PIECE];
-        let mut look = tokio::time::interval(LOOK);
+        let mut look = tokio::time::interval(POLL_INTERVAL);
         look.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
                 _ = look.tick(), if self.present => self.follow_speed(),
                 events = self.pty.next(self.to_port.len() < WAITING_MAX) => {
                     for event in events? {
-                        self.client(event);
+                        self.handle_client_event(event);
                     }
                 }
                 read = read(&self.port, &mut buffer), if self.to_client.len() < WAITING_MAX => {
                     let length = read?;
-                    self.device(buffer.get(..length).unwrap_or_default());
+                    self.handle_device_bytes(buffer.get(..length).unwrap_or_default());
                 }
                 written = write(&self.port, &self.to_port), if !self.to_port.is_empty() => {
                     self.to_port.drain(..written?);
@@ -111,7 +115,7 @@ impl Relay {
         }
     }
 
-    fn client(&mut self, event: Event) {
+    fn handle_client_event(&mut self, event: Event) {
         match event {
             Event::Came => {
                 self.end(Side::Agent);
@@ -124,26 +128,26 @@ impl Relay {
             }
             Event::Bytes(bytes) => {
                 self.follow_speed();
-                self.session(true).line.says(Side::Agent, &bytes);
+                self.session(true).line.record_bytes(Side::Agent, &bytes);
                 self.to_port.extend(bytes);
             }
         }
     }
 
-    fn device(&mut self, bytes: &[u8]) {
-        self.session(false).line.says(Side::Device, bytes);
+    fn handle_device_bytes(&mut self, bytes: &[u8]) {
+        self.session(false).line.record_bytes(Side::Device, bytes);
         if self.present {
             self.to_client.extend(bytes);
         }
     }
 
     /// Returns the current session, and begins one if there is none.
-    fn session(&mut self, of_client: bool) -> &Session {
+    fn session(&mut self, of_client: bool) -> &SerialSession {
         let line = &self.line;
         let exchange = &self.exchange;
         self.session.get_or_insert_with(|| {
             let details = [("line".to_owned(), line.to_string().into())].into_iter().collect();
-            Session { line: exchange.open(details), of_client, _client: exchange.welcome() }
+            SerialSession { line: exchange.open(details), of_client, _client: exchange.register_client() }
         })
     }
 

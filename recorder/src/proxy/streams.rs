@@ -14,25 +14,25 @@ use fencelab_transcript::Map;
 use tokio::net::TcpStream;
 use tokio::runtime::{Builder, Runtime};
 
-pub(super) use recording::{Client, Clients, Exchange, Line};
+pub(super) use recording::{ClientGuard, ConnectedClients, ReporterFactory, StreamReporter};
 
 use super::DeviceAddress;
-use crate::link::Streams;
-use crate::link::console::Carrier;
+use crate::link::StreamSettings;
+use crate::link::console::StreamCarrier;
 
 /// Threads for all streams.
 const THREADS: usize = 2;
 /// The pause after a failure to accept a connection.
-const BREATH: Duration = Duration::from_millis(10);
+const ACCEPT_PAUSE: Duration = Duration::from_millis(10);
 
 /// Starts relaying the connections to `listen`, and returns the bound address.
 pub(super) fn start(
     listen: SocketAddr,
     device: DeviceAddress,
-    link: &Streams,
-    exchange: Exchange,
+    link: &StreamSettings,
+    exchange: ReporterFactory,
 ) -> io::Result<(SocketAddr, Runtime)> {
-    if matches!(link.carrier, Carrier::Serial(_)) {
+    if matches!(link.carrier, StreamCarrier::Serial(_)) {
         return Err(io::Error::new(io::ErrorKind::Unsupported, "a serial line has no address but a port"));
     }
     let listener = TcpListener::bind(listen)
@@ -56,8 +56,8 @@ pub(super) fn start(
 async fn accept(
     listener: tokio::net::TcpListener,
     device: DeviceAddress,
-    carrier: Carrier,
-    exchange: Exchange,
+    carrier: StreamCarrier,
+    exchange: ReporterFactory,
 ) {
     loop {
         match listener.accept().await {
@@ -67,15 +67,15 @@ async fn accept(
             // Out of file descriptors, or the client has gone already: the next one may succeed.
             Err(error) => {
                 tracing::debug!(%error, "a connection was not accepted");
-                tokio::time::sleep(BREATH).await;
+                tokio::time::sleep(ACCEPT_PAUSE).await;
             }
         }
     }
 }
 
 /// Connects one client to the device, and relays until the end.
-async fn serve(client: TcpStream, device: DeviceAddress, carrier: Carrier, exchange: Exchange) {
-    let _client = exchange.welcome();
+async fn serve(client: TcpStream, device: DeviceAddress, carrier: StreamCarrier, exchange: ReporterFactory) {
+    let _client = exchange.register_client();
     let upstream = match TcpStream::connect(device.socket).await {
         Ok(upstream) => upstream,
         Err(error) => {
@@ -92,8 +92,8 @@ async fn serve(client: TcpStream, device: DeviceAddress, carrier: Carrier, excha
         let _ = rustix::net::sockopt::set_socket_oobinline(socket, true);
     }
     match carrier {
-        Carrier::Http | Carrier::Https => {
-            let is_tls = matches!(carrier, Carrier::Https);
+        StreamCarrier::Http | StreamCarrier::Https => {
+            let is_tls = matches!(carrier, StreamCarrier::Https);
             let relay = match client.local_addr() {
                 Ok(own) => http::new_relay(is_tls, &device, own),
                 Err(error) => return exchange.refuse(Map::new(), format!("the client has gone: {error}")),
@@ -104,10 +104,10 @@ async fn serve(client: TcpStream, device: DeviceAddress, carrier: Carrier, excha
                 http::relay(client, upstream, relay, exchange.open(Map::new())).await;
             }
         }
-        Carrier::Raw | Carrier::Telnet | Carrier::Serial(_) => {
+        StreamCarrier::Raw | StreamCarrier::Telnet | StreamCarrier::Serial(_) => {
             let line = exchange.open(Map::new());
             relay::relay(client, upstream, line).await;
         }
-        Carrier::Ssh(identity) => ssh::relay(client, upstream, identity, exchange).await,
+        StreamCarrier::Ssh(identity) => ssh::relay(client, upstream, identity, exchange).await,
     }
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::stat::{SFlag, fstat};
 
-use crate::Place;
+use crate::ListenLocation;
 
 /// The time to wait for the end of the options. Piped options arrive at once, and a pipe that stays open for
 /// another reason must not keep the command from starting.
@@ -19,21 +19,21 @@ const BYTES_MAX: usize = 65_536;
 
 /// The bytes that were on standard input before the command started.
 #[derive(Debug)]
-pub(super) struct Input {
+pub(super) struct PipedOptions {
     read: Vec<u8>,
     /// Whether standard input has ended.
     is_whole: bool,
 }
 
-impl Input {
+impl PipedOptions {
     /// Reads standard input, if it is a pipe or a file.
     pub(super) fn take() -> Option<Self> {
         let stdin = io::stdin();
         let kind = SFlag::from_bits_truncate(fstat(&stdin).ok()?.st_mode) & SFlag::S_IFMT;
-        (kind == SFlag::S_IFIFO || kind == SFlag::S_IFREG).then(|| Self::of(stdin.lock(), PATIENCE))
+        (kind == SFlag::S_IFIFO || kind == SFlag::S_IFREG).then(|| Self::read_from(stdin.lock(), PATIENCE))
     }
 
-    fn of(mut from: impl AsFd + Read, patience: Duration) -> Self {
+    fn read_from(mut from: impl AsFd + Read, patience: Duration) -> Self {
         let until = Instant::now() + patience;
         let mut input = Self { read: Vec::new(), is_whole: false };
         let mut piece = [0; 4096];
@@ -56,8 +56,8 @@ impl Input {
 
     /// Sends the command the bytes read so far, with `{host}` and `{port}` replaced, and then the rest of
     /// standard input.
-    pub(super) fn pass_on(self, mut to: ChildStdin, place: &Place) {
-        let filled = self.text().map(|text| place.filled_in(&[text.to_owned()]).concat().into_bytes());
+    pub(super) fn pass_on(self, mut to: ChildStdin, place: &ListenLocation) {
+        let filled = self.text().map(|text| place.substitute(&[text.to_owned()]).concat().into_bytes());
         let bytes = filled.unwrap_or(self.read);
         // The thread is detached, because the command may never read its input and the input may never end.
         std::thread::spawn(move || {
@@ -84,10 +84,10 @@ mod tests {
     fn options_are_read_to_their_end_and_an_open_pipe_is_left() {
         let (reader, mut writer) = io::pipe().unwrap();
         writer.write_all(b"action=off\nip={host}\n").unwrap();
-        let open = Input::of(reader.try_clone().unwrap(), Duration::ZERO);
+        let open = PipedOptions::read_from(reader.try_clone().unwrap(), Duration::ZERO);
         assert_eq!((open.text(), open.read.len()), (None, 21), "more may come");
         writer.write_all(b"plug=3\n").unwrap();
         drop(writer);
-        assert_eq!(Input::of(reader, fencelab_peers::HANG_LIMIT).text(), Some("plug=3\n"));
+        assert_eq!(PipedOptions::read_from(reader, fencelab_peers::HANG_LIMIT).text(), Some("plug=3\n"));
     }
 }

@@ -41,42 +41,42 @@ const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
 
 /// The action of a command and the plug that it concerns, for the marks of a transcript.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Intent {
+pub struct CommandIntent {
     /// The action: `off`, `on`, `reboot`, `status` …
     pub action: Option<String>,
     /// The name of the plug.
     pub plug: Option<String>,
 }
 
-impl Intent {
+impl CommandIntent {
     /// Reads a command line: the program and its arguments.
     ///
     /// Fence agents, ipmitool and the tools of net-snmp are recognised, also after wrappers such as `sudo`
     /// and `env`. For other programs the usual spellings are understood: `--action=off --plug=3`, `-o off -n
     /// 3`, `power off`, `off 3`.
-    pub fn of(command: &[String]) -> Self {
+    pub fn from_command(command: &[String]) -> Self {
         let words = words(command);
         let known = words.iter().enumerate().find_map(|(at, word)| Some((tool(word)?, at)));
-        let (tool, at) = known.unwrap_or((Tool::Other, 0));
+        let (tool, at) = known.unwrap_or((KnownTool::Other, 0));
         let args = words.get(at + 1..).unwrap_or_default();
         match tool {
-            Tool::FenceAgent => {
+            KnownTool::FenceAgent => {
                 let default = (!args.is_empty()).then(|| String::from("reboot"));
                 let action = values(args, Some('o'), "action").pop().map(str::to_lowercase);
                 let plug = values(args, Some('n'), "plug").pop().map(String::from);
                 Self { action: action.or(default), plug }
             }
-            Tool::Snmp(action) => Self { action: Some(action.to_owned()), plug: None },
-            Tool::Ipmitool => {
+            KnownTool::Snmp(action) => Self { action: Some(action.to_owned()), plug: None },
+            KnownTool::Ipmitool => {
                 let power = args.iter().position(|arg| *arg == "power").and_then(|at| args.get(at + 1));
                 Self { action: power.and_then(|word| action(word)), plug: None }
             }
-            Tool::Other => Self::of_any(args),
+            KnownTool::Other => Self::from_unknown_program(args),
         }
     }
 
     /// Reads the options that a fence agent gets on standard input: a line `name=value` for each.
-    pub fn of_input(text: &str) -> Self {
+    pub fn from_input(text: &str) -> Self {
         let lines: Vec<&str> = text.lines().map(str::trim).collect();
         // `option` and `port` are the old names.
         let last = |names: [&str; 2]| {
@@ -100,7 +100,7 @@ impl Intent {
         }
     }
 
-    fn of_any(args: &[&str]) -> Self {
+    fn from_unknown_program(args: &[&str]) -> Self {
         let named = [(Some('o'), "action"), (None, "power"), (None, "state")]
             .into_iter()
             .find_map(|(short, long)| values(args, short, long).into_iter().rev().find_map(action));
@@ -127,22 +127,22 @@ impl Intent {
 }
 
 /// A family of programs whose command line is understood.
-enum Tool {
+enum KnownTool {
     FenceAgent,
     Ipmitool,
     Snmp(&'static str),
     Other,
 }
 
-fn tool(word: &str) -> Option<Tool> {
+fn tool(word: &str) -> Option<KnownTool> {
     let name = word.rsplit('/').next().unwrap_or(word);
     if name.starts_with("fence_") {
-        return Some(Tool::FenceAgent);
+        return Some(KnownTool::FenceAgent);
     }
     if name == "ipmitool" {
-        return Some(Tool::Ipmitool);
+        return Some(KnownTool::Ipmitool);
     }
-    SNMP_TOOLS.iter().find(|(tool, _)| *tool == name).map(|(_, action)| Tool::Snmp(action))
+    SNMP_TOOLS.iter().find(|(tool, _)| *tool == name).map(|(_, action)| KnownTool::Snmp(action))
 }
 
 /// Returns the words of a command, or those of the script if it is a shell with `-c`.
@@ -228,23 +228,23 @@ mod tests {
             ("", None, None),
         ] {
             let words: Vec<String> = line.split_whitespace().map(String::from).collect();
-            let intent = Intent::of(&words);
+            let intent = CommandIntent::from_command(&words);
             assert_eq!((intent.action.as_deref(), intent.plug.as_deref()), (action, plug), "{line}");
         }
         let script = ["sh", "-c", "ipmitool -H {host} power off; true"].map(String::from);
-        assert_eq!(Intent::of(&script).action.as_deref(), Some("off"));
+        assert_eq!(CommandIntent::from_command(&script).action.as_deref(), Some("off"));
     }
 
     #[test]
     fn options_on_standard_input_show_it_too() {
-        let intent = Intent::of_input("ip=10.0.0.5\r\nipport=161\r\naction=off\r\nport = 3\r\n");
+        let intent = CommandIntent::from_input("ip=10.0.0.5\r\nipport=161\r\naction=off\r\nport = 3\r\n");
         assert_eq!((intent.action.as_deref(), intent.plug.as_deref()), (Some("off"), Some("3")));
-        assert_eq!(Intent::of_input("ip=10.0.0.5"), Intent::default());
+        assert_eq!(CommandIntent::from_input("ip=10.0.0.5"), CommandIntent::default());
     }
 
     #[test]
     fn what_is_unclear_is_known() {
-        let intent = |action: &str, plug: Option<&str>| Intent {
+        let intent = |action: &str, plug: Option<&str>| CommandIntent {
             action: Some(action.to_owned()).filter(|action| !action.is_empty()),
             plug: plug.map(String::from),
         };

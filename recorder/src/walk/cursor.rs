@@ -2,12 +2,12 @@
 
 use std::collections::HashSet;
 
-use super::private::LeftOut;
+use super::private::PrivateSubtree;
 use fencelab_wire::snmp::{Binding, ErrorStatus, Oid, Pdu, PduKind, Value};
 
 /// The position of a walk in its subtrees.
 #[derive(Debug)]
-pub(super) struct Course {
+pub(super) struct WalkCursor {
     /// The subtrees that are left, the last one first.
     left: Vec<Oid>,
     root: Oid,
@@ -26,21 +26,21 @@ pub(super) struct Course {
     pub(super) objects_max: u64,
     pub(super) warnings: Vec<String>,
     /// The private subtrees below `root`.
-    to_leave_out: Vec<LeftOut>,
+    to_leave_out: Vec<PrivateSubtree>,
     /// The private subtrees that the device has and that were skipped.
-    pub(super) left_out: Vec<LeftOut>,
+    pub(super) left_out: Vec<PrivateSubtree>,
 }
 
 /// The next request of a walk.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Question {
+pub(super) struct WalkRequest {
     pub(super) kind: PduKind,
     pub(super) object: Oid,
     /// The repetitions of a GetBulk.
     pub(super) repetitions: u16,
 }
 
-impl Course {
+impl WalkCursor {
     /// Starts a walk of these subtrees. With `repetitions` 0, it requests one object at a time.
     pub(super) fn new(roots: &[Oid], repetitions: u16, objects_max: u64) -> Self {
         let mut left: Vec<Oid> = roots.iter().rev().cloned().collect();
@@ -48,7 +48,7 @@ impl Course {
         Self {
             left,
             at: root.clone(),
-            to_leave_out: LeftOut::of(&root),
+            to_leave_out: PrivateSubtree::under_root(&root),
             root,
             found: false,
             seen: None,
@@ -67,23 +67,23 @@ impl Course {
     }
 
     /// Returns the subtrees that must not be recorded from the next response.
-    pub(super) fn to_leave_out(&self) -> &[LeftOut] {
+    pub(super) fn private_subtrees(&self) -> &[PrivateSubtree] {
         &self.to_leave_out
     }
 
     /// Returns the last object that was seen, or the root.
-    pub(super) fn at(&self) -> &Oid {
+    pub(super) fn position(&self) -> &Oid {
         &self.at
     }
 
     /// Returns the next request.
-    pub(super) fn question(&self) -> Question {
+    pub(super) fn next_request(&self) -> WalkRequest {
         let kind = match (self.exactly, self.repetitions) {
             (true, _) => PduKind::Get,
             (false, 0) => PduKind::GetNext,
             (false, _) => PduKind::GetBulk,
         };
-        Question { kind, object: self.at.clone(), repetitions: self.repetitions }
+        WalkRequest { kind, object: self.at.clone(), repetitions: self.repetitions }
     }
 
     /// Halves the number of objects in a request. Returns whether that changed anything.
@@ -98,9 +98,9 @@ impl Course {
     }
 
     /// Handles a response, and returns whether the walk continues.
-    pub(super) fn hear(&mut self, answer: &Pdu) -> bool {
+    pub(super) fn handle_response(&mut self, answer: &Pdu) -> bool {
         if answer.error != ErrorStatus::NO_ERROR {
-            return self.refused(answer.error);
+            return self.handle_error(answer.error);
         }
         if answer.bindings.is_empty() {
             self.warn("the device answers without any object");
@@ -150,7 +150,7 @@ impl Course {
         true
     }
 
-    fn refused(&mut self, error: ErrorStatus) -> bool {
+    fn handle_error(&mut self, error: ErrorStatus) -> bool {
         match error {
             // The end of the view in SNMPv1 (RFC 1157, 4.1.3).
             ErrorStatus::NO_SUCH_NAME => self.end_of_subtree(),
@@ -181,7 +181,7 @@ impl Course {
     fn next_subtree(&mut self) -> bool {
         let Some(next) = self.left.pop() else { return false };
         self.root = next.clone();
-        self.to_leave_out = LeftOut::of(&next);
+        self.to_leave_out = PrivateSubtree::under_root(&next);
         self.at = next;
         (self.found, self.exactly) = (false, false);
         true
@@ -205,22 +205,22 @@ mod tests {
         Pdu::new(PduKind::Response, 1, bindings.collect())
     }
 
-    fn cursor(roots: &[&str], repetitions: u16) -> Course {
+    fn cursor(roots: &[&str], repetitions: u16) -> WalkCursor {
         let roots: Vec<Oid> = roots.iter().map(|root| oid(root)).collect();
-        Course::new(&roots, repetitions, 1000)
+        WalkCursor::new(&roots, repetitions, 1000)
     }
 
     #[test]
     fn a_walk_goes_on_behind_the_last_object_until_the_subtree_ends() {
         let mut cursor = cursor(&["1.3.6.1", "1.3.7"], 2);
-        assert!(cursor.hear(&answer(&["1.3.6.1.1", "1.3.6.1.2"])));
-        let question = Question { kind: PduKind::GetBulk, object: oid("1.3.6.1.2"), repetitions: 2 };
-        assert_eq!(cursor.question(), question);
-        assert!(cursor.hear(&answer(&["1.3.6.1.3", "1.3.6.2"])), "another subtree is left");
-        assert_eq!(cursor.question().object, oid("1.3.7"));
-        assert!(cursor.hear(&answer(&["1.4"])), "perhaps the root is an object");
-        assert_eq!(cursor.question().kind, PduKind::Get);
-        assert!(!cursor.hear(&answer(&["1.3.7"])));
+        assert!(cursor.handle_response(&answer(&["1.3.6.1.1", "1.3.6.1.2"])));
+        let question = WalkRequest { kind: PduKind::GetBulk, object: oid("1.3.6.1.2"), repetitions: 2 };
+        assert_eq!(cursor.next_request(), question);
+        assert!(cursor.handle_response(&answer(&["1.3.6.1.3", "1.3.6.2"])), "another subtree is left");
+        assert_eq!(cursor.next_request().object, oid("1.3.7"));
+        assert!(cursor.handle_response(&answer(&["1.4"])), "perhaps the root is an object");
+        assert_eq!(cursor.next_request().kind, PduKind::Get);
+        assert!(!cursor.handle_response(&answer(&["1.3.7"])));
         assert_eq!((cursor.objects, cursor.warnings.len()), (4, 0));
     }
 
@@ -228,7 +228,7 @@ mod tests {
     fn a_device_that_goes_back_or_in_a_ring_is_left() {
         for objects in [&["1.3.6.1.5", "1.3.6.1.4"][..], &["1.3.6.1.5", "1.3.6.1.5"], &["1.3.6.1"]] {
             let mut cursor = cursor(&["1.3.6.1"], 10);
-            assert!(!cursor.hear(&answer(objects)), "{objects:?}");
+            assert!(!cursor.handle_response(&answer(objects)), "{objects:?}");
             assert_eq!(cursor.warnings.len(), 1, "{objects:?}");
         }
     }
@@ -236,10 +236,10 @@ mod tests {
     #[test]
     fn objects_in_any_order_are_read_until_one_comes_again() {
         let mut cursor = cursor(&["1.3.6.1"], 10).in_any_order();
-        assert!(cursor.hear(&answer(&["1.3.6.1.1", "1.3.6.1.4", "1.3.6.1.3"])));
-        assert_eq!(cursor.question().object, oid("1.3.6.1.3"));
-        assert!(cursor.hear(&answer(&["1.3.6.1.5"])));
-        assert!(!cursor.hear(&answer(&["1.3.6.1.4"])));
+        assert!(cursor.handle_response(&answer(&["1.3.6.1.1", "1.3.6.1.4", "1.3.6.1.3"])));
+        assert_eq!(cursor.next_request().object, oid("1.3.6.1.3"));
+        assert!(cursor.handle_response(&answer(&["1.3.6.1.5"])));
+        assert!(!cursor.handle_response(&answer(&["1.3.6.1.4"])));
         assert_eq!((cursor.objects, cursor.warnings.len()), (4, 1));
     }
 
@@ -249,40 +249,40 @@ mod tests {
         let process = "1.3.6.1.2.1.25.4.2.1.5.77";
         let after = "1.3.6.1.2.1.25.5.1.1.1.1";
         let mut cursor = cursor(&["1.3.6.1", "1.3.6.1.2.1.25.4.2.1.5"], 10);
-        assert!(cursor.hear(&answer(&[before, process])));
-        assert_eq!(cursor.question().object, oid("1.3.6.1.2.1.25.4.3"));
-        assert!(cursor.hear(&answer(&[after])));
-        assert!(cursor.hear(&answer(&["1.4"])), "another subtree is left");
-        assert_eq!(cursor.to_leave_out().len(), LeftOut::of(&oid("1.3.6.1")).len() - 1);
-        assert!(cursor.hear(&answer(&[process])));
+        assert!(cursor.handle_response(&answer(&[before, process])));
+        assert_eq!(cursor.next_request().object, oid("1.3.6.1.2.1.25.4.3"));
+        assert!(cursor.handle_response(&answer(&[after])));
+        assert!(cursor.handle_response(&answer(&["1.4"])), "another subtree is left");
+        assert_eq!(cursor.private_subtrees().len(), PrivateSubtree::under_root(&oid("1.3.6.1")).len() - 1);
+        assert!(cursor.handle_response(&answer(&[process])));
         assert_eq!((cursor.objects, cursor.left_out.len(), cursor.warnings.len()), (3, 1, 0));
         assert!(cursor.left_out[0].to_string().ends_with("--walk 1.3.6.1.2.1.25.4.2 records it"));
     }
 
     #[test]
     fn the_limit_of_objects_holds() {
-        let mut cursor = Course::new(&[oid("1.3")], 5, 2);
-        assert!(!cursor.hear(&answer(&["1.3.1", "1.3.2", "1.3.3"])));
+        let mut cursor = WalkCursor::new(&[oid("1.3")], 5, 2);
+        assert!(!cursor.handle_response(&answer(&["1.3.1", "1.3.2", "1.3.3"])));
         assert_eq!(cursor.objects, 2);
-        let mut cursor = Course::new(&[oid("1.3")], 5, 3);
-        assert!(cursor.hear(&answer(&["1.3.1", "1.3.2"])), "a step below it");
+        let mut cursor = WalkCursor::new(&[oid("1.3")], 5, 3);
+        assert!(cursor.handle_response(&answer(&["1.3.1", "1.3.2"])), "a step below it");
     }
 
     #[test]
     fn errors_end_a_subtree_or_ask_for_less() {
         let refusal = |error| Pdu { error, ..answer(&[]) };
         let mut bulk = cursor(&["1.3"], 8);
-        assert!(bulk.hear(&refusal(ErrorStatus::TOO_BIG)));
-        assert_eq!(bulk.question().repetitions, 4);
+        assert!(bulk.handle_response(&refusal(ErrorStatus::TOO_BIG)));
+        assert_eq!(bulk.next_request().repetitions, 4);
         assert!((0..3).all(|_| bulk.ask_less()) && !bulk.ask_less());
-        assert_eq!(bulk.question().kind, PduKind::GetNext);
-        assert!(!bulk.hear(&refusal(ErrorStatus::TOO_BIG)));
+        assert_eq!(bulk.next_request().kind, PduKind::GetNext);
+        assert!(!bulk.handle_response(&refusal(ErrorStatus::TOO_BIG)));
         let mut v1 = cursor(&["1.3"], 0);
-        assert!(v1.hear(&answer(&["1.3.1"])));
-        assert!(!v1.hear(&refusal(ErrorStatus::NO_SUCH_NAME)));
+        assert!(v1.handle_response(&answer(&["1.3.1"])));
+        assert!(!v1.handle_response(&refusal(ErrorStatus::NO_SUCH_NAME)));
         assert_eq!(v1.warnings, [""; 0], "this is how SNMPv1 ends");
         let mut broken = cursor(&["1.3"], 0);
-        assert!(!broken.hear(&refusal(ErrorStatus::GEN_ERR)));
+        assert!(!broken.handle_response(&refusal(ErrorStatus::GEN_ERR)));
         assert_eq!(broken.warnings.len(), 1);
     }
 }

@@ -21,17 +21,17 @@ const SUBTREES: [(&[u32], &str); 5] = [
 
 /// A private subtree that a walk skips.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct LeftOut {
+pub struct PrivateSubtree {
     /// The subtree.
     pub root: Oid,
     /// A description of its contents.
     pub what: &'static str,
 }
 
-impl LeftOut {
+impl PrivateSubtree {
     /// Returns the subtrees that a walk of `root` skips. A subtree that is requested explicitly is not among
     /// them.
-    pub(crate) fn of(root: &Oid) -> Vec<Self> {
+    pub(crate) fn under_root(root: &Oid) -> Vec<Self> {
         let subtrees = SUBTREES.map(|(arcs, what)| Self { root: Oid::from(arcs), what });
         subtrees.into_iter().filter(|left_out| !root.starts_with(&left_out.root)).collect()
     }
@@ -46,14 +46,14 @@ impl LeftOut {
     }
 }
 
-impl fmt::Display for LeftOut {
+impl fmt::Display for PrivateSubtree {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({}) is left out; --walk {} records it", self.root, self.what, self.root)
     }
 }
 
 /// Removes the objects of these subtrees from a response, because a GetBulk may run into them.
-pub(super) fn take_out(left_out: &[LeftOut], event: &mut Event) {
+pub(super) fn remove_private_objects(left_out: &[PrivateSubtree], event: &mut Event) {
     let Kind::Say { body: Body::Object { value, .. }, .. } = &mut event.kind else { return };
     let Some(Value::Array(bindings)) = value.get_mut("vars") else { return };
     bindings.retain(|binding| {

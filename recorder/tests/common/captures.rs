@@ -4,30 +4,30 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use fencelab_recorder::export::pcapng::export;
-use fencelab_recorder::import::pcap::{Imported, Options, import_file};
+use fencelab_recorder::import::pcap::{CaptureImport, CaptureOptions, import_file};
 use fencelab_transcript::{Body, Kind, Side, Transcript};
 use fencelab_wire::ipmi::tap::Credential;
 use serde_json::Value;
 
 use crate::common::ipmi;
 
-pub(crate) fn with(credentials: Vec<Credential>) -> Options {
-    Options::new(ipmi(&credentials))
+pub(crate) fn options_with(credentials: Vec<Credential>) -> CaptureOptions {
+    CaptureOptions::new(ipmi(&credentials))
 }
 
-pub(crate) fn only(imported: Imported) -> (SocketAddr, Transcript, Vec<String>) {
+pub(crate) fn single_dialogue(imported: CaptureImport) -> (SocketAddr, Transcript, Vec<String>) {
     let [dialogue]: [_; 1] = imported.dialogues.try_into().unwrap();
     (dialogue.device, dialogue.transcript, imported.warnings)
 }
 
 pub(crate) fn load(path: &Path, credentials: Vec<Credential>) -> (SocketAddr, Transcript, Vec<String>) {
-    only(import_file(path, &with(credentials)).unwrap())
+    single_dialogue(import_file(path, &options_with(credentials)).unwrap())
 }
 
 /// The network function, command and completion code of each IPMI message.
-pub(crate) type Commands = Vec<(u64, u64, Option<u64>)>;
+pub(crate) type CommandList = Vec<(u64, u64, Option<u64>)>;
 
-pub(crate) fn commands(transcript: &Transcript) -> Commands {
+pub(crate) fn commands(transcript: &Transcript) -> CommandList {
     let ipmi = |kind: &Kind| match kind {
         Kind::Say { body: Body::Object { protocol, value }, .. } if protocol == "ipmi" => Some(value.clone()),
         _ => None,
@@ -41,7 +41,7 @@ pub(crate) fn commands(transcript: &Transcript) -> Commands {
         .collect()
 }
 
-pub(crate) fn exported(transcript: &Transcript, directory: &Path) -> PathBuf {
+pub(crate) fn export_to(transcript: &Transcript, directory: &Path) -> PathBuf {
     let path = directory.join("export.pcapng");
     let report = export(transcript, std::fs::File::create(&path).unwrap()).unwrap();
     assert_eq!(report.warnings, [""; 0]);

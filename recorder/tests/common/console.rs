@@ -28,7 +28,7 @@ const DIALOGUE: [(Side, &str); 9] = [
 ];
 
 /// Returns the text of each turn. Consecutive turns of one side are joined.
-pub(crate) fn said(transcript: &Transcript) -> Vec<(Side, String)> {
+pub(crate) fn turns(transcript: &Transcript) -> Vec<(Side, String)> {
     let mut said: Vec<(Side, String)> = Vec::new();
     for event in &transcript.events {
         let Kind::Say { from, body: Body::Text(text) } = &event.kind else { continue };
@@ -45,7 +45,7 @@ pub(crate) fn dialogue() -> Vec<(Side, String)> {
 }
 
 /// Runs a command on a terminal, and types the user's part of the dialogue.
-pub(crate) fn person(command: &mut Command) {
+pub(crate) fn type_dialogue(command: &mut Command) {
     let program = command.get_program().to_string_lossy().into_owned();
     let mut with_terminal = Command::new(command.get_program());
     with_terminal.args(command.get_args()).env("SHELL", "/bin/sh").env("TERM", "xterm");

@@ -1,15 +1,15 @@
 //! A helper that walks a device and checks the transcript.
 
 use fencelab_link::{Target, World};
-use fencelab_recorder::Tape;
-use fencelab_recorder::walk::{Walk, WalkError, Walked, live};
+use fencelab_recorder::RedactingWriter;
+use fencelab_recorder::walk::{WalkError, WalkSettings, WalkSummary, live};
 use fencelab_transcript::Transcript;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::manager::Config;
 use fencelab_wire::snmp::usm::Level;
 use fencelab_wire::snmp::{Oid, Version};
 
-use crate::common::{Shared, assert_clean, header};
+use crate::common::{SharedFile, assert_clean, header};
 
 pub(crate) const COMMUNITY: &str = "s3cr3t-Zebra";
 
@@ -25,13 +25,15 @@ pub(crate) fn community(version: Version) -> Config {
 
 /// Runs a walk, and returns its result and its transcript.
 pub(crate) fn walk(
-    walk: &Walk,
+    walk: &WalkSettings,
     target: &Target,
     world: &mut dyn World,
-) -> (Result<Walked, WalkError>, Transcript) {
-    let shared = Shared::default();
+) -> (Result<WalkSummary, WalkError>, Transcript) {
+    let shared = SharedFile::default();
     let link = walk.link();
-    let mut tape = Tape::to(Box::new(shared.clone()), header(&link), link.secrets().clone()).unwrap();
+    let mut tape =
+        RedactingWriter::from_writer(Box::new(shared.clone()), header(&link), link.secrets().clone())
+            .unwrap();
     let walked = live(walk, target, world, &mut tape, &mut |_| true);
     let text = shared.text();
     assert!(!text.contains(COMMUNITY), "the community is in the file");

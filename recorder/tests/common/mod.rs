@@ -20,7 +20,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use fencelab_peers::HANG_LIMIT;
-use fencelab_recorder::{Link, Tape, link};
+use fencelab_recorder::{DeviceLink, RedactingWriter, link};
 use fencelab_transcript::lint::{self, Rules, Severity};
 use fencelab_transcript::{DeviceIdentity, Header, Transcript};
 use fencelab_wire::Secret;
@@ -39,14 +39,14 @@ pub(crate) fn logins() -> Vec<Credential> {
 
 /// A file in memory that can be read while it is written.
 #[derive(Clone, Default)]
-pub(crate) struct Shared(Arc<Mutex<Vec<u8>>>);
+pub(crate) struct SharedFile(Arc<Mutex<Vec<u8>>>);
 
-impl Shared {
+impl SharedFile {
     pub(crate) fn text(&self) -> String {
         String::from_utf8(self.0.lock().unwrap().clone()).unwrap()
     }
 
-    /// Waits until the transcript has the end of this number of connections. `Proxy::settle` gives up too soon for a busy machine.
+    /// Waits until the transcript has the end of this number of connections. `RecordingProxy::settle` gives up too soon for a busy machine.
     pub(crate) fn wait_for_ends(&self, count: usize) {
         let begin = Instant::now();
         let is_end = |line: &&str| line.contains(r#""close":"#) || line.contains(r#""error":"#);
@@ -57,7 +57,7 @@ impl Shared {
     }
 }
 
-impl Write for Shared {
+impl Write for SharedFile {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
         self.0.lock().unwrap().write(bytes)
     }
@@ -67,25 +67,26 @@ impl Write for Shared {
     }
 }
 
-pub(crate) fn header(link: &Link) -> Header {
+pub(crate) fn header(link: &DeviceLink) -> Header {
     Header {
         captured: Some(fencelab_recorder::tape::captured_now()),
         ..Header::new(DeviceIdentity::new("test", "device"), link.info(None))
     }
 }
 
-pub(crate) fn ipmi(credentials: &[Credential]) -> Link {
+pub(crate) fn ipmi(credentials: &[Credential]) -> DeviceLink {
     link::ipmi::link(credentials.to_vec())
 }
 
-pub(crate) fn tape(link: &Link) -> (Shared, Tape) {
-    let shared = Shared::default();
-    let tape = Tape::to(Box::new(shared.clone()), header(link), link.secrets().clone()).unwrap();
+pub(crate) fn tape(link: &DeviceLink) -> (SharedFile, RedactingWriter) {
+    let shared = SharedFile::default();
+    let tape =
+        RedactingWriter::from_writer(Box::new(shared.clone()), header(link), link.secrets().clone()).unwrap();
     (shared, tape)
 }
 
 /// Asserts that a transcript has no error, and holds none of the secrets.
-pub(crate) fn assert_clean(name: &str, transcript: &Transcript, link: &Link) {
+pub(crate) fn assert_clean(name: &str, transcript: &Transcript, link: &DeviceLink) {
     let rules = Rules { scan: link.secrets().clone(), scratch: true };
     let findings = lint::lint(name, &transcript.canonical(), &rules);
     let errors: Vec<_> = findings
@@ -97,7 +98,7 @@ pub(crate) fn assert_clean(name: &str, transcript: &Transcript, link: &Link) {
 }
 
 /// Returns an SNMP link with these communities.
-pub(crate) fn communities(names: &[&str]) -> Link {
+pub(crate) fn communities(names: &[&str]) -> DeviceLink {
     let known = names.iter().map(|name| snmp::tap::Credential::Community(Secret::from(*name)));
     link::snmp::link(known.collect())
 }
@@ -131,26 +132,26 @@ pub(crate) fn capture(datagrams: &[(SocketAddr, SocketAddr, Vec<u8>)]) -> Vec<u8
     bytes
 }
 
-fn said(kind: PduKind, id: i32) -> Vec<u8> {
-    said_with("c0mmunity", kind, id)
+fn encode_pdu(kind: PduKind, id: i32) -> Vec<u8> {
+    encode_pdu_with("c0mmunity", kind, id)
 }
 
-pub(crate) fn said_with(community: &str, kind: PduKind, id: i32) -> Vec<u8> {
+pub(crate) fn encode_pdu_with(community: &str, kind: PduKind, id: i32) -> Vec<u8> {
     let binding = Binding { object: Oid::from([1, 3, 6, 1, 2, 1, 1, 3, 0]), value: Value::TimeTicks(1) };
     let body = Pdu::new(kind, id, vec![binding]).into();
     Message::Community { version: Version::V2c, community: Secret::from(community), body }.emit()
 }
 
 pub(crate) fn get(id: i32) -> Vec<u8> {
-    said(PduKind::Get, id)
+    encode_pdu(PduKind::Get, id)
 }
 
 pub(crate) fn response(id: i32) -> Vec<u8> {
-    said(PduKind::Response, id)
+    encode_pdu(PduKind::Response, id)
 }
 
 pub(crate) fn inform(id: i32) -> Vec<u8> {
-    said(PduKind::Inform, id)
+    encode_pdu(PduKind::Inform, id)
 }
 
 pub(crate) fn trap() -> Vec<u8> {

@@ -19,10 +19,10 @@ pub(crate) mod link {
 }
 
 /// A captured packet: its time, its bytes, and its length on the wire.
-pub(crate) type Packet = (Duration, Vec<u8>, usize);
+pub(crate) type TimedPacket = (Duration, Vec<u8>, usize);
 
 /// Reads the packets of a capture.
-pub(crate) fn read(path: &Path) -> Vec<Packet> {
+pub(crate) fn read(path: &Path) -> Vec<TimedPacket> {
     let bytes = std::fs::read(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     let mut reader = PcapReader::new(Cursor::new(bytes)).unwrap();
     let mut packets = Vec::new();
@@ -34,7 +34,7 @@ pub(crate) fn read(path: &Path) -> Vec<Packet> {
 }
 
 /// Returns a capture of these packets.
-pub(crate) fn write(link: u32, packets: &[Packet]) -> Vec<u8> {
+pub(crate) fn write(link: u32, packets: &[TimedPacket]) -> Vec<u8> {
     let header = PcapHeader { datalink: DataLink::from(link), ..Default::default() };
     let mut bytes = Vec::new();
     let mut writer = PcapWriter::with_header(&mut bytes, header).unwrap();
@@ -46,7 +46,7 @@ pub(crate) fn write(link: u32, packets: &[Packet]) -> Vec<u8> {
 }
 
 /// Returns the packets with `change` applied to the bytes of each.
-pub(crate) fn changed(packets: &[Packet], change: impl Fn(&[u8]) -> Vec<u8>) -> Vec<Packet> {
+pub(crate) fn map_bytes(packets: &[TimedPacket], change: impl Fn(&[u8]) -> Vec<u8>) -> Vec<TimedPacket> {
     let all = packets.iter().map(|(time, data, _)| (*time, change(data)));
     all.map(|(time, data)| (time, data.clone(), data.len())).collect()
 }
@@ -91,8 +91,8 @@ pub(crate) fn erf(kind: u8, before: &[u8], inside: &[u8]) -> Vec<u8> {
 }
 
 /// Returns the packets of a RoCE v2 capture, from BTH to ICRC.
-pub(crate) fn transports(path: &Path) -> Vec<Packet> {
-    changed(&read(path), |frame| ip(frame)[28..].to_vec())
+pub(crate) fn transports(path: &Path) -> Vec<TimedPacket> {
+    map_bytes(&read(path), |frame| ip(frame)[28..].to_vec())
 }
 
 /// Wraps a transport layer (BTH to ICRC) in a native InfiniBand packet between two LIDs.

@@ -10,7 +10,7 @@ use super::tshark;
 /// The summary of one SNMP message: its side, PDU type, id, error, objects, and the values of each type in
 /// order.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) struct Said {
+pub(crate) struct PduSummary {
     pub(crate) from_device: bool,
     pub(crate) pdu: u8,
     pub(crate) id: i64,
@@ -31,7 +31,7 @@ const VALUES: [&str; 8] = [
     "snmp.value.timeticks",
 ];
 
-pub(crate) fn said(transcript: &Transcript) -> Vec<Said> {
+pub(crate) fn summarise(transcript: &Transcript) -> Vec<PduSummary> {
     let say = |kind: &Kind| match kind {
         Kind::Say { from, body: Body::Object { protocol, value } } if protocol == "snmp" => {
             let (body, _) = body::from_json(value).unwrap();
@@ -57,7 +57,7 @@ pub(crate) fn said(transcript: &Transcript) -> Vec<Said> {
             let mut values: Vec<_> =
                 pdu.bindings.iter().filter_map(|binding| typed(&binding.value)).collect();
             values.sort_by_key(|(kind, _)| *kind);
-            Some(Said {
+            Some(PduSummary {
                 from_device: *from == Side::Device,
                 pdu: pdu.kind.tag() & 0x1f,
                 id: pdu.request_id.into(),
@@ -71,7 +71,7 @@ pub(crate) fn said(transcript: &Transcript) -> Vec<Said> {
     transcript.events.iter().filter_map(|event| say(&event.kind)).collect()
 }
 
-pub(crate) fn tshark_said(file: &Path, options: &[&str]) -> Vec<Said> {
+pub(crate) fn tshark_summaries(file: &Path, options: &[&str]) -> Vec<PduSummary> {
     let mut args = options.to_vec();
     args.extend(["-Y", "snmp", "-T", "fields", "-E", "occurrence=a", "-E", "aggregator=;"]);
     let fields = ["udp.srcport", "snmp.data", "snmp.request_id", "snmp.error_status", "snmp.name"];
@@ -88,7 +88,7 @@ pub(crate) fn tshark_said(file: &Path, options: &[&str]) -> Vec<Said> {
         });
         let mut values: Vec<_> = values.collect();
         values.sort_by_key(|(kind, _)| *kind);
-        Said {
+        PduSummary {
             from_device: columns[0] == "161",
             pdu: u8::try_from(number(1)).unwrap(),
             id: number(2),

@@ -8,7 +8,7 @@ use pcap_file::pcap::{PcapHeader, PcapPacket, PcapWriter};
 
 /// One TCP segment with its direction.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Packet {
+pub(crate) struct TestSegment {
     pub(crate) to_device: bool,
     pub(crate) seq: u32,
     pub(crate) ack: Option<u32>,
@@ -20,15 +20,15 @@ pub(crate) struct Packet {
 
 /// A builder of the packets of one TCP connection, a millisecond apart.
 #[derive(Clone, Debug)]
-pub(crate) struct Tcp {
+pub(crate) struct TcpBuilder {
     pub(crate) client: SocketAddr,
     pub(crate) device: SocketAddr,
-    pub(crate) packets: Vec<Packet>,
+    pub(crate) packets: Vec<TestSegment>,
     /// The next sequence numbers: of the client, of the device.
     next: [u32; 2],
 }
 
-impl Tcp {
+impl TcpBuilder {
     pub(crate) fn new(client: &str, device: &str) -> Self {
         let next = [u32::MAX - 3, 1_000_000];
         Self { client: client.parse().unwrap(), device: device.parse().unwrap(), packets: Vec::new(), next }
@@ -37,31 +37,31 @@ impl Tcp {
     /// Adds the three packets of the handshake.
     pub(crate) fn open(mut self) -> Self {
         let [client, device] = self.next;
-        self.push(Packet { to_device: true, seq: client, flags: "S", ..Packet::default() });
+        self.push(TestSegment { to_device: true, seq: client, flags: "S", ..TestSegment::default() });
         self.next = [client.wrapping_add(1), device.wrapping_add(1)];
-        self.push(Packet { seq: device, ack: Some(self.next[0]), flags: "S", ..Packet::default() });
-        self.push(Packet {
+        self.push(TestSegment { seq: device, ack: Some(self.next[0]), flags: "S", ..TestSegment::default() });
+        self.push(TestSegment {
             to_device: true,
             seq: self.next[0],
             ack: Some(self.next[1]),
-            ..Packet::default()
+            ..TestSegment::default()
         });
         self
     }
 
     /// Adds a segment with data.
-    pub(crate) fn say(mut self, to_device: bool, payload: &[u8]) -> Self {
+    pub(crate) fn send(mut self, to_device: bool, payload: &[u8]) -> Self {
         let packet = self.next_packet(to_device, payload);
         self.push(packet);
         self
     }
 
     pub(crate) fn agent(self, payload: &[u8]) -> Self {
-        self.say(true, payload)
+        self.send(true, payload)
     }
 
     pub(crate) fn device(self, payload: &[u8]) -> Self {
-        self.say(false, payload)
+        self.send(false, payload)
     }
 
     /// Advances the sequence number as if a segment was sent but not captured.
@@ -73,34 +73,34 @@ impl Tcp {
     /// Adds a segment whose last `cut` bytes are not captured.
     pub(crate) fn cut(mut self, to_device: bool, payload: &[u8], cut: usize) -> Self {
         let packet = self.next_packet(to_device, payload);
-        self.push(Packet { cut, ..packet });
+        self.push(TestSegment { cut, ..packet });
         self
     }
 
     /// Adds a segment that closes or resets the connection.
     pub(crate) fn end(mut self, to_device: bool, flags: &'static str) -> Self {
         let packet = self.next_packet(to_device, b"");
-        self.push(Packet { flags, ..packet });
+        self.push(TestSegment { flags, ..packet });
         let next = if to_device { &mut self.next[0] } else { &mut self.next[1] };
         *next = next.wrapping_add(1);
         self
     }
 
-    pub(crate) fn push(&mut self, packet: Packet) {
+    pub(crate) fn push(&mut self, packet: TestSegment) {
         self.packets.push(packet);
     }
 
-    fn next_packet(&mut self, to_device: bool, payload: &[u8]) -> Packet {
+    fn next_packet(&mut self, to_device: bool, payload: &[u8]) -> TestSegment {
         let [client, device] = &mut self.next;
         let (own, other) = if to_device { (client, device) } else { (device, client) };
         let seq = *own;
         let ack = Some(*other);
         *own = own.wrapping_add(u32::try_from(payload.len()).unwrap());
-        Packet { to_device, seq, ack, flags: "", payload: payload.to_vec(), cut: 0 }
+        TestSegment { to_device, seq, ack, flags: "", payload: payload.to_vec(), cut: 0 }
     }
 
     /// Encodes a packet as raw IP, and returns it with its length on the wire.
-    fn emit(&self, packet: &Packet) -> (Vec<u8>, usize) {
+    fn emit(&self, packet: &TestSegment) -> (Vec<u8>, usize) {
         let (from, to) =
             if packet.to_device { (self.client, self.device) } else { (self.device, self.client) };
         let ip: PacketBuilderStep<IpHeaders> = match (from, to) {
@@ -133,7 +133,7 @@ impl Tcp {
 }
 
 /// Returns a pcap file in which the packets of these connections alternate.
-pub(crate) fn pcap(connections: &[Tcp]) -> Vec<u8> {
+pub(crate) fn pcap(connections: &[TcpBuilder]) -> Vec<u8> {
     let header = PcapHeader { datalink: pcap_file::DataLink::RAW, ..Default::default() };
     let mut bytes = Vec::new();
     let mut writer = PcapWriter::with_header(&mut bytes, header).unwrap();

@@ -5,12 +5,12 @@ use std::path::Path;
 use fencelab_peers::captures;
 use fencelab_transcript::Body;
 
-use crate::common::captures::{Commands, commands, exported, load, payloads};
+use crate::common::captures::{CommandList, commands, export_to, load, payloads};
 use crate::common::{assert_clean, ipmi, logins, tshark};
 
 /// Returns what tshark dissects of each IPMI message. Its dissector for group extensions (netfn 0x2c to 0x2f)
 /// fails on a response that has only a completion code and shows the raw bytes, which are parsed here.
-fn tshark_commands(file: &Path, port: u16) -> Commands {
+fn tshark_commands(file: &Path, port: u16) -> CommandList {
     let decode = format!("udp.port=={port},rmcp");
     let mut args =
         vec!["-d", &decode, "-o", "ipmi.dissect_bus_commands:TRUE", "-T", "fields", "-E", "occurrence=f"];
@@ -55,7 +55,7 @@ fn what_tshark_sees_in_the_export_is_what_was_said() {
     let directory = tempfile::tempdir().unwrap();
     for path in captures::all("ipmi") {
         let (_, transcript, _) = load(&path, logins());
-        let file = exported(&transcript, directory.path());
+        let file = export_to(&transcript, directory.path());
         let expected = commands(&transcript);
         assert!(!expected.is_empty());
         assert_eq!(tshark_commands(&file, 623), expected, "{}", path.display());
@@ -78,7 +78,7 @@ fn an_export_keeps_the_time_to_the_microsecond() {
     let directory = tempfile::tempdir().unwrap();
     for path in captures::all("ipmi") {
         let (device, transcript, _) = load(&path, logins());
-        let file = exported(&transcript, directory.path());
+        let file = export_to(&transcript, directory.path());
         let times = |file: &Path, port: u16| {
             let decode = format!("udp.port=={port},rmcp");
             tshark(file, &["-d", &decode, "-Y", "rmcp", "-T", "fields", "-e", "frame.time_epoch"])

@@ -4,20 +4,22 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use fencelab_peers::HANG_LIMIT;
-use fencelab_recorder::import::console::{Files, Format, Imported, Options, import_file};
+use fencelab_recorder::import::console::{
+    ConsoleFormat, ConsoleImport, ConsoleOptions, RecordingPaths, import_file,
+};
 use fencelab_recorder::import::recognise;
 use fencelab_transcript::Side;
 use fencelab_transcript::scan::Scan;
 
-use crate::common::console::{CONSOLE, PASSWORD, assert_canonical, dialogue, person, said};
-use crate::common::console_files::{by_device, only, serial};
+use crate::common::console::{CONSOLE, PASSWORD, assert_canonical, dialogue, turns, type_dialogue};
+use crate::common::console_files::{device_text, serial, single_transcript};
 
 /// A temporary folder in which a console session is recorded.
-struct Recorded {
+struct RecordingFolder {
     folder: tempfile::TempDir,
 }
 
-impl Recorded {
+impl RecordingFolder {
     fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("console.sh"), CONSOLE).unwrap();
@@ -29,13 +31,19 @@ impl Recorded {
     }
 
     /// Types the dialogue at a terminal that this program records.
-    fn by(&self, program: &str, args: &[&str]) {
+    fn record_with(&self, program: &str, args: &[&str]) {
         let mut command = Command::new(program);
-        person(command.args(args).current_dir(self.folder.path()));
+        type_dialogue(command.args(args).current_dir(self.folder.path()));
     }
 
-    fn import(&self, file: &str, timing: Option<&str>, input: Option<&str>, options: &Options) -> Imported {
-        let files = Files {
+    fn import(
+        &self,
+        file: &str,
+        timing: Option<&str>,
+        input: Option<&str>,
+        options: &ConsoleOptions,
+    ) -> ConsoleImport {
+        let files = RecordingPaths {
             file: self.path(file),
             timing: timing.map(|name| self.path(name)),
             input: input.map(|name| self.path(name)),
@@ -53,20 +61,22 @@ impl Recorded {
 
 #[test]
 fn script_with_what_was_typed() {
-    let recorded = Recorded::new();
+    let recorded = RecordingFolder::new();
     let files = ["--quiet", "--log-out", "out", "--log-in", "in", "--log-timing", "timing"];
-    recorded.by("script", &[&files[..], &["--command", "sh console.sh"]].concat());
+    recorded.record_with("script", &[&files[..], &["--command", "sh console.sh"]].concat());
     let imported = recorded.import("out", Some("timing"), Some("in"), &serial());
-    assert_eq!(said(only(&imported)), dialogue());
+    assert_eq!(turns(single_transcript(&imported)), dialogue());
     assert_eq!(imported.warnings, [""; 0]);
-    let header = &only(&imported).header;
+    let header = &single_transcript(&imported).header;
     assert_eq!((header.link.protocol.as_str(), header.link.transport.as_str()), ("serial", "serial"));
     assert!(header.captured.is_some() && header.link.port.is_none());
     // The same in one file for both directions.
-    recorded
-        .by("script", &["--quiet", "--log-io", "io", "--log-timing", "both", "--command", "sh console.sh"]);
+    recorded.record_with(
+        "script",
+        &["--quiet", "--log-io", "io", "--log-timing", "both", "--command", "sh console.sh"],
+    );
     let imported = recorded.import("io", Some("both"), None, &serial());
-    assert_eq!((said(only(&imported)), imported.warnings), (dialogue(), Vec::new()));
+    assert_eq!((turns(single_transcript(&imported)), imported.warnings), (dialogue(), Vec::new()));
     // The file with the input is not given.
     let imported = recorded.import("out", Some("timing"), None, &serial());
     assert_eq!(
@@ -77,17 +87,20 @@ fn script_with_what_was_typed() {
 
 #[test]
 fn script_with_the_output_only() {
-    let recorded = Recorded::new();
+    let recorded = RecordingFolder::new();
     for (arguments, timing) in [
         (&["--log-timing", "timing", "--logging-format", "classic"][..], Some("timing")),
         (&["--log-timing", "timing"], Some("timing")),
         (&[], None),
     ] {
-        recorded.by("script", &[&["--quiet", "--command", "sh console.sh"], arguments, &["out"]].concat());
+        recorded.record_with(
+            "script",
+            &[&["--quiet", "--command", "sh console.sh"], arguments, &["out"]].concat(),
+        );
         let imported = recorded.import("out", timing, None, &serial());
-        let transcript = only(&imported);
-        let said = said(transcript);
-        assert_eq!(by_device(&said), by_device(&dialogue()), "{arguments:?}");
+        let transcript = single_transcript(&imported);
+        let said = turns(transcript);
+        assert_eq!(device_text(&said), device_text(&dialogue()), "{arguments:?}");
         assert!(said.iter().all(|(side, _)| *side == Side::Device));
         let open = transcript.canonical().lines().nth(1).unwrap().to_owned();
         assert!(open.contains("\"unheard\":\"a typescript of the terminal's output"), "{open}");
@@ -97,19 +110,19 @@ fn script_with_the_output_only() {
 
 #[test]
 fn asciinema_with_and_without_what_was_typed() {
-    let recorded = Recorded::new();
+    let recorded = RecordingFolder::new();
     let rec = ["rec", "-q", "--overwrite", "-c", "sh console.sh"];
-    recorded.by("asciinema", &[&rec[..], &["--stdin", "both.cast"]].concat());
+    recorded.record_with("asciinema", &[&rec[..], &["--stdin", "both.cast"]].concat());
     let imported = recorded.import("both.cast", None, None, &serial());
-    assert_eq!((said(only(&imported)), imported.warnings), (dialogue(), Vec::new()));
-    recorded.by("asciinema", &[&rec[..], &["out.cast"]].concat());
+    assert_eq!((turns(single_transcript(&imported)), imported.warnings), (dialogue(), Vec::new()));
+    recorded.record_with("asciinema", &[&rec[..], &["out.cast"]].concat());
     let imported = recorded.import("out.cast", None, None, &serial());
-    assert_eq!(by_device(&said(only(&imported))), by_device(&dialogue()));
+    assert_eq!(device_text(&turns(single_transcript(&imported))), device_text(&dialogue()));
 }
 
 #[test]
 fn pexpect_in_one_file_and_in_two() {
-    let recorded = Recorded::new();
+    let recorded = RecordingFolder::new();
     let timeout = HANG_LIMIT.as_secs();
     let program = format!(
         "import pexpect\n\
@@ -132,10 +145,14 @@ fn pexpect_in_one_file_and_in_two() {
         .into_iter()
         .map(|(side, text)| if side == Side::Agent { (side, text.replace('\r', "\n")) } else { (side, text) })
         .collect();
-    let pexpect = Options { format: Some(Format::Pexpect), ..serial() };
+    let pexpect = ConsoleOptions { format: Some(ConsoleFormat::Pexpect), ..serial() };
     for (file, input) in [("both", None), ("read", Some("sent"))] {
         let imported = recorded.import(file, None, input, &pexpect);
-        assert_eq!((said(only(&imported)), imported.warnings), (expected.clone(), Vec::new()), "{file}");
+        assert_eq!(
+            (turns(single_transcript(&imported)), imported.warnings),
+            (expected.clone(), Vec::new()),
+            "{file}"
+        );
     }
     let received = std::fs::read(recorded.path("read")).unwrap();
     assert!(recognise(&received).is_err(), "nothing tells what it is");

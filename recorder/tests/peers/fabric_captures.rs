@@ -6,11 +6,11 @@ use std::path::Path;
 
 use fencelab_peers::captures;
 use fencelab_recorder::fabric::load;
-use fencelab_recorder::import::fabric::{Fabric, Imported};
+use fencelab_recorder::import::fabric::{FabricImport, FabricProtocol};
 use fencelab_transcript::{Body, Kind, Transcript};
 use serde_json::Value;
 
-use crate::common::fabric_captures::{KNET, UDPU, of, statistics, whole};
+use crate::common::fabric_captures::{KNET, UDPU, import_bytes, import_path, statistics};
 use crate::common::packets::{self, link};
 use crate::common::tshark;
 
@@ -20,7 +20,7 @@ const ROCE: &str = "infiniband/softroce-rping.pcap";
 const IB: &str = "infiniband/softroce-demo-infiniband.pcap";
 
 /// Returns the bodies of this protocol.
-fn said<'a>(transcript: &'a Transcript, name: &'a str) -> impl Iterator<Item = &'a Value> {
+fn bodies<'a>(transcript: &'a Transcript, name: &'a str) -> impl Iterator<Item = &'a Value> {
     transcript.events.iter().filter_map(move |event| match &event.kind {
         Kind::Say { body: Body::Object { protocol, value }, .. } if protocol == name => Some(value),
         _ => None,
@@ -40,7 +40,7 @@ fn counts(file: &Path, filters: &[&str]) -> Vec<u64> {
 fn assert_counts(file: &str, kinds: &[(&str, &str)]) {
     let filters: Vec<&str> = kinds.iter().map(|(_, filter)| *filter).chain(["udp"]).collect();
     for path in captures::named(file) {
-        let seen = statistics(&whole(&path, Fabric::Corosync).transcript);
+        let seen = statistics(&import_path(&path, FabricProtocol::Corosync).transcript);
         let counts = counts(&path, &filters);
         let (all, theirs) = counts.split_last().unwrap();
         let theirs = kinds.iter().zip(theirs).map(|((kind, _), count)| ((*kind).to_owned(), *count));
@@ -104,7 +104,7 @@ fn each_token_is_what_tshark_shows_of_it() {
         (UDPU, 0, "udp.payload[0:4] == 70:c0:03:00"),
     ] {
         let path = captures::own(file);
-        let imported = whole(&path, Fabric::Corosync);
+        let imported = import_path(&path, FabricProtocol::Corosync);
         let fields = ["-Y", filter, "-T", "fields", "-e", "udp.payload", "-e", "ip.src"];
         let theirs: Vec<[u64; 7]> = tshark(&path, &fields)
             .iter()
@@ -117,7 +117,7 @@ fn each_token_is_what_tshark_shows_of_it() {
                 [node, 3 - node, at(13), at(17), at(21), at(29), at(41)]
             })
             .collect();
-        let ours: Vec<[u64; 7]> = said(&imported.transcript, "totem")
+        let ours: Vec<[u64; 7]> = bodies(&imported.transcript, "totem")
             .filter(|value| value["type"] == "token")
             .map(|value| {
                 let (rep, _) = value["ring"].as_str().unwrap().split_once('.').unwrap();
@@ -135,7 +135,7 @@ fn each_token_is_what_tshark_shows_of_it() {
 #[test]
 fn the_load_is_each_message_once_with_its_whole_length() {
     let path = captures::own(KNET);
-    let imported = whole(&path, Fabric::Corosync);
+    let imported = import_path(&path, FabricProtocol::Corosync);
     let all = load(&imported.transcript);
     // What tshark sees of the payloads of all fragments, without the headers of knet (14) and totem (45).
     let filter = "udp.payload[0:2] == 01:00 && (udp.payload[12] > 1 || udp.payload[14:4] == 70:c0:03:01)";
@@ -157,7 +157,7 @@ fn the_load_is_each_message_once_with_its_whole_length() {
 fn what_nodes_tell_each_other_is_never_kept() {
     for path in captures::all("corosync") {
         let file = path.display();
-        let imported = whole(&path, Fabric::Corosync);
+        let imported = import_path(&path, FabricProtocol::Corosync);
         let text = imported.transcript.to_string();
         assert_eq!(imported.transcript.header.redacted, ["totem.contents"]);
         let all = tshark(&path, &["-T", "fields", "-e", "udp.payload"]);
@@ -204,7 +204,7 @@ fn hex(text: &str) -> u64 {
 }
 
 /// Asserts that we describe each packet as tshark does.
-fn assert_dissected(imported: &Imported, body: &str, theirs: &[Vec<String>]) {
+fn assert_dissected(imported: &FabricImport, body: &str, theirs: &[Vec<String>]) {
     let ours: Vec<(&str, &Value)> = imported
         .transcript
         .events
@@ -274,7 +274,7 @@ fn assert_dissected(imported: &Imported, body: &str, theirs: &[Vec<String>]) {
 #[test]
 fn each_packet_of_roce_is_what_tshark_shows_of_it() {
     let path = captures::own(ROCE);
-    let imported = whole(&path, Fabric::InfiniBand);
+    let imported = import_path(&path, FabricProtocol::InfiniBand);
     let theirs = dissected(&path);
     assert_dissected(&imported, "roce", &theirs);
     let seen = statistics(&imported.transcript);
@@ -289,13 +289,13 @@ fn each_packet_of_roce_is_what_tshark_shows_of_it() {
 fn each_packet_of_a_fabric_is_what_tshark_shows_of_it() {
     let transports = packets::transports(&captures::own(ROCE));
     let records =
-        packets::changed(&transports, |inside| packets::erf(21, &[], &packets::in_fabric(1, 2, inside)));
-    let own = saved(&packets::write(link::ERF, &records));
+        packets::map_bytes(&transports, |inside| packets::erf(21, &[], &packets::in_fabric(1, 2, inside)));
+    let own = save_to_file(&packets::write(link::ERF, &records));
     for path in [own.path().to_owned()].into_iter().chain(captures::further(IB)) {
-        let imported = whole(&path, Fabric::InfiniBand);
+        let imported = import_path(&path, FabricProtocol::InfiniBand);
         assert_dissected(&imported, "infiniband", &dissected(&path));
         let carried = |what: &str| {
-            said(&imported.transcript, "infiniband")
+            bodies(&imported.transcript, "infiniband")
                 .filter(|value| value["carries"].as_str().is_some_and(|words| words.starts_with(what)))
                 .count() as u64
         };
@@ -304,7 +304,7 @@ fn each_packet_of_a_fabric_is_what_tshark_shows_of_it() {
     }
 }
 
-fn saved(bytes: &[u8]) -> tempfile::NamedTempFile {
+fn save_to_file(bytes: &[u8]) -> tempfile::NamedTempFile {
     let mut file = tempfile::NamedTempFile::new().unwrap();
     file.write_all(bytes).unwrap();
     file
@@ -316,22 +316,22 @@ fn the_same_packets_are_the_same_behind_every_header() {
     let theirs = dissected(&path);
     let transports = packets::transports(&path);
 
-    let fabric = packets::changed(&transports, |inside| packets::in_fabric(1, 2, inside));
+    let fabric = packets::map_bytes(&transports, |inside| packets::in_fabric(1, 2, inside));
     // Some versions of tshark read InfiniBand packets only inside ERF records.
     assert_dissected(
-        &of(&packets::write(link::INFINIBAND, &fabric), Fabric::InfiniBand),
+        &import_bytes(&packets::write(link::INFINIBAND, &fabric), FabricProtocol::InfiniBand),
         "infiniband",
         &theirs,
     );
 
     let over_udp =
-        packets::changed(&transports, |inside| packets::udp([10, 0, 0, 1], [10, 0, 0, 2], 4791, inside));
+        packets::map_bytes(&transports, |inside| packets::udp([10, 0, 0, 1], [10, 0, 0, 2], 4791, inside));
     let over_udp = packets::write(link::RAW, &over_udp);
-    let imported = of(&over_udp, Fabric::InfiniBand);
-    assert_dissected(&imported, "roce", &dissected(saved(&over_udp).path()));
+    let imported = import_bytes(&over_udp, FabricProtocol::InfiniBand);
+    assert_dissected(&imported, "roce", &dissected(save_to_file(&over_udp).path()));
     assert_eq!(imported.transcript.header.link.port, Some(4791));
 
-    let over_ethernet = packets::changed(&transports, |inside| {
+    let over_ethernet = packets::map_bytes(&transports, |inside| {
         let mut frame = [&[2_u8; 12][..], &[0x89, 0x15, 0x60, 0, 0, 0]].concat();
         frame.extend(u16::try_from(inside.len()).unwrap().to_be_bytes());
         frame.extend([0x1b, 64]);
@@ -340,9 +340,9 @@ fn the_same_packets_are_the_same_behind_every_header() {
     });
     let over_ethernet = packets::write(link::ETHERNET, &over_ethernet);
     assert_dissected(
-        &of(&over_ethernet, Fabric::InfiniBand),
+        &import_bytes(&over_ethernet, FabricProtocol::InfiniBand),
         "roce",
-        &dissected(saved(&over_ethernet).path()),
+        &dissected(save_to_file(&over_ethernet).path()),
     );
 }
 
@@ -351,7 +351,7 @@ fn corosync_is_the_same_behind_every_header() {
     for file in [KNET, UDPU] {
         let path = captures::own(file);
         let packets = packets::read(&path);
-        let expected = whole(&path, Fabric::Corosync).transcript;
+        let expected = import_path(&path, FabricProtocol::Corosync).transcript;
         for (link, change, only_ours) in [
             (link::RAW, &(|ip: &[u8]| ip.to_vec()) as &dyn Fn(&[u8]) -> Vec<u8>, false),
             (link::SLL, &packets::sll, false),
@@ -362,14 +362,15 @@ fn corosync_is_the_same_behind_every_header() {
             (link::ERF, &|ip: &[u8]| packets::erf(21, &[], &packets::fabric(ip)), false),
             (link::ERF, &|ip: &[u8]| packets::erf(2, &[0, 0], &[&[2; 12][..], &[8, 0], ip].concat()), false),
         ] {
-            let bytes = packets::write(link, &packets::changed(&packets, |frame| change(packets::ip(frame))));
-            let imported = of(&bytes, Fabric::Corosync);
+            let bytes =
+                packets::write(link, &packets::map_bytes(&packets, |frame| change(packets::ip(frame))));
+            let imported = import_bytes(&bytes, FabricProtocol::Corosync);
             assert_eq!(imported.warnings, [""; 0], "{file} {link}");
             assert_eq!(imported.transcript, expected, "{file} {link}");
             // Unlike tcpdump.org, tshark expects 40 bytes before IPoIB's header, and some versions read
             // InfiniBand only inside ERF records.
             if !only_ours {
-                let theirs = tshark(saved(&bytes).path(), &["-Y", "udp.port == 5405"]);
+                let theirs = tshark(save_to_file(&bytes).path(), &["-Y", "udp.port == 5405"]);
                 assert_eq!(theirs.len(), packets.len(), "{file} {link}");
             }
         }

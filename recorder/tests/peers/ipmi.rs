@@ -4,7 +4,7 @@ use std::process::Command;
 
 use crate::common::{assert_clean, credential, header, ipmi};
 use fencelab_peers::{HANG_LIMIT, IpmiSim, Power, Setup};
-use fencelab_recorder::{Proxy, Tape, run};
+use fencelab_recorder::{RecordingProxy, RedactingWriter, run};
 use fencelab_transcript::{Body, Kind, Side, Transcript};
 use serde_json::Value;
 
@@ -12,18 +12,19 @@ const USER: &str = IpmiSim::LOGIN.0;
 const PASSWORD: &str = "s3cr3t-Zebra";
 
 /// A proxy in front of ipmi_sim that records several commands.
-struct Recording {
+struct IpmiRecording {
     sim: IpmiSim,
-    proxy: Proxy,
+    proxy: RecordingProxy,
 }
 
-impl Recording {
+impl IpmiRecording {
     fn start() -> Self {
         let sim = IpmiSim::start(Setup { power: Power::Script, password: PASSWORD, ..Setup::default() });
         std::fs::write(sim.path("password"), PASSWORD).unwrap();
         let link = ipmi(&[credential(USER, PASSWORD)]);
-        let tape = Tape::create(&sim.path("t.jsonl"), header(&link), link.secrets().clone()).unwrap();
-        let proxy = Proxy::start("127.0.0.1:0".parse().unwrap(), sim.address, link, tape).unwrap();
+        let tape =
+            RedactingWriter::create(&sim.path("t.jsonl"), header(&link), link.secrets().clone()).unwrap();
+        let proxy = RecordingProxy::start("127.0.0.1:0".parse().unwrap(), sim.address, link, tape).unwrap();
         Self { sim, proxy }
     }
 
@@ -56,7 +57,7 @@ impl Recording {
 }
 
 /// Returns each IPMI message as (side, netfn, command, completion, data).
-fn said(transcript: &Transcript) -> Vec<(Side, u64, u64, Option<u64>, String)> {
+fn messages(transcript: &Transcript) -> Vec<(Side, u64, u64, Option<u64>, String)> {
     let message = |kind: &Kind| match kind {
         Kind::Say { from, body: Body::Object { protocol, value } } if protocol == "ipmi" => {
             Some((*from, value.clone()))
@@ -76,7 +77,7 @@ fn opaque(transcript: &Transcript) -> usize {
     transcript.events.iter().filter(|event| is_opaque(&event.kind)).count()
 }
 
-fn opened(transcript: &Transcript) -> Vec<Value> {
+fn open_details(transcript: &Transcript) -> Vec<Value> {
     let open = |kind: &Kind| match kind {
         Kind::Open(details) => Some(Value::Object(details.clone())),
         _ => None,
@@ -90,7 +91,7 @@ fn chassis_control(data: &str) -> (Side, u64, u64, Option<u64>, String) {
 
 #[test]
 fn fence_ipmilan_switches_through_the_proxy_and_everything_is_in_the_transcript() {
-    let recording = Recording::start();
+    let recording = IpmiRecording::start();
     let agent = "fence_ipmilan --ip={host} --ipport={port} --username=admin --password-script=cat<{dir}/password \
                  --lanplus --cipher=3 --power-wait=0 --ipmitool-timeout={limit} --power-timeout={limit}";
     assert_eq!(recording.run(&format!("{agent} -o status")), Some(0));
@@ -101,10 +102,10 @@ fn fence_ipmilan_switches_through_the_proxy_and_everything_is_in_the_transcript(
     assert!(recording.sim.is_on());
     let transcript = recording.finish();
     assert_eq!(opaque(&transcript), 0, "{transcript}");
-    let said = said(&transcript);
+    let said = messages(&transcript);
     assert!(said.contains(&chassis_control("00")) && said.contains(&chassis_control("01")), "{said:?}");
     assert!(said.contains(&(Side::Device, 1, 2, Some(0), String::new())), "{said:?}");
-    for open in opened(&transcript) {
+    for open in open_details(&transcript) {
         assert_eq!(
             (&open["version"], &open["cipher"], &open["user"]),
             (&"2.0".into(), &3.into(), &USER.into()),
@@ -127,7 +128,7 @@ fn fence_ipmilan_switches_through_the_proxy_and_everything_is_in_the_transcript(
 
 #[test]
 fn every_kind_of_session_is_recorded_in_the_clear() {
-    let recording = Recording::start();
+    let recording = IpmiRecording::start();
     let tool = "ipmitool -N {limit} -H {host} -p {port} -U admin -f {dir}/password";
     let kinds = [
         "-I lan -A NONE",
@@ -149,9 +150,9 @@ fn every_kind_of_session_is_recorded_in_the_clear() {
     let transcript = recording.finish();
     assert_eq!(opaque(&transcript), 0, "{transcript}");
     let answers =
-        said(&transcript).into_iter().filter(|said| (said.1, said.2, said.3) == (1, 1, Some(0))).count();
+        messages(&transcript).into_iter().filter(|said| (said.1, said.2, said.3) == (1, 1, Some(0))).count();
     assert!(answers > kinds.len(), "{answers} answers to Get Chassis Status");
-    let opened = opened(&transcript);
+    let opened = open_details(&transcript);
     assert_eq!(opened.len(), kinds.len() + 1, "{opened:?}");
     let mut how: Vec<String> =
         opened.iter().map(|open| open.get("cipher").or(open.get("auth")).unwrap().to_string()).collect();
@@ -161,14 +162,16 @@ fn every_kind_of_session_is_recorded_in_the_clear() {
 
 #[test]
 fn a_refusal_is_the_bmcs_own() {
-    let recording = Recording::start();
+    let recording = IpmiRecording::start();
     std::fs::write(recording.sim.path("wrong"), "not-it").unwrap();
     let tool = "ipmitool -I lanplus -C 3 -N {limit} -R 1 -H {host} -p {port} -f {dir}/wrong";
     assert_eq!(recording.run(&format!("{tool} -U admin chassis power status")), Some(1));
     assert_eq!(recording.run(&format!("{tool} -U nobody chassis power status")), Some(1));
     let transcript = recording.finish();
     assert_eq!(opaque(&transcript), 0, "{transcript}");
-    let errors: Vec<_> =
-        opened(&transcript).iter().filter_map(|open| open["error"].as_str().map(String::from)).collect();
+    let errors: Vec<_> = open_details(&transcript)
+        .iter()
+        .filter_map(|open| open["error"].as_str().map(String::from))
+        .collect();
     assert!(errors.iter().any(|error| error.contains("unauthorized name")), "{errors:?}");
 }

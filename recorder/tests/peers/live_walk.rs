@@ -7,7 +7,7 @@ use fencelab_link::Target;
 use fencelab_link::live::LiveWorld;
 use fencelab_peers::{HANG_LIMIT, SnmpUser, Snmpd, SnmpdSetup};
 use fencelab_recorder::export::snmprec;
-use fencelab_recorder::walk::{Walk, WalkError};
+use fencelab_recorder::walk::{WalkError, WalkSettings};
 use fencelab_transcript::Transcript;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::manager::Config;
@@ -24,8 +24,8 @@ fn entries(transcript: &Transcript) -> BTreeMap<Oid, Value> {
 }
 
 /// A walk whose timeout does not expire on a busy machine.
-fn patient_walk(login: Config, roots: Vec<Oid>) -> Walk {
-    Walk { timeout: HANG_LIMIT, ..Walk::new(login, roots) }
+fn patient_walk(login: Config, roots: Vec<Oid>) -> WalkSettings {
+    WalkSettings { timeout: HANG_LIMIT, ..WalkSettings::new(login, roots) }
 }
 
 #[test]

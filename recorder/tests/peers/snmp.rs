@@ -7,7 +7,7 @@ use std::process::Command;
 
 use crate::common::{assert_clean, header};
 use fencelab_peers::{HANG_LIMIT, SnmpUser, Snmpd, SnmpdSetup};
-use fencelab_recorder::{Link, Proxy, Tape, link, run};
+use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter, link, run};
 use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::tap::Credential;
@@ -24,10 +24,10 @@ const PRIVACY: &str = "priv-Gnu-22";
 const OUTLET: &str = "1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.3";
 
 /// A proxy in front of snmpd that records several commands.
-struct Recording {
+struct SnmpRecording {
     snmpd: Snmpd,
-    proxy: Proxy,
-    link: Link,
+    proxy: RecordingProxy,
+    link: DeviceLink,
     folder: TempDir,
 }
 
@@ -55,13 +55,14 @@ fn credentials() -> Vec<Credential> {
     std::iter::once(Credential::Community(Secret::from(COMMUNITY))).chain(users).collect()
 }
 
-impl Recording {
-    fn start(setup: &SnmpdSetup, link: Link) -> Self {
+impl SnmpRecording {
+    fn start(setup: &SnmpdSetup, link: DeviceLink) -> Self {
         let snmpd = Snmpd::start(setup);
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("t.jsonl");
-        let tape = Tape::create(&path, header(&link), link.secrets().clone()).unwrap();
-        let proxy = Proxy::start("127.0.0.1:0".parse().unwrap(), snmpd.address, link.clone(), tape).unwrap();
+        let tape = RedactingWriter::create(&path, header(&link), link.secrets().clone()).unwrap();
+        let proxy =
+            RecordingProxy::start("127.0.0.1:0".parse().unwrap(), snmpd.address, link.clone(), tape).unwrap();
         Self { snmpd, proxy, link, folder }
     }
 
@@ -71,7 +72,7 @@ impl Recording {
 
     /// Runs one of net-snmp's tools against the proxy, and returns its output. `{peer}` stands for the proxy.
     fn tool(&self, line: &str) -> String {
-        let peer = format!("udp:{}", self.proxy.place().address().unwrap());
+        let peer = format!("udp:{}", self.proxy.location().address().unwrap());
         let words: Vec<String> = line.split_whitespace().map(|word| word.replace("{peer}", &peer)).collect();
         let mut command = Command::new(&words[0]);
         command
@@ -121,7 +122,7 @@ fn opaque(transcript: &Transcript) -> Vec<&Event> {
     transcript.events.iter().filter(is_opaque).collect()
 }
 
-fn opened(transcript: &Transcript) -> Vec<Json> {
+fn open_details(transcript: &Transcript) -> Vec<Json> {
     let open = |event: &Event| match &event.kind {
         Kind::Open(details) => Some(Json::Object(details.clone())),
         _ => None,
@@ -145,7 +146,7 @@ fn logins() -> Vec<(String, &'static str, Option<&'static str>)> {
 fn what_the_tools_print_is_in_the_transcript_in_every_version() {
     for (login, version, level) in logins() {
         let setup = setup().object(&format!(".{OUTLET}"), "integer", "1");
-        let recording = Recording::start(&setup, link::snmp::link(credentials()));
+        let recording = SnmpRecording::start(&setup, link::snmp::link(credentials()));
         let mut printed =
             recording.tool(&format!("snmpget {login} {{peer}} .1.3.6.1.2.1.1.1.0 .1.3.6.1.2.1.1.2.0"));
         recording.tool(&format!("snmpset {login} {{peer}} .{OUTLET} i 2"));
@@ -164,7 +165,7 @@ fn what_the_tools_print_is_in_the_transcript_in_every_version() {
             assert_eq!(values.get(&entry.object), Some(&entry.value), "{login}: {}", entry.object);
         }
         assert_eq!(opaque(&transcript), [] as [&Event; 0], "{login}");
-        let opened = opened(&transcript);
+        let opened = open_details(&transcript);
         assert!(!opened.is_empty());
         for open in opened {
             assert_eq!((open["version"].as_str(), open["level"].as_str()), (Some(version), level), "{open}");
@@ -184,7 +185,7 @@ fn without_the_keys_it_is_relayed_all_the_same_and_nothing_is_given_away() {
         Some((PrivProtocol::Aes128, Secret::from("nor this one"))),
     );
     for credentials in [Vec::new(), vec![Credential::User(wrong)]] {
-        let recording = Recording::start(&setup(), link::snmp::link(credentials));
+        let recording = SnmpRecording::start(&setup(), link::snmp::link(credentials));
         for (login, ..) in logins() {
             recording.tool(&format!("snmpget {login} {{peer}} .1.3.6.1.2.1.1.1.0"));
         }
@@ -201,7 +202,7 @@ fn without_the_keys_it_is_relayed_all_the_same_and_nothing_is_given_away() {
 }
 
 /// Runs a ClusterLabs agent against the proxy, as `record -- COMMAND` does.
-fn agent(recording: &Recording, line: &str) -> Option<i32> {
+fn agent(recording: &SnmpRecording, line: &str) -> Option<i32> {
     let mut words: Vec<String> = line.split_whitespace().map(String::from).collect();
     words
         .extend(["login", "shell", "power"].map(|name| format!("--{name}-timeout={}", HANG_LIMIT.as_secs())));
@@ -218,14 +219,14 @@ fn fence_apc_snmp_switches_through_the_proxy_and_is_marked() {
         .object(".1.3.6.1.2.1.1.2.0", "object_id", ".1.3.6.1.4.1.318.1.3.4.5")
         .object(&format!(".{status}"), "integer", "2")
         .object(&format!(".{OUTLET}"), "integer", "2");
-    let recording = Recording::start(&setup, link::snmp::link(credentials()));
+    let recording = SnmpRecording::start(&setup, link::snmp::link(credentials()));
     let login = format!("-a {{host}} -u {{port}} -d 1 -c {COMMUNITY} -n 3");
     // The emulated outlet stays as it is: off stays off, and on is never reached.
     assert_eq!(agent(&recording, &format!("fence_apc_snmp {login} -o off")), Some(0));
     assert_eq!(agent(&recording, &format!("fence_apc_snmp {login} -o status")), Some(2));
     let path = recording.path();
     let snmpd = recording.snmpd.address;
-    assert_ne!(recording.proxy.place().address().unwrap(), snmpd);
+    assert_ne!(recording.proxy.location().address().unwrap(), snmpd);
     let transcript = recording.finish();
     let marks: Vec<_> = transcript
         .events
@@ -267,7 +268,7 @@ fn agents_whose_switch_is_what_they_read_really_switch_through_the_proxy() {
             kind,
             initial,
         );
-        let recording = Recording::start(&setup, link::snmp::link(credentials()));
+        let recording = SnmpRecording::start(&setup, link::snmp::link(credentials()));
         let line = |action| format!("{agent} -a {{host}} -u {{port}} {login} -n {plug} -o {action}");
         for (action, exit) in [("status", 0), ("off", 0), ("status", 2), ("on", 0)] {
             assert_eq!(self::agent(&recording, &line(action)), Some(exit), "{agent} {login} {action}");
@@ -287,7 +288,7 @@ fn agents_whose_switch_is_what_they_read_really_switch_through_the_proxy() {
 
 #[test]
 fn a_storm_of_garbage_leaves_it_serving() {
-    let recording = Recording::start(&setup(), link::snmp::link(credentials()));
+    let recording = SnmpRecording::start(&setup(), link::snmp::link(credentials()));
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     // Deterministic noise: a linear congruential generator, much of it beginning like SNMP.
     let mut state = 11_u64;
@@ -304,7 +305,7 @@ fn a_storm_of_garbage_leaves_it_serving() {
     for turn in 0..3000_usize {
         let mut noise = begins[turn % begins.len()].to_vec();
         noise.extend((0..usize::from(random())).map(|_| random()));
-        socket.send_to(&noise, recording.proxy.place().address().unwrap()).unwrap();
+        socket.send_to(&noise, recording.proxy.location().address().unwrap()).unwrap();
         if turn % 100 == 0 {
             recording.tool(&format!("snmpget -v2c -c {COMMUNITY} {{peer}} .1.3.6.1.2.1.1.1.0"));
         }

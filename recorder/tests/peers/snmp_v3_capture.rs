@@ -6,15 +6,15 @@ use std::process::Command;
 use std::sync::mpsc::channel;
 
 use fencelab_peers::{HANG_LIMIT, SnmpUser, Snmpd, SnmpdSetup};
-use fencelab_recorder::Link;
-use fencelab_recorder::import::pcap::{Imported, Options, import};
+use fencelab_recorder::DeviceLink;
+use fencelab_recorder::import::pcap::{CaptureImport, CaptureOptions, import};
 use fencelab_recorder::link::snmp::link;
 use fencelab_transcript::{Body, Kind, Side, Transcript};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::tap::Credential;
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, User};
 
-use crate::common::pdu_summary::{Said, said, tshark_said};
+use crate::common::pdu_summary::{PduSummary, summarise, tshark_summaries};
 use crate::common::{assert_clean, capture};
 
 const AUTH: &str = "auth-Okapi-1";
@@ -25,10 +25,10 @@ const CLIENT: &str = "10.0.0.9:4000";
 const DEVICE: &str = "10.0.0.5:161";
 
 /// Datagrams, each with its sender and receiver.
-type Datagrams = Vec<(SocketAddr, SocketAddr, Vec<u8>)>;
+type DatagramLog = Vec<(SocketAddr, SocketAddr, Vec<u8>)>;
 
 /// Runs one of net-snmp's tools against a device, and returns its output and the datagrams.
-fn overheard(device: SocketAddr, line: &str) -> (String, Datagrams) {
+fn capture_tool(device: SocketAddr, line: &str) -> (String, DatagramLog) {
     let front = UdpSocket::bind("127.0.0.1:0").unwrap();
     let back = UdpSocket::bind("127.0.0.1:0").unwrap();
     let peer = format!("udp:{}", front.local_addr().unwrap());
@@ -40,7 +40,7 @@ fn overheard(device: SocketAddr, line: &str) -> (String, Datagrams) {
     let relay = std::thread::spawn(move || {
         let client = CLIENT.parse().unwrap();
         let device = DEVICE.parse().unwrap();
-        let mut heard = Datagrams::new();
+        let mut heard = DatagramLog::new();
         let mut buffer = vec![0; 65_536];
         loop {
             let (length, from) = front.recv_from(&mut buffer).unwrap();
@@ -67,32 +67,33 @@ fn overheard(device: SocketAddr, line: &str) -> (String, Datagrams) {
 
 /// A test user: the name, the protocols in net-snmp's spelling and as our values, and their spelling for
 /// tshark.
-type Known = (&'static str, Named<AuthProtocol>, Named<PrivProtocol>, (&'static str, &'static str));
+type TestUser =
+    (&'static str, NamedProtocol<AuthProtocol>, NamedProtocol<PrivProtocol>, (&'static str, &'static str));
 
 /// A protocol with its name in net-snmp.
-type Named<P> = (&'static str, P);
+type NamedProtocol<P> = (&'static str, P);
 
-const USERS: [Known; 3] = [
+const USERS: [TestUser; 3] = [
     ("aes", ("SHA", AuthProtocol::Sha1), ("AES", PrivProtocol::Aes128), ("SHA1", "AES")),
     ("des", ("MD5", AuthProtocol::Md5), ("DES", PrivProtocol::Des), ("MD5", "DES")),
     ("long", ("SHA-256", AuthProtocol::Sha256), ("AES", PrivProtocol::Aes128), ("SHA2-256", "AES")),
 ];
 
-fn users(auth: &str, privacy: &str) -> Link {
+fn users(auth: &str, privacy: &str) -> DeviceLink {
     let user = |(name, (_, a), (_, p), _)| {
         Credential::User(User::new(name, Some((a, Secret::from(auth))), Some((p, Secret::from(privacy)))))
     };
     link(USERS.map(user).to_vec())
 }
 
-fn only(imported: Imported) -> (Transcript, Vec<String>) {
+fn single_dialogue(imported: CaptureImport) -> (Transcript, Vec<String>) {
     let [dialogue]: [_; 1] = imported.dialogues.try_into().unwrap();
     assert_eq!(dialogue.device, DEVICE.parse().unwrap());
     (dialogue.transcript, imported.warnings)
 }
 
-fn load(bytes: &[u8], link: Link) -> (Transcript, Vec<String>) {
-    only(import("v3.pcap", bytes, &Options::new(link)).unwrap())
+fn load(bytes: &[u8], link: DeviceLink) -> (Transcript, Vec<String>) {
+    single_dialogue(import("v3.pcap", bytes, &CaptureOptions::new(link)).unwrap())
 }
 
 fn opaque(transcript: &Transcript) -> usize {
@@ -100,7 +101,7 @@ fn opaque(transcript: &Transcript) -> usize {
     transcript.events.iter().filter(|event| is_opaque(&event.kind)).count()
 }
 
-fn sorted(mut list: Vec<Said>) -> Vec<Said> {
+fn sorted(mut list: Vec<PduSummary>) -> Vec<PduSummary> {
     list.sort();
     list
 }
@@ -116,7 +117,7 @@ fn with_the_keys_everything_is_in_the_clear_and_tshark_decrypts_the_same() {
     for (name, (auth, _), (privacy, _), (tshark_auth, tshark_privacy)) in USERS {
         let login = format!("-v3 -l authPriv -u {name} -a {auth} -A {AUTH} -x {privacy} -X {PRIVACY}");
         let (printed, datagrams) =
-            overheard(snmpd.address, &format!("snmpbulkwalk {login} {{peer}} .1.3.6.1.2.1.1.9"));
+            capture_tool(snmpd.address, &format!("snmpbulkwalk {login} {{peer}} .1.3.6.1.2.1.1.9"));
         assert!(printed.lines().count() > 10, "{printed}");
         let bytes = capture(&datagrams);
         let (transcript, warnings) = load(&bytes, users(AUTH, PRIVACY));
@@ -128,9 +129,9 @@ fn with_the_keys_everything_is_in_the_clear_and_tshark_decrypts_the_same() {
         let user = format!(
             "uat:snmp_users:\"\",\"{name}\",\"{tshark_auth}\",\"{AUTH}\",\"{tshark_privacy}\",\"{PRIVACY}\""
         );
-        let theirs = tshark_said(&file, &["-o", &user]);
+        let theirs = tshark_summaries(&file, &["-o", &user]);
         assert_eq!(theirs.len(), datagrams.len());
-        assert_eq!(sorted(said(&transcript)), sorted(theirs), "{name}");
+        assert_eq!(sorted(summarise(&transcript)), sorted(theirs), "{name}");
 
         for wrong in [users("not-the-one", PRIVACY), users(AUTH, "not-the-one"), link(Vec::new())] {
             let (transcript, warnings) = load(&bytes, wrong);
@@ -154,7 +155,7 @@ fn notifications_of_every_version_are_imported() {
     let peer = format!("udp:{}", socket.local_addr().unwrap());
     let v3 = format!("-v3 -e 0x8000000001020304 -l authPriv -u aes -a SHA -A {AUTH} -x AES -X {PRIVACY}");
     let what = "'' .1.3.6.1.6.3.1.1.5.3 .1.3.6.1.2.1.2.2.1.1.7 i 7";
-    let mut datagrams = Datagrams::new();
+    let mut datagrams = DatagramLog::new();
     for line in [
         format!(
             "snmptrap -v1 -c {community} {peer} .1.3.6.1.4.1.318 10.0.0.5 6 41 '' .1.3.6.1.2.1.2.2.1.1.7 i 7"
@@ -180,7 +181,8 @@ fn notifications_of_every_version_are_imported() {
         Some((PrivProtocol::Aes128, Secret::from(PRIVACY))),
     );
     let link = link(vec![Credential::User(user), Credential::Community(Secret::from(community))]);
-    let imported = import("traps.pcap", &capture(&datagrams)[..], &Options::new(link.clone())).unwrap();
+    let imported =
+        import("traps.pcap", &capture(&datagrams)[..], &CaptureOptions::new(link.clone())).unwrap();
     assert_eq!(imported.warnings, [""; 0]);
     let transcript = &imported.dialogues[0].transcript;
     assert_clean("traps", transcript, &link);

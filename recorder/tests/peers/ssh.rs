@@ -4,16 +4,20 @@ use std::fs::{self, File};
 use std::process::{Command, Output};
 
 use fencelab_peers::{HANG_LIMIT, Sshd};
-use fencelab_recorder::Proxy;
-use fencelab_recorder::link::console::{self, Login};
+use fencelab_recorder::RecordingProxy;
+use fencelab_recorder::link::console::{self, ConsoleCredential};
 
 use crate::common::tape;
 
 /// Runs `cat` on the server through the recorder. Returns what the client printed, and the transcript.
 fn cat(server: &Sshd, options: &[String], input: &[u8]) -> (Output, String) {
-    let link = console::ssh(&[Login { identity: Some(server.identity()), ..Login::default() }]).unwrap();
+    let link = console::ssh(&[ConsoleCredential {
+        identity: Some(server.identity()),
+        ..ConsoleCredential::default()
+    }])
+    .unwrap();
     let (shared, tape) = tape(&link);
-    let proxy = Proxy::start("127.0.0.1:0".parse().unwrap(), server.address, link, tape).unwrap();
+    let proxy = RecordingProxy::start("127.0.0.1:0".parse().unwrap(), server.address, link, tape).unwrap();
     fs::write(server.path("input"), input).unwrap();
     let output = Command::new("timeout")
         .arg(HANG_LIMIT.as_secs().to_string())
@@ -25,7 +29,7 @@ fn cat(server: &Sshd, options: &[String], input: &[u8]) -> (Output, String) {
             "-oUserKnownHostsFile=/dev/null",
         ])
         .args(options.iter().map(|option| format!("-o{option}")))
-        .args(["-p", &proxy.place().address().unwrap().port().to_string(), "-i"])
+        .args(["-p", &proxy.location().address().unwrap().port().to_string(), "-i"])
         .arg(server.identity())
         .args(["127.0.0.1", "cat"])
         .stdin(File::open(server.path("input")).unwrap())

@@ -1,12 +1,12 @@
 //! Imports of consoles from packet captures, compared with what tshark sees.
 
 use fencelab_peers::captures;
-use fencelab_recorder::import::console::Options;
+use fencelab_recorder::import::console::ConsoleOptions;
 use fencelab_recorder::import::telnet;
 use fencelab_transcript::{Body, Kind, Side, Transcript};
 
-use crate::common::tcp::{Tcp, pcap};
-use crate::common::telnet_captures::{CLIENT, of, only};
+use crate::common::tcp::{TcpBuilder, pcap};
+use crate::common::telnet_captures::{CLIENT, import_connections, single_transcript};
 use crate::common::tshark;
 
 /// What is typed in our own capture.
@@ -16,8 +16,8 @@ const PASSWORD: &str = "s3cret-w0rd";
 #[test]
 fn recorded_sessions_are_read_as_tshark_reads_them() {
     for path in captures::all("telnet") {
-        let imported = telnet::import_file(&path, &Options::default()).unwrap();
-        let transcript = only(&imported);
+        let imported = telnet::import_file(&path, &ConsoleOptions::default()).unwrap();
+        let transcript = single_transcript(&imported);
         let port = imported.dialogues[0].device.port();
         let decode = format!("tcp.port=={port},telnet");
         let fields =
@@ -76,10 +76,10 @@ fn streams(transcript: &Transcript) -> [Vec<u8>; 2] {
 
 /// Returns a raw console connection with its packets in this order. It uses its own port, so every byte is
 /// data.
-fn scrambled(texts: &[(bool, String)], order: &[usize]) -> Tcp {
-    let mut tcp = Tcp::new(CLIENT, "10.0.0.5:2002").open();
+fn scrambled(texts: &[(bool, String)], order: &[usize]) -> TcpBuilder {
+    let mut tcp = TcpBuilder::new(CLIENT, "10.0.0.5:2002").open();
     for (to_device, text) in texts {
-        tcp = tcp.say(*to_device, text.as_bytes());
+        tcp = tcp.send(*to_device, text.as_bytes());
     }
     let mut said = tcp.packets.split_off(3);
     // Nothing is acknowledged before it was captured: tshark would take it for lost.
@@ -99,11 +99,11 @@ fn scrambled(texts: &[(bool, String)], order: &[usize]) -> Tcp {
 fn tshark_puts_the_same_streams_together() {
     let texts: Vec<(bool, String)> =
         (0..40).map(|turn| (turn % 3 == 0, format!("turn {turn} {}\r\n", "x".repeat(turn)))).collect();
-    let named = Options { port: Some(2002), ..Options::default() };
+    let named = ConsoleOptions { port: Some(2002), ..ConsoleOptions::default() };
     for order in [vec![], vec![5, 3, 4, 9, 9, 0], (0..40).rev().collect(), vec![39, 1, 38, 2, 2, 37]] {
         let tcp = scrambled(&texts, &order);
-        let imported = of(std::slice::from_ref(&tcp), &named);
-        let ours = streams(only(&imported));
+        let imported = import_connections(std::slice::from_ref(&tcp), &named);
+        let ours = streams(single_transcript(&imported));
         let expected = [true, false].map(|side| {
             texts.iter().filter(|(to, _)| *to == side).flat_map(|(_, text)| text.bytes()).collect::<Vec<u8>>()
         });

@@ -10,17 +10,17 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc;
 use std::thread::JoinHandle;
 
-use crate::common::console::{CONSOLE, PASSWORD, assert_canonical, dialogue, person, said};
-use crate::common::tcp::{Tcp, pcap};
-use fencelab_recorder::import::console::{self, Files, Options};
+use crate::common::console::{CONSOLE, PASSWORD, assert_canonical, dialogue, turns, type_dialogue};
+use crate::common::tcp::{TcpBuilder, pcap};
+use fencelab_recorder::import::console::{self, ConsoleOptions, RecordingPaths};
 use fencelab_recorder::import::telnet;
 use fencelab_transcript::{Side, Transcript};
 
 /// A relayed piece: whether it went to the device, and its bytes.
-type Heard = (bool, Vec<u8>);
+type RelayedPiece = (bool, Vec<u8>);
 
 /// Starts a telnetd for a console, and a relay in front of it that logs each piece with its sender.
-fn tapped(folder: &Path) -> (SocketAddr, JoinHandle<Vec<Heard>>) {
+fn start_tapped_telnetd(folder: &Path) -> (SocketAddr, JoinHandle<Vec<RelayedPiece>>) {
     let script = folder.join("console.sh");
     std::fs::write(&script, format!("#!/bin/sh\n{CONSOLE}")).unwrap();
     std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
@@ -68,7 +68,7 @@ fn tapped(folder: &Path) -> (SocketAddr, JoinHandle<Vec<Heard>>) {
 /// Returns the turns without the NUL bytes with which telnetd pads (RFC 854, "The NVT printer and keyboard").
 /// The ninth turn may be lost, because telnetd hangs up when its program ends.
 fn without_padding(transcript: &Transcript) -> Vec<(Side, String)> {
-    said(transcript)
+    turns(transcript)
         .into_iter()
         .map(|(side, text)| (side, text.trim_start_matches('\0').to_owned()))
         .collect()
@@ -77,19 +77,20 @@ fn without_padding(transcript: &Transcript) -> Vec<(Side, String)> {
 #[test]
 fn a_real_client_and_a_real_server_as_the_wire_and_the_terminal_have_them() {
     let folder = tempfile::tempdir().unwrap();
-    let (address, tap) = tapped(folder.path());
+    let (address, tap) = start_tapped_telnetd(folder.path());
     let telnet = format!("telnet {} {}", address.ip(), address.port());
     let files =
         ["--quiet", "--log-out", "out", "--log-in", "in", "--log-timing", "timing", "--command", &telnet];
-    person(Command::new("script").args(files).current_dir(folder.path()));
+    type_dialogue(Command::new("script").args(files).current_dir(folder.path()));
     let pieces = tap.join().unwrap();
     // On the wire.
-    let mut wire = Tcp::new("10.0.0.1:40000", "10.0.0.5:2323").open();
+    let mut wire = TcpBuilder::new("10.0.0.1:40000", "10.0.0.5:2323").open();
     for (to_device, bytes) in &pieces {
-        wire = wire.say(*to_device, bytes);
+        wire = wire.send(*to_device, bytes);
     }
     let imported =
-        telnet::import("capture", pcap(&[wire.end(false, "F")]).as_slice(), &Options::default()).unwrap();
+        telnet::import("capture", pcap(&[wire.end(false, "F")]).as_slice(), &ConsoleOptions::default())
+            .unwrap();
     let [heard] = imported.dialogues.as_slice() else { panic!("one device") };
     let wired = &heard.transcript;
     assert_eq!(without_padding(wired)[..8], dialogue()[..8]);
@@ -99,8 +100,8 @@ fn a_real_client_and_a_real_server_as_the_wire_and_the_terminal_have_them() {
     assert!(sent.contains(&0xff), "they negotiate");
     // At the terminal, which also shows the client's own messages.
     let path = |name: &str| folder.path().join(name);
-    let files = Files { file: path("out"), timing: Some(path("timing")), input: Some(path("in")) };
-    let typed = console::import_file(&files, &Options::default()).unwrap();
+    let files = RecordingPaths { file: path("out"), timing: Some(path("timing")), input: Some(path("in")) };
+    let typed = console::import_file(&files, &ConsoleOptions::default()).unwrap();
     assert_eq!(without_padding(&typed.transcripts[0])[..8], dialogue()[..8]);
     assert!(
         typed.warnings[0].ends_with("what the telnet client itself said is left out"),

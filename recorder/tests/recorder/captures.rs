@@ -3,7 +3,7 @@
 use fencelab_peers::captures;
 use fencelab_recorder::import::pcap::{import, import_file};
 
-use crate::common::captures::{commands, exported, load, only, payloads, with};
+use crate::common::captures::{commands, export_to, load, options_with, payloads, single_dialogue};
 use crate::common::{assert_clean, credential, ipmi, logins};
 
 #[test]
@@ -13,7 +13,7 @@ fn import_of_an_export_keeps_every_payload_byte() {
         captures::all("ipmi").into_iter().flat_map(|path| [(path.clone(), logins()), (path, Vec::new())])
     {
         let (_, transcript, _) = load(&path, credentials);
-        let (_, again, _) = load(&exported(&transcript, directory.path()), Vec::new());
+        let (_, again, _) = load(&export_to(&transcript, directory.path()), Vec::new());
         let before = payloads(&transcript);
         let after = payloads(&again);
         assert_eq!(before.len(), after.len(), "{}", path.display());
@@ -46,7 +46,7 @@ fn a_damaged_capture_gives_what_could_be_read_and_says_where_it_ends() {
     let path = captures::own("ipmi/ipmisim-ipmitool-lan15-md5.pcap");
     let bytes = std::fs::read(&path).unwrap();
     let (_, whole, _) = load(&path, logins());
-    let read = |bytes: &[u8]| only(import("cut.pcap", bytes, &with(logins())).unwrap());
+    let read = |bytes: &[u8]| single_dialogue(import("cut.pcap", bytes, &options_with(logins())).unwrap());
     let end = format!("the file is damaged or cut off after packet {} (at byte ", payloads(&whole).len() - 1);
     let (_, cut, warnings) = read(&bytes[..bytes.len() - 5]);
     assert_eq!(payloads(&cut)[..], payloads(&whole)[..payloads(&whole).len() - 1]);
@@ -63,7 +63,7 @@ fn a_damaged_capture_gives_what_could_be_read_and_says_where_it_ends() {
     assert!(warnings[0].contains(&format!("after packet 2 (at byte {third})")), "{warnings:?}");
 
     let directory = tempfile::tempdir().unwrap();
-    let pcapng = std::fs::read(exported(&whole, directory.path())).unwrap();
+    let pcapng = std::fs::read(export_to(&whole, directory.path())).unwrap();
     let (_, cut, warnings) = read(&pcapng[..pcapng.len() - 5]);
     assert_eq!(payloads(&cut).len(), payloads(&whole).len() - 1);
     assert!(warnings[0].starts_with(&end), "{warnings:?}");
@@ -71,13 +71,13 @@ fn a_damaged_capture_gives_what_could_be_read_and_says_where_it_ends() {
 
 #[test]
 fn what_is_no_capture_is_told() {
-    let error = |bytes: &[u8]| import("f", bytes, &with(Vec::new())).unwrap_err().to_string();
+    let error = |bytes: &[u8]| import("f", bytes, &options_with(Vec::new())).unwrap_err().to_string();
     assert!(error(&[0x1f, 0x8b, 8, 0]).contains("packed by gzip"), "{}", error(&[0x1f, 0x8b, 8, 0]));
     assert!(error(b"{\"transcript\":").contains("looks like a transcript"));
     assert!(error(b"hello world, this is no capture at all").starts_with("f is no pcap or pcapng file"));
     assert!(error(b"").starts_with("f is no pcap or pcapng file"));
     let corosync = captures::own("corosync/corosync3-udpu-nocrypto.pcap");
-    let error = import_file(&corosync, &with(Vec::new())).unwrap_err().to_string();
+    let error = import_file(&corosync, &options_with(Vec::new())).unwrap_err().to_string();
     assert!(error.contains("contains no IPMI"), "{error}");
 }
 
@@ -86,18 +86,18 @@ fn damage_anywhere_is_survived() {
     let path = captures::own("ipmi/ipmisim-ipmitool-badpass.pcap");
     let pcap = std::fs::read(&path).unwrap();
     let directory = tempfile::tempdir().unwrap();
-    let pcapng = std::fs::read(exported(&load(&path, logins()).1, directory.path())).unwrap();
+    let pcapng = std::fs::read(export_to(&load(&path, logins()).1, directory.path())).unwrap();
     for bytes in [pcap, pcapng] {
         for place in (0..bytes.len()).step_by(7) {
             let mut damaged = bytes.clone();
             damaged[place] ^= [0x01, 0x80, 0xff][place % 3];
-            if let Ok(imported) = import("f", &damaged[..], &with(logins())) {
+            if let Ok(imported) = import("f", &damaged[..], &options_with(logins())) {
                 imported
                     .dialogues
                     .iter()
                     .for_each(|dialogue| assert!(!dialogue.transcript.events.is_empty()));
             }
-            let _ = import("f", &bytes[..place], &with(logins()));
+            let _ = import("f", &bytes[..place], &options_with(logins()));
         }
     }
 }

@@ -1,18 +1,20 @@
 //! Files of script, asciinema and pexpect: with secrets, cut off, and damaged.
 
 use fencelab_peers::captures;
-use fencelab_recorder::import::console::{Format, ImportError, Imported, Options, Source, Sources, import};
-use fencelab_recorder::import::{Kind as FileKind, recognise};
+use fencelab_recorder::import::console::{
+    ConsoleFormat, ConsoleImport, ConsoleOptions, ImportError, RecordingSources, SourceFile, import,
+};
+use fencelab_recorder::import::{ImportKind as FileKind, recognise};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Side, Transcript};
 use proptest::prelude::*;
 
-use crate::common::console::said;
-use crate::common::console_files::{by_device, only, serial};
+use crate::common::console::turns;
+use crate::common::console_files::{device_text, serial, single_transcript};
 
-fn read(bytes: &[u8], options: &Options) -> Result<Imported, ImportError> {
-    let file = Source { name: "f", bytes };
-    import(&Sources { file, timing: None, input: None }, options)
+fn read(bytes: &[u8], options: &ConsoleOptions) -> Result<ConsoleImport, ImportError> {
+    let file = SourceFile { name: "f", bytes };
+    import(&RecordingSources { file, timing: None, input: None }, options)
 }
 
 #[test]
@@ -32,7 +34,7 @@ fn what_cannot_be_imported_is_told_in_words() {
         ),
         ("2026-11-27 18:55:28,798 INFO: Running command: /usr/bin/telnet\n", "f: nothing is said in it"),
     ] {
-        let error = read(text.as_bytes(), &Options::default()).unwrap_err().to_string();
+        let error = read(text.as_bytes(), &ConsoleOptions::default()).unwrap_err().to_string();
         assert!(error.starts_with(words), "{text}: {error}");
     }
 }
@@ -42,9 +44,10 @@ fn a_secret_that_is_echoed_is_masked_even_where_the_agent_is_not_heard() {
     let cast = "{\"version\":2,\"width\":80,\"command\":\"telnet pdu\"}\n[0,\"o\",\"Password: \"]\n[1,\"o\",\"geh\"]\n[1.5,\"o\",\"eim\\r\\nok geheim\\r\\n> \"]\n";
     let secrets = Scan::new().with("password", "geheim");
     let imported =
-        read(cast.as_bytes(), &Options { secrets: secrets.clone(), ..Options::default() }).unwrap();
-    let transcript = only(&imported);
-    let text: String = said(transcript).into_iter().map(|(_, text)| text).collect();
+        read(cast.as_bytes(), &ConsoleOptions { secrets: secrets.clone(), ..ConsoleOptions::default() })
+            .unwrap();
+    let transcript = single_transcript(&imported);
+    let text: String = turns(transcript).into_iter().map(|(_, text)| text).collect();
     assert_eq!(text, "Password: ********\r\nok ********\r\n> ");
     assert_eq!(transcript.find_leaks(&secrets), []);
     assert_eq!(transcript.header.link.protocol, "telnet");
@@ -53,44 +56,44 @@ fn a_secret_that_is_echoed_is_masked_even_where_the_agent_is_not_heard() {
 #[test]
 fn a_password_within_a_line_is_masked_alone() {
     let cast = "{\"version\":2,\"width\":80,\"command\":\"telnet netio\"}\n[0,\"o\",\"100 HELLO 1 - KSHELL\\r\\n\"]\n[1,\"i\",\"login lab xy\\r\\n\"]\n[2,\"o\",\"login lab geheim\\r\\n250 OK\\r\\n\"]\n";
-    let imported = read(cast.replace("xy", "geheim").as_bytes(), &Options::default()).unwrap();
+    let imported = read(cast.replace("xy", "geheim").as_bytes(), &ConsoleOptions::default()).unwrap();
     let expected = [
         (Side::Device, "100 HELLO 1 - KSHELL\r\n"),
         (Side::Agent, "login lab ********\r\n"),
         (Side::Device, "login lab ********\r\n250 OK\r\n"),
     ];
-    assert_eq!(said(only(&imported)), expected.map(|(side, text)| (side, text.to_owned())));
+    assert_eq!(turns(single_transcript(&imported)), expected.map(|(side, text)| (side, text.to_owned())));
     // This secret is too short to be searched for elsewhere.
-    let short = read(cast.as_bytes(), &Options::default()).unwrap();
-    assert_eq!(said(only(&short))[1].1, "login lab ********\r\n");
+    let short = read(cast.as_bytes(), &ConsoleOptions::default()).unwrap();
+    assert_eq!(turns(single_transcript(&short))[1].1, "login lab ********\r\n");
 }
 
 /// Returns a sample file of each format, to be damaged.
-fn samples() -> Vec<(&'static str, Format)> {
+fn samples() -> Vec<(&'static str, ConsoleFormat)> {
     vec![
         (
             "Script started on 2026-11-27 18:58:43+00:00 [COMMAND=\"sh\"]\nlogin: lab\r\n> \nScript done on 2026-11-27 18:58:44+00:00\n",
-            Format::Script,
+            ConsoleFormat::Script,
         ),
         (
             "{\"version\":1,\"width\":80,\"height\":24,\"stdout\":[[0.25,\"login: \"],[1.5,\"lab\\r\\n> \"]]}",
-            Format::Asciicast,
+            ConsoleFormat::Asciicast,
         ),
         (
             "{\"version\":3,\"term\":{\"cols\":80}}\n[0.25,\"o\",\"login: \"]\n# c\n[1.5,\"i\",\"lab\\r\"]\n[0,\"x\",\"0\"]\n",
-            Format::Asciicast,
+            ConsoleFormat::Asciicast,
         ),
         (
             "2026-11-27 18:55:28,798 INFO: Running command: /usr/bin/telnet\n2026-11-27 18:55:28,817 DEBUG: Sent: open x -23\n\n2026-11-27 18:55:28,925 DEBUG: Received: telnet> open\r\nEscape character is '^]'.\r\nlogin: \n2026-11-27 18:55:28,925 DEBUG: Sent: lab\r\n\n2026-11-27 18:55:28,976 DEBUG: Sent: geheim\r\n\n",
-            Format::AgentLog,
+            ConsoleFormat::AgentLog,
         ),
-        ("login: lab\nlab\r\nPassword: geheim\n\r\n> st\nst\r\n", Format::Pexpect),
+        ("login: lab\nlab\r\nPassword: geheim\n\r\n> st\nst\r\n", ConsoleFormat::Pexpect),
     ]
 }
 
 const TIMING: &str = "H 0.000000 OUTPUT_LOG out\nO 0.25 7\nI 1.0 3\nS 0.1 SIGWINCH\nO 0.5 9\n";
 
-fn check(imported: Result<Imported, ImportError>) {
+fn check(imported: Result<ConsoleImport, ImportError>) {
     for transcript in imported.iter().flat_map(|imported| &imported.transcripts) {
         let text = transcript.canonical();
         assert_eq!(Transcript::parse("t", &text).unwrap().canonical(), text);
@@ -100,13 +103,16 @@ fn check(imported: Result<Imported, ImportError>) {
 #[test]
 fn a_file_that_is_cut_off_anywhere_gives_what_is_there() {
     for (sample, format) in samples() {
-        let options = Options { format: Some(format), ..serial() };
-        let whole = said(only(&read(sample.as_bytes(), &options).unwrap()));
-        let whole: String = by_device(&whole);
+        let options = ConsoleOptions { format: Some(format), ..serial() };
+        let whole = turns(single_transcript(&read(sample.as_bytes(), &options).unwrap()));
+        let whole: String = device_text(&whole);
         for cut in 0..sample.len() {
             let imported = read(&sample.as_bytes()[..cut], &options);
-            if let (Ok(imported), Format::Asciicast | Format::AgentLog) = (&imported, format) {
-                assert!(whole.starts_with(&by_device(&said(only(imported)))), "{format:?} {cut}");
+            if let (Ok(imported), ConsoleFormat::Asciicast | ConsoleFormat::AgentLog) = (&imported, format) {
+                assert!(
+                    whole.starts_with(&device_text(&turns(single_transcript(imported)))),
+                    "{format:?} {cut}"
+                );
             }
             check(imported);
         }
@@ -117,21 +123,21 @@ proptest! {
     #[test]
     fn no_bytes_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200), other in proptest::collection::vec(any::<u8>(), 0..60)) {
         let _ = recognise(&bytes);
-        for format in [Format::Script, Format::Asciicast, Format::AgentLog, Format::Pexpect] {
-            let options = Options { format: Some(format), ..serial() };
+        for format in [ConsoleFormat::Script, ConsoleFormat::Asciicast, ConsoleFormat::AgentLog, ConsoleFormat::Pexpect] {
+            let options = ConsoleOptions { format: Some(format), ..serial() };
             check(read(&bytes, &options));
-            let file = Source { name: "f", bytes: &bytes };
-            let more = Some(Source { name: "g", bytes: &other });
-            check(import(&Sources { file, timing: more, input: None }, &options));
-            check(import(&Sources { file, timing: None, input: more }, &options));
-            check(import(&Sources { file, timing: more, input: more }, &options));
+            let file = SourceFile { name: "f", bytes: &bytes };
+            let more = Some(SourceFile { name: "g", bytes: &other });
+            check(import(&RecordingSources { file, timing: more, input: None }, &options));
+            check(import(&RecordingSources { file, timing: None, input: more }, &options));
+            check(import(&RecordingSources { file, timing: more, input: more }, &options));
         }
     }
 
     #[test]
     fn no_damage_panics(at in any::<u16>(), byte in any::<u8>(), cut in any::<u16>(), more in "[OISH] [0-9.]{1,4} [0-9]{1,3}\n{0,2}") {
         for (sample, format) in samples() {
-            let options = Options { format: Some(format), ..serial() };
+            let options = ConsoleOptions { format: Some(format), ..serial() };
             let mut bytes = sample.as_bytes().to_vec();
             let at = usize::from(at) % bytes.len();
             bytes[at] = byte;
@@ -142,10 +148,10 @@ proptest! {
             let damaged = at % timing.len();
             timing[damaged] = byte;
             timing.extend(more.bytes());
-            let sources = Sources {
-                file: Source { name: "f", bytes: &bytes },
-                timing: Some(Source { name: "t", bytes: &timing }),
-                input: Some(Source { name: "i", bytes: sample.as_bytes() }),
+            let sources = RecordingSources {
+                file: SourceFile { name: "f", bytes: &bytes },
+                timing: Some(SourceFile { name: "t", bytes: &timing }),
+                input: Some(SourceFile { name: "i", bytes: sample.as_bytes() }),
             };
             check(import(&sources, &options));
         }
@@ -156,7 +162,7 @@ proptest! {
 #[test]
 fn the_samples_are_recognised() {
     for (sample, format) in samples() {
-        let expected = (format != Format::Pexpect).then_some(FileKind::Console(format));
+        let expected = (format != ConsoleFormat::Pexpect).then_some(FileKind::Console(format));
         assert_eq!(recognise(sample.as_bytes()).ok(), expected, "{sample}");
     }
     let capture = std::fs::read(captures::own("telnet/telnetd-login.pcap")).unwrap();

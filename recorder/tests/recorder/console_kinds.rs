@@ -2,41 +2,47 @@
 
 use std::path::{Path, PathBuf};
 
-use fencelab_recorder::import::console::{Files, Format, Imported, Options, Source, Sources, import_file};
+use fencelab_recorder::import::console::{
+    ConsoleFormat, ConsoleImport, ConsoleOptions, RecordingPaths, RecordingSources, SourceFile, import_file,
+};
 use fencelab_recorder::import::recognise;
 
-use crate::common::console::{assert_canonical, said};
+use crate::common::console::{assert_canonical, turns};
 
 fn path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recorder/consoles").join(name)
 }
 
 /// Imports a file of the folder `consoles` in its detected format.
-fn import(file: &str, timing: Option<&str>, input: Option<&str>, options: &Options) -> Imported {
+fn import(file: &str, timing: Option<&str>, input: Option<&str>, options: &ConsoleOptions) -> ConsoleImport {
     assert!(recognise(&std::fs::read(path(file)).unwrap()).is_ok(), "{file}");
-    let files = Files { file: path(file), timing: timing.map(path), input: input.map(path) };
+    let files = RecordingPaths { file: path(file), timing: timing.map(path), input: input.map(path) };
     let imported = import_file(&files, options).unwrap();
     imported.transcripts.iter().for_each(assert_canonical);
     imported
 }
 
 /// Returns the protocol and the whole text of the only transcript.
-fn whole(imported: &Imported) -> (&str, String) {
+fn protocol_and_text(imported: &ConsoleImport) -> (&str, String) {
     let [transcript] = imported.transcripts.as_slice() else {
         panic!("{} transcripts", imported.transcripts.len())
     };
-    let said = said(transcript).into_iter().map(|(side, text)| format!("{}:{text}", &side.name()[..1]));
+    let said = turns(transcript).into_iter().map(|(side, text)| format!("{}:{text}", &side.name()[..1]));
     (&transcript.header.link.protocol, said.collect())
 }
 
 #[test]
 fn of_a_shell_only_the_session_with_the_device_is_kept() {
     let file = "shell-with-telnet.typescript";
-    let shown = import(file, None, None, &Options::default());
-    let both =
-        import(file, Some("shell-with-telnet.timing"), Some("shell-with-telnet.input"), &Options::default());
+    let shown = import(file, None, None, &ConsoleOptions::default());
+    let both = import(
+        file,
+        Some("shell-with-telnet.timing"),
+        Some("shell-with-telnet.input"),
+        &ConsoleOptions::default(),
+    );
     for (imported, begin) in [(shown, "d:\r\n\rUser Name : lab\r\n"), (both, "d:\r\n\rUser Name : a:ld:l")] {
-        let (protocol, text) = whole(&imported);
+        let (protocol, text) = protocol_and_text(&imported);
         assert_eq!(protocol, "telnet");
         assert!(text.starts_with(begin) && text.ends_with("Connection Closed - Bye\r\n"), "{text}");
         for other in ["ops@nut", "Escape character", "127.0.0.1", "foreign host", "fencelab"] {
@@ -47,16 +53,20 @@ fn of_a_shell_only_the_session_with_the_device_is_kept() {
 
 #[test]
 fn a_typescript_in_german_is_read_as_one_in_english() {
-    let imported =
-        import("script-de/adv.out", Some("script-de/adv.tm"), Some("script-de/adv.in"), &Options::default());
+    let imported = import(
+        "script-de/adv.out",
+        Some("script-de/adv.tm"),
+        Some("script-de/adv.in"),
+        &ConsoleOptions::default(),
+    );
     let text = "d:User: a:lab\rd:lab\r\nPassword: a:********\rd:\r\nplug 3 is on\r\n> a:off 3\rd:off 3\r\nbye now\r\n";
-    assert_eq!(whole(&imported), ("telnet", text.into()));
+    assert_eq!(protocol_and_text(&imported), ("telnet", text.into()));
 }
 
 #[test]
 fn the_answers_to_prompts_in_many_languages_are_masked() {
-    let imported = import("prompts.cast", None, None, &Options::default());
-    let (_, text) = whole(&imported);
+    let imported = import("prompts.cast", None, None, &ConsoleOptions::default());
+    let (_, text) = protocol_and_text(&imported);
     assert!(!text.contains("geheim"), "{text}");
     assert_eq!(text.matches("a:********\r").count(), 7, "{text}");
     assert!(text.contains("a:sudo -s\r"), "{text}");
@@ -64,29 +74,31 @@ fn the_answers_to_prompts_in_many_languages_are_masked() {
 
 #[test]
 fn the_logs_of_putty_and_of_a_relay() {
-    let putty = import("putty.log", None, None, &Options::default());
-    let (protocol, text) = whole(&putty);
+    let putty = import("putty.log", None, None, &ConsoleOptions::default());
+    let (protocol, text) = protocol_and_text(&putty);
     assert!(
         protocol == "telnet" && text.starts_with("d:\r\nUser Name : ops\r\n") && text.ends_with("Bye.\r\n"),
         "{text}"
     );
-    let relay = import("mitm.log", None, None, &Options::default());
-    let (protocol, text) = whole(&relay);
+    let relay = import("mitm.log", None, None, &ConsoleOptions::default());
+    let (protocol, text) = protocol_and_text(&relay);
     assert!(protocol == "raw" && text.contains("> a:1\r\nd:1\n") && text.ends_with("- Bye\r\n"), "{text}");
 }
 
 #[test]
 fn an_agent_s_log_is_known_whatever_it_is_taken_for() {
-    for format in [None, Some(Format::Pexpect), Some(Format::Script), Some(Format::AgentLog)] {
-        let options = Options { format, ..Options::default() };
+    for format in
+        [None, Some(ConsoleFormat::Pexpect), Some(ConsoleFormat::Script), Some(ConsoleFormat::AgentLog)]
+    {
+        let options = ConsoleOptions { format, ..ConsoleOptions::default() };
         let old = import("agent-4.0.log", None, None, &options);
-        let (protocol, text) = whole(&old);
+        let (protocol, text) = protocol_and_text(&old);
         assert!(
             protocol == "telnet" && text.starts_with("d:\r\nUser Name :a:lab\r\n********\r\nd:\r\n"),
             "{text}"
         );
         let first = import("agent-first-ssh-contact.log", None, None, &options);
-        let (protocol, text) = whole(&first);
+        let (protocol, text) = protocol_and_text(&first);
         assert!(protocol == "ssh" && text.starts_with("d:\r\nNetwork Power Switch"), "{text}");
         assert!(
             !text.contains("fencelab") && !text.contains("SHA256") && !text.contains("127.0.0.1"),
@@ -99,7 +111,7 @@ fn an_agent_s_log_is_known_whatever_it_is_taken_for() {
 #[test]
 fn an_agent_s_log_is_known_wherever_it_stands() {
     let log = std::fs::read_to_string(path("agent-4.0.log")).unwrap();
-    let direct = import("agent-4.0.log", None, None, &Options::default());
+    let direct = import("agent-4.0.log", None, None, &ConsoleOptions::default());
     let pacemaker: String = log
         .lines()
         .map(|line| format!("Dec 18 21:27:30 n1 pacemaker-fenced [9] (log_action) \twarning: fence_apc[56] stderr: [ {line} ]\n"))
@@ -114,14 +126,14 @@ fn an_agent_s_log_is_known_wherever_it_stands() {
     let named = named.replace("Received:", "DEBUG:root:Received:");
     for text in [pacemaker, typescript, cast, named] {
         assert!(recognise(text.as_bytes()).is_ok());
-        let file = Source { name: "f", bytes: text.as_bytes() };
+        let file = SourceFile { name: "f", bytes: text.as_bytes() };
         let imported = fencelab_recorder::import::console::import(
-            &Sources { file, timing: None, input: None },
-            &Options::default(),
+            &RecordingSources { file, timing: None, input: None },
+            &ConsoleOptions::default(),
         );
-        let theirs = whole(&direct);
+        let theirs = protocol_and_text(&direct);
         let ours = imported.unwrap();
-        let (protocol, text) = whole(&ours);
+        let (protocol, text) = protocol_and_text(&ours);
         let plain = |text: &str| text.replace(['\r', '\n'], "");
         assert_eq!((protocol, plain(&text)), (theirs.0, plain(&theirs.1)));
     }

@@ -29,7 +29,7 @@ fn response(id: &[u8], value: &[u8]) -> Vec<u8> {
     tlv(0x30, &[&bytes("020101 04067075626c6963"), &tlv(0xa2, &pdu)[..]].concat())
 }
 
-fn value_of(datagram: &[u8]) -> Value {
+fn decoded_value(datagram: &[u8]) -> Value {
     let message = decode(datagram).unwrap_or_else(|why| panic!("{why}: {datagram:02x?}"));
     match message.body().unwrap() {
         Body::Pdu(pdu) => pdu.bindings[0].value.clone(),
@@ -94,7 +94,7 @@ fn frozen_values() {
         ("8200", Value::EndOfMibView),
         ("8300", Value::Unknown(0x83, Vec::new())),
     ] {
-        assert_eq!(value_of(&response(&[7], &bytes(value))), expected, "{value}");
+        assert_eq!(decoded_value(&response(&[7], &bytes(value))), expected, "{value}");
     }
 }
 

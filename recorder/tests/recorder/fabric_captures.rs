@@ -2,14 +2,14 @@
 
 use fencelab_peers::captures;
 use fencelab_recorder::fabric::load;
-use fencelab_recorder::import::fabric::Fabric;
+use fencelab_recorder::import::fabric::FabricProtocol;
 
-use crate::common::fabric_captures::{KNET, UDPU, statistics, whole};
+use crate::common::fabric_captures::{KNET, UDPU, import_path, statistics};
 
 #[test]
 fn the_engineer_sees_rings_rotations_and_load() {
     for path in captures::named(KNET) {
-        let imported = whole(&path, Fabric::Corosync);
+        let imported = import_path(&path, FabricProtocol::Corosync);
         let seen = statistics(&imported.transcript);
         let words: Vec<&str> = seen.membership.iter().map(|(_, words)| words.as_str()).collect();
         let count = |start: &str, end: &str| {
@@ -36,7 +36,7 @@ fn the_engineer_sees_rings_rotations_and_load() {
 fn copies_are_told_from_what_is_sent_again() {
     // After its links came back a node has more sockets to the same peer, and each message goes out more than once.
     for path in captures::named(UDPU) {
-        let imported = whole(&path, Fabric::Corosync);
+        let imported = import_path(&path, FabricProtocol::Corosync);
         let seen = statistics(&imported.transcript);
         assert!(seen.copies > 0);
         assert_eq!(seen.retransmitted, 0);

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use crate::common::console::assert_canonical;
-use crate::common::packets::{self, Packet, link, udp};
+use crate::common::packets::{self, TimedPacket, link, udp};
 use fencelab_peers::captures;
 use fencelab_recorder::fabric::{Statistics, load};
-use fencelab_recorder::import::fabric::{Fabric, Imported, Options, import};
+use fencelab_recorder::import::fabric::{FabricImport, FabricOptions, FabricProtocol, import};
 use fencelab_transcript::{Body, Kind, Transcript};
 use fencelab_wire::corosync::totem::{self, Body as Said, Mcast, RingId, Token, token::Missed};
 use fencelab_wire::corosync::{Order, Totem};
@@ -18,20 +18,21 @@ const GROUP: [u8; 4] = [239, 192, 0, 1];
 const RING: RingId = RingId { rep: 1, seq: 9 };
 
 /// Returns the packets with times a millisecond apart.
-fn paced(packets: Vec<Vec<u8>>) -> Vec<Packet> {
+fn paced(packets: Vec<Vec<u8>>) -> Vec<TimedPacket> {
     let numbered = (0..).zip(packets);
     numbered.map(|(at, data)| (Duration::from_millis(at), data.clone(), data.len())).collect()
 }
 
-fn of(packets: &[Packet], fabric: Fabric) -> Imported {
+fn import_packets(packets: &[TimedPacket], fabric: FabricProtocol) -> FabricImport {
     let imported =
-        import("made.pcap", packets::write(link::RAW, packets).as_slice(), &Options::new(fabric)).unwrap();
+        import("made.pcap", packets::write(link::RAW, packets).as_slice(), &FabricOptions::new(fabric))
+            .unwrap();
     assert_canonical(&imported.transcript);
     imported
 }
 
-fn statistics(imported: &Imported) -> Statistics {
-    Statistics::of(&imported.transcript).unwrap()
+fn statistics(imported: &FabricImport) -> Statistics {
+    Statistics::from_transcript(&imported.transcript).unwrap()
 }
 
 fn values<'a>(transcript: &'a Transcript, name: &'a str) -> Vec<&'a Value> {
@@ -85,7 +86,7 @@ fn losses_show_in_tokens_and_in_what_is_sent_again() {
         sent(2, GROUP, &mcast(3, 7, b"second one")),
         sent(1, NODES[2], &token(2, 5, &[])),
     ]);
-    let imported = of(&packets, Fabric::Corosync);
+    let imported = import_packets(&packets, FabricProtocol::Corosync);
     assert_eq!(imported.warnings, [""; 0]);
     let seen = statistics(&imported);
     assert_eq!((seen.retransmitted, seen.asked_again, seen.tokens_again, seen.copies), (1, 1, 1, 0));
@@ -112,7 +113,7 @@ fn losses_show_in_tokens_and_in_what_is_sent_again() {
 }
 
 /// Returns bytes that look random and are the same in each run.
-fn chance(length: usize, seed: u64) -> Vec<u8> {
+fn pseudo_random(length: usize, seed: u64) -> Vec<u8> {
     let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
     let mut next = || {
         state ^= state << 13;
@@ -128,8 +129,8 @@ fn what_is_encrypted_is_named_with_its_length_and_time() {
     let lengths = [96, 144, 96, 1408, 80];
     let packets = (0..)
         .zip(lengths)
-        .map(|(seed, length)| sent(seed % 2, NODES[1 - seed % 2], &chance(length, 7 + seed as u64)));
-    let imported = of(&paced(packets.collect()), Fabric::Corosync);
+        .map(|(seed, length)| sent(seed % 2, NODES[1 - seed % 2], &pseudo_random(length, 7 + seed as u64)));
+    let imported = import_packets(&paced(packets.collect()), FabricProtocol::Corosync);
     assert_eq!(imported.warnings, [""; 0]);
     let seen = statistics(&imported);
     assert_eq!(seen.kinds, [("knet encrypted".to_owned(), 5)].into_iter().collect());
@@ -148,14 +149,15 @@ fn signatures_are_no_part_of_what_is_said() {
         let told = |signature: usize| {
             let again = (0..).zip(&all).map(|(seed, (time, frame, _))| {
                 let ip = packets::ip(frame);
-                let payload = [&ip[28..], &chance(signature, seed)].concat();
+                let payload = [&ip[28..], &pseudo_random(signature, seed)].concat();
                 let ends = [&ip[12..16], &ip[16..20]].map(|end| end.try_into().unwrap());
                 let packet = udp(ends[0], ends[1], 5405, &payload);
                 (*time, packet.clone(), packet.len())
             });
             // The second byte is the type, whose highest bit marks knet's own packets.
-            let wanted: Vec<Packet> = again.filter(|(_, packet, _)| has_pings || packet[29] < 0x80).collect();
-            of(&wanted, Fabric::Corosync).transcript
+            let wanted: Vec<TimedPacket> =
+                again.filter(|(_, packet, _)| has_pings || packet[29] < 0x80).collect();
+            import_packets(&wanted, FabricProtocol::Corosync).transcript
         };
         let unsigned = told(0);
         for length in [16, 20, 32, 48, 64] {
@@ -175,7 +177,7 @@ fn what_is_not_corosyncs_is_counted_and_left_out() {
     let mut tcp = Vec::new();
     etherparse::PacketBuilder::ipv4(NODES[0], NODES[1], 9).tcp(1, 2, 3, 4).write(&mut tcp, &[]).unwrap();
     packets.push(tcp);
-    let imported = of(&paced(packets), Fabric::Corosync);
+    let imported = import_packets(&paced(packets), FabricProtocol::Corosync);
     let words = imported.warnings.join("\n");
     for part in [
         "packet 3 is malformed: knet header: the version is not 1",
@@ -197,15 +199,18 @@ fn a_capture_without_any_says_so() {
     let bytes = packets::write(link::RAW, &paced(vec![udp(NODES[0], NODES[1], 53, b"a question")]));
     for (fabric, words) in [
         (
-            Fabric::Corosync,
+            FabricProtocol::Corosync,
             "contains no corosync (1 packets read; 1 packet is left out, the first is packet 1: UDP of another port",
         ),
-        (Fabric::InfiniBand, "contains no InfiniBand or RoCE (1 packets read; 1 packet is left out"),
+        (FabricProtocol::InfiniBand, "contains no InfiniBand or RoCE (1 packets read; 1 packet is left out"),
     ] {
-        let error = import("made.pcap", bytes.as_slice(), &Options::new(fabric)).unwrap_err().to_string();
+        let error =
+            import("made.pcap", bytes.as_slice(), &FabricOptions::new(fabric)).unwrap_err().to_string();
         assert!(error.contains(words), "{error}");
     }
-    let error = import("x", b"nothing".as_slice(), &Options::new(Fabric::Corosync)).unwrap_err().to_string();
+    let error = import("x", b"nothing".as_slice(), &FabricOptions::new(FabricProtocol::Corosync))
+        .unwrap_err()
+        .to_string();
     assert!(error.contains("no pcap or pcapng file"), "{error}");
 }
 
@@ -215,7 +220,8 @@ fn every_datagram_cut_at_every_byte_is_told() {
         let whole = packets::read(&captures::own(file));
         // One of each length is enough.
         let mut lengths = std::collections::BTreeSet::new();
-        let some: Vec<&Packet> = whole.iter().filter(|(_, data, _)| lengths.insert(data.len())).collect();
+        let some: Vec<&TimedPacket> =
+            whole.iter().filter(|(_, data, _)| lengths.insert(data.len())).collect();
         for short_on_wire in [true, false] {
             let mut all = whole.clone();
             for (time, data, _) in &some {
@@ -236,7 +242,7 @@ fn every_datagram_cut_at_every_byte_is_told() {
             let imported = import(
                 "cut.pcap",
                 packets::write(link::ETHERNET, &all).as_slice(),
-                &Options::new(Fabric::Corosync),
+                &FabricOptions::new(FabricProtocol::Corosync),
             )
             .unwrap();
             assert_canonical(&imported.transcript);
@@ -271,7 +277,7 @@ fn roce(from: usize, to: usize, opcode: u8, qp: u8, psn: u32, behind: &[u8]) -> 
 }
 
 /// Returns a management datagram in RoCE v2.
-fn managed(from: usize, to: usize, header: [u8; 4], attribute: u16, data: &[u8]) -> Vec<u8> {
+fn management_packet(from: usize, to: usize, header: [u8; 4], attribute: u16, data: &[u8]) -> Vec<u8> {
     let mut behind = vec![0x80, 1, 0, 0, 0, 0, 0, 1];
     behind.extend(header);
     behind.extend([0; 12]);
@@ -297,7 +303,7 @@ fn refusals_losses_and_congestion_of_connections_are_counted() {
         roce(1, 0, 0x81, 17, 0, &[0; 16]),
         roce(0, 2, 0x64, 33, 5, &[0, 0, 0, 1, 0, 0, 0, 9, 1, 2, 3, 4]),
     ]);
-    let imported = of(&packets, Fabric::InfiniBand);
+    let imported = import_packets(&packets, FabricProtocol::InfiniBand);
     assert_eq!(imported.warnings, [""; 0]);
     let seen = statistics(&imported);
     let says: Vec<(&str, u64)> =
@@ -332,17 +338,17 @@ fn connections_and_groups_that_come_and_go_are_told() {
         data
     };
     let packets = paced(vec![
-        managed(0, 1, cm, 0x10, &request),
-        managed(1, 0, cm, 0x13, &reply),
-        managed(0, 1, cm, 0x14, &ids(7, 8)),
-        managed(0, 1, cm, 0x15, &[&ids(7, 8)[..], &[0, 0, 18, 0]].concat()),
-        managed(1, 0, cm, 0x16, &ids(8, 7)),
-        managed(1, 0, cm, 0x12, &refusal),
-        managed(0, 2, [1, 3, 2, 2], 0x38, &member(1)),
-        managed(0, 2, [1, 3, 2, 2], 0x38, &member(1)),
-        managed(0, 2, [1, 3, 2, 0x15], 0x38, &member(1)),
+        management_packet(0, 1, cm, 0x10, &request),
+        management_packet(1, 0, cm, 0x13, &reply),
+        management_packet(0, 1, cm, 0x14, &ids(7, 8)),
+        management_packet(0, 1, cm, 0x15, &[&ids(7, 8)[..], &[0, 0, 18, 0]].concat()),
+        management_packet(1, 0, cm, 0x16, &ids(8, 7)),
+        management_packet(1, 0, cm, 0x12, &refusal),
+        management_packet(0, 2, [1, 3, 2, 2], 0x38, &member(1)),
+        management_packet(0, 2, [1, 3, 2, 2], 0x38, &member(1)),
+        management_packet(0, 2, [1, 3, 2, 0x15], 0x38, &member(1)),
     ]);
-    let imported = of(&packets, Fabric::InfiniBand);
+    let imported = import_packets(&packets, FabricProtocol::InfiniBand);
     assert_eq!(imported.warnings, [""; 0]);
     let seen = statistics(&imported);
     let changes: Vec<(&str, u64)> =
@@ -373,13 +379,14 @@ fn connections_and_groups_that_come_and_go_are_told() {
 fn every_packet_of_the_fabric_cut_at_every_byte_is_told() {
     let transports = packets::transports(&captures::own("infiniband/softroce-rping.pcap"));
     let whole =
-        packets::changed(&transports, |inside| packets::erf(21, &[], &packets::in_fabric(1, 2, inside)));
+        packets::map_bytes(&transports, |inside| packets::erf(21, &[], &packets::in_fabric(1, 2, inside)));
     let mut all = whole.clone();
     for (time, data, length) in &whole {
         all.extend((0..data.len()).map(|cut| (*time, data[..cut].to_vec(), *length)));
     }
     let bytes = packets::write(link::ERF, &all);
-    let imported = import("cut.pcap", bytes.as_slice(), &Options::new(Fabric::InfiniBand)).unwrap();
+    let imported =
+        import("cut.pcap", bytes.as_slice(), &FabricOptions::new(FabricProtocol::InfiniBand)).unwrap();
     assert_canonical(&imported.transcript);
     let seen = statistics(&imported);
     let left = imported.transcript.events.last().unwrap().extra["left_out"].as_object().unwrap();
@@ -400,11 +407,11 @@ proptest! {
     ) {
         let count = packets.len() as u64;
         let bytes = packets::write(link, &paced(packets));
-        for fabric in [Fabric::Corosync, Fabric::InfiniBand] {
-            let options = Options { port, ..Options::new(fabric) };
+        for fabric in [FabricProtocol::Corosync, FabricProtocol::InfiniBand] {
+            let options = FabricOptions { port, ..FabricOptions::new(fabric) };
             if let Ok(imported) = import("any", bytes.as_slice(), &options) {
                 assert_canonical(&imported.transcript);
-                let seen = Statistics::of(&imported.transcript).unwrap();
+                let seen = Statistics::from_transcript(&imported.transcript).unwrap();
                 let left = imported.transcript.events.last().and_then(|event| event.extra.get("left_out"));
                 let left: u64 = left.and_then(Value::as_object).map_or(0, |all| all.values().filter_map(Value::as_u64).sum());
                 prop_assert_eq!(seen.packets() + left, count);
@@ -415,13 +422,13 @@ proptest! {
     /// The same for datagrams to corosync's and RoCE's ports.
     #[test]
     fn any_datagrams(payloads in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..200), 1..8)) {
-        for (fabric, port) in [(Fabric::Corosync, 5405), (Fabric::InfiniBand, 4791)] {
+        for (fabric, port) in [(FabricProtocol::Corosync, 5405), (FabricProtocol::InfiniBand, 4791)] {
             let packets = payloads.iter().map(|payload| udp(NODES[0], NODES[1], port, payload)).collect();
             let bytes = packets::write(link::RAW, &paced(packets));
-            let options = Options { port: Some(port), ..Options::new(fabric) };
+            let options = FabricOptions { port: Some(port), ..FabricOptions::new(fabric) };
             let imported = import("any", bytes.as_slice(), &options).unwrap();
             assert_canonical(&imported.transcript);
-            prop_assert_eq!(Statistics::of(&imported.transcript).unwrap().packets(), payloads.len() as u64);
+            prop_assert_eq!(Statistics::from_transcript(&imported.transcript).unwrap().packets(), payloads.len() as u64);
         }
     }
 }

@@ -6,21 +6,22 @@ use std::rc::Rc;
 
 use fencelab_peers::captures;
 use fencelab_recorder::fabric::{Counter, Statistics};
-use fencelab_recorder::import::fabric::{Capture, Fabric, Heard, Options, import_file};
+use fencelab_recorder::import::fabric::{Capture, CaptureEvent, FabricOptions, FabricProtocol, import_file};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Body, Kind, Reader, Saver, Transcript};
 use serde_json::{Value, json};
 
-use crate::common::packets::{self, Packet, link};
+use crate::common::packets::{self, TimedPacket, link};
 
 const KNET: &str = "corosync/corosync3-knet-nocrypto.pcap";
 
 #[test]
 fn a_file_that_is_written_event_by_event_is_the_transcript() {
     let folder = tempfile::tempdir().unwrap();
-    for (kind, fabric) in [("corosync", Fabric::Corosync), ("infiniband", Fabric::InfiniBand)] {
+    for (kind, fabric) in [("corosync", FabricProtocol::Corosync), ("infiniband", FabricProtocol::InfiniBand)]
+    {
         for path in captures::all(kind) {
-            let options = Options::new(fabric);
+            let options = FabricOptions::new(fabric);
             let imported = import_file(&path, &options).unwrap();
             let name = path.display().to_string();
             let source = std::fs::File::open(&path).unwrap();
@@ -29,9 +30,9 @@ fn a_file_that_is_written_event_by_event_is_the_transcript() {
             let mut saver = Saver::new(&saved, &capture.header, Scan::new()).unwrap();
             let mut warnings = Vec::new();
             capture
-                .tell(|heard| match heard {
-                    Heard::Event(event) => saver.write(&event),
-                    Heard::Warning(warning) => {
+                .for_each_event(|heard| match heard {
+                    CaptureEvent::Event(event) => saver.write(&event),
+                    CaptureEvent::Warning(warning) => {
                         warnings.push(warning);
                         Ok(())
                     }
@@ -44,15 +45,15 @@ fn a_file_that_is_written_event_by_event_is_the_transcript() {
             let reader = Reader::open(&saved).unwrap();
             let mut counter = Counter::new(reader.header()).unwrap();
             reader.for_each(|event| counter.take(&event.unwrap()));
-            assert_eq!(Some(counter.end()), Statistics::of(&imported.transcript));
+            assert_eq!(Some(counter.end()), Statistics::from_transcript(&imported.transcript));
         }
     }
 }
 
 /// A source that reports how far it has been read.
-struct Followed(Cursor<Vec<u8>>, Rc<Cell<u64>>);
+struct TrackedSource(Cursor<Vec<u8>>, Rc<Cell<u64>>);
 
-impl Read for Followed {
+impl Read for TrackedSource {
     fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
         let read = self.0.read(buffer)?;
         self.1.set(self.0.position());
@@ -60,36 +61,38 @@ impl Read for Followed {
     }
 }
 
-impl Seek for Followed {
+impl Seek for TrackedSource {
     fn seek(&mut self, place: SeekFrom) -> std::io::Result<u64> {
         self.0.seek(place)
     }
 }
 
 /// Returns the UDP payload of a packet.
-fn payload((_, frame, _): &Packet) -> &[u8] {
+fn payload((_, frame, _): &TimedPacket) -> &[u8] {
     &packets::ip(frame)[28..]
 }
 
 /// Returns the first two fragments of a message, and a ping.
-fn fragments() -> (Packet, Packet, Packet) {
+fn fragments() -> (TimedPacket, TimedPacket, TimedPacket) {
     let all = packets::read(&captures::own(KNET));
-    let data =
-        |packet: &&Packet, fragment: u8| payload(packet)[..2] == [1, 0] && payload(packet)[12] == fragment;
+    let data = |packet: &&TimedPacket, fragment: u8| {
+        payload(packet)[..2] == [1, 0] && payload(packet)[12] == fragment
+    };
     let second = all.iter().position(|packet| data(&packet, 2)).unwrap();
     let first = all[..second].iter().rfind(|packet| data(packet, 1)).unwrap();
     let ping = all.iter().find(|packet| payload(packet)[..2] == [1, 0x81]).unwrap();
     (first.clone(), all[second].clone(), ping.clone())
 }
 
-fn told(packets: &[Packet]) -> Transcript {
+fn to_transcript(packets: &[TimedPacket]) -> Transcript {
     let bytes = packets::write(link::ETHERNET, packets);
-    let capture = Capture::new("made.pcap", Cursor::new(bytes), &Options::new(Fabric::Corosync)).unwrap();
+    let capture =
+        Capture::new("made.pcap", Cursor::new(bytes), &FabricOptions::new(FabricProtocol::Corosync)).unwrap();
     let header = capture.header.clone();
     let mut events = Vec::new();
     capture
-        .tell(|heard| {
-            if let Heard::Event(event) = heard {
+        .for_each_event(|heard| {
+            if let CaptureEvent::Event(event) = heard {
                 events.push(event);
             }
             Ok::<_, ()>(())
@@ -109,14 +112,14 @@ fn message(transcript: &Transcript) -> &Value {
 #[test]
 fn a_message_waits_for_its_fragments_and_not_for_ever() {
     let (first, second, ping) = fragments();
-    let soon = told(&[first.clone(), ping.clone(), second.clone()]);
+    let soon = to_transcript(&[first.clone(), ping.clone(), second.clone()]);
     assert_eq!(message(&soon)["fragments"][0], 2);
     let mut packets = vec![first.clone()];
     packets.extend(std::iter::repeat_n(ping, 5_000));
     packets.push(second);
-    let late = told(&packets);
+    let late = to_transcript(&packets);
     assert_eq!(message(&late)["fragments"][0], 1);
-    let alone = told(&[first]);
+    let alone = to_transcript(&[first]);
     assert_eq!(message(&late)["bytes"], message(&alone)["bytes"]);
     let last = late.events.last().unwrap();
     let Kind::Say { body: Body::Object { value, .. }, .. } = &last.kind else { panic!("{last:?}") };
@@ -133,10 +136,10 @@ fn events_are_told_while_the_capture_is_read() {
     let bytes = packets::write(link::ETHERNET, &vec![ping; 20_000]);
     let length = bytes.len() as u64;
     let at = Rc::new(Cell::new(0));
-    let source = Followed(Cursor::new(bytes), at.clone());
-    let capture = Capture::new("made.pcap", source, &Options::new(Fabric::Corosync)).unwrap();
+    let source = TrackedSource(Cursor::new(bytes), at.clone());
+    let capture = Capture::new("made.pcap", source, &FabricOptions::new(FabricProtocol::Corosync)).unwrap();
     let mut first = None;
-    let ended = capture.tell(|_| {
+    let ended = capture.for_each_event(|_| {
         first.get_or_insert(at.get());
         Err("enough")
     });

@@ -7,25 +7,25 @@ use std::time::Duration;
 
 use fencelab_link::Target;
 use fencelab_link::memory::{MemoryWorld, Peer};
-use fencelab_recorder::Tape;
-use fencelab_recorder::walk::{Walk, WalkError, Walked, live};
+use fencelab_recorder::RedactingWriter;
+use fencelab_recorder::walk::{WalkError, WalkSettings, WalkSummary, live};
 use fencelab_transcript::Transcript;
 use fencelab_wire::snmp::{Binding, Body, ErrorStatus, Message, Oid, Pdu, PduKind, Value, Version};
 
 use crate::common::live_walk::{community, oid, walk};
-use crate::common::{Shared, header};
+use crate::common::{SharedFile, header};
 
 /// A function that answers a request, or ignores it.
-type Answer = Box<dyn FnMut(&Pdu) -> Option<Pdu>>;
+type AnswerFn = Box<dyn FnMut(&Pdu) -> Option<Pdu>>;
 
 /// An SNMP device in memory whose responses come from a function.
-struct Device {
-    answer: Answer,
+struct ScriptedDevice {
+    answer: AnswerFn,
     out: Vec<(SocketAddr, Vec<u8>)>,
     now: Duration,
 }
 
-impl Peer for Device {
+impl Peer for ScriptedDevice {
     fn deliver(&mut self, now: Duration, from: SocketAddr, bytes: &[u8]) {
         let Ok(Message::Community { version, community, body: Body::Pdu(pdu) }) = Message::parse(bytes)
         else {
@@ -50,11 +50,12 @@ impl Peer for Device {
 fn emulated(
     version: Version,
     answer: impl FnMut(&Pdu) -> Option<Pdu> + 'static,
-) -> (Result<Walked, WalkError>, Transcript) {
+) -> (Result<WalkSummary, WalkError>, Transcript) {
     let mut world = MemoryWorld::new(7);
-    let device = Device { answer: Box::new(answer), out: Vec::new(), now: Duration::ZERO };
+    let device = ScriptedDevice { answer: Box::new(answer), out: Vec::new(), now: Duration::ZERO };
     world.route("pdu", 161, Rc::new(RefCell::new(device)));
-    let order = Walk { objects_max: 500, ..Walk::new(community(version), vec![oid("1.3.6.1")]) };
+    let order =
+        WalkSettings { objects_max: 500, ..WalkSettings::new(community(version), vec![oid("1.3.6.1")]) };
     walk(&order, &Target::new("pdu", 161), &mut world)
 }
 
@@ -138,12 +139,17 @@ fn v1_ends_by_an_error_and_a_refusal_is_told() {
 #[test]
 fn progress_is_told_and_may_end_the_walk() {
     let mut world = MemoryWorld::new(7);
-    let device =
-        Device { answer: Box::new(|pdu| Some(following(pdu, 25))), out: Vec::new(), now: Duration::ZERO };
+    let device = ScriptedDevice {
+        answer: Box::new(|pdu| Some(following(pdu, 25))),
+        out: Vec::new(),
+        now: Duration::ZERO,
+    };
     world.route("pdu", 161, Rc::new(RefCell::new(device)));
-    let order = Walk::new(community(Version::V2c), vec![oid("1.3.6.1")]);
+    let order = WalkSettings::new(community(Version::V2c), vec![oid("1.3.6.1")]);
     let link = order.link();
-    let mut tape = Tape::to(Box::new(Shared::default()), header(&link), link.secrets().clone()).unwrap();
+    let mut tape =
+        RedactingWriter::from_writer(Box::new(SharedFile::default()), header(&link), link.secrets().clone())
+            .unwrap();
     let mut seen = Vec::new();
     let walked = live(&order, &Target::new("pdu", 161), &mut world, &mut tape, &mut |standing| {
         seen.push((standing.objects, standing.at.to_string()));

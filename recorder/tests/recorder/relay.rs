@@ -5,10 +5,10 @@ use std::net::{SocketAddr, UdpSocket};
 use std::time::Duration;
 
 use fencelab_peers::{HANG_LIMIT, in_own_process};
-use fencelab_recorder::proxy::{Limits, Proxy};
+use fencelab_recorder::proxy::{ProxyLimits, RecordingProxy};
 use fencelab_transcript::{Body, Kind, Mark, Side, Transcript};
 
-use crate::common::{Shared, header, ipmi, tape};
+use crate::common::{SharedFile, header, ipmi, tape};
 
 fn socket() -> UdpSocket {
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
@@ -20,26 +20,33 @@ fn anywhere() -> SocketAddr {
     "127.0.0.1:0".parse().unwrap()
 }
 
-fn start(device: &UdpSocket, limits: Limits) -> (Shared, Proxy) {
+fn start(device: &UdpSocket, limits: ProxyLimits) -> (SharedFile, RecordingProxy) {
     let (shared, tape) = tape(&ipmi(&[]));
     let proxy =
-        Proxy::start_limited(anywhere(), device.local_addr().unwrap(), ipmi(&[]), tape, limits).unwrap();
+        RecordingProxy::start_limited(anywhere(), device.local_addr().unwrap(), ipmi(&[]), tape, limits)
+            .unwrap();
     (shared, proxy)
 }
 
 /// Sends a datagram through the proxy and one back, and checks both. Returns the sender that the device saw.
-fn round(client: &UdpSocket, proxy: &Proxy, device: &UdpSocket, there: &[u8], back: &[u8]) -> SocketAddr {
+fn round_trip(
+    client: &UdpSocket,
+    proxy: &RecordingProxy,
+    device: &UdpSocket,
+    there: &[u8],
+    back: &[u8],
+) -> SocketAddr {
     let mut buffer = vec![0; 65_536];
-    client.send_to(there, proxy.place().address().unwrap()).unwrap();
+    client.send_to(there, proxy.location().address().unwrap()).unwrap();
     let (length, from) = device.recv_from(&mut buffer).unwrap();
     assert_eq!(&buffer[..length], there);
     device.send_to(back, from).unwrap();
     let (length, via) = client.recv_from(&mut buffer).unwrap();
-    assert_eq!((&buffer[..length], via), (back, proxy.place().address().unwrap()));
+    assert_eq!((&buffer[..length], via), (back, proxy.location().address().unwrap()));
     from
 }
 
-fn said(text: &str) -> Vec<(Side, Vec<u8>)> {
+fn recorded_datagrams(text: &str) -> Vec<(Side, Vec<u8>)> {
     let transcript = Transcript::parse("relay", text).unwrap();
     let say = |kind| match kind {
         Kind::Say { from, body: Body::Hex(bytes) } => Some((from, bytes.to_exact().unwrap())),
@@ -51,16 +58,16 @@ fn said(text: &str) -> Vec<(Side, Vec<u8>)> {
 #[test]
 fn every_datagram_is_relayed_byte_for_byte_and_recorded() {
     let device = socket();
-    let (shared, proxy) = start(&device, Limits::default());
+    let (shared, proxy) = start(&device, ProxyLimits::default());
     let client = socket();
     let long = vec![0x5a; 9000];
     let datagrams: [&[u8]; 4] = [b"\xff", b"", &long, &[0; 60]];
     for datagram in datagrams {
-        round(&client, &proxy, &device, datagram, &[datagram, b"!"].concat());
+        round_trip(&client, &proxy, &device, datagram, &[datagram, b"!"].concat());
     }
     let summary = proxy.finish().unwrap();
     assert_eq!((summary.to_device, summary.from_device), (4, 4));
-    let said = said(&shared.text());
+    let said = recorded_datagrams(&shared.text());
     for datagram in datagrams {
         assert!(said.contains(&(Side::Agent, datagram.to_vec())), "{datagram:?}");
         assert!(said.contains(&(Side::Device, [datagram, b"!"].concat())), "{datagram:?}");
@@ -70,12 +77,12 @@ fn every_datagram_is_relayed_byte_for_byte_and_recorded() {
 #[test]
 fn each_client_has_its_own_socket_to_the_device() {
     let device = socket();
-    let (_, proxy) = start(&device, Limits::default());
+    let (_, proxy) = start(&device, ProxyLimits::default());
     let clients: Vec<_> = (0..20).map(|_| socket()).collect();
     let mut seen = HashSet::new();
     for round_number in 0..2 {
         for (number, client) in clients.iter().enumerate() {
-            let from = round(client, &proxy, &device, &[number as u8], &[number as u8, round_number]);
+            let from = round_trip(client, &proxy, &device, &[number as u8], &[number as u8, round_number]);
             assert_eq!(seen.insert(from), round_number == 0, "a client keeps its socket");
         }
     }
@@ -85,24 +92,25 @@ fn each_client_has_its_own_socket_to_the_device() {
 #[test]
 fn the_table_of_clients_is_bounded_and_who_was_forgotten_may_come_back() {
     let device = socket();
-    let (_, proxy) = start(&device, Limits { clients_max: 2, ..Limits::default() });
+    let (_, proxy) = start(&device, ProxyLimits { clients_max: 2, ..ProxyLimits::default() });
     let clients: Vec<_> = (0..3).map(|_| socket()).collect();
-    let ports: Vec<_> = clients.iter().map(|client| round(client, &proxy, &device, b"a", b"b")).collect();
-    assert_eq!(round(&clients[2], &proxy, &device, b"a", b"b"), ports[2], "the newest is kept");
-    assert_eq!(round(&clients[1], &proxy, &device, b"a", b"b"), ports[1], "the one before it is kept");
-    assert_ne!(round(&clients[0], &proxy, &device, b"a", b"b"), ports[0], "the oldest was forgotten");
+    let ports: Vec<_> =
+        clients.iter().map(|client| round_trip(client, &proxy, &device, b"a", b"b")).collect();
+    assert_eq!(round_trip(&clients[2], &proxy, &device, b"a", b"b"), ports[2], "the newest is kept");
+    assert_eq!(round_trip(&clients[1], &proxy, &device, b"a", b"b"), ports[1], "the one before it is kept");
+    assert_ne!(round_trip(&clients[0], &proxy, &device, b"a", b"b"), ports[0], "the oldest was forgotten");
 }
 
 #[test]
 fn a_silent_client_is_forgotten() {
     let device = socket();
     let idle = Duration::from_millis(20);
-    let (_, proxy) = start(&device, Limits { idle, ..Limits::default() });
+    let (_, proxy) = start(&device, ProxyLimits { idle, ..ProxyLimits::default() });
     let silent = socket();
     let other = socket();
     // Nothing is sent back, because on a busy machine the client could be forgotten before the answer comes.
     let source = |client: &UdpSocket| {
-        client.send_to(b"a", proxy.place().address().unwrap()).unwrap();
+        client.send_to(b"a", proxy.location().address().unwrap()).unwrap();
         device.recv_from(&mut [0; 1]).unwrap().1
     };
     let first = source(&silent);
@@ -122,15 +130,15 @@ fn a_device_that_is_down_is_not_the_end() {
     in_own_process(|| {
         let device = socket();
         let address = device.local_addr().unwrap();
-        let (_, proxy) = start(&device, Limits::default());
+        let (_, proxy) = start(&device, ProxyLimits::default());
         drop(device);
         let client = socket();
         for _ in 0..50 {
-            client.send_to(b"is anybody there", proxy.place().address().unwrap()).unwrap();
+            client.send_to(b"is anybody there", proxy.location().address().unwrap()).unwrap();
         }
         let device = UdpSocket::bind(address).unwrap();
         device.set_read_timeout(Some(HANG_LIMIT)).unwrap();
-        client.send_to(b"again", proxy.place().address().unwrap()).unwrap();
+        client.send_to(b"again", proxy.location().address().unwrap()).unwrap();
         let mut buffer = [0; 100];
         let from = loop {
             let (length, from) = device.recv_from(&mut buffer).unwrap();
@@ -146,7 +154,7 @@ fn a_device_that_is_down_is_not_the_end() {
 #[test]
 fn a_storm_of_any_bytes_from_both_sides_leaves_it_serving() {
     let device = socket();
-    let (shared, proxy) = start(&device, Limits { clients_max: 8, ..Limits::default() });
+    let (shared, proxy) = start(&device, ProxyLimits { clients_max: 8, ..ProxyLimits::default() });
     // Deterministic noise: a linear congruential generator, some of it looking like RMCP.
     let mut state = 7_u64;
     let mut random = move || {
@@ -162,7 +170,7 @@ fn a_storm_of_any_bytes_from_both_sides_leaves_it_serving() {
             *byte = value;
         }
         let client = &clients[turn % clients.len()];
-        client.send_to(&noise, proxy.place().address().unwrap()).unwrap();
+        client.send_to(&noise, proxy.location().address().unwrap()).unwrap();
         let (length, from) = device.recv_from(&mut buffer).unwrap();
         assert_eq!(&buffer[..length], &noise[..]);
         noise.reverse();
@@ -170,7 +178,7 @@ fn a_storm_of_any_bytes_from_both_sides_leaves_it_serving() {
         let length = client.recv(&mut buffer).unwrap();
         assert_eq!(&buffer[..length], &noise[..]);
     }
-    round(&clients[0], &proxy, &device, b"still", b"here");
+    round_trip(&clients[0], &proxy, &device, b"still", b"here");
     let summary = proxy.finish().unwrap();
     assert_eq!((summary.to_device, summary.from_device), (2001, 2001));
     let transcript = Transcript::parse("storm", &shared.text()).unwrap();
@@ -183,10 +191,11 @@ fn what_was_relayed_is_in_the_file_even_if_the_proxy_is_never_finished() {
     let device = socket();
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("t.jsonl");
-    let tape = fencelab_recorder::Tape::create(&path, header(&ipmi(&[])), Default::default()).unwrap();
-    let proxy = Proxy::start(anywhere(), device.local_addr().unwrap(), ipmi(&[]), tape).unwrap();
+    let tape =
+        fencelab_recorder::RedactingWriter::create(&path, header(&ipmi(&[])), Default::default()).unwrap();
+    let proxy = RecordingProxy::start(anywhere(), device.local_addr().unwrap(), ipmi(&[]), tape).unwrap();
     let client = socket();
-    round(&client, &proxy, &device, b"one", b"two");
+    round_trip(&client, &proxy, &device, b"one", b"two");
     proxy.mark(Mark::new(Mark::NOTE));
     drop(proxy);
     let transcript = Transcript::load(&path).unwrap();
@@ -196,7 +205,7 @@ fn what_was_relayed_is_in_the_file_even_if_the_proxy_is_never_finished() {
 #[test]
 fn a_command_runs_against_the_proxy_and_is_marked() {
     let device = socket();
-    let (shared, proxy) = start(&device, Limits::default());
+    let (shared, proxy) = start(&device, ProxyLimits::default());
     let words = |line: &str| -> Vec<String> { line.split('|').map(String::from).collect() };
     let ok = words("sh|-c|test \"$0\" = 127.0.0.1 && test \"$1\" -gt 0 && exit 3|{host}|{port}");
     assert_eq!(fencelab_recorder::run::run(&ok, &proxy).unwrap().code(), Some(3));

@@ -6,7 +6,7 @@ use std::time::Instant;
 use fencelab_peers::HANG_LIMIT;
 use fencelab_pty::Pty;
 use fencelab_recorder::link::console;
-use fencelab_recorder::{Place, Proxy};
+use fencelab_recorder::{ListenLocation, RecordingProxy};
 use rustix::termios::{OptionalActions, tcgetattr, tcsetattr};
 
 use crate::common::tape;
@@ -19,8 +19,8 @@ fn the_port_follows_the_client_before_anybody_says_anything() {
     let device = Pty::open(9600).unwrap();
     let link = console::serial("9600".parse().unwrap(), &[]);
     let (_shared, tape) = tape(&link);
-    let proxy = Proxy::at_port(device.path(), link, tape).unwrap();
-    let Place::Path(path) = proxy.place() else { panic!("a line has no address") };
+    let proxy = RecordingProxy::start_serial(device.path(), link, tape).unwrap();
+    let ListenLocation::Path(path) = proxy.location() else { panic!("a line has no address") };
     let client = File::options().read(true).write(true).open(path).unwrap();
     for speed in [115_200, 19_200] {
         let mut settings = tcgetattr(&client).unwrap();

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 
 use fencelab_peers::captures;
-use fencelab_recorder::import::pcap::{Dialogue, Options, import, import_file};
+use fencelab_recorder::import::pcap::{CaptureOptions, DeviceDialogue, import, import_file};
 use fencelab_transcript::{Body, Event, Kind, Side};
 use fencelab_wire::snmp::PduKind;
 
@@ -17,9 +17,10 @@ fn damage_anywhere_is_survived() {
     for place in (0..bytes.len()).step_by(3) {
         let mut damaged = bytes.clone();
         damaged[place] ^= [0x01, 0x80, 0xff][place / 3 % 3];
-        for Dialogue { transcript, .. } in import("f", &damaged[..], &Options::new(communities(&[])))
-            .map(|imported| imported.dialogues)
-            .unwrap_or_default()
+        for DeviceDialogue { transcript, .. } in
+            import("f", &damaged[..], &CaptureOptions::new(communities(&[])))
+                .map(|imported| imported.dialogues)
+                .unwrap_or_default()
         {
             assert!(!transcript.events.is_empty());
             assert!(place < 42 || !transcript.canonical().contains(&community), "byte {place}: {transcript}");
@@ -30,9 +31,9 @@ fn damage_anywhere_is_survived() {
 #[test]
 fn a_capture_without_snmp_is_told() {
     let ipmi = captures::own("ipmi/ipmisim-ipmitool-lan15-md5.pcap");
-    let error = import_file(&ipmi, &Options::new(communities(&[]))).unwrap_err().to_string();
+    let error = import_file(&ipmi, &CaptureOptions::new(communities(&[]))).unwrap_err().to_string();
     assert!(error.contains("contains no SNMP"), "{error}");
-    let port = Options { port: Some(9), ..Options::new(communities(&[])) };
+    let port = CaptureOptions { port: Some(9), ..CaptureOptions::new(communities(&[])) };
     let error = import_file(&captures::own("snmp/netsnmp-v1.pcap"), &port).unwrap_err().to_string();
     assert!(error.contains("contains no SNMP") && error.contains("name it"), "{error}");
 }
@@ -53,7 +54,7 @@ fn a_trap_belongs_to_the_device_that_is_asked_at_its_address() {
         (address("10.0.0.7:50001"), address("10.0.0.9:16200"), common::inform(9)),
         (address("10.0.0.9:16200"), address("10.0.0.7:50001"), common::response(9)),
     ]);
-    let imported = import("traps", &capture[..], &Options::new(communities(&[]))).unwrap();
+    let imported = import("traps", &capture[..], &CaptureOptions::new(communities(&[]))).unwrap();
     let devices: Vec<_> = imported
         .dialogues
         .iter()
@@ -81,7 +82,7 @@ fn a_trap_belongs_to_the_device_that_is_asked_at_its_address() {
 fn communities_are_counted_over_all_clients_of_a_device() {
     let device = address("10.0.0.5:161");
     let said = |client: &str, community: &str| {
-        (address(client), device, common::said_with(community, PduKind::Get, 1))
+        (address(client), device, common::encode_pdu_with(community, PduKind::Get, 1))
     };
     let capture = common::capture(&[
         said("10.0.0.8:1", "first"),
@@ -89,7 +90,7 @@ fn communities_are_counted_over_all_clients_of_a_device() {
         said("10.0.0.9:2", "first"),
         said("10.0.0.9:3", "second"),
     ]);
-    let imported = import("two", &capture[..], &Options::new(communities(&[]))).unwrap();
+    let imported = import("two", &capture[..], &CaptureOptions::new(communities(&[]))).unwrap();
     let access = |event: &Event| match &event.kind {
         Kind::Open(details) => details["access"].as_u64(),
         _ => None,
@@ -107,7 +108,7 @@ fn what_the_decoders_do_not_read_alike_is_kept_as_it_was_with_both_readings() {
     let last = unended.windows(4).position(|bytes| bytes == [1, 1, 3, 0]).unwrap() + 3;
     unended[last] = 0x80;
     let capture = common::capture(&[(ends.0, ends.1, trailing), (ends.0, ends.1, unended)]);
-    let imported = import("odd", &capture[..], &Options::new(communities(&[]))).unwrap();
+    let imported = import("odd", &capture[..], &CaptureOptions::new(communities(&[]))).unwrap();
     let events = &imported.dialogues[0].transcript.events;
     assert_eq!((events.len(), imported.warnings.len()), (2, 2), "{:?}", imported.warnings);
     for event in events {
@@ -132,7 +133,7 @@ fn a_device_with_a_port_of_its_own_is_known_by_what_is_said_or_by_its_port() {
         (client, device, common::get(3)),
     ]);
     let devices = |port| {
-        let options = Options { port, ..Options::new(communities(&[])) };
+        let options = CaptureOptions { port, ..CaptureOptions::new(communities(&[])) };
         let dialogues = import("ports", &capture[..], &options).unwrap().dialogues;
         dialogues.iter().map(|it| (it.device, it.transcript.events.len())).collect::<Vec<_>>()
     };

@@ -6,16 +6,16 @@ use std::sync::Barrier;
 use std::thread::{self, JoinHandle};
 
 use fencelab_peers::{HANG_LIMIT, in_own_process};
-use fencelab_recorder::link::console::{self, Login};
-use fencelab_recorder::link::web::{self, Web};
-use fencelab_recorder::proxy::{DeviceAddress, Limits, Summary};
-use fencelab_recorder::{Link, Proxy};
+use fencelab_recorder::link::console::{self, ConsoleCredential};
+use fencelab_recorder::link::web::{self, WebProtocol};
+use fencelab_recorder::proxy::{DeviceAddress, ProxyLimits, RecordingSummary};
+use fencelab_recorder::{DeviceLink, RecordingProxy};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
 use rustix::net::sockopt::set_socket_oobinline;
 use rustix::net::{SendFlags, send};
 
-use crate::common::{Shared, assert_clean, tape};
+use crate::common::{SharedFile, assert_clean, tape};
 
 const PASSWORD: &str = "s3cr3t-Zebra";
 
@@ -43,17 +43,17 @@ fn patient(stream: TcpStream) -> TcpStream {
     stream
 }
 
-fn connect(proxy: &Proxy) -> TcpStream {
-    patient(TcpStream::connect(proxy.place().address().unwrap()).unwrap())
+fn connect(proxy: &RecordingProxy) -> TcpStream {
+    patient(TcpStream::connect(proxy.location().address().unwrap()).unwrap())
 }
 
-fn start(link: &Link, device: SocketAddr) -> (Shared, Proxy) {
+fn start(link: &DeviceLink, device: SocketAddr) -> (SharedFile, RecordingProxy) {
     let (shared, tape) = tape(link);
-    (shared, Proxy::start(anywhere(), device, link.clone(), tape).unwrap())
+    (shared, RecordingProxy::start(anywhere(), device, link.clone(), tape).unwrap())
 }
 
 /// Waits until no client is connected, and finishes the recording.
-fn finish(shared: &Shared, proxy: Proxy, link: &Link) -> (Transcript, Summary) {
+fn finish(shared: &SharedFile, proxy: RecordingProxy, link: &DeviceLink) -> (Transcript, RecordingSummary) {
     let summary = proxy.finish().unwrap();
     let text = shared.text();
     let transcript = Transcript::parse("streams", &text).unwrap();
@@ -76,7 +76,7 @@ fn rest(stream: &mut TcpStream) -> Vec<u8> {
     rest
 }
 
-fn said(events: &[Event], session: u32) -> Vec<(Side, String)> {
+fn turns(events: &[Event], session: u32) -> Vec<(Side, String)> {
     let of_session = events.iter().filter(|event| event.session == session);
     let say = |event: &Event| match &event.kind {
         Kind::Say { from, body: Body::Text(text) } => Some((*from, text.clone())),
@@ -127,7 +127,7 @@ fn every_byte_is_passed_on_and_telnets_own_are_no_text() {
         (Side::Device, format!("hex {}", all)),
         (Side::Agent, "bye".to_owned()),
     ];
-    assert_eq!(said(&transcript.events, 1), expected);
+    assert_eq!(turns(&transcript.events, 1), expected);
     let Kind::Open(details) = &transcript.events[0].kind else { panic!("{transcript}") };
     assert_eq!(serde_json::to_string(details).unwrap(), r#"{"device":["ECHO"]}"#);
     assert_eq!(closes(&transcript.events), [Side::Device]);
@@ -174,7 +174,11 @@ fn type_in(client: &mut TcpStream, text: &str, echo: fn(u8) -> u8) {
 
 #[test]
 fn a_person_types_and_no_password_is_written_whether_it_is_known_or_not() {
-    let login = Login { user: Some("lab".into()), password: Some(PASSWORD.into()), ..Login::default() };
+    let login = ConsoleCredential {
+        user: Some("lab".into()),
+        password: Some(PASSWORD.into()),
+        ..ConsoleCredential::default()
+    };
     for link in [console::raw(&[]), console::raw(&[login])] {
         let (address, serving) = device(1, console);
         let (shared, proxy) = start(&link, address);
@@ -192,7 +196,7 @@ fn a_person_types_and_no_password_is_written_whether_it_is_known_or_not() {
         shared.wait_for_ends(1);
         let (transcript, _) = finish(&shared, proxy, &link);
         assert_eq!(transcript.find_leaks(&Scan::new().with("password", "Tr0ub4dor&3")), []);
-        let said = said(&transcript.events, 1);
+        let said = turns(&transcript.events, 1);
         let masked: Vec<_> = said.iter().filter(|(_, text)| text.contains('*')).collect();
         let placeholder = (Side::Agent, "********\r".to_owned());
         let told = (Side::Device, "\r\nWelcome, your password is ********\r\n".to_owned());
@@ -231,7 +235,7 @@ fn two_hundred_clients_at_once_each_have_their_own_session() {
         let (transcript, summary) = finish(&shared, proxy, &link);
         assert_eq!((summary.to_device, summary.from_device, summary.events), (200, 400, 1000));
         let mut names: Vec<String> = (1..=200)
-            .map(|session| match said(&transcript.events, session).as_slice() {
+            .map(|session| match turns(&transcript.events, session).as_slice() {
                 [(Side::Device, prompt), (Side::Agent, name), (Side::Device, hello)] => {
                     assert_eq!((prompt.as_str(), hello), ("name? ", &format!("hello {name}")));
                     name.clone()
@@ -262,7 +266,7 @@ fn who_hangs_up_in_the_middle_is_gone_for_the_other_too() {
     shared.wait_for_ends(1);
     let (transcript, _) = finish(&shared, proxy, &link);
     let expected = [(Side::Device, "Password: ".to_owned()), (Side::Agent, "********".to_owned())];
-    assert_eq!(said(&transcript.events, 1), expected);
+    assert_eq!(turns(&transcript.events, 1), expected);
     assert_eq!(closes(&transcript.events), [Side::Agent]);
 
     let (address, serving) = device(1, |mut client| client.write_all(b"User").unwrap());
@@ -304,8 +308,8 @@ fn what_was_said_before_a_command_ended_stands_before_its_mark() {
     });
     let link = console::raw(&[]);
     let (shared, tape) = tape(&link);
-    let limits = Limits { settle: HANG_LIMIT, ..Limits::default() };
-    let proxy = Proxy::start_limited(anywhere(), address, link.clone(), tape, limits).unwrap();
+    let limits = ProxyLimits { settle: HANG_LIMIT, ..ProxyLimits::default() };
+    let proxy = RecordingProxy::start_limited(anywhere(), address, link.clone(), tape, limits).unwrap();
     let words = ["bash", "-c", "exec 3<>/dev/tcp/{host}/{port}; read -r -u 3 line; test \"$line\" = welcome"];
     let words = words.map(String::from);
     assert_eq!(fencelab_recorder::run::run(&words, &proxy).unwrap().code(), Some(0));
@@ -327,7 +331,7 @@ fn what_was_said_before_a_command_ended_stands_before_its_mark() {
 #[test]
 fn a_byte_that_is_marked_as_urgent_is_passed_on_in_its_place() {
     // Telnet's Synch: IAC, and DM marked as urgent.
-    fn say_with_synch(stream: &TcpStream, after: &[u8]) {
+    fn send_with_synch(stream: &TcpStream, after: &[u8]) {
         send(stream, b"\xff", SendFlags::empty()).unwrap();
         send(stream, b"\xf2", SendFlags::OOB).unwrap();
         send(stream, after, SendFlags::empty()).unwrap();
@@ -336,29 +340,29 @@ fn a_byte_that_is_marked_as_urgent_is_passed_on_in_its_place() {
         set_socket_oobinline(&client, true).unwrap();
         client.write_all(b"ready").unwrap();
         expect(&mut client, b"\xff\xf2status\r\0");
-        say_with_synch(&client, b"on");
+        send_with_synch(&client, b"on");
     });
     let link = console::telnet(&[]);
     let (shared, proxy) = start(&link, address);
     let mut client = connect(&proxy);
     set_socket_oobinline(&client, true).unwrap();
     expect(&mut client, b"ready");
-    say_with_synch(&client, b"status\r\0");
+    send_with_synch(&client, b"status\r\0");
     assert_eq!(rest(&mut client), b"\xff\xf2on");
     drop(client);
     serving.join().unwrap();
     shared.wait_for_ends(1);
     let (transcript, _) = finish(&shared, proxy, &link);
     let expected = [(Side::Device, "ready"), (Side::Agent, "status\r"), (Side::Device, "on")];
-    assert_eq!(said(&transcript.events, 1), expected.map(|(side, text)| (side, text.to_owned())));
+    assert_eq!(turns(&transcript.events, 1), expected.map(|(side, text)| (side, text.to_owned())));
 }
 
 /// Returns a proxy for a device on loopback that is known by a name.
-fn start_named(web: &'static Web, socket: SocketAddr) -> (Link, Shared, Proxy) {
+fn start_named(web: &'static WebProtocol, socket: SocketAddr) -> (DeviceLink, SharedFile, RecordingProxy) {
     let link = web::link(web, &[]);
     let (shared, tape) = tape(&link);
     let device = DeviceAddress { socket, name: Some("bmc.example".to_owned()), others: Vec::new() };
-    (link.clone(), shared, Proxy::start(anywhere(), device, link, tape).unwrap())
+    (link.clone(), shared, RecordingProxy::start(anywhere(), device, link, tape).unwrap())
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use fencelab_recorder::import::console::Options;
+use fencelab_recorder::import::console::ConsoleOptions;
 use fencelab_recorder::import::pcap::import;
 use fencelab_recorder::import::telnet;
 use fencelab_transcript::scan::Scan;
@@ -10,13 +10,13 @@ use fencelab_transcript::{Body, Kind, Transcript};
 use proptest::prelude::*;
 
 use crate::common;
-use crate::common::tcp::{Packet, Tcp, pcap};
-use crate::common::telnet_captures::{CLIENT, of, only};
+use crate::common::tcp::{TcpBuilder, TestSegment, pcap};
+use crate::common::telnet_captures::{CLIENT, import_connections, single_transcript};
 
 const DEVICE: &str = "10.0.0.5:23";
 
 /// Returns a short description of each event.
-fn told(transcript: &Transcript) -> Vec<String> {
+fn describe_events(transcript: &Transcript) -> Vec<String> {
     let event = |event: &fencelab_transcript::Event| match &event.kind {
         Kind::Open(details) => format!("{} open {}", event.session, serde_json::to_string(details).unwrap()),
         Kind::Close(by) => format!("{} close {by}", event.session),
@@ -32,7 +32,7 @@ fn told(transcript: &Transcript) -> Vec<String> {
 
 #[test]
 fn telnet_is_read_and_its_own_bytes_are_left_out() {
-    let login = Tcp::new(CLIENT, DEVICE)
+    let login = TcpBuilder::new(CLIENT, DEVICE)
         .open()
         .device(b"\xff\xfb\x01\xff\xfb\x03\xff\xfd\x18")
         .agent(b"\xff\xfd\x01\xff\xfd\x03\xff\xfc\x18")
@@ -47,10 +47,10 @@ fn telnet_is_read_and_its_own_bytes_are_left_out() {
         .end(true, "F")
         .device(b"bye")
         .end(false, "F");
-    let imported = of(&[login], &Options::default());
-    let transcript = only(&imported);
+    let imported = import_connections(&[login], &ConsoleOptions::default());
+    let transcript = single_transcript(&imported);
     assert_eq!(
-        told(transcript),
+        describe_events(transcript),
         [
             "1 open {\"device\":[\"ECHO\",\"SGA\"]}",
             "1 device: \\r\\nlogin: ",
@@ -70,7 +70,7 @@ fn telnet_is_read_and_its_own_bytes_are_left_out() {
 
 #[test]
 fn retransmissions_order_and_what_was_lost() {
-    let mut messy = Tcp::new(CLIENT, DEVICE).open().device(b"one ").device(b"two ").device(b"three ");
+    let mut messy = TcpBuilder::new(CLIENT, DEVICE).open().device(b"one ").device(b"two ").device(b"three ");
     let three = messy.packets.pop().unwrap();
     let two = messy.packets.pop().unwrap();
     let one = messy.packets.pop().unwrap();
@@ -78,16 +78,16 @@ fn retransmissions_order_and_what_was_lost() {
     for packet in [three.clone(), one.clone(), three.clone(), two.clone(), two.clone()] {
         messy.push(packet);
     }
-    messy.push(Packet { payload: b"two three ".to_vec(), ..two });
+    messy.push(TestSegment { payload: b"two three ".to_vec(), ..two });
     let messy = messy
         .lost(false, b"four ")
         .device(b"five ")
         .cut(false, b"six seven", 5)
         .agent(b"ok\r\n")
         .end(false, "F");
-    let imported = of(&[messy], &Options::default());
+    let imported = import_connections(&[messy], &ConsoleOptions::default());
     assert_eq!(
-        told(only(&imported)),
+        describe_events(single_transcript(&imported)),
         [
             "1 open {}",
             "1 device: one two three ",
@@ -102,11 +102,11 @@ fn retransmissions_order_and_what_was_lost() {
 }
 
 /// Returns the import of a login after `change` has removed a part of its capture.
-fn login(change: impl Fn(Tcp) -> Tcp) -> String {
-    let login = change(Tcp::new(CLIENT, DEVICE).open().device(b"login: ").agent(b"lab\r\n"));
+fn login(change: impl Fn(TcpBuilder) -> TcpBuilder) -> String {
+    let login = change(TcpBuilder::new(CLIENT, DEVICE).open().device(b"login: ").agent(b"lab\r\n"));
     let rest =
         login.agent(b"geheim\r\n").device(b"\r\nok\r\n> ").agent(b"status\r\n").device(b"status\r\non\r\n> ");
-    told(only(&of(&[rest], &Options::default()))).join("|")
+    describe_events(single_transcript(&import_connections(&[rest], &ConsoleOptions::default()))).join("|")
 }
 
 #[test]
@@ -124,14 +124,17 @@ fn what_is_typed_behind_a_gap_in_the_words_of_the_device_is_masked() {
 
 #[test]
 fn a_capture_of_one_side_or_that_began_late_shows_no_password() {
-    let whole = Tcp::new(CLIENT, DEVICE).open().device(b"login: ").agent(b"lab\r\n").device(b"Password: ");
+    let whole =
+        TcpBuilder::new(CLIENT, DEVICE).open().device(b"login: ").agent(b"lab\r\n").device(b"Password: ");
     let whole = whole.agent(b"gehe").agent(b"im\r\n").device(b"\r\n> ").agent(b"status\r\n");
     let mut client = whole.clone();
     client.packets.retain(|packet| packet.to_device);
     for first in 0..whole.packets.len() - 1 {
         for mut tcp in [whole.clone(), client.clone()] {
             tcp.packets.drain(..first.min(tcp.packets.len() - 1));
-            let told = told(only(&of(&[tcp], &Options::default()))).join("|");
+            let told =
+                describe_events(single_transcript(&import_connections(&[tcp], &ConsoleOptions::default())))
+                    .join("|");
             assert!(!told.contains("gehe") && !told.contains("im\\r"), "{first}: {told}");
         }
     }
@@ -139,14 +142,14 @@ fn a_capture_of_one_side_or_that_began_late_shows_no_password() {
 
 #[test]
 fn several_connections_and_devices_also_over_ipv6() {
-    let one = Tcp::new(CLIENT, DEVICE).open().device(b"a1").agent(b"x").end(true, "F");
-    let two = Tcp::new("10.0.0.1:40001", DEVICE).open().device(b"a2").agent(b"y").end(false, "R");
-    let six = Tcp::new("[fd00::1]:50000", "[fd00::5]:23").open().device(b"b1");
-    let other = Tcp::new("10.0.0.1:40002", "10.0.0.6:80").open().device(b"HTTP");
-    let imported = of(&[one, two, six, other], &Options::default());
+    let one = TcpBuilder::new(CLIENT, DEVICE).open().device(b"a1").agent(b"x").end(true, "F");
+    let two = TcpBuilder::new("10.0.0.1:40001", DEVICE).open().device(b"a2").agent(b"y").end(false, "R");
+    let six = TcpBuilder::new("[fd00::1]:50000", "[fd00::5]:23").open().device(b"b1");
+    let other = TcpBuilder::new("10.0.0.1:40002", "10.0.0.6:80").open().device(b"HTTP");
+    let imported = import_connections(&[one, two, six, other], &ConsoleOptions::default());
     let devices: Vec<String> = imported.dialogues.iter().map(|it| it.device.to_string()).collect();
     assert_eq!(devices, [DEVICE, "[fd00::5]:23"]);
-    let mut first = told(&imported.dialogues[0].transcript);
+    let mut first = describe_events(&imported.dialogues[0].transcript);
     first.sort();
     let expected = [
         "1 agent: x",
@@ -163,40 +166,47 @@ fn several_connections_and_devices_also_over_ipv6() {
 
 #[test]
 fn a_capture_that_began_late_and_connections_that_came_to_nothing() {
-    let late = Tcp::new(CLIENT, DEVICE).device(b"ok\r\napc> ").agent(b"st\r\n");
+    let late = TcpBuilder::new(CLIENT, DEVICE).device(b"ok\r\napc> ").agent(b"st\r\n");
     assert_eq!(
-        told(only(&of(&[late], &Options::default()))),
+        describe_events(single_transcript(&import_connections(&[late], &ConsoleOptions::default()))),
         [
             "1 open {\"unheard\":\"the capture began in the middle of the connection\"}",
             "1 device: ok\\r\\napc> ",
             "1 agent: st\\r\\n"
         ]
     );
-    let mut refused = Tcp::new(CLIENT, DEVICE);
-    refused.push(Packet { to_device: true, seq: 5, flags: "S", ..Packet::default() });
+    let mut refused = TcpBuilder::new(CLIENT, DEVICE);
+    refused.push(TestSegment { to_device: true, seq: 5, flags: "S", ..TestSegment::default() });
     let silent = refused.clone();
-    refused.push(Packet { ack: Some(6), flags: "R", ..Packet::default() });
+    refused.push(TestSegment { ack: Some(6), flags: "R", ..TestSegment::default() });
     assert_eq!(
-        told(only(&of(&[refused], &Options::default()))),
+        describe_events(single_transcript(&import_connections(&[refused], &ConsoleOptions::default()))),
         ["1 open {\"error\":\"the device refused the connection\"}"]
     );
     assert_eq!(
-        told(only(&of(&[silent], &Options::default()))),
+        describe_events(single_transcript(&import_connections(&[silent], &ConsoleOptions::default()))),
         ["1 open {\"error\":\"the device did not answer\"}"]
     );
 }
 
 #[test]
 fn on_a_port_of_its_own_telnet_is_recognised_and_a_bare_console_must_be_named() {
-    let telnet = Tcp::new(CLIENT, "10.0.0.5:2001").open().device(b"\xff\xfd\x18login: ");
-    assert_eq!(told(only(&of(&[telnet], &Options::default())))[1], "1 device: login: ");
-    let bare = Tcp::new(CLIENT, "10.0.0.5:2002").open().device(b"\xfflogin\r\0: ");
-    let error =
-        telnet::import("c", pcap(std::slice::from_ref(&bare)).as_slice(), &Options::default()).unwrap_err();
+    let telnet = TcpBuilder::new(CLIENT, "10.0.0.5:2001").open().device(b"\xff\xfd\x18login: ");
+    assert_eq!(
+        describe_events(single_transcript(&import_connections(&[telnet], &ConsoleOptions::default())))[1],
+        "1 device: login: "
+    );
+    let bare = TcpBuilder::new(CLIENT, "10.0.0.5:2002").open().device(b"\xfflogin\r\0: ");
+    let error = telnet::import("c", pcap(std::slice::from_ref(&bare)).as_slice(), &ConsoleOptions::default())
+        .unwrap_err();
     assert!(error.to_string().contains("contains no telnet (4 packets read"), "{error}");
-    let named = Options { port: Some(2002), ..Options::default() };
-    assert_eq!(told(only(&of(&[bare], &named)))[1], "1 device= ff6c6f67696e0d003a20", "nothing is left out");
-    let ssh = Tcp::new(CLIENT, "10.0.0.5:2002").open().device(b"SSH-2.0-x\r\n");
+    let named = ConsoleOptions { port: Some(2002), ..ConsoleOptions::default() };
+    assert_eq!(
+        describe_events(single_transcript(&import_connections(&[bare], &named)))[1],
+        "1 device= ff6c6f67696e0d003a20",
+        "nothing is left out"
+    );
+    let ssh = TcpBuilder::new(CLIENT, "10.0.0.5:2002").open().device(b"SSH-2.0-x\r\n");
     let error = telnet::import("c", pcap(&[ssh]).as_slice(), &named).unwrap_err().to_string();
     assert!(error.contains("is SSH, which is encrypted"), "{error}");
 }
@@ -204,23 +214,32 @@ fn on_a_port_of_its_own_telnet_is_recognised_and_a_bare_console_must_be_named() 
 #[test]
 fn a_long_session_is_kept_whole_and_what_is_no_telnet_beside_it_is_not() {
     let device = "10.0.0.5:2001";
-    let mut telnet = Tcp::new(CLIENT, device).open().device(b"\xff\xfd\x18> ");
-    let mut other = Tcp::new(CLIENT, "10.0.0.6:7789").open();
+    let mut telnet = TcpBuilder::new(CLIENT, device).open().device(b"\xff\xfd\x18> ");
+    let mut other = TcpBuilder::new(CLIENT, "10.0.0.6:7789").open();
     for _ in 0..200 {
         (telnet, other) = (telnet.agent(b"st\r").device(b"st\r\n> "), other.agent(b"a block of a disk"));
     }
-    let imported = of(&[other, telnet], &Options::default());
-    assert_eq!(told(only(&imported)).iter().filter(|line| line.ends_with(" agent: st\\r")).count(), 200);
+    let imported = import_connections(&[other, telnet], &ConsoleOptions::default());
+    assert_eq!(
+        describe_events(single_transcript(&imported))
+            .iter()
+            .filter(|line| line.ends_with(" agent: st\\r"))
+            .count(),
+        200
+    );
 }
 
 #[test]
 fn known_secrets_are_masked_wherever_they_stand() {
-    let told_by_device = Tcp::new(CLIENT, DEVICE).open().device(b"community=").device(b"c0mm");
+    let told_by_device = TcpBuilder::new(CLIENT, DEVICE).open().device(b"community=").device(b"c0mm");
     let told_by_device = told_by_device.device(b"unity\r\n");
     let secrets = Scan::new().with("password", "c0mmunity");
-    let imported = of(&[told_by_device], &Options { secrets: secrets.clone(), ..Options::default() });
-    assert_eq!(told(only(&imported))[1], "1 device: community=********\\r\\n");
-    assert_eq!(only(&imported).find_leaks(&secrets), []);
+    let imported = import_connections(
+        &[told_by_device],
+        &ConsoleOptions { secrets: secrets.clone(), ..ConsoleOptions::default() },
+    );
+    assert_eq!(describe_events(single_transcript(&imported))[1], "1 device: community=********\\r\\n");
+    assert_eq!(single_transcript(&imported).find_leaks(&secrets), []);
 }
 
 proptest! {
@@ -228,7 +247,7 @@ proptest! {
 
     #[test]
     fn a_capture_cut_off_anywhere_or_damaged_gives_what_can_be_read(cut in any::<u16>(), at in any::<u16>(), byte in any::<u8>()) {
-        let said = Tcp::new(CLIENT, DEVICE).open().device(b"\xff\xfb\x01login: ").agent(b"lab\r\n").device(b"> ").end(false, "F");
+        let said = TcpBuilder::new(CLIENT, DEVICE).open().device(b"\xff\xfb\x01login: ").agent(b"lab\r\n").device(b"> ").end(false, "F");
         let mut bytes = pcap(&[said]);
         let cut = usize::from(cut) % (bytes.len() + 1);
         let at = usize::from(at) % bytes.len();
@@ -236,14 +255,14 @@ proptest! {
             if damage {
                 bytes[at] ^= byte;
             }
-            if let Ok(imported) = telnet::import("c", &bytes[..cut], &Options::default()) {
+            if let Ok(imported) = telnet::import("c", &bytes[..cut], &ConsoleOptions::default()) {
                 for dialogue in &imported.dialogues {
                     let text = dialogue.transcript.canonical();
                     prop_assert_eq!(&Transcript::parse("t", &text).unwrap().canonical(), &text);
                 }
             }
         }
-        let _ = import("c", &bytes[..cut], &fencelab_recorder::import::pcap::Options::new(common::ipmi(&[])));
+        let _ = import("c", &bytes[..cut], &fencelab_recorder::import::pcap::CaptureOptions::new(common::ipmi(&[])));
     }
 }
 
@@ -251,12 +270,12 @@ proptest! {
 #[test]
 fn what_stands_beside_the_packets_keeps_no_capture_from_being_imported() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/files");
-    let read = |bytes: &[u8]| telnet::import("f", bytes, &Options::default()).unwrap();
+    let read = |bytes: &[u8]| telnet::import("f", bytes, &ConsoleOptions::default()).unwrap();
     let file = |name: &str| std::fs::read(folder.join(name)).unwrap();
     // The length of the checksum in the type of the link; picoseconds; a reserved field.
-    let expected = told(only(&read(&file("fcs-length.pcap"))));
+    let expected = describe_events(single_transcript(&read(&file("fcs-length.pcap"))));
     for name in ["picoseconds.pcapng", "reserved-field.pcapng"] {
-        assert_eq!(told(only(&read(&file(name)))), expected, "{name}");
+        assert_eq!(describe_events(single_transcript(&read(&file(name)))), expected, "{name}");
     }
     assert!(expected.len() > 4, "{expected:?}");
     // Secrets of 2 MiB, and a name that is not UTF-8, before the packets.
@@ -269,5 +288,8 @@ fn what_stands_beside_the_packets_keeps_no_capture_from_being_imported() {
     let names = block(4, b"\x01\0\x08\0\x0a\0\0\x01\xff\xfe\xfd\0\0\0\0\0");
     let more = [&whole[..section], &block(10, &vec![7; 2 << 20]), &names, &whole[section..]].concat();
     let imported = read(&more);
-    assert_eq!((told(only(&imported)), imported.warnings), (expected, read(&whole).warnings));
+    assert_eq!(
+        (describe_events(single_transcript(&imported)), imported.warnings),
+        (expected, read(&whole).warnings)
+    );
 }

@@ -5,15 +5,17 @@ use std::fmt::Write as _;
 use crate::common::{assert_clean, communities};
 use fencelab_peers::captures;
 use fencelab_recorder::export::snmprec;
-use fencelab_recorder::import::walk::{Format, Imported, OBJECTS, Options, import, import_file};
+use fencelab_recorder::import::walk::{
+    OBJECTS, WalkFormat, WalkImport, WalkImportOptions, import, import_file,
+};
 use fencelab_transcript::{Body, Event, Kind, Mark, Side, Transcript};
 use fencelab_wire::snmp::{self, Binding, Value, body, walk};
 
-fn options() -> Options {
-    Options::new(communities(&[]))
+fn options() -> WalkImportOptions {
+    WalkImportOptions::new(communities(&[]))
 }
 
-fn read(text: &str) -> Imported {
+fn read(text: &str) -> WalkImport {
     import("walk", text.as_bytes(), &options()).unwrap_or_else(|error| panic!("{error}"))
 }
 
@@ -46,7 +48,7 @@ fn private_subtree<'a>(warning: &'a str, file: &str) -> Option<&'a str> {
 fn recorded_walks_import_and_export_again() {
     for path in captures::all("snmprec") {
         let name = path.display().to_string();
-        let Imported { transcript, objects, warnings } = import_file(&path, &options()).unwrap();
+        let WalkImport { transcript, objects, warnings } = import_file(&path, &options()).unwrap();
         let text = std::fs::read_to_string(&path).unwrap();
         let lines = text.lines().filter(|line| !line.starts_with('#') && !line.trim().is_empty()).count();
         let skipped = warnings.iter().filter(|warning| warning.ends_with("the line is skipped")).count();
@@ -84,7 +86,7 @@ fn a_walk_stands_between_two_marks_and_the_format_is_told_by_the_bytes() {
         let is_mark = |event: &Event, phase: &str| matches!(&event.kind, Kind::Mark(mark) if mark.phase == phase && mark.action.as_deref() == Some("walk"));
         assert!(is_mark(&events[0], Mark::BEGIN) && is_mark(&events[events.len() - 1], Mark::END));
     }
-    let forced = Options { format: Some(Format::Snmprec), ..options() };
+    let forced = WalkImportOptions { format: Some(WalkFormat::Snmprec), ..options() };
     assert!(import("walk", b".1.3.6.1 = INTEGER: 1\n", &forced).is_err());
 }
 
@@ -92,7 +94,7 @@ fn a_walk_stands_between_two_marks_and_the_format_is_told_by_the_bytes() {
 fn broken_lines_are_told_with_their_number_and_skipped() {
     let text = "1.3.6.1.2.1.1.1.0|4|fine\nnonsense\n1.3.6.1.2.1.1.2.0|2|not a number\n\n# a remark\n\
                 1.3.6.1.2.1.1.5.0|4x|6162zz\n1.3.6.1.2.1.1.6.0|4x|6162\n1.3.6.99999999999.1|2|1\n1.3.6.1.2.1.1.7.0|999|1\n";
-    let Imported { transcript, objects, warnings } = read(text);
+    let WalkImport { transcript, objects, warnings } = read(text);
     assert_eq!(objects, 2, "{transcript}");
     let lines: Vec<&str> = warnings.iter().filter_map(|warning| warning.split(':').nth(1)).collect();
     assert_eq!(lines, ["2", "3", "6", "8", "9"], "{warnings:?}");
@@ -171,7 +173,7 @@ fn a_known_community_in_a_walk_is_masked_in_every_form() {
     let text = "1.3.6.1.4.1.318.2.4.1.2.1|4|Zebra-9x\n1.3.6.1.4.1.318.2.4.1.2.2|4x|005a656272612d3978ff\n";
     let index = "90.101.98.114.97.45.57.120";
     let text = format!("{text}1.3.6.1.6.3.16.1.2.1.5.{index}|2|1\n");
-    let imported = import("walk", text.as_bytes(), &Options::new(link.clone())).unwrap();
+    let imported = import("walk", text.as_bytes(), &WalkImportOptions::new(link.clone())).unwrap();
     assert!(!imported.transcript.canonical().contains(index), "{}", imported.transcript);
     assert_clean("walk", &imported.transcript, &link);
     let words = imported.transcript.canonical();

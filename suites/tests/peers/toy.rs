@@ -13,8 +13,8 @@ use fencelab_devices::{Credentials, Device, DeviceLogin, DeviceSpec, Power};
 use fencelab_hardware::guard::{DropReason, Guard, SwitchPermit};
 use fencelab_hardware::inventory::RealDevice;
 use fencelab_link::Target;
-use fencelab_recorder::Tape;
-use fencelab_recorder::proxy::Proxy;
+use fencelab_recorder::RedactingWriter;
+use fencelab_recorder::proxy::RecordingProxy;
 use fencelab_serve::BoundEndpoint;
 use fencelab_suites::{Action, AgentChoice, Class, Plan, Property, Suite, run_plan};
 use fencelab_transcript::scan::Scan;
@@ -59,9 +59,9 @@ fn a_new_protocol_is_emulated_recorded_and_replayed() {
 
     let served = serve(Toy::default());
     let header = Header::new(DeviceIdentity::new("ACME", "toy"), link().info(Some(served.address.port())));
-    let tape = Tape::create(&path, header, Scan::new()).unwrap();
-    let proxy = Proxy::start(anywhere(), served.address, link(), tape).unwrap();
-    let at = proxy.place().address().unwrap();
+    let tape = RedactingWriter::create(&path, header, Scan::new()).unwrap();
+    let proxy = RecordingProxy::start(anywhere(), served.address, link(), tape).unwrap();
+    let at = proxy.location().address().unwrap();
     assert_eq!([fence("status", at), fence("off", at), fence("status", at)], [0, 0, 2]);
     assert_eq!(served.with(|device, now| device.plant().power_at("1", now)), Some(Power::Off));
     proxy.finish().unwrap();

@@ -18,7 +18,7 @@ use fencelab_link::memory::{MemoryWorld, Peer};
 use fencelab_link::{World, live::LiveWorld};
 use fencelab_peers::{HANG_LIMIT, captures};
 use fencelab_recorder::import::walk;
-use fencelab_recorder::{Proxy, Tape};
+use fencelab_recorder::{RecordingProxy, RedactingWriter};
 use fencelab_serve::BoundEndpoint;
 use fencelab_suites::{Plan, Suite, run_plan};
 use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, LinkInfo, Mark, Side, Transcript};
@@ -272,7 +272,7 @@ fn a_walk_and_one_outlet_are_enough() {
 fn learn_from_walk(path: &Path, last_name: &str) {
     let bytes = std::fs::read(path).unwrap();
     let lines = bytes.split(|byte| *byte == b'\n').count();
-    let mut options = walk::Options::new(fencelab_recorder::link::snmp::link(vec![]));
+    let mut options = walk::WalkImportOptions::new(fencelab_recorder::link::snmp::link(vec![]));
     options.device = Some(DeviceIdentity::new("APC", "AP7902B"));
     let imported = walk::import("walk.snmprec", &bytes, &options).unwrap();
     let walk = NamedTranscript { name: "walk.jsonl".to_owned(), transcript: imported.transcript };
@@ -354,9 +354,10 @@ fn through_the_proxy(runtime: &tokio::runtime::Runtime, spec: &Arc<DeviceSpec>, 
     let link = fencelab_recorder::link::snmp::link(vec![]);
     let header = Header::new(DeviceIdentity::new("test", "device"), link.info(None));
     let memory = Memory::default();
-    let tape = Tape::to(Box::new(memory.clone()), header, link.secrets().clone()).unwrap();
-    let proxy = Proxy::start(anywhere, served.address, link, tape).unwrap();
-    let address = proxy.place().address().unwrap();
+    let tape =
+        RedactingWriter::from_writer(Box::new(memory.clone()), header, link.secrets().clone()).unwrap();
+    let proxy = RecordingProxy::start(anywhere, served.address, link, tape).unwrap();
+    let address = proxy.location().address().unwrap();
     let host = address.ip();
     let port = address.port();
     let seconds = HANG_LIMIT.as_secs();

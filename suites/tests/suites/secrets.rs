@@ -9,11 +9,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use fencelab_devices::{Credentials, Device, DeviceSpec};
-use fencelab_recorder::Tape;
-use fencelab_recorder::dialogues::{Dialogues, Said};
-use fencelab_recorder::import::console::Options;
+use fencelab_recorder::RedactingWriter;
+use fencelab_recorder::dialogues::{StreamEvent, StreamTranscriber};
+use fencelab_recorder::import::console::ConsoleOptions;
 use fencelab_recorder::import::har;
-use fencelab_recorder::link::{Carries, Link, console, web};
+use fencelab_recorder::link::{DeviceLink, LinkKind, console, web};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, LinkInfo, Map, Side, Transcript};
 use fencelab_wire::http::coding::Coding;
@@ -174,28 +174,28 @@ fn password() -> impl Strategy<Value = String> {
 }
 
 /// Records turns as the recorder does, each pair over its own connection if `reconnects` is set.
-fn record(link: &Link, turns: &[(Side, Vec<u8>)], read: usize, reconnects: bool) -> Transcript {
+fn record(link: &DeviceLink, turns: &[(Side, Vec<u8>)], read: usize, reconnects: bool) -> Transcript {
     let folder = tempfile::tempdir().unwrap();
     let at = Duration::ZERO;
     let path = folder.path().join("t.jsonl");
-    let Carries::Streams(streams) = link.carries() else { panic!("{link:?}") };
+    let LinkKind::Streams(streams) = link.kind() else { panic!("{link:?}") };
     let header = Header::new(DeviceIdentity::new("V", "M"), link.info(Some(80)));
-    let mut tape = Tape::create(&path, header, Scan::new()).unwrap();
-    let mut dialogues = Dialogues::new(streams, &Scan::new());
-    let mut write = |dialogues: &mut Dialogues, stream: u64, said: Said| {
-        dialogues.hear(at, stream, said);
-        let events = dialogues.ready(at);
-        tape.know(&dialogues.take_secrets());
+    let mut tape = RedactingWriter::create(&path, header, Scan::new()).unwrap();
+    let mut dialogues = StreamTranscriber::new(streams, &Scan::new());
+    let mut write = |dialogues: &mut StreamTranscriber, stream: u64, said: StreamEvent| {
+        dialogues.handle_event(at, stream, said);
+        let events = dialogues.take_ready(at);
+        tape.add_secrets(&dialogues.take_secrets());
         events.into_iter().for_each(|event| tape.record(event).unwrap());
     };
     for (stream, turns) in (1..).zip(turns.chunks(if reconnects { 2 } else { turns.len() })) {
-        write(&mut dialogues, stream, Said::Begins(Map::new()));
+        write(&mut dialogues, stream, StreamEvent::Begins(Map::new()));
         for (side, bytes) in turns {
             bytes
                 .chunks(read)
-                .for_each(|piece| write(&mut dialogues, stream, Said::Bytes(*side, piece.to_vec())));
+                .for_each(|piece| write(&mut dialogues, stream, StreamEvent::Bytes(*side, piece.to_vec())));
         }
-        write(&mut dialogues, stream, Said::Ends(Side::Agent, Map::new()));
+        write(&mut dialogues, stream, StreamEvent::Ends(Side::Agent, Map::new()));
     }
     tape.finish().unwrap();
     assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 1);
@@ -265,7 +265,7 @@ proptest! {
             "response": {"status": 200, "content": {"text": pair[1]}},
         });
         let archive = json!({"log": {"entries": writing.contents(&real).chunks(2).map(entry).collect::<Vec<_>>()}});
-        let imported = har::import("a.har", archive.to_string().as_bytes(), &Options::default()).unwrap();
+        let imported = har::import("a.har", archive.to_string().as_bytes(), &ConsoleOptions::default()).unwrap();
         prop_assert_eq!(contents(&imported.dialogues["pdu"].events), writing.contents(MASK));
     }
 
@@ -291,7 +291,7 @@ proptest! {
         let folder = tempfile::tempdir().unwrap();
         let path: &Path = &folder.path().join("t.jsonl");
         let header = Header::new(DeviceIdentity::new("V", "M"), LinkInfo::new("ipmi", "udp", 623));
-        let mut tape = Tape::create(path, header, Scan::new().with("password", &real)).unwrap();
+        let mut tape = RedactingWriter::create(path, header, Scan::new().with("password", &real)).unwrap();
         events(&real, &hex).into_iter().for_each(|event| tape.record(event).unwrap());
         prop_assert_eq!(Transcript::load(path).unwrap().events, events(MASK, &"x".repeat(hex.len())));
     }

@@ -1,7 +1,7 @@
 //! Imports recorded console sessions.
 
-use fencelab_recorder::import::console::{self, Files, Format, Options};
-use fencelab_recorder::link::{self, Carries};
+use fencelab_recorder::import::console::{self, ConsoleFormat, ConsoleOptions, RecordingPaths};
+use fencelab_recorder::link::{self, LinkKind};
 use fencelab_transcript::turns::Prompts;
 
 use super::{ImportSourceArgs, ImporterKind, LoadedTranscript, warn};
@@ -9,9 +9,13 @@ use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::identity::author_name;
 
 /// Returns the transcripts of a recorded session. An agent's log may yield one for telnet and one for SSH.
-pub(super) fn import(args: &ImportSourceArgs, format: Format) -> Result<Vec<LoadedTranscript>, VerbError> {
+pub(super) fn import(
+    args: &ImportSourceArgs,
+    format: ConsoleFormat,
+) -> Result<Vec<LoadedTranscript>, VerbError> {
     let options = options(args, Some(format))?;
-    let files = Files { file: args.file.clone(), timing: args.timing.clone(), input: args.input.clone() };
+    let files =
+        RecordingPaths { file: args.file.clone(), timing: args.timing.clone(), input: args.input.clone() };
     let imported = console::import_file(&files, &options).or_exit(ExitKind::Input)?;
     warn(&imported.warnings);
     let read = imported.transcripts.into_iter().map(|transcript| LoadedTranscript {
@@ -23,7 +27,10 @@ pub(super) fn import(args: &ImportSourceArgs, format: Format) -> Result<Vec<Load
 }
 
 /// Returns the options for importing a console session.
-pub(super) fn options(args: &ImportSourceArgs, format: Option<Format>) -> Result<Options, VerbError> {
+pub(super) fn options(
+    args: &ImportSourceArgs,
+    format: Option<ConsoleFormat>,
+) -> Result<ConsoleOptions, VerbError> {
     let protocol = match args.link.map(super::ImportLink::importer_kind) {
         Some(ImporterKind::Console(protocol)) => Some(protocol),
         Some(ImporterKind::Datagrams(_) | ImporterKind::Fabric(_)) if format.is_some() => {
@@ -36,11 +43,11 @@ pub(super) fn options(args: &ImportSourceArgs, format: Option<Format>) -> Result
     let logins = crate::protocol::console::read_logins(args.credentials.as_deref())?;
     // All kinds of consoles have the same secrets, so any link will do.
     let link = link::console::telnet(&logins);
-    let prompts = match link.carries() {
-        Carries::Streams(streams) => streams.prompts.clone(),
-        Carries::Datagrams(_) => Prompts::new(),
+    let prompts = match link.kind() {
+        LinkKind::Streams(streams) => streams.prompts.clone(),
+        LinkKind::Datagrams(_) => Prompts::new(),
     };
-    Ok(Options {
+    Ok(ConsoleOptions {
         format,
         protocol,
         port: args.port,

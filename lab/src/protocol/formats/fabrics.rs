@@ -1,7 +1,7 @@
 //! Imports the traffic between the nodes of a cluster from a packet capture.
 
 use fencelab_recorder::fabric::Counter;
-use fencelab_recorder::import::fabric::{self, Fabric, Heard, Options};
+use fencelab_recorder::import::fabric::{self, CaptureEvent, FabricOptions, FabricProtocol};
 use fencelab_recorder::import::pcap::ImportError;
 use fencelab_transcript::scan::Scan;
 
@@ -17,14 +17,14 @@ use crate::terminal::{harmless, print_notice};
 pub(super) fn import(
     args: &ImportSourceArgs,
     capture: &CaptureFile,
-    fabric: Fabric,
+    fabric: FabricProtocol,
 ) -> Result<ImportedTranscript, ImportError> {
-    let options = Options {
+    let options = FabricOptions {
         // Corosync and RoCE have ports of their own, so `--port` applies only if `--link` names the fabric.
         port: args.port.filter(|_| args.link.is_some()),
         device: Some(args.identity.device()),
         by: Some(author_name("import")),
-        ..Options::new(fabric)
+        ..FabricOptions::new(fabric)
     };
     let file = capture.read()?;
     let shown = file.progress_bar();
@@ -52,15 +52,15 @@ fn write_events(
     write: EventSink<'_>,
 ) -> Result<(), VerbError> {
     let mut counter = Counter::new(&capture.header);
-    capture.tell(|heard| {
+    capture.for_each_event(|heard| {
         match heard {
-            Heard::Event(event) => {
+            CaptureEvent::Event(event) => {
                 if let Some(counter) = &mut counter {
                     counter.take(&event);
                 }
                 write(&event)?;
             }
-            Heard::Warning(warning) => shown.print_above(|| print_notice(warning)),
+            CaptureEvent::Warning(warning) => shown.print_above(|| print_notice(warning)),
         }
         Ok::<_, VerbError>(())
     })?;

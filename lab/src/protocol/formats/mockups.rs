@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use fencelab_devices::RedfishResources;
-use fencelab_recorder::import::mockup::{self, Mockup};
+use fencelab_recorder::import::mockup::{self, RedfishMockup};
 
 use super::{ImportSourceArgs, consoles, device_folder};
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -30,7 +30,7 @@ pub(super) fn write_device(args: &ImportSourceArgs) -> Result<ExitKind, VerbErro
     };
     let secrets = consoles::options(args, None)?.secrets;
     let read = mockup::read(&args.file, &secrets).map_err(|error| anyhow!("{name}: {error}"));
-    let Mockup { resources, credit, warnings } = read.or_exit(ExitKind::Input)?;
+    let RedfishMockup { resources, credit, warnings } = read.or_exit(ExitKind::Input)?;
     warnings.iter().for_each(print_notice);
     let Some(resources) = RedfishResources::new(resources) else {
         let words = format!("{name}: none of its systems can be switched, so it is no fencing device");

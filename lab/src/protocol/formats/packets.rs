@@ -77,13 +77,13 @@ fn found_nothing(errors: Vec<pcap::ImportError>) -> VerbError {
 fn import_datagrams(
     args: &ImportSourceArgs,
     capture: &CaptureFile,
-    link: fencelab_recorder::Link,
+    link: fencelab_recorder::DeviceLink,
 ) -> Result<Vec<ImportedTranscript>, pcap::ImportError> {
-    let options = pcap::Options {
+    let options = pcap::CaptureOptions {
         port: args.port,
         device: Some(args.identity.device()),
         by: Some(author_name("import")),
-        ..pcap::Options::new(link)
+        ..pcap::CaptureOptions::new(link)
     };
     let found = pcap::survey(&capture.name, capture.read()?, &options)?;
     warn(&found.warnings);
@@ -94,7 +94,7 @@ fn import_datagrams(
             options.link.protocol().name()
         );
     }
-    let imported = |dialogue: pcap::Spooled| ImportedTranscript {
+    let imported = |dialogue: pcap::SpooledDialogue| ImportedTranscript {
         of: dialogue.device.to_string(),
         header: dialogue.header.clone(),
         secrets: options.link.secrets().clone(),
@@ -105,11 +105,11 @@ fn import_datagrams(
 
 fn import_streams(
     capture: &CaptureFile,
-    options: &console::Options,
+    options: &console::ConsoleOptions,
 ) -> Result<Vec<ImportedTranscript>, pcap::ImportError> {
     let found = telnet::import(&capture.name, capture.read()?, options)?;
     warn(&found.warnings);
-    let imported = |pcap::Dialogue { device, transcript }| {
+    let imported = |pcap::DeviceDialogue { device, transcript }| {
         LoadedTranscript { of: device.to_string(), transcript, secrets: options.secrets.clone() }.into()
     };
     Ok(found.dialogues.into_iter().map(imported).collect())

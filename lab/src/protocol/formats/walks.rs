@@ -16,15 +16,15 @@ use crate::terminal::print_notice;
 /// Imports a walk, which yields one transcript.
 pub(super) fn import(
     args: &ImportSourceArgs,
-    format: Option<walk::Format>,
+    format: Option<walk::WalkFormat>,
 ) -> Result<Vec<LoadedTranscript>, VerbError> {
     let link = LinkName::Snmp.with_logins(args.credentials.as_deref())?;
     let secrets = link.secrets().clone();
-    let options = walk::Options {
+    let options = walk::WalkImportOptions {
         format,
         device: Some(args.identity.device()),
         by: Some(author_name("import")),
-        ..walk::Options::new(link)
+        ..walk::WalkImportOptions::new(link)
     };
     let imported = walk::import_file(&args.file, &options).or_exit(ExitKind::Input)?;
     for warning in &imported.warnings {
@@ -75,8 +75,10 @@ pub(super) fn write_device(
 
 /// Imports a walk that `learn` was given in place of a transcript.
 pub(crate) fn import_for_learning(file: &Path) -> Result<Transcript, VerbError> {
-    let options =
-        walk::Options { by: Some(author_name("learn")), ..walk::Options::new(link::snmp::link(Vec::new())) };
+    let options = walk::WalkImportOptions {
+        by: Some(author_name("learn")),
+        ..walk::WalkImportOptions::new(link::snmp::link(Vec::new()))
+    };
     let imported = walk::import_file(file, &options).or_exit(ExitKind::Input)?;
     for warning in &imported.warnings {
         print_notice(warning);

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use fencelab_link::Target;
 use fencelab_link::live::LiveWorld;
-use fencelab_recorder::walk::{self, Standing, Walk, Walked};
-use fencelab_recorder::{Link, Tape};
+use fencelab_recorder::walk::{self, WalkProgress, WalkSettings, WalkSummary};
+use fencelab_recorder::{DeviceLink, RedactingWriter};
 use fencelab_wire::snmp::manager::Config;
 use fencelab_wire::snmp::tap::Credential;
 use fencelab_wire::snmp::usm::Level;
@@ -54,13 +54,13 @@ impl WalkArgs {
         device: &str,
         credentials: Option<&Path>,
         path: &Path,
-        start: impl FnOnce(&Link, u16) -> Result<Tape, VerbError>,
+        start: impl FnOnce(&DeviceLink, u16) -> Result<RedactingWriter, VerbError>,
     ) -> Result<ExitKind, VerbError> {
         if link != LinkName::Snmp {
             return Err(VerbError::new(ExitKind::Usage, "only SNMP agents can be walked; say --link snmp"));
         }
         let login = choose_login(super::logins::read_logins(credentials)?, self.snmp_version)?;
-        let walk = Walk { any_order: self.any_order, ..Walk::new(login, self.walk.clone()) };
+        let walk = WalkSettings { any_order: self.any_order, ..WalkSettings::new(login, self.walk.clone()) };
         let device = address::resolve(device, 161)?;
         let mut tape = start(&walk.link(), device.port())?;
 
@@ -132,7 +132,7 @@ impl WalkSpinner {
         Self { spinner, last: Instant::now() }
     }
 
-    fn show(&mut self, standing: &Standing<'_>) {
+    fn show(&mut self, standing: &WalkProgress<'_>) {
         match &self.spinner {
             Some(spinner) => {
                 spinner.set_message(format!("{} objects, at {}", standing.objects, standing.at));
@@ -153,7 +153,7 @@ impl WalkSpinner {
     }
 }
 
-fn print_summary(path: &Path, walked: &Walked) {
+fn print_summary(path: &Path, walked: &WalkSummary) {
     for warning in &walked.warnings {
         print_notice(warning);
     }

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::process::ExitStatus;
 
-use fencelab_recorder::Place;
-use fencelab_recorder::proxy::Summary;
-use fencelab_recorder::run::{Intent, exit_code};
+use fencelab_recorder::ListenLocation;
+use fencelab_recorder::proxy::RecordingSummary;
+use fencelab_recorder::run::{CommandIntent, exit_code};
 use fencelab_transcript::{Body, Kind, Transcript, review};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -16,7 +16,7 @@ use crate::terminal::print_notice;
 pub(super) struct EmptyRecording<'a> {
     pub(super) device: &'a str,
     /// Where the recorder listened.
-    pub(super) place: &'a Place,
+    pub(super) place: &'a ListenLocation,
     pub(super) link: LinkName,
     /// How the command ended, if there was one.
     pub(super) ended: Option<ExitStatus>,
@@ -24,7 +24,7 @@ pub(super) struct EmptyRecording<'a> {
 
 impl EmptyRecording<'_> {
     /// Returns an error that says why nothing was recorded, and what to do.
-    pub(super) fn failure(&self, command: &[String], summary: &Summary) -> VerbError {
+    pub(super) fn failure(&self, command: &[String], summary: &RecordingSummary) -> VerbError {
         let Self { device, place, link, .. } = self;
         let words = match &summary.unreachable {
             _ if summary.clients == 0 => self.describe_no_client(command),
@@ -38,8 +38,8 @@ impl EmptyRecording<'_> {
     fn describe_no_client(&self, command: &[String]) -> String {
         let place = self.place;
         let (placeholders, needed) = match place {
-            Place::Address(_) => ("{host} and {port}", ["{host}", "{port}"]),
-            Place::Path(_) => ("{path}", ["{path}"; 2]),
+            ListenLocation::Address(_) => ("{host} and {port}", ["{host}", "{port}"]),
+            ListenLocation::Path(_) => ("{path}", ["{path}"; 2]),
         };
         if command.is_empty() {
             return format!("no client connected to the recorder at {place}");
@@ -61,8 +61,8 @@ impl EmptyRecording<'_> {
 pub(super) fn report(
     path: &Path,
     link: LinkName,
-    summary: &Summary,
-    intent: &Intent,
+    summary: &RecordingSummary,
+    intent: &CommandIntent,
 ) -> Result<(), VerbError> {
     let transcript = Transcript::load(path).or_exit(ExitKind::System)?;
     let unread = transcript

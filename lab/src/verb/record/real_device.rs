@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
 
 use fencelab_recorder::proxy::DeviceAddress;
-use fencelab_recorder::{Link, Proxy, Tape};
+use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter};
 use fencelab_wire::serial::Line;
 
 use super::RecordArgs;
@@ -22,7 +22,7 @@ pub(super) enum RecordedDevice {
 
 impl RecordedDevice {
     /// Returns the device that `--device` names, and the link to it.
-    pub(super) fn from_args(args: &RecordArgs) -> Result<(Self, Link), VerbError> {
+    pub(super) fn from_args(args: &RecordArgs) -> Result<(Self, DeviceLink), VerbError> {
         let credentials = args.credentials.as_deref();
         if args.link == LinkName::Serial {
             let (path, line) = parse_serial_port(&args.device)?;
@@ -48,10 +48,17 @@ impl RecordedDevice {
     }
 
     /// Starts the proxy in front of it.
-    pub(super) fn proxy(&self, args: &RecordArgs, link: Link, tape: Tape) -> Result<Proxy, VerbError> {
+    pub(super) fn proxy(
+        &self,
+        args: &RecordArgs,
+        link: DeviceLink,
+        tape: RedactingWriter,
+    ) -> Result<RecordingProxy, VerbError> {
         match self {
-            Self::At(address) => Proxy::start(args.listen, named(&args.device, *address), link, tape),
-            Self::Port(path, _) => Proxy::at_port(path, link, tape),
+            Self::At(address) => {
+                RecordingProxy::start(args.listen, named(&args.device, *address), link, tape)
+            }
+            Self::Port(path, _) => RecordingProxy::start_serial(path, link, tape),
         }
         .or_exit(ExitKind::Network)
     }

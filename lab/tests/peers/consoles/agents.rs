@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::thread;
 
 use fencelab_devices::ConsoleCarrier;
-use fencelab_recorder::link::console::Login;
+use fencelab_recorder::link::console::ConsoleCredential;
 use fencelab_transcript::{Kind, Mark, Side};
 
 use super::device::{EmulatedConsole, PASSWORD, ProxyRecording, STRANGER, link, login, sent_text};
@@ -54,7 +54,7 @@ impl ConsoleAgentTest {
         });
     }
 
-    fn run_with(&self, logins: &[Login]) {
+    fn run_with(&self, logins: &[ConsoleCredential]) {
         let direct = EmulatedConsole::start(self.device, self.carrier);
         let recorded = EmulatedConsole::start(self.device, self.carrier);
         let recording = ProxyRecording::start(recorded.served.address, link(self.carrier, logins));
@@ -109,7 +109,7 @@ impl ConsoleAgentTest {
 
 /// Runs an agent without the proxy, and returns its exit code.
 fn run_without_proxy(words: &[String], device: SocketAddr) -> Option<i32> {
-    let words = fencelab_recorder::Place::Address(device).filled_in(words);
+    let words = fencelab_recorder::ListenLocation::Address(device).substitute(words);
     let ran = Command::new(&words[0]).args(&words[1..]).stdin(Stdio::null()).output();
     ran.unwrap_or_else(|error| panic!("{}: {error}; install fence-agents", words[0])).status.code()
 }

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use fencelab_devices::spec::DeviceSpec;
 use fencelab_devices::{ConsoleCarrier, Credentials, Device, Power, corpus};
 use fencelab_peers::HANG_LIMIT;
-use fencelab_recorder::link::console::{self, Login};
-use fencelab_recorder::{Link, Proxy, Tape, run};
+use fencelab_recorder::link::console::{self, ConsoleCredential};
+use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter, run};
 use fencelab_serve::BoundEndpoint;
 use fencelab_transcript::lint::{self, Rules, Severity};
 use fencelab_transcript::{Body, DeviceIdentity, Header, Kind, Side, Transcript};
@@ -73,11 +73,15 @@ pub(crate) fn load_spec(id: &str) -> DeviceSpec {
 }
 
 /// Returns the device's login, as a person would give it to `record`.
-pub(crate) fn login() -> Login {
-    Login { user: Some("lab".to_owned()), password: Some(PASSWORD.into()), ..Login::default() }
+pub(crate) fn login() -> ConsoleCredential {
+    ConsoleCredential {
+        user: Some("lab".to_owned()),
+        password: Some(PASSWORD.into()),
+        ..ConsoleCredential::default()
+    }
 }
 
-pub(crate) fn link(carrier: ConsoleCarrier, logins: &[Login]) -> Link {
+pub(crate) fn link(carrier: ConsoleCarrier, logins: &[ConsoleCredential]) -> DeviceLink {
     match carrier {
         ConsoleCarrier::Ssh => console::ssh(logins).unwrap(),
         _ => console::telnet(logins),
@@ -86,26 +90,30 @@ pub(crate) fn link(carrier: ConsoleCarrier, logins: &[Login]) -> Link {
 
 /// A running recording proxy, with a folder for its transcript.
 pub(crate) struct ProxyRecording {
-    pub(crate) proxy: Proxy,
+    pub(crate) proxy: RecordingProxy,
     pub(crate) folder: tempfile::TempDir,
-    link: Link,
+    link: DeviceLink,
 }
 
 impl ProxyRecording {
-    pub(crate) fn start(device: SocketAddr, link: Link) -> Self {
-        Self::with_proxy(link, |link, tape| Proxy::start(anywhere(), device, link, tape).unwrap())
+    pub(crate) fn start(device: SocketAddr, link: DeviceLink) -> Self {
+        Self::with_proxy(link, |link, tape| RecordingProxy::start(anywhere(), device, link, tape).unwrap())
     }
 
-    pub(crate) fn at_port(port: &Path, link: Link) -> Self {
-        Self::with_proxy(link, |link, tape| Proxy::at_port(port, link, tape).unwrap())
+    pub(crate) fn at_port(port: &Path, link: DeviceLink) -> Self {
+        Self::with_proxy(link, |link, tape| RecordingProxy::start_serial(port, link, tape).unwrap())
     }
 
-    fn with_proxy(link: Link, proxy: impl FnOnce(Link, Tape) -> Proxy) -> Self {
+    fn with_proxy(
+        link: DeviceLink,
+        proxy: impl FnOnce(DeviceLink, RedactingWriter) -> RecordingProxy,
+    ) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let captured = Some(fencelab_recorder::tape::captured_now());
         let header =
             Header { captured, ..Header::new(DeviceIdentity::new("test", "console"), link.info(None)) };
-        let tape = Tape::create(&folder.path().join("t.jsonl"), header, link.secrets().clone()).unwrap();
+        let tape =
+            RedactingWriter::create(&folder.path().join("t.jsonl"), header, link.secrets().clone()).unwrap();
         let proxy = proxy(link.clone(), tape);
         Self { proxy, folder, link }
     }

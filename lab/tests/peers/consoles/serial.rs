@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use fencelab_devices::{ConsoleCarrier, Credentials, Device, Power};
 use fencelab_peers::terminal::{self, wait_for};
-use fencelab_recorder::Place;
+use fencelab_recorder::ListenLocation;
 use fencelab_recorder::link::console;
 use fencelab_serve::{DeviceHandle, PtyEndpoint};
 use fencelab_transcript::{Kind, Side, Transcript};
@@ -41,7 +41,7 @@ impl SerialDevice {
 }
 
 fn picocom(recording: &ProxyRecording, speed: &str) -> PtySession {
-    let Place::Path(path) = recording.proxy.place() else { panic!("a line has no address") };
+    let ListenLocation::Path(path) = recording.proxy.location() else { panic!("a line has no address") };
     let mut command = Command::new("picocom");
     command.args(["--baud", speed, "--nolock"]).arg(path);
     let mut session = terminal::start(command);

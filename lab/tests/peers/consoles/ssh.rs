@@ -7,7 +7,7 @@ use fencelab_devices::ConsoleFace;
 use fencelab_devices::{ConsoleCarrier, Power};
 use fencelab_peers::Sshd;
 use fencelab_peers::terminal::{self, answer, end, wait_for};
-use fencelab_recorder::link::console::{self, Login};
+use fencelab_recorder::link::console::{self, ConsoleCredential};
 use fencelab_transcript::{Event, Kind, Side};
 use serde_json::{Value, json};
 
@@ -18,7 +18,7 @@ fn ssh(recording: &ProxyRecording, user: &str, options: &[&str], command: &[&str
     let mut ssh = Command::new("ssh");
     ssh.env_clear().env("PATH", std::env::var_os("PATH").unwrap_or_default());
     ssh.env("HOME", recording.folder.path()).env("TERM", "vt100");
-    ssh.args(["-F", "none", "-p", &recording.proxy.place().address().unwrap().port().to_string()]);
+    ssh.args(["-F", "none", "-p", &recording.proxy.location().address().unwrap().port().to_string()]);
     ssh.args(STRANGER).args(options).arg(format!("{user}@127.0.0.1")).args(command);
     ssh
 }
@@ -123,7 +123,7 @@ fn a_device_of_any_age_finds_common_ground_with_a_client_of_any_age() {
     for lines in [old, ""] {
         let sshd = Sshd::start(lines);
         let identity = Some(sshd.identity());
-        let link = console::ssh(&[Login { identity, ..Login::default() }]).unwrap();
+        let link = console::ssh(&[ConsoleCredential { identity, ..ConsoleCredential::default() }]).unwrap();
         let recording = ProxyRecording::start(sshd.address, link);
         for cipher in ["aes128-cbc", "aes256-gcm@openssh.com"] {
             let key = sshd.identity().display().to_string();
@@ -156,7 +156,7 @@ fn a_device_of_any_age_finds_common_ground_with_a_client_of_any_age() {
 fn a_terminal_and_its_window_reach_the_device() {
     let sshd = Sshd::start("");
     let identity = Some(sshd.identity());
-    let link = console::ssh(&[Login { identity, ..Login::default() }]).unwrap();
+    let link = console::ssh(&[ConsoleCredential { identity, ..ConsoleCredential::default() }]).unwrap();
     let recording = ProxyRecording::start(sshd.address, link);
     let key = sshd.identity().display().to_string();
     let command = "trap 'stty size; kill $!; exit 3' WINCH; sleep 120 >/dev/null 2>&1 & echo ready; wait";

@@ -6,7 +6,7 @@ use std::time::Duration;
 use fencelab_transcript::Side;
 use fencelab_transcript::redact::PLACEHOLDER;
 
-use super::Step;
+use super::EchoStep;
 
 /// The number of secrets that are searched for in all later bytes. Further lines are masked only where they
 /// were typed, so that the time stays linear.
@@ -28,7 +28,7 @@ pub(super) struct HeldBytes {
 }
 
 impl HeldBytes {
-    pub(super) fn since(&self) -> Option<Duration> {
+    pub(super) fn pending_since(&self) -> Option<Duration> {
         self.pieces.front().map(|(at, ..)| *at)
     }
 
@@ -56,7 +56,7 @@ impl HeldBytes {
     }
 
     /// Returns the steps for all pieces before the one that holds this byte of the agent.
-    pub(super) fn release(&mut self, until: Option<usize>) -> Vec<Step> {
+    pub(super) fn release(&mut self, until: Option<usize>) -> Vec<EchoStep> {
         let mut steps = Vec::new();
         while let Some((_, side, bytes)) = self.pieces.front()
             && (*side == Side::Device || until.is_none_or(|until| self.released + bytes.len() <= until))
@@ -64,22 +64,22 @@ impl HeldBytes {
         {
             self.size -= bytes.len();
             match side {
-                Side::Device => steps.push(Step::Say(at, side, bytes)),
+                Side::Device => steps.push(EchoStep::Say(at, side, bytes)),
                 Side::Agent => self.release_typed(at, &bytes, &mut steps),
             }
         }
         steps
     }
 
-    fn release_typed(&mut self, at: Duration, mut bytes: &[u8], steps: &mut Vec<Step>) {
+    fn release_typed(&mut self, at: Duration, mut bytes: &[u8], steps: &mut Vec<EchoStep>) {
         while !bytes.is_empty() {
             if self.secrets.front().is_some_and(|start| *start <= self.released) {
                 self.secrets.pop_front();
                 self.secret_count += 1;
                 if self.secret_count <= SECRETS_MAX {
-                    steps.push(Step::Secret);
+                    steps.push(EchoStep::Secret);
                 } else if !std::mem::replace(&mut self.is_masking, true) {
-                    steps.extend([Step::Masked, Step::Say(at, Side::Agent, PLACEHOLDER.into())]);
+                    steps.extend([EchoStep::Masked, EchoStep::Say(at, Side::Agent, PLACEHOLDER.into())]);
                 }
             }
             let next = self.secrets.front().map_or(usize::MAX, |start| start.saturating_sub(self.released));
@@ -89,7 +89,7 @@ impl HeldBytes {
                 let end = part.iter().position(|byte| matches!(byte, b'\r' | b'\n'));
                 (self.is_masking, part) = (end.is_none(), &part[end.unwrap_or(part.len())..]);
             }
-            steps.extend((!part.is_empty()).then(|| Step::Say(at, Side::Agent, part.to_vec())));
+            steps.extend((!part.is_empty()).then(|| EchoStep::Say(at, Side::Agent, part.to_vec())));
         }
     }
 }

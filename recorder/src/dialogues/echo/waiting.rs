@@ -81,7 +81,7 @@ impl WaitingLines {
 
     /// Removes the longest line with which the device's text ends. Returns an older line if the device has
     /// now clearly skipped it.
-    pub(super) fn echoed(&mut self, words: &str) -> Option<TypedLine> {
+    pub(super) fn remove_echoed(&mut self, words: &str) -> Option<TypedLine> {
         let mut ends =
             self.lengths.keys().rev().filter_map(|length| words.get(words.len().checked_sub(*length)?..));
         let end = ends.find(|end| self.starts.contains_key(*end));

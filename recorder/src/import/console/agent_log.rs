@@ -16,9 +16,9 @@ use jiff::civil::DateTime;
 use fencelab_transcript::Side;
 use fencelab_transcript::turns::Prompts;
 
-use super::session::{Happened, Session, What};
-use super::source::{Source, lines};
-use records::{Says, records};
+use super::session::{ImportedSession, SessionEvent, SessionEventKind};
+use super::source::{SourceFile, lines};
+use records::{RecordContent, records};
 pub(super) use wrapped::unwrap;
 
 /// Returns whether this is an agent's log, which has a record of something that was run, sent or received.
@@ -30,11 +30,11 @@ pub(super) fn is_agent_log(bytes: &[u8]) -> bool {
     let mut sent = false;
     let mut received = false;
     for record in &records {
-        match record.says(bytes) {
-            Says::Run(_) => run = true,
-            Says::Sent(_) => sent = true,
-            Says::Received(_) => received = true,
-            Says::Else(_) => {}
+        match record.content(bytes) {
+            RecordContent::Run(_) => run = true,
+            RecordContent::Sent(_) => sent = true,
+            RecordContent::Received(_) => received = true,
+            RecordContent::Else(_) => {}
         }
     }
     // Without timestamps, a single such line may well come from a device.
@@ -43,9 +43,9 @@ pub(super) fn is_agent_log(bytes: &[u8]) -> bool {
 }
 
 /// Extracts an agent's log from terminal output, whose lines end in CR LF.
-pub(super) fn on_terminal(session: &Session) -> Option<Vec<u8>> {
+pub(super) fn extract_from_terminal(session: &ImportedSession) -> Option<Vec<u8>> {
     let said = session.events.iter().filter_map(|event| match &event.what {
-        What::Said(Side::Device, bytes) => Some(bytes.as_slice()),
+        SessionEventKind::Said(Side::Device, bytes) => Some(bytes.as_slice()),
         _ => None,
     });
     let shown: Vec<u8> = said.flatten().copied().collect();
@@ -60,7 +60,7 @@ pub(super) fn on_terminal(session: &Session) -> Option<Vec<u8>> {
 /// Removes the carriage return at the end of each record, if the log was saved with the line ends of Windows.
 fn without_added_returns(bytes: &[u8]) -> Option<Vec<u8>> {
     let records = records(bytes);
-    let run = records.iter().find(|record| matches!(record.says(bytes), Says::Run(_)))?;
+    let run = records.iter().find(|record| matches!(record.content(bytes), RecordContent::Run(_)))?;
     lines(&bytes[run.at..]).next().filter(|(_, line)| line.ends_with(b"\r"))?;
     let mut text = Vec::with_capacity(bytes.len());
     let mut from = 0;
@@ -75,54 +75,65 @@ fn without_added_returns(bytes: &[u8]) -> Option<Vec<u8>> {
 
 /// Parses a log into one session for each command that was run. Problems are added to `warnings` with their
 /// position.
-pub(super) fn read(source: Source<'_>, prompts: &Prompts, warnings: &mut Vec<String>) -> Vec<Session> {
+pub(super) fn read(
+    source: SourceFile<'_>,
+    prompts: &Prompts,
+    warnings: &mut Vec<String>,
+) -> Vec<ImportedSession> {
     let restored = without_added_returns(source.bytes);
-    let source = Source { bytes: restored.as_deref().unwrap_or(source.bytes), ..source };
+    let source = SourceFile { bytes: restored.as_deref().unwrap_or(source.bytes), ..source };
     let records = records(source.bytes);
     if let Some(first) = records.first().filter(|first| first.at > 0) {
         warnings.push(format!(
             "{}: what stands before the first record ({} bytes) is no record of a fence agent; it is left out",
-            source.place(0),
+            source.position(0),
             first.at
         ));
     }
     if let Some(last) = records.last().filter(|_| !source.bytes.ends_with(b"\n")) {
-        warnings.push(format!("{}: this record was cut off; the beginning is kept", source.place(last.at)));
+        warnings
+            .push(format!("{}: this record was cut off; the beginning is kept", source.position(last.at)));
     }
     let start = records.first().map(|first| first.time);
     let mut sessions = Vec::new();
     let mut now = Duration::ZERO;
-    let mut reader: Option<Reader<'_>> = None;
+    let mut reader: Option<SessionBuilder<'_>> = None;
     for record in &records {
         // The timestamps are local wall-clock time, which jumps when the clock is set or summer time ends.
         let since = start.map(|start| record.time.duration_since(start)).unwrap_or_default();
         now = now.max(Duration::try_from(since).unwrap_or_default());
-        if let Says::Run(command) = record.says(source.bytes) {
-            sessions.extend(reader.take().map(Reader::finish));
-            reader = Some(Reader::new(now, command, prompts));
+        if let RecordContent::Run(command) = record.content(source.bytes) {
+            sessions.extend(reader.take().map(SessionBuilder::finish));
+            reader = Some(SessionBuilder::new(now, command, prompts));
             continue;
         }
         match &mut reader {
-            Some(reader) => reader.read(now, record.level, record.says(source.bytes)),
-            None if matches!(record.says(source.bytes), Says::Sent(_) | Says::Received(_)) => {
-                warnings
-                    .push(format!("{}: the log begins in the middle of a session", source.place(record.at)));
-                let mut late = Reader::new(now, b"", prompts);
+            Some(reader) => reader.read(now, record.level, record.content(source.bytes)),
+            None if matches!(
+                record.content(source.bytes),
+                RecordContent::Sent(_) | RecordContent::Received(_)
+            ) =>
+            {
+                warnings.push(format!(
+                    "{}: the log begins in the middle of a session",
+                    source.position(record.at)
+                ));
+                let mut late = SessionBuilder::new(now, b"", prompts);
                 late.session.unheard = Some("the log begins in the middle of the session".into());
-                late.session.push(now, What::Lost(Side::Device, None));
-                late.read(now, record.level, record.says(source.bytes));
+                late.session.push(now, SessionEventKind::Lost(Side::Device, None));
+                late.read(now, record.level, record.content(source.bytes));
                 reader = Some(late);
             }
             None => {}
         }
     }
-    sessions.extend(reader.map(Reader::finish));
+    sessions.extend(reader.map(SessionBuilder::finish));
     sessions
 }
 
 /// A builder of one session from the records of a log.
-struct Reader<'a> {
-    session: Session,
+struct SessionBuilder<'a> {
+    session: ImportedSession,
     prompts: &'a Prompts,
     /// Whether the client is telnet and has not printed anything yet. Until then, input is for telnet and not
     /// for the device.
@@ -135,36 +146,45 @@ struct Reader<'a> {
     first_prompt: Option<Vec<u8>>,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> SessionBuilder<'a> {
     fn new(opened: Duration, command: &[u8], prompts: &'a Prompts) -> Self {
         let command = String::from_utf8_lossy(command).into_owned();
         let program = command.split_whitespace().next().unwrap_or_default();
         let before_telnet = program.rsplit('/').next() == Some("telnet");
-        let session = Session { command: Some(command), hears_agent: true, opened, ..Session::default() };
+        let session = ImportedSession {
+            command: Some(command),
+            hears_agent: true,
+            opened,
+            ..ImportedSession::default()
+        };
         Self { session, prompts, before_telnet, sent: Vec::new(), login: false, first_prompt: None }
     }
 
-    fn read(&mut self, at: Duration, level: &str, says: Says<'_>) {
+    fn read(&mut self, at: Duration, level: &str, says: RecordContent<'_>) {
         match says {
-            Says::Sent(bytes) if self.before_telnet => self.session.port = port(bytes).or(self.session.port),
-            Says::Sent(bytes) => self.sent(at, bytes),
-            Says::Received(bytes) => self.received(at, bytes),
-            Says::Else(words) if level == "ERROR" || level == "WARNING" => self.failed(at, words),
-            Says::Else(words) if gave_up(words) => self.failed(at, words),
-            Says::Run(_) | Says::Else(_) => {}
+            RecordContent::Sent(bytes) if self.before_telnet => {
+                self.session.port = port(bytes).or(self.session.port)
+            }
+            RecordContent::Sent(bytes) => self.handle_sent(at, bytes),
+            RecordContent::Received(bytes) => self.handle_received(at, bytes),
+            RecordContent::Else(words) if level == "ERROR" || level == "WARNING" => {
+                self.handle_failure(at, words)
+            }
+            RecordContent::Else(words) if is_pexpect_exception(words) => self.handle_failure(at, words),
+            RecordContent::Run(_) | RecordContent::Else(_) => {}
         }
     }
 
-    fn sent(&mut self, at: Duration, bytes: &[u8]) {
+    fn handle_sent(&mut self, at: Duration, bytes: &[u8]) {
         if !self.sent.is_empty() {
             let note = "the log does not hold what the device said here, if anything";
-            self.session.push(at, What::Note(note.into()));
+            self.session.push(at, SessionEventKind::Note(note.into()));
         }
         self.sent.push((self.session.events.len(), bytes.to_vec()));
-        self.session.say(at, Side::Agent, bytes);
+        self.session.push_bytes(at, Side::Agent, bytes);
     }
 
-    fn received(&mut self, at: Duration, bytes: &[u8]) {
+    fn handle_received(&mut self, at: Duration, bytes: &[u8]) {
         self.before_telnet = false;
         let line = last_line(bytes);
         if self.login {
@@ -175,7 +195,7 @@ impl<'a> Reader<'a> {
             self.first_prompt.as_deref().is_some_and(|first| !first.is_empty() && line.ends_with(first));
         self.login = self.first_prompt.is_none() || asks_again;
         self.first_prompt.get_or_insert_with(|| line.trim_ascii().to_vec());
-        self.session.say(at, Side::Device, bytes);
+        self.session.push_bytes(at, Side::Device, bytes);
     }
 
     /// Finds the password among several lines that were sent with nothing received between them. The first is
@@ -185,12 +205,12 @@ impl<'a> Reader<'a> {
         let lines = self.sent.iter().filter(|(_, line)| !line.trim_ascii().is_empty());
         if let (Some((at, _)), false) = (lines.skip(1).last(), prompt_comes) {
             let time = self.session.events.get(*at).map_or(Duration::ZERO, |event| event.at);
-            self.session.events.insert(*at, Happened { at: time, what: What::SecretDue });
+            self.session.events.insert(*at, SessionEvent { at: time, what: SessionEventKind::SecretDue });
         }
     }
 
     /// Handles the record in which the agent explains why it gave up.
-    fn failed(&mut self, at: Duration, words: &[u8]) {
+    fn handle_failure(&mut self, at: Duration, words: &[u8]) {
         let words = String::from_utf8_lossy(words);
         let first = words.lines().next().unwrap_or_default().trim();
         if first.is_empty() {
@@ -199,10 +219,10 @@ impl<'a> Reader<'a> {
         if self.session.is_silent() {
             self.session.error.get_or_insert_with(|| first.to_owned());
         }
-        self.session.push(at, What::Note(format!("the agent: {first}")));
+        self.session.push(at, SessionEventKind::Note(format!("the agent: {first}")));
     }
 
-    fn finish(mut self) -> Session {
+    fn finish(mut self) -> ImportedSession {
         if self.login {
             self.find_password(false);
         }
@@ -212,7 +232,7 @@ impl<'a> Reader<'a> {
 
 /// Returns whether this is an exception of pexpect. The text after it has the unlogged output, but not as a
 /// dialogue.
-fn gave_up(words: &[u8]) -> bool {
+fn is_pexpect_exception(words: &[u8]) -> bool {
     words.starts_with(b"Timeout exceeded") || words.starts_with(b"End Of File (EOF)")
 }
 
@@ -228,7 +248,7 @@ fn last_line(bytes: &[u8]) -> &[u8] {
 
 #[cfg(test)]
 mod tests {
-    use super::super::session::tests::told;
+    use super::super::session::tests::describe_events;
     use super::*;
 
     /// Returns a log in the agents' layout, with one record per second.
@@ -243,13 +263,13 @@ mod tests {
         records.iter().enumerate().map(line).collect()
     }
 
-    fn of(text: &str) -> (Vec<Session>, Vec<String>) {
+    fn parse_log(text: &str) -> (Vec<ImportedSession>, Vec<String>) {
         let mut warnings = Vec::new();
-        (read(Source { name: "log", bytes: text.as_bytes() }, &Prompts::new(), &mut warnings), warnings)
+        (read(SourceFile { name: "log", bytes: text.as_bytes() }, &Prompts::new(), &mut warnings), warnings)
     }
 
-    fn words(session: &Session) -> Vec<String> {
-        told(session).into_iter().map(|(_, words)| words).collect()
+    fn words(session: &ImportedSession) -> Vec<String> {
+        describe_events(session).into_iter().map(|(_, words)| words).collect()
     }
 
     const MISSING: &str = "n:the log does not hold what the device said here, if anything";
@@ -267,7 +287,7 @@ mod tests {
             "Sent: 1\r\n",
             "Received:  1\r\n2026-11-27 is no record\r\n>",
         ]);
-        let (sessions, warnings) = of(&text);
+        let (sessions, warnings) = parse_log(&text);
         assert_eq!((sessions.len(), warnings), (1, Vec::new()));
         let expected = [
             "d:User Name :",
@@ -280,7 +300,7 @@ mod tests {
             "d: 1\\r\\n2026-11-27 is no record\\r\\n>",
         ];
         assert_eq!(words(&sessions[0]), expected);
-        assert_eq!((sessions[0].port, told(&sessions[0])[0].0), (Some(2323), 3000));
+        assert_eq!((sessions[0].port, describe_events(&sessions[0])[0].0), (Some(2323), 3000));
     }
 
     #[test]
@@ -293,7 +313,7 @@ mod tests {
             "Received: Password",
             "Sent: geheim\n",
         ]);
-        assert!(!words(&of(&twice).0[0]).contains(&"s".to_owned()), "the core sees the prompt itself");
+        assert!(!words(&parse_log(&twice).0[0]).contains(&"s".to_owned()), "the core sees the prompt itself");
         let again = log(&[
             "Running command: telnet",
             "Received: login:",
@@ -306,7 +326,7 @@ mod tests {
             "Timeout exceeded.\nbuffer (last 100 chars): 'geheim'",
             "!Unable to connect/login to fencing device\n\n",
         ]);
-        let words = words(&of(&again).0[0]);
+        let words = words(&parse_log(&again).0[0]);
         let due = words.iter().filter(|words| *words == "s").count();
         assert_eq!(due, 2, "{words:?}");
         let end = &words[words.len() - 2..];
@@ -320,14 +340,14 @@ mod tests {
     fn several_runs_damage_and_a_connection_that_failed() {
         let one = log(&["Running command: ssh lab@x -p 22", "Received: password:", "Sent: geheim\n"]);
         let failed = log(&["Running command: telnet", "Sent: open x -23\n", "!Unable to connect/login\n"]);
-        let (sessions, warnings) = of(&format!("{one}{failed}"));
+        let (sessions, warnings) = parse_log(&format!("{one}{failed}"));
         assert_eq!((sessions.len(), warnings), (2, Vec::new()));
         assert_eq!(sessions[1].error.as_deref(), Some("Unable to connect/login"));
-        let (sessions, warnings) = of(&format!("Status: ON\n{}", &one[..one.len() - 3]));
+        let (sessions, warnings) = parse_log(&format!("Status: ON\n{}", &one[..one.len() - 3]));
         assert!(warnings[0].starts_with("log:1:1: what stands before"), "{warnings:?}");
         assert!(warnings[1].starts_with("log:4:1: this record was cut off"), "{warnings:?}");
         assert_eq!(words(&sessions[0]), ["d:password:", "a:gehei"]);
-        let (sessions, warnings) = of(&one[one.find('\n').unwrap() + 1..]);
+        let (sessions, warnings) = parse_log(&one[one.find('\n').unwrap() + 1..]);
         assert!(warnings[0].starts_with("log:1:1: the log begins in the middle"), "{warnings:?}");
         assert!(sessions[0].unheard.is_some());
         assert_eq!(words(&sessions[0])[0], "l:device:", "it may have been a prompt");

@@ -9,8 +9,8 @@ use std::time::Duration;
 use fencelab_transcript::Side;
 use serde_json::{Deserializer, Value};
 
-use super::session::{Session, What};
-use super::source::{Source, find, later, lines, seconds};
+use super::session::{ImportedSession, SessionEventKind};
+use super::source::{SourceFile, add_duration, find, lines, seconds};
 
 /// Returns the version of a cast, or `None` if this is not a cast.
 pub(super) fn version(bytes: &[u8]) -> Option<u64> {
@@ -31,15 +31,19 @@ pub(super) fn version(bytes: &[u8]) -> Option<u64> {
 ///
 /// # Errors
 /// The version is not known.
-pub(super) fn read(source: Source<'_>, version: u64, warnings: &mut Vec<String>) -> Result<Session, String> {
+pub(super) fn read(
+    source: SourceFile<'_>,
+    version: u64,
+    warnings: &mut Vec<String>,
+) -> Result<ImportedSession, String> {
     let mut session = match version {
-        1 => first(source, warnings),
-        2 => later_ones(source, Times::SinceStart, warnings),
-        3 => later_ones(source, Times::SinceLast, warnings),
+        1 => read_v1(source, warnings),
+        2 => read_json_lines(source, TimeBase::SinceStart, warnings),
+        3 => read_json_lines(source, TimeBase::SinceLast, warnings),
         other => {
             return Err(format!(
                 "{}: this is a cast of version {other}; versions 1, 2 and 3 are known",
-                source.place(0)
+                source.position(0)
             ));
         }
     };
@@ -51,20 +55,20 @@ pub(super) fn read(source: Source<'_>, version: u64, warnings: &mut Vec<String>)
 }
 
 /// Creates a session from the header.
-fn begin(header: Option<&Value>) -> Session {
+fn session_from_header(header: Option<&Value>) -> ImportedSession {
     let get = |name: &str| header.and_then(|header| header.get(name));
     let command = get("command").or_else(|| get("title")).and_then(Value::as_str).map(str::to_owned);
     let began = get("timestamp").and_then(Value::as_i64);
     let began = began.and_then(|second| jiff::Timestamp::from_second(second).ok());
-    Session { began, command, ..Session::default() }
+    ImportedSession { began, command, ..ImportedSession::default() }
 }
 
 /// Parses version 1 frame by frame, so that a damaged file yields the frames before the damage.
-fn first(source: Source<'_>, warnings: &mut Vec<String>) -> Session {
-    let mut session = begin(serde_json::from_slice::<Value>(source.bytes).ok().as_ref());
+fn read_v1(source: SourceFile<'_>, warnings: &mut Vec<String>) -> ImportedSession {
+    let mut session = session_from_header(serde_json::from_slice::<Value>(source.bytes).ok().as_ref());
     let mut now = Duration::ZERO;
-    let Some(mut at) = frames(source.bytes) else {
-        warnings.push(format!("{}: there is no list named `stdout` in it", source.place(0)));
+    let Some(mut at) = find_frames(source.bytes) else {
+        warnings.push(format!("{}: there is no list named `stdout` in it", source.position(0)));
         return session;
     };
     loop {
@@ -78,22 +82,22 @@ fn first(source: Source<'_>, warnings: &mut Vec<String>) -> Session {
         let mut frame = Deserializer::from_slice(rest).into_iter::<(f64, String)>();
         let read = match frame.next() {
             Some(Ok((delay, text))) => seconds(delay)
-                .and_then(|delay| later(now, delay))
+                .and_then(|delay| add_duration(now, delay))
                 .map(|time| (time, text))
                 .ok_or_else(|| "its delay is impossible".to_owned()),
-            Some(Err(error)) => Err(reason(&error)),
+            Some(Err(error)) => Err(describe_error(&error)),
             None => Err("the file ends here".into()),
         };
         match read {
             Ok((time, text)) => {
                 now = time;
-                session.say(now, Side::Device, text.as_bytes());
+                session.push_bytes(now, Side::Device, text.as_bytes());
                 at += frame.byte_offset();
             }
             Err(what) => {
                 warnings.push(format!(
                     "{}: this frame cannot be read: {what}; everything before it is kept",
-                    source.place(at)
+                    source.position(at)
                 ));
                 return session;
             }
@@ -102,7 +106,7 @@ fn first(source: Source<'_>, warnings: &mut Vec<String>) -> Session {
 }
 
 /// The offset of the first frame.
-fn frames(bytes: &[u8]) -> Option<usize> {
+fn find_frames(bytes: &[u8]) -> Option<usize> {
     let name = b"\"stdout\"";
     let behind = find(bytes, name)? + name.len();
     let rest = bytes.get(behind..)?;
@@ -112,48 +116,49 @@ fn frames(bytes: &[u8]) -> Option<usize> {
 
 /// The point from which the time of an event is counted.
 #[derive(Clone, Copy)]
-enum Times {
+enum TimeBase {
     SinceStart,
     SinceLast,
 }
 
 /// Parses versions 2 and 3.
-fn later_ones(source: Source<'_>, times: Times, warnings: &mut Vec<String>) -> Session {
+fn read_json_lines(source: SourceFile<'_>, times: TimeBase, warnings: &mut Vec<String>) -> ImportedSession {
     let mut lines = lines(source.bytes).filter(|(_, line)| !line.trim_ascii().is_empty());
     let header = lines.next().and_then(|(_, line)| serde_json::from_slice::<Value>(line).ok());
-    let mut session = begin(header.as_ref());
+    let mut session = session_from_header(header.as_ref());
     let mut now = Duration::ZERO;
     for (at, line) in lines.filter(|(_, line)| !line.starts_with(b"#")) {
         let read = serde_json::from_slice::<(f64, String, String)>(line)
-            .map_err(|error| (at + error.column().saturating_sub(1), reason(&error)))
+            .map_err(|error| (at + error.column().saturating_sub(1), describe_error(&error)))
             .and_then(|(time, code, text)| {
                 let time = seconds(time).and_then(|time| match times {
-                    Times::SinceStart => Some(time),
-                    Times::SinceLast => later(now, time),
+                    TimeBase::SinceStart => Some(time),
+                    TimeBase::SinceLast => add_duration(now, time),
                 });
                 Ok((time.ok_or_else(|| (at, "its time is impossible".to_owned()))?, code, text))
             });
         let (time, code, text) = match read {
             Ok(event) => event,
             Err((place, what)) => {
-                warnings.push(format!("{}: the event is left out: {what}", source.place(place)));
+                warnings.push(format!("{}: the event is left out: {what}", source.position(place)));
                 continue;
             }
         };
         // With two writers, events may be slightly out of order.
         now = now.max(time);
         match code.as_str() {
-            "o" => session.say(now, Side::Device, text.as_bytes()),
+            "o" => session.push_bytes(now, Side::Device, text.as_bytes()),
             "i" => {
                 session.hears_agent = true;
-                session.say(now, Side::Agent, text.as_bytes());
+                session.push_bytes(now, Side::Agent, text.as_bytes());
             }
-            "m" => session.push(now, What::Note(format!("marker {text}").trim_end().into())),
-            "r" => session.push(now, What::Note(format!("the window has {text} now"))),
-            "x" => session.push(now, What::Note(format!("the recorded command ended with status {text}"))),
+            "m" => session.push(now, SessionEventKind::Note(format!("marker {text}").trim_end().into())),
+            "r" => session.push(now, SessionEventKind::Note(format!("the window has {text} now"))),
+            "x" => session
+                .push(now, SessionEventKind::Note(format!("the recorded command ended with status {text}"))),
             other => warnings.push(format!(
                 "{}: an event `{}` is not known; it is left out",
-                source.place(at),
+                source.position(at),
                 other.escape_debug()
             )),
         }
@@ -162,25 +167,25 @@ fn later_ones(source: Source<'_>, times: Times, warnings: &mut Vec<String>) -> S
 }
 
 /// Describes an error of serde_json without its position, which refers to only a part of the file.
-fn reason(error: &serde_json::Error) -> String {
+fn describe_error(error: &serde_json::Error) -> String {
     let text = error.to_string();
     text.split_once(" at line ").map_or(text.clone(), |(what, _)| what.to_owned())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::session::tests::told;
+    use super::super::session::tests::describe_events;
     use super::*;
 
-    fn of(text: &str) -> (Session, Vec<String>) {
+    fn parse_cast(text: &str) -> (ImportedSession, Vec<String>) {
         let mut warnings = Vec::new();
-        let source = Source { name: "c", bytes: text.as_bytes() };
+        let source = SourceFile { name: "c", bytes: text.as_bytes() };
         let version = version(text.as_bytes()).unwrap();
         (read(source, version, &mut warnings).unwrap(), warnings)
     }
 
-    fn events(session: &Session) -> Vec<(u64, String)> {
-        told(session)
+    fn events(session: &ImportedSession) -> Vec<(u64, String)> {
+        describe_events(session)
     }
 
     fn expected(events: &[(u64, &str)]) -> Vec<(u64, String)> {
@@ -193,19 +198,19 @@ mod tests {
 
     #[test]
     fn all_three_versions() {
-        let (session, warnings) = of(V1);
+        let (session, warnings) = parse_cast(V1);
         assert_eq!(warnings, [""; 0]);
         assert_eq!(events(&session), expected(&[(250, "d:login: "), (1750, "d:adm\\x1b\\r\\n")]));
         assert_eq!(session.command.as_deref(), Some("ssh pdu"));
         assert!(session.unheard.is_some());
         let dialogue = [(250, "d:login: "), (1750, "a:admin\\r"), (1750, "d:admin\\r\\n")];
-        let (session, warnings) = of(V2);
+        let (session, warnings) = parse_cast(V2);
         assert_eq!(warnings, [""; 0]);
         let notes = [(2000, "n:marker"), (2500, "n:the window has 90x30 now")];
         assert_eq!(events(&session), expected(&[&dialogue[..], &notes].concat()));
         assert_eq!(session.began.unwrap().to_string(), "2017-09-03T19:35:15Z");
         assert_eq!(session.unheard, None);
-        let (session, warnings) = of(V3);
+        let (session, warnings) = parse_cast(V3);
         assert_eq!(warnings, [""; 0]);
         let end = [(2000, "n:the recorded command ended with status 0")];
         assert_eq!(events(&session), expected(&[&dialogue[..], &end].concat()));
@@ -213,15 +218,15 @@ mod tests {
 
     #[test]
     fn damage_is_told_with_its_place_and_the_rest_is_kept() {
-        let (session, warnings) = of(&V1[..V1.find("\\u001b").unwrap()]);
+        let (session, warnings) = parse_cast(&V1[..V1.find("\\u001b").unwrap()]);
         assert_eq!(events(&session), expected(&[(250, "d:login: ")]));
         assert!(warnings[0].starts_with("c:6:3: this frame cannot be read: EOF"), "{warnings:?}");
-        let (session, warnings) = of(&V2.replace("\"i\"", "i"));
+        let (session, warnings) = parse_cast(&V2.replace("\"i\"", "i"));
         assert_eq!(events(&session)[1], (1750, "d:admin\\r\\n".into()));
         assert!(warnings[0].starts_with("c:3:8: the event is left out: "), "{warnings:?}");
-        let (_, warnings) = of(&V3.replace("1.5", "-1.5"));
+        let (_, warnings) = parse_cast(&V3.replace("1.5", "-1.5"));
         assert_eq!(warnings, ["c:4:1: the event is left out: its time is impossible"]);
-        let (_, warnings) = of(&V3.replace("\"x\"", "\"y\""));
+        let (_, warnings) = parse_cast(&V3.replace("\"x\"", "\"y\""));
         assert_eq!(warnings, ["c:6:1: an event `y` is not known; it is left out"]);
     }
 
@@ -231,7 +236,7 @@ mod tests {
             assert_eq!(version(other.as_bytes()), None, "{other}");
         }
         let new = "{\"version\": 9, \"term\": {}}\n";
-        let error = read(Source { name: "c", bytes: new.as_bytes() }, 9, &mut Vec::new()).unwrap_err();
+        let error = read(SourceFile { name: "c", bytes: new.as_bytes() }, 9, &mut Vec::new()).unwrap_err();
         assert_eq!(error, "c:1:1: this is a cast of version 9; versions 1, 2 and 3 are known");
     }
 }

@@ -5,7 +5,7 @@ use fencelab_transcript::Side;
 use fencelab_transcript::turns::Prompts;
 
 use super::client_messages::{is_farewell, is_greeting};
-use super::session::{Session, What};
+use super::session::{ImportedSession, SessionEventKind};
 use super::source::find;
 
 /// The last message of telnet before it starts relaying.
@@ -18,15 +18,18 @@ const FIRST_BYTES: usize = 4096;
 const UNKNOWN_KEY: &[u8] = b"continue connecting";
 
 /// Removes the client's messages from a session, and returns a description of what was removed.
-pub(super) fn take_out(session: &mut Session, prompts: &Prompts) -> Option<&'static str> {
+pub(super) fn remove_client_messages(
+    session: &mut ImportedSession,
+    prompts: &Prompts,
+) -> Option<&'static str> {
     let command = session.command.clone().unwrap_or_default();
     session.port = session.port.or_else(|| port(&command));
     let program = program(&command);
-    let telnet = telnet(session, program == Some("telnet"));
+    let telnet = remove_telnet_banner(session, program == Some("telnet"));
     let is_ssh = matches!(program, Some("ssh" | "plink"));
-    let asked = !telnet && is_ssh && ssh(session, prompts);
-    let greeted = is_ssh && greetings(session);
-    let ended = matches!(program, Some("telnet" | "ssh" | "plink")) && farewells(session);
+    let asked = !telnet && is_ssh && remove_ssh_login(session, prompts);
+    let greeted = is_ssh && remove_greetings(session);
+    let ended = matches!(program, Some("telnet" | "ssh" | "plink")) && remove_farewells(session);
     if is_ssh && (asked || greeted || ended) {
         Some("what ssh itself said and asked for its login, and the answers, are left out")
     } else if telnet || ended {
@@ -37,10 +40,10 @@ pub(super) fn take_out(session: &mut Session, prompts: &Prompts) -> Option<&'sta
 }
 
 /// Removes the lines that ssh prints before the device's output.
-fn greetings(session: &mut Session) -> bool {
+fn remove_greetings(session: &mut ImportedSession) -> bool {
     let mut own = 0;
     let mut at = 0;
-    for line in first(session).split_inclusive(|byte| *byte == b'\n') {
+    for line in first_output(session).split_inclusive(|byte| *byte == b'\n') {
         let text = String::from_utf8_lossy(line);
         at += line.len();
         if is_greeting(&text) {
@@ -54,9 +57,9 @@ fn greetings(session: &mut Session) -> bool {
 }
 
 /// Removes the lines that a client prints when the session ends.
-fn farewells(session: &mut Session) -> bool {
+fn remove_farewells(session: &mut ImportedSession) -> bool {
     let last = session.events.iter_mut().rev().find_map(|event| match &mut event.what {
-        What::Said(Side::Device, bytes) => Some((event.at, bytes)),
+        SessionEventKind::Said(Side::Device, bytes) => Some((event.at, bytes)),
         _ => None,
     });
     let Some((at, bytes)) = last else { return false };
@@ -73,15 +76,17 @@ fn farewells(session: &mut Session) -> bool {
         by = Some(if is_own { Side::Agent } else { Side::Device });
         bytes.truncate(begin);
     }
-    session.events.retain(|event| !matches!(&event.what, What::Said(_, bytes) if bytes.is_empty()));
-    by.map(|by| session.push(at, What::Closed(by))).is_some()
+    session
+        .events
+        .retain(|event| !matches!(&event.what, SessionEventKind::Said(_, bytes) if bytes.is_empty()));
+    by.map(|by| session.push(at, SessionEventKind::Closed(by))).is_some()
 }
 
 /// Returns the first bytes of the device's side.
-fn first(session: &Session) -> Vec<u8> {
+fn first_output(session: &ImportedSession) -> Vec<u8> {
     let mut first = Vec::new();
     for event in &session.events {
-        if let What::Said(Side::Device, bytes) = &event.what {
+        if let SessionEventKind::Said(Side::Device, bytes) = &event.what {
             first.extend_from_slice(bytes);
         }
         if first.len() > FIRST_BYTES {
@@ -114,8 +119,8 @@ fn port(command: &str) -> Option<u16> {
     }
 }
 
-fn telnet(session: &mut Session, is_telnet: bool) -> bool {
-    let first = first(session);
+fn remove_telnet_banner(session: &mut ImportedSession, is_telnet: bool) -> bool {
+    let first = first_output(session);
     // The recording may be cut off within telnet's messages.
     let begins = |words: &[u8]| first.starts_with(words) || !first.is_empty() && words.starts_with(&first);
     let speaks = begins(TELNET.as_bytes()) || begins(b"Trying ");
@@ -131,7 +136,7 @@ fn telnet(session: &mut Session, is_telnet: bool) -> bool {
             let why = words.lines().find_map(|line| line.trim().strip_prefix("telnet: "));
             let why = why.unwrap_or("the telnet client did not connect");
             session.error.get_or_insert_with(|| why.to_owned());
-            session.events.retain(|event| !matches!(event.what, What::Said(..)));
+            session.events.retain(|event| !matches!(event.what, SessionEventKind::Said(..)));
         }
         None => return false,
     }
@@ -139,24 +144,24 @@ fn telnet(session: &mut Session, is_telnet: bool) -> bool {
 }
 
 /// Drops the device's first `count` bytes, and the agent's input before the last of them.
-fn drop_device(session: &mut Session, count: usize) {
+fn drop_device(session: &mut ImportedSession, count: usize) {
     let mut left = count;
     session.events.retain_mut(|event| match &mut event.what {
         _ if left == 0 => true,
-        What::Said(Side::Device, bytes) => {
+        SessionEventKind::Said(Side::Device, bytes) => {
             let gone = left.min(bytes.len());
             bytes.drain(..gone);
             left -= gone;
             !bytes.is_empty()
         }
-        What::Said(Side::Agent, _) => false,
+        SessionEventKind::Said(Side::Agent, _) => false,
         _ => true,
     });
 }
 
 /// Removes ssh's own login dialogue. It may ask several times for a password or about a key, and the device's
 /// output begins only after that.
-fn ssh(session: &mut Session, prompts: &Prompts) -> bool {
+fn remove_ssh_login(session: &mut ImportedSession, prompts: &Prompts) -> bool {
     let mut line: Vec<u8> = Vec::new();
     let mut answering = false;
     let mut typed: Vec<u8> = Vec::new();
@@ -165,13 +170,13 @@ fn ssh(session: &mut Session, prompts: &Prompts) -> bool {
     let mut secrets = Vec::new();
     for (index, event) in session.events.iter().enumerate() {
         match &event.what {
-            What::Said(Side::Device, bytes) => {
+            SessionEventKind::Said(Side::Device, bytes) => {
                 line.extend_from_slice(bytes);
                 if let Some(end) = line.iter().rposition(|byte| matches!(byte, b'\r' | b'\n')) {
                     line.drain(..=end);
                 }
             }
-            What::Said(Side::Agent, bytes) => {
+            SessionEventKind::Said(Side::Agent, bytes) => {
                 let is_key = find(&line, UNKNOWN_KEY).is_some();
                 // Input that answers no question of ssh is meant for the device, so the login is over.
                 if !answering && !is_key && !prompts.asks(&line) {
@@ -196,16 +201,16 @@ fn ssh(session: &mut Session, prompts: &Prompts) -> bool {
     }
     let Some((index, count)) = over else { return false };
     let mut rest = session.events.split_off(index);
-    if let Some(What::Said(_, bytes)) = rest.first_mut().map(|event| &mut event.what) {
+    if let Some(SessionEventKind::Said(_, bytes)) = rest.first_mut().map(|event| &mut event.what) {
         bytes.drain(..count.min(bytes.len()));
     }
-    rest.retain(|event| !matches!(&event.what, What::Said(_, bytes) if bytes.is_empty()));
+    rest.retain(|event| !matches!(&event.what, SessionEventKind::Said(_, bytes) if bytes.is_empty()));
     session.events = rest;
     // The passwords leave the session, but must still be masked if the device shows them later.
     session.secrets.extend(secrets.into_iter().filter(|secret| !secret.is_empty()));
     // ssh ends the line of its prompt.
     let next = session.events.iter_mut().find_map(|event| match &mut event.what {
-        What::Said(Side::Device, bytes) => Some(bytes),
+        SessionEventKind::Said(Side::Device, bytes) => Some(bytes),
         _ => None,
     });
     if let Some(bytes) = next {
@@ -214,7 +219,9 @@ fn ssh(session: &mut Session, prompts: &Prompts) -> bool {
             bytes.drain(..blanks + 2);
         }
     }
-    session.events.retain(|event| !matches!(&event.what, What::Said(_, bytes) if bytes.is_empty()));
+    session
+        .events
+        .retain(|event| !matches!(&event.what, SessionEventKind::Said(_, bytes) if bytes.is_empty()));
     true
 }
 
@@ -222,27 +229,31 @@ fn ssh(session: &mut Session, prompts: &Prompts) -> bool {
 mod tests {
     use std::time::Duration;
 
-    use super::super::session::tests::told;
+    use super::super::session::tests::describe_events;
     use super::*;
 
-    fn session(command: &str, turns: &[(Side, &str)]) -> Session {
-        let mut session = Session { command: Some(command.into()), hears_agent: true, ..Session::default() };
+    fn session(command: &str, turns: &[(Side, &str)]) -> ImportedSession {
+        let mut session = ImportedSession {
+            command: Some(command.into()),
+            hears_agent: true,
+            ..ImportedSession::default()
+        };
         for (side, text) in turns {
-            session.say(Duration::ZERO, *side, text.as_bytes());
+            session.push_bytes(Duration::ZERO, *side, text.as_bytes());
         }
         session
     }
 
-    fn left(mut session: Session) -> (Vec<String>, Vec<Vec<u8>>) {
-        take_out(&mut session, &Prompts::new());
-        (told(&session).into_iter().map(|(_, words)| words).collect(), session.secrets)
+    fn remaining(mut session: ImportedSession) -> (Vec<String>, Vec<Vec<u8>>) {
+        remove_client_messages(&mut session, &Prompts::new());
+        (describe_events(&session).into_iter().map(|(_, words)| words).collect(), session.secrets)
     }
 
     use Side::{Agent, Device};
 
     #[test]
     fn telnet_speaks_until_it_names_the_escape_character() {
-        let (words, _) = left(session(
+        let (words, _) = remaining(session(
             "telnet 10.0.0.5",
             &[
                 (Device, "Trying 10.0.0.5...\r\nConn"),
@@ -259,16 +270,16 @@ mod tests {
                 "Trying 10.0.0.5...\r\ntelnet: Unable to connect to remote host: Connection refused\r\n",
             )],
         );
-        take_out(&mut refused, &Prompts::new());
+        remove_client_messages(&mut refused, &Prompts::new());
         assert!(refused.is_silent());
         assert_eq!(refused.error.as_deref(), Some("Unable to connect to remote host: Connection refused"));
-        let (words, _) = left(session("telnet x", &[(Device, "Connected to peace\r\n")]));
+        let (words, _) = remaining(session("telnet x", &[(Device, "Connected to peace\r\n")]));
         assert_eq!(words, ["d:Connected to peace\\r\\n"]);
     }
 
     #[test]
     fn ssh_speaks_until_its_login_is_over() {
-        let (words, secrets) = left(session(
+        let (words, secrets) = remaining(session(
             "/usr/bin/ssh lab@pdu",
             &[
                 (Device, "Are you sure you want to continue connecting (yes/no/[fingerprint])? "),
@@ -284,7 +295,7 @@ mod tests {
         ));
         assert_eq!(words, ["a:st", "d:apc> ", "a:at\\r"]);
         assert_eq!(secrets, [b"wrong".to_vec(), b"geheim".to_vec()]);
-        let (words, _) = left(session("ssh pdu", &[(Device, "login: "), (Agent, "lab\r")]));
+        let (words, _) = remaining(session("ssh pdu", &[(Device, "login: "), (Agent, "lab\r")]));
         assert_eq!(words, ["d:login: ", "a:lab\\r"]);
     }
 

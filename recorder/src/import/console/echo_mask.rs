@@ -15,15 +15,15 @@ const ENDS: [u8; 3] = *b":>?";
 
 /// A filter that masks the rest of the line after a password prompt, however the output is split.
 #[derive(Debug, Default)]
-pub(super) struct Hidden {
+pub(super) struct EchoMasker {
     prompts: Prompts,
     line: Vec<u8>,
-    state: State,
+    state: LineState,
 }
 
 /// The position within the current line.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-enum State {
+enum LineState {
     /// No prompt in this line.
     #[default]
     Open,
@@ -33,44 +33,44 @@ enum State {
     Masked,
 }
 
-impl Hidden {
+impl EchoMasker {
     /// Creates a filter that is at the start of a line.
     pub(super) fn new(prompts: Prompts) -> Self {
         Self { prompts, ..Self::default() }
     }
 
     /// Notes that the device paused. If its last line is a prompt, the next bytes are the answer.
-    pub(super) fn wait(&mut self) {
-        self.look();
+    pub(super) fn handle_pause(&mut self) {
+        self.detect_prompt();
     }
 
     /// Returns the part of these bytes that may be shown.
-    pub(super) fn pass(&mut self, bytes: &[u8]) -> Vec<u8> {
+    pub(super) fn filter(&mut self, bytes: &[u8]) -> Vec<u8> {
         let mut shown = Vec::with_capacity(bytes.len());
         for &byte in bytes {
             match (self.state, byte) {
                 (_, b'\r' | b'\n') => {
                     self.line.clear();
-                    self.state = State::Open;
+                    self.state = LineState::Open;
                     shown.push(byte);
                 }
-                (State::Open, _) => {
+                (LineState::Open, _) => {
                     self.line.push(byte);
                     shown.push(byte);
                     if ENDS.contains(&byte) {
-                        self.look();
+                        self.detect_prompt();
                     }
                 }
                 // The device paused in the middle of its prompt.
-                (State::Behind, byte) if MASKS.contains(&byte) || self.is_end(byte) => {
+                (LineState::Behind, byte) if MASKS.contains(&byte) || self.is_end(byte) => {
                     self.line.push(byte);
                     shown.push(byte);
                 }
-                (State::Behind, _) => {
-                    self.state = State::Masked;
+                (LineState::Behind, _) => {
+                    self.state = LineState::Masked;
                     shown.extend(PLACEHOLDER.as_bytes());
                 }
-                (State::Masked, _) => {}
+                (LineState::Masked, _) => {}
             }
         }
         shown
@@ -82,12 +82,12 @@ impl Hidden {
         ENDS.contains(&byte) && last.is_none_or(|last| !ENDS.contains(last))
     }
 
-    fn look(&mut self) {
+    fn detect_prompt(&mut self) {
         // A prompt is short; a line need not be.
         let surplus = self.line.len().saturating_sub(LINE_BYTES_MAX);
         self.line.drain(..surplus);
-        if self.state == State::Open && self.prompts.asks(&self.line) {
-            self.state = State::Behind;
+        if self.state == LineState::Open && self.prompts.asks(&self.line) {
+            self.state = LineState::Behind;
         }
     }
 }
@@ -97,11 +97,11 @@ mod tests {
     use super::*;
 
     fn shown(chunks: &[&str]) -> String {
-        let mut hidden = Hidden::default();
+        let mut hidden = EchoMasker::default();
         let mut shown = Vec::new();
         for chunk in chunks {
-            hidden.wait();
-            shown.extend(hidden.pass(chunk.as_bytes()));
+            hidden.handle_pause();
+            shown.extend(hidden.filter(chunk.as_bytes()));
         }
         String::from_utf8(shown).unwrap()
     }

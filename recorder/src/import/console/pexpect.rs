@@ -9,22 +9,22 @@ use std::time::Duration;
 use fencelab_transcript::Side;
 use fencelab_transcript::turns::Prompts;
 
-use super::session::{Session, What};
-use super::source::{Source, find, lines};
+use super::session::{ImportedSession, SessionEventKind};
+use super::source::{SourceFile, find, lines};
 
 /// Merges the received and the sent file into a session. Doubts are added to `warnings` with their position.
-pub(super) fn two(
-    read: Source<'_>,
-    sent: Source<'_>,
+pub(super) fn read_separate(
+    read: SourceFile<'_>,
+    sent: SourceFile<'_>,
     prompts: &Prompts,
     warnings: &mut Vec<String>,
-) -> Session {
-    let mut session = Session {
+) -> ImportedSession {
+    let mut session = ImportedSession {
         hears_agent: true,
         unheard: Some(
             "the order of what the two sides said is that of the echoes; there are no times".into(),
         ),
-        ..Session::default()
+        ..ImportedSession::default()
     };
     let mut at = 0;
     let mut next_place = 0;
@@ -33,21 +33,21 @@ pub(super) fn two(
         next_place += whole.len();
         let text = whole.trim_ascii_end();
         let rest = read.bytes.get(at..).unwrap_or_default();
-        let echo = if text.is_empty() { None } else { echo(rest, text) };
+        let echo = if text.is_empty() { None } else { find_echo(rest, text) };
         let before = rest.get(..echo.unwrap_or(rest.len())).unwrap_or_default();
-        let next = secret_prompt(before, prompts).or(echo);
+        let next = find_secret_prompt(before, prompts).or(echo);
         if next.is_none() {
             warnings.push(format!(
                 "{}: this was sent, but the device did not echo it: it stands where the last line before it stands",
-                sent.place(place)
+                sent.position(place)
             ));
         }
         let next = at + next.unwrap_or_default();
-        session.say(Duration::ZERO, Side::Device, read.bytes.get(at..next).unwrap_or_default());
-        session.say(Duration::ZERO, Side::Agent, whole);
+        session.push_bytes(Duration::ZERO, Side::Device, read.bytes.get(at..next).unwrap_or_default());
+        session.push_bytes(Duration::ZERO, Side::Agent, whole);
         at = next;
     }
-    session.say(Duration::ZERO, Side::Device, read.bytes.get(at..).unwrap_or_default());
+    session.push_bytes(Duration::ZERO, Side::Device, read.bytes.get(at..).unwrap_or_default());
     session
 }
 
@@ -65,7 +65,7 @@ fn typed_lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
 }
 
 /// Finds the echo of a line.
-fn echo(bytes: &[u8], line: &[u8]) -> Option<usize> {
+fn find_echo(bytes: &[u8], line: &[u8]) -> Option<usize> {
     let mut from = 0;
     loop {
         let at = from + find(bytes.get(from..)?, line)?;
@@ -83,7 +83,7 @@ fn line(bytes: &[u8], begin: usize, end: usize) -> &[u8] {
 }
 
 /// Finds the end of the first prompt for a secret, including the blanks after it.
-fn secret_prompt(bytes: &[u8], prompts: &Prompts) -> Option<usize> {
+fn find_secret_prompt(bytes: &[u8], prompts: &Prompts) -> Option<usize> {
     let mut begin = 0;
     for (at, byte) in bytes.iter().enumerate() {
         match byte {
@@ -99,11 +99,15 @@ fn secret_prompt(bytes: &[u8], prompts: &Prompts) -> Option<usize> {
 }
 
 /// Splits one file into both directions. Doubts are added to `warnings` with their position.
-pub(super) fn one(log: Source<'_>, prompts: &Prompts, warnings: &mut Vec<String>) -> Session {
-    let mut session = Session {
+pub(super) fn read_combined(
+    log: SourceFile<'_>,
+    prompts: &Prompts,
+    warnings: &mut Vec<String>,
+) -> ImportedSession {
+    let mut session = ImportedSession {
         hears_agent: true,
         unheard: Some("the sides were told apart by echoes and line ends; there are no times".into()),
-        ..Session::default()
+        ..ImportedSession::default()
     };
     // Lines from a terminal end in CR LF, and those that pexpect sends in LF alone.
     let is_terminal = find(log.bytes, b"\r\n").is_some();
@@ -113,13 +117,13 @@ pub(super) fn one(log: Source<'_>, prompts: &Prompts, warnings: &mut Vec<String>
         let behind = log.bytes.get(end..).unwrap_or_default();
         let text = line.strip_suffix(b"\r").unwrap_or(line);
         let is_bare = is_terminal && text.len() == line.len() && whole.len() > line.len();
-        let typed = if whole.len() > line.len() { typed(text, behind, is_bare, prompts) } else { None };
+        let typed = if whole.len() > line.len() { find_input(text, behind, is_bare, prompts) } else { None };
         // Some devices end their lines in LF CR.
         let is_unknown = typed.is_none() && is_bare && !text.is_empty() && !behind.starts_with(b"\r");
         if is_unknown {
             warnings.push(format!(
                 "{}: something was sent in this line that the device did not show; it is masked",
-                log.place(at)
+                log.position(at)
             ));
         }
         let prompt = || text.iter().rposition(|byte| b":>?#$%]".contains(byte)).map_or(0, |end| end + 1);
@@ -130,19 +134,19 @@ pub(super) fn one(log: Source<'_>, prompts: &Prompts, warnings: &mut Vec<String>
             None => whole.len(),
         };
         let (device, agent) = whole.split_at(split.min(whole.len()));
-        session.say(Duration::ZERO, Side::Device, device);
+        session.push_bytes(Duration::ZERO, Side::Device, device);
         if is_unknown {
-            session.push(Duration::ZERO, What::SecretDue);
+            session.push(Duration::ZERO, SessionEventKind::SecretDue);
         }
-        session.say(Duration::ZERO, Side::Agent, agent);
+        session.push_bytes(Duration::ZERO, Side::Agent, agent);
     }
     session
 }
 
 /// Finds where the sent text begins in a line.
-fn typed(line: &[u8], behind: &[u8], is_bare: bool, prompts: &Prompts) -> Option<usize> {
+fn find_input(line: &[u8], behind: &[u8], is_bare: bool, prompts: &Prompts) -> Option<usize> {
     // A secret is not echoed.
-    if let Some(prompt) = secret_prompt(line, prompts) {
+    if let Some(prompt) = find_secret_prompt(line, prompts) {
         return (prompt < line.len() || is_bare).then_some(prompt);
     }
     let echo = behind.split(|byte| matches!(byte, b'\r' | b'\n')).next().unwrap_or_default();
@@ -154,32 +158,32 @@ fn typed(line: &[u8], behind: &[u8], is_bare: bool, prompts: &Prompts) -> Option
 
 #[cfg(test)]
 mod tests {
-    use super::super::session::tests::told;
+    use super::super::session::tests::describe_events;
     use super::*;
 
-    fn words(session: &Session) -> Vec<String> {
-        told(session).into_iter().map(|(_, words)| words).collect()
+    fn words(session: &ImportedSession) -> Vec<String> {
+        describe_events(session).into_iter().map(|(_, words)| words).collect()
     }
 
-    fn source<'a>(name: &'a str, text: &'a str) -> Source<'a> {
-        Source { name, bytes: text.as_bytes() }
+    fn source<'a>(name: &'a str, text: &'a str) -> SourceFile<'a> {
+        SourceFile { name, bytes: text.as_bytes() }
     }
 
     #[test]
     fn one_file_is_taken_apart_by_the_echoes() {
         let mut warnings = Vec::new();
         let log = "login: lab\nlab\r\nPassword: geheim\n\r\nstatus?\r\nstatus?\r\n> st\nst\r\non\r\n> ";
-        let session = one(source("log", log), &Prompts::new(), &mut warnings);
+        let session = read_combined(source("log", log), &Prompts::new(), &mut warnings);
         let expected = ["d:login: ", "a:lab\\n", "d:lab\\r\\n", "d:Password: ", "a:geheim\\n", "d:\\r\\n"];
         let words = words(&session);
         assert_eq!(words[..6], expected);
         assert_eq!(words[6..8], ["d:status?\\r\\n", "d:status?\\r\\n"], "a line twice is no echo");
         assert_eq!(words[8..], ["d:> ", "a:st\\n", "d:st\\r\\n", "d:on\\r\\n", "d:> "]);
         assert_eq!(warnings, [""; 0]);
-        let carriage = one(source("log", "> st\r\nst\r\non\r\n> "), &Prompts::new(), &mut warnings);
-        assert_eq!(told(&carriage)[1].1, "a:st\\r\\n");
-        let hidden = one(source("log", "\r\nmore st\non\r\n"), &Prompts::new(), &mut warnings);
-        assert_eq!(told(&hidden)[1..3], [(0, "s".into()), (0, "a:more st\\n".into())]);
+        let carriage = read_combined(source("log", "> st\r\nst\r\non\r\n> "), &Prompts::new(), &mut warnings);
+        assert_eq!(describe_events(&carriage)[1].1, "a:st\\r\\n");
+        let hidden = read_combined(source("log", "\r\nmore st\non\r\n"), &Prompts::new(), &mut warnings);
+        assert_eq!(describe_events(&hidden)[1..3], [(0, "s".into()), (0, "a:more st\\n".into())]);
         assert!(warnings[0].starts_with("log:2:1: something was sent"), "{warnings:?}");
     }
 
@@ -187,7 +191,8 @@ mod tests {
     fn two_files_are_put_together_by_the_echoes() {
         let mut warnings = Vec::new();
         let read = source("read", "login: lab\r\nPassword: \r\n> st\r\non\r\n> ");
-        let session = two(read, source("sent", "lab\ngeheim\nst\nquit\n"), &Prompts::new(), &mut warnings);
+        let session =
+            read_separate(read, source("sent", "lab\ngeheim\nst\nquit\n"), &Prompts::new(), &mut warnings);
         let expected = [
             "d:login: ",
             "a:lab\\n",

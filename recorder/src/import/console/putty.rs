@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use fencelab_transcript::Side;
 
-use super::session::Session;
-use super::source::{Source, lines};
+use super::session::ImportedSession;
+use super::source::{SourceFile, lines};
 
 /// The start of a header line.
 const RULE: &[u8] = b"=~=~=~=~=~=~=~=~=~=~=~= PuTTY log ";
@@ -17,22 +17,25 @@ pub(super) fn is_log(bytes: &[u8]) -> bool {
 }
 
 /// Parses a log into its sessions.
-pub(super) fn read(source: Source<'_>) -> Vec<Session> {
-    let mut sessions: Vec<(Session, Vec<u8>)> = Vec::new();
+pub(super) fn read(source: SourceFile<'_>) -> Vec<ImportedSession> {
+    let mut sessions: Vec<(ImportedSession, Vec<u8>)> = Vec::new();
     for (at, line) in lines(source.bytes) {
         if line.starts_with(RULE) {
             let words =
                 "a log of PuTTY: what was typed shows only where it was echoed, and there are no times";
-            sessions.push((Session { unheard: Some(words.into()), ..Session::default() }, Vec::new()));
+            sessions.push((
+                ImportedSession { unheard: Some(words.into()), ..ImportedSession::default() },
+                Vec::new(),
+            ));
         } else if let Some((_, said)) = sessions.last_mut() {
             said.extend_from_slice(source.bytes.get(at..at + line.len() + 1).unwrap_or(line));
         }
     }
-    let session = |(mut session, said): (Session, Vec<u8>)| {
+    let session = |(mut session, said): (ImportedSession, Vec<u8>)| {
         // With SSH, PuTTY itself asks for the user name. Otherwise nothing reveals the protocol.
         let is_ssh = [&b"login as: "[..], b"Using username "].iter().any(|words| said.starts_with(words));
         session.command = Some(if is_ssh { "plink" } else { "telnet" }.into());
-        session.say(Duration::ZERO, Side::Device, &said);
+        session.push_bytes(Duration::ZERO, Side::Device, &said);
         session
     };
     sessions.into_iter().map(session).collect()
@@ -40,7 +43,7 @@ pub(super) fn read(source: Source<'_>) -> Vec<Session> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::session::tests::said;
+    use super::super::session::tests::text_sent_by;
     use super::*;
 
     #[test]
@@ -48,9 +51,11 @@ mod tests {
         let rule = "=~=~=~=~=~=~=~=~=~=~=~= PuTTY log 2024.03.02 10:11:12 =~=~=~=~=~=~=~=~=~=~=~=\r\n";
         let log = format!("{rule}User Name : ops\r\n{rule}login as: lab\r\n> ");
         assert!(is_log(log.as_bytes()) && !is_log(b"User Name : "));
-        let sessions = read(Source { name: "log", bytes: log.as_bytes() });
-        let told: Vec<_> =
-            sessions.iter().map(|it| (it.command.as_deref().unwrap(), said(it, Side::Device))).collect();
+        let sessions = read(SourceFile { name: "log", bytes: log.as_bytes() });
+        let told: Vec<_> = sessions
+            .iter()
+            .map(|it| (it.command.as_deref().unwrap(), text_sent_by(it, Side::Device)))
+            .collect();
         assert_eq!(told, [("telnet", "User Name : ops\r\n".into()), ("plink", "login as: lab\r\n> ".into())]);
     }
 }

@@ -7,35 +7,35 @@ use fencelab_transcript::Side;
 use fencelab_wire::telnet::Listener;
 use fencelab_wire::telnet::command::{IAC, SB};
 
-use super::session::Session;
-use super::source::{Source, lines, seconds};
+use super::session::ImportedSession;
+use super::source::{SourceFile, lines, seconds};
 
 /// Returns whether this is a relay recording.
 pub(super) fn is_recording(bytes: &[u8]) -> bool {
     lines(bytes)
         .map(|(_, line)| line)
         .find(|line| !line.trim_ascii().is_empty())
-        .is_some_and(|line| said(line).is_some())
+        .is_some_and(|line| parse_line(line).is_some())
 }
 
 /// Parses a recording. Problems are added to `warnings` with their position.
-pub(super) fn read(source: Source<'_>, warnings: &mut Vec<String>) -> Session {
-    let mut session = Session { hears_agent: true, ..Session::default() };
+pub(super) fn read(source: SourceFile<'_>, warnings: &mut Vec<String>) -> ImportedSession {
+    let mut session = ImportedSession { hears_agent: true, ..ImportedSession::default() };
     let mut now = Duration::ZERO;
     let mut telnet = Listener::default();
     let mut is_telnet = false;
     for (at, line) in lines(source.bytes).filter(|(_, line)| !line.trim_ascii().is_empty()) {
-        let Some((time, side, bytes)) = said(line) else {
+        let Some((time, side, bytes)) = parse_line(line) else {
             warnings.push(format!(
                 "{}: this is no line of the form `TIME client|server 0xHEX`; it is left out",
-                source.place(at)
+                source.position(at)
             ));
             continue;
         };
         now = now.max(time);
         is_telnet |= bytes.windows(2).any(|pair| matches!(pair, [IAC, SB..=254]));
         let text = if is_telnet { telnet.hear(side == Side::Device, &bytes) } else { bytes };
-        session.say(now, side, &text);
+        session.push_bytes(now, side, &text);
     }
     // The command `nc` stands for a console over raw TCP.
     session.command = Some(if is_telnet { "telnet" } else { "nc" }.into());
@@ -43,7 +43,7 @@ pub(super) fn read(source: Source<'_>, warnings: &mut Vec<String>) -> Session {
 }
 
 /// Parses a line into its time, side and bytes.
-fn said(line: &[u8]) -> Option<(Duration, Side, Vec<u8>)> {
+fn parse_line(line: &[u8]) -> Option<(Duration, Side, Vec<u8>)> {
     let line = std::str::from_utf8(line).ok()?;
     let mut words = line.split_whitespace();
     let time = seconds(words.next()?.parse().ok()?)?;
@@ -60,7 +60,7 @@ fn said(line: &[u8]) -> Option<(Duration, Side, Vec<u8>)> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::session::tests::told;
+    use super::super::session::tests::describe_events;
     use super::*;
 
     #[test]
@@ -68,10 +68,13 @@ mod tests {
         let text = "0.0000019000\tserver\t0x3e20\t#> \n0.0558\tclient\t0x310d0a\n0.1 client 0x3\n";
         assert!(is_recording(text.as_bytes()) && !is_recording(b"0.1 nobody 0x31\n"));
         let mut warnings = Vec::new();
-        let session = read(Source { name: "log", bytes: text.as_bytes() }, &mut warnings);
-        assert_eq!(told(&session), [(0, "d:> ".into()), (55, "a:1\\r\\n".into())]);
+        let session = read(SourceFile { name: "log", bytes: text.as_bytes() }, &mut warnings);
+        assert_eq!(describe_events(&session), [(0, "d:> ".into()), (55, "a:1\\r\\n".into())]);
         assert_eq!((session.command.as_deref(), warnings.len()), (Some("nc"), 1));
-        let telnet = read(Source { name: "log", bytes: b"0 server 0xfffb013e\n" }, &mut warnings);
-        assert_eq!((told(&telnet), telnet.command.as_deref()), (vec![(0, "d:>".into())], Some("telnet")));
+        let telnet = read(SourceFile { name: "log", bytes: b"0 server 0xfffb013e\n" }, &mut warnings);
+        assert_eq!(
+            (describe_events(&telnet), telnet.command.as_deref()),
+            (vec![(0, "d:>".into())], Some("telnet"))
+        );
     }
 }

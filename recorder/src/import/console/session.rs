@@ -6,13 +6,13 @@ use fencelab_transcript::Side;
 
 /// One console session as a file records it.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(in super::super) struct Session {
+pub(in super::super) struct ImportedSession {
     /// The wall clock at the start of the file, if it was written down.
     pub(in super::super) began: Option<jiff::Timestamp>,
     /// When the session was opened. All times count from the start of the file.
     pub(in super::super) opened: Duration,
     /// What happened, in the order of time.
-    pub(in super::super) events: Vec<Happened>,
+    pub(in super::super) events: Vec<SessionEvent>,
     /// The recorded command line. It may contain a secret, so it is never written.
     pub(in super::super) command: Option<String>,
     /// The device's port, if it is known.
@@ -30,14 +30,14 @@ pub(in super::super) struct Session {
 
 /// An event of a session, with its time since the start of the file.
 #[derive(Clone, Debug, PartialEq)]
-pub(in super::super) struct Happened {
+pub(in super::super) struct SessionEvent {
     pub(in super::super) at: Duration,
-    pub(in super::super) what: What,
+    pub(in super::super) what: SessionEventKind,
 }
 
 /// The content of an event of a session.
 #[derive(Clone, Debug, PartialEq)]
-pub(in super::super) enum What {
+pub(in super::super) enum SessionEventKind {
     /// A side sent these bytes.
     Said(Side, Vec<u8>),
     /// The agent's next input is a secret, up to the end of its line.
@@ -50,21 +50,21 @@ pub(in super::super) enum What {
     Closed(Side),
 }
 
-impl Session {
-    pub(in super::super) fn push(&mut self, at: Duration, what: What) {
-        self.events.push(Happened { at, what });
+impl ImportedSession {
+    pub(in super::super) fn push(&mut self, at: Duration, what: SessionEventKind) {
+        self.events.push(SessionEvent { at, what });
     }
 
     /// Adds bytes of one side, unless they are empty.
-    pub(in super::super) fn say(&mut self, at: Duration, from: Side, bytes: &[u8]) {
+    pub(in super::super) fn push_bytes(&mut self, at: Duration, from: Side, bytes: &[u8]) {
         if !bytes.is_empty() {
-            self.push(at, What::Said(from, bytes.to_vec()));
+            self.push(at, SessionEventKind::Said(from, bytes.to_vec()));
         }
     }
 
     /// Returns whether neither side sent anything.
     pub(in super::super) fn is_silent(&self) -> bool {
-        !self.events.iter().any(|event| matches!(event.what, What::Said(..)))
+        !self.events.iter().any(|event| matches!(event.what, SessionEventKind::Said(..)))
     }
 }
 
@@ -73,9 +73,9 @@ pub(super) mod tests {
     use super::*;
 
     /// Returns everything that one side sent.
-    pub(in super::super) fn said(session: &Session, side: Side) -> String {
-        let bytes = |event: &Happened| match &event.what {
-            What::Said(from, bytes) if *from == side => bytes.clone(),
+    pub(in super::super) fn text_sent_by(session: &ImportedSession, side: Side) -> String {
+        let bytes = |event: &SessionEvent| match &event.what {
+            SessionEventKind::Said(from, bytes) if *from == side => bytes.clone(),
             _ => Vec::new(),
         };
         String::from_utf8(session.events.iter().flat_map(bytes).collect()).unwrap()
@@ -83,15 +83,17 @@ pub(super) mod tests {
 
     /// Describes each event by a letter and its text: `d` the device, `a` the agent, `s` a secret is due, `l`
     /// something was lost, `n` a note, `c` a close.
-    pub(in super::super) fn told(session: &Session) -> Vec<(u64, String)> {
-        let words = |event: &Happened| match &event.what {
-            What::Said(side, bytes) => format!("{}:{}", &side.name()[..1], bytes.escape_ascii()),
-            What::SecretDue => "s".into(),
-            What::Lost(side, words) => format!("l:{side}:{}", words.as_deref().unwrap_or_default()),
-            What::Note(words) => format!("n:{words}"),
-            What::Closed(side) => format!("c:{side}"),
+    pub(in super::super) fn describe_events(session: &ImportedSession) -> Vec<(u64, String)> {
+        let words = |event: &SessionEvent| match &event.what {
+            SessionEventKind::Said(side, bytes) => format!("{}:{}", &side.name()[..1], bytes.escape_ascii()),
+            SessionEventKind::SecretDue => "s".into(),
+            SessionEventKind::Lost(side, words) => {
+                format!("l:{side}:{}", words.as_deref().unwrap_or_default())
+            }
+            SessionEventKind::Note(words) => format!("n:{words}"),
+            SessionEventKind::Closed(side) => format!("c:{side}"),
         };
-        let millis = |event: &Happened| u64::try_from(event.at.as_millis()).unwrap();
+        let millis = |event: &SessionEvent| u64::try_from(event.at.as_millis()).unwrap();
         session.events.iter().map(|event| (millis(event), words(event))).collect()
     }
 }

@@ -6,7 +6,7 @@ use fencelab_transcript::Side;
 
 use super::client::program;
 use super::client_messages::is_farewell;
-use super::session::{Happened, Session, What};
+use super::session::{ImportedSession, SessionEvent, SessionEventKind};
 
 /// The characters in which shell prompts end.
 const PROMPT_ENDS: [char; 5] = ['$', '#', '%', '>', '\u{276f}'];
@@ -17,36 +17,36 @@ const BEFORE: [&str; 6] = ["sudo", "sshpass", "env", "exec", "time", "command"];
 
 /// The location of one session in the terminal's output, in bytes.
 #[derive(Debug)]
-struct Found {
+struct SessionSpan {
     command: String,
     begin: usize,
     end: usize,
 }
 
 /// Returns the sessions that were started from a shell, or `None` if this is no recording of a shell.
-pub(super) fn sessions(session: &Session) -> Option<Vec<Session>> {
+pub(super) fn sessions(session: &ImportedSession) -> Option<Vec<ImportedSession>> {
     if session.command.as_deref().and_then(program).is_some() {
         return None;
     }
     let mut shown = Vec::new();
     for event in &session.events {
-        if let What::Said(Side::Device, bytes) = &event.what {
+        if let SessionEventKind::Said(Side::Device, bytes) = &event.what {
             shown.extend_from_slice(bytes);
         }
     }
     let found = find(&shown);
-    (!found.is_empty()).then(|| found.into_iter().map(|found| part(session, found)).collect())
+    (!found.is_empty()).then(|| found.into_iter().map(|found| extract_session(session, found)).collect())
 }
 
 /// Finds the commands that start clients, and where each client ends.
-fn find(shown: &[u8]) -> Vec<Found> {
-    let mut found: Vec<Found> = Vec::new();
+fn find(shown: &[u8]) -> Vec<SessionSpan> {
+    let mut found: Vec<SessionSpan> = Vec::new();
     // The prompt of the shell, while a client runs.
     let mut running: Option<String> = None;
     let mut at = 0;
     for line in shown.split_inclusive(|byte| *byte == b'\n') {
         let begin = at;
-        let text = plain(line);
+        let text = visible_text(line);
         at += line.len();
         if let Some(prompt) = &running {
             // The device's prompt may look the same if it is short.
@@ -59,8 +59,8 @@ fn find(shown: &[u8]) -> Vec<Found> {
             }
             running = None;
         }
-        if let Some((prompt, command)) = command(&text).filter(|_| line.ends_with(b"\n")) {
-            found.push(Found { command: command.into(), begin: at, end: usize::MAX });
+        if let Some((prompt, command)) = parse_command_line(&text).filter(|_| line.ends_with(b"\n")) {
+            found.push(SessionSpan { command: command.into(), begin: at, end: usize::MAX });
             running = Some(prompt.into());
         }
     }
@@ -68,7 +68,7 @@ fn find(shown: &[u8]) -> Vec<Found> {
 }
 
 /// Splits a line into a shell prompt and the client command after it.
-fn command(line: &str) -> Option<(&str, &str)> {
+fn parse_command_line(line: &str) -> Option<(&str, &str)> {
     line.char_indices().filter(|(_, c)| PROMPT_ENDS.contains(c)).find_map(|(at, c)| {
         let (prompt, behind) = line.split_at_checked(at + c.len_utf8())?;
         let command = behind.strip_prefix(' ')?.trim();
@@ -80,7 +80,7 @@ fn command(line: &str) -> Option<(&str, &str)> {
 }
 
 /// Returns a line as the terminal shows it, without colours and erased characters.
-fn plain(line: &[u8]) -> String {
+fn visible_text(line: &[u8]) -> String {
     let mut plain = String::new();
     let text = String::from_utf8_lossy(line);
     let mut chars = text.chars();
@@ -101,17 +101,21 @@ fn plain(line: &[u8]) -> String {
 }
 
 /// Extracts one session from the recording.
-fn part(session: &Session, found: Found) -> Session {
-    let Found { command, begin, end } = found;
-    let mut part =
-        Session { command: Some(command), events: Vec::new(), secrets: Vec::new(), ..session.clone() };
+fn extract_session(session: &ImportedSession, found: SessionSpan) -> ImportedSession {
+    let SessionSpan { command, begin, end } = found;
+    let mut part = ImportedSession {
+        command: Some(command),
+        events: Vec::new(),
+        secrets: Vec::new(),
+        ..session.clone()
+    };
     let mut at = 0;
-    for Happened { at: time, what } in &session.events {
+    for SessionEvent { at: time, what } in &session.events {
         let is_within = at >= begin && at < end;
         match what {
-            What::Said(Side::Device, bytes) => {
+            SessionEventKind::Said(Side::Device, bytes) => {
                 let cut = |offset: usize| offset.saturating_sub(at).min(bytes.len());
-                part.say(*time, Side::Device, bytes.get(cut(begin)..cut(end)).unwrap_or_default());
+                part.push_bytes(*time, Side::Device, bytes.get(cut(begin)..cut(end)).unwrap_or_default());
                 at += bytes.len();
             }
             _ if is_within => part.push(*time, what.clone()),
@@ -124,15 +128,18 @@ fn part(session: &Session, found: Found) -> Session {
 
 #[cfg(test)]
 mod tests {
-    use super::super::session::tests::told;
+    use super::super::session::tests::describe_events;
     use super::*;
 
     use Side::{Agent, Device};
 
     #[test]
     fn only_what_the_device_said_is_kept() {
-        let mut shell =
-            Session { command: Some("/bin/bash".into()), hears_agent: true, ..Session::default() };
+        let mut shell = ImportedSession {
+            command: Some("/bin/bash".into()),
+            hears_agent: true,
+            ..ImportedSession::default()
+        };
         for (side, text) in [
             (Device, "\x1b]0;ops\x07\x1b[32mops@nut:~$\x1b[0m "),
             (Agent, "telnte\x7f\x7fet pdu\r"),
@@ -145,10 +152,12 @@ mod tests {
             (Agent, "exit\r"),
             (Device, "exit\r\nops@nut:~$ "),
         ] {
-            shell.say(Duration::ZERO, side, text.as_bytes());
+            shell.push_bytes(Duration::ZERO, side, text.as_bytes());
         }
         let sessions = sessions(&shell).unwrap();
-        let words = |session: &Session| told(session).into_iter().map(|(_, words)| words).collect::<Vec<_>>();
+        let words = |session: &ImportedSession| {
+            describe_events(session).into_iter().map(|(_, words)| words).collect::<Vec<_>>()
+        };
         assert_eq!(
             sessions.iter().map(|it| it.command.as_deref().unwrap()).collect::<Vec<_>>(),
             ["telnet pdu", "ssh lab@pdu -p 2222"]
@@ -161,19 +170,19 @@ mod tests {
 
     #[test]
     fn a_session_that_was_opened_at_the_prompt_of_telnet_is_one() {
-        let mut shell = Session::default();
+        let mut shell = ImportedSession::default();
         let text = "ops@nut:~$ telnet\r\ntelnet> open pdu\r\n> \r\ntelnet> quit\r\nConnection closed.\r\nops@nut:~$ ";
-        shell.say(Duration::ZERO, Device, text.as_bytes());
+        shell.push_bytes(Duration::ZERO, Device, text.as_bytes());
         let sessions = sessions(&shell).unwrap();
         let words = "d:telnet> open pdu\\r\\n> \\r\\ntelnet> quit\\r\\nConnection closed.\\r\\n";
-        assert_eq!(told(&sessions[0]), [(0, words.to_owned())]);
+        assert_eq!(describe_events(&sessions[0]), [(0, words.to_owned())]);
     }
 
     #[test]
     fn a_recording_without_a_client_stays_as_it_is() {
         for text in ["apc> status\r\n", "$ man telnet\r\n", "$ ls\r\n"] {
-            let mut session = Session::default();
-            session.say(Duration::ZERO, Device, text.as_bytes());
+            let mut session = ImportedSession::default();
+            session.push_bytes(Duration::ZERO, Device, text.as_bytes());
             assert!(sessions(&session).is_none(), "{text}");
         }
     }

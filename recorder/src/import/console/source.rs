@@ -4,16 +4,16 @@ use std::time::Duration;
 
 /// The name and the contents of an input file.
 #[derive(Clone, Copy, Debug)]
-pub struct Source<'a> {
+pub struct SourceFile<'a> {
     /// The name, for messages.
     pub name: &'a str,
     /// The contents.
     pub bytes: &'a [u8],
 }
 
-impl Source<'_> {
+impl SourceFile<'_> {
     /// Returns `name:line:column` for a byte offset. The column counts bytes.
-    pub(super) fn place(&self, offset: usize) -> String {
+    pub(super) fn position(&self, offset: usize) -> String {
         let before = self.bytes.get(..offset).unwrap_or(self.bytes);
         let line = before.iter().filter(|byte| **byte == b'\n').count() + 1;
         let column = before.iter().rev().take_while(|byte| **byte != b'\n').count() + 1;
@@ -39,7 +39,7 @@ pub(super) fn seconds(number: f64) -> Option<Duration> {
 }
 
 /// Adds two durations, if a transcript can hold the sum.
-pub(super) fn later(now: Duration, by: Duration) -> Option<Duration> {
+pub(super) fn add_duration(now: Duration, by: Duration) -> Option<Duration> {
     now.checked_add(by).filter(|sum| sum.as_secs_f64() < SECONDS_MAX)
 }
 
@@ -54,11 +54,11 @@ mod tests {
 
     #[test]
     fn places_are_counted_from_one() {
-        let source = Source { name: "f", bytes: b"ab\ncd\n" };
+        let source = SourceFile { name: "f", bytes: b"ab\ncd\n" };
         for (offset, place) in
             [(0, "f:1:1"), (1, "f:1:2"), (3, "f:2:1"), (5, "f:2:3"), (6, "f:3:1"), (99, "f:3:1")]
         {
-            assert_eq!(source.place(offset), place);
+            assert_eq!(source.position(offset), place);
         }
         assert_eq!(lines(b"ab\n\ncd").collect::<Vec<_>>(), [(0, &b"ab"[..]), (3, b""), (4, b"cd")]);
     }
@@ -69,6 +69,6 @@ mod tests {
         for wrong in [-0.1, f64::NAN, f64::INFINITY, 1e9, 1e300] {
             assert_eq!(seconds(wrong), None, "{wrong}");
         }
-        assert_eq!(later(Duration::from_secs(999_999_999), Duration::from_secs(2)), None);
+        assert_eq!(add_duration(Duration::from_secs(999_999_999), Duration::from_secs(2)), None);
     }
 }

@@ -7,11 +7,11 @@ use fencelab_transcript::turns::Prompts;
 use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Map, Side, Transcript};
 use fencelab_wire::Secret;
 
-use super::Options;
-use super::echo_mask::Hidden;
-use super::session::{Session, What};
-use crate::dialogues::{Dialogues, Said, is_shown};
-use crate::link::{Protocol, Streams};
+use super::ConsoleOptions;
+use super::echo_mask::EchoMasker;
+use super::session::{ImportedSession, SessionEventKind};
+use crate::dialogues::{StreamEvent, StreamTranscriber, device_echoes};
+use crate::link::{RecordedProtocol, StreamSettings};
 use crate::tape;
 
 /// The silence that ends a turn of the device in files that lack the agent's input.
@@ -23,10 +23,10 @@ const LATEST: Duration = Duration::from_secs(999_999_999);
 /// their protocol.
 pub(in super::super) fn transcript(
     file: &str,
-    protocol: &'static dyn Protocol,
-    streams: &Streams,
-    sessions: Vec<Session>,
-    options: &Options,
+    protocol: &'static dyn RecordedProtocol,
+    streams: &StreamSettings,
+    sessions: Vec<ImportedSession>,
+    options: &ConsoleOptions,
 ) -> Transcript {
     let mut redactor = Redactor::new(options.secrets.clone());
     let mut transcript = partly_masked(file, protocol, streams, sessions, options, &mut redactor);
@@ -37,17 +37,17 @@ pub(in super::super) fn transcript(
 /// Returns a transcript in which a secret is masked from the point where its session names it. The redactor learns all of them.
 pub(in super::super) fn partly_masked(
     file: &str,
-    protocol: &'static dyn Protocol,
-    streams: &Streams,
-    sessions: Vec<Session>,
-    options: &Options,
+    protocol: &'static dyn RecordedProtocol,
+    streams: &StreamSettings,
+    sessions: Vec<ImportedSession>,
+    options: &ConsoleOptions,
     redactor: &mut Redactor,
 ) -> Transcript {
     let began = sessions.iter().find_map(|session| session.began);
     let port = sessions.iter().find_map(|session| session.port).or(protocol.ports().first().copied());
     let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
     let header = Header {
-        captured: began.map(tape::captured),
+        captured: began.map(tape::format_captured),
         by: options.by.clone(),
         provenance: Some(format!("imported from {file}")),
         redacted: protocol.redacted().iter().copied().map(String::from).collect(),
@@ -55,56 +55,59 @@ pub(in super::super) fn partly_masked(
     };
     // Sessions may overlap.
     let numbered = (0..).zip(sessions);
-    let mut heard: Vec<(Duration, u64, Said)> = numbered
+    let mut heard: Vec<(Duration, u64, StreamEvent)> = numbered
         .flat_map(|(number, session)| {
-            said(session, &streams.prompts).map(move |(at, said)| (at, number, said))
+            stream_events(session, &streams.prompts).map(move |(at, said)| (at, number, said))
         })
         .collect();
     heard.sort_by_key(|(at, _, _)| *at);
-    let mut dialogues = Dialogues::new(streams, &options.secrets);
+    let mut dialogues = StreamTranscriber::new(streams, &options.secrets);
     let mut events = Vec::new();
     for (at, number, said) in heard {
-        events.extend(dialogues.ready(at));
-        dialogues.hear(at, number, said);
+        events.extend(dialogues.take_ready(at));
+        dialogues.handle_event(at, number, said);
     }
-    events.extend(dialogues.end());
+    events.extend(dialogues.finish());
     redactor.extend(&dialogues.take_secrets());
     Transcript { header, events }
 }
 
 /// Returns the stream events of a session with their times.
-fn said(session: Session, prompts: &Prompts) -> impl Iterator<Item = (Duration, Said)> + use<> {
+fn stream_events(
+    session: ImportedSession,
+    prompts: &Prompts,
+) -> impl Iterator<Item = (Duration, StreamEvent)> + use<> {
     let details = [("error", session.error), ("unheard", session.unheard)];
     let details: Map =
         details.into_iter().filter_map(|(name, words)| Some((name.to_owned(), words?.into()))).collect();
-    let mut said = vec![(session.opened, Said::Begins(details))];
+    let mut said = vec![(session.opened, StreamEvent::Begins(details))];
     let secrets = session.secrets.into_iter();
-    said.extend(secrets.map(|secret| (session.opened, Said::Secret(Secret::new(secret)))));
+    said.extend(secrets.map(|secret| (session.opened, StreamEvent::Secret(Secret::new(secret)))));
     let words = session.events.iter().filter_map(|event| match &event.what {
-        What::Said(side, bytes) => Some((*side, bytes.as_slice())),
+        SessionEventKind::Said(side, bytes) => Some((*side, bytes.as_slice())),
         _ => None,
     });
-    if is_shown(words) {
-        said.push((session.opened, Said::Echoes));
+    if device_echoes(words) {
+        said.push((session.opened, StreamEvent::Echoes));
     }
-    let mut hidden = (!session.hears_agent).then(|| Hidden::new(prompts.clone()));
+    let mut hidden = (!session.hears_agent).then(|| EchoMasker::new(prompts.clone()));
     let mut last = session.opened;
     for happened in session.events {
         let at = happened.at;
         let mut hear = |one| said.push((at, one));
         match (happened.what, &mut hidden) {
-            (What::Said(Side::Device, bytes), Some(hidden)) => {
+            (SessionEventKind::Said(Side::Device, bytes), Some(hidden)) => {
                 if at.saturating_sub(last) >= WAIT {
-                    hidden.wait();
-                    hear(Said::Waits);
+                    hidden.handle_pause();
+                    hear(StreamEvent::Waits);
                 }
-                hear(Said::Bytes(Side::Device, hidden.pass(&bytes)));
+                hear(StreamEvent::Bytes(Side::Device, hidden.filter(&bytes)));
             }
-            (What::Said(side, bytes), _) => hear(Said::Bytes(side, bytes)),
-            (What::SecretDue, _) => hear(Said::SecretDue),
-            (What::Lost(side, words), _) => hear(Said::Lost(side, words)),
-            (What::Note(words), _) => hear(Said::Note(words)),
-            (What::Closed(by), _) => hear(Said::Ends(by, Map::new())),
+            (SessionEventKind::Said(side, bytes), _) => hear(StreamEvent::Bytes(side, bytes)),
+            (SessionEventKind::SecretDue, _) => hear(StreamEvent::SecretDue),
+            (SessionEventKind::Lost(side, words), _) => hear(StreamEvent::Lost(side, words)),
+            (SessionEventKind::Note(words), _) => hear(StreamEvent::Note(words)),
+            (SessionEventKind::Closed(by), _) => hear(StreamEvent::Ends(by, Map::new())),
         }
         last = at;
     }

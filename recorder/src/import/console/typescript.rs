@@ -15,21 +15,21 @@ use fencelab_transcript::Side;
 use fencelab_transcript::turns::Prompts;
 
 use super::pexpect;
-use super::session::{Session, What};
-use super::source::{Source, later, lines};
-use entry::Entry;
+use super::session::{ImportedSession, SessionEventKind};
+use super::source::{SourceFile, add_duration, lines};
+use entry::TimingEntry;
 use marks::is_first;
-use script::Script;
+use script::ScriptFile;
 
 /// The files that script(1) wrote for one recording.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Files<'a> {
+pub(super) struct TypescriptFiles<'a> {
     /// The output (`--log-out`), or output and input together (`--log-io`).
-    pub(super) log: Source<'a>,
+    pub(super) log: SourceFile<'a>,
     /// The input (`--log-in`).
-    pub(super) typed: Option<Source<'a>>,
+    pub(super) typed: Option<SourceFile<'a>>,
     /// The timing file (`--log-timing`).
-    pub(super) timing: Option<Source<'a>>,
+    pub(super) timing: Option<SourceFile<'a>>,
 }
 
 /// Returns whether this is a typescript.
@@ -43,14 +43,19 @@ pub(in super::super) fn is_timing(bytes: &[u8]) -> bool {
 }
 
 /// Parses a typescript. Problems are added to `warnings` with their position.
-pub(super) fn read(files: &Files<'_>, prompts: &Prompts, warnings: &mut Vec<String>) -> Session {
-    let log = Script::of(files.log, warnings);
-    let mut session = Session { began: log.began(), command: log.command(), ..Session::default() };
-    let typed = files.typed.map(|source| Script::of(source, warnings));
+pub(super) fn read(
+    files: &TypescriptFiles<'_>,
+    prompts: &Prompts,
+    warnings: &mut Vec<String>,
+) -> ImportedSession {
+    let log = ScriptFile::parse(files.log, warnings);
+    let mut session =
+        ImportedSession { began: log.start_time(), command: log.command(), ..ImportedSession::default() };
+    let typed = files.typed.map(|source| ScriptFile::parse(source, warnings));
     match files.timing {
-        Some(timing) => timed(timing, (log, typed), &mut session, prompts, warnings),
+        Some(timing) => read_with_timing(timing, (log, typed), &mut session, prompts, warnings),
         None => {
-            session.say(Duration::ZERO, Side::Device, log.rest);
+            session.push_bytes(Duration::ZERO, Side::Device, log.rest);
             if let Some(typed) = typed.filter(|typed| !typed.rest.is_empty()) {
                 warnings.push(format!(
                     "{}: without the timing file it is not known when this was typed, so it is left out; give the file with --timing",
@@ -67,53 +72,54 @@ pub(super) fn read(files: &Files<'_>, prompts: &Prompts, warnings: &mut Vec<Stri
 }
 
 /// Splits the recording into events as the timing file describes.
-fn timed(
-    timing: Source<'_>,
-    (mut log, mut typed): (Script<'_>, Option<Script<'_>>),
-    session: &mut Session,
+fn read_with_timing(
+    timing: SourceFile<'_>,
+    (mut log, mut typed): (ScriptFile<'_>, Option<ScriptFile<'_>>),
+    session: &mut ImportedSession,
     prompts: &Prompts,
     warnings: &mut Vec<String>,
 ) {
     let mut now = Duration::ZERO;
-    let mut names = Names::default();
+    let mut names = LogFileNames::default();
     let mut unread = false;
     for (at, line) in lines(timing.bytes) {
         if line.trim_ascii().is_empty() {
             continue;
         }
-        let Some((entry, time)) = Entry::parse(line).and_then(|(entry, by)| Some((entry, later(now, by)?)))
+        let Some((entry, time)) =
+            TimingEntry::parse(line).and_then(|(entry, by)| Some((entry, add_duration(now, by)?)))
         else {
             warnings.push(format!(
                 "{}: this is no line of a timing file; what follows is kept, but has no times",
-                timing.place(at)
+                timing.position(at)
             ));
             break;
         };
         now = time;
         let short = match entry {
-            Entry::Output(count) => {
+            TimingEntry::Output(count) => {
                 let (bytes, short) = log.take(count);
-                session.say(now, Side::Device, bytes);
+                session.push_bytes(now, Side::Device, bytes);
                 short
             }
-            Entry::Input(count) => {
+            TimingEntry::Input(count) => {
                 let (bytes, short) = match &mut typed {
                     Some(typed) => typed.take(count),
-                    None if names.one_file() => log.take(count),
+                    None if names.is_one_file() => log.take(count),
                     None => {
                         unread |= count > 0;
                         continue;
                     }
                 };
                 session.hears_agent = true;
-                session.say(now, Side::Agent, bytes);
+                session.push_bytes(now, Side::Agent, bytes);
                 short
             }
-            Entry::Signal(words) => {
-                session.push(now, What::Note(format!("signal {words}")));
+            TimingEntry::Signal(words) => {
+                session.push(now, SessionEventKind::Note(format!("signal {words}")));
                 0
             }
-            Entry::Header(words) => {
+            TimingEntry::Header(words) => {
                 names.learn(words, session);
                 0
             }
@@ -121,7 +127,7 @@ fn timed(
         if short > 0 {
             warnings.push(format!(
                 "{}: the recording has {short} bytes fewer than the timing file says; it was cut off, or belongs to another timing file",
-                timing.place(at)
+                timing.position(at)
             ));
             break;
         }
@@ -135,7 +141,7 @@ fn timed(
         if let Some(script) = script.filter(|script| !script.rest.is_empty()) {
             warnings.push(format!(
                 "{}: {} bytes from here on have no time; they stand at the end",
-                script.place(),
+                script.position(),
                 script.rest.len()
             ));
             session.hears_agent |= side == Side::Agent;
@@ -143,21 +149,21 @@ fn timed(
     }
     // The input is placed where the device echoes it or asks for it.
     let typed = typed.map_or(&[][..], |typed| typed.rest);
-    let [log, typed] = [log.rest, typed].map(|bytes| Source { name: timing.name, bytes });
-    for event in pexpect::two(log, typed, prompts, &mut Vec::new()).events {
+    let [log, typed] = [log.rest, typed].map(|bytes| SourceFile { name: timing.name, bytes });
+    for event in pexpect::read_separate(log, typed, prompts, &mut Vec::new()).events {
         session.push(now, event.what);
     }
 }
 
 /// The file names in the headers of an advanced timing file.
 #[derive(Default)]
-struct Names {
+struct LogFileNames {
     input: Option<String>,
     output: Option<String>,
 }
 
-impl Names {
-    fn learn(&mut self, words: &str, session: &mut Session) {
+impl LogFileNames {
+    fn learn(&mut self, words: &str, session: &mut ImportedSession) {
         let (name, value) = words.split_once(' ').unwrap_or((words, ""));
         match name {
             "INPUT_LOG" => self.input = Some(base_name(value)),
@@ -166,14 +172,17 @@ impl Names {
             "COMMAND" => session.command = Some(value.into()),
             "EXIT_CODE" => {
                 let last = session.events.last().map_or(Duration::ZERO, |last| last.at);
-                session.push(last, What::Note(format!("the recorded command ended with status {value}")));
+                session.push(
+                    last,
+                    SessionEventKind::Note(format!("the recorded command ended with status {value}")),
+                );
             }
             _ => {}
         }
     }
 
     /// Returns whether both directions are in one file (`--log-io`).
-    fn one_file(&self) -> bool {
+    fn is_one_file(&self) -> bool {
         self.input.is_some() && self.input == self.output
     }
 }
@@ -185,20 +194,24 @@ fn base_name(path: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::session::tests::{said, told};
+    use super::super::session::tests::{describe_events, text_sent_by};
     use super::*;
 
     const OUT: &str = "Script started on 2026-11-27 18:58:43+00:00 [COMMAND=\"telnet 10.0.0.5\" TERM=\"xterm\" COLUMNS=\"80\"]\nlogin: admin\r\n> \nScript done on 2026-11-27 18:58:44+00:00 [COMMAND_EXIT_CODE=\"3\"]\n";
     const IN: &str = "Script started on 2026-11-27 18:58:43+00:00 [COMMAND=\"telnet 10.0.0.5\"]\nadmin\r\nScript done on 2026-11-27 18:58:44+00:00 [COMMAND_EXIT_CODE=\"3\"]\n";
     const ADVANCED: &str = "H 0.000000 START_TIME 2026-11-27 18:58:43+00:00\nH 0.000000 COMMAND telnet 10.0.0.5\nH 0.000000 OUTPUT_LOG /a/out\nH 0.000000 INPUT_LOG /a/in\nO 0.25 7\nI 1.000000 6\nO 0.000062 7\nS 0.5 SIGWINCH ROWS=30 COLS=90\nO 0.25 2\nH 0.000000 DURATION 2.0\nH 0.000000 EXIT_CODE 3\n";
 
-    fn source<'a>(name: &'a str, text: &'a str) -> Source<'a> {
-        Source { name, bytes: text.as_bytes() }
+    fn source<'a>(name: &'a str, text: &'a str) -> SourceFile<'a> {
+        SourceFile { name, bytes: text.as_bytes() }
     }
 
-    fn of(out: &str, typed: Option<&str>, timing: Option<&str>) -> (Session, Vec<String>) {
+    fn parse_typescript(
+        out: &str,
+        typed: Option<&str>,
+        timing: Option<&str>,
+    ) -> (ImportedSession, Vec<String>) {
         let mut warnings = Vec::new();
-        let files = Files {
+        let files = TypescriptFiles {
             log: source("out", out),
             typed: typed.map(|text| source("in", text)),
             timing: timing.map(|text| source("timing", text)),
@@ -208,7 +221,7 @@ mod tests {
 
     #[test]
     fn both_directions_with_their_times() {
-        let (session, warnings) = of(OUT, Some(IN), Some(ADVANCED));
+        let (session, warnings) = parse_typescript(OUT, Some(IN), Some(ADVANCED));
         assert_eq!(warnings, [""; 0]);
         let words = [
             (250, "d:login: "),
@@ -218,7 +231,7 @@ mod tests {
             (2000, "d:> "),
             (2000, "n:the recorded command ended with status 3"),
         ];
-        assert_eq!(told(&session), words.map(|(at, words)| (at, words.to_owned())));
+        assert_eq!(describe_events(&session), words.map(|(at, words)| (at, words.to_owned())));
         assert_eq!(session.began.unwrap().to_string(), "2026-11-27T18:58:43Z");
         assert_eq!((session.command.as_deref(), session.unheard), (Some("telnet 10.0.0.5"), None));
     }
@@ -227,22 +240,22 @@ mod tests {
     fn both_directions_in_one_file() {
         let both = OUT.replace("login: admin", "login: admin\radmin");
         let timing = ADVANCED.replace("/a/in", "/a/out");
-        let (session, warnings) = of(&both, None, Some(&timing));
+        let (session, warnings) = parse_typescript(&both, None, Some(&timing));
         assert_eq!(warnings, [""; 0]);
         assert_eq!(
-            (said(&session, Side::Agent), said(&session, Side::Device)),
+            (text_sent_by(&session, Side::Agent), text_sent_by(&session, Side::Device)),
             ("admin\r".into(), "login: admin\r\n> ".into())
         );
     }
 
     #[test]
     fn the_classic_format_and_no_timing_at_all_hold_what_the_device_said() {
-        let (session, warnings) = of(OUT, None, Some("0.5 7\n1.5 9\n"));
+        let (session, warnings) = parse_typescript(OUT, None, Some("0.5 7\n1.5 9\n"));
         assert_eq!(warnings, [""; 0]);
-        assert_eq!(told(&session), [(500, "d:login: ".into()), (2000, "d:admin\\r\\n> ".into())]);
+        assert_eq!(describe_events(&session), [(500, "d:login: ".into()), (2000, "d:admin\\r\\n> ".into())]);
         assert!(session.unheard.unwrap().contains("only where it was echoed"));
-        let (session, _) = of(OUT, None, None);
-        assert_eq!(told(&session), [(0, "d:login: admin\\r\\n> ".into())]);
+        let (session, _) = parse_typescript(OUT, None, None);
+        assert_eq!(describe_events(&session), [(0, "d:login: admin\\r\\n> ".into())]);
         assert_eq!(session.command.as_deref(), Some("telnet 10.0.0.5"));
     }
 
@@ -252,8 +265,8 @@ mod tests {
             text.replace("Script started on", "Skript gestartet auf")
                 .replace("Script done on", "Skript beendet auf")
         };
-        let (session, warnings) = of(&german(OUT), Some(&german(IN)), Some(ADVANCED));
-        let (english, _) = of(OUT, Some(IN), Some(ADVANCED));
+        let (session, warnings) = parse_typescript(&german(OUT), Some(&german(IN)), Some(ADVANCED));
+        let (english, _) = parse_typescript(OUT, Some(IN), Some(ADVANCED));
         assert_eq!((session, warnings), (english, Vec::new()));
     }
 
@@ -263,33 +276,34 @@ mod tests {
         let typed = IN.replace("admin\r", "admin\rgeheim\r");
         for end in [0, 4, 6] {
             let timing: String = ADVANCED.split_inclusive('\n').take(end).collect();
-            let (session, _) = of(&out, Some(&typed), Some(&timing));
-            let words: String = told(&session).into_iter().map(|(_, words)| words).collect();
+            let (session, _) = parse_typescript(&out, Some(&typed), Some(&timing));
+            let words: String = describe_events(&session).into_iter().map(|(_, words)| words).collect();
             assert!(words.contains("Password: a:geheim\\rd:\\r\\n> "), "{end}: {words}");
         }
     }
 
     #[test]
     fn what_was_typed_but_not_named_is_told() {
-        let (session, warnings) = of(OUT, None, Some(ADVANCED));
+        let (session, warnings) = parse_typescript(OUT, None, Some(ADVANCED));
         assert!(session.unheard.is_some() && !session.hears_agent);
         assert_eq!(warnings, ["what was typed is in in; name it by --input to have it in the transcript"]);
-        let (_, warnings) = of(OUT, Some(IN), None);
+        let (_, warnings) = parse_typescript(OUT, Some(IN), None);
         assert!(warnings[0].contains("without the timing file"), "{warnings:?}");
     }
 
     #[test]
     fn damage_is_told_with_its_place_and_the_rest_is_kept() {
         let bad = "0.5 7\n0.5 x\n1.0 2\n";
-        let (session, warnings) = of(OUT, None, Some(bad));
+        let (session, warnings) = parse_typescript(OUT, None, Some(bad));
         assert!(warnings[0].starts_with("timing:2:1: this is no line"), "{warnings:?}");
         assert!(warnings[1].starts_with("out:2:8: 9 bytes from here"), "{warnings:?}");
-        assert_eq!(said(&session, Side::Device), "login: admin\r\n> ");
-        let (session, warnings) = of(&OUT[..OUT.find("\r\n> ").unwrap()], None, Some("0.5 7\n0.5 9\n"));
+        assert_eq!(text_sent_by(&session, Side::Device), "login: admin\r\n> ");
+        let (session, warnings) =
+            parse_typescript(&OUT[..OUT.find("\r\n> ").unwrap()], None, Some("0.5 7\n0.5 9\n"));
         assert!(warnings[0].starts_with("out:2:13: the line `Script done"), "{warnings:?}");
         assert!(warnings[1].starts_with("timing:2:1: the recording has 4 bytes fewer"), "{warnings:?}");
-        assert_eq!(said(&session, Side::Device), "login: admin");
-        let (_, warnings) = of(&format!("{OUT}{OUT}"), None, None);
+        assert_eq!(text_sent_by(&session, Side::Device), "login: admin");
+        let (_, warnings) = parse_typescript(&format!("{OUT}{OUT}"), None, None);
         assert!(warnings[0].contains("script --append"), "{warnings:?}");
     }
 }

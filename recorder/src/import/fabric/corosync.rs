@@ -14,17 +14,17 @@ use std::time::Duration;
 
 use fencelab_transcript::{LinkInfo, Map};
 
-use super::packets::Packets;
-use super::sessions::Sessions;
-use super::{LeftOut, Speaker, Survey};
-use convert::Speaking;
-use datagram::Said;
-use flows::Flows;
-use nodes::Nodes;
-use signature::Signature;
+use super::packets::RereadableCapture;
+use super::sessions::SessionTable;
+use super::{CaptureSurvey, PacketConverter, SkippedPackets};
+use convert::CorosyncConverter;
+use datagram::CorosyncPayload;
+use flows::CorosyncFlows;
+use nodes::NodeAddresses;
+use signature::SignatureEvidence;
 
 /// A datagram of corosync.
-struct Datagram<'a> {
+struct CorosyncDatagram<'a> {
     time: Duration,
     number: u64,
     from: SocketAddr,
@@ -35,16 +35,16 @@ struct Datagram<'a> {
 }
 
 /// The facts about a corosync capture that the first passes have found.
-struct Known {
-    flows: Flows,
-    nodes: Nodes,
+struct CorosyncFacts {
+    flows: CorosyncFlows,
+    nodes: NodeAddresses,
     /// The length of the signature at the end of each packet of knet.
     signature: usize,
 }
 
-impl super::Known for Known {
-    fn speaker(&self) -> Box<dyn Speaker + '_> {
-        Box::new(Speaking::new(self))
+impl super::CaptureFacts for CorosyncFacts {
+    fn converter(&self) -> Box<dyn PacketConverter + '_> {
+        Box::new(CorosyncConverter::new(self))
     }
 }
 
@@ -52,14 +52,17 @@ impl super::Known for Known {
 ///
 /// # Errors
 /// The source is not a capture.
-pub(super) fn survey(packets: &mut Packets<impl Read + Seek>, port: Option<u16>) -> Result<Survey, String> {
-    let mut flows = Flows::new(port);
+pub(super) fn survey(
+    packets: &mut RereadableCapture<impl Read + Seek>,
+    port: Option<u16>,
+) -> Result<CaptureSurvey, String> {
+    let mut flows = CorosyncFlows::new(port);
     packets.read(|packet| flows.learn(packet))?;
-    let mut left_out = LeftOut::default();
+    let mut left_out = SkippedPackets::default();
     let mut start = None;
-    let mut nodes = Nodes::default();
-    let mut signature = Signature::default();
-    let mut transport = Transport::default();
+    let mut nodes = NodeAddresses::default();
+    let mut signature = SignatureEvidence::default();
+    let mut transport = TransportEvidence::default();
     packets.read(|packet| match flows.read(packet) {
         Ok((datagram, said)) => {
             start.get_or_insert(datagram.time);
@@ -69,24 +72,29 @@ pub(super) fn survey(packets: &mut Packets<impl Read + Seek>, port: Option<u16>)
         }
         Err(reason) => left_out.count(reason, packet.number),
     })?;
-    let known = Known { flows, nodes, signature: signature.length() };
-    Ok(Survey { start: start.unwrap_or_default(), link: transport.link(), left_out, known: Box::new(known) })
+    let known = CorosyncFacts { flows, nodes, signature: signature.length() };
+    Ok(CaptureSurvey {
+        start: start.unwrap_or_default(),
+        link: transport.link(),
+        left_out,
+        known: Box::new(known),
+    })
 }
 
 /// The evidence about which transport and port the nodes use.
 #[derive(Default)]
-struct Transport {
+struct TransportEvidence {
     /// The number of datagrams that went to each port.
     ports: BTreeMap<u16, u64>,
     knet: bool,
     totem: bool,
 }
 
-impl Transport {
-    fn learn(&mut self, datagram: &Datagram<'_>, said: &Said) {
+impl TransportEvidence {
+    fn learn(&mut self, datagram: &CorosyncDatagram<'_>, said: &CorosyncPayload) {
         *self.ports.entry(datagram.to.port()).or_default() += 1;
-        self.knet |= matches!(said, Said::Knet(_));
-        self.totem |= matches!(said, Said::Totem(_));
+        self.knet |= matches!(said, CorosyncPayload::Knet(_));
+        self.totem |= matches!(said, CorosyncPayload::Totem(_));
     }
 
     fn link(self) -> Option<LinkInfo> {
@@ -97,11 +105,11 @@ impl Transport {
 }
 
 /// The sessions between nodes. An end is the address at which a node listens.
-type Conversations<'a> = Sessions<'a, End>;
+type NodeSessions<'a> = SessionTable<'a, NodeEnd>;
 
 /// An end of a session.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-enum End {
+enum NodeEnd {
     /// All nodes that send to a multicast group.
     All,
     /// A node, or a multicast group.
@@ -109,11 +117,11 @@ enum End {
 }
 
 /// Returns the details about both ends for a session's `open`.
-fn details(nodes: &Nodes, agent: End, device: End) -> Map {
-    let name = |end: End| match end {
-        End::All => "all nodes".to_owned(),
-        End::At(address) if Nodes::is_group(address) => format!("{address} group"),
-        End::At(address) => match nodes.node_at(address) {
+fn details(nodes: &NodeAddresses, agent: NodeEnd, device: NodeEnd) -> Map {
+    let name = |end: NodeEnd| match end {
+        NodeEnd::All => "all nodes".to_owned(),
+        NodeEnd::At(address) if NodeAddresses::is_group(address) => format!("{address} group"),
+        NodeEnd::At(address) => match nodes.node_at(address) {
             Some(node) => format!("{address} node {node}"),
             None => address.to_string(),
         },

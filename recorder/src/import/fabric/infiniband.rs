@@ -12,22 +12,22 @@ use fencelab_transcript::LinkInfo;
 use fencelab_wire::infiniband::mad::Mad;
 use fencelab_wire::infiniband::roce;
 
-use super::packets::Packets;
-use super::{LeftOut, Speaker, Survey};
-use convert::Speaking;
-use ends::Gids;
-use frame::Carrier;
+use super::packets::RereadableCapture;
+use super::{CaptureSurvey, PacketConverter, SkippedPackets};
+use convert::InfiniBandConverter;
+use ends::GidTable;
+use frame::FrameCarrier;
 
 /// The facts about an InfiniBand capture that the first pass has found.
-struct Known {
+struct InfiniBandFacts {
     /// The UDP port of RoCE.
     port: u16,
-    gids: Gids,
+    gids: GidTable,
 }
 
-impl super::Known for Known {
-    fn speaker(&self) -> Box<dyn Speaker + '_> {
-        Box::new(Speaking::new(self))
+impl super::CaptureFacts for InfiniBandFacts {
+    fn converter(&self) -> Box<dyn PacketConverter + '_> {
+        Box::new(InfiniBandConverter::new(self))
     }
 }
 
@@ -35,19 +35,25 @@ impl super::Known for Known {
 ///
 /// # Errors
 /// The source is not a capture.
-pub(super) fn survey(packets: &mut Packets<impl Read + Seek>, port: Option<u16>) -> Result<Survey, String> {
+pub(super) fn survey(
+    packets: &mut RereadableCapture<impl Read + Seek>,
+    port: Option<u16>,
+) -> Result<CaptureSurvey, String> {
     let port = port.unwrap_or(roce::PORT);
-    let mut left_out = LeftOut::default();
+    let mut left_out = SkippedPackets::default();
     let mut first = None;
-    let mut gids = Gids::new();
+    let mut gids = GidTable::new();
     packets.read(|packet| match frame::find(packet, port) {
         Ok(frame) => {
             first.get_or_insert((packet.time, frame.carrier));
             if let Some((lid, gid)) = frame.ends.sender {
                 gids.entry(lid).or_insert(gid);
             }
-            let mad =
-                frame.said.ok().filter(convert::is_managed).map(|transport| Mad::parse(transport.carried()));
+            let mad = frame
+                .said
+                .ok()
+                .filter(convert::is_management)
+                .map(|transport| Mad::parse(transport.carried()));
             if let Some(Ok(mad)) = mad {
                 gids.extend(management::gids(&mad));
             }
@@ -55,9 +61,9 @@ pub(super) fn survey(packets: &mut Packets<impl Read + Seek>, port: Option<u16>)
         Err(reason) => left_out.count(reason, packet.number),
     })?;
     let link = first.map(|(_, carrier)| {
-        let port = (carrier == Carrier::RoceV2).then_some(port);
+        let port = (carrier == FrameCarrier::RoceV2).then_some(port);
         LinkInfo::new("infiniband", carrier.name(), port)
     });
     let start = first.map(|(time, _)| time).unwrap_or_default();
-    Ok(Survey { start, link, left_out, known: Box::new(Known { port, gids }) })
+    Ok(CaptureSurvey { start, link, left_out, known: Box::new(InfiniBandFacts { port, gids }) })
 }

@@ -3,10 +3,10 @@
 use std::io::{Read, Seek};
 use std::ops::ControlFlow;
 
-use super::super::frames::{self, Packet};
+use super::super::frames::{self, CapturedPacket};
 
 /// A capture that yields the same packets in every pass, even if the file is still growing.
-pub(super) struct Packets<R> {
+pub(super) struct RereadableCapture<R> {
     source: R,
     /// The number of packets in the first pass.
     pub(super) count: Option<u64>,
@@ -14,7 +14,7 @@ pub(super) struct Packets<R> {
     pub(super) warnings: Vec<String>,
 }
 
-impl<R: Read + Seek> Packets<R> {
+impl<R: Read + Seek> RereadableCapture<R> {
     pub(super) fn new(source: R) -> Self {
         Self { source, count: None, warnings: Vec::new() }
     }
@@ -23,7 +23,7 @@ impl<R: Read + Seek> Packets<R> {
     ///
     /// # Errors
     /// The source is not a capture, or has stopped being one.
-    pub(super) fn read(&mut self, mut each: impl FnMut(&Packet<'_>)) -> Result<(), String> {
+    pub(super) fn read(&mut self, mut each: impl FnMut(&CapturedPacket<'_>)) -> Result<(), String> {
         self.read_while(|packet| {
             each(packet);
             ControlFlow::Continue(())
@@ -33,7 +33,7 @@ impl<R: Read + Seek> Packets<R> {
     /// Hands each packet to `each` until it returns a break.
     pub(super) fn read_while(
         &mut self,
-        mut each: impl FnMut(&Packet<'_>) -> ControlFlow<()>,
+        mut each: impl FnMut(&CapturedPacket<'_>) -> ControlFlow<()>,
     ) -> Result<(), String> {
         self.source.rewind().map_err(|error| error.to_string())?;
         let mut warnings = Vec::new();
@@ -72,14 +72,14 @@ mod tests {
         [&header[..], &vec![0; 16 * packets]].concat()
     }
 
-    fn count(packets: &mut Packets<Cursor<Vec<u8>>>) -> Result<u64, String> {
+    fn count(packets: &mut RereadableCapture<Cursor<Vec<u8>>>) -> Result<u64, String> {
         let mut count = 0;
         packets.read(|_| count += 1).map(|()| count)
     }
 
     #[test]
     fn each_time_the_same_packets_are_read() {
-        let mut packets = Packets::new(Cursor::new(capture(3)));
+        let mut packets = RereadableCapture::new(Cursor::new(capture(3)));
         assert_eq!((count(&mut packets), packets.count), (Ok(3), Some(3)));
         *packets.source.get_mut() = capture(5);
         assert_eq!(count(&mut packets), Ok(3), "the capture goes on, and nobody knows yet what comes");

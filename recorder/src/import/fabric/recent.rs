@@ -8,13 +8,13 @@ use std::hash::Hash;
 pub(super) const REMEMBERED: usize = 1 << 15;
 
 /// A bounded map that keeps the most recently created or used entries.
-pub(super) struct Recent<K, V> {
+pub(super) struct RecentMap<K, V> {
     new: HashMap<K, V>,
     /// The previous generation of entries.
     old: HashMap<K, V>,
 }
 
-impl<K: Eq + Hash, V> Recent<K, V> {
+impl<K: Eq + Hash, V> RecentMap<K, V> {
     pub(super) fn new() -> Self {
         Self { new: HashMap::new(), old: HashMap::new() }
     }
@@ -51,7 +51,7 @@ mod tests {
 
     #[test]
     fn what_is_used_stays_and_what_is_old_goes() {
-        let mut table = Recent::new();
+        let mut table = RecentMap::new();
         table.insert(0, 7);
         table.insert(1, 7);
         for key in 2..3 * REMEMBERED {

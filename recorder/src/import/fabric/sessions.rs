@@ -14,13 +14,13 @@ pub(super) const WAITING: usize = 4096;
 
 /// A queue of the most recent events, which can still be changed.
 #[derive(Default)]
-pub(super) struct Events {
+pub(super) struct PendingEvents {
     waiting: VecDeque<Event>,
     /// The number of events that have been taken.
     taken: usize,
 }
 
-impl Events {
+impl PendingEvents {
     /// Adds an event, and returns its index.
     fn push(&mut self, event: Event) -> usize {
         self.waiting.push_back(event);
@@ -28,12 +28,12 @@ impl Events {
     }
 
     /// Takes the events that have waited long enough.
-    pub(super) fn ready(&mut self) -> impl Iterator<Item = Event> {
+    pub(super) fn take_ready(&mut self) -> impl Iterator<Item = Event> {
         self.take(self.waiting.len().saturating_sub(WAITING))
     }
 
     /// Takes all events at the end of the capture.
-    pub(super) fn rest(&mut self) -> impl Iterator<Item = Event> {
+    pub(super) fn take_all(&mut self) -> impl Iterator<Item = Event> {
         self.take(self.waiting.len())
     }
 
@@ -52,29 +52,29 @@ impl Events {
 }
 
 /// The sessions of a transcript under construction. `E` identifies one end of a session.
-pub(super) struct Sessions<'a, E> {
+pub(super) struct SessionTable<'a, E> {
     start: Option<Duration>,
     last: Duration,
     /// The number of each session by its ends, the agent's first.
     numbers: BTreeMap<(E, E), u32>,
     /// Returns the details about both ends for an `open`.
     details: Box<dyn Fn(E, E) -> Map + 'a>,
-    pub(super) events: Events,
+    pub(super) events: PendingEvents,
 }
 
-impl<'a, E: Copy + Ord> Sessions<'a, E> {
+impl<'a, E: Copy + Ord> SessionTable<'a, E> {
     pub(super) fn new(details: impl Fn(E, E) -> Map + 'a) -> Self {
         Self {
             start: None,
             last: Duration::ZERO,
             numbers: BTreeMap::new(),
             details: Box::new(details),
-            events: Events::default(),
+            events: PendingEvents::default(),
         }
     }
 
     /// Returns the time since the first event. It never goes back.
-    fn at(&mut self, time: Duration) -> Duration {
+    fn elapsed(&mut self, time: Duration) -> Duration {
         let start = *self.start.get_or_insert(time);
         let micros = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
         let at = Duration::from_micros(micros(time).saturating_sub(micros(start))).min(LATEST);
@@ -84,7 +84,7 @@ impl<'a, E: Copy + Ord> Sessions<'a, E> {
 
     /// Adds a message from one end to another, and returns the index of its event. If `is_group`, the
     /// receiver is a multicast group and every sender is an agent. Otherwise the lower end is the agent.
-    pub(super) fn say(
+    pub(super) fn push_message(
         &mut self,
         time: Duration,
         (from, to): (E, E),
@@ -98,11 +98,11 @@ impl<'a, E: Copy + Ord> Sessions<'a, E> {
             (false, true) => ((from, to), Side::Agent),
             (false, false) => ((to, from), Side::Device),
         };
-        self.put(time, ends, side, protocol, value)
+        self.push_with_sides(time, ends, side, protocol, value)
     }
 
     /// Adds a message whose sides are already known.
-    pub(super) fn put(
+    pub(super) fn push_with_sides(
         &mut self,
         time: Duration,
         ends: (E, E),
@@ -110,7 +110,7 @@ impl<'a, E: Copy + Ord> Sessions<'a, E> {
         protocol: &str,
         value: Value,
     ) -> usize {
-        let at = self.at(time);
+        let at = self.elapsed(time);
         let next = u32::try_from(self.numbers.len()).unwrap_or(u32::MAX).saturating_add(1);
         let session = *self.numbers.entry(ends).or_insert(next);
         if session == next {
@@ -121,7 +121,7 @@ impl<'a, E: Copy + Ord> Sessions<'a, E> {
 
     /// Adds a note that belongs to no session.
     pub(super) fn note(&mut self, time: Duration, text: String, more: Map) {
-        let at = self.at(time);
+        let at = self.elapsed(time);
         let mut note = Event::mark(at, 0, Mark::new(Mark::NOTE)).with("text", text);
         note.extra.extend(more);
         self.events.push(note);

@@ -4,39 +4,39 @@ use std::io::{self, Read};
 
 /// The byte order of the machine that wrote a capture.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Order {
+pub(super) enum CaptureByteOrder {
     Big,
     Little,
 }
 
-impl Order {
+impl CaptureByteOrder {
     /// Reads a 16-bit number at an offset.
-    pub(super) fn short(self, bytes: &[u8], at: usize) -> Option<u16> {
+    pub(super) fn read_u16(self, bytes: &[u8], at: usize) -> Option<u16> {
         let bytes = *bytes.get(at..)?.first_chunk()?;
         Some(if self == Self::Big { u16::from_be_bytes(bytes) } else { u16::from_le_bytes(bytes) })
     }
 
     /// Reads a 32-bit number at an offset.
-    pub(super) fn word(self, bytes: &[u8], at: usize) -> Option<u32> {
+    pub(super) fn read_u32(self, bytes: &[u8], at: usize) -> Option<u32> {
         let bytes = *bytes.get(at..)?.first_chunk()?;
         Some(if self == Self::Big { u32::from_be_bytes(bytes) } else { u32::from_le_bytes(bytes) })
     }
 
     /// Reads a 64-bit number at an offset.
-    pub(super) fn long(self, bytes: &[u8], at: usize) -> Option<u64> {
+    pub(super) fn read_u64(self, bytes: &[u8], at: usize) -> Option<u64> {
         let bytes = *bytes.get(at..)?.first_chunk()?;
         Some(if self == Self::Big { u64::from_be_bytes(bytes) } else { u64::from_le_bytes(bytes) })
     }
 }
 
 /// A reader that tracks its offset in the file.
-pub(super) struct Source<R> {
+pub(super) struct CountingReader<R> {
     reader: R,
     /// The number of bytes read so far.
     pub(super) offset: u64,
 }
 
-impl<R: Read> Source<R> {
+impl<R: Read> CountingReader<R> {
     pub(super) fn new(reader: R) -> Self {
         Self { reader, offset: 0 }
     }
@@ -46,14 +46,14 @@ impl<R: Read> Source<R> {
     pub(super) fn read(&mut self, length: u32, buffer: &mut Vec<u8>) -> io::Result<usize> {
         buffer.clear();
         let read = self.reader.by_ref().take(length.into()).read_to_end(buffer)?;
-        self.offset += length_of(read);
+        self.offset += as_length(read);
         Ok(read)
     }
 
     /// Reads exactly `length` bytes, or fails.
     pub(super) fn read_all(&mut self, length: u32, buffer: &mut Vec<u8>) -> Result<(), String> {
         match self.read(length, buffer) {
-            Ok(read) if length_of(read) == u64::from(length) => Ok(()),
+            Ok(read) if as_length(read) == u64::from(length) => Ok(()),
             Ok(read) => Err(format!("{length} bytes should follow, and there are {read}")),
             Err(error) => Err(error.to_string()),
         }
@@ -76,6 +76,6 @@ impl<R: Read> Source<R> {
     }
 }
 
-fn length_of(bytes: usize) -> u64 {
+fn as_length(bytes: usize) -> u64 {
     u64::try_from(bytes).unwrap_or(u64::MAX)
 }

@@ -4,8 +4,8 @@ use std::io::Read;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use super::bytes::{Order, Source};
-use super::{PACKET_BYTES_MAX, Packet, damaged};
+use super::bytes::{CaptureByteOrder, CountingReader};
+use super::{CapturedPacket, PACKET_BYTES_MAX, damage_warning};
 
 /// The sizes of the file's header and of each record's header.
 const HEADER: u32 = 24;
@@ -15,20 +15,20 @@ const RECORD: u32 = 16;
 const MAGIC: [(u32, u64); 2] = [(0xa1b2_c3d4, 1_000), (0xa1b2_3c4d, 1)];
 
 pub(super) fn read(
-    mut source: Source<impl Read>,
+    mut source: CountingReader<impl Read>,
     warnings: &mut Vec<String>,
-    each: &mut impl FnMut(Packet<'_>) -> ControlFlow<()>,
+    each: &mut impl FnMut(CapturedPacket<'_>) -> ControlFlow<()>,
 ) -> Result<(), String> {
     let mut header = Vec::new();
     source.read(HEADER, &mut header).map_err(|error| error.to_string())?;
-    let (order, unit) = [Order::Big, Order::Little]
+    let (order, unit) = [CaptureByteOrder::Big, CaptureByteOrder::Little]
         .into_iter()
         .find_map(|order| {
-            let first = order.word(&header, 0)?;
+            let first = order.read_u32(&header, 0)?;
             MAGIC.iter().find(|(magic, _)| *magic == first).map(|(_, unit)| (order, *unit))
         })
         .ok_or("it does not begin like one")?;
-    let link = order.word(&header, 20).ok_or("it ends within its header")?;
+    let link = order.read_u32(&header, 20).ok_or("it ends within its header")?;
     // The upper half gives the size of the checksum after each frame. It is ignored, because a packet states
     // its own length.
     let link = link & 0xffff;
@@ -36,19 +36,19 @@ pub(super) fn read(
     let mut data = Vec::new();
     loop {
         let offset = source.offset;
-        match record(&mut source, order, &mut data) {
+        match read_record(&mut source, order, &mut data) {
             Ok(None) => return Ok(()),
             Ok(Some(record)) => {
                 number += 1;
                 let fraction = Duration::from_nanos(u64::from(record.fraction) * unit);
                 let time = Duration::from_secs(record.seconds.into()) + fraction;
                 let length = usize::try_from(record.length).unwrap_or(usize::MAX).max(data.len());
-                if each(Packet { number, time, link, data: &data, length }).is_break() {
+                if each(CapturedPacket { number, time, link, data: &data, length }).is_break() {
                     return Ok(());
                 }
             }
             Err(reason) => {
-                warnings.push(damaged(number, offset, &reason));
+                warnings.push(damage_warning(number, offset, &reason));
                 return Ok(());
             }
         }
@@ -56,23 +56,23 @@ pub(super) fn read(
 }
 
 /// The header of a packet.
-struct Record {
+struct RecordHeader {
     seconds: u32,
     fraction: u32,
     length: u32,
 }
 
 /// Reads the next packet into `data`. Returns `None` at the end of the file.
-fn record(
-    source: &mut Source<impl Read>,
-    order: Order,
+fn read_record(
+    source: &mut CountingReader<impl Read>,
+    order: CaptureByteOrder,
     data: &mut Vec<u8>,
-) -> Result<Option<Record>, String> {
+) -> Result<Option<RecordHeader>, String> {
     if source.read(RECORD, data).map_err(|error| error.to_string())? == 0 {
         return Ok(None);
     }
-    let word = |at| order.word(data, at).ok_or("it ends within the header of a packet");
-    let record = Record { seconds: word(0)?, fraction: word(4)?, length: word(12)? };
+    let word = |at| order.read_u32(data, at).ok_or("it ends within the header of a packet");
+    let record = RecordHeader { seconds: word(0)?, fraction: word(4)?, length: word(12)? };
     let captured = word(8)?;
     if captured > PACKET_BYTES_MAX {
         return Err(format!("a packet of {captured} bytes cannot be"));

@@ -4,8 +4,8 @@ use std::io::Read;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use super::bytes::{Order, Source};
-use super::{PACKET_BYTES_MAX, Packet, damaged};
+use super::bytes::{CaptureByteOrder, CountingReader};
+use super::{CapturedPacket, PACKET_BYTES_MAX, damage_warning};
 
 /// The type of the block that begins a section. It is the same in both byte orders.
 pub(super) const MAGIC: [u8; 4] = [0x0a, 0x0d, 0x0d, 0x0a];
@@ -33,15 +33,15 @@ const BYTE_ORDER: u32 = 0x1a2b_3c4d;
 const FRAME: u32 = 12;
 
 /// A network interface on which packets were captured.
-struct Interface {
+struct CaptureInterface {
     link: u32,
     snap_length: u32,
-    clock: Clock,
+    clock: InterfaceClock,
 }
 
 /// The unit and the origin of an interface's timestamps.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-struct Clock {
+struct InterfaceClock {
     /// The highest bit chooses powers of 1/2 or of 1/10 of a second, and the other bits are the exponent.
     resolution: u8,
     /// Seconds to be added.
@@ -49,30 +49,31 @@ struct Clock {
 }
 
 /// A reader of blocks, with the state of the current section.
-struct Reader<R> {
-    source: Source<R>,
-    order: Order,
-    interfaces: Vec<Interface>,
+struct BlockReader<R> {
+    source: CountingReader<R>,
+    order: CaptureByteOrder,
+    interfaces: Vec<CaptureInterface>,
     /// The contents of the last block.
     block: Vec<u8>,
 }
 
 pub(super) fn read(
-    source: Source<impl Read>,
+    source: CountingReader<impl Read>,
     warnings: &mut Vec<String>,
-    each: &mut impl FnMut(Packet<'_>) -> ControlFlow<()>,
+    each: &mut impl FnMut(CapturedPacket<'_>) -> ControlFlow<()>,
 ) -> Result<(), String> {
-    let mut reader = Reader { source, order: Order::Little, interfaces: Vec::new(), block: Vec::new() };
+    let mut reader =
+        BlockReader { source, order: CaptureByteOrder::Little, interfaces: Vec::new(), block: Vec::new() };
     let mut number = 0;
     let mut last = Duration::ZERO;
     loop {
         let offset = reader.source.offset;
-        let kind = match reader.next() {
+        let kind = match reader.read_block() {
             Ok(Some(kind)) => kind,
             Ok(None) => return Ok(()),
             Err(reason) if offset == 0 => return Err(reason),
             Err(reason) => {
-                warnings.push(damaged(number, offset, &reason));
+                warnings.push(damage_warning(number, offset, &reason));
                 return Ok(());
             }
         };
@@ -91,10 +92,10 @@ pub(super) fn read(
     }
 }
 
-impl<R: Read> Reader<R> {
+impl<R: Read> BlockReader<R> {
     /// Reads the next block and returns its type, or `None` at the end of the file. The contents of unneeded
     /// blocks are skipped.
-    fn next(&mut self) -> Result<Option<u32>, String> {
+    fn read_block(&mut self) -> Result<Option<u32>, String> {
         if self.source.read(8, &mut self.block).map_err(|error| error.to_string())? == 0 {
             return Ok(None);
         }
@@ -105,13 +106,13 @@ impl<R: Read> Reader<R> {
             let mut order = Vec::new();
             self.source.read_all(4, &mut order)?;
             before += 4;
-            self.order = [Order::Big, Order::Little]
+            self.order = [CaptureByteOrder::Big, CaptureByteOrder::Little]
                 .into_iter()
-                .find(|known| known.word(&order, 0) == Some(BYTE_ORDER))
+                .find(|known| known.read_u32(&order, 0) == Some(BYTE_ORDER))
                 .ok_or("a section begins without its order of bytes")?;
             self.interfaces.clear();
         }
-        let word = |at| self.order.word(&head, at).ok_or("it ends within the header of a block");
+        let word = |at| self.order.read_u32(&head, at).ok_or("it ends within the header of a block");
         let kind = word(0)?;
         let length = word(4)?;
         if length < before + 4 || !length.is_multiple_of(4) {
@@ -128,25 +129,30 @@ impl<R: Read> Reader<R> {
         }
         let mut end = Vec::new();
         self.source.read_all(4, &mut end)?;
-        if self.order.word(&end, 0) != Some(length) {
+        if self.order.read_u32(&end, 0) != Some(length) {
             return Err("a block has another length at its end than at its beginning".to_owned());
         }
         Ok(Some(kind))
     }
 
     /// Returns the packet in the last block, if it has one.
-    fn packet(&mut self, kind: u32, number: u64, last: Duration) -> Result<Option<Packet<'_>>, String> {
+    fn packet(
+        &mut self,
+        kind: u32,
+        number: u64,
+        last: Duration,
+    ) -> Result<Option<CapturedPacket<'_>>, String> {
         const SHORT: &str = "it is too short or too long for what it should hold";
         let order = self.order;
-        let word = |at| order.word(&self.block, at).ok_or(SHORT);
-        let short = |at| order.short(&self.block, at).ok_or(SHORT);
+        let word = |at| order.read_u32(&self.block, at).ok_or(SHORT);
+        let short = |at| order.read_u16(&self.block, at).ok_or(SHORT);
         // The interface, the offsets of the time and the data, and the lengths as captured and on the wire.
         let (interface, time_at, data_at, captured, length) = match kind {
             kind::INTERFACE => {
-                let interface = Interface {
+                let interface = CaptureInterface {
                     link: short(0)?.into(),
                     snap_length: word(4)?,
-                    clock: Clock::read(order, self.block.get(8..).unwrap_or_default()),
+                    clock: InterfaceClock::read(order, self.block.get(8..).unwrap_or_default()),
                 };
                 self.interfaces.push(interface);
                 return Ok(None);
@@ -170,21 +176,21 @@ impl<R: Read> Reader<R> {
             None => last,
         };
         let length = usize::try_from(length).unwrap_or(usize::MAX).max(data.len());
-        Ok(Some(Packet { number, time, link: interface.link, data, length }))
+        Ok(Some(CapturedPacket { number, time, link: interface.link, data, length }))
     }
 }
 
-impl Clock {
+impl InterfaceClock {
     /// Reads the options of an interface. The default unit is microseconds.
-    fn read(order: Order, mut options: &[u8]) -> Self {
+    fn read(order: CaptureByteOrder, mut options: &[u8]) -> Self {
         let mut clock = Self { resolution: 6, offset: 0 };
-        while let (Some(code), Some(length)) = (order.short(options, 0), order.short(options, 2)) {
+        while let (Some(code), Some(length)) = (order.read_u16(options, 0), order.read_u16(options, 2)) {
             let length = usize::from(length);
             let value = options.get(4..).and_then(|rest| rest.get(..length)).unwrap_or_default();
             match code {
                 option::END => break,
                 option::RESOLUTION => clock.resolution = value.first().copied().unwrap_or(clock.resolution),
-                option::OFFSET => clock.offset = order.long(value, 0).map_or(0, u64::cast_signed),
+                option::OFFSET => clock.offset = order.read_u64(value, 0).map_or(0, u64::cast_signed),
                 _ => {}
             }
             options = options.get(4 + length.next_multiple_of(4)..).unwrap_or_default();
@@ -224,15 +230,15 @@ mod tests {
             (0x80 | 1, 3_400_000_001),
             (0x80 | 30, 1_825_361_101_336_870_912),
         ] {
-            let clock = Clock { resolution, offset: 0 };
+            let clock = InterfaceClock { resolution, offset: 0 };
             let expected = if resolution == 0 { Duration::from_secs(1_700_000_000) } else { time };
             assert_eq!(clock.time(units), expected, "{resolution:#x}");
         }
         // Picoseconds since 1970 do not fit into 64 bits, so the interface declares an offset.
-        let clock = Clock { resolution: 12, offset: 1_700_000_000 };
+        let clock = InterfaceClock { resolution: 12, offset: 1_700_000_000 };
         assert_eq!(clock.time(500_000_000_000), time);
-        assert_eq!(Clock { resolution: 127, offset: 0 }.time(u64::MAX), Duration::ZERO);
-        assert_eq!(Clock { resolution: 255, offset: -1 }.time(u64::MAX), Duration::ZERO);
-        assert_eq!(Clock { resolution: 0, offset: i64::MAX }.time(u64::MAX).subsec_nanos(), 0);
+        assert_eq!(InterfaceClock { resolution: 127, offset: 0 }.time(u64::MAX), Duration::ZERO);
+        assert_eq!(InterfaceClock { resolution: 255, offset: -1 }.time(u64::MAX), Duration::ZERO);
+        assert_eq!(InterfaceClock { resolution: 0, offset: i64::MAX }.time(u64::MAX).subsec_nanos(), 0);
     }
 }

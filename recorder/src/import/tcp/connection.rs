@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::{At, Half, Segment};
+use super::{HalfConnection, PacketTime, TcpSegment};
 
 /// The number of segments after which the beginning of a connection is taken as final, despite any
 /// reordering.
@@ -12,11 +12,11 @@ const SETTLED: usize = 100;
 
 /// The captured data of both directions of one TCP connection.
 #[derive(Clone, Debug)]
-pub(in super::super) struct Connection {
+pub(in super::super) struct TcpConnection {
     /// The sender and the receiver of the first captured segment.
     ends: [SocketAddr; 2],
     /// What each of them sent.
-    halves: [Half; 2],
+    halves: [HalfConnection; 2],
     /// The end that opened the connection, if its SYN was captured.
     caller: Option<usize>,
     /// Whether the other end accepted, or anything else followed the SYN.
@@ -30,19 +30,19 @@ pub(in super::super) struct Connection {
 
 /// A view of a connection in which the ends are identified as device and client.
 #[derive(Clone, Debug)]
-pub(in super::super) struct Ends<'a> {
+pub(in super::super) struct OrientedConnection<'a> {
     pub(in super::super) device: SocketAddr,
-    pub(in super::super) from_device: &'a Half,
-    pub(in super::super) from_client: &'a Half,
+    pub(in super::super) from_device: &'a HalfConnection,
+    pub(in super::super) from_client: &'a HalfConnection,
     /// When the connection was first closed, and whether the device closed it.
     pub(in super::super) ended: Option<(Duration, bool)>,
     /// Whether the device was guessed from the port numbers alone.
     pub(in super::super) guessed: bool,
 }
 
-impl Connection {
+impl TcpConnection {
     fn new(from: SocketAddr, to: SocketAddr, began: Duration) -> Self {
-        let halves = [Half::default(), Half::default()];
+        let halves = [HalfConnection::default(), HalfConnection::default()];
         Self { ends: [from, to], halves, caller: None, answered: false, began, ended: None, segments: 0 }
     }
 
@@ -52,13 +52,13 @@ impl Connection {
     }
 
     /// Describes both ends for a message.
-    pub(in super::super) fn names(&self) -> String {
+    pub(in super::super) fn describe_ends(&self) -> String {
         let [a, b] = self.ends;
         format!("{a} and {b}")
     }
 
     /// Returns what each end sent.
-    pub(in super::super) fn halves(&self) -> &[Half; 2] {
+    pub(in super::super) fn halves(&self) -> &[HalfConnection; 2] {
         &self.halves
     }
 
@@ -69,7 +69,7 @@ impl Connection {
 
     /// Identifies the device: the end with this port, else the end that did not open the connection, else the
     /// end with the lower port, as servers have.
-    pub(in super::super) fn ends(&self, port: u16) -> Ends<'_> {
+    pub(in super::super) fn ends(&self, port: u16) -> OrientedConnection<'_> {
         let [a, b] = self.ends;
         let (device, guessed) = match (a.port() == port, b.port() == port, self.caller) {
             (true, false, _) => (0, false),
@@ -81,7 +81,7 @@ impl Connection {
         let ended = self.ended.map(|(time, end)| (time, end == device));
         let (device, from_device, from_client) =
             if device == 0 { (a, first, second) } else { (b, second, first) };
-        Ends { device, from_device, from_client, ended, guessed }
+        OrientedConnection { device, from_device, from_client, ended, guessed }
     }
 
     /// Returns whether the beginning of the connection has just become final.
@@ -91,10 +91,10 @@ impl Connection {
 
     /// Discards everything but the beginning, now and later.
     pub(in super::super) fn forget(&mut self) {
-        self.halves.iter_mut().for_each(Half::forget);
+        self.halves.iter_mut().for_each(HalfConnection::forget);
     }
 
-    fn take(&mut self, at: At, from: usize, segment: &Segment<'_>) {
+    fn add_segment(&mut self, at: PacketTime, from: usize, segment: &TcpSegment<'_>) {
         self.segments += 1;
         let [first, second] = &mut self.halves;
         let (ours, theirs) = if from == 0 { (first, second) } else { (second, first) };
@@ -102,9 +102,9 @@ impl Connection {
             // Only the opening SYN has no acknowledgment.
             self.caller.get_or_insert(if segment.ack.is_none() { from } else { 1 - from.min(1) });
         }
-        ours.sent(at, segment);
+        ours.add_segment(at, segment);
         if let Some(ack) = segment.ack.filter(|_| !segment.rst) {
-            theirs.acknowledged(ack);
+            theirs.handle_ack(ack);
             self.answered = true;
         }
         if segment.fin || segment.rst {
@@ -115,44 +115,46 @@ impl Connection {
 
 /// The TCP connections of a capture.
 #[derive(Default)]
-pub(in super::super) struct Connections {
-    all: Vec<Connection>,
+pub(in super::super) struct ConnectionTable {
+    all: Vec<TcpConnection>,
     /// The last connection between two ends.
     last: HashMap<(SocketAddr, SocketAddr), usize>,
 }
 
-impl Connections {
+impl ConnectionTable {
     /// Adds a segment, and returns its connection.
-    pub(in super::super) fn take(
+    pub(in super::super) fn add_segment(
         &mut self,
-        at: At,
+        at: PacketTime,
         (from, to): (SocketAddr, SocketAddr),
-        segment: &Segment<'_>,
-    ) -> Option<&mut Connection> {
+        segment: &TcpSegment<'_>,
+    ) -> Option<&mut TcpConnection> {
         let ends = if from < to { (from, to) } else { (to, from) };
         let known = self.last.get(&ends).copied().filter(|known| {
             let half = self.all.get(*known).and_then(|known| known.halves.get(known.end(from)));
             // A port may be used again.
-            !(segment.syn && segment.ack.is_none() && half.is_some_and(|half| half.is_another(segment.seq)))
+            !(segment.syn
+                && segment.ack.is_none()
+                && half.is_some_and(|half| half.is_new_stream(segment.seq)))
         });
         let number_of = known.unwrap_or_else(|| {
-            self.all.push(Connection::new(from, to, at.0));
+            self.all.push(TcpConnection::new(from, to, at.0));
             self.all.len() - 1
         });
         self.last.insert(ends, number_of);
         let connection = self.all.get_mut(number_of)?;
         let end = connection.end(from);
-        connection.take(at, end, segment);
+        connection.add_segment(at, end, segment);
         Some(connection)
     }
 
     /// Returns all connections in the order in which they began.
-    pub(in super::super) fn all(self) -> Vec<Connection> {
+    pub(in super::super) fn all(self) -> Vec<TcpConnection> {
         self.all
     }
 }
 
-impl Connection {
+impl TcpConnection {
     /// Returns the index of the end with this address.
     fn end(&self, address: SocketAddr) -> usize {
         usize::from(self.ends.first() != Some(&address))
@@ -161,42 +163,42 @@ impl Connection {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Piece;
-    use super::super::half::Placed;
+    use super::super::StreamPiece;
+    use super::super::half::PlacedPiece;
     use super::*;
 
     const CLIENT: &str = "10.0.0.1:40000";
     const DEVICE: &str = "10.0.0.2:2001";
 
-    fn take(connections: &mut Connections, from: &str, to: &str, segment: &Segment<'_>) {
+    fn take(connections: &mut ConnectionTable, from: &str, to: &str, segment: &TcpSegment<'_>) {
         let ends = (from.parse().unwrap(), to.parse().unwrap());
-        connections.take((Duration::ZERO, 1), ends, segment);
+        connections.add_segment((Duration::ZERO, 1), ends, segment);
     }
 
-    fn text(half: &Half) -> String {
-        let piece = |placed: Placed| match placed.piece {
-            Piece::Said(_, bytes) => String::from_utf8(bytes).unwrap(),
-            Piece::Missing(_, bytes) => format!("<{bytes}>"),
+    fn text(half: &HalfConnection) -> String {
+        let piece = |placed: PlacedPiece| match placed.piece {
+            StreamPiece::Said(_, bytes) => String::from_utf8(bytes).unwrap(),
+            StreamPiece::Missing(_, bytes) => format!("<{bytes}>"),
         };
-        half.placed().into_iter().map(piece).collect()
+        half.placed_pieces().into_iter().map(piece).collect()
     }
 
     #[test]
     fn the_device_is_who_has_the_port_else_who_was_called_else_who_has_the_lower_port() {
-        let data = Segment { seq: 5, ack: Some(1), payload: b"hello", ..Segment::default() };
-        let mut late = Connections::default();
+        let data = TcpSegment { seq: 5, ack: Some(1), payload: b"hello", ..TcpSegment::default() };
+        let mut late = ConnectionTable::default();
         take(&mut late, DEVICE, CLIENT, &data);
         let late = late.all().remove(0);
         let ends = late.ends(23);
         assert_eq!((ends.device.to_string().as_str(), ends.guessed), (DEVICE, true));
         assert_eq!((late.ends(40000).device.to_string().as_str(), late.ends(40000).guessed), (CLIENT, false));
-        let mut called = Connections::default();
-        take(&mut called, DEVICE, CLIENT, &Segment { syn: true, ..Segment::default() });
-        take(&mut called, CLIENT, DEVICE, &Segment { syn: true, ack: Some(1), ..Segment::default() });
+        let mut called = ConnectionTable::default();
+        take(&mut called, DEVICE, CLIENT, &TcpSegment { syn: true, ..TcpSegment::default() });
+        take(&mut called, CLIENT, DEVICE, &TcpSegment { syn: true, ack: Some(1), ..TcpSegment::default() });
         let called = called.all().remove(0);
         assert_eq!((called.ends(23).device.to_string().as_str(), called.ends(23).guessed), (CLIENT, false));
-        let mut answer = Connections::default();
-        take(&mut answer, CLIENT, DEVICE, &Segment { syn: true, ack: Some(1), ..Segment::default() });
+        let mut answer = ConnectionTable::default();
+        take(&mut answer, CLIENT, DEVICE, &TcpSegment { syn: true, ack: Some(1), ..TcpSegment::default() });
         assert_eq!(
             answer.all().remove(0).ends(23).device.to_string(),
             CLIENT,
@@ -206,14 +208,14 @@ mod tests {
 
     #[test]
     fn a_port_that_is_used_again_is_another_connection_but_a_syn_that_is_sent_again_is_not() {
-        let mut connections = Connections::default();
-        let syn = |seq| Segment { seq, syn: true, ..Segment::default() };
+        let mut connections = ConnectionTable::default();
+        let syn = |seq| TcpSegment { seq, syn: true, ..TcpSegment::default() };
         for segment in [
             syn(7),
             syn(7),
-            Segment { seq: 8, payload: b"one", fin: true, ..Segment::default() },
+            TcpSegment { seq: 8, payload: b"one", fin: true, ..TcpSegment::default() },
             syn(900),
-            Segment { seq: 901, payload: b"two", ..Segment::default() },
+            TcpSegment { seq: 901, payload: b"two", ..TcpSegment::default() },
         ] {
             take(&mut connections, CLIENT, DEVICE, &segment);
         }
@@ -223,25 +225,38 @@ mod tests {
 
     #[test]
     fn of_a_forgotten_connection_the_beginning_stays() {
-        let mut connections = Connections::default();
+        let mut connections = ConnectionTable::default();
         for (number, seq) in (1..=SETTLED).zip(8..) {
-            let syn = Segment { seq: 7, syn: true, ..Segment::default() };
-            let segment =
-                if number == 1 { syn } else { Segment { seq: seq - 1, payload: b"x", ..Segment::default() } };
+            let syn = TcpSegment { seq: 7, syn: true, ..TcpSegment::default() };
+            let segment = if number == 1 {
+                syn
+            } else {
+                TcpSegment { seq: seq - 1, payload: b"x", ..TcpSegment::default() }
+            };
             take(&mut connections, CLIENT, DEVICE, &segment);
             assert_eq!(connections.all[0].is_settled(), number == SETTLED);
         }
         connections.all[0].forget();
-        take(&mut connections, CLIENT, DEVICE, &Segment { seq: 500, payload: b"more", ..Segment::default() });
+        take(
+            &mut connections,
+            CLIENT,
+            DEVICE,
+            &TcpSegment { seq: 500, payload: b"more", ..TcpSegment::default() },
+        );
         let [connection] = &connections.all()[..] else { panic!("one") };
         assert_eq!(connection.halves()[0].captured().collect::<Vec<_>>(), [b"x"]);
     }
 
     #[test]
     fn who_ends_it_is_known() {
-        let mut connections = Connections::default();
-        take(&mut connections, CLIENT, DEVICE, &Segment { syn: true, ..Segment::default() });
-        take(&mut connections, DEVICE, CLIENT, &Segment { rst: true, ack: Some(1), ..Segment::default() });
+        let mut connections = ConnectionTable::default();
+        take(&mut connections, CLIENT, DEVICE, &TcpSegment { syn: true, ..TcpSegment::default() });
+        take(
+            &mut connections,
+            DEVICE,
+            CLIENT,
+            &TcpSegment { rst: true, ack: Some(1), ..TcpSegment::default() },
+        );
         let refused = connections.all().remove(0);
         let ends = refused.ends(2001);
         assert_eq!((ends.ended, refused.is_answered()), (Some((Duration::ZERO, true)), false));

@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::Segment;
+use super::TcpSegment;
 
 /// The captured data of one direction of a TCP connection.
 #[derive(Clone, Debug, Default)]
-pub(in super::super) struct Half {
+pub(in super::super) struct HalfConnection {
     /// The last sequence number seen, with its offset. Other offsets are computed relative to it.
     last: Option<(u32, i64)>,
     /// The other side's first acknowledgment, if it came before any segment of this side. Offsets then count
@@ -23,7 +23,7 @@ pub(in super::super) struct Half {
     /// The offset of its FIN.
     end: Option<i64>,
     /// The captured parts by their offset. They do not overlap.
-    parts: BTreeMap<i64, Part>,
+    parts: BTreeMap<i64, CapturedPart>,
     /// The numbers of the packets whose bytes differ from an earlier copy.
     contradictions: Vec<u64>,
     /// Whether only the beginning is kept.
@@ -32,17 +32,17 @@ pub(in super::super) struct Half {
 
 /// A run of captured bytes from one segment.
 #[derive(Clone, Debug)]
-struct Part {
-    at: At,
+struct CapturedPart {
+    at: PacketTime,
     /// The acknowledgment number of that segment.
     ack: Option<u32>,
     bytes: Vec<u8>,
 }
 
 /// The time and the number of a packet. The number orders packets with the same time.
-pub(in super::super) type At = (Duration, u64);
+pub(in super::super) type PacketTime = (Duration, u64);
 
-impl Part {
+impl CapturedPart {
     fn end(&self, offset: i64) -> i64 {
         offset.saturating_add(length(self.bytes.len()))
     }
@@ -50,40 +50,40 @@ impl Part {
 
 /// A piece of a reassembled stream: bytes or a gap.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(in super::super) enum Piece {
+pub(in super::super) enum StreamPiece {
     /// Bytes, with the time at which the receiver had them.
-    Said(At, Vec<u8>),
+    Said(PacketTime, Vec<u8>),
     /// A gap of this number of bytes, which were not captured.
-    Missing(At, u64),
+    Missing(PacketTime, u64),
 }
 
 /// A piece with the facts that order it among the pieces of the other direction.
 #[derive(Clone, Debug)]
-pub(super) struct Placed {
+pub(super) struct PlacedPiece {
     /// Its offset in its stream.
     pub(super) start: i64,
     /// The acknowledgment number, before which the sender had received everything.
     pub(super) ack: Option<u32>,
     /// The latest time at which it can have been sent, if that is known.
-    pub(super) until: Option<At>,
-    pub(super) piece: Piece,
+    pub(super) until: Option<PacketTime>,
+    pub(super) piece: StreamPiece,
 }
 
-impl Piece {
-    pub(super) fn at(&self) -> At {
+impl StreamPiece {
+    pub(super) fn at(&self) -> PacketTime {
         let (Self::Said(at, _) | Self::Missing(at, _)) = self;
         *at
     }
 
-    fn placed(self, start: i64, ack: Option<u32>) -> Placed {
-        Placed { start, ack, until: Some(self.at()), piece: self }
+    fn with_position(self, start: i64, ack: Option<u32>) -> PlacedPiece {
+        PlacedPiece { start, ack, until: Some(self.at()), piece: self }
     }
 }
 
-impl Half {
+impl HalfConnection {
     /// Adds a segment that this side sent.
-    pub(super) fn sent(&mut self, at: At, segment: &Segment<'_>) {
-        let Segment { seq, syn, fin, rst, payload, missing, .. } = *segment;
+    pub(super) fn add_segment(&mut self, at: PacketTime, segment: &TcpSegment<'_>) {
+        let TcpSegment { seq, syn, fin, rst, payload, missing, .. } = *segment;
         // The sequence number of a reset may be anything, and what it carries is no part of the stream (RFC 9293, 3.10.7).
         if rst {
             return;
@@ -99,11 +99,11 @@ impl Half {
         if fin {
             self.end = Some(end);
         }
-        self.keep(start, (at, segment.ack), payload);
+        self.store_new_bytes(start, (at, segment.ack), payload);
     }
 
     /// Notes that the other side has received everything before this sequence number.
-    pub(super) fn acknowledged(&mut self, ack: u32) {
+    pub(super) fn handle_ack(&mut self, ack: u32) {
         if self.last.is_none() {
             self.acked.get_or_insert(ack);
         }
@@ -111,7 +111,7 @@ impl Half {
     }
 
     /// Returns whether a SYN with this sequence number begins a different stream.
-    pub(super) fn is_another(&self, seq: u32) -> bool {
+    pub(super) fn is_new_stream(&self, seq: u32) -> bool {
         match (self.begin, self.last) {
             (Some(begin), _) => self.offset(seq).saturating_add(1) != begin,
             (None, last) => last.is_some(),
@@ -134,28 +134,28 @@ impl Half {
     }
 
     /// Returns the number of bytes from `offset` on that the other side had received when it sent `ack`.
-    pub(super) fn had(&self, offset: i64, ack: Option<u32>) -> u64 {
+    pub(super) fn acked_bytes(&self, offset: i64, ack: Option<u32>) -> u64 {
         ack.and_then(|ack| gap(offset, self.offset(ack))).unwrap_or_default()
     }
 
     /// Returns the bytes and gaps of the stream in order.
-    pub(super) fn placed(&self) -> Vec<Placed> {
+    pub(super) fn placed_pieces(&self) -> Vec<PlacedPiece> {
         let mut pieces = Vec::new();
-        let missing = |at, start, bytes| Piece::Missing(at, bytes).placed(start, None);
+        let missing = |at, start, bytes| StreamPiece::Missing(at, bytes).with_position(start, None);
         let first = self.parts.keys().next().copied();
         // Without a SYN, an early acknowledgment (offset 0) may show that bytes before the first captured one
         // are missing.
         let acked = self.acked.map(|_| first.unwrap_or_default().min(0));
         let mut next = self.begin.or(acked).or(first);
-        let mut now = At::default();
+        let mut now = PacketTime::default();
         for (&offset, part) in &self.parts {
             // A receiver can use a byte only when all earlier bytes have arrived.
             now = now.max(part.at);
             if let Some((next, gap)) = next.and_then(|next| Some((next, gap(next, offset)?))) {
                 pieces.push(missing(now, next, gap));
             }
-            let piece = Piece::Said(now, part.bytes.clone());
-            pieces.push(piece.placed(offset, part.ack));
+            let piece = StreamPiece::Said(now, part.bytes.clone());
+            pieces.push(piece.with_position(offset, part.ack));
             next = Some(part.end(offset));
         }
         // An acknowledgment counts the FIN, too, which may not have been captured.
@@ -163,7 +163,7 @@ impl Half {
         let unseen_fin = self.end.is_none() && next.and_then(|next| gap(next, end)) == Some(1);
         if let Some((next, gap)) = next.and_then(|next| Some((next, gap(next, end)?))).filter(|_| !unseen_fin)
         {
-            pieces.push(Placed { until: None, ..missing(now, next, gap) });
+            pieces.push(PlacedPiece { until: None, ..missing(now, next, gap) });
         }
         pieces
     }
@@ -183,7 +183,7 @@ impl Half {
     }
 
     /// Stores those of the bytes that have not been captured before.
-    fn keep(&mut self, start: i64, (at, ack): (At, Option<u32>), bytes: &[u8]) {
+    fn store_new_bytes(&mut self, start: i64, (at, ack): (PacketTime, Option<u32>), bytes: &[u8]) {
         if self.is_forgotten {
             return;
         }
@@ -213,8 +213,10 @@ impl Half {
                 None => {
                     let behind = self.parts.range(next..).next().map(|(offset, _)| distance(next, *offset));
                     let free = behind.unwrap_or(rest.len()).min(rest.len());
-                    self.parts
-                        .insert(next, Part { at, ack, bytes: rest.get(..free).unwrap_or_default().to_vec() });
+                    self.parts.insert(
+                        next,
+                        CapturedPart { at, ack, bytes: rest.get(..free).unwrap_or_default().to_vec() },
+                    );
                     free
                 }
             };
@@ -243,9 +245,9 @@ mod tests {
 
     use super::*;
 
-    impl Half {
-        fn pieces(&self) -> Vec<Piece> {
-            self.placed().into_iter().map(|placed| placed.piece).collect()
+    impl HalfConnection {
+        fn pieces(&self) -> Vec<StreamPiece> {
+            self.placed_pieces().into_iter().map(|placed| placed.piece).collect()
         }
     }
 
@@ -253,20 +255,20 @@ mod tests {
         Duration::from_secs(time)
     }
 
-    fn said(time: u64, text: &str) -> Piece {
-        Piece::Said((seconds(time), time + 1), text.as_bytes().to_vec())
+    fn data_piece(time: u64, text: &str) -> StreamPiece {
+        StreamPiece::Said((seconds(time), time + 1), text.as_bytes().to_vec())
     }
 
     /// Returns a stream of these segments (sequence number, text), one per second.
-    fn heard(syn: Option<u32>, segments: &[(u32, &str)]) -> Half {
-        let mut half = Half::default();
+    fn reassemble(syn: Option<u32>, segments: &[(u32, &str)]) -> HalfConnection {
+        let mut half = HalfConnection::default();
         if let Some(seq) = syn {
-            half.sent((seconds(0), 1), &Segment { seq, syn: true, ..Segment::default() });
+            half.add_segment((seconds(0), 1), &TcpSegment { seq, syn: true, ..TcpSegment::default() });
         }
         for (time, (seq, text)) in (1..).zip(segments) {
-            half.sent(
+            half.add_segment(
                 (seconds(time), time + 1),
-                &Segment { seq: *seq, payload: text.as_bytes(), ..Segment::default() },
+                &TcpSegment { seq: *seq, payload: text.as_bytes(), ..TcpSegment::default() },
             );
         }
         half
@@ -274,52 +276,55 @@ mod tests {
 
     #[test]
     fn segments_are_put_in_order_and_each_byte_counts_once() {
-        let half = heard(Some(9), &[(10, "ab"), (14, "ef"), (10, "ab"), (12, "cdef"), (13, "d")]);
-        assert_eq!(half.pieces(), [said(1, "ab"), said(4, "cd"), said(4, "ef")]);
+        let half = reassemble(Some(9), &[(10, "ab"), (14, "ef"), (10, "ab"), (12, "cdef"), (13, "d")]);
+        assert_eq!(half.pieces(), [data_piece(1, "ab"), data_piece(4, "cd"), data_piece(4, "ef")]);
         assert_eq!(half.contradictions(), [0_u64; 0]);
         // The sender puts two segments into one when it sends them again: the first copies count, with their times.
-        let half = heard(Some(9), &[(10, "ab"), (12, "cd"), (10, "abcdef")]);
-        assert_eq!(half.pieces(), [said(1, "ab"), said(2, "cd"), said(3, "ef")]);
+        let half = reassemble(Some(9), &[(10, "ab"), (12, "cd"), (10, "abcdef")]);
+        assert_eq!(half.pieces(), [data_piece(1, "ab"), data_piece(2, "cd"), data_piece(3, "ef")]);
     }
 
     #[test]
     fn a_second_copy_that_says_something_else_is_told() {
-        let half = heard(Some(9), &[(10, "abcd"), (11, "XY"), (13, "z")]);
-        assert_eq!((half.pieces(), half.contradictions()), (vec![said(1, "abcd")], &[3_u64][..]));
+        let half = reassemble(Some(9), &[(10, "abcd"), (11, "XY"), (13, "z")]);
+        assert_eq!((half.pieces(), half.contradictions()), (vec![data_piece(1, "abcd")], &[3_u64][..]));
     }
 
     #[test]
     fn what_was_never_captured_is_a_gap() {
-        let half = heard(Some(9), &[(12, "c"), (15, "fg")]);
-        let gap = |time, bytes| Piece::Missing((seconds(time), time + 1), bytes);
-        assert_eq!(half.pieces(), [gap(1, 2), said(1, "c"), gap(2, 2), said(2, "fg")]);
+        let half = reassemble(Some(9), &[(12, "c"), (15, "fg")]);
+        let gap = |time, bytes| StreamPiece::Missing((seconds(time), time + 1), bytes);
+        assert_eq!(half.pieces(), [gap(1, 2), data_piece(1, "c"), gap(2, 2), data_piece(2, "fg")]);
         // If the capture began late, nothing is known about the bytes before its first segment.
-        let mut half = heard(None, &[(12, "c"), (15, "fg")]);
-        assert_eq!(half.pieces(), [said(1, "c"), gap(2, 2), said(2, "fg")]);
-        half.acknowledged(18);
+        let mut half = reassemble(None, &[(12, "c"), (15, "fg")]);
+        assert_eq!(half.pieces(), [data_piece(1, "c"), gap(2, 2), data_piece(2, "fg")]);
+        half.handle_ack(18);
         assert_eq!(half.pieces().len(), 3, "one more may be a FIN that was not captured");
-        half.acknowledged(20);
+        half.handle_ack(20);
         assert_eq!(half.pieces().last(), Some(&gap(2, 3)));
-        half.sent((seconds(7), 9), &Segment { seq: 20, fin: true, ..Segment::default() });
-        half.acknowledged(21);
+        half.add_segment((seconds(7), 9), &TcpSegment { seq: 20, fin: true, ..TcpSegment::default() });
+        half.handle_ack(21);
         assert_eq!(half.pieces().last(), Some(&gap(2, 3)), "the FIN is no byte");
     }
 
     #[test]
     fn what_the_capture_cut_off_is_a_gap() {
-        let mut half = heard(Some(9), &[]);
-        half.sent((seconds(1), 2), &Segment { seq: 10, payload: b"ab", missing: 3, ..Segment::default() });
-        assert_eq!(half.pieces(), [said(1, "ab"), Piece::Missing((seconds(1), 2), 3)]);
-        half.sent((seconds(2), 3), &Segment { seq: 12, payload: b"cde", ..Segment::default() });
-        assert_eq!(half.pieces(), [said(1, "ab"), said(2, "cde")], "sent again");
+        let mut half = reassemble(Some(9), &[]);
+        half.add_segment(
+            (seconds(1), 2),
+            &TcpSegment { seq: 10, payload: b"ab", missing: 3, ..TcpSegment::default() },
+        );
+        assert_eq!(half.pieces(), [data_piece(1, "ab"), StreamPiece::Missing((seconds(1), 2), 3)]);
+        half.add_segment((seconds(2), 3), &TcpSegment { seq: 12, payload: b"cde", ..TcpSegment::default() });
+        assert_eq!(half.pieces(), [data_piece(1, "ab"), data_piece(2, "cde")], "sent again");
     }
 
     #[test]
     fn sequence_numbers_wrap_and_a_reset_tells_nothing() {
-        let mut half = heard(Some(u32::MAX - 1), &[(u32::MAX, "ab"), (1, "cd")]);
-        half.sent((seconds(5), 5), &Segment { seq: 1 << 31, rst: true, ..Segment::default() });
-        assert_eq!(half.pieces(), [said(1, "ab"), said(2, "cd")]);
-        assert!(half.is_another(7) && !half.is_another(u32::MAX - 1));
+        let mut half = reassemble(Some(u32::MAX - 1), &[(u32::MAX, "ab"), (1, "cd")]);
+        half.add_segment((seconds(5), 5), &TcpSegment { seq: 1 << 31, rst: true, ..TcpSegment::default() });
+        assert_eq!(half.pieces(), [data_piece(1, "ab"), data_piece(2, "cd")]);
+        assert!(half.is_new_stream(7) && !half.is_new_stream(u32::MAX - 1));
     }
 
     proptest! {
@@ -335,18 +340,18 @@ mod tests {
             let mut segments: Vec<(usize, usize)> = (0..stream.len()).step_by(7).map(|at| (at, at + 7)).collect();
             segments.extend(cuts.iter().map(|(at, length)| (*at, at + length)));
             segments.sort_by_key(|(at, end)| (*at as u64 + 1).wrapping_mul(order | 1).rotate_left(*end as u32));
-            let mut half = Half::default();
-            half.sent((Duration::ZERO, 0), &Segment { seq: isn, syn: true, ..Segment::default() });
+            let mut half = HalfConnection::default();
+            half.add_segment((Duration::ZERO, 0), &TcpSegment { seq: isn, syn: true, ..TcpSegment::default() });
             for (time, (at, end)) in (0..).zip(segments) {
                 let at = at.min(stream.len());
                 let end = end.min(stream.len());
                 let seq = isn.wrapping_add(1).wrapping_add(at as u32);
-                half.sent((seconds(time), time), &Segment { seq, payload: &stream[at..end], ..Segment::default() });
+                half.add_segment((seconds(time), time), &TcpSegment { seq, payload: &stream[at..end], ..TcpSegment::default() });
             }
-            let mut last = At::default();
+            let mut last = PacketTime::default();
             let mut all = Vec::new();
             for piece in half.pieces() {
-                let Piece::Said(at, bytes) = piece else { panic!("a gap") };
+                let StreamPiece::Said(at, bytes) = piece else { panic!("a gap") };
                 prop_assert!(at >= last);
                 last = at;
                 all.extend(bytes);
@@ -359,13 +364,13 @@ mod tests {
             (any::<u32>(), any::<[bool; 3]>(), proptest::collection::vec(any::<u8>(), 0..5), 0_usize..9, any::<u32>()),
             0..40,
         )) {
-            let mut half = Half::default();
+            let mut half = HalfConnection::default();
             for (number, (seq, [syn, fin, rst], payload, missing, ack)) in (0..).zip(&segments) {
                 let seq = *seq;
                 let payload = payload.as_slice();
                 let missing = *missing;
-                half.sent((seconds(number), number), &Segment { seq, syn: *syn, fin: *fin, rst: *rst, payload, missing, ack: None });
-                half.acknowledged(*ack);
+                half.add_segment((seconds(number), number), &TcpSegment { seq, syn: *syn, fin: *fin, rst: *rst, payload, missing, ack: None });
+                half.handle_ack(*ack);
             }
             half.pieces();
         }

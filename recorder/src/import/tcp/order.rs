@@ -9,21 +9,23 @@ use std::time::Duration;
 
 use fencelab_transcript::Side;
 
-use super::Piece;
-use super::connection::Ends;
-use super::half::Placed;
+use super::StreamPiece;
+use super::connection::OrientedConnection;
+use super::half::PlacedPiece;
 
 /// Returns the pieces of both directions in the order of the dialogue. The times never go back.
-pub(in super::super) fn in_order(ends: &Ends<'_>) -> Vec<(Duration, Side, Piece)> {
-    let mut device = VecDeque::from(ends.from_device.placed());
-    let mut client = VecDeque::from(ends.from_client.placed());
+pub(in super::super) fn merge_directions(
+    ends: &OrientedConnection<'_>,
+) -> Vec<(Duration, Side, StreamPiece)> {
+    let mut device = VecDeque::from(ends.from_device.placed_pieces());
+    let mut client = VecDeque::from(ends.from_client.placed_pieces());
     let mut order = Vec::new();
     let mut now = Duration::ZERO;
     loop {
         // The piece that goes first cannot be later than the next piece of either side.
         let until = device.front().into_iter().chain(client.front()).filter_map(|placed| placed.until).min();
         let side = match (device.front(), client.front()) {
-            (Some(ours), Some(theirs)) => first(ends, ours, theirs),
+            (Some(ours), Some(theirs)) => first_sender(ends, ours, theirs),
             (Some(_), None) => Side::Device,
             (None, Some(_)) => Side::Agent,
             (None, None) => return order,
@@ -32,8 +34,9 @@ pub(in super::super) fn in_order(ends: &Ends<'_>) -> Vec<(Duration, Side, Piece)
             Side::Device => (ends.from_device, &mut device, &client),
             Side::Agent => (ends.from_client, &mut client, &device),
         };
-        let known =
-            others.front().map_or(0, |other| from.had(own.front().map_or(0, |it| it.start), other.ack));
+        let known = others
+            .front()
+            .map_or(0, |other| from.acked_bytes(own.front().map_or(0, |it| it.start), other.ack));
         if let Some(placed) = own.pop_front() {
             let (piece, rest) = placed.split(known);
             rest.into_iter().for_each(|rest| own.push_front(rest));
@@ -44,23 +47,23 @@ pub(in super::super) fn in_order(ends: &Ends<'_>) -> Vec<(Duration, Side, Piece)
 }
 
 /// Returns the side whose next piece was sent first.
-fn first(ends: &Ends<'_>, device: &Placed, client: &Placed) -> Side {
-    let client_had_it = ends.from_device.had(device.start, client.ack) > 0;
-    let device_had_it = ends.from_client.had(client.start, device.ack) > 0;
+fn first_sender(ends: &OrientedConnection<'_>, device: &PlacedPiece, client: &PlacedPiece) -> Side {
+    let client_had_it = ends.from_device.acked_bytes(device.start, client.ack) > 0;
+    let device_had_it = ends.from_client.acked_bytes(client.start, device.ack) > 0;
     let by_time = device.until.is_some_and(|ours| client.until.is_none_or(|theirs| ours <= theirs));
     let is_device = if client_had_it == device_had_it { by_time } else { client_had_it };
     if is_device { Side::Device } else { Side::Agent }
 }
 
-impl Placed {
+impl PlacedPiece {
     /// Splits a gap after the `known` bytes that the other side had when it sent its next piece. One gap may
     /// hide several answers.
-    fn split(self, known: u64) -> (Piece, Option<Self>) {
+    fn split(self, known: u64) -> (StreamPiece, Option<Self>) {
         match self.piece {
-            Piece::Missing(at, bytes) if known > 0 && known < bytes => {
+            StreamPiece::Missing(at, bytes) if known > 0 && known < bytes => {
                 let start = self.start.saturating_add(i64::try_from(known).unwrap_or(i64::MAX));
-                let rest = Self { start, piece: Piece::Missing(at, bytes - known), ..self };
-                (Piece::Missing(at, known), Some(rest))
+                let rest = Self { start, piece: StreamPiece::Missing(at, bytes - known), ..self };
+                (StreamPiece::Missing(at, known), Some(rest))
             }
             piece => (piece, None),
         }

@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 
 use etherparse::TransportSlice;
 
-use super::super::ip::{self, Other};
+use super::super::ip::{self, UnusablePacket};
 
 /// A TCP segment (RFC 9293, 3.1).
 #[derive(Clone, Debug, Default)]
-pub(in super::super) struct Segment<'a> {
+pub(in super::super) struct TcpSegment<'a> {
     pub(in super::super) seq: u32,
     /// The acknowledgment number, if ACK is set.
     pub(in super::super) ack: Option<u32>,
@@ -24,10 +24,10 @@ pub(in super::super) struct Segment<'a> {
 pub(in super::super) fn segment(
     link: u32,
     packet: &[u8],
-) -> Result<(SocketAddr, SocketAddr, Segment<'_>), Other> {
+) -> Result<(SocketAddr, SocketAddr, TcpSegment<'_>), UnusablePacket> {
     let ip = ip::packet(link, packet)?;
-    let Some(TransportSlice::Tcp(tcp)) = &ip.transport else { return Err(Other::Else) };
-    let segment = Segment {
+    let Some(TransportSlice::Tcp(tcp)) = &ip.transport else { return Err(UnusablePacket::Else) };
+    let segment = TcpSegment {
         seq: tcp.sequence_number(),
         ack: tcp.ack().then(|| tcp.acknowledgment_number()),
         syn: tcp.syn(),

@@ -11,13 +11,13 @@ use fencelab_wire::http::relay::{Mode, Output, Problem, Relay, Site};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::recording::Line;
+use super::recording::StreamReporter;
 
 /// The most bytes that are read at once.
 const PIECE: usize = 16_384;
 
 /// The connection to one side, with or without TLS.
-pub(super) trait Connection {
+pub(super) trait HttpTransport {
     /// Returns the next bytes, or none at the end. Nothing is lost if it is cancelled.
     async fn receive(&mut self) -> Vec<u8>;
 
@@ -27,7 +27,7 @@ pub(super) trait Connection {
     async fn finish(&mut self) -> bool;
 }
 
-impl Connection for TcpStream {
+impl HttpTransport for TcpStream {
     async fn receive(&mut self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(PIECE);
         // A broken connection has ended, too.
@@ -55,7 +55,12 @@ pub(super) fn new_relay(is_tls: bool, device: &super::DeviceAddress, own: Socket
 }
 
 /// Relays one connection to its end.
-pub(super) async fn relay<C: Connection>(mut client: C, mut device: C, mut relay: Relay, line: Line) {
+pub(super) async fn relay<C: HttpTransport>(
+    mut client: C,
+    mut device: C,
+    mut relay: Relay,
+    line: StreamReporter,
+) {
     let mut has_client_ended = false;
     loop {
         let (side, bytes) = tokio::select! {
@@ -81,16 +86,16 @@ pub(super) async fn relay<C: Connection>(mut client: C, mut device: C, mut relay
     line.close(if has_client_ended { Side::Agent } else { Side::Device }, Map::new());
 }
 
-async fn pass<C: Connection>(outputs: Vec<Output>, client: &mut C, device: &mut C, line: &Line) {
+async fn pass<C: HttpTransport>(outputs: Vec<Output>, client: &mut C, device: &mut C, line: &StreamReporter) {
     for output in outputs {
         // If a side has gone, reading from it shows that after its last bytes.
         let _ = match output {
             Output::ToDevice { original, bytes } => {
-                line.says(Side::Agent, &original);
+                line.record_bytes(Side::Agent, &original);
                 device.send(&bytes).await
             }
             Output::ToClient(bytes) => {
-                line.says(Side::Device, &bytes);
+                line.record_bytes(Side::Device, &bytes);
                 client.send(&bytes).await
             }
             // The device did not send this, so it is not recorded.

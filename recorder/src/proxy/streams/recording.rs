@@ -9,55 +9,55 @@ use std::time::{Duration, Instant};
 use fencelab_transcript::{Map, Side};
 use fencelab_wire::Secret;
 
-use super::super::Note;
-use crate::dialogues::Said;
+use super::super::RelayMessage;
+use crate::dialogues::StreamEvent;
 
 /// A factory for the stream handles of one proxy.
 #[derive(Clone)]
-pub(in crate::proxy) struct Exchange {
-    notes: SyncSender<Note>,
+pub(in crate::proxy) struct ReporterFactory {
+    notes: SyncSender<RelayMessage>,
     next: Arc<AtomicU64>,
-    clients: Arc<Clients>,
+    clients: Arc<ConnectedClients>,
 }
 
 /// The number of clients that are connected now, and the total so far.
 #[derive(Default)]
-pub(in crate::proxy) struct Clients {
+pub(in crate::proxy) struct ConnectedClients {
     count: Mutex<usize>,
     seen: AtomicU64,
     left: Condvar,
 }
 
 /// A guard that counts one client as connected while it lives.
-pub(in crate::proxy) struct Client(Arc<Clients>);
+pub(in crate::proxy) struct ClientGuard(Arc<ConnectedClients>);
 
 /// The handle that records one stream from its beginning to its end.
-pub(in crate::proxy) struct Line {
-    notes: SyncSender<Note>,
+pub(in crate::proxy) struct StreamReporter {
+    notes: SyncSender<RelayMessage>,
     stream: u64,
 }
 
-impl Exchange {
-    pub(in crate::proxy) fn new(notes: SyncSender<Note>) -> Self {
+impl ReporterFactory {
+    pub(in crate::proxy) fn new(notes: SyncSender<RelayMessage>) -> Self {
         Self { notes, next: Arc::default(), clients: Arc::default() }
     }
 
-    pub(in crate::proxy) fn clients(&self) -> &Arc<Clients> {
+    pub(in crate::proxy) fn clients(&self) -> &Arc<ConnectedClients> {
         &self.clients
     }
 
     /// Counts a new client.
-    pub(in crate::proxy) fn welcome(&self) -> Client {
+    pub(in crate::proxy) fn register_client(&self) -> ClientGuard {
         *self.clients.count() += 1;
         self.clients.seen.fetch_add(1, Ordering::Relaxed);
-        Client(Arc::clone(&self.clients))
+        ClientGuard(Arc::clone(&self.clients))
     }
 
     /// Begins recording a stream.
-    pub(in crate::proxy) fn open(&self, details: Map) -> Line {
+    pub(in crate::proxy) fn open(&self, details: Map) -> StreamReporter {
         let stream = self.next.fetch_add(1, Ordering::Relaxed);
-        let line = Line { notes: self.notes.clone(), stream };
-        line.tell(Said::Begins(details));
+        let line = StreamReporter { notes: self.notes.clone(), stream };
+        line.send_event(StreamEvent::Begins(details));
         line
     }
 
@@ -68,42 +68,42 @@ impl Exchange {
     }
 }
 
-impl Line {
+impl StreamReporter {
     /// Records bytes of one side. Call it before passing them on, so that no answer is recorded before them.
-    pub(in crate::proxy) fn says(&self, side: Side, bytes: &[u8]) {
-        self.tell(Said::Bytes(side, bytes.to_vec()));
+    pub(in crate::proxy) fn record_bytes(&self, side: Side, bytes: &[u8]) {
+        self.send_event(StreamEvent::Bytes(side, bytes.to_vec()));
     }
 
     /// Reports a secret that the client gave outside the stream.
-    pub(super) fn knows(&self, secret: Secret) {
-        self.tell(Said::Secret(secret));
+    pub(super) fn add_secret(&self, secret: Secret) {
+        self.send_event(StreamEvent::Secret(secret));
     }
 
     /// Records a note that is not part of the dialogue.
     pub(in crate::proxy) fn note(&self, words: String) {
-        self.tell(Said::Note(words));
+        self.send_event(StreamEvent::Note(words));
     }
 
     /// Warns the user that the recording may be incomplete.
     pub(super) fn warn(&self, warning: String) {
         // The writer lives as long as the proxy.
-        let _ = self.notes.send(Note::Warning(warning));
+        let _ = self.notes.send(RelayMessage::Warning(warning));
     }
 
     /// Records the end of the stream.
     pub(in crate::proxy) fn close(self, by: Side, more: Map) {
-        self.tell(Said::Ends(by, more));
+        self.send_event(StreamEvent::Ends(by, more));
     }
 
-    fn tell(&self, said: Said) {
+    fn send_event(&self, said: StreamEvent) {
         // The writer lives as long as the proxy.
-        let _ = self.notes.send(Note::Stream { at: Instant::now(), stream: self.stream, said });
+        let _ = self.notes.send(RelayMessage::Stream { at: Instant::now(), stream: self.stream, said });
     }
 }
 
-impl Clients {
+impl ConnectedClients {
     /// Returns the number of clients so far.
-    pub(in crate::proxy) fn seen(&self) -> u64 {
+    pub(in crate::proxy) fn total(&self) -> u64 {
         self.seen.load(Ordering::Relaxed)
     }
 
@@ -118,7 +118,7 @@ impl Clients {
     }
 }
 
-impl Drop for Client {
+impl Drop for ClientGuard {
     fn drop(&mut self) {
         let mut count = self.0.count();
         *count = count.saturating_sub(1);

@@ -8,7 +8,7 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::OnceCell;
 
-use super::recording::Line;
+use super::recording::StreamReporter;
 
 /// The most bytes that are read at once.
 const PIECE: usize = 16_384;
@@ -16,7 +16,7 @@ const PIECE: usize = 16_384;
 /// Relays and records both directions until both sides have closed or one fails.
 ///
 /// A half-close is passed on like data, because a side that has finished sending may still receive.
-pub(super) async fn relay(client: TcpStream, device: TcpStream, line: Line) {
+pub(super) async fn relay(client: TcpStream, device: TcpStream, line: StreamReporter) {
     let (from_client, to_client) = client.into_split();
     let (from_device, to_device) = device.into_split();
     // The side that closes first is recorded as ending the session.
@@ -33,7 +33,7 @@ async fn pass(
     from: OwnedReadHalf,
     mut to: OwnedWriteHalf,
     side: Side,
-    line: &Line,
+    line: &StreamReporter,
     ended: &OnceCell<Side>,
 ) -> io::Result<()> {
     let mut buffer = vec![0; PIECE];
@@ -46,7 +46,7 @@ async fn pass(
             return to.shutdown().await;
         };
         let piece = buffer.get(..length).unwrap_or_default();
-        line.says(side, piece);
+        line.record_bytes(side, piece);
         if let Err(error) = to.write_all(piece).await {
             let _ = ended.set(if side == Side::Agent { Side::Device } else { Side::Agent });
             return Err(error);

@@ -18,14 +18,14 @@ use fencelab_transcript::{Map, Side};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::recording::Exchange;
-use crate::link::console::Identity;
-use channels::Channels;
-use login::{Handling, Login};
-use transport::{Role, Transport};
+use super::recording::ReporterFactory;
+use crate::link::console::SshIdentity;
+use channels::ChannelTable;
+use login::{LoginState, MessageAction};
+use transport::{SshRole, SshTransport};
 
 /// How long one side has to take the last messages of the other.
-const GOODBYE: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The number of buffered bytes at which a fast side has to wait for a slow one.
 const BACKLOG_MAX: usize = 1 << 20;
 
@@ -33,13 +33,13 @@ const BACKLOG_MAX: usize = 1 << 20;
 pub(super) async fn relay(
     client: TcpStream,
     device: TcpStream,
-    identity: Option<Identity>,
-    exchange: Exchange,
+    identity: Option<SshIdentity>,
+    exchange: ReporterFactory,
 ) {
-    let mut client = End { socket: client, transport: Transport::new(Role::Server) };
-    let mut device = End { socket: device, transport: Transport::new(Role::Client) };
-    let mut login = Login::new(identity);
-    let mut channels = Channels::new(exchange.clone());
+    let mut client = SshSide { socket: client, transport: SshTransport::new(SshRole::Server) };
+    let mut device = SshSide { socket: device, transport: SshTransport::new(SshRole::Client) };
+    let mut login = LoginState::new(identity);
+    let mut channels = ChannelTable::new(exchange.clone());
     let (by, error) = 'relaying: loop {
         let (side, moved) = tokio::select! {
             moved = client.move_bytes() => (Side::Agent, moved),
@@ -72,47 +72,47 @@ pub(super) async fn relay(
         exchange.refuse(login.details, "nobody was let in".to_owned());
     }
     // A side that has gone needs nothing more.
-    let _ = tokio::time::timeout(GOODBYE, async { tokio::join!(client.close(), device.close()) }).await;
+    let _ = tokio::time::timeout(CLOSE_TIMEOUT, async { tokio::join!(client.close(), device.close()) }).await;
 }
 
 /// Passes on the messages that have arrived from one side.
 fn pass(
     side: Side,
-    from: &mut Transport,
-    to: &mut Transport,
-    login: &mut Login,
-    channels: &mut Channels,
+    from: &mut SshTransport,
+    to: &mut SshTransport,
+    login: &mut LoginState,
+    channels: &mut ChannelTable,
 ) -> io::Result<()> {
     while let Some(message) = from.receive()? {
         let handling = match side {
-            Side::Agent => login.client_sends(&message, to.session_id())?,
-            Side::Device => login.device_sends(&message)?,
+            Side::Agent => login.handle_client_message(&message, to.session_id())?,
+            Side::Device => login.handle_device_message(&message)?,
         };
         if let Err(error) = channels.observe(side, &message, login) {
             // The other side may be more tolerant.
             tracing::debug!(%error, ?side, "an SSH message is passed on without being recorded");
         }
         match handling {
-            Handling::Pass => to.send(message)?,
-            Handling::Drop => {}
-            Handling::Replace(message) => to.send(message.0)?,
-            Handling::Answer(message) => from.send(message.0)?,
+            MessageAction::Pass => to.send(message)?,
+            MessageAction::Drop => {}
+            MessageAction::Replace(message) => to.send(message.0)?,
+            MessageAction::Answer(message) => from.send(message.0)?,
         }
     }
     Ok(())
 }
 
 /// The socket and the SSH transport of one side.
-struct End {
+struct SshSide {
     socket: TcpStream,
-    transport: Transport,
+    transport: SshTransport,
 }
 
-impl End {
+impl SshSide {
     /// Sends or receives some bytes. Nothing is lost if it is cancelled.
     async fn move_bytes(&mut self) -> io::Result<()> {
         let (mut reader, mut writer) = self.socket.split();
-        let Transport { input, output, .. } = &mut self.transport;
+        let SshTransport { input, output, .. } = &mut self.transport;
         input.reserve(16_384);
         let has_room = input.len() < BACKLOG_MAX;
         tokio::select! {

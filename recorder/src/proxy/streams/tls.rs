@@ -11,8 +11,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::http::{self, Connection};
-use super::recording::Exchange;
+use super::http::{self, HttpTransport};
+use super::recording::ReporterFactory;
 
 /// The most bytes that are read at once, which is one TLS record.
 const PIECE: usize = 16_384;
@@ -28,7 +28,7 @@ pub(super) async fn relay(
     device: TcpStream,
     name: Option<&str>,
     relay: Relay,
-    exchange: Exchange,
+    exchange: ReporterFactory,
 ) {
     let (device, is_old) = match connect(device, name).await {
         Ok(connected) => connected,
@@ -46,30 +46,30 @@ pub(super) async fn relay(
     http::relay(client, device, relay, exchange.open(Map::new())).await;
 }
 
-async fn accept(client: TcpStream, is_old: bool) -> io::Result<End> {
+async fn accept(client: TcpStream, is_old: bool) -> io::Result<TlsSide> {
     let acceptor = if is_old { tls::old::acceptor(OLD) } else { tls::acceptor(client.local_addr()?.ip()) };
     let session = acceptor?()?;
-    End::shake_hands(client, session).await
+    TlsSide::handshake(client, session).await
 }
 
 /// Returns the connection to the device, and whether it needed older TLS.
-async fn connect(device: TcpStream, name: Option<&str>) -> io::Result<(End, bool)> {
+async fn connect(device: TcpStream, name: Option<&str>) -> io::Result<(TlsSide, bool)> {
     let address = device.peer_addr()?;
     let server = name.and_then(|name| name.to_owned().try_into().ok()).unwrap_or_else(|| address.ip().into());
     let modern = tls::connect(tls::client_of_anybody().map_err(io::Error::other)?, server)?;
-    let refusal = match End::shake_hands(device, modern).await {
+    let refusal = match TlsSide::handshake(device, modern).await {
         Ok(end) => return Ok((end, false)),
         Err(error) => error,
     };
     let old = async {
-        End::shake_hands(TcpStream::connect(address).await?, tls::old::connect(name.unwrap_or_default())?)
+        TlsSide::handshake(TcpStream::connect(address).await?, tls::old::connect(name.unwrap_or_default())?)
             .await
     };
     old.await.map(|end| (end, true)).map_err(|error| io::Error::other(format!("{refusal}; {error}")))
 }
 
 /// The socket and the TLS session of one side.
-struct End {
+struct TlsSide {
     socket: TcpStream,
     tls: Box<dyn Session>,
     /// What has been decrypted and not yet read.
@@ -77,8 +77,8 @@ struct End {
     is_open: bool,
 }
 
-impl End {
-    async fn shake_hands(socket: TcpStream, tls: Box<dyn Session>) -> io::Result<Self> {
+impl TlsSide {
+    async fn handshake(socket: TcpStream, tls: Box<dyn Session>) -> io::Result<Self> {
         socket.set_nodelay(true)?;
         let mut end = Self { socket, tls, plain: Vec::new(), is_open: true };
         let handshake = async {
@@ -106,7 +106,7 @@ impl End {
     }
 }
 
-impl Connection for End {
+impl HttpTransport for TlsSide {
     async fn receive(&mut self) -> Vec<u8> {
         while self.plain.is_empty() && self.is_open && self.decrypt_more().await.is_ok() {}
         std::mem::take(&mut self.plain)

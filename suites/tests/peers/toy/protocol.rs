@@ -11,7 +11,9 @@ use fencelab_devices::{
     AddressedReplies, Credentials, DecodedRequest, DeviceLogin, DeviceSpec, DynFace, Face, FaceContext,
     FaceReply, IncomingBytes, Power, PowerCommand, RandomSource, RequestHandler, TrafficListener,
 };
-use fencelab_recorder::link::{DatagramProtocol, Datagrams, Link, Protocol, Session, Taps};
+use fencelab_recorder::link::{
+    DatagramProtocol, DatagramSettings, DeviceLink, RecordedProtocol, SessionContext, TapFactory,
+};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
 use fencelab_wire::tap::{Direction, Seen, Tap};
@@ -156,7 +158,7 @@ impl RequestClassifier for ToyScreen {
 #[derive(Debug)]
 struct Wire;
 
-impl Protocol for Wire {
+impl RecordedProtocol for Wire {
     fn name(&self) -> &'static str {
         NAME
     }
@@ -175,7 +177,7 @@ impl Protocol for Wire {
 }
 
 impl DatagramProtocol for Wire {
-    fn is_spoken(&self, datagram: &[u8]) -> bool {
+    fn recognises(&self, datagram: &[u8]) -> bool {
         datagram.is_ascii()
     }
 
@@ -183,7 +185,7 @@ impl DatagramProtocol for Wire {
         None
     }
 
-    fn datagram(&self, _: &Session<'_>, _: &str, value: &Value) -> Result<Vec<u8>, String> {
+    fn datagram(&self, _: &SessionContext<'_>, _: &str, value: &Value) -> Result<Vec<u8>, String> {
         Ok(value["line"].as_str().unwrap_or_default().into())
     }
 }
@@ -206,9 +208,9 @@ impl Tap for Ear {
     }
 }
 
-pub(crate) fn link() -> Link {
-    let taps = || -> Taps { Box::new(|| Box::new(Ear)) };
-    Link::of_datagrams(Datagrams::new(&Wire, taps), Scan::new())
+pub(crate) fn link() -> DeviceLink {
+    let taps = || -> TapFactory { Box::new(|| Box::new(Ear)) };
+    DeviceLink::from_datagrams(DatagramSettings::new(&Wire, taps), Scan::new())
 }
 
 fn line(event: &Event) -> Option<(Side, &str)> {

@@ -22,7 +22,7 @@ const BARE: [&str; 8] = [
 const LEVELS: [&str; 5] = ["DEBUG", "INFO", "WARNING", "ERROR", "CRITICAL"];
 
 /// A record of the log.
-pub(super) struct Record {
+pub(super) struct LogRecord {
     /// Its offset in the file.
     pub(super) at: usize,
     /// The range of its text.
@@ -32,44 +32,44 @@ pub(super) struct Record {
 }
 
 /// The meaning of a record.
-pub(super) enum Says<'a> {
+pub(super) enum RecordContent<'a> {
     Run(&'a [u8]),
     Sent(&'a [u8]),
     Received(&'a [u8]),
     Else(&'a [u8]),
 }
 
-impl Record {
-    pub(super) fn says<'a>(&self, bytes: &'a [u8]) -> Says<'a> {
+impl LogRecord {
+    pub(super) fn content<'a>(&self, bytes: &'a [u8]) -> RecordContent<'a> {
         let words = bytes.get(self.words.clone()).unwrap_or_default();
         if let Some(command) = words.strip_prefix(b"Running command: ") {
-            Says::Run(command)
+            RecordContent::Run(command)
         } else if let Some(sent) = words.strip_prefix(b"Sent: ") {
-            Says::Sent(sent)
+            RecordContent::Sent(sent)
         } else if let Some(received) = words.strip_prefix(b"Received: ") {
-            Says::Received(received)
+            RecordContent::Received(received)
         } else {
-            Says::Else(words)
+            RecordContent::Else(words)
         }
     }
 }
 
 /// Splits a log into records. A line that does not begin a record belongs to the previous one.
-pub(super) fn records(bytes: &[u8]) -> Vec<Record> {
-    let mut records: Vec<Record> = Vec::new();
-    let end_last = |records: &mut Vec<Record>, end: usize| {
+pub(super) fn records(bytes: &[u8]) -> Vec<LogRecord> {
+    let mut records: Vec<LogRecord> = Vec::new();
+    let end_last = |records: &mut Vec<LogRecord>, end: usize| {
         if let Some(last) = records.last_mut() {
             // The last line feed belongs to the log, not to the dialogue.
             let end = if end > 0 && bytes.get(end - 1) == Some(&b'\n') { end - 1 } else { end };
             last.words.end = end.max(last.words.start);
         }
     };
-    let has_stamps = lines(bytes).any(|(_, line)| begin(line).is_some());
+    let has_stamps = lines(bytes).any(|(_, line)| parse_start(line).is_some());
     for (at, line) in lines(bytes) {
-        let record = if has_stamps { begin(line) } else { begin_bare(line) };
+        let record = if has_stamps { parse_start(line) } else { parse_bare_start(line) };
         if let Some((time, level, words)) = record {
             end_last(&mut records, at);
-            records.push(Record { at, words: at + words..at + words, time, level });
+            records.push(LogRecord { at, words: at + words..at + words, time, level });
         }
     }
     // If the log is cut off within a timestamp, that fragment is not part of the dialogue.
@@ -88,7 +88,7 @@ fn begins_a_stamp(line: &[u8]) -> bool {
 }
 
 /// Parses the start of a record without a timestamp: `DEBUG:root:TEXT`, or the text alone.
-fn begin_bare(line: &[u8]) -> Option<(DateTime, &'static str, usize)> {
+fn parse_bare_start(line: &[u8]) -> Option<(DateTime, &'static str, usize)> {
     let named = |level: &'static str| {
         let words = line.strip_prefix(level.as_bytes())?.strip_prefix(b":root:")?;
         Some((DateTime::ZERO, level, line.len() - words.len()))
@@ -100,7 +100,7 @@ fn begin_bare(line: &[u8]) -> Option<(DateTime, &'static str, usize)> {
 }
 
 /// Parses the start of a record, and returns its time, its level and the offset of its text.
-fn begin(line: &[u8]) -> Option<(DateTime, &'static str, usize)> {
+fn parse_start(line: &[u8]) -> Option<(DateTime, &'static str, usize)> {
     let stamp = std::str::from_utf8(line.get(..STAMP)?).ok()?;
     if stamp.as_bytes().get(STAMP - 4) != Some(&b',') {
         return None;

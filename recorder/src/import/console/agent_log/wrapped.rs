@@ -10,7 +10,7 @@ const LABELS: [&[u8]; 4] = [b" stderr:", b" error output", b" stdout:", b" outpu
 pub(in super::super) fn unwrap(bytes: &[u8]) -> Option<Vec<u8>> {
     let mut runs: Vec<(&[u8], Vec<u8>)> = Vec::new();
     for (_, line) in lines(bytes) {
-        let Some((run, words)) = wrapped(line) else { continue };
+        let Some((run, words)) = parse_wrapped_line(line) else { continue };
         if !runs.iter().any(|(known, _)| *known == run) {
             runs.push((run, Vec::new()));
         }
@@ -24,7 +24,7 @@ pub(in super::super) fn unwrap(bytes: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Splits a line of the cluster's log into the agent's run and the agent's line.
-fn wrapped(line: &[u8]) -> Option<(&[u8], &[u8])> {
+fn parse_wrapped_line(line: &[u8]) -> Option<(&[u8], &[u8])> {
     let line = line.strip_suffix(b"\r").unwrap_or(line).strip_suffix(b" ]")?;
     let begin = line.windows(6).position(|window| window == b"fence_")?;
     let run = line.get(begin..)?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::super::source::seconds;
 
 /// A line of a timing file.
-pub(super) enum Entry<'a> {
+pub(super) enum TimingEntry<'a> {
     Output(usize),
     Input(usize),
     Signal(&'a str),
@@ -13,7 +13,7 @@ pub(super) enum Entry<'a> {
     Header(&'a str),
 }
 
-impl<'a> Entry<'a> {
+impl<'a> TimingEntry<'a> {
     /// Parses a line into its entry and the delay since the previous one.
     pub(super) fn parse(line: &'a [u8]) -> Option<(Self, Duration)> {
         let line = std::str::from_utf8(line).ok()?.trim_end();

@@ -21,7 +21,7 @@ pub(super) fn is_last(line: &[u8]) -> bool {
 /// `[COMMAND="ssh pdu" TERM="xterm"]`.
 fn is_mark(line: &[u8]) -> bool {
     let line = String::from_utf8_lossy(line).trim_end().to_lowercase();
-    let Some(time) = clock(&line) else { return false };
+    let Some(time) = find_time_of_day(&line) else { return false };
     let names = line.rsplit_once(" [").filter(|(_, names)| names.ends_with(']'));
     let has_names = names.is_some_and(|(before, names)| {
         (names.contains('=') || names.starts_with('<'))
@@ -32,7 +32,7 @@ fn is_mark(line: &[u8]) -> bool {
 }
 
 /// Finds a time of day such as `21:22:34`.
-fn clock(line: &str) -> Option<usize> {
+fn find_time_of_day(line: &str) -> Option<usize> {
     let is_clock = |window: &[u8]| {
         let form = |(place, byte): (usize, &u8)| {
             if matches!(place, 2 | 5) { matches!(byte, b':' | b'.') } else { byte.is_ascii_digit() }

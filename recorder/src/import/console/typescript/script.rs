@@ -1,11 +1,11 @@
 //! Splits a file of script(1) into its first line, the recorded bytes and its last line.
 
-use super::super::source::{Source, lines};
+use super::super::source::{SourceFile, lines};
 use super::marks::{STARTED, is_first, is_last};
 
 /// One file of script(1), with a cursor in its recorded bytes.
-pub(super) struct Script<'a> {
-    source: Source<'a>,
+pub(super) struct ScriptFile<'a> {
+    source: SourceFile<'a>,
     /// The text after `Script started on`.
     header: &'a str,
     /// The recorded bytes that have not been consumed.
@@ -14,9 +14,9 @@ pub(super) struct Script<'a> {
     at: usize,
 }
 
-impl<'a> Script<'a> {
+impl<'a> ScriptFile<'a> {
     /// Splits a file into its parts. Problems are added to `warnings`.
-    pub(super) fn of(source: Source<'a>, warnings: &mut Vec<String>) -> Self {
+    pub(super) fn parse(source: SourceFile<'a>, warnings: &mut Vec<String>) -> Self {
         let whole = source.bytes;
         let first = whole.split(|byte| *byte == b'\n').next().unwrap_or_default();
         let (header, at) = if is_first(first) {
@@ -24,7 +24,7 @@ impl<'a> Script<'a> {
         } else {
             warnings.push(format!(
                 "{}: the line `Script started on …` is missing; the file is taken as it is",
-                source.place(0)
+                source.position(0)
             ));
             (&[][..], 0)
         };
@@ -39,14 +39,14 @@ impl<'a> Script<'a> {
         if done.is_none() {
             warnings.push(format!(
                 "{}: the line `Script done on …` is missing: the recording was cut off; what there is is kept",
-                source.place(whole.len())
+                source.position(whole.len())
             ));
         }
         let rest = body.get(..done.unwrap_or(body.len())).unwrap_or_default();
-        if let Some(again) = find_again(rest) {
+        if let Some(again) = find_second_recording(rest) {
             warnings.push(format!(
                 "{}: another recording was appended here (script --append); they are kept as one, with script's own lines",
-                source.place(at + again)
+                source.position(at + again)
             ));
         }
         Self { source, header: std::str::from_utf8(header).unwrap_or_default(), rest, at }
@@ -58,12 +58,12 @@ impl<'a> Script<'a> {
     }
 
     /// Returns the position of the cursor, for messages.
-    pub(super) fn place(&self) -> String {
-        self.source.place(self.at)
+    pub(super) fn position(&self) -> String {
+        self.source.position(self.at)
     }
 
     /// Returns when the recording began.
-    pub(super) fn began(&self) -> Option<jiff::Timestamp> {
+    pub(super) fn start_time(&self) -> Option<jiff::Timestamp> {
         // Older versions write the date in the locale's words, which are not parsed. Other text may surround
         // the date.
         let words = self.header.split(" [").next()?;
@@ -91,7 +91,7 @@ impl<'a> Script<'a> {
 }
 
 /// Finds the start of a second, appended recording.
-fn find_again(bytes: &[u8]) -> Option<usize> {
+fn find_second_recording(bytes: &[u8]) -> Option<usize> {
     let mut lines = lines(bytes).peekable();
     while let Some((_, line)) = lines.next() {
         if let Some((at, next)) = lines.peek()

@@ -8,32 +8,32 @@ use fencelab_wire::corosync::totem::{Body, Mcast, RingId, Token, mcast};
 use fencelab_wire::corosync::{Knet, Malformed, Totem};
 use serde_json::{Value, json};
 
-use super::super::super::frames::Packet;
-use super::super::Speaker;
-use super::super::recent::Recent;
-use super::super::sessions::Events;
-use super::datagram::Said;
-use super::membership::Membership;
-use super::nodes::Nodes;
-use super::{Conversations, Datagram, End, Known, details};
+use super::super::super::frames::CapturedPacket;
+use super::super::PacketConverter;
+use super::super::recent::RecentMap;
+use super::super::sessions::PendingEvents;
+use super::datagram::CorosyncPayload;
+use super::membership::RingMembership;
+use super::nodes::NodeAddresses;
+use super::{CorosyncDatagram, CorosyncFacts, NodeEnd, NodeSessions, details};
 
 /// The converter from corosync datagrams to events, one for each.
-pub(super) struct Speaking<'a> {
-    known: &'a Known,
-    sessions: Conversations<'a>,
-    membership: Membership,
+pub(super) struct CorosyncConverter<'a> {
+    known: &'a CorosyncFacts,
+    sessions: NodeSessions<'a>,
+    membership: RingMembership,
     /// The addresses to which each token went, by ring, sequence number and receiving node.
-    tokens: Recent<(RingId, u32, Option<u32>), Vec<SocketAddr>>,
+    tokens: RecentMap<(RingId, u32, Option<u32>), Vec<SocketAddr>>,
     /// The addresses that sent each message, by ring, sequence number and receiver.
-    messages: Recent<(RingId, u32, SocketAddr), Vec<SocketAddr>>,
+    messages: RecentMap<(RingId, u32, SocketAddr), Vec<SocketAddr>>,
     /// When each ping was captured, by its addresses and the sender's timestamp in it.
-    pings: Recent<(SocketAddr, SocketAddr, [u8; 16]), Duration>,
+    pings: RecentMap<(SocketAddr, SocketAddr, [u8; 16]), Duration>,
     /// The event of each message that awaits more fragments, by sender, receiver and sequence number.
-    fragments: Recent<(SocketAddr, SocketAddr, u16), usize>,
+    fragments: RecentMap<(SocketAddr, SocketAddr, u16), usize>,
 }
 
-impl Speaker for Speaking<'_> {
-    fn hear(&mut self, packet: &Packet<'_>, warnings: &mut Vec<String>) {
+impl PacketConverter for CorosyncConverter<'_> {
+    fn handle_packet(&mut self, packet: &CapturedPacket<'_>, warnings: &mut Vec<String>) {
         let Ok((datagram, said)) = self.known.flows.read(packet) else { return };
         if datagram.missing > 0 {
             warnings.push(format!(
@@ -42,43 +42,55 @@ impl Speaker for Speaking<'_> {
             ));
         }
         match said {
-            Said::Knet(knet) => self.knet(&datagram, &knet, warnings),
-            Said::Totem(totem) => {
-                self.totem(&datagram, &totem, false);
+            CorosyncPayload::Knet(knet) => self.handle_knet(&datagram, &knet, warnings),
+            CorosyncPayload::Totem(totem) => {
+                self.handle_totem(&datagram, &totem, false);
             }
-            Said::Encrypted => {
+            CorosyncPayload::Encrypted => {
                 let value = json!({"type": "encrypted", "bytes": datagram.payload.len() + datagram.missing});
-                self.say(&datagram, "knet", value);
+                self.push_event(&datagram, "knet", value);
             }
-            Said::Malformed(malformed) => self.malformed(&datagram, malformed, warnings),
+            CorosyncPayload::Malformed(malformed) => self.handle_malformed(&datagram, malformed, warnings),
         }
     }
 
-    fn events(&mut self) -> &mut Events {
+    fn events(&mut self) -> &mut PendingEvents {
         &mut self.sessions.events
     }
 }
 
-impl<'a> Speaking<'a> {
-    pub(super) fn new(known: &'a Known) -> Self {
+impl<'a> CorosyncConverter<'a> {
+    pub(super) fn new(known: &'a CorosyncFacts) -> Self {
         Self {
             known,
-            sessions: Conversations::new(|agent, device| details(&known.nodes, agent, device)),
-            membership: Membership::default(),
-            tokens: Recent::new(),
-            messages: Recent::new(),
-            pings: Recent::new(),
-            fragments: Recent::new(),
+            sessions: NodeSessions::new(|agent, device| details(&known.nodes, agent, device)),
+            membership: RingMembership::default(),
+            tokens: RecentMap::new(),
+            messages: RecentMap::new(),
+            pings: RecentMap::new(),
+            fragments: RecentMap::new(),
         }
     }
 
-    fn say(&mut self, datagram: &Datagram<'_>, protocol: &str, value: Value) -> usize {
-        let from = End::At(self.known.nodes.listens_at(datagram.from));
-        let is_group = Nodes::is_group(datagram.to);
-        self.sessions.say(datagram.time, (from, End::At(datagram.to)), is_group, protocol, value, End::All)
+    fn push_event(&mut self, datagram: &CorosyncDatagram<'_>, protocol: &str, value: Value) -> usize {
+        let from = NodeEnd::At(self.known.nodes.listens_at(datagram.from));
+        let is_group = NodeAddresses::is_group(datagram.to);
+        self.sessions.push_message(
+            datagram.time,
+            (from, NodeEnd::At(datagram.to)),
+            is_group,
+            protocol,
+            value,
+            NodeEnd::All,
+        )
     }
 
-    fn malformed(&mut self, datagram: &Datagram<'_>, malformed: Malformed, warnings: &mut Vec<String>) {
+    fn handle_malformed(
+        &mut self,
+        datagram: &CorosyncDatagram<'_>,
+        malformed: Malformed,
+        warnings: &mut Vec<String>,
+    ) {
         let number = datagram.number;
         let length = datagram.payload.len();
         let cut = match datagram.missing {
@@ -87,10 +99,10 @@ impl<'a> Speaking<'a> {
         };
         warnings.push(format!("packet {number} is malformed: {malformed}{cut}"));
         let value = json!({"packet": number, "why": malformed.to_string() + &cut, "bytes": length + datagram.missing});
-        self.say(datagram, "malformed", value);
+        self.push_event(datagram, "malformed", value);
     }
 
-    fn knet(&mut self, datagram: &Datagram<'_>, knet: &Knet, warnings: &mut Vec<String>) {
+    fn handle_knet(&mut self, datagram: &CorosyncDatagram<'_>, knet: &Knet, warnings: &mut Vec<String>) {
         let kind = knet.kind().to_string();
         let node = knet.node;
         let value = match &knet.body {
@@ -98,19 +110,19 @@ impl<'a> Speaking<'a> {
                 let key = (datagram.from, datagram.to, header.seq);
                 match knet.message().map(Totem::parse) {
                     Some(Ok(totem)) => {
-                        let place = self.totem(datagram, &totem, true);
-                        return self.fragmented(place, key, header.fragments);
+                        let place = self.handle_totem(datagram, &totem, true);
+                        return self.expect_fragments(place, key, header.fragments);
                     }
                     // The list continues in the next fragment, and is not reassembled.
                     Some(Err(Malformed::Short { .. })) if header.fragments > 1 && datagram.missing == 0 => {}
-                    Some(Err(error)) => return self.malformed(datagram, error, warnings),
+                    Some(Err(error)) => return self.handle_malformed(datagram, error, warnings),
                     None => {}
                 }
                 let bytes = (contents.len() + datagram.missing).saturating_sub(self.known.signature);
                 let mut value = json!({"type": kind, "node": node, "seq": header.seq, "bytes": bytes});
                 if header.fragment > 0 {
                     value["fragment"] = json!([header.fragment, header.fragments]);
-                    self.add(key, bytes);
+                    self.add_fragment(key, bytes);
                 }
                 if header.compress != 0 {
                     value["compressed"] = header.compress.into();
@@ -122,10 +134,10 @@ impl<'a> Speaking<'a> {
             }
             Knets::Ping(ping, _) => {
                 self.pings.insert((datagram.from, datagram.to, ping.time), datagram.time);
-                pinged(&kind, node, ping)
+                ping_value(&kind, node, ping)
             }
             Knets::Pong(ping, _) => {
-                let mut value = pinged(&kind, node, ping);
+                let mut value = ping_value(&kind, node, ping);
                 if let Some(asked) = self.pings.remove(&(datagram.to, datagram.from, ping.time)) {
                     value["after"] = seconds(datagram.time.saturating_sub(asked));
                 }
@@ -139,11 +151,11 @@ impl<'a> Speaking<'a> {
                 json!({"type": kind, "node": node, "bytes": bytes})
             }
         };
-        self.say(datagram, "knet", value);
+        self.push_event(datagram, "knet", value);
     }
 
     /// Remembers the event of a message's first fragment, so that later fragments can add to its length.
-    fn fragmented(&mut self, place: usize, key: (SocketAddr, SocketAddr, u16), fragments: u8) {
+    fn expect_fragments(&mut self, place: usize, key: (SocketAddr, SocketAddr, u16), fragments: u8) {
         self.fragments.remove(&key);
         if fragments > 1
             && let Some(object) = self.sessions.events.object(place)
@@ -153,7 +165,7 @@ impl<'a> Speaking<'a> {
         }
     }
 
-    fn add(&mut self, key: (SocketAddr, SocketAddr, u16), bytes: usize) {
+    fn add_fragment(&mut self, key: (SocketAddr, SocketAddr, u16), bytes: usize) {
         let object = self.fragments.get(&key).and_then(|place| self.sessions.events.object(*place));
         let Some(object) = object else { return };
         if let Some(all) = object.get("bytes").and_then(Value::as_u64) {
@@ -167,22 +179,22 @@ impl<'a> Speaking<'a> {
 
     /// Returns the node that a message is addressed to. Without knet, that field of the header is
     /// uninitialised.
-    fn receiver(&self, datagram: &Datagram<'_>, totem: &Totem, over_knet: bool) -> Option<u32> {
+    fn receiver(&self, datagram: &CorosyncDatagram<'_>, totem: &Totem, over_knet: bool) -> Option<u32> {
         if over_knet && totem.target != 0 {
             return Some(totem.target);
         }
-        if Nodes::is_group(datagram.to) { None } else { self.known.nodes.node_at(datagram.to) }
+        if NodeAddresses::is_group(datagram.to) { None } else { self.known.nodes.node_at(datagram.to) }
     }
 
-    fn totem(&mut self, datagram: &Datagram<'_>, totem: &Totem, over_knet: bool) -> usize {
+    fn handle_totem(&mut self, datagram: &CorosyncDatagram<'_>, totem: &Totem, over_knet: bool) -> usize {
         let mut value = json!({"type": totem.kind().to_string(), "node": totem.node});
         let to = self.receiver(datagram, totem, over_knet);
         let mut remark = None;
         match &totem.body {
             Body::Token(token) => {
                 put(&mut value, "to", to);
-                remark = self.membership.token(token);
-                passed(&mut value, token);
+                remark = self.membership.handle_token(token);
+                add_token_fields(&mut value, token);
                 // With several active links, a token arrives once on each.
                 let addresses = self.tokens.entry((token.ring, token.token_seq, to));
                 if addresses.contains(&datagram.to) {
@@ -206,14 +218,14 @@ impl<'a> Speaking<'a> {
                 value["members"] = json!(join.members);
                 value["failed"] = json!(join.failed);
                 value["ring_seq"] = join.ring_seq.into();
-                remark = self.membership.join(join);
+                remark = self.membership.handle_join(join);
             }
             Body::CommitToken(commit) => {
                 put(&mut value, "to", to);
                 value["ring"] = commit.ring.to_string().into();
                 value["token_seq"] = commit.token_seq.into();
                 value["members"] = json!(commit.members);
-                self.membership.commit(commit);
+                self.membership.handle_commit(commit);
             }
             Body::HoldCancel(cancel) => value["ring"] = cancel.ring.to_string().into(),
             Body::Unknown(_, rest) => {
@@ -224,10 +236,10 @@ impl<'a> Speaking<'a> {
         if let Some((text, more)) = remark {
             self.sessions.note(datagram.time, text, more);
         }
-        self.say(datagram, "totem", value)
+        self.push_event(datagram, "totem", value)
     }
 
-    fn mcast(&mut self, value: &mut Value, datagram: &Datagram<'_>, totem: &Totem, mcast: &Mcast) {
+    fn mcast(&mut self, value: &mut Value, datagram: &CorosyncDatagram<'_>, totem: &Totem, mcast: &Mcast) {
         value["ring"] = mcast.ring.to_string().into();
         value["seq"] = mcast.seq.into();
         if totem.encapsulated == mcast::ENCAPSULATED {
@@ -250,7 +262,7 @@ impl<'a> Speaking<'a> {
     }
 }
 
-fn passed(value: &mut Value, token: &Token) {
+fn add_token_fields(value: &mut Value, token: &Token) {
     value["ring"] = token.ring.to_string().into();
     value["token_seq"] = token.token_seq.into();
     value["seq"] = token.seq.into();
@@ -262,7 +274,7 @@ fn passed(value: &mut Value, token: &Token) {
     }
 }
 
-fn pinged(kind: &str, node: u16, ping: &Ping) -> Value {
+fn ping_value(kind: &str, node: u16, ping: &Ping) -> Value {
     json!({"type": kind, "node": node, "link": ping.link, "seq": ping.seq})
 }
 

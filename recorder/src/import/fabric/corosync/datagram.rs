@@ -4,7 +4,7 @@ use fencelab_wire::corosync::knet::Body;
 use fencelab_wire::corosync::{Knet, Malformed, Totem, totem};
 
 /// The parsed content of a corosync datagram.
-pub(super) enum Said {
+pub(super) enum CorosyncPayload {
     /// A packet of knet.
     Knet(Knet),
     /// A message of totem without knet: the transports `udp` and `udpu`.
@@ -16,7 +16,7 @@ pub(super) enum Said {
 }
 
 /// Returns whether these bytes alone prove corosync traffic: they are a totem message or a knet heartbeat.
-pub(super) fn is_spoken(bytes: &[u8]) -> bool {
+pub(super) fn is_corosync(bytes: &[u8]) -> bool {
     let is_totem = |bytes: &[u8]| Totem::parse(bytes).is_ok_and(|totem| totem.version == totem::VERSION);
     is_totem(bytes)
         || Knet::is_spoken(bytes)
@@ -31,30 +31,31 @@ pub(super) fn is_spoken(bytes: &[u8]) -> bool {
 ///
 /// # Errors
 /// The datagram is not corosync's.
-pub(super) fn said(bytes: &[u8], expected: bool) -> Result<Said, &'static str> {
+pub(super) fn parse_payload(bytes: &[u8], expected: bool) -> Result<CorosyncPayload, &'static str> {
     // Ciphertext can begin with any bytes, but a totem header has too many zeros to occur by chance.
     if totem::order(bytes).is_some() && !looks_encrypted(bytes) {
-        return Ok(Totem::parse(bytes).map_or_else(Said::Malformed, Said::Totem));
+        return Ok(Totem::parse(bytes).map_or_else(CorosyncPayload::Malformed, CorosyncPayload::Totem));
     }
     // For the same reason, a packet counts as knet only if there is no doubt.
     if Knet::is_spoken(bytes) {
-        return Ok(Knet::parse(bytes).map_or_else(Said::Malformed, Said::Knet));
+        return Ok(Knet::parse(bytes).map_or_else(CorosyncPayload::Malformed, CorosyncPayload::Knet));
     }
     if is_old(bytes) {
         return Err("totem of corosync 1 or 2, which is not read");
     }
     if looks_encrypted(bytes) {
-        return Ok(Said::Encrypted);
+        return Ok(CorosyncPayload::Encrypted);
     }
     if !expected {
         return Err("UDP of corosync's port, and not corosync's");
     }
     Ok(match Knet::parse(bytes) {
-        Err(malformed) => Said::Malformed(malformed),
-        Ok(knet) if matches!(knet.body, Body::Unknown(..)) => Said::Knet(knet),
-        Ok(_) => {
-            Said::Malformed(Malformed::Not { what: "knet packet", why: "its fields contradict each other" })
-        }
+        Err(malformed) => CorosyncPayload::Malformed(malformed),
+        Ok(knet) if matches!(knet.body, Body::Unknown(..)) => CorosyncPayload::Knet(knet),
+        Ok(_) => CorosyncPayload::Malformed(Malformed::Not {
+            what: "knet packet",
+            why: "its fields contradict each other",
+        }),
     })
 }
 
@@ -70,11 +71,11 @@ fn looks_encrypted(bytes: &[u8]) -> bool {
     // Of 32 random bytes 30 differ on average, and fewer than 24 once in many millions.
     const LOOKED_AT: usize = 32;
     const DIFFERENT: usize = 24;
-    bytes.len() >= SHORTEST && different(bytes.get(..LOOKED_AT).unwrap_or(bytes)) >= DIFFERENT
+    bytes.len() >= SHORTEST && count_distinct(bytes.get(..LOOKED_AT).unwrap_or(bytes)) >= DIFFERENT
 }
 
 /// Returns the number of distinct byte values.
-pub(super) fn different(bytes: &[u8]) -> usize {
+pub(super) fn count_distinct(bytes: &[u8]) -> usize {
     let mut is_there = [false; 256];
     for byte in bytes {
         if let Some(it) = is_there.get_mut(usize::from(*byte)) {

@@ -6,41 +6,41 @@ use std::net::{IpAddr, SocketAddr};
 
 use fencelab_wire::corosync::{LINKS_MAX, PORT};
 
-use super::super::super::frames::Packet;
-use super::super::super::ip::Other;
-use super::super::super::udp::{self, Udp};
-use super::Datagram;
-use super::datagram::{self, Said};
+use super::super::super::frames::CapturedPacket;
+use super::super::super::ip::UnusablePacket;
+use super::super::super::udp::{self, UdpDatagram};
+use super::CorosyncDatagram;
+use super::datagram::{self, CorosyncPayload};
 
 /// Two addresses, the lower one first, and the destination port.
-type Flow = (IpAddr, IpAddr, u16);
+type FlowKey = (IpAddr, IpAddr, u16);
 
-fn flow(from: SocketAddr, to: SocketAddr) -> Flow {
+fn flow(from: SocketAddr, to: SocketAddr) -> FlowKey {
     let a = from.ip();
     let b = to.ip();
     (a.min(b), a.max(b), to.port())
 }
 
 /// The flows of a capture that carry corosync.
-pub(super) struct Flows {
+pub(super) struct CorosyncFlows {
     /// The port that the user gave.
     port: Option<u16>,
     /// The flows with unencrypted corosync, each with the first packet that proves it.
-    spoken: BTreeMap<Flow, u64>,
+    spoken: BTreeMap<FlowKey, u64>,
 }
 
-impl Flows {
+impl CorosyncFlows {
     pub(super) fn new(port: Option<u16>) -> Self {
         Self { port, spoken: BTreeMap::new() }
     }
 
     /// Remembers the packet's flow if the packet is unencrypted corosync.
-    pub(super) fn learn(&mut self, packet: &Packet<'_>) {
-        let Ok(Udp { from, to, payload, .. }) = udp::udp(packet.link, packet.data) else { return };
+    pub(super) fn learn(&mut self, packet: &CapturedPacket<'_>) {
+        let Ok(UdpDatagram { from, to, payload, .. }) = udp::udp(packet.link, packet.data) else { return };
         let flow = flow(from, to);
         if self.port.is_none_or(|port| port == to.port())
             && !self.spoken.contains_key(&flow)
-            && datagram::is_spoken(payload)
+            && datagram::is_corosync(payload)
         {
             self.spoken.insert(flow, packet.number);
         }
@@ -50,9 +50,12 @@ impl Flows {
     ///
     /// # Errors
     /// The packet is not corosync's.
-    pub(super) fn read<'a>(&self, packet: &Packet<'a>) -> Result<(Datagram<'a>, Said), Cow<'static, str>> {
-        let Udp { from, to, payload, missing } = udp::udp(packet.link, packet.data)
-            .map_err(|other| reason(other, packet.data.len() < packet.length))?;
+    pub(super) fn read<'a>(
+        &self,
+        packet: &CapturedPacket<'a>,
+    ) -> Result<(CorosyncDatagram<'a>, CorosyncPayload), Cow<'static, str>> {
+        let UdpDatagram { from, to, payload, missing } = udp::udp(packet.link, packet.data)
+            .map_err(|other| skip_reason(other, packet.data.len() < packet.length))?;
         let spoken = self.spoken.get(&flow(from, to));
         let usual = (PORT - 1..PORT + LINKS_MAX).contains(&to.port());
         // On other ports, packets before the first proof may belong to another protocol.
@@ -60,17 +63,17 @@ impl Flows {
         if !self.port.map_or(usual || is_begun, |port| port == to.port()) {
             return Err("UDP of another port, and not corosync's".into());
         }
-        let said = datagram::said(payload, self.port.is_some() || spoken.is_some())?;
-        Ok((Datagram { time: packet.time, number: packet.number, from, to, payload, missing }, said))
+        let said = datagram::parse_payload(payload, self.port.is_some() || spoken.is_some())?;
+        Ok((CorosyncDatagram { time: packet.time, number: packet.number, from, to, payload, missing }, said))
     }
 }
 
 /// Describes why a packet has no readable datagram.
-fn reason(other: Other, cut: bool) -> Cow<'static, str> {
+fn skip_reason(other: UnusablePacket, cut: bool) -> Cow<'static, str> {
     match other {
-        Other::Fragment => "fragment of an IP packet".into(),
-        Other::Link(link) => format!("link-layer type {link} is not supported").into(),
-        Other::Else if cut => "captured too short to tell what it is".into(),
-        Other::Else => "not UDP".into(),
+        UnusablePacket::Fragment => "fragment of an IP packet".into(),
+        UnusablePacket::Link(link) => format!("link-layer type {link} is not supported").into(),
+        UnusablePacket::Else if cut => "captured too short to tell what it is".into(),
+        UnusablePacket::Else => "not UDP".into(),
     }
 }

@@ -8,7 +8,7 @@ use serde_json::json;
 
 /// The rings and their members, as far as the capture has shown them.
 #[derive(Debug, Default)]
-pub(super) struct Membership {
+pub(super) struct RingMembership {
     /// The members of the rings that were formed during the capture.
     committed: BTreeMap<RingId, Vec<u32>>,
     /// Rings whose token was seen.
@@ -20,15 +20,15 @@ pub(super) struct Membership {
 }
 
 /// A note about a change: its text, and the same facts as fields.
-pub(super) type Remark = (String, Map);
+pub(super) type MembershipNote = (String, Map);
 
-impl Membership {
-    pub(super) fn commit(&mut self, commit: &CommitToken) {
+impl RingMembership {
+    pub(super) fn handle_commit(&mut self, commit: &CommitToken) {
         self.committed.insert(commit.ring, commit.members.clone());
     }
 
     /// Returns a note for each node's first join message since the last ring was formed.
-    pub(super) fn join(&mut self, join: &Join) -> Option<Remark> {
+    pub(super) fn handle_join(&mut self, join: &Join) -> Option<MembershipNote> {
         if !self.asking.insert(join.from) {
             return None;
         }
@@ -47,7 +47,7 @@ impl Membership {
     }
 
     /// Returns a note for the first token of a ring, which shows that the ring has formed.
-    pub(super) fn token(&mut self, token: &Token) -> Option<Remark> {
+    pub(super) fn handle_token(&mut self, token: &Token) -> Option<MembershipNote> {
         if !self.seen.insert(token.ring) {
             return None;
         }

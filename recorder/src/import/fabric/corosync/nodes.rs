@@ -5,19 +5,19 @@ use std::net::{IpAddr, SocketAddr};
 
 use fencelab_wire::corosync::totem::Body;
 
-use super::Datagram;
-use super::datagram::Said;
+use super::CorosyncDatagram;
+use super::datagram::CorosyncPayload;
 
 /// The nodes and the addresses where they listen.
 #[derive(Debug, Default)]
-pub(super) struct Nodes {
+pub(super) struct NodeAddresses {
     listening: BTreeSet<SocketAddr>,
     /// The node that sends from each address.
     senders: BTreeMap<SocketAddr, u32>,
 }
 
-impl Nodes {
-    pub(super) fn learn(&mut self, datagram: &Datagram<'_>, said: &Said) {
+impl NodeAddresses {
+    pub(super) fn learn(&mut self, datagram: &CorosyncDatagram<'_>, said: &CorosyncPayload) {
         self.listening.insert(datagram.to);
         if let Some(node) = sender(said) {
             self.senders.entry(datagram.from).or_insert(node);
@@ -65,17 +65,17 @@ impl Nodes {
 
 /// Returns the node that sent a datagram, if the datagram shows that. A retransmitted message keeps the id of
 /// its originator.
-fn sender(said: &Said) -> Option<u32> {
+fn sender(said: &CorosyncPayload) -> Option<u32> {
     match said {
-        Said::Knet(knet) => Some(knet.node.into()),
-        Said::Totem(totem) => match &totem.body {
+        CorosyncPayload::Knet(knet) => Some(knet.node.into()),
+        CorosyncPayload::Totem(totem) => match &totem.body {
             Body::Token(_) | Body::CommitToken(_) | Body::MergeDetect(_) => Some(totem.node),
             // A node that is leaving uses the id 0.
             Body::Join(join) => Some(join.from),
             Body::HoldCancel(_) => Some(totem.node),
             Body::Mcast(_) | Body::Unknown(..) => None,
         },
-        Said::Encrypted | Said::Malformed(_) => None,
+        CorosyncPayload::Encrypted | CorosyncPayload::Malformed(_) => None,
     }
     .filter(|node| *node != 0)
 }

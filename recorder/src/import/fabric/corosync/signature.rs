@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use fencelab_wire::corosync::knet::Body;
 
-use super::Datagram;
-use super::datagram::{Said, different};
+use super::CorosyncDatagram;
+use super::datagram::{CorosyncPayload, count_distinct};
 
 /// The lengths for MD5, SHA-1, SHA-256, SHA-384 and SHA-512.
 const LENGTHS: [usize; 5] = [16, 20, 32, 48, 64];
@@ -16,7 +16,7 @@ const MESSAGES_MIN: u64 = 4;
 
 /// The evidence about the length of the signatures in a capture.
 #[derive(Default)]
-pub(super) struct Signature {
+pub(super) struct SignatureEvidence {
     /// The number of pings and pongs with each number of trailing bytes. Only a signature can follow them.
     behind: BTreeMap<usize, u64>,
     messages: u64,
@@ -24,9 +24,9 @@ pub(super) struct Signature {
     by_chance: [u64; LENGTHS.len()],
 }
 
-impl Signature {
-    pub(super) fn learn(&mut self, datagram: &Datagram<'_>, said: &Said) {
-        let Said::Knet(knet) = said else { return };
+impl SignatureEvidence {
+    pub(super) fn learn(&mut self, datagram: &CorosyncDatagram<'_>, said: &CorosyncPayload) {
+        let CorosyncPayload::Knet(knet) = said else { return };
         if datagram.missing > 0 {
             return;
         }
@@ -37,7 +37,7 @@ impl Signature {
         if self.behind.is_empty() && knet.message().is_some() {
             self.messages += 1;
             for (length, count) in LENGTHS.iter().zip(&mut self.by_chance) {
-                *count += u64::from(ends_by_chance(datagram.payload, *length));
+                *count += u64::from(has_random_end(datagram.payload, *length));
             }
         }
     }
@@ -56,10 +56,10 @@ impl Signature {
 }
 
 /// Returns whether the last `length` bytes look random, which means that hardly any value repeats.
-fn ends_by_chance(bytes: &[u8], length: usize) -> bool {
+fn has_random_end(bytes: &[u8], length: usize) -> bool {
     let Some(end) = bytes.len().checked_sub(length).and_then(|start| bytes.get(start..)) else {
         return false;
     };
     // Of 64 random bytes 57 differ on average, of 16 nearly all.
-    different(end) * 4 >= length * 3
+    count_distinct(end) * 4 >= length * 3
 }

@@ -8,33 +8,33 @@ use fencelab_wire::infiniband::{Malformed, Opcode, Operation, PERMISSIVE_LID, Se
 use fencelab_wire::ipoib::{ARP, Ipoib};
 use serde_json::{Value, json};
 
-use super::super::super::frames::Packet;
-use super::super::Speaker;
-use super::super::sessions::{Events, Sessions};
-use super::Known;
-use super::ends::{End, Gids, gid};
-use super::frame::{self, Frame};
-use super::management::Management;
-use super::psn::{Sequences, Tells};
+use super::super::super::frames::CapturedPacket;
+use super::super::PacketConverter;
+use super::super::sessions::{PendingEvents, SessionTable};
+use super::InfiniBandFacts;
+use super::ends::{GidTable, PortEnd, format_gid};
+use super::frame::{self, TransportFrame};
+use super::management::ManagementState;
+use super::psn::{PsnTracker, SequenceCheck};
 
 /// The converter from InfiniBand packets to events, one for each.
-pub(super) struct Speaking<'a> {
+pub(super) struct InfiniBandConverter<'a> {
     port: u16,
-    sessions: Sessions<'a, End>,
-    sequences: Sequences,
-    management: Management,
+    sessions: SessionTable<'a, PortEnd>,
+    sequences: PsnTracker,
+    management: ManagementState,
 }
 
 /// Returns whether this is a management datagram.
-pub(super) fn is_managed(transport: &Transport) -> bool {
+pub(super) fn is_management(transport: &Transport) -> bool {
     let opcode = transport.bth.opcode;
     QUEUE_PAIRS.contains(&transport.bth.destination.0)
         && opcode.service == Service::Ud
         && opcode.operation == Operation::SendOnly
 }
 
-impl Speaker for Speaking<'_> {
-    fn hear(&mut self, packet: &Packet<'_>, warnings: &mut Vec<String>) {
+impl PacketConverter for InfiniBandConverter<'_> {
+    fn handle_packet(&mut self, packet: &CapturedPacket<'_>, warnings: &mut Vec<String>) {
         let Ok(frame) = frame::find(packet, self.port) else { return };
         if frame.missing > 0 {
             warnings.push(format!(
@@ -46,12 +46,12 @@ impl Speaker for Speaking<'_> {
             Ok(transport) => transport,
             Err(malformed) => return self.malformed(packet, &frame, *malformed, warnings),
         };
-        if !is_managed(transport) {
-            let value = self.sent(&frame, transport);
-            return self.say(packet, &frame, frame.carrier.body(), value, None);
+        if !is_management(transport) {
+            let value = self.describe_packet(&frame, transport);
+            return self.push_event(packet, &frame, frame.carrier.body(), value, None);
         }
         match Mad::parse(transport.carried())
-            .and_then(|mad| self.management.value(&mad).map(|told| (mad, told)))
+            .and_then(|mad| self.management.describe(&mad).map(|told| (mad, told)))
         {
             Ok((mad, told)) => {
                 for qp in told.anew {
@@ -61,33 +61,33 @@ impl Speaker for Speaking<'_> {
                     self.sessions.note(packet.time, text, more);
                 }
                 let answers = u8::from(mad.header.method) & 0x80 != 0;
-                self.say(packet, &frame, told.protocol, told.value, Some(answers));
+                self.push_event(packet, &frame, told.protocol, told.value, Some(answers));
             }
             Err(malformed) => self.malformed(packet, &frame, malformed, warnings),
         }
     }
 
-    fn events(&mut self) -> &mut Events {
+    fn events(&mut self) -> &mut PendingEvents {
         &mut self.sessions.events
     }
 }
 
-impl<'a> Speaking<'a> {
-    pub(super) fn new(known: &'a Known) -> Self {
+impl<'a> InfiniBandConverter<'a> {
+    pub(super) fn new(known: &'a InfiniBandFacts) -> Self {
         Self {
             port: known.port,
-            sessions: Sessions::new(|agent, device| details(&known.gids, agent, device)),
-            sequences: Sequences::default(),
-            management: Management::default(),
+            sessions: SessionTable::new(|agent, device| details(&known.gids, agent, device)),
+            sequences: PsnTracker::default(),
+            management: ManagementState::default(),
         }
     }
 
     /// Adds the event for a packet. If both ends have the same identifier, the one that `answers` is the
     /// device.
-    fn say(
+    fn push_event(
         &mut self,
-        packet: &Packet<'_>,
-        frame: &Frame,
+        packet: &CapturedPacket<'_>,
+        frame: &TransportFrame,
         protocol: &str,
         value: Value,
         answers: Option<bool>,
@@ -97,18 +97,25 @@ impl<'a> Speaking<'a> {
         match answers {
             Some(answers) if from == to => {
                 let side = if answers { Side::Device } else { Side::Agent };
-                self.sessions.put(packet.time, (from, to), side, protocol, value);
+                self.sessions.push_with_sides(packet.time, (from, to), side, protocol, value);
             }
             _ => {
-                self.sessions.say(packet.time, (from, to), frame.ends.is_group, protocol, value, End::All);
+                self.sessions.push_message(
+                    packet.time,
+                    (from, to),
+                    frame.ends.is_group,
+                    protocol,
+                    value,
+                    PortEnd::All,
+                );
             }
         }
     }
 
     fn malformed(
         &mut self,
-        packet: &Packet<'_>,
-        frame: &Frame,
+        packet: &CapturedPacket<'_>,
+        frame: &TransportFrame,
         malformed: Malformed,
         warnings: &mut Vec<String>,
     ) {
@@ -119,11 +126,11 @@ impl<'a> Speaking<'a> {
         warnings.push(format!("packet {} is malformed: {malformed}{cut}", packet.number));
         let bytes = frame.captured + frame.missing;
         let value = json!({"packet": packet.number, "why": malformed.to_string() + &cut, "bytes": bytes});
-        self.say(packet, frame, "malformed", value, None);
+        self.push_event(packet, frame, "malformed", value, None);
     }
 
     /// Describes a packet that is not a management datagram.
-    fn sent(&mut self, frame: &Frame, transport: &Transport) -> Value {
+    fn describe_packet(&mut self, frame: &TransportFrame, transport: &Transport) -> Value {
         let bth = &transport.bth;
         let mut value = json!({"op": bth.opcode.to_string()});
         value["qp"] = qp(bth.destination);
@@ -150,15 +157,15 @@ impl<'a> Speaking<'a> {
         if let Some(reth) = &transport.extended.reth {
             value["message"] = reth.length.into();
         }
-        match self.sequences.take((frame.ends.from, frame.ends.to), bth) {
-            Tells::Next => {}
-            Tells::Again => value["retransmit"] = true.into(),
-            Tells::Gap(missing) => value["gap"] = missing.into(),
+        match self.sequences.check((frame.ends.from, frame.ends.to), bth) {
+            SequenceCheck::Next => {}
+            SequenceCheck::Again => value["retransmit"] = true.into(),
+            SequenceCheck::Gap(missing) => value["gap"] = missing.into(),
         }
         if bth.is_congested() || frame.is_congested {
             value["congested"] = true.into();
         }
-        if let Some(carries) = carries(transport) {
+        if let Some(carries) = describe_ip(transport) {
             value["carries"] = carries.into();
         }
         value
@@ -171,7 +178,7 @@ pub(super) fn qp(qp: U24) -> Value {
 }
 
 /// Describes the IP packet in a Send message, if there is one.
-fn carries(transport: &Transport) -> Option<String> {
+fn describe_ip(transport: &Transport) -> Option<String> {
     use Operation as O;
     let sent = [O::SendFirst, O::SendOnly].contains(&transport.bth.opcode.operation);
     let (header, ip) = Ipoib::recognise(transport.carried()).filter(|_| sent)?;
@@ -199,19 +206,19 @@ fn carries(transport: &Transport) -> Option<String> {
 }
 
 /// Returns the details about both ends for a session's `open`.
-fn details(gids: &Gids, agent: End, device: End) -> Map {
-    let name = |end: End| match end {
-        End::All => "all ports".to_owned(),
-        End::Lid(PERMISSIVE_LID) => "a port at the other end of the link".to_owned(),
-        End::Lid(lid) => match gids.get(&lid) {
-            Some(known) => format!("LID {lid} {}", gid(*known)),
+fn details(gids: &GidTable, agent: PortEnd, device: PortEnd) -> Map {
+    let name = |end: PortEnd| match end {
+        PortEnd::All => "all ports".to_owned(),
+        PortEnd::Lid(PERMISSIVE_LID) => "a port at the other end of the link".to_owned(),
+        PortEnd::Lid(lid) => match gids.get(&lid) {
+            Some(known) => format!("LID {lid} {}", format_gid(*known)),
             None => format!("LID {lid}"),
         },
-        End::Gid(it) => format!("GID {}", gid(it)),
-        End::Ip(ip) => ip.to_string(),
+        PortEnd::Gid(it) => format!("GID {}", format_gid(it)),
+        PortEnd::Ip(ip) => ip.to_string(),
     };
     let agent_name = name(agent);
     let device_name = name(device);
-    let device_name = if agent == End::All { device_name + " group" } else { device_name };
+    let device_name = if agent == PortEnd::All { device_name + " group" } else { device_name };
     [("agent".to_owned(), agent_name.into()), ("device".to_owned(), device_name.into())].into_iter().collect()
 }

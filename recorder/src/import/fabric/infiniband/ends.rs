@@ -7,7 +7,7 @@ use fencelab_wire::infiniband::{Grh, Lrh, MULTICAST_LID, PERMISSIVE_LID, is_mult
 
 /// An end of a session.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub(super) enum End {
+pub(super) enum PortEnd {
     /// All ports that send to a multicast group.
     All,
     /// A port by its local identifier, or a group.
@@ -20,44 +20,44 @@ pub(super) enum End {
 
 /// The sender and the receiver of a packet.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Ends {
-    pub(super) from: End,
-    pub(super) to: End,
+pub(super) struct PacketEnds {
+    pub(super) from: PortEnd,
+    pub(super) to: PortEnd,
     /// Whether `to` is a multicast group.
     pub(super) is_group: bool,
     /// The sender's two identifiers, if the packet has both.
     pub(super) sender: Option<(u16, [u8; 16])>,
 }
 
-impl Ends {
+impl PacketEnds {
     /// Returns the ends of a native packet. Ports are named by their local identifiers, and groups by their
     /// global ones if the packet has them.
-    pub(super) fn of_fabric(lrh: &Lrh, grh: Option<&Grh>) -> Self {
+    pub(super) fn from_fabric(lrh: &Lrh, grh: Option<&Grh>) -> Self {
         let group = grh.map(|grh| grh.dgid).filter(is_multicast);
         let multicast_lid = (MULTICAST_LID..PERMISSIVE_LID).contains(&lrh.dlid);
         Self {
-            from: End::Lid(lrh.slid),
-            to: group.map_or(End::Lid(lrh.dlid), End::Gid),
+            from: PortEnd::Lid(lrh.slid),
+            to: group.map_or(PortEnd::Lid(lrh.dlid), PortEnd::Gid),
             is_group: group.is_some() || multicast_lid,
             sender: grh.map(|grh| (lrh.slid, grh.sgid)),
         }
     }
 
-    pub(super) fn of_gids(grh: &Grh) -> Self {
+    pub(super) fn from_gids(grh: &Grh) -> Self {
         let is_group = is_multicast(&grh.dgid);
-        Self { from: End::Gid(grh.sgid), to: End::Gid(grh.dgid), is_group, sender: None }
+        Self { from: PortEnd::Gid(grh.sgid), to: PortEnd::Gid(grh.dgid), is_group, sender: None }
     }
 
-    pub(super) fn of_ips(from: IpAddr, to: IpAddr) -> Self {
-        Self { from: End::Ip(from), to: End::Ip(to), is_group: to.is_multicast(), sender: None }
+    pub(super) fn from_ips(from: IpAddr, to: IpAddr) -> Self {
+        Self { from: PortEnd::Ip(from), to: PortEnd::Ip(to), is_group: to.is_multicast(), sender: None }
     }
 }
 
 /// Global identifiers of ports by their local ones.
-pub(super) type Gids = BTreeMap<u16, [u8; 16]>;
+pub(super) type GidTable = BTreeMap<u16, [u8; 16]>;
 
 /// Formats a global identifier.
-pub(super) fn gid(gid: [u8; 16]) -> String {
+pub(super) fn format_gid(gid: [u8; 16]) -> String {
     let ip = Ipv6Addr::from(gid);
     ip.to_ipv4_mapped().map_or_else(|| ip.to_string(), |ip| format!("::ffff:{ip}"))
 }

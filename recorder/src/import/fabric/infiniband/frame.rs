@@ -4,14 +4,14 @@ use etherparse::TransportSlice;
 use fencelab_wire::infiniband::packet::{Body, GRH};
 use fencelab_wire::infiniband::{Malformed, Packet as Ib, Transport, roce};
 
-use super::super::super::frames::Packet;
-use super::super::super::ip::{self, Other, link};
+use super::super::super::frames::CapturedPacket;
+use super::super::super::ip::{self, UnusablePacket, link};
 use super::super::super::link_layer;
-use super::ends::{End, Ends};
+use super::ends::{PacketEnds, PortEnd};
 
 /// The network that carries InfiniBand's transport layer.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Carrier {
+pub(super) enum FrameCarrier {
     /// Native InfiniBand.
     Fabric,
     /// Ethernet.
@@ -20,7 +20,7 @@ pub(super) enum Carrier {
     RoceV2,
 }
 
-impl Carrier {
+impl FrameCarrier {
     /// Returns the value for the header's `transport`.
     pub(super) fn name(self) -> &'static str {
         match self {
@@ -40,9 +40,9 @@ impl Carrier {
 }
 
 /// The transport layer of one packet, with its carrier and ends.
-pub(super) struct Frame {
-    pub(super) ends: Ends,
-    pub(super) carrier: Carrier,
+pub(super) struct TransportFrame {
+    pub(super) ends: PacketEnds,
+    pub(super) carrier: FrameCarrier,
     pub(super) said: Result<Transport, Malformed>,
     pub(super) captured: usize,
     pub(super) missing: usize,
@@ -54,9 +54,9 @@ pub(super) struct Frame {
 ///
 /// # Errors
 /// The packet has none.
-pub(super) fn find(packet: &Packet<'_>, port: u16) -> Result<Frame, String> {
+pub(super) fn find(packet: &CapturedPacket<'_>, port: u16) -> Result<TransportFrame, String> {
     let (link, bytes) =
-        link_layer::unpacked(packet.link, packet.data).map_err(|other| reason(other, packet))?;
+        link_layer::strip_erf(packet.link, packet.data).map_err(|other| skip_reason(other, packet))?;
     if link == link::INFINIBAND {
         return fabric(bytes);
     }
@@ -66,14 +66,14 @@ pub(super) fn find(packet: &Packet<'_>, port: u16) -> Result<Frame, String> {
     if link == link::IPOIB {
         return Err("IPoIB without InfiniBand's headers; import what IP carries".into());
     }
-    let ip = ip::packet(link, bytes).map_err(|other| reason(other, packet))?;
+    let ip = ip::packet(link, bytes).map_err(|other| skip_reason(other, packet))?;
     match &ip.transport {
         Some(TransportSlice::Udp(udp)) if udp.destination_port() == port => {
             let payload = udp.payload();
             let missing = usize::from(udp.length()).saturating_sub(8 + payload.len());
-            Ok(Frame {
-                ends: Ends::of_ips(ip.from, ip.to),
-                carrier: Carrier::RoceV2,
+            Ok(TransportFrame {
+                ends: PacketEnds::from_ips(ip.from, ip.to),
+                carrier: FrameCarrier::RoceV2,
                 said: Transport::parse(payload, missing == 0),
                 captured: payload.len(),
                 missing,
@@ -85,16 +85,18 @@ pub(super) fn find(packet: &Packet<'_>, port: u16) -> Result<Frame, String> {
 }
 
 /// Describes why a packet cannot be read.
-fn reason(other: Other, packet: &Packet<'_>) -> String {
+fn skip_reason(other: UnusablePacket, packet: &CapturedPacket<'_>) -> String {
     match other {
-        Other::Fragment => "fragment of an IP packet".into(),
-        Other::Link(link) => format!("link-layer type {link} is not supported"),
-        Other::Else if packet.data.len() < packet.length => "captured too short to tell what it is".into(),
-        Other::Else => "neither InfiniBand nor RoCE".into(),
+        UnusablePacket::Fragment => "fragment of an IP packet".into(),
+        UnusablePacket::Link(link) => format!("link-layer type {link} is not supported"),
+        UnusablePacket::Else if packet.data.len() < packet.length => {
+            "captured too short to tell what it is".into()
+        }
+        UnusablePacket::Else => "neither InfiniBand nor RoCE".into(),
     }
 }
 
-fn fabric(bytes: &[u8]) -> Result<Frame, String> {
+fn fabric(bytes: &[u8]) -> Result<TransportFrame, String> {
     let captured = bytes.len();
     // A packet that ends within its headers is reported as truncated, with its ends if it has an LRH.
     let lids = |place: usize| {
@@ -104,9 +106,9 @@ fn fabric(bytes: &[u8]) -> Result<Frame, String> {
         Ok(Ib { body: Body::Raw(_), .. }) => Err("raw packet of InfiniBand".into()),
         Ok(Ib { lrh, body: Body::Transport(grh, transport), .. }) => {
             let before = 8 + if grh.is_some() { GRH } else { 0 };
-            Ok(Frame {
-                ends: Ends::of_fabric(&lrh, grh.as_ref()),
-                carrier: Carrier::Fabric,
+            Ok(TransportFrame {
+                ends: PacketEnds::from_fabric(&lrh, grh.as_ref()),
+                carrier: FrameCarrier::Fabric,
                 said: Ok(*transport),
                 captured: captured.min(lrh.bytes()).saturating_sub(before),
                 missing: lrh.bytes().saturating_sub(captured),
@@ -116,10 +118,11 @@ fn fabric(bytes: &[u8]) -> Result<Frame, String> {
         Err(malformed) => {
             let to = lids(2);
             let from = lids(6);
-            let ends = Ends { from: End::Lid(from), to: End::Lid(to), is_group: false, sender: None };
-            Ok(Frame {
+            let ends =
+                PacketEnds { from: PortEnd::Lid(from), to: PortEnd::Lid(to), is_group: false, sender: None };
+            Ok(TransportFrame {
                 ends,
-                carrier: Carrier::Fabric,
+                carrier: FrameCarrier::Fabric,
                 said: Err(malformed),
                 captured,
                 missing: 0,
@@ -145,18 +148,19 @@ fn roce_v1(link: u32, bytes: &[u8]) -> Option<&[u8]> {
     (number(place)? == roce::ETHER_TYPE).then(|| bytes.get(behind..).unwrap_or_default())
 }
 
-fn ethernet(bytes: &[u8], whole: bool) -> Frame {
+fn ethernet(bytes: &[u8], whole: bool) -> TransportFrame {
     let (ends, said) = match roce::parse_v1(bytes, whole) {
-        Ok((grh, transport)) => (Some(Ends::of_gids(&grh)), Ok(transport)),
-        Err(malformed) => {
-            (fencelab_wire::infiniband::Grh::parse(bytes).ok().map(|grh| Ends::of_gids(&grh)), Err(malformed))
-        }
+        Ok((grh, transport)) => (Some(PacketEnds::from_gids(&grh)), Ok(transport)),
+        Err(malformed) => (
+            fencelab_wire::infiniband::Grh::parse(bytes).ok().map(|grh| PacketEnds::from_gids(&grh)),
+            Err(malformed),
+        ),
     };
-    let nobody = End::Gid([0; 16]);
-    let ends = ends.unwrap_or(Ends { from: nobody, to: nobody, is_group: false, sender: None });
+    let nobody = PortEnd::Gid([0; 16]);
+    let ends = ends.unwrap_or(PacketEnds { from: nobody, to: nobody, is_group: false, sender: None });
     let length = bytes.get(4..6).map_or(0, |two| usize::from(two[0]) << 8 | usize::from(two[1]));
     let behind = bytes.len().saturating_sub(GRH);
     let missing = if whole { 0 } else { length.saturating_sub(behind) };
     let captured = behind.min(length.max(1));
-    Frame { ends, carrier: Carrier::RoceV1, said, captured, missing, is_congested: false }
+    TransportFrame { ends, carrier: FrameCarrier::RoceV1, said, captured, missing, is_congested: false }
 }

@@ -11,10 +11,10 @@ use fencelab_wire::infiniband::{Malformed, U24};
 use serde_json::{Value, json};
 
 use super::convert::qp;
-use super::ends::gid;
+use super::ends::format_gid;
 
 /// The description of one management datagram.
-pub(super) struct Told {
+pub(super) struct MadDescription {
     /// The name of the body.
     pub(super) protocol: &'static str,
     pub(super) value: Value,
@@ -24,7 +24,7 @@ pub(super) struct Told {
     pub(super) anew: Vec<U24>,
 }
 
-impl Told {
+impl MadDescription {
     fn new(protocol: &'static str, value: Value) -> Self {
         Self { protocol, value, remark: None, anew: Vec::new() }
     }
@@ -32,19 +32,19 @@ impl Told {
 
 /// The connections and multicast memberships that management datagrams have shown.
 #[derive(Debug, Default)]
-pub(super) struct Management {
+pub(super) struct ManagementState {
     /// The queue pairs by the communication id that their end chose.
     queue_pairs: BTreeMap<u32, U24>,
     /// The memberships of ports in multicast groups.
     members: HashSet<([u8; 16], [u8; 16])>,
 }
 
-impl Management {
+impl ManagementState {
     /// Describes a datagram, and updates the state.
     ///
     /// # Errors
     /// The datagram is of a supported kind, but truncated.
-    pub(super) fn value(&mut self, mad: &Mad) -> Result<Told, Malformed> {
+    pub(super) fn describe(&mut self, mad: &Mad) -> Result<MadDescription, Malformed> {
         let header = &mad.header;
         if header.class == Class::Communication && !matches!(Kind::from(header.attribute), Kind::Unknown(_)) {
             return self.communication(header, &Message::parse(header.attribute, &mad.data)?);
@@ -63,7 +63,7 @@ impl Management {
         if status != 0 {
             value["status"] = status.into();
         }
-        let mut told = Told::new("mad", value);
+        let mut told = MadDescription::new("mad", value);
         if header.class == Class::SubnetAdministration && header.attribute == MC_MEMBER_RECORD {
             let membership = Membership::parse(&mad.data)?;
             self.member(header.method, status, &membership.record, &mut told);
@@ -71,12 +71,12 @@ impl Management {
         Ok(told)
     }
 
-    fn member(&mut self, method: Method, status: u16, record: &McMemberRecord, told: &mut Told) {
+    fn member(&mut self, method: Method, status: u16, record: &McMemberRecord, told: &mut MadDescription) {
         const AS: [(u8, &str); 3] = [(1, "full"), (2, "non-member"), (4, "send only")];
         let as_what: Vec<&str> =
             AS.iter().filter(|(bit, _)| record.join & bit != 0).map(|(_, name)| *name).collect();
-        told.value["group"] = gid(record.mgid).into();
-        told.value["port"] = gid(record.port).into();
+        told.value["group"] = format_gid(record.mgid).into();
+        told.value["port"] = format_gid(record.port).into();
         if record.mlid != 0 {
             told.value["mlid"] = format!("{:#06x}", record.mlid).into();
         }
@@ -92,11 +92,15 @@ impl Management {
             Method::GetResp | Method::DeleteResp if status != 0 => "is refused by",
             _ => return,
         };
-        let text = format!("port {} {words} the multicast group {}", gid(record.port), gid(record.mgid));
+        let text = format!(
+            "port {} {words} the multicast group {}",
+            format_gid(record.port),
+            format_gid(record.mgid)
+        );
         told.remark = Some((text, [("multicast".to_owned(), words.into())].into_iter().collect()));
     }
 
-    fn communication(&mut self, header: &Header, message: &Message) -> Result<Told, Malformed> {
+    fn communication(&mut self, header: &Header, message: &Message) -> Result<MadDescription, Malformed> {
         let mut value = json!({
             "message": message.kind().to_string(),
             "transaction": format!("{:#x}", header.transaction),
@@ -107,12 +111,12 @@ impl Management {
             Body::ConnectRequest(request) => {
                 anew.push(request.qp);
                 self.queue_pairs.insert(request.local, request.qp);
-                requested(&mut value, request);
+                add_request_fields(&mut value, request);
             }
             Body::ConnectReply(reply) => {
                 anew.push(reply.qp);
                 self.queue_pairs.insert(reply.local, reply.qp);
-                replied(&mut value, reply);
+                add_reply_fields(&mut value, reply);
             }
             Body::Reject(reject) => {
                 ids(&mut value, &reject.ids);
@@ -125,7 +129,7 @@ impl Management {
                 ids(&mut value, &request.ids);
                 value["qp"] = qp(request.qp);
                 remark = Some((
-                    format!("the connection of {} ends", self.named(&request.ids)),
+                    format!("the connection of {} ends", self.name_queue_pairs(&request.ids)),
                     connection("ends"),
                 ));
             }
@@ -141,16 +145,17 @@ impl Management {
             Body::Ids(kind, both) => {
                 ids(&mut value, both);
                 if *kind == Kind::ReadyToUse {
-                    remark = Some((format!("{} are connected", self.named(both)), connection("ready")));
+                    remark =
+                        Some((format!("{} are connected", self.name_queue_pairs(both)), connection("ready")));
                 }
             }
             Body::Unknown(_) => {}
         }
-        Ok(Told { remark, anew, ..Told::new("cm", value) })
+        Ok(MadDescription { remark, anew, ..MadDescription::new("cm", value) })
     }
 
     /// Names the queue pairs of a connection, as far as they are known.
-    fn named(&self, ids: &Ids) -> String {
+    fn name_queue_pairs(&self, ids: &Ids) -> String {
         let name = |id: u32| {
             let known = self.queue_pairs.get(&id);
             known.map_or_else(|| format!("connection {id:#010x}"), |qp| format!("QP {:#08x}", qp.0))
@@ -170,14 +175,14 @@ pub(super) fn gids(mad: &Mad) -> Vec<(u16, [u8; 16])> {
     both.into_iter().filter(|(lid, _)| ![0, 0xffff].contains(lid)).collect()
 }
 
-fn requested(value: &mut Value, request: &ConnectRequest) {
+fn add_request_fields(value: &mut Value, request: &ConnectRequest) {
     value["local"] = number(request.local);
     value["service"] = format!("{:#x}", request.service).into();
     value["qp"] = qp(request.qp);
     value["psn"] = request.psn.0.into();
 }
 
-fn replied(value: &mut Value, reply: &ConnectReply) {
+fn add_reply_fields(value: &mut Value, reply: &ConnectReply) {
     value["local"] = number(reply.local);
     value["remote"] = number(reply.remote);
     value["qp"] = qp(reply.qp);

@@ -4,14 +4,14 @@ use std::collections::HashMap;
 
 use fencelab_wire::infiniband::{Bth, Operation, Service, U24};
 
-use super::ends::End;
+use super::ends::PortEnd;
 
 /// Sequence numbers have 24 bits.
 const ALL: u32 = 1 << 24;
 
 /// How a sequence number relates to the earlier ones of its connection.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Tells {
+pub(super) enum SequenceCheck {
     /// It is the next one, or the first that is seen.
     Next,
     /// It has occurred before.
@@ -22,34 +22,34 @@ pub(super) enum Tells {
 
 /// The sequence state of the requests of each connection and direction.
 #[derive(Debug, Default)]
-pub(super) struct Sequences {
-    next: HashMap<(End, End, U24), (u32, bool)>,
+pub(super) struct PsnTracker {
+    next: HashMap<(PortEnd, PortEnd, U24), (u32, bool)>,
 }
 
-impl Sequences {
+impl PsnTracker {
     /// Classifies a packet of a connection. A read request uses one number for each packet of its response,
     /// and only the two ends know how many that is. No gap is therefore reported after one.
-    pub(super) fn take(&mut self, (from, to): (End, End), bth: &Bth) -> Tells {
+    pub(super) fn check(&mut self, (from, to): (PortEnd, PortEnd), bth: &Bth) -> SequenceCheck {
         let connected = matches!(bth.opcode.service, Service::Rc | Service::Uc | Service::Xrc);
         if !connected || bth.opcode.is_response() {
-            return Tells::Next;
+            return SequenceCheck::Next;
         }
         let psn = bth.psn.0;
         let reads = bth.opcode.operation == Operation::ReadRequest;
         let key = (from, to, bth.destination);
         let tells = match self.next.get(&key) {
-            None => Tells::Next,
+            None => SequenceCheck::Next,
             Some((expected, after_read)) => {
                 let ahead = psn.wrapping_sub(*expected) % ALL;
                 match ahead {
-                    0 => Tells::Next,
-                    ahead if ahead >= ALL / 2 => Tells::Again,
-                    _ if *after_read => Tells::Next,
-                    ahead => Tells::Gap(ahead),
+                    0 => SequenceCheck::Next,
+                    ahead if ahead >= ALL / 2 => SequenceCheck::Again,
+                    _ if *after_read => SequenceCheck::Next,
+                    ahead => SequenceCheck::Gap(ahead),
                 }
             }
         };
-        if tells != Tells::Again {
+        if tells != SequenceCheck::Again {
             self.next.insert(key, ((psn + 1) % ALL, reads));
         }
         tells
@@ -81,16 +81,16 @@ mod tests {
 
     #[test]
     fn numbers_that_come_again_are_told_from_missing_ones() {
-        let mut sequences = Sequences::default();
-        let mut take = |opcode, psn| sequences.take((End::Lid(1), End::Lid(2)), &bth(opcode, psn));
-        assert_eq!(take(4, 0xff_fffe), Tells::Next);
-        assert_eq!(take(4, 0xff_ffff), Tells::Next);
-        assert_eq!(take(4, 0), Tells::Next, "it goes round");
-        assert_eq!(take(4, 0xff_ffff), Tells::Again);
-        assert_eq!(take(4, 3), Tells::Gap(2));
-        assert_eq!(take(12, 4), Tells::Next);
-        assert_eq!(take(17, 99), Tells::Next, "an acknowledge has the number of the request");
-        assert_eq!(take(4, 20), Tells::Next, "what was read took the numbers between");
-        assert_eq!(take(100, 5), Tells::Next, "datagrams are of no connection");
+        let mut sequences = PsnTracker::default();
+        let mut take = |opcode, psn| sequences.check((PortEnd::Lid(1), PortEnd::Lid(2)), &bth(opcode, psn));
+        assert_eq!(take(4, 0xff_fffe), SequenceCheck::Next);
+        assert_eq!(take(4, 0xff_ffff), SequenceCheck::Next);
+        assert_eq!(take(4, 0), SequenceCheck::Next, "it goes round");
+        assert_eq!(take(4, 0xff_ffff), SequenceCheck::Again);
+        assert_eq!(take(4, 3), SequenceCheck::Gap(2));
+        assert_eq!(take(12, 4), SequenceCheck::Next);
+        assert_eq!(take(17, 99), SequenceCheck::Next, "an acknowledge has the number of the request");
+        assert_eq!(take(4, 20), SequenceCheck::Next, "what was read took the numbers between");
+        assert_eq!(take(100, 5), SequenceCheck::Next, "datagrams are of no connection");
     }
 }

@@ -5,22 +5,22 @@ use std::io;
 
 use fencelab_transcript::{Map, Side};
 
-use super::super::recording::{Exchange, Line};
-use super::login::Login;
+use super::super::recording::{ReporterFactory, StreamReporter};
+use super::login::LoginState;
 use super::message::{
     CHANNEL_CLOSE, CHANNEL_DATA, CHANNEL_EOF, CHANNEL_EXTENDED_DATA, CHANNEL_FAILURE,
-    CHANNEL_OPEN_CONFIRMATION, CHANNEL_REQUEST, CHANNEL_SUCCESS, DISCONNECT, Fields,
+    CHANNEL_OPEN_CONFIRMATION, CHANNEL_REQUEST, CHANNEL_SUCCESS, DISCONNECT, SshFields,
 };
 
 /// The channels that the client has opened.
-pub(super) struct Channels {
-    exchange: Exchange,
-    open: Vec<Channel>,
+pub(super) struct ChannelTable {
+    exchange: ReporterFactory,
+    open: Vec<SshChannel>,
 }
 
 /// The state of one channel, and its recording once a shell or a command runs.
 #[derive(Default)]
-struct Channel {
+struct SshChannel {
     /// Its numbers at the client and at the device.
     numbers: (u32, u32),
     /// The fields of its `open`.
@@ -30,18 +30,18 @@ struct Channel {
     /// For each request that the device has yet to answer, whether it starts the session.
     unanswered: VecDeque<bool>,
     is_requested: bool,
-    line: Option<Line>,
+    line: Option<StreamReporter>,
     ended_by: Option<Side>,
 }
 
-impl Channels {
-    pub(super) fn new(exchange: Exchange) -> Self {
+impl ChannelTable {
+    pub(super) fn new(exchange: ReporterFactory) -> Self {
         Self { exchange, open: Vec::new() }
     }
 
     /// Takes a message before it is passed on.
-    pub(super) fn observe(&mut self, from: Side, message: &[u8], login: &Login) -> io::Result<()> {
-        let mut fields = Fields(message);
+    pub(super) fn observe(&mut self, from: Side, message: &[u8], login: &LoginState) -> io::Result<()> {
+        let mut fields = SshFields(message);
         let kind = fields.byte()?;
         if kind == DISCONNECT {
             // The other side may react to it, and hang up before the sender does.
@@ -55,10 +55,10 @@ impl Channels {
         let recipient = fields.number()?;
         if (kind, from) == (CHANNEL_OPEN_CONFIRMATION, Side::Device) {
             let numbers = (recipient, fields.number()?);
-            self.open.push(Channel { numbers, details: login.details.clone(), ..Channel::default() });
+            self.open.push(SshChannel { numbers, details: login.details.clone(), ..SshChannel::default() });
         }
         let is_meant =
-            |it: &Channel| recipient == if from == Side::Device { it.numbers.0 } else { it.numbers.1 };
+            |it: &SshChannel| recipient == if from == Side::Device { it.numbers.0 } else { it.numbers.1 };
         let Some(index) = self.open.iter().position(is_meant) else { return Ok(()) };
         let channel = &mut self.open[index];
         match (kind, from) {
@@ -67,7 +67,7 @@ impl Channels {
                     fields.number()?;
                 }
                 if let Some(line) = channel.line(&self.exchange, login) {
-                    line.says(from, fields.string()?);
+                    line.record_bytes(from, fields.string()?);
                 }
             }
             (CHANNEL_REQUEST, Side::Agent) => channel.request(fields, &self.exchange, login)?,
@@ -95,17 +95,22 @@ impl Channels {
     }
 }
 
-impl Channel {
+impl SshChannel {
     /// Returns the session, which begins now if it has been requested.
-    fn line(&mut self, exchange: &Exchange, login: &Login) -> Option<&Line> {
+    fn line(&mut self, exchange: &ReporterFactory, login: &LoginState) -> Option<&StreamReporter> {
         if self.is_requested && self.line.is_none() {
             let line = self.line.insert(exchange.open(self.details.clone()));
-            login.secrets.iter().for_each(|secret| line.knows(secret.clone()));
+            login.secrets.iter().for_each(|secret| line.add_secret(secret.clone()));
         }
         self.line.as_ref()
     }
 
-    fn request(&mut self, mut fields: Fields<'_>, exchange: &Exchange, login: &Login) -> io::Result<()> {
+    fn request(
+        &mut self,
+        mut fields: SshFields<'_>,
+        exchange: &ReporterFactory,
+        login: &LoginState,
+    ) -> io::Result<()> {
         let name = fields.string()?;
         let wants_answer = fields.flag()?;
         let starts = matches!(name, b"shell" | b"exec" | b"subsystem");
@@ -132,7 +137,7 @@ impl Channel {
         Ok(())
     }
 
-    fn note_outcome(&mut self, mut fields: Fields<'_>) -> io::Result<()> {
+    fn note_outcome(&mut self, mut fields: SshFields<'_>) -> io::Result<()> {
         let (name, value) = match (fields.string()?, fields.flag()?) {
             (b"exit-status", _) => ("status", fields.number()?.into()),
             (b"exit-signal", _) => ("signal", fields.text()?.into()),

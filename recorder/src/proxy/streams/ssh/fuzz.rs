@@ -5,8 +5,8 @@
 
 use std::io;
 
-use super::message::{KEX_LAST, KEXINIT, Message};
-use super::transport::{Role, Transport};
+use super::message::{KEX_LAST, KEXINIT, SshMessage};
+use super::transport::{SshRole, SshTransport};
 
 /// Feeds one input to a transport.
 ///
@@ -15,7 +15,8 @@ use super::transport::{Role, Transport};
 #[cfg_attr(not(feature = "fuzzing"), expect(unreachable_pub, reason = "only the feature exports it"))]
 pub fn take(input: &[u8]) {
     let Some((mode, rest)) = input.split_first() else { return };
-    let roles = if mode & 1 == 0 { [Role::Server, Role::Client] } else { [Role::Client, Role::Server] };
+    let roles =
+        if mode & 1 == 0 { [SshRole::Server, SshRole::Client] } else { [SshRole::Client, SshRole::Server] };
     match mode >> 1 & 3 {
         0 => without_keys(roles[0], rest),
         1 => without_keys(roles[0], &plain_dialogue(rest)),
@@ -39,13 +40,13 @@ fn messages(mut bytes: &[u8]) -> Vec<&[u8]> {
 fn plain_dialogue(bytes: &[u8]) -> Vec<u8> {
     let packet = |message: &[u8]| {
         let padding = 4 + (8 - (message.len() + 9) % 8) % 8;
-        Message::default().string([&[padding as u8], message, &vec![0; padding]].concat()).0
+        SshMessage::default().string([&[padding as u8], message, &vec![0; padding]].concat()).0
     };
     b"SSH-2.0-peer\r\n".iter().copied().chain(messages(bytes).into_iter().flat_map(packet)).collect()
 }
 
 /// Passes bytes to a transport in pieces, and adds what it delivers to `delivered`.
-fn deliver(transport: &mut Transport, bytes: &[u8], delivered: &mut Vec<Vec<u8>>) -> io::Result<()> {
+fn deliver(transport: &mut SshTransport, bytes: &[u8], delivered: &mut Vec<Vec<u8>>) -> io::Result<()> {
     for piece in bytes.chunks(61) {
         transport.input.extend(piece);
         while let Some(message) = transport.receive()? {
@@ -56,25 +57,25 @@ fn deliver(transport: &mut Transport, bytes: &[u8], delivered: &mut Vec<Vec<u8>>
 }
 
 /// A peer that does not have the keys gets no message through.
-fn without_keys(role: Role, bytes: &[u8]) {
+fn without_keys(role: SshRole, bytes: &[u8]) {
     let mut delivered = Vec::new();
-    let _ = deliver(&mut Transport::new(role), bytes, &mut delivered);
+    let _ = deliver(&mut SshTransport::new(role), bytes, &mut delivered);
     assert!(delivered.is_empty(), "{delivered:?}");
 }
 
 /// Returns our end and the peer's, after their key exchange.
-fn connected(roles: [Role; 2]) -> [Transport; 2] {
-    let mut ends = roles.map(Transport::new);
+fn connected(roles: [SshRole; 2]) -> [SshTransport; 2] {
+    let mut ends = roles.map(SshTransport::new);
     for from in [0, 1].repeat(4) {
         let bytes = std::mem::take(&mut ends[from].output);
         deliver(&mut ends[1 - from], &bytes, &mut Vec::new()).expect("two of our ends agree");
     }
-    assert!(ends.iter().all(Transport::is_established));
+    assert!(ends.iter().all(SshTransport::is_established));
     ends
 }
 
 /// A peer that has the keys may send any message. All but those of a key exchange arrive as they were sent.
-fn with_keys(roles: [Role; 2], messages: &[&[u8]]) {
+fn with_keys(roles: [SshRole; 2], messages: &[&[u8]]) {
     let [mut ours, mut peer] = connected(roles);
     messages.iter().for_each(|message| peer.send(message.to_vec()).expect("the keys are exchanged"));
     let mut delivered = Vec::new();
@@ -88,7 +89,7 @@ fn with_keys(roles: [Role; 2], messages: &[&[u8]]) {
 }
 
 /// The input is XORed onto encrypted packets. No packet with a changed byte is delivered, and none after it.
-fn with_changed_bytes(roles: [Role; 2], changes: &[u8]) {
+fn with_changed_bytes(roles: [SshRole; 2], changes: &[u8]) {
     let [mut ours, mut peer] = connected(roles);
     let mut intact = Vec::new();
     for number in 0..8 {
@@ -115,31 +116,36 @@ mod tests {
 
     const CORPUS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fuzz/corpus/ssh");
 
-    fn input(mode: u8, messages: &[Message]) -> Vec<u8> {
-        let framed = |message: &Message| [&(message.0.len() as u16).to_be_bytes(), &message.0[..]].concat();
+    fn input(mode: u8, messages: &[SshMessage]) -> Vec<u8> {
+        let framed =
+            |message: &SshMessage| [&(message.0.len() as u16).to_be_bytes(), &message.0[..]].concat();
         [mode].into_iter().chain(messages.iter().flat_map(framed)).collect()
     }
 
-    fn offer(method: &str, cipher: &str) -> Message {
+    fn offer(method: &str, cipher: &str) -> SshMessage {
         let lists = [method, "ssh-ed25519", cipher, cipher, "hmac-sha1", "hmac-sha1", "none", "none", "", ""];
-        lists.into_iter().fold(Message::new(KEXINIT).bytes(&[0; 16]), Message::string).flag(false).number(0)
+        lists
+            .into_iter()
+            .fold(SshMessage::new(KEXINIT).bytes(&[0; 16]), SshMessage::string)
+            .flag(false)
+            .number(0)
     }
 
     fn synthesised() -> Vec<(&'static str, Vec<u8>)> {
-        let public = |kind| Message::new(kind).string([9; 32]);
-        let done = Message::new(NEWKEYS);
-        let data = Message::new(94).number(0).string("status");
+        let public = |kind| SshMessage::new(kind).string([9; 32]);
+        let done = SshMessage::new(NEWKEYS);
+        let data = SshMessage::new(94).number(0).string("status");
         let exchange = |method, cipher| [offer(method, cipher), public(30), done.clone(), data.clone()];
-        let signed = |length| Message::default().string("ssh-ed25519").string(vec![9; length]).0;
-        let reply = Message::new(31).string(signed(32)).string([9; 32]).string(signed(64));
-        let group = Message::new(31).string([0x7f; 129]).string([2]);
+        let signed = |length| SshMessage::default().string("ssh-ed25519").string(vec![9; length]).0;
+        let reply = SshMessage::new(31).string(signed(32)).string([9; 32]).string(signed(64));
+        let group = SshMessage::new(31).string([0x7f; 129]).string([2]);
         vec![
             ("greeting", b"\0Welcome\r\nSSH-1.99-old\r\n\0\0\0\x0c\x0a\x02\0\0\0\0\0\0\0\0\0\0".to_vec()),
             ("server-curve", input(2, &exchange("curve25519-sha256", "aes128-gcm@openssh.com"))),
             ("server-group", input(2, &exchange("diffie-hellman-group1-sha1", "3des-cbc"))),
             ("client-curve", input(3, &[offer("curve25519-sha256", "aes128-ctr"), reply])),
             ("client-group", input(3, &[offer("diffie-hellman-group-exchange-sha1", "aes256-cbc"), group])),
-            ("messages", input(5, &[data.clone(), Message::new(2), data.clone()])),
+            ("messages", input(5, &[data.clone(), SshMessage::new(2), data.clone()])),
             ("new-keys", input(4, &exchange("curve25519-sha256", "aes192-ctr"))),
             ("changed", [&[6][..], &[0; 100], &[1]].concat()),
         ]
@@ -160,7 +166,7 @@ mod tests {
     #[test]
     fn the_corpus_gets_through_a_key_exchange() {
         for (name, bytes) in synthesised().iter().filter(|(name, _)| name.starts_with("server-")) {
-            let mut server = Transport::new(Role::Server);
+            let mut server = SshTransport::new(SshRole::Server);
             let _ = deliver(&mut server, &plain_dialogue(&bytes[1..]), &mut Vec::new());
             assert!(server.is_established(), "{name}");
         }

@@ -8,47 +8,51 @@ use fencelab_transcript::Map;
 use fencelab_wire::Secret;
 
 use super::message::{
-    EXT_INFO, Fields, GLOBAL_REQUEST, Message, USERAUTH_FAILURE, USERAUTH_INFO_REQUEST,
+    EXT_INFO, GLOBAL_REQUEST, SshFields, SshMessage, USERAUTH_FAILURE, USERAUTH_INFO_REQUEST,
     USERAUTH_INFO_RESPONSE, USERAUTH_PK_OK, USERAUTH_REQUEST, USERAUTH_SUCCESS,
 };
 use super::signature;
-use crate::link::console::Identity;
+use crate::link::console::SshIdentity;
 
 const INTERACTIVE: &str = "keyboard-interactive";
 
 /// The relay's decision about one message.
-pub(super) enum Handling {
+pub(super) enum MessageAction {
     Pass,
     Drop,
     /// The other side gets this message instead.
-    Replace(Message),
+    Replace(SshMessage),
     /// The sender gets this answer, and the other side gets nothing.
-    Answer(Message),
+    Answer(SshMessage),
 }
 
 /// The state of a client's login, as far as its messages have shown it.
 #[derive(Default)]
-pub(super) struct Login {
+pub(super) struct LoginState {
     /// The user and the method, for the `open` of each session.
     pub(super) details: Map,
     /// The passwords that the client has sent.
     pub(super) secrets: Vec<Secret>,
     pub(super) is_accepted: bool,
-    identity: Option<Identity>,
+    identity: Option<SshIdentity>,
     /// Whether the answer to each of the device's last questions may be shown.
     echoes: Vec<bool>,
     /// The signatures that the device accepts, if it has listed them.
     signatures: String,
 }
 
-impl Login {
-    pub(super) fn new(identity: Option<Identity>) -> Self {
+impl LoginState {
+    pub(super) fn new(identity: Option<SshIdentity>) -> Self {
         Self { identity, ..Self::default() }
     }
 
     /// Handles a message of the client. `session_id` is that of the connection to the device.
-    pub(super) fn client_sends(&mut self, message: &[u8], session_id: &[u8]) -> io::Result<Handling> {
-        let mut fields = Fields(message);
+    pub(super) fn handle_client_message(
+        &mut self,
+        message: &[u8],
+        session_id: &[u8],
+    ) -> io::Result<MessageAction> {
+        let mut fields = SshFields(message);
         match fields.byte()? {
             USERAUTH_REQUEST if !self.is_accepted => return self.request(fields, session_id),
             USERAUTH_INFO_RESPONSE if self.is_interactive() => {
@@ -61,12 +65,12 @@ impl Login {
             }
             _ => {}
         }
-        Ok(Handling::Pass)
+        Ok(MessageAction::Pass)
     }
 
     /// Handles a message of the device.
-    pub(super) fn device_sends(&mut self, message: &[u8]) -> io::Result<Handling> {
-        let mut fields = Fields(message);
+    pub(super) fn handle_device_message(&mut self, message: &[u8]) -> io::Result<MessageAction> {
+        let mut fields = SshFields(message);
         match fields.byte()? {
             EXT_INFO => {
                 for _ in 0..fields.number()? {
@@ -74,11 +78,13 @@ impl Login {
                         self.signatures = list;
                     }
                 }
-                return Ok(Handling::Drop);
+                return Ok(MessageAction::Drop);
             }
             // The client would remember the keys of the device as those of the recorder.
-            GLOBAL_REQUEST if fields.string()?.starts_with(b"hostkeys") => return Ok(Handling::Drop),
-            USERAUTH_FAILURE => return Ok(Handling::Replace(self.refusal(&fields.text()?, fields.flag()?))),
+            GLOBAL_REQUEST if fields.string()?.starts_with(b"hostkeys") => return Ok(MessageAction::Drop),
+            USERAUTH_FAILURE => {
+                return Ok(MessageAction::Replace(self.refusal(&fields.text()?, fields.flag()?)));
+            }
             USERAUTH_SUCCESS => self.is_accepted = true,
             USERAUTH_INFO_REQUEST if self.is_interactive() => {
                 let _name_instruction_language = (fields.string()?, fields.string()?, fields.string()?);
@@ -89,10 +95,10 @@ impl Login {
             }
             _ => {}
         }
-        Ok(Handling::Pass)
+        Ok(MessageAction::Pass)
     }
 
-    fn request(&mut self, mut fields: Fields<'_>, session_id: &[u8]) -> io::Result<Handling> {
+    fn request(&mut self, mut fields: SshFields<'_>, session_id: &[u8]) -> io::Result<MessageAction> {
         let user = fields.string()?;
         let service = fields.string()?;
         let method = fields.text()?;
@@ -104,34 +110,37 @@ impl Login {
                 for _ in 0..=u8::from(is_change) {
                     self.secrets.push(Secret::new(fields.string()?));
                 }
-                Handling::Pass
+                MessageAction::Pass
             }
-            ("publickey", None) => Handling::Answer(self.refusal("password,keyboard-interactive", false)),
+            ("publickey", None) => {
+                MessageAction::Answer(self.refusal("password,keyboard-interactive", false))
+            }
             // The client asks whether it is worth signing.
             ("publickey", Some(_)) if !fields.flag()? => {
-                Handling::Answer(Message::new(USERAUTH_PK_OK).bytes(fields.0))
+                MessageAction::Answer(SshMessage::new(USERAUTH_PK_OK).bytes(fields.0))
             }
             ("publickey", Some(key)) => {
                 let kind = key.algorithm();
                 let stronger =
                     ["rsa-sha2-512", "rsa-sha2-256"].into_iter().find(|name| self.signatures.contains(name));
                 let algorithm = stronger.filter(|_| key.key_data().is_rsa()).unwrap_or(kind.as_str());
-                let request = Message::new(USERAUTH_REQUEST).string(user).string(service).string("publickey");
+                let request =
+                    SshMessage::new(USERAUTH_REQUEST).string(user).string(service).string("publickey");
                 let request = request.flag(true).string(algorithm).string(signature::public(key)?);
-                let signed = Message::default().string(session_id).bytes(&request.0);
-                Handling::Replace(request.string(signature::sign(key, algorithm, &signed.0)?))
+                let signed = SshMessage::default().string(session_id).bytes(&request.0);
+                MessageAction::Replace(request.string(signature::sign(key, algorithm, &signed.0)?))
             }
-            _ => Handling::Pass,
+            _ => MessageAction::Pass,
         })
     }
 
     /// Returns a refusal that lists those of the methods that work through the recorder.
-    fn refusal(&self, methods: &str, is_partial_success: bool) -> Message {
+    fn refusal(&self, methods: &str, is_partial_success: bool) -> SshMessage {
         let works = |method: &&str| {
             matches!((*method, &self.identity), ("password" | INTERACTIVE, _) | ("publickey", Some(_)))
         };
         let methods: Vec<&str> = methods.split(',').filter(works).collect();
-        Message::new(USERAUTH_FAILURE).string(methods.join(",")).flag(is_partial_success)
+        SshMessage::new(USERAUTH_FAILURE).string(methods.join(",")).flag(is_partial_success)
     }
 
     fn is_interactive(&self) -> bool {

@@ -32,9 +32,9 @@ pub(super) fn invalid(reason: impl Into<String>) -> io::Error {
 }
 
 /// A reader for the remaining fields of an SSH message.
-pub(super) struct Fields<'a>(pub(super) &'a [u8]);
+pub(super) struct SshFields<'a>(pub(super) &'a [u8]);
 
-impl<'a> Fields<'a> {
+impl<'a> SshFields<'a> {
     pub(super) fn bytes(&mut self, count: usize) -> io::Result<&'a [u8]> {
         self.0.split_off(..count).ok_or_else(|| invalid("a message ends too early"))
     }
@@ -63,9 +63,9 @@ impl<'a> Fields<'a> {
 
 /// A builder for an SSH message or for the input of a hash.
 #[derive(Clone, Default)]
-pub(super) struct Message(pub(super) Vec<u8>);
+pub(super) struct SshMessage(pub(super) Vec<u8>);
 
-impl Message {
+impl SshMessage {
     pub(super) fn new(kind: u8) -> Self {
         Self(vec![kind])
     }

@@ -11,10 +11,11 @@ mod packets;
 use std::io;
 
 use super::message::{
-    DEBUG, DISCONNECT, EXT_INFO, Fields, IGNORE, KEX_LAST, KEXINIT, Message, NEWKEYS, UNIMPLEMENTED, invalid,
+    DEBUG, DISCONNECT, EXT_INFO, IGNORE, KEX_LAST, KEXINIT, NEWKEYS, SshFields, SshMessage, UNIMPLEMENTED,
+    invalid,
 };
 use exchange::KeyExchange;
-use packets::{Packets, Protection};
+use packets::{PacketCodec, PacketProtection};
 
 const VERSION: &[u8] = b"SSH-2.0-fencelab";
 /// The number of bytes within which a peer must state its version.
@@ -24,12 +25,12 @@ const HELD_MAX: usize = 16_384;
 
 /// The role of this end of the connection.
 #[derive(Clone, Copy, Eq, PartialEq)]
-pub(super) enum Role {
+pub(super) enum SshRole {
     Client,
     Server,
 }
 
-impl Role {
+impl SshRole {
     fn client_first<'a>(self, ours: &'a [u8], theirs: &'a [u8]) -> [&'a [u8]; 2] {
         if self == Self::Client { [ours, theirs] } else { [theirs, ours] }
     }
@@ -37,7 +38,7 @@ impl Role {
 
 /// The progress of the version and key exchanges.
 #[derive(Default)]
-enum State {
+enum TransportState {
     /// The version of the peer is due.
     #[default]
     Greeting,
@@ -45,46 +46,46 @@ enum State {
     Offered(Vec<u8>),
     Exchanging(Box<KeyExchange>),
     /// We send with the new keys, and the peer is about to use these.
-    Switching(Protection),
+    Switching(PacketProtection),
     Ready,
 }
 
 /// One end of an SSH connection. It must not be used after an error.
-pub(super) struct Transport {
+pub(super) struct SshTransport {
     /// The bytes from the peer that have not been processed.
     pub(super) input: Vec<u8>,
     /// The bytes that have to be sent to the peer.
     pub(super) output: Vec<u8>,
-    role: Role,
-    state: State,
+    role: SshRole,
+    state: TransportState,
     peer_version: Vec<u8>,
     session_id: Vec<u8>,
     is_strict: bool,
-    incoming: Packets,
-    outgoing: Packets,
+    incoming: PacketCodec,
+    outgoing: PacketCodec,
     /// Messages that wait for the end of a key exchange.
     held: Vec<Vec<u8>>,
 }
 
-impl Transport {
-    pub(super) fn new(role: Role) -> Self {
+impl SshTransport {
+    pub(super) fn new(role: SshRole) -> Self {
         Self {
             input: Vec::new(),
             output: [VERSION, b"\r\n"].concat(),
             role,
-            state: State::Greeting,
+            state: TransportState::Greeting,
             peer_version: Vec::new(),
             session_id: Vec::new(),
             is_strict: false,
-            incoming: Packets::default(),
-            outgoing: Packets::default(),
+            incoming: PacketCodec::default(),
+            outgoing: PacketCodec::default(),
             held: Vec::new(),
         }
     }
 
     /// Returns whether the first key exchange is complete.
     pub(super) fn is_established(&self) -> bool {
-        !matches!(self.incoming.protection, Protection::None)
+        !matches!(self.incoming.protection, PacketProtection::None)
     }
 
     /// Returns what a user's signature is bound to.
@@ -94,7 +95,7 @@ impl Transport {
 
     /// Sends a message as soon as it can be encrypted.
     pub(super) fn send(&mut self, message: Vec<u8>) -> io::Result<()> {
-        if matches!(self.state, State::Ready | State::Switching(_)) {
+        if matches!(self.state, TransportState::Ready | TransportState::Switching(_)) {
             return self.write(&message);
         }
         if self.held.len() >= HELD_MAX {
@@ -106,11 +107,11 @@ impl Transport {
 
     /// Returns the next message of the input that is not part of a key exchange.
     pub(super) fn receive(&mut self) -> io::Result<Option<Vec<u8>>> {
-        if matches!(self.state, State::Greeting) && !self.read_version()? {
+        if matches!(self.state, TransportState::Greeting) && !self.read_version()? {
             return Ok(None);
         }
         while let Some(message) = self.incoming.open(&mut self.input)? {
-            let mut fields = Fields(&message);
+            let mut fields = SshFields(&message);
             match fields.byte()? {
                 kind @ KEXINIT..=KEX_LAST => self.state = self.exchange_keys(kind, &message)?,
                 _ if self.is_established() => return Ok(Some(message)),
@@ -139,32 +140,34 @@ impl Transport {
         }
         self.peer_version = line.strip_suffix(b"\r\n").unwrap_or(&line[..line.len() - 1]).to_vec();
         self.input.drain(..end);
-        self.state = State::Offered(self.offer()?);
+        self.state = TransportState::Offered(self.offer()?);
         Ok(true)
     }
 
     fn offer(&mut self) -> io::Result<Vec<u8>> {
-        let offer = offer::ours(self.role)?;
+        let offer = offer::our_offer(self.role)?;
         self.write(&offer).map(|()| offer)
     }
 
     /// Takes a message of a key exchange, and returns the next state.
-    fn exchange_keys(&mut self, kind: u8, message: &[u8]) -> io::Result<State> {
+    fn exchange_keys(&mut self, kind: u8, message: &[u8]) -> io::Result<TransportState> {
         match (std::mem::take(&mut self.state), kind) {
-            (State::Offered(ours), KEXINIT) => self.begin(&ours, message),
+            (TransportState::Offered(ours), KEXINIT) => self.begin_exchange(&ours, message),
             // The peer wants new keys, and we have yet to send our offer.
-            (State::Ready, KEXINIT) => self.offer().and_then(|ours| self.begin(&ours, message)),
-            (State::Exchanging(exchange), _) => self.proceed(exchange, message),
-            (State::Switching(protection), NEWKEYS) => {
-                switch(&mut self.incoming, protection, self.is_strict);
-                Ok(State::Ready)
+            (TransportState::Ready, KEXINIT) => {
+                self.offer().and_then(|ours| self.begin_exchange(&ours, message))
+            }
+            (TransportState::Exchanging(exchange), _) => self.continue_exchange(exchange, message),
+            (TransportState::Switching(protection), NEWKEYS) => {
+                switch_keys(&mut self.incoming, protection, self.is_strict);
+                Ok(TransportState::Ready)
             }
             _ => Err(invalid(format!("message {kind} is out of place"))),
         }
     }
 
     /// Starts a key exchange when both offers are known.
-    fn begin(&mut self, ours: &[u8], theirs: &[u8]) -> io::Result<State> {
+    fn begin_exchange(&mut self, ours: &[u8], theirs: &[u8]) -> io::Result<TransportState> {
         let versions = self.role.client_first(VERSION, &self.peer_version);
         let exchange = KeyExchange::new(self.role, versions, self.role.client_first(ours, theirs))?;
         if !self.is_established() {
@@ -173,29 +176,33 @@ impl Transport {
             if self.is_strict && self.incoming.sequence != 1 {
                 return Err(invalid("a packet arrived before the offer of algorithms"));
             }
-            if self.role == Role::Server && exchange.chosen.accepts_extensions {
+            if self.role == SshRole::Server && exchange.chosen.accepts_extensions {
                 // Without this list, today's clients do not try their RSA keys.
                 let extensions =
-                    Message::new(EXT_INFO).number(1).string("server-sig-algs").string(offer::SIGNATURES);
+                    SshMessage::new(EXT_INFO).number(1).string("server-sig-algs").string(offer::SIGNATURES);
                 self.held.insert(0, extensions.0);
             }
         }
-        if self.role == Role::Client {
+        if self.role == SshRole::Client {
             self.write(&exchange.request().0)?;
         }
-        Ok(State::Exchanging(Box::new(exchange)))
+        Ok(TransportState::Exchanging(Box::new(exchange)))
     }
 
     /// Handles one message of a running key exchange, and switches our keys when it completes.
-    fn proceed(&mut self, mut exchange: Box<KeyExchange>, message: &[u8]) -> io::Result<State> {
+    fn continue_exchange(
+        &mut self,
+        mut exchange: Box<KeyExchange>,
+        message: &[u8],
+    ) -> io::Result<TransportState> {
         if std::mem::take(&mut exchange.chosen.is_guessed_wrong) {
-            return Ok(State::Exchanging(exchange));
+            return Ok(TransportState::Exchanging(exchange));
         }
         let (answer, agreed) = exchange.receive(message)?;
         if let Some(answer) = answer {
             self.write(&answer.0)?;
         }
-        let Some(agreed) = agreed else { return Ok(State::Exchanging(exchange)) };
+        let Some(agreed) = agreed else { return Ok(TransportState::Exchanging(exchange)) };
         // The hash of the first exchange remains the session id when keys are exchanged again (RFC 4253,
         // 7.2).
         if self.session_id.is_empty() {
@@ -203,9 +210,13 @@ impl Transport {
         }
         self.write(&[NEWKEYS])?;
         // Each direction switches at its own NEWKEYS: ours now, and the peer's when its message arrives.
-        switch(&mut self.outgoing, exchange.protection(&agreed, &self.session_id, true)?, self.is_strict);
+        switch_keys(
+            &mut self.outgoing,
+            exchange.protection(&agreed, &self.session_id, true)?,
+            self.is_strict,
+        );
         std::mem::take(&mut self.held).iter().try_for_each(|message| self.write(message))?;
-        exchange.protection(&agreed, &self.session_id, false).map(State::Switching)
+        exchange.protection(&agreed, &self.session_id, false).map(TransportState::Switching)
     }
 
     fn write(&mut self, message: &[u8]) -> io::Result<()> {
@@ -214,7 +225,7 @@ impl Transport {
 }
 
 /// Switches one direction to new keys. Strict key exchange also restarts its sequence numbers.
-fn switch(packets: &mut Packets, protection: Protection, is_strict: bool) {
+fn switch_keys(packets: &mut PacketCodec, protection: PacketProtection, is_strict: bool) {
     packets.protection = protection;
     if is_strict {
         packets.sequence = 0;
@@ -227,7 +238,7 @@ mod tests {
 
     /// Returns what a server receives if one byte of what end `changed` sends is inverted.
     fn received(changed: usize, offset: usize) -> io::Result<Vec<Vec<u8>>> {
-        let mut ends = [Transport::new(Role::Client), Transport::new(Role::Server)];
+        let mut ends = [SshTransport::new(SshRole::Client), SshTransport::new(SshRole::Server)];
         ends[0].send(b"password".to_vec())?;
         let mut sent = 0;
         let mut messages = Vec::new();

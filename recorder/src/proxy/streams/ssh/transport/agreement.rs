@@ -14,7 +14,7 @@ use super::super::message::{invalid, mpint};
 
 /// The curve or modular group in which the shared secret is computed.
 #[derive(Clone, Copy)]
-pub(super) enum Group {
+pub(super) enum KexGroup {
     Curve(&'static agreement::Algorithm),
     P521,
     Fixed(&'static DhGroup),
@@ -23,24 +23,24 @@ pub(super) enum Group {
 }
 
 /// A group and the hash function that goes with it.
-pub(super) type Method = (Group, &'static digest::Algorithm);
+pub(super) type KexMethod = (KexGroup, &'static digest::Algorithm);
 
 /// Today's methods come first, then those of devices that are twenty years old.
-pub(super) static METHODS: &[(&str, Method)] = &[
-    ("curve25519-sha256", (Group::Curve(&X25519), &SHA256)),
-    ("curve25519-sha256@libssh.org", (Group::Curve(&X25519), &SHA256)),
-    ("ecdh-sha2-nistp256", (Group::Curve(&ECDH_P256), &SHA256)),
-    ("ecdh-sha2-nistp384", (Group::Curve(&ECDH_P384), &SHA384)),
-    ("ecdh-sha2-nistp521", (Group::P521, &SHA512)),
-    ("diffie-hellman-group-exchange-sha256", (Group::Negotiated, &SHA256)),
-    ("diffie-hellman-group16-sha512", (Group::Fixed(&DH_GROUP16), &SHA512)),
-    ("diffie-hellman-group15-sha512", (Group::Fixed(&DH_GROUP15), &SHA512)),
-    ("diffie-hellman-group17-sha512", (Group::Fixed(&DH_GROUP17), &SHA512)),
-    ("diffie-hellman-group18-sha512", (Group::Fixed(&DH_GROUP18), &SHA512)),
-    ("diffie-hellman-group14-sha256", (Group::Fixed(&DH_GROUP14), &SHA256)),
-    ("diffie-hellman-group14-sha1", (Group::Fixed(&DH_GROUP14), &SHA1)),
-    ("diffie-hellman-group-exchange-sha1", (Group::Negotiated, &SHA1)),
-    ("diffie-hellman-group1-sha1", (Group::Fixed(&DH_GROUP1), &SHA1)),
+pub(super) static METHODS: &[(&str, KexMethod)] = &[
+    ("curve25519-sha256", (KexGroup::Curve(&X25519), &SHA256)),
+    ("curve25519-sha256@libssh.org", (KexGroup::Curve(&X25519), &SHA256)),
+    ("ecdh-sha2-nistp256", (KexGroup::Curve(&ECDH_P256), &SHA256)),
+    ("ecdh-sha2-nistp384", (KexGroup::Curve(&ECDH_P384), &SHA384)),
+    ("ecdh-sha2-nistp521", (KexGroup::P521, &SHA512)),
+    ("diffie-hellman-group-exchange-sha256", (KexGroup::Negotiated, &SHA256)),
+    ("diffie-hellman-group16-sha512", (KexGroup::Fixed(&DH_GROUP16), &SHA512)),
+    ("diffie-hellman-group15-sha512", (KexGroup::Fixed(&DH_GROUP15), &SHA512)),
+    ("diffie-hellman-group17-sha512", (KexGroup::Fixed(&DH_GROUP17), &SHA512)),
+    ("diffie-hellman-group18-sha512", (KexGroup::Fixed(&DH_GROUP18), &SHA512)),
+    ("diffie-hellman-group14-sha256", (KexGroup::Fixed(&DH_GROUP14), &SHA256)),
+    ("diffie-hellman-group14-sha1", (KexGroup::Fixed(&DH_GROUP14), &SHA1)),
+    ("diffie-hellman-group-exchange-sha1", (KexGroup::Negotiated, &SHA1)),
+    ("diffie-hellman-group1-sha1", (KexGroup::Fixed(&DH_GROUP1), &SHA1)),
 ];
 
 /// The least, the preferred and the largest size of a negotiated group, in bits.
@@ -65,35 +65,35 @@ fn no_key<E>(_: E) -> io::Error {
 }
 
 /// Our ephemeral key pair for one key exchange.
-pub(super) struct Ephemeral {
+pub(super) struct EphemeralKey {
     /// The public value, which the peer gets.
     pub(super) public: Vec<u8>,
-    private: Private,
+    private: EphemeralSecret,
 }
 
 /// The private half of an ephemeral key pair.
-enum Private {
+enum EphemeralSecret {
     Curve(EphemeralPrivateKey),
     P521(p521::SecretKey),
     Modular { exponent: BigUint, prime: BigUint },
 }
 
-impl Ephemeral {
+impl EphemeralKey {
     /// Returns `None` if the group has to be negotiated first.
-    pub(super) fn new(group: Group) -> io::Result<Option<Self>> {
+    pub(super) fn new(group: KexGroup) -> io::Result<Option<Self>> {
         Ok(Some(match group {
-            Group::Curve(curve) => {
+            KexGroup::Curve(curve) => {
                 let key = EphemeralPrivateKey::generate(curve, &SystemRandom::new()).map_err(no_key)?;
                 let public = key.compute_public_key().map_err(no_key)?.as_ref().to_vec();
-                Self { public, private: Private::Curve(key) }
+                Self { public, private: EphemeralSecret::Curve(key) }
             }
-            Group::P521 => {
+            KexGroup::P521 => {
                 // Any 520 bits are below the order of the curve.
                 let key = p521::SecretKey::from_slice(&[vec![0], random(65)?].concat()).map_err(no_key)?;
-                Self { public: key.public_key().to_sec1_bytes().into(), private: Private::P521(key) }
+                Self { public: key.public_key().to_sec1_bytes().into(), private: EphemeralSecret::P521(key) }
             }
-            Group::Fixed(group) => Self::modular(&group.prime, &group.generator)?,
-            Group::Negotiated => return Ok(None),
+            KexGroup::Fixed(group) => Self::modular(&group.prime, &group.generator)?,
+            KexGroup::Negotiated => return Ok(None),
         }))
     }
 
@@ -106,22 +106,22 @@ impl Ephemeral {
         // The exponent needs twice the size of the longest cipher key (RFC 4419, 6.2).
         let exponent = BigUint::from_bytes_be(&random(64)?);
         let public = mpint(&BigUint::from_bytes_be(generator).modpow(&exponent, &prime).to_bytes_be());
-        Ok(Self { public, private: Private::Modular { exponent, prime } })
+        Ok(Self { public, private: EphemeralSecret::Modular { exponent, prime } })
     }
 
     /// Returns the shared secret as an `mpint`.
     pub(super) fn agree(self, peer: &[u8]) -> io::Result<Vec<u8>> {
         let secret = match self.private {
-            Private::Curve(key) => {
+            EphemeralSecret::Curve(key) => {
                 let peer = UnparsedPublicKey::new(key.algorithm(), peer);
                 agreement::agree_ephemeral(key, &peer, mpint).ok()
             }
-            Private::P521(key) => p521::PublicKey::from_sec1_bytes(peer).ok().map(|peer| {
+            EphemeralSecret::P521(key) => p521::PublicKey::from_sec1_bytes(peer).ok().map(|peer| {
                 mpint(
                     p521::ecdh::diffie_hellman(key.to_nonzero_scalar(), peer.as_affine()).raw_secret_bytes(),
                 )
             }),
-            Private::Modular { exponent, prime } => Some(BigUint::from_bytes_be(peer))
+            EphemeralSecret::Modular { exponent, prime } => Some(BigUint::from_bytes_be(peer))
                 .filter(|peer| peer.bits() > 1 && peer + 1_u32 < prime)
                 .map(|peer| mpint(&peer.modpow(&exponent, &prime).to_bytes_be())),
         };

@@ -4,10 +4,10 @@ use std::io;
 
 use ssh_cipher::Cipher;
 
-use super::super::message::{Fields, KEXINIT, Message, invalid};
-use super::Role;
-use super::agreement::{METHODS, Method, random};
-use super::packets::{CIPHERS, MACS, Mac};
+use super::super::message::{KEXINIT, SshFields, SshMessage, invalid};
+use super::SshRole;
+use super::agreement::{KexMethod, METHODS, random};
+use super::packets::{CIPHERS, MACS, MacAlgorithm};
 
 /// The signatures that can be checked.
 pub(super) const SIGNATURES: &str = "ssh-ed25519,ecdsa-sha2-nistp256,ecdsa-sha2-nistp384,ecdsa-sha2-nistp521,rsa-sha2-512,rsa-sha2-256,ssh-rsa,ssh-dss";
@@ -19,16 +19,16 @@ const EXTENSIONS: &str = "ext-info-c";
 const STRICT: [&str; 2] = ["kex-strict-c-v00@openssh.com", "kex-strict-s-v00@openssh.com"];
 
 /// Returns our `KEXINIT`.
-pub(super) fn ours(role: Role) -> io::Result<Vec<u8>> {
+pub(super) fn our_offer(role: SshRole) -> io::Result<Vec<u8>> {
     let (methods, signatures) = match role {
-        Role::Client => (format!("{},{EXTENSIONS},{}", names(METHODS), STRICT[0]), SIGNATURES),
-        Role::Server => (format!("{},{}", names(METHODS), STRICT[1]), OWN_SIGNATURES),
+        SshRole::Client => (format!("{},{EXTENSIONS},{}", names(METHODS), STRICT[0]), SIGNATURES),
+        SshRole::Server => (format!("{},{}", names(METHODS), STRICT[1]), OWN_SIGNATURES),
     };
     let ciphers = names(CIPHERS);
     let macs = names(MACS);
     let lists = [&methods, signatures, &ciphers, &ciphers, &macs, &macs, "none", "none", "", ""];
-    let start = Message::new(KEXINIT).bytes(&random(16)?);
-    Ok(lists.into_iter().fold(start, Message::string).flag(false).number(0).0)
+    let start = SshMessage::new(KEXINIT).bytes(&random(16)?);
+    Ok(lists.into_iter().fold(start, SshMessage::string).flag(false).number(0).0)
 }
 
 fn names<T>(table: &[(&str, T)]) -> String {
@@ -36,18 +36,18 @@ fn names<T>(table: &[(&str, T)]) -> String {
 }
 
 /// The algorithms that were chosen from the two offers.
-pub(super) struct Chosen {
-    pub(super) method: Method,
+pub(super) struct ChosenAlgorithms {
+    pub(super) method: KexMethod,
     pub(super) signature: String,
     /// For the packets of the client, and for those of the server.
-    pub(super) ciphers: [(Cipher, Option<Mac>); 2],
+    pub(super) ciphers: [(Cipher, Option<MacAlgorithm>); 2],
     pub(super) is_strict: bool,
     pub(super) accepts_extensions: bool,
     /// The peer has already sent a packet for another method, which has to be ignored.
     pub(super) is_guessed_wrong: bool,
 }
 
-impl Chosen {
+impl ChosenAlgorithms {
     /// Takes the first algorithm of each of the client's lists that the server has, too.
     pub(super) fn new(client: &[u8], server: &[u8]) -> io::Result<Self> {
         let (client, client_guesses) = lists(client)?;
@@ -78,7 +78,7 @@ impl Chosen {
 
 /// Returns the ten lists of a `KEXINIT`, and whether a guessed packet follows it.
 fn lists(message: &[u8]) -> io::Result<(Vec<String>, bool)> {
-    let mut fields = Fields(message);
+    let mut fields = SshFields(message);
     fields.bytes(17)?;
     Ok(((0..10).map(|_| fields.text()).collect::<io::Result<_>>()?, fields.flag()?))
 }

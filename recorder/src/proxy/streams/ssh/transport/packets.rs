@@ -9,7 +9,7 @@ use ssh_cipher::Cipher;
 use ssh_cipher::block_cipher::{Aes, Tdes};
 use ssh_cipher::cipher::{Array, BlockModeDecrypt, BlockModeEncrypt};
 
-use super::super::message::{Message, invalid};
+use super::super::message::{SshMessage, invalid};
 use super::agreement::random;
 
 pub(super) static CIPHERS: &[(&str, Cipher)] = &[
@@ -26,9 +26,9 @@ pub(super) static CIPHERS: &[(&str, Cipher)] = &[
 ];
 
 /// A message authentication code, and whether it is computed after the encryption.
-pub(super) type Mac = (&'static hmac::Algorithm, bool);
+pub(super) type MacAlgorithm = (&'static hmac::Algorithm, bool);
 
-pub(super) static MACS: &[(&str, Mac)] = &[
+pub(super) static MACS: &[(&str, MacAlgorithm)] = &[
     ("hmac-sha2-512-etm@openssh.com", (&HMAC_SHA512, true)),
     ("hmac-sha2-256-etm@openssh.com", (&HMAC_SHA256, true)),
     ("hmac-sha2-512", (&HMAC_SHA512, false)),
@@ -45,34 +45,34 @@ const LENGTH: usize = 4;
 const TAG: usize = 16;
 
 /// Key material that is long enough for every algorithm.
-pub(super) type Key = [u8; 64];
+pub(super) type KeyMaterial = [u8; 64];
 /// A function that encrypts or decrypts the next blocks.
-type Blocks = Box<dyn FnMut(&mut [u8]) + Send>;
+type BlockCipherFn = Box<dyn FnMut(&mut [u8]) + Send>;
 
 /// The cipher and the MAC that protect packets, with their state.
 #[derive(Default)]
-pub(super) enum Protection {
+pub(super) enum PacketProtection {
     #[default]
     None,
-    ChaCha(Key),
+    ChaCha(KeyMaterial),
     Gcm {
         key: Box<LessSafeKey>,
         nonce: [u8; 12],
     },
     Blocks {
-        apply: Blocks,
+        apply: BlockCipherFn,
         size: usize,
         mac: Box<hmac::Key>,
         is_etm: bool,
     },
 }
 
-impl Protection {
+impl PacketProtection {
     /// `mac` is `None` for a cipher that authenticates by itself.
     pub(super) fn new(
         cipher: Cipher,
-        mac: Option<Mac>,
-        [iv, key, mac_key]: [Key; 3],
+        mac: Option<MacAlgorithm>,
+        [iv, key, mac_key]: [KeyMaterial; 3],
         sends: bool,
     ) -> io::Result<Self> {
         if cipher == Cipher::ChaCha20Poly1305 {
@@ -109,11 +109,11 @@ impl Protection {
     }
 }
 
-fn encrypting(mut mode: impl BlockModeEncrypt + Send + 'static) -> Blocks {
+fn encrypting(mut mode: impl BlockModeEncrypt + Send + 'static) -> BlockCipherFn {
     Box::new(move |bytes| mode.encrypt_blocks(Array::slice_as_chunks_mut(bytes).0))
 }
 
-fn decrypting(mut mode: impl BlockModeDecrypt + Send + 'static) -> Blocks {
+fn decrypting(mut mode: impl BlockModeDecrypt + Send + 'static) -> BlockCipherFn {
     Box::new(move |bytes| mode.decrypt_blocks(Array::slice_as_chunks_mut(bytes).0))
 }
 
@@ -131,35 +131,35 @@ fn next_nonce(nonce: &mut [u8; 12]) -> Nonce {
 
 /// The encoder or decoder for the packets of one direction.
 #[derive(Default)]
-pub(super) struct Packets {
-    pub(super) protection: Protection,
+pub(super) struct PacketCodec {
+    pub(super) protection: PacketProtection,
     pub(super) sequence: u32,
     /// The number of bytes of an incomplete packet that were decrypted to learn its length.
     decrypted: usize,
 }
 
-impl Packets {
+impl PacketCodec {
     /// Returns the packet for a message.
     pub(super) fn seal(&mut self, message: &[u8]) -> io::Result<Vec<u8>> {
         let (block, start, _) = self.protection.layout();
         let filled = LENGTH - start + 1 + message.len();
         let padding = (filled + 4).next_multiple_of(block) - filled;
         let mut packet =
-            Message::default().string([&[padding as u8][..], message, &random(padding)?].concat()).0;
+            SshMessage::default().string([&[padding as u8][..], message, &random(padding)?].concat()).0;
         let sequence = self.count();
         match &mut self.protection {
-            Protection::None => {}
-            Protection::ChaCha(key) => {
+            PacketProtection::None => {}
+            PacketProtection::ChaCha(key) => {
                 let mut tag = [0; TAG];
                 SealingKey::new(key).seal_in_place(sequence, &mut packet, &mut tag);
                 packet.extend(tag);
             }
-            Protection::Gcm { key, nonce } => {
+            PacketProtection::Gcm { key, nonce } => {
                 let (length, rest) = packet.split_at_mut(LENGTH);
                 let tag = key.seal_in_place_separate_tag(next_nonce(nonce), Aad::from(length), rest);
                 packet.extend(tag.map_err(damaged)?.as_ref());
             }
-            Protection::Blocks { apply, mac, is_etm, .. } => {
+            PacketProtection::Blocks { apply, mac, is_etm, .. } => {
                 let sign = |packet: &[u8]| hmac::sign(mac, &[&sequence.to_be_bytes(), packet].concat());
                 let of_plain_text = (!*is_etm).then(|| sign(&packet));
                 apply(&mut packet[start..]);
@@ -187,12 +187,12 @@ impl Packets {
     }
 
     fn length(&mut self, input: &mut [u8]) -> Option<usize> {
-        if let Protection::Blocks { apply, size, is_etm: false, .. } = &mut self.protection {
+        if let PacketProtection::Blocks { apply, size, is_etm: false, .. } = &mut self.protection {
             apply(input.get_mut(self.decrypted..*size)?);
             self.decrypted = *size;
         }
         let mut length = *input.first_chunk()?;
-        if let Protection::ChaCha(key) = &self.protection {
+        if let PacketProtection::ChaCha(key) = &self.protection {
             length = OpeningKey::new(key).decrypt_packet_length(self.sequence, length);
         }
         Some(u32::from_be_bytes(length) as usize)
@@ -203,15 +203,15 @@ impl Packets {
         let sequence = self.count();
         let (packet, tag) = whole.split_at_mut(end);
         match &mut self.protection {
-            Protection::None => Ok(()),
-            Protection::ChaCha(key) => {
+            PacketProtection::None => Ok(()),
+            PacketProtection::ChaCha(key) => {
                 OpeningKey::new(key).open_in_place(sequence, packet, (&*tag).try_into()?).map(drop)
             }
-            Protection::Gcm { key, nonce } => {
+            PacketProtection::Gcm { key, nonce } => {
                 let (length, rest) = whole.split_at_mut(LENGTH);
                 key.open_in_place(next_nonce(nonce), Aad::from(length), rest).map(drop)
             }
-            Protection::Blocks { apply, mac, is_etm, .. } => {
+            PacketProtection::Blocks { apply, mac, is_etm, .. } => {
                 let verify =
                     |packet: &[u8]| hmac::verify(mac, &[&sequence.to_be_bytes(), packet].concat(), tag);
                 if *is_etm {
@@ -241,8 +241,9 @@ mod tests {
         {
             let end = |sends| {
                 let mac = (!cipher.has_tag()).then_some(*mac);
-                let protection = Protection::new(*cipher, mac, [[1; 64], [2; 64], [3; 64]], sends).unwrap();
-                Packets { protection, ..Packets::default() }
+                let protection =
+                    PacketProtection::new(*cipher, mac, [[1; 64], [2; 64], [3; 64]], sends).unwrap();
+                PacketCodec { protection, ..PacketCodec::default() }
             };
             let packet = end(true).seal(b"status").unwrap();
             let mut receiver = end(false);
