@@ -2,7 +2,7 @@
 
 /// An action of the fence agent contract, as the option `action` names it.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Action {
+pub(crate) enum FenceAction {
     On,
     Off,
     Reboot,
@@ -16,7 +16,7 @@ pub(crate) enum Action {
     Diag,
 }
 
-impl Action {
+impl FenceAction {
     /// Parses the name of an action. Fabric agents also accept `enable` and `disable` for on and off.
     pub(crate) fn parse(name: &str, fabric: bool) -> Option<Self> {
         Some(match name.to_ascii_lowercase().as_str() {

@@ -2,25 +2,25 @@
 
 use std::sync::LazyLock;
 
-use crate::{agent::Agent, console, ilo, invocation::AgentName, ipmilan, redfish, snmp, virt};
+use crate::{agent::AgentDescription, console, ilo, invocation::AgentName, ipmilan, redfish, snmp, virt};
 
 /// A group of agents that share a protocol: their names, and a function that describes each.
-struct Family {
+struct ProtocolFamily {
     names: &'static [AgentName],
-    agent: fn(&str) -> Option<Agent>,
+    agent: fn(&str) -> Option<AgentDescription>,
 }
 
-const FAMILIES: &[Family] = &[
-    Family { names: ipmilan::NAMES, agent: ipmilan::agent },
-    Family { names: snmp::NAMES, agent: snmp::agent },
-    Family { names: console::NAMES, agent: console::agent },
-    Family { names: redfish::NAMES, agent: redfish::agent },
-    Family { names: ilo::NAMES, agent: ilo::agent },
-    Family { names: virt::NAMES, agent: virt::agent },
+const FAMILIES: &[ProtocolFamily] = &[
+    ProtocolFamily { names: ipmilan::NAMES, agent: ipmilan::agent },
+    ProtocolFamily { names: snmp::NAMES, agent: snmp::agent },
+    ProtocolFamily { names: console::NAMES, agent: console::agent },
+    ProtocolFamily { names: redfish::NAMES, agent: redfish::agent },
+    ProtocolFamily { names: ilo::NAMES, agent: ilo::agent },
+    ProtocolFamily { names: virt::NAMES, agent: virt::agent },
 ];
 
 /// Returns the agent of this name.
-pub(crate) fn find_agent(name: &str) -> Option<Agent> {
+pub(crate) fn find_agent(name: &str) -> Option<AgentDescription> {
     FAMILIES.iter().find_map(|family| (family.agent)(name))
 }
 

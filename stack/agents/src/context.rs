@@ -4,30 +4,30 @@ use std::time::Duration;
 
 use fencelab_link::{Datagrams, Level, LinkError, Stream, Target, Way, World};
 
-use crate::{log::Log, timing::Timing};
+use crate::{log::AgentLog, timing::RunTimeouts};
 
 /// The time limit of a plain TCP connection that only tests whether a device is there.
 const PROBE: Duration = Duration::from_millis(500);
 
 /// The world, the time limits and the log of one run of an agent.
-pub(crate) struct Context<'a> {
+pub(crate) struct RunContext<'a> {
     pub(crate) world: &'a mut dyn World,
-    log: Log<'a>,
+    log: AgentLog<'a>,
     /// The timeouts and pauses of the run.
-    pub(crate) timing: Timing,
+    pub(crate) timing: RunTimeouts,
     /// The time at which any single exchange ends, if the current action has a time limit.
     pub(crate) deadline: Option<Duration>,
     /// The time at which the run gives up. It is cleared when the device first responds.
     pub(crate) unheard_until: Option<Duration>,
 }
 
-impl<'a> Context<'a> {
-    pub(crate) fn new(world: &'a mut dyn World, log: Log<'a>, timing: Timing) -> Self {
+impl<'a> RunContext<'a> {
+    pub(crate) fn new(world: &'a mut dyn World, log: AgentLog<'a>, timing: RunTimeouts) -> Self {
         Self { world, log, timing, deadline: None, unheard_until: None }
     }
 
     /// Returns the log, at the end of the run.
-    pub(crate) fn into_log(self) -> Log<'a> {
+    pub(crate) fn into_log(self) -> AgentLog<'a> {
         self.log
     }
 
@@ -60,7 +60,7 @@ impl<'a> Context<'a> {
         way: &Way,
         until: Duration,
     ) -> Result<Box<dyn Stream>, LinkError> {
-        let limit = self.unless_unheard(until);
+        let limit = self.cap_by_first_response(until);
         let mut opened = self.world.stream(target, way, limit);
         // A device that accepts a TCP connection is there, and only slow with its key exchange.
         if opened.is_err()
@@ -75,11 +75,11 @@ impl<'a> Context<'a> {
     }
 
     /// Returns `until`, or an earlier time if the device has not yet responded at all.
-    pub(crate) fn unless_unheard(&self, until: Duration) -> Duration {
+    pub(crate) fn cap_by_first_response(&self, until: Duration) -> Duration {
         self.unheard_until.map_or(until, |limit| until.min(limit))
     }
 
-    pub(crate) fn cancelled(&self) -> bool {
+    pub(crate) fn is_cancelled(&self) -> bool {
         self.world.cancelled() || self.unheard_until.is_some_and(|limit| self.now() >= limit)
     }
 

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use crate::{
-    action::Action,
-    context::Context,
-    failure::{Failure, FailureKind, Step},
-    fence::{Fence, Outlet, PowerState, Wanted},
+    action::FenceAction,
+    context::RunContext,
+    failure::{AgentFailure, FailedStep, FailureKind},
+    fence::{Fence, ListedOutlet, PowerState, WantedState},
 };
 
 /// The shortest pause between two status queries, so that `stonith_status_sleep=0` does not flood a device.
@@ -16,11 +16,11 @@ const SLEEP_MIN: Duration = Duration::from_millis(50);
 const CYCLE_SLEEP: Duration = Duration::from_millis(50);
 
 /// The minimum time for a query that starts before the time limit, so that an answer in transit still counts.
-const LAST_LOOK: Duration = Duration::from_secs(1);
+const LAST_QUERY_TIME: Duration = Duration::from_secs(1);
 
 /// An action with its plugs and the options that affect it.
-pub(crate) struct Job {
-    pub(crate) action: Action,
+pub(crate) struct FenceJob {
+    pub(crate) action: FenceAction,
     /// The plugs. A device with a single plug has one empty name.
     pub(crate) plugs: Vec<String>,
     /// Whether a reboot is the device's own power cycle.
@@ -35,146 +35,158 @@ pub(crate) struct Job {
 
 /// The exit code and the output of an action that did not fail.
 #[derive(Debug, Default, Eq, PartialEq)]
-pub(crate) struct Done {
+pub(crate) struct ActionOutput {
     pub(crate) exit: i32,
     pub(crate) stdout: String,
 }
 
-impl Done {
-    fn say(text: &str) -> Self {
+impl ActionOutput {
+    fn success(text: &str) -> Self {
         Self { exit: 0, stdout: format!("{text}\n") }
     }
 }
 
 /// Carries out a job. The caller closes the session with the device.
-pub(crate) fn drive(job: &Job, fence: &mut dyn Fence, context: &mut Context<'_>) -> Result<Done, Failure> {
-    let mut driver = Driver { job, fence, context };
+pub(crate) fn drive(
+    job: &FenceJob,
+    fence: &mut dyn Fence,
+    context: &mut RunContext<'_>,
+) -> Result<ActionOutput, AgentFailure> {
+    let mut driver = JobRunner { job, fence, context };
     match job.action {
-        Action::Status => driver.status(),
-        Action::Monitor => driver.monitor(),
-        Action::List | Action::ListStatus => driver.list(),
-        Action::On => driver.bring(Wanted::On),
-        Action::Off => driver.bring(Wanted::Off),
-        Action::Reboot if job.cycle => driver.cycle(),
-        Action::Reboot => driver.reboot(),
-        Action::Diag => driver.diag(),
-        Action::Metadata | Action::Manpage | Action::ValidateAll => Ok(Done::default()),
+        FenceAction::Status => driver.status(),
+        FenceAction::Monitor => driver.monitor(),
+        FenceAction::List | FenceAction::ListStatus => driver.list(),
+        FenceAction::On => driver.switch_to(WantedState::On),
+        FenceAction::Off => driver.switch_to(WantedState::Off),
+        FenceAction::Reboot if job.cycle => driver.cycle(),
+        FenceAction::Reboot => driver.reboot(),
+        FenceAction::Diag => driver.diag(),
+        FenceAction::Metadata | FenceAction::Manpage | FenceAction::ValidateAll => {
+            Ok(ActionOutput::default())
+        }
     }
 }
 
 /// A job in progress, with the device and the context that it uses.
-struct Driver<'d, 'c> {
-    job: &'d Job,
+struct JobRunner<'d, 'c> {
+    job: &'d FenceJob,
     fence: &'d mut dyn Fence,
-    context: &'d mut Context<'c>,
+    context: &'d mut RunContext<'c>,
 }
 
-impl Driver<'_, '_> {
-    fn status(&mut self) -> Result<Done, Failure> {
-        let state = self.all()?;
+impl JobRunner<'_, '_> {
+    fn status(&mut self) -> Result<ActionOutput, AgentFailure> {
+        let state = self.combined_state()?;
         match state {
-            PowerState::On => Ok(Done::say("Status: ON")),
-            PowerState::Off => Ok(Done { exit: 2, ..Done::say("Status: OFF") }),
-            PowerState::Unknown(why) => Err(Failure::lasting(Step::Parse, why)),
+            PowerState::On => Ok(ActionOutput::success("Status: ON")),
+            PowerState::Off => Ok(ActionOutput { exit: 2, ..ActionOutput::success("Status: OFF") }),
+            PowerState::Unknown(why) => Err(AgentFailure::permanent(FailedStep::Parse, why)),
         }
     }
 
-    fn monitor(&mut self) -> Result<Done, Failure> {
+    fn monitor(&mut self) -> Result<ActionOutput, AgentFailure> {
         if self.job.many_plugs {
             self.fence.list(self.context, false)?;
-            return Ok(Done::default());
+            return Ok(ActionOutput::default());
         }
-        match self.all()? {
-            PowerState::Unknown(why) => Err(Failure::lasting(Step::Parse, why)),
-            PowerState::On | PowerState::Off => Ok(Done::default()),
+        match self.combined_state()? {
+            PowerState::Unknown(why) => Err(AgentFailure::permanent(FailedStep::Parse, why)),
+            PowerState::On | PowerState::Off => Ok(ActionOutput::default()),
         }
     }
 
-    fn list(&mut self) -> Result<Done, Failure> {
-        let states = self.job.action == Action::ListStatus;
-        let Some(outlets) = self.fence.list(self.context, states)? else { return Ok(Done::say("N/A")) };
+    fn list(&mut self) -> Result<ActionOutput, AgentFailure> {
+        let states = self.job.action == FenceAction::ListStatus;
+        let Some(outlets) = self.fence.list(self.context, states)? else {
+            return Ok(ActionOutput::success("N/A"));
+        };
         let separator = &self.job.separator;
-        let line = |Outlet { plug, alias, state }: &Outlet| match self.job.action {
-            Action::ListStatus => format!("{plug}{separator}{alias}{separator}{}\n", state.word()),
+        let line = |ListedOutlet { plug, alias, state }: &ListedOutlet| match self.job.action {
+            FenceAction::ListStatus => format!("{plug}{separator}{alias}{separator}{}\n", state.word()),
             _ => format!("{plug}{separator}{alias}\n"),
         };
-        Ok(Done { exit: 0, stdout: outlets.iter().map(line).collect() })
+        Ok(ActionOutput { exit: 0, stdout: outlets.iter().map(line).collect() })
     }
 
     /// Carries out the action `on` or `off`.
-    fn bring(&mut self, wanted: Wanted) -> Result<Done, Failure> {
+    fn switch_to(&mut self, wanted: WantedState) -> Result<ActionOutput, AgentFailure> {
         let mut others = Vec::new();
         let mut was_there = true;
-        let is_doubted = wanted == Wanted::Off && self.fence.doubts_off();
+        let is_doubted = wanted == WantedState::Off && self.fence.doubts_off();
         for plug in &self.job.plugs {
-            let state = self.look(plug)?;
-            was_there &= wanted.is(&state);
-            if is_doubted || !wanted.is(&state) {
+            let state = self.read_state(plug)?;
+            was_there &= wanted.matches(&state);
+            if is_doubted || !wanted.matches(&state) {
                 others.push(plug.clone());
             }
         }
-        let already = Done::say(&format!("Success: Already {}", wanted.word()));
+        let already = ActionOutput::success(&format!("Success: Already {}", wanted.word()));
         if others.is_empty() {
             return Ok(already);
         }
         let attempts = match wanted {
-            Wanted::On => self.context.timing.retry_on.saturating_add(1),
-            Wanted::Off => 1,
+            WantedState::On => self.context.timing.retry_on.saturating_add(1),
+            WantedState::Off => 1,
         };
         self.order_and_verify(&others, wanted, attempts, self.context.timing.power)?;
-        Ok(if was_there { already } else { Done::say(&format!("Success: Powered {}", wanted.word())) })
+        Ok(if was_there {
+            already
+        } else {
+            ActionOutput::success(&format!("Success: Powered {}", wanted.word()))
+        })
     }
 
     /// Switches the plugs off and verifies that, and then tries to switch them on.
-    fn reboot(&mut self) -> Result<Done, Failure> {
+    fn reboot(&mut self) -> Result<ActionOutput, AgentFailure> {
         let mut others = Vec::new();
         for plug in &self.job.plugs {
-            let mut state = self.look(plug)?;
+            let mut state = self.read_state(plug)?;
             if state == PowerState::Off {
                 // Fencing depends on this state alone if no order follows, so it is read a second time.
-                state = self.look(plug)?;
+                state = self.read_state(plug)?;
             }
             if state != PowerState::Off || self.fence.doubts_off() {
                 others.push(plug.clone());
             }
         }
         if !others.is_empty() {
-            self.order_and_verify(&others, Wanted::Off, 1, self.context.timing.power)?;
+            self.order_and_verify(&others, WantedState::Off, 1, self.context.timing.power)?;
         }
         let timing = self.context.timing;
         // The node is down, so fencing has succeeded. The limit applies even if timeouts are lifted, because
         // otherwise a plug that stays off would block the agent until its caller treats the reboot as failed.
         let plugs = &self.job.plugs;
         if let Err(failure) =
-            self.order_and_verify(plugs, Wanted::On, timing.retry_on.max(1), Some(timing.power_given))
+            self.order_and_verify(plugs, WantedState::On, timing.retry_on.max(1), Some(timing.power_given))
         {
             self.context
                 .error(&format!("the plug is off as asked for, but does not come on again: {failure}"));
         }
-        Ok(Done::say("Success: Rebooted"))
+        Ok(ActionOutput::success("Success: Rebooted"))
     }
 
     /// Reboots with the device's own power cycle, which is verified by observing the off phase.
-    fn cycle(&mut self) -> Result<Done, Failure> {
+    fn cycle(&mut self) -> Result<ActionOutput, AgentFailure> {
         for plug in &self.job.plugs {
             self.cycle_plug(plug)?;
         }
-        Ok(Done::say("Success: Rebooted"))
+        Ok(ActionOutput::success("Success: Rebooted"))
     }
 
-    fn cycle_plug(&mut self, plug: &str) -> Result<(), Failure> {
-        let before = self.look(plug)?;
+    fn cycle_plug(&mut self, plug: &str) -> Result<(), AgentFailure> {
+        let before = self.read_state(plug)?;
         let name = name(plug);
         let mut attempts = self.context.timing.retry_on.saturating_add(1);
         while let Err(failure) = self.fence.cycle(self.context, plug) {
             attempts -= 1;
-            if !failure.is_passing() || attempts == 0 || self.context.cancelled() {
+            if !failure.is_transient() || attempts == 0 || self.context.is_cancelled() {
                 return Err(if before == PowerState::Off {
                     let seen = format!(
                         "{}; {name} is off, which many devices do not cycle; method=onoff reboots it",
                         failure.seen
                     );
-                    Failure { seen, ..failure }
+                    AgentFailure { seen, ..failure }
                 } else {
                     failure
                 });
@@ -186,12 +198,12 @@ impl Driver<'_, '_> {
         let mut was_off = before == PowerState::Off;
         let mut last = before;
         loop {
-            last = self.look_until(plug, until).unwrap_or(last);
+            last = self.read_state_until(plug, until).unwrap_or(last);
             was_off |= last == PowerState::Off;
             if was_off && last == PowerState::On {
                 break;
             }
-            if self.context.now() >= until || self.context.cancelled() {
+            if self.context.now() >= until || self.context.is_cancelled() {
                 break;
             }
             // After the off phase was observed, frequent queries are no longer needed.
@@ -204,7 +216,7 @@ impl Driver<'_, '_> {
                  if its off phase is too short to be seen, method=onoff is the way",
                 power_given.as_secs()
             );
-            return Err(Failure::lasting(Step::Verify, seen));
+            return Err(AgentFailure::permanent(FailedStep::Verify, seen));
         }
         if last != PowerState::On {
             self.context.error(&format!("{name} was off as asked for, but does not come on again"));
@@ -213,31 +225,31 @@ impl Driver<'_, '_> {
         Ok(())
     }
 
-    fn diag(&mut self) -> Result<Done, Failure> {
+    fn diag(&mut self) -> Result<ActionOutput, AgentFailure> {
         for plug in &self.job.plugs {
             self.fence.diag(self.context, plug)?;
         }
         self.context.info(
             "the diagnostic interrupt was accepted; what the node makes of it cannot be seen from here",
         );
-        Ok(Done::say("Success: Diagnostic interrupt sent"))
+        Ok(ActionOutput::success("Success: Diagnostic interrupt sent"))
     }
 
     /// Orders each plug, and polls until all have the wanted state. Transient failures are retried.
     fn order_and_verify(
         &mut self,
         plugs: &[String],
-        wanted: Wanted,
+        wanted: WantedState,
         attempts: u32,
         limit: Option<Duration>,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), AgentFailure> {
         let mut plugs = plugs.to_vec();
         let mut attempts = attempts;
         loop {
             let result = self.attempt(&mut plugs, wanted, limit);
             attempts -= 1;
             match result {
-                Err(failure) if attempts > 0 && failure.is_passing() && !self.context.cancelled() => {
+                Err(failure) if attempts > 0 && failure.is_transient() && !self.context.is_cancelled() => {
                     self.context.warn(&format!("{failure}; trying again"));
                 }
                 other => return other,
@@ -251,10 +263,10 @@ impl Driver<'_, '_> {
     fn attempt(
         &mut self,
         plugs: &mut Vec<String>,
-        wanted: Wanted,
+        wanted: WantedState,
         limit: Option<Duration>,
-    ) -> Result<(), Failure> {
-        let mut orders: Vec<(String, Option<Failure>)> = Vec::new();
+    ) -> Result<(), AgentFailure> {
+        let mut orders: Vec<(String, Option<AgentFailure>)> = Vec::new();
         for plug in plugs.iter() {
             let failure = self.order(plug, wanted);
             orders.push((plug.clone(), failure));
@@ -266,9 +278,9 @@ impl Driver<'_, '_> {
             let mut seen = Vec::new();
             let mut missing = Vec::new();
             for plug in &self.job.plugs {
-                let state = self.look_until(plug, until.unwrap_or(Duration::MAX));
+                let state = self.read_state_until(plug, until.unwrap_or(Duration::MAX));
                 let what = match state {
-                    Ok(state) if wanted.is(&state) => continue,
+                    Ok(state) if wanted.matches(&state) => continue,
                     Ok(PowerState::Unknown(why)) => format!("{} is UNKNOWN: {why}", name(plug)),
                     Ok(state) => format!("{} is {}", name(plug), state.word()),
                     Err(failure) => format!("{} could not be asked: {failure}", name(plug)),
@@ -282,26 +294,26 @@ impl Driver<'_, '_> {
             }
             plugs.clone_from(&missing);
             let now = self.context.now();
-            let ended = until.is_some_and(|until| now >= until) || self.context.cancelled();
+            let ended = until.is_some_and(|until| now >= until) || self.context.is_cancelled();
             // If the device has permanently refused an order, there is no point in waiting.
             let refused = orders.iter().position(|(plug, failure)| {
-                missing.contains(plug) && failure.as_ref().is_some_and(|failure| !failure.is_passing())
+                missing.contains(plug) && failure.as_ref().is_some_and(|failure| !failure.is_transient())
             });
             if let Some((_, Some(failure))) = refused.map(|at| orders.swap_remove(at)) {
                 let seen = format!("{}; {}", failure.seen, seen.join(", "));
-                return Err(Failure { seen, ..failure });
+                return Err(AgentFailure { seen, ..failure });
             }
             if ended {
                 let waited = now.saturating_sub(started).as_secs();
                 let seen =
                     format!("{} s after the order {} was given: {}", waited, wanted.word(), seen.join(", "));
-                return Err(Failure::passing(Step::Verify, seen));
+                return Err(AgentFailure::transient(FailedStep::Verify, seen));
             }
             let sleep = self.context.timing.status_sleep.max(SLEEP_MIN);
             let wake = now.saturating_add(sleep);
             self.context.sleep_until(until.map_or(wake, |until| wake.min(until)));
             // An unanswered order may never have arrived, and repeating it is harmless.
-            self.bound(until.unwrap_or(Duration::MAX));
+            self.set_deadline(until.unwrap_or(Duration::MAX));
             for (plug, failure) in &mut orders {
                 if failure.is_some() && missing.contains(plug) {
                     *failure = self.order(plug, wanted);
@@ -311,7 +323,7 @@ impl Driver<'_, '_> {
         }
     }
 
-    fn order(&mut self, plug: &str, wanted: Wanted) -> Option<Failure> {
+    fn order(&mut self, plug: &str, wanted: WantedState) -> Option<AgentFailure> {
         self.context.info(&format!("ordering {} {}", name(plug), wanted.word()));
         let failure = self.fence.set(self.context, plug, wanted).err()?;
         self.context.warn(&format!("order {}: {failure}", wanted.word()));
@@ -319,10 +331,10 @@ impl Driver<'_, '_> {
     }
 
     /// Returns the combined state of all plugs: unknown if any is unknown, and off only if all are off.
-    fn all(&mut self) -> Result<PowerState, Failure> {
+    fn combined_state(&mut self) -> Result<PowerState, AgentFailure> {
         let mut all = PowerState::Off;
         for plug in &self.job.plugs {
-            match self.look(plug)? {
+            match self.read_state(plug)? {
                 PowerState::Off => {}
                 PowerState::On => all = PowerState::On,
                 PowerState::Unknown(why) => return Ok(PowerState::Unknown(why)),
@@ -332,21 +344,21 @@ impl Driver<'_, '_> {
     }
 
     /// Limits each exchange to `until`, or to a moment from now if that is later.
-    fn bound(&mut self, until: Duration) {
-        self.context.deadline = Some(until.max(self.context.now().saturating_add(LAST_LOOK)));
+    fn set_deadline(&mut self, until: Duration) {
+        self.context.deadline = Some(until.max(self.context.now().saturating_add(LAST_QUERY_TIME)));
     }
 
     /// Reads the state of a plug, with the time limit of `bound`.
-    fn look_until(&mut self, plug: &str, until: Duration) -> Result<PowerState, Failure> {
-        self.bound(until);
-        let state = self.look(plug);
+    fn read_state_until(&mut self, plug: &str, until: Duration) -> Result<PowerState, AgentFailure> {
+        self.set_deadline(until);
+        let state = self.read_state(plug);
         self.context.deadline = None;
         state
     }
 
-    fn look(&mut self, plug: &str) -> Result<PowerState, Failure> {
+    fn read_state(&mut self, plug: &str) -> Result<PowerState, AgentFailure> {
         let state = match self.fence.power(self.context, plug) {
-            Err(Failure { kind: FailureKind::Absent, .. }) if self.job.missing_as_off => {
+            Err(AgentFailure { kind: FailureKind::Absent, .. }) if self.job.missing_as_off => {
                 self.context.warn(&format!(
                     "{} is not known to the device, and missing_as_off takes that for off",
                     name(plug)

@@ -6,7 +6,7 @@ use fencelab_link::LinkError;
 
 /// The step of a run at which an agent failed.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-pub(crate) enum Step {
+pub(crate) enum FailedStep {
     /// Parsing the options, before any contact.
     Options,
     /// Getting any answer at all.
@@ -21,7 +21,7 @@ pub(crate) enum Step {
     Verify,
 }
 
-impl Step {
+impl FailedStep {
     /// Returns the name of the step in error messages.
     pub(crate) fn name(self) -> &'static str {
         match self {
@@ -37,9 +37,9 @@ impl Step {
 
 /// A failure of an agent. Its text never contains a secret.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-pub(crate) struct Failure {
+pub(crate) struct AgentFailure {
     /// The step that failed.
-    pub(crate) step: Step,
+    pub(crate) step: FailedStep,
     /// What was observed.
     pub(crate) seen: String,
     /// Whether a retry may help.
@@ -57,35 +57,35 @@ pub(crate) enum FailureKind {
     Absent,
 }
 
-impl Failure {
+impl AgentFailure {
     /// Returns a permanent failure.
-    pub(crate) fn lasting(step: Step, seen: impl Into<String>) -> Self {
+    pub(crate) fn permanent(step: FailedStep, seen: impl Into<String>) -> Self {
         Self { step, seen: seen.into(), kind: FailureKind::Lasting }
     }
 
     /// Returns a transient failure.
-    pub(crate) fn passing(step: Step, seen: impl Into<String>) -> Self {
+    pub(crate) fn transient(step: FailedStep, seen: impl Into<String>) -> Self {
         Self { step, seen: seen.into(), kind: FailureKind::Passing }
     }
 
     /// Returns whether a retry may succeed.
-    pub(crate) fn is_passing(&self) -> bool {
+    pub(crate) fn is_transient(&self) -> bool {
         self.kind == FailureKind::Passing
     }
 }
 
 /// Converts an error of the link to a failure of the agent.
-pub(crate) fn unreachable(error: &LinkError) -> Failure {
+pub(crate) fn link_failure(error: &LinkError) -> AgentFailure {
     match error {
         LinkError::File { .. } | LinkError::Name { .. } | LinkError::Unsupported { .. } => {
-            Failure::lasting(Step::Reach, error.to_string())
+            AgentFailure::permanent(FailedStep::Reach, error.to_string())
         }
-        LinkError::Denied { .. } => Failure::lasting(Step::Login, error.to_string()),
-        _ => Failure::passing(Step::Reach, error.to_string()),
+        LinkError::Denied { .. } => AgentFailure::permanent(FailedStep::Login, error.to_string()),
+        _ => AgentFailure::transient(FailedStep::Reach, error.to_string()),
     }
 }
 
-impl fmt::Display for Failure {
+impl fmt::Display for AgentFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Failed: {}: {}", self.step.name(), self.seen)
     }

@@ -1,8 +1,8 @@
 //! The interface that each agent implements for its device. All other logic is shared.
 
 use crate::{
-    context::Context,
-    failure::{Failure, Step},
+    context::RunContext,
+    failure::{AgentFailure, FailedStep},
 };
 
 /// The power state of a plug, as far as it is known.
@@ -29,16 +29,16 @@ impl PowerState {
 
 /// The power state that an order asks for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Wanted {
+pub(crate) enum WantedState {
     /// With power.
     On,
     /// Without power.
     Off,
 }
 
-impl Wanted {
+impl WantedState {
     /// Returns whether a reported state is this one.
-    pub(crate) fn is(self, state: &PowerState) -> bool {
+    pub(crate) fn matches(self, state: &PowerState) -> bool {
         matches!((self, state), (Self::On, PowerState::On) | (Self::Off, PowerState::Off))
     }
 
@@ -53,7 +53,7 @@ impl Wanted {
 
 /// A plug in the output of `list`.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Outlet {
+pub(crate) struct ListedOutlet {
     /// The value for the option `plug`.
     pub(crate) plug: String,
     /// The name that an operator gave the plug. It may be empty.
@@ -65,12 +65,12 @@ pub(crate) struct Outlet {
 /// The queries and orders of one kind of fencing device.
 ///
 /// Each call is one query or one command, and keeps the time limit of a single exchange (see
-/// [`Timing`](crate::timing::Timing)). The caller polls and retries. `plug` is empty for a device with a
+/// [`Timing`](crate::timing::RunTimeouts)). The caller polls and retries. `plug` is empty for a device with a
 /// single plug, and is the address of the device under `port_as_ip`.
 pub(crate) trait Fence {
     /// Queries the power state. An answer that cannot be understood is `Ok(Unknown)`, and no answer is a
     /// failure.
-    fn power(&mut self, context: &mut Context<'_>, plug: &str) -> Result<PowerState, Failure>;
+    fn power(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<PowerState, AgentFailure>;
 
     /// Returns whether the device may temporarily report off for a plug that has power. The order is then
     /// sent anyway.
@@ -79,24 +79,33 @@ pub(crate) trait Fence {
     }
 
     /// Orders the plug on or off; `Ok` means that the device accepted the order, not that it is done.
-    fn set(&mut self, context: &mut Context<'_>, plug: &str, wanted: Wanted) -> Result<(), Failure>;
+    fn set(
+        &mut self,
+        context: &mut RunContext<'_>,
+        plug: &str,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure>;
 
     /// Orders a power cycle as one command; `Ok` means that the device accepted it.
-    fn cycle(&mut self, _context: &mut Context<'_>, _plug: &str) -> Result<(), Failure> {
-        Err(Failure::lasting(Step::Command, "there is no such order to this device"))
+    fn cycle(&mut self, _context: &mut RunContext<'_>, _plug: &str) -> Result<(), AgentFailure> {
+        Err(AgentFailure::permanent(FailedStep::Command, "there is no such order to this device"))
     }
 
     /// Sends a diagnostic interrupt.
-    fn diag(&mut self, _context: &mut Context<'_>, _plug: &str) -> Result<(), Failure> {
-        Err(Failure::lasting(Step::Command, "there is no such order to this device"))
+    fn diag(&mut self, _context: &mut RunContext<'_>, _plug: &str) -> Result<(), AgentFailure> {
+        Err(AgentFailure::permanent(FailedStep::Command, "there is no such order to this device"))
     }
 
     /// Lists the plugs, or returns `None` for a device with a single, unnamed plug. Their states need only be
     /// valid if `states` is set, which saves a query for each plug on some devices.
-    fn list(&mut self, _context: &mut Context<'_>, _states: bool) -> Result<Option<Vec<Outlet>>, Failure> {
+    fn list(
+        &mut self,
+        _context: &mut RunContext<'_>,
+        _states: bool,
+    ) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
         Ok(None)
     }
 
     /// Ends the session. It is called once, even after a failure, and ignores errors.
-    fn close(&mut self, _context: &mut Context<'_>) {}
+    fn close(&mut self, _context: &mut RunContext<'_>) {}
 }

@@ -3,11 +3,11 @@
 mod device;
 
 use crate::{
-    agent::{Abilities, Agent},
+    agent::{AgentAbilities, AgentDescription},
     invocation::AgentName,
-    options::{Kind, Needs, Opt, over_tls, standard},
+    options::{OptionSpec, RequiredOptions, ValueKind, over_tls, standard},
 };
-use device::Device;
+use device::IloFence;
 
 /// The names of the RIBCL agents.
 pub(crate) const NAMES: &[AgentName] = &[
@@ -18,16 +18,19 @@ pub(crate) const NAMES: &[AgentName] = &[
 const LONG: &str = "Fences an HP server through the XML interface of its iLO or iLO 2. The agent holds the power button only \
 once, and only after it has seen the server on, because that button starts a server that is off with some firmware.";
 
-const VERSION: Opt =
-    Opt::new("ribcl_version", Kind::Text, "Version of RIBCL to speak, instead of that of the device")
-        .older("ribcl")
-        .short('r')
-        .value("version");
+const VERSION: OptionSpec = OptionSpec::new(
+    "ribcl_version",
+    ValueKind::Text,
+    "Version of RIBCL to speak, instead of that of the device",
+)
+.older("ribcl")
+.short('r')
+.value("version");
 
 /// Returns the RIBCL agent of this name, if there is one.
-pub(crate) fn agent(name: &str) -> Option<Agent> {
+pub(crate) fn agent(name: &str) -> Option<AgentDescription> {
     let own = NAMES.iter().find(|own| own.name == name)?;
-    let adapt = |option: Opt| match option.name {
+    let adapt = |option: OptionSpec| match option.name {
         "login_timeout" => option.default("10"),
         "retry_on" => option.default("3"),
         _ => option,
@@ -35,18 +38,18 @@ pub(crate) fn agent(name: &str) -> Option<Agent> {
     let versions = ["notls", "tls1.0"].into_iter().filter_map(standard);
     let versions =
         versions.map(|option| option.text("Accepted for compatibility; the version of TLS is negotiated"));
-    Some(Agent {
+    Some(AgentDescription {
         name: own.name,
         short_description: own.description,
         long_description: LONG,
         vendor_url: "https://www.hpe.com",
         other_names: NAMES.iter().filter(|other| other.name != name).copied().collect(),
         options: over_tls().map(adapt).chain(versions).chain([VERSION]).collect(),
-        needs: Needs { username: true, password: true, plug: false },
-        abilities: Abilities::default(),
+        needs: RequiredOptions { username: true, password: true, plug: false },
+        abilities: AgentAbilities::default(),
         check: Box::new(|values| {
-            (Device::new(values).err().map(|failure| failure.seen).into_iter().collect(), Vec::new())
+            (IloFence::new(values).err().map(|failure| failure.seen).into_iter().collect(), Vec::new())
         }),
-        build: Box::new(|values| Ok(Box::new(Device::new(values)?))),
+        build: Box::new(|values| Ok(Box::new(IloFence::new(values)?))),
     })
 }

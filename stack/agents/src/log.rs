@@ -14,7 +14,7 @@ const HIDDEN: &str = "********";
 pub(crate) const COMMUNITY_HINT: &str = "; a wrong community or version looks so";
 
 /// The log of one run, with the secrets that it masks.
-pub(crate) struct Log<'a> {
+pub(crate) struct AgentLog<'a> {
     stream: &'a mut dyn FnMut(&str),
     stderr: String,
     shown: Option<Level>,
@@ -23,7 +23,7 @@ pub(crate) struct Log<'a> {
     secrets: Vec<String>,
 }
 
-impl<'a> Log<'a> {
+impl<'a> AgentLog<'a> {
     /// Creates a log that passes each warning and error to `stream` at once.
     pub(crate) fn new(stream: &'a mut dyn FnMut(&str)) -> Self {
         let threshold = Level::Warning;
@@ -112,7 +112,7 @@ mod tests {
     fn written(quiet: bool, level: u32) -> (String, String) {
         let mut world = MemoryWorld::new(0);
         let mut stream = |_: &str| ();
-        let mut log = Log::new(&mut stream);
+        let mut log = AgentLog::new(&mut stream);
         log.hide("hunter2");
         log.hide("hunter22");
         log.hide("on");

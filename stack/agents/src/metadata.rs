@@ -9,12 +9,12 @@ use quick_xml::{
 };
 
 use crate::{
-    agent::Agent,
-    options::{Kind, Opt},
+    agent::AgentDescription,
+    options::{OptionSpec, ValueKind},
 };
 
 /// Returns the metadata of an agent as XML.
-pub(crate) fn metadata(agent: &Agent) -> String {
+pub(crate) fn metadata(agent: &AgentDescription) -> String {
     let mut writer = Writer::new_with_indent(Vec::new(), b'\t', 1);
     // Writing to memory does not fail.
     let written = write(&mut writer, agent);
@@ -24,7 +24,7 @@ pub(crate) fn metadata(agent: &Agent) -> String {
     text
 }
 
-fn write(writer: &mut Writer<Vec<u8>>, agent: &Agent) -> io::Result<()> {
+fn write(writer: &mut Writer<Vec<u8>>, agent: &AgentDescription) -> io::Result<()> {
     writer.write_event(Event::Decl(BytesDecl::new("1.0", None, None)))?;
     let root = writer.create_element("resource-agent").with_attribute(("name", agent.name));
     let root = root.with_attribute(("shortdesc", agent.short_description));
@@ -43,12 +43,12 @@ fn write(writer: &mut Writer<Vec<u8>>, agent: &Agent) -> io::Result<()> {
 }
 
 /// Writes each option under its current and its older name, in the order of the table.
-fn parameters(writer: &mut Writer<Vec<u8>>, agent: &Agent) -> io::Result<()> {
+fn parameters(writer: &mut Writer<Vec<u8>>, agent: &AgentDescription) -> io::Result<()> {
     let both = agent.options.iter().flat_map(|option| {
         let old = option.older.map(|older| (older, option));
         [Some((option.name, option)), old].into_iter().flatten()
     });
-    let mut both: Vec<(&str, &Opt)> = both.collect();
+    let mut both: Vec<(&str, &OptionSpec)> = both.collect();
     both.sort_by_key(|(name, option)| (option.order, *name));
     for (name, option) in both {
         parameter(writer, name, option)?;
@@ -56,7 +56,7 @@ fn parameters(writer: &mut Writer<Vec<u8>>, agent: &Agent) -> io::Result<()> {
     Ok(())
 }
 
-fn parameter(writer: &mut Writer<Vec<u8>>, name: &str, option: &Opt) -> io::Result<()> {
+fn parameter(writer: &mut Writer<Vec<u8>>, name: &str, option: &OptionSpec) -> io::Result<()> {
     let element =
         writer.create_element("parameter").with_attribute(("name", name)).with_attribute(("unique", "0"));
     let element = element.with_attribute(("required", if option.required { "1" } else { "0" }));
@@ -66,14 +66,17 @@ fn parameter(writer: &mut Writer<Vec<u8>>, name: &str, option: &Opt) -> io::Resu
         None => element,
     };
     element.write_inner_content(|writer| {
-        writer.create_element("getopt").with_attribute(("mixed", option.mixed().as_str())).write_empty()?;
+        writer
+            .create_element("getopt")
+            .with_attribute(("mixed", option.synopsis().as_str()))
+            .write_empty()?;
         let content = writer.create_element("content").with_attribute(("type", option.kind.metadata()));
         let content = match option.default {
             Some(default) => content.with_attribute(("default", default)),
             None => content,
         };
         match option.kind {
-            Kind::Choice(choices) => {
+            ValueKind::Choice(choices) => {
                 content.write_inner_content(|writer| {
                     for choice in choices {
                         writer.create_element("option").with_attribute(("value", *choice)).write_empty()?;
@@ -94,7 +97,7 @@ fn parameter(writer: &mut Writer<Vec<u8>>, name: &str, option: &Opt) -> io::Resu
     Ok(())
 }
 
-fn actions(writer: &mut Writer<Vec<u8>>, agent: &Agent) -> io::Result<()> {
+fn actions(writer: &mut Writer<Vec<u8>>, agent: &AgentDescription) -> io::Result<()> {
     for name in agent.actions() {
         let mut action = writer.create_element("action").with_attribute(("name", name));
         if name == "on" {

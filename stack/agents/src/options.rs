@@ -10,8 +10,8 @@ mod validate;
 mod values;
 
 pub(crate) use argv::parse_argv;
-pub(crate) use option::{Kind, Opt};
+pub(crate) use option::{OptionSpec, ValueKind};
 pub(crate) use stdin::parse_stdin;
 pub(crate) use table::{ALWAYS, IP, LOGIN, PORT_AS_IP, SNMP, SSH, SUDO, over_tls, standard};
-pub(crate) use validate::{Needs, validate};
-pub(crate) use values::{Values, boolean};
+pub(crate) use validate::{RequiredOptions, validate};
+pub(crate) use values::{OptionValues, boolean};

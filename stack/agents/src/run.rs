@@ -3,17 +3,17 @@
 use fencelab_link::{Level, World};
 
 use crate::{
-    action::Action,
-    agent::Agent,
+    action::FenceAction,
+    agent::AgentDescription,
     catalogue::find_agent,
-    context::Context,
-    drive::{Done, Job, drive},
-    failure::{Failure, Step},
+    context::RunContext,
+    drive::{ActionOutput, FenceJob, drive},
+    failure::{AgentFailure, FailedStep},
     invocation::{Invocation, Outcome},
-    log::Log,
+    log::AgentLog,
     metadata::metadata,
-    options::{Values, parse_argv, parse_stdin, validate},
-    timing::Timing,
+    options::{OptionValues, parse_argv, parse_stdin, validate},
+    timing::RunTimeouts,
     usage::usage,
 };
 
@@ -30,16 +30,16 @@ pub fn run_streaming(
     world: &mut dyn World,
     stderr: &mut dyn FnMut(&str),
 ) -> Outcome {
-    let mut log = Log::new(stderr);
+    let mut log = AgentLog::new(stderr);
     let Some(agent) = find_agent(&invocation.program) else {
         log.write(world, Level::Error, &format!("no agent is called {:?}", invocation.program));
         return Outcome { exit: 1, stdout: String::new(), stderr: log.into_stderr() };
     };
     let done = match prepare(invocation, &agent, world, &mut log) {
-        Ok(Prepared::Done(done)) => Ok(done),
-        Ok(Prepared::Ready(ready)) => {
-            let timing = Timing::new(&ready.values, &invocation.env);
-            let mut context = Context::new(world, log, timing);
+        Ok(PreparedRun::Done(done)) => Ok(done),
+        Ok(PreparedRun::Ready(ready)) => {
+            let timing = RunTimeouts::new(&ready.values, &invocation.env);
+            let mut context = RunContext::new(world, log, timing);
             let done = act(&agent, &ready, &mut context);
             if let Err(failure) = &done {
                 context.error(&failure.to_string());
@@ -49,37 +49,41 @@ pub fn run_streaming(
         }
         Err(wrong) => {
             for line in wrong {
-                log.write(world, Level::Error, &Failure::lasting(Step::Options, line).to_string());
+                log.write(
+                    world,
+                    Level::Error,
+                    &AgentFailure::permanent(FailedStep::Options, line).to_string(),
+                );
             }
             log.write(world, Level::Error, "Please use '-h' for usage");
-            Ok(Done { exit: 1, stdout: String::new() })
+            Ok(ActionOutput { exit: 1, stdout: String::new() })
         }
     };
-    let Done { exit, stdout } = done.unwrap_or(Done { exit: 1, stdout: String::new() });
+    let ActionOutput { exit, stdout } = done.unwrap_or(ActionOutput { exit: 1, stdout: String::new() });
     Outcome { exit, stdout, stderr: log.into_stderr() }
 }
 
 /// The result of parsing and checking the options.
-enum Prepared {
+enum PreparedRun {
     /// The action needs no device, and is finished.
-    Done(Done),
+    Done(ActionOutput),
     /// The action needs the device.
-    Ready(Box<Ready>),
+    Ready(Box<CheckedRequest>),
 }
 
 /// An action with its checked options.
-struct Ready {
-    values: Values,
-    action: Action,
+struct CheckedRequest {
+    values: OptionValues,
+    action: FenceAction,
 }
 
 /// Parses and checks the options. `Err` has the messages about invalid ones.
 fn prepare(
     invocation: &Invocation,
-    agent: &Agent,
+    agent: &AgentDescription,
     world: &mut dyn World,
-    log: &mut Log<'_>,
-) -> Result<Prepared, Vec<String>> {
+    log: &mut AgentLog<'_>,
+) -> Result<PreparedRun, Vec<String>> {
     let from_stdin = invocation.args.is_empty();
     let parsed = if from_stdin {
         parse_stdin(&agent.options, invocation.stdin.as_deref().unwrap_or_default())
@@ -90,32 +94,32 @@ fn prepare(
     for secret in values.secrets(&agent.options) {
         log.hide(secret);
     }
-    values.fill(&agent.options);
+    values.fill_defaults(&agent.options);
 
     if values.flag("help") {
-        return Ok(Prepared::Done(Done { exit: 0, stdout: usage(agent) }));
+        return Ok(PreparedRun::Done(ActionOutput { exit: 0, stdout: usage(agent) }));
     }
     if values.flag("version") {
-        return Ok(Prepared::Done(Done {
+        return Ok(PreparedRun::Done(ActionOutput {
             exit: 0,
             stdout: concat!(env!("CARGO_PKG_VERSION"), "\n").to_owned(),
         }));
     }
-    let action = Action::parse(values.text("action").unwrap_or_default(), agent.abilities.fabric);
-    if matches!(action, Some(Action::Metadata | Action::Manpage)) {
-        return Ok(Prepared::Done(Done { exit: 0, stdout: metadata(agent) }));
+    let action = FenceAction::parse(values.text("action").unwrap_or_default(), agent.abilities.fabric);
+    if matches!(action, Some(FenceAction::Metadata | FenceAction::Manpage)) {
+        return Ok(PreparedRun::Done(ActionOutput { exit: 0, stdout: metadata(agent) }));
     }
 
     let level = verbose_level(&values, from_stdin, &mut warnings);
     log.set_verbosity(level, values.flag("quiet"));
-    if let Some(path) = values.filled("debug_file") {
+    if let Some(path) = values.non_empty("debug_file") {
         log.set_debug_file(path);
     }
     for warning in warnings {
         log.write(world, Level::Warning, &warning);
     }
 
-    let action = action.filter(|&action| action != Action::Diag || agent.abilities.diag);
+    let action = action.filter(|&action| action != FenceAction::Diag || agent.abilities.diag);
     let Some(action) = action else {
         return Err(vec![format!("unknown action; {} knows {}", agent.name, agent.actions().join(", "))]);
     };
@@ -129,21 +133,25 @@ fn prepare(
     for note in notes {
         log.write(world, Level::Info, &note);
     }
-    if action == Action::ValidateAll {
-        if let Some(path) = values.filled("identity_file") {
+    if action == FenceAction::ValidateAll {
+        if let Some(path) = values.non_empty("identity_file") {
             world.read_key(path).map_err(|error| vec![format!("--identity-file: {error}")])?;
         }
-        return Ok(Prepared::Done(Done::default()));
+        return Ok(PreparedRun::Done(ActionOutput::default()));
     }
     run_scripts(&mut values, world, log).map_err(|why| vec![why])?;
-    Ok(Prepared::Ready(Box::new(Ready { values, action })))
+    Ok(PreparedRun::Ready(Box::new(CheckedRequest { values, action })))
 }
 
 /// Runs the scripts that print secrets, and stores their output in the options.
-fn run_scripts(values: &mut Values, world: &mut dyn World, log: &mut Log<'_>) -> Result<(), String> {
+fn run_scripts(
+    values: &mut OptionValues,
+    world: &mut dyn World,
+    log: &mut AgentLog<'_>,
+) -> Result<(), String> {
     for (script, secret) in [("password_script", "password"), ("snmp_priv_passwd_script", "snmp_priv_passwd")]
     {
-        let Some(command) = values.filled(script) else { continue };
+        let Some(command) = values.non_empty(script) else { continue };
         let output = world.run_script(command).map_err(|error| format!("{script}: {error}"))?;
         log.hide(&output);
         values.replace(secret, output);
@@ -153,9 +161,13 @@ fn run_scripts(values: &mut Values, world: &mut dyn World, log: &mut Log<'_>) ->
 
 /// Makes the plug the address if `port_as_ip` is set. Otherwise a device with a single plug needs no plug. It
 /// is then an error on the command line, and is ignored on stdin, where a cluster sends the name of the node.
-fn address_by_plug(agent: &Agent, values: &mut Values, from_stdin: bool) -> Result<(), Vec<String>> {
+fn address_by_plug(
+    agent: &AgentDescription,
+    values: &mut OptionValues,
+    from_stdin: bool,
+) -> Result<(), Vec<String>> {
     let takes_address = agent.options.iter().any(|option| option.name == "port_as_ip");
-    let Some(plug) = values.filled("plug").filter(|_| takes_address).map(str::to_owned) else {
+    let Some(plug) = values.non_empty("plug").filter(|_| takes_address).map(str::to_owned) else {
         return Ok(());
     };
     if values.flag("port_as_ip") {
@@ -168,7 +180,7 @@ fn address_by_plug(agent: &Agent, values: &mut Values, from_stdin: bool) -> Resu
 
 /// Returns the level of verbosity. An invalid value only causes a warning, because it must not prevent
 /// fencing.
-fn verbose_level(values: &Values, from_stdin: bool, warnings: &mut Vec<String>) -> u32 {
+fn verbose_level(values: &OptionValues, from_stdin: bool, warnings: &mut Vec<String>) -> u32 {
     match values.text("verbose_level") {
         Some(text) => text.trim().parse().unwrap_or_else(|_| {
             warnings.push("verbose_level must be a whole number; it is taken for 0".to_owned());
@@ -180,10 +192,10 @@ fn verbose_level(values: &Values, from_stdin: bool, warnings: &mut Vec<String>) 
 }
 
 /// Returns the named plugs, or the only plug of the device.
-fn plugs(agent: &Agent, values: &Values) -> Vec<String> {
+fn plugs(agent: &AgentDescription, values: &OptionValues) -> Vec<String> {
     let named = agent.abilities.many_plugs || values.flag("port_as_ip");
-    let separator = values.filled("plug_separator").unwrap_or(",");
-    match values.filled("plug").filter(|_| named) {
+    let separator = values.non_empty("plug_separator").unwrap_or(",");
+    match values.non_empty("plug").filter(|_| named) {
         Some(plugs) => {
             let mut plugs: Vec<String> = plugs
                 .split(separator)
@@ -199,9 +211,13 @@ fn plugs(agent: &Agent, values: &Values) -> Vec<String> {
 }
 
 /// Waits for the delay, carries out the action, and closes the session.
-fn act(agent: &Agent, ready: &Ready, context: &mut Context<'_>) -> Result<Done, Failure> {
-    let Ready { values, action } = ready;
-    let job = Job {
+fn act(
+    agent: &AgentDescription,
+    ready: &CheckedRequest,
+    context: &mut RunContext<'_>,
+) -> Result<ActionOutput, AgentFailure> {
+    let CheckedRequest { values, action } = ready;
+    let job = FenceJob {
         action: *action,
         plugs: plugs(agent, values),
         cycle: values.text("method") == Some("cycle"),
@@ -210,7 +226,7 @@ fn act(agent: &Agent, ready: &Ready, context: &mut Context<'_>) -> Result<Done, 
         separator: values.text("separator").unwrap_or(",").to_owned(),
     };
     if job.plugs.is_empty() {
-        return Err(Failure::lasting(Step::Options, "the plug names nothing but separators"));
+        return Err(AgentFailure::permanent(FailedStep::Options, "the plug names nothing but separators"));
     }
     if action.is_delayed() && !context.timing.delay.is_zero() {
         context.info(&format!("waiting {} s, as delay asks", context.timing.delay.as_secs()));

@@ -2,15 +2,15 @@
 
 use fencelab_link::{Family, Target};
 
-use crate::options::Values;
+use crate::options::OptionValues;
 
 /// Returns the address from `ip`, `ipport` and the options for the address family.
-pub(crate) fn target(values: &Values) -> Target {
+pub(crate) fn target(values: &OptionValues) -> Target {
     target_with_port(values, u16::try_from(values.number("ipport")).unwrap_or_default())
 }
 
 /// Like [`target`], with another port in place of `ipport`.
-pub(crate) fn target_with_port(values: &Values, port: u16) -> Target {
+pub(crate) fn target_with_port(values: &OptionValues, port: u16) -> Target {
     let family = match (values.flag("inet4_only"), values.flag("inet6_only")) {
         (true, _) => Family::V4,
         (_, true) => Family::V6,

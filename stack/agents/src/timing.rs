@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use crate::options::Values;
+use crate::options::OptionValues;
 
 /// The limit of a login or a command whose timeout is lifted. The caller then limits the run, but an
 /// unanswered request must not keep the agent from trying again.
@@ -10,7 +10,7 @@ pub(crate) const LIFTED: Duration = Duration::from_secs(20);
 
 /// The timeouts and pauses of a run. `None` means no limit.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Timing {
+pub(crate) struct RunTimeouts {
     pub(crate) delay: Duration,
     login: Option<Duration>,
     shell: Option<Duration>,
@@ -26,10 +26,10 @@ pub(crate) struct Timing {
     pub(crate) retry_on: u32,
 }
 
-impl Timing {
+impl RunTimeouts {
     /// Reads the times from the options. Pacemaker's fencer has its own limit, so the timeouts are lifted
     /// under it, unless `disable_timeout` says otherwise.
-    pub(crate) fn new(values: &Values, env: &BTreeMap<String, String>) -> Self {
+    pub(crate) fn new(values: &OptionValues, env: &BTreeMap<String, String>) -> Self {
         let under_fencer = env.get("PCMK_service").is_some_and(|service| service == "pacemaker-fenced");
         let lifted = values
             .text("disable_timeout")
@@ -81,12 +81,12 @@ mod tests {
     use super::*;
     use crate::catalogue::find_agent;
 
-    fn timing(stdin: &str, service: Option<&str>) -> Timing {
+    fn timing(stdin: &str, service: Option<&str>) -> RunTimeouts {
         let agent = find_agent("fence_ipmilan").unwrap();
         let (mut values, _) = crate::options::parse_stdin(&agent.options, stdin).unwrap();
-        values.fill(&agent.options);
+        values.fill_defaults(&agent.options);
         let env = service.map(|service| ("PCMK_service".to_owned(), service.to_owned()));
-        Timing::new(&values, &env.into_iter().collect())
+        RunTimeouts::new(&values, &env.into_iter().collect())
     }
 
     fn power(stdin: &str, service: Option<&str>) -> Option<u64> {

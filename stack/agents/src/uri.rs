@@ -10,7 +10,7 @@ const HTTPS_PORT: u16 = 443;
 
 /// The destination of a reference. Each variant has the path with its query.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) enum Destination {
+pub(crate) enum LinkDestination {
     /// The scheme, host and port that the agent was given.
     Own(String),
     /// Any other origin. It may be another name of the same device, but nothing proves that.
@@ -18,7 +18,7 @@ pub(crate) enum Destination {
 }
 
 /// Resolves a reference that `origin` has sent in its answer for the path `base`.
-pub(crate) fn resolve(origin: &Target, base: &str, reference: &str) -> Destination {
+pub(crate) fn resolve(origin: &Target, base: &str, reference: &str) -> LinkDestination {
     let reference = reference.trim().split('#').next().unwrap_or_default();
     let (scheme, rest) = match reference.split_once(':') {
         Some((scheme, rest)) if !scheme.contains(['/', '?']) => (Some(scheme), rest),
@@ -42,7 +42,7 @@ pub(crate) fn resolve(origin: &Target, base: &str, reference: &str) -> Destinati
     let path = escape(&(without_dots(&path) + query));
     let is_own = scheme.is_none_or(|scheme| scheme.eq_ignore_ascii_case("https"))
         && authority.map_or(scheme.is_none(), |authority| is_origin(origin, authority));
-    if is_own { Destination::Own(path) } else { Destination::Foreign(path) }
+    if is_own { LinkDestination::Own(path) } else { LinkDestination::Foreign(path) }
 }
 
 fn is_origin(origin: &Target, authority: &str) -> bool {
@@ -128,14 +128,14 @@ mod tests {
             ("g?y/../x", "/b/c/g?y/../x"),
         ] {
             let resolved = resolve(&Target::new("a", 443), "/b/c/d;p?q", reference);
-            assert_eq!(resolved, Destination::Own(path.to_owned()), "{reference}");
+            assert_eq!(resolved, LinkDestination::Own(path.to_owned()), "{reference}");
         }
     }
 
     #[test]
     fn only_the_same_scheme_host_and_port_are_the_device() {
         let is_own = |host, port, reference| {
-            matches!(resolve(&Target::new(host, port), "/", reference), Destination::Own(_))
+            matches!(resolve(&Target::new(host, port), "/", reference), LinkDestination::Own(_))
         };
         for reference in ["//bmc/x", "HTTPS://BMC.:443/x", "https://bmc"] {
             assert!(is_own("bmc", 443, reference), "{reference}");

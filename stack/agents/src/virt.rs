@@ -5,11 +5,11 @@ mod device;
 use fencelab_wire::virt::Hash;
 
 use crate::{
-    agent::{Abilities, Agent},
+    agent::{AgentAbilities, AgentDescription},
     invocation::AgentName,
-    options::{ALWAYS, Kind, Needs, Opt, standard},
+    options::{ALWAYS, OptionSpec, RequiredOptions, ValueKind, standard},
 };
-use device::Device;
+use device::VirtFence;
 
 /// The names of the agents for fence_virtd.
 pub(crate) const NAMES: &[AgentName] = &[
@@ -26,32 +26,41 @@ pub(crate) const NAMES: &[AgentName] = &[
 const LONG: &str = "Fences a virtual machine through the fence_virtd of its host. A machine counts as off only if the daemon lists it \
 as shut off. If machines disappear when they are destroyed, set missing_as_off.";
 
-const OWN: &[Opt] = &[
-    Opt::new("auth", Kind::Choice(&Hash::NAMES), "Hash function for challenges").short('C').default("sha256"),
-    Opt::new("hash", Kind::Choice(&Hash::NAMES), "Hash function that signs requests")
+const OWN: &[OptionSpec] = &[
+    OptionSpec::new("auth", ValueKind::Choice(&Hash::NAMES), "Hash function for challenges")
+        .short('C')
+        .default("sha256"),
+    OptionSpec::new("hash", ValueKind::Choice(&Hash::NAMES), "Hash function that signs requests")
         .short('c')
         .default("sha256"),
-    Opt::new("key_file", Kind::Text, "File with the key of the daemon")
+    OptionSpec::new("key_file", ValueKind::Text, "File with the key of the daemon")
         .short('k')
         .default("/etc/cluster/fence_xvm.key"),
-    Opt::new("timeout", Kind::Seconds, "Longest time in seconds for one request, if power_timeout allows it")
-        .short('t')
-        .default("30"),
+    OptionSpec::new(
+        "timeout",
+        ValueKind::Seconds,
+        "Longest time in seconds for one request, if power_timeout allows it",
+    )
+    .short('t')
+    .default("30"),
 ];
 
-const MULTICAST: &[Opt] = &[
-    Opt::new("ip_family", Kind::Choice(&["auto", "ipv4"]), "Version of IP").short('i').default("auto"),
-    Opt::new("multicast_address", Kind::Text, "Multicast group of the daemon")
+const MULTICAST: &[OptionSpec] = &[
+    OptionSpec::new("ip_family", ValueKind::Choice(&["auto", "ipv4"]), "Version of IP")
+        .short('i')
+        .default("auto"),
+    OptionSpec::new("multicast_address", ValueKind::Text, "Multicast group of the daemon")
         .short('a')
         .default("225.0.0.12"),
-    Opt::new("retrans", Kind::Integer, "Tenths of a second until a request is sent again")
+    OptionSpec::new("retrans", ValueKind::Integer, "Tenths of a second until a request is sent again")
         .short('r')
         .default("20"),
-    Opt::new("use_uuid", Kind::Flag, "Accepted for compatibility; a plug may always be a UUID").short('u'),
+    OptionSpec::new("use_uuid", ValueKind::Flag, "Accepted for compatibility; a plug may always be a UUID")
+        .short('u'),
 ];
 
 /// Gives a standard option the letter and the names that it has with these agents.
-fn adapt(mut option: Opt) -> Opt {
+fn adapt(mut option: OptionSpec) -> OptionSpec {
     match option.name {
         "debug_file" | "separator" => (option.short, option.older) = (None, None),
         "delay" => option = option.short('w'),
@@ -66,7 +75,7 @@ fn adapt(mut option: Opt) -> Opt {
 }
 
 /// Returns the agent for fence_virtd of this name, if there is one.
-pub(crate) fn agent(name: &str) -> Option<Agent> {
+pub(crate) fn agent(name: &str) -> Option<AgentDescription> {
     let own = NAMES.iter().find(|own| own.name == name)?;
     let is_multicast = name == "fence_xvm";
     let names = ALWAYS
@@ -75,16 +84,16 @@ pub(crate) fn agent(name: &str) -> Option<Agent> {
         .chain(["ipport", "missing_as_off", "plug", "separator"])
         .chain((!is_multicast).then_some("ip"));
     let more = OWN.iter().chain(if is_multicast { MULTICAST } else { &[] });
-    Some(Agent {
+    Some(AgentDescription {
         name: own.name,
         short_description: own.description,
         long_description: LONG,
         vendor_url: "https://libvirt.org",
         other_names: Vec::new(),
         options: names.filter_map(standard).map(adapt).chain(more.copied()).collect(),
-        needs: Needs { username: false, password: false, plug: true },
-        abilities: Abilities { many_plugs: true, ..Abilities::default() },
+        needs: RequiredOptions { username: false, password: false, plug: true },
+        abilities: AgentAbilities { many_plugs: true, ..AgentAbilities::default() },
         check: Box::new(|_| (Vec::new(), Vec::new())),
-        build: Box::new(|values| Ok(Box::new(Device::new(values)))),
+        build: Box::new(|values| Ok(Box::new(VirtFence::new(values)))),
     })
 }

@@ -1,16 +1,16 @@
 //! Builds the descriptions of the console agents from their families.
 
 use super::{
-    device::Device,
-    families::{FAMILIES, Family},
-    kind::Links,
-    plug::Notation,
-    settings::Settings,
+    device::ConsoleFence,
+    families::{ConsoleFamily, FAMILIES},
+    kind::ConsoleProtocols,
+    plug::PlugNotation,
+    settings::ConsoleSettings,
 };
 use crate::{
-    agent::{Abilities, Agent},
+    agent::{AgentAbilities, AgentDescription},
     invocation::AgentName,
-    options::{ALWAYS, IP, LOGIN, Needs, Opt, PORT_AS_IP, SSH, standard},
+    options::{ALWAYS, IP, LOGIN, OptionSpec, PORT_AS_IP, RequiredOptions, SSH, standard},
 };
 
 /// The number of names of all families together.
@@ -41,15 +41,15 @@ pub(crate) const NAMES: &[AgentName] = &{
 };
 
 /// Returns the standard options of a family.
-fn options(family: &Family) -> Vec<Opt> {
+fn options(family: &ConsoleFamily) -> Vec<OptionSpec> {
     let kind = family.kind;
-    let single = kind.notation == Notation::Single;
+    let single = kind.notation == PlugNotation::Single;
     let mut names = [ALWAYS, IP, LOGIN, &["inet4_only", "inet6_only"][..]].concat();
     names.extend(if single { PORT_AS_IP } else { &["missing_as_off", "plug", "separator"] });
     names.extend(family.prompt_option.then_some("command_prompt"));
     names.extend(family.cycles.then_some("method"));
-    names.extend(if kind.links == Links::Telnet { &[] } else { SSH });
-    names.extend((kind.links != Links::Ssh).then_some("telnet_path"));
+    names.extend(if kind.links == ConsoleProtocols::Telnet { &[] } else { SSH });
+    names.extend((kind.links != ConsoleProtocols::Ssh).then_some("telnet_path"));
     names.extend(family.more);
     names.sort_unstable();
     names.dedup();
@@ -57,15 +57,15 @@ fn options(family: &Family) -> Vec<Opt> {
 }
 
 /// Adapts a standard option to a family.
-fn adapt(family: &Family, option: Opt) -> Opt {
+fn adapt(family: &ConsoleFamily, option: OptionSpec) -> OptionSpec {
     let kind = family.kind;
     let default = |default: Option<&'static str>| default.map_or(option, |default| option.default(default));
     match option.name {
         "action" if family.fabric => option.default("off"),
-        "ip" if kind.notation != Notation::Single => option.required(),
+        "ip" if kind.notation != PlugNotation::Single => option.required(),
         "ipport" => default(kind.telnet_port),
         "username" if family.needs_login => option.required(),
-        "plug" if kind.notation == Notation::Single => {
+        "plug" if kind.notation == PlugNotation::Single => {
             option.value("ip").text("Name or address of the fence device, together with port_as_ip")
         }
         "plug" => option.required(),
@@ -84,32 +84,32 @@ fn adapt(family: &Family, option: Opt) -> Opt {
 }
 
 /// Returns the console agent of this name, if there is one.
-pub(crate) fn agent(name: &str) -> Option<Agent> {
+pub(crate) fn agent(name: &str) -> Option<AgentDescription> {
     let (family, own) = FAMILIES
         .iter()
         .find_map(|family| Some((family, family.names.iter().find(|own| own.name == name)?)))?;
     let kind = family.kind;
-    let many_plugs = kind.notation != Notation::Single;
+    let many_plugs = kind.notation != PlugNotation::Single;
     let standard = options(family).into_iter().map(|option| adapt(family, option));
-    Some(Agent {
+    Some(AgentDescription {
         name: own.name,
         short_description: own.description,
         long_description: family.long,
         vendor_url: family.vendor_url,
         other_names: other_names(family, own.name),
         options: standard.chain(family.own.iter().copied()).collect(),
-        needs: Needs {
+        needs: RequiredOptions {
             username: family.needs_login,
             password: family.needs_login,
             plug: many_plugs && !kind.optional_plug,
         },
-        abilities: Abilities { fabric: family.fabric, many_plugs, ..Abilities::default() },
-        check: Box::new(|values| Settings::check(kind, values)),
-        build: Box::new(|values| Ok(Box::new(Device::new(kind, Settings::new(kind, values)?)))),
+        abilities: AgentAbilities { fabric: family.fabric, many_plugs, ..AgentAbilities::default() },
+        check: Box::new(|values| ConsoleSettings::check(kind, values)),
+        build: Box::new(|values| Ok(Box::new(ConsoleFence::new(kind, ConsoleSettings::new(kind, values)?)))),
     })
 }
 
 /// Returns the other names of the same program, as the metadata lists them.
-fn other_names(family: &Family, name: &str) -> Vec<AgentName> {
+fn other_names(family: &ConsoleFamily, name: &str) -> Vec<AgentName> {
     family.names.iter().filter(|other| other.name != name).copied().collect()
 }

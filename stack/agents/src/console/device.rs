@@ -5,36 +5,36 @@ use std::collections::BTreeMap;
 use fencelab_link::Target;
 
 use super::{
-    dialect::{Dialect, no_such_order},
-    kind::Kind,
-    plug::{Notation, Plug},
-    session::Session,
-    settings::Settings,
-    talk::Talk,
+    dialect::{ConsoleDialect, no_such_order},
+    kind::ConsoleKind,
+    plug::{ConsolePlug, PlugNotation},
+    session::ConsoleSession,
+    settings::ConsoleSettings,
+    talk::ConsoleDialogue,
 };
 use crate::{
-    context::Context,
-    failure::{Failure, Step},
-    fence::{Fence, Outlet, PowerState, Wanted},
+    context::RunContext,
+    failure::{AgentFailure, FailedStep},
+    fence::{Fence, ListedOutlet, PowerState, WantedState},
 };
 
 /// A device with a console, or several under `port_as_ip`.
-pub(crate) struct Device {
-    kind: &'static Kind,
-    settings: Settings,
+pub(crate) struct ConsoleFence {
+    kind: &'static ConsoleKind,
+    settings: ConsoleSettings,
     /// The open sessions by host.
-    sessions: BTreeMap<String, Session>,
+    sessions: BTreeMap<String, ConsoleSession>,
 }
 
-impl Device {
-    pub(crate) fn new(kind: &'static Kind, settings: Settings) -> Self {
+impl ConsoleFence {
+    pub(crate) fn new(kind: &'static ConsoleKind, settings: ConsoleSettings) -> Self {
         Self { kind, settings, sessions: BTreeMap::new() }
     }
 
     /// Returns the address of the device that has a plug. Under `port_as_ip`, the plug is that address.
     fn target(&self, plug: &str) -> Target {
         let mut target = self.settings.target.clone();
-        if self.kind.notation == Notation::Single && !plug.is_empty() {
+        if self.kind.notation == PlugNotation::Single && !plug.is_empty() {
             plug.clone_into(&mut target.host);
         }
         target
@@ -42,20 +42,20 @@ impl Device {
 
     /// Runs `about` in the open session with a device, or in a new one. If `again` is set and the open
     /// session turns out to be lost, it runs once more in a new session.
-    fn talk<R>(
+    fn with_session<R>(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         plug: &str,
         again: bool,
-        about: impl Fn(&dyn Dialect, &mut Talk<'_, '_>) -> Result<R, Failure>,
-    ) -> Result<R, Failure> {
+        about: impl Fn(&dyn ConsoleDialect, &mut ConsoleDialogue<'_, '_>) -> Result<R, AgentFailure>,
+    ) -> Result<R, AgentFailure> {
         let target = self.target(plug);
         let mut old = self.sessions.remove(&target.host);
         loop {
             let was_old = old.is_some();
             let mut session = match old.take() {
                 Some(session) => session,
-                None => Session::open(context, self.kind, &self.settings, &target)?,
+                None => ConsoleSession::open(context, self.kind, &self.settings, &target)?,
             };
             let dialect = session.dialect;
             match about(dialect, &mut session.talk(context, &self.settings)) {
@@ -66,7 +66,7 @@ impl Device {
                 // Late output in this session could be taken for the answer to a later command.
                 Err(failure) => {
                     drop(session);
-                    if !(was_old && again && failure.is_passing()) {
+                    if !(was_old && again && failure.is_transient()) {
                         return Err(failure);
                     }
                     context.info(&format!("{failure}; trying again in a new session"));
@@ -76,48 +76,57 @@ impl Device {
     }
 
     /// Parses a plug. If it names no switch, it gets the one of the options.
-    fn plug(&self, plug: &str) -> Result<Plug, Failure> {
+    fn plug(&self, plug: &str) -> Result<ConsolePlug, AgentFailure> {
         let mut plug = self.kind.plug(plug)?;
         plug.switch = plug.switch.or_else(|| self.settings.switch.clone());
         Ok(plug)
     }
 }
 
-impl Fence for Device {
-    fn power(&mut self, context: &mut Context<'_>, plug: &str) -> Result<PowerState, Failure> {
+impl Fence for ConsoleFence {
+    fn power(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<PowerState, AgentFailure> {
         let named = self.plug(plug)?;
-        let state = self.talk(context, plug, true, |dialect, talk| dialect.power(talk, &named))?;
+        let state = self.with_session(context, plug, true, |dialect, talk| dialect.power(talk, &named))?;
         if matches!(state, PowerState::Unknown(_)) {
             // Output that was not understood may not have been the answer. Only a device that echoes commands
             // rules that out.
             let host = self.target(plug).host;
-            if self.sessions.get(&host).is_some_and(|session| !session.terminal.is_sure()) {
+            if self.sessions.get(&host).is_some_and(|session| !session.terminal.has_echo()) {
                 self.sessions.remove(&host);
             }
         }
         Ok(state)
     }
 
-    fn set(&mut self, context: &mut Context<'_>, plug: &str, wanted: Wanted) -> Result<(), Failure> {
+    fn set(
+        &mut self,
+        context: &mut RunContext<'_>,
+        plug: &str,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
         let named = self.plug(plug)?;
-        self.talk(context, plug, true, |dialect, talk| dialect.set(talk, &named, wanted))
+        self.with_session(context, plug, true, |dialect, talk| dialect.set(talk, &named, wanted))
     }
 
-    fn cycle(&mut self, context: &mut Context<'_>, plug: &str) -> Result<(), Failure> {
+    fn cycle(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<(), AgentFailure> {
         let named = self.plug(plug)?;
         // Never repeated, because a second cycle would interrupt the node again.
-        self.talk(context, plug, false, |dialect, talk| dialect.cycle(talk, &named))
+        self.with_session(context, plug, false, |dialect, talk| dialect.cycle(talk, &named))
     }
 
-    fn diag(&mut self, _: &mut Context<'_>, _: &str) -> Result<(), Failure> {
+    fn diag(&mut self, _: &mut RunContext<'_>, _: &str) -> Result<(), AgentFailure> {
         Err(no_such_order())
     }
 
-    fn list(&mut self, context: &mut Context<'_>, states: bool) -> Result<Option<Vec<Outlet>>, Failure> {
-        let outlets = self.talk(context, "", true, |dialect, talk| {
+    fn list(
+        &mut self,
+        context: &mut RunContext<'_>,
+        states: bool,
+    ) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
+        let outlets = self.with_session(context, "", true, |dialect, talk| {
             let Some(mut outlets) = dialect.list(talk, states)? else { return Ok(None) };
             if outlets.is_empty() {
-                return Err(Failure::lasting(Step::Parse, "the device lists no plugs at all"));
+                return Err(AgentFailure::permanent(FailedStep::Parse, "the device lists no plugs at all"));
             }
             for outlet in &mut outlets {
                 outlet.alias = super::text::one_line(&outlet.alias);
@@ -127,11 +136,11 @@ impl Fence for Device {
         Ok(outlets)
     }
 
-    fn close(&mut self, context: &mut Context<'_>) {
+    fn close(&mut self, context: &mut RunContext<'_>) {
         context.deadline = None;
         for (_, mut session) in std::mem::take(&mut self.sessions) {
             let quit = session.dialect.quit();
-            session.terminal.farewell(quit);
+            session.terminal.log_out(quit);
         }
     }
 }

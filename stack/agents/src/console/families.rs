@@ -1,7 +1,7 @@
 //! The table of all console agents, with their names, texts and defaults.
 
 use super::{
-    kind::Kind,
+    kind::ConsoleKind,
     kinds::{
         ALOM, APC, BLADE_CENTER, BROCADE, CDU, CYBERPOWER, DRAC, DRAC5, EATON_SSH, HDS, HP_BLADE,
         ILO_MOONSHOT, ILO_MP, ILO_SSH, LDOM, LPAR, NETIO, RARITAN, RARITAN_PX3, RSA, RSB, SANBOX2, VBOX,
@@ -10,15 +10,15 @@ use super::{
 };
 use crate::{
     invocation::AgentName,
-    options::{Kind as Values, Opt, SUDO},
+    options::{OptionSpec, SUDO, ValueKind as Values},
 };
 
 /// One console agent, with all its names.
-pub(crate) struct Family {
+pub(crate) struct ConsoleFamily {
     pub(crate) names: &'static [AgentName],
     pub(crate) long: &'static str,
     pub(crate) vendor_url: &'static str,
-    pub(crate) kind: &'static Kind,
+    pub(crate) kind: &'static ConsoleKind,
     /// Whether the agent has the option `command_prompt`.
     pub(crate) prompt_option: bool,
     /// The default of the option for SSH.
@@ -32,17 +32,17 @@ pub(crate) struct Family {
     /// Further standard options that the agent has.
     pub(crate) more: &'static [&'static str],
     /// Options that only this agent has.
-    pub(crate) own: &'static [Opt],
+    pub(crate) own: &'static [OptionSpec],
 }
 
 /// Returns a family with the settings that most agents share.
 const fn family(
     names: &'static [AgentName],
     vendor_url: &'static str,
-    kind: &'static Kind,
+    kind: &'static ConsoleKind,
     long: &'static str,
-) -> Family {
-    Family {
+) -> ConsoleFamily {
+    ConsoleFamily {
         names,
         long,
         vendor_url,
@@ -71,7 +71,7 @@ const ILO_SSH_NAMES: &[AgentName] = &[
     name("fence_ilo5_ssh", "Fence agent for HPE iLO 5, by SSH or telnet"),
 ];
 
-const DRAC_VERSION: &[Opt] = &[Opt::new(
+const DRAC_VERSION: &[OptionSpec] = &[OptionSpec::new(
     "drac_version",
     Values::Choice(&["DRAC CMC", "DRAC MC", "DRAC 5"]),
     "Which device it is; found out at the login if not given",
@@ -79,28 +79,32 @@ const DRAC_VERSION: &[Opt] = &[Opt::new(
 .short('d')
 .value("version")];
 
-const HMC: &[Opt] = &[
-    Opt::new("managed", Values::Text, "Name of the managed system").short('s').required().value("id"),
-    Opt::new("hmc_version", Values::Choice(&["3", "4", "ivm"]), "Version of the HMC, or ivm")
+const HMC: &[OptionSpec] = &[
+    OptionSpec::new("managed", Values::Text, "Name of the managed system").short('s').required().value("id"),
+    OptionSpec::new("hmc_version", Values::Choice(&["3", "4", "ivm"]), "Version of the HMC, or ivm")
         .short('H')
         .default("4")
         .value("version"),
 ];
 
-const VIRTUAL_BOX: &[Opt] = &[
-    Opt::new("host_os", Values::Choice(&["linux", "macos", "windows"]), "Operating system of the host")
-        .default("linux")
-        .value("os")
-        .order(200),
-    Opt::new("vboxmanage_path", Values::Text, "Where VBoxManage is on the host")
+const VIRTUAL_BOX: &[OptionSpec] = &[
+    OptionSpec::new(
+        "host_os",
+        Values::Choice(&["linux", "macos", "windows"]),
+        "Operating system of the host",
+    )
+    .default("linux")
+    .value("os")
+    .order(200),
+    OptionSpec::new("vboxmanage_path", Values::Text, "Where VBoxManage is on the host")
         .default("VBoxManage")
         .value("path")
         .order(200),
 ];
 
 /// All console agents, sorted by name.
-pub(crate) const FAMILIES: &[Family] = &[
-    Family {
+pub(crate) const FAMILIES: &[ConsoleFamily] = &[
+    ConsoleFamily {
         ssh_default: Some("1"),
         ..family(
             &[name("fence_alom", "Fence agent for Sun ALOM, by SSH")],
@@ -109,7 +113,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a server through its Sun Advanced Lights Out Manager. The server counts as off when its domain is in standby.",
         )
     },
-    Family {
+    ConsoleFamily {
         more: &["switch"],
         ..family(
             &[name("fence_apc", "Fence agent for PDUs of APC, by telnet or SSH")],
@@ -118,7 +122,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a node through its outlet on an APC MasterSwitch, MasterSwitch plus or rack PDU, by the menus of older firmware and by the command line of newer. The plug is the outlet's number, or switch:outlet. An outlet counts as off only when the device lists it so and has no order for it outstanding.",
         )
     },
-    Family {
+    ConsoleFamily {
         power_wait: "10",
         ..family(
             &[name("fence_bladecenter", "Fence agent for blades in an IBM BladeCenter, by telnet or SSH")],
@@ -127,7 +131,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a blade in an IBM BladeCenter through the management module. The plug is the number of the bay.",
         )
     },
-    Family {
+    ConsoleFamily {
         fabric: true,
         ..family(
             &[name("fence_brocade", "Fence agent for the ports of Brocade switches, by telnet or SSH")],
@@ -136,7 +140,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Cuts a node off from its storage by disabling a port of a Brocade Fibre Channel switch for good. The plug is the port's number. On a switch with slots, whose ports have two numbers, nothing is done.",
         )
     },
-    Family {
+    ConsoleFamily {
         prompt_option: false,
         more: &["switch"],
         ..family(
@@ -158,7 +162,7 @@ pub(crate) const FAMILIES: &[Family] = &[
         &DRAC,
         "Fences a server through its Dell Remote Access Controller IV, whose telnet must be switched on.",
     ),
-    Family {
+    ConsoleFamily {
         own: DRAC_VERSION,
         ..family(
             &[name("fence_drac5", "Fence agent for Dell DRAC 5, CMC and DRAC/MC, by telnet or SSH")],
@@ -173,7 +177,7 @@ pub(crate) const FAMILIES: &[Family] = &[
         &EATON_SSH,
         "Fences a node through its outlet on an Eaton ePDU G3. The plug is the outlet's number, from 1.",
     ),
-    Family {
+    ConsoleFamily {
         power_wait: "5",
         ..family(
             &[name("fence_hds_cb", "Fence agent for Hitachi Compute Blade, by telnet or SSH")],
@@ -182,7 +186,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a partition of a Hitachi Compute Blade through the system console of its management module. The plug is the number of the partition.",
         )
     },
-    Family {
+    ConsoleFamily {
         login_timeout: "10",
         ..family(
             &[name("fence_hpblade", "Fence agent for HP BladeSystem and Superdome X, by telnet or SSH")],
@@ -191,7 +195,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a blade of an HP BladeSystem, or a partition of an Integrity Superdome X, through the Onboard Administrator. The plug is the number of the bay or the partition.",
         )
     },
-    Family {
+    ConsoleFamily {
         cycles: true,
         power_wait: "5",
         ..family(
@@ -201,7 +205,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a server through its iLO, by the SM CLP over SSH or telnet. The server counts as off only when its EnabledState is disabled; any other state than enabled is unknown. With method=cycle the server must be seen off on its way.",
         )
     },
-    Family {
+    ConsoleFamily {
         power_wait: "5",
         ..family(
             &[name("fence_ilo_mp", "Fence agent for HP Integrity iLO MP, by SSH or telnet")],
@@ -210,7 +214,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a server through the management processor of an HP Integrity server, by the SM CLP. The server counts as off only when its EnabledState is disabled.",
         )
     },
-    Family {
+    ConsoleFamily {
         ssh_default: Some("1"),
         ..family(
             &[name("fence_ilo_moonshot", "Fence agent for nodes of HP Moonshot, by SSH")],
@@ -219,7 +223,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a node of an HP Moonshot chassis through the chassis manager. The plug is the identifier of the node, such as c1n1.",
         )
     },
-    Family {
+    ConsoleFamily {
         ssh_default: Some("1"),
         ..family(
             &[name("fence_ldom", "Fence agent for logical domains of SPARC servers, by SSH")],
@@ -228,7 +232,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a logical domain (LDom) by the command ldm on the control domain of its server. The plug is the name of the domain. The option command_prompt is the prompt of the shell after the login, a space at its end if not given.",
         )
     },
-    Family {
+    ConsoleFamily {
         ssh_default: Some("1"),
         login_timeout: "15",
         own: HMC,
@@ -239,7 +243,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a logical partition of an IBM Power server through its HMC or IVM. The plug is the name of the partition. It counts as off only when it is Not Activated.",
         )
     },
-    Family {
+    ConsoleFamily {
         prompt_option: false,
         ..family(
             &[name("fence_netio", "Fence agent for Koukaam NETIO-230, by its own protocol")],
@@ -248,7 +252,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a node through its outlet on a Koukaam NETIO-230. The plug is the number of the outlet, 1 to 4.",
         )
     },
-    Family {
+    ConsoleFamily {
         prompt_option: false,
         ..family(
             &[name("fence_raritan", "Fence agent for Raritan Dominion PX, by telnet")],
@@ -257,7 +261,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a node through its outlet on a Raritan Dominion PX of the first series, by the SM CLP. The plug is the outlet's number, or its path, such as /system1/outlet1.",
         )
     },
-    Family {
+    ConsoleFamily {
         shell_timeout: "8",
         ..family(
             &[name("fence_raritan_px3", "Fence agent for Raritan PX2 and PX3, by telnet or SSH")],
@@ -266,7 +270,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a node through its outlet, or a group of outlets, on a Raritan PX2 or PX3. The plug is the outlet's number or name, or the name of the group.",
         )
     },
-    Family {
+    ConsoleFamily {
         login_timeout: "10",
         ..family(
             &[name("fence_rsa", "Fence agent for IBM RSA II, by telnet or SSH")],
@@ -281,7 +285,7 @@ pub(crate) const FAMILIES: &[Family] = &[
         &RSB,
         "Fences a server through its Fujitsu-Siemens Remote Service Board.",
     ),
-    Family {
+    ConsoleFamily {
         fabric: true,
         ..family(
             &[name("fence_sanbox2", "Fence agent for the ports of QLogic SANbox2 switches, by telnet")],
@@ -290,7 +294,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Cuts a node off from its storage by taking a port of a QLogic SANbox2 Fibre Channel switch offline. The plug is the port's number. The switch gives its admin session to one user at a time.",
         )
     },
-    Family {
+    ConsoleFamily {
         ssh_default: Some("1"),
         more: SUDO,
         own: VIRTUAL_BOX,
@@ -301,7 +305,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a virtual machine by VBoxManage on its host. The plug is the name or the UUID of the machine. The user on the host must be in the group vboxusers. Hosts with Windows are not supported.",
         )
     },
-    Family {
+    ConsoleFamily {
         ssh_default: Some("1"),
         more: SUDO,
         ..family(
@@ -311,7 +315,7 @@ pub(crate) const FAMILIES: &[Family] = &[
             "Fences a virtual machine by virsh on its host. The plug is the name or the UUID of the machine. It counts as off only when it is shut off; one that has crashed does not.",
         )
     },
-    Family {
+    ConsoleFamily {
         needs_login: false,
         login_timeout: "10",
         ..family(

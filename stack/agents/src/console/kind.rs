@@ -1,17 +1,17 @@
 //! The settings in which consoles differ: protocols, prompts, login and notation of plugs.
 
 use super::{
-    dialect::Dialect,
-    pattern::Ending,
-    plug::{Notation, Plug},
+    dialect::ConsoleDialect,
+    pattern::OutputEnding,
+    plug::{ConsolePlug, PlugNotation},
     settings::{SSH, TELNET},
-    talk::Talk,
+    talk::ConsoleDialogue,
 };
-use crate::{failure::Failure, options::Values};
+use crate::{failure::AgentFailure, options::OptionValues};
 
 /// The protocols that an agent supports.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Links {
+pub(crate) enum ConsoleProtocols {
     /// Telnet only.
     Telnet,
     /// SSH only.
@@ -21,8 +21,8 @@ pub(crate) enum Links {
 }
 
 /// The description of the consoles that one agent talks to.
-pub(crate) struct Kind {
-    pub(crate) links: Links,
+pub(crate) struct ConsoleKind {
+    pub(crate) links: ConsoleProtocols,
     /// The port of telnet, or of the only protocol; `None` where the metadata names none.
     pub(crate) telnet_port: Option<&'static str>,
     /// The prompts as the metadata shows them, or `None` if there is no such option or no default.
@@ -34,9 +34,9 @@ pub(crate) struct Kind {
     /// The characters that end a line.
     pub(crate) eol: &'static str,
     /// The login procedure.
-    pub(crate) login: Login,
+    pub(crate) login: LoginMethod,
     /// The notation of plugs.
-    pub(crate) notation: Notation,
+    pub(crate) notation: PlugNotation,
     /// Whether a plug may begin with the number of one of several stacked devices.
     pub(crate) switched: bool,
     /// Whether the plug may be omitted, because some of the devices have only one.
@@ -48,12 +48,12 @@ pub(crate) struct Kind {
     /// Whether the console is a menu, in which an empty line may select an entry.
     pub(crate) menu: bool,
     /// How the dialect is chosen.
-    pub(crate) dialect: Choice,
+    pub(crate) dialect: DialectChoice,
 }
 
 /// The procedure for logging in to a console.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Login {
+pub(crate) enum LoginMethod {
     /// The agent answers whatever the device asks for: a name, a password, both or nothing.
     Asked,
     /// The agent sends one line of NETIO's protocol.
@@ -61,25 +61,25 @@ pub(crate) enum Login {
 }
 
 /// The way in which the dialect of a console is chosen.
-pub(crate) enum Choice {
+pub(crate) enum DialectChoice {
     /// There is only one dialect.
-    Always(&'static dyn Dialect),
+    Always(&'static dyn ConsoleDialect),
     /// A function chooses it from the output of the login, or by asking the device.
-    By(fn(&mut Talk<'_, '_>) -> Result<&'static dyn Dialect, Failure>),
+    By(fn(&mut ConsoleDialogue<'_, '_>) -> Result<&'static dyn ConsoleDialect, AgentFailure>),
 }
 
-impl Kind {
+impl ConsoleKind {
     /// Returns the usual settings: telnet, or SSH on request, and numbered plugs.
-    pub(crate) const fn new(dialect: Choice) -> Self {
+    pub(crate) const fn new(dialect: DialectChoice) -> Self {
         Self {
-            links: Links::Both,
+            links: ConsoleProtocols::Both,
             telnet_port: Some(TELNET),
             prompt_text: None,
             prompts: &[],
             ssh_options: None,
             eol: "\r\n",
-            login: Login::Asked,
-            notation: Notation::Number,
+            login: LoginMethod::Asked,
+            notation: PlugNotation::Number,
             switched: false,
             optional_plug: false,
             managed: false,
@@ -90,7 +90,7 @@ impl Kind {
     }
 
     /// Sets the prompts, as the metadata shows them and as regular expressions.
-    pub(crate) const fn prompts_are(self, text: &'static str, prompts: &'static [&'static str]) -> Self {
+    pub(crate) const fn with_prompts(self, text: &'static str, prompts: &'static [&'static str]) -> Self {
         Self { prompt_text: Some(text), prompts, ..self }
     }
 
@@ -101,12 +101,12 @@ impl Kind {
 
     /// Allows only telnet.
     pub(crate) const fn telnet(self) -> Self {
-        Self { links: Links::Telnet, ..self }
+        Self { links: ConsoleProtocols::Telnet, ..self }
     }
 
     /// Allows only SSH.
     pub(crate) const fn ssh(self) -> Self {
-        Self { links: Links::Ssh, telnet_port: Some(SSH), ..self }
+        Self { links: ConsoleProtocols::Ssh, telnet_port: Some(SSH), ..self }
     }
 
     /// Sets another default port, or `None` if the metadata names none.
@@ -115,7 +115,7 @@ impl Kind {
     }
 
     /// Sets the default of `ssh_options`.
-    pub(crate) const fn ssh_options_are(self, options: &'static str) -> Self {
+    pub(crate) const fn with_ssh_options(self, options: &'static str) -> Self {
         Self { ssh_options: Some(options), ..self }
     }
 
@@ -125,12 +125,12 @@ impl Kind {
     }
 
     /// Sets the login procedure.
-    pub(crate) const fn login(self, login: Login) -> Self {
+    pub(crate) const fn login(self, login: LoginMethod) -> Self {
         Self { login, ..self }
     }
 
     /// Sets the notation of plugs.
-    pub(crate) const fn plugs(self, notation: Notation) -> Self {
+    pub(crate) const fn plugs(self, notation: PlugNotation) -> Self {
         Self { notation, ..self }
     }
 
@@ -150,7 +150,7 @@ impl Kind {
     }
 
     /// Sets the unmistakable patterns at which the device waits for input.
-    pub(crate) const fn telling(self, telling: &'static [&'static str]) -> Self {
+    pub(crate) const fn distinctive_endings(self, telling: &'static [&'static str]) -> Self {
         Self { telling, ..self }
     }
 
@@ -160,27 +160,27 @@ impl Kind {
     }
 
     /// Returns whether the agent uses SSH with these options.
-    pub(crate) fn is_ssh(&self, values: &Values) -> bool {
+    pub(crate) fn is_ssh(&self, values: &OptionValues) -> bool {
         match self.links {
-            Links::Telnet => false,
-            Links::Ssh => true,
-            Links::Both => values.flag("ssh"),
+            ConsoleProtocols::Telnet => false,
+            ConsoleProtocols::Ssh => true,
+            ConsoleProtocols::Both => values.flag("ssh"),
         }
     }
 
     /// Returns the prompts of this user's session.
-    pub(crate) fn prompts(&self, user: &str) -> Vec<Ending> {
-        let prompt = |pattern: &&str| Ending::prompt(&pattern.replace("{user}", &regex::escape(user)));
-        let telling = self.telling.iter().map(|pattern| Ending::telling(pattern));
+    pub(crate) fn prompts(&self, user: &str) -> Vec<OutputEnding> {
+        let prompt = |pattern: &&str| OutputEnding::prompt(&pattern.replace("{user}", &regex::escape(user)));
+        let telling = self.telling.iter().map(|pattern| OutputEnding::distinctive(pattern));
         telling.chain(self.prompts.iter().map(prompt)).collect()
     }
 
     /// Parses a plug of the options. Under `port_as_ip`, it is the address of a device with a single plug.
-    pub(crate) fn plug(&self, given: &str) -> Result<Plug, Failure> {
+    pub(crate) fn plug(&self, given: &str) -> Result<ConsolePlug, AgentFailure> {
         match self.notation {
-            Notation::Single => Ok(Plug::default()),
-            _ if given.is_empty() && self.optional_plug => Ok(Plug::default()),
-            notation => notation.plug(given, self.switched),
+            PlugNotation::Single => Ok(ConsolePlug::default()),
+            _ if given.is_empty() && self.optional_plug => Ok(ConsolePlug::default()),
+            notation => notation.parse_plug(given, self.switched),
         }
     }
 }

@@ -1,63 +1,63 @@
 //! Dialects for command lines, which are described entirely by data.
 
 use super::{
-    dialect::{Dialect, no_such_order},
-    pattern::Ending,
-    plug::{self, Notation, Plug},
-    reading::{Refusals, Row, Rows},
-    step::Say,
-    talk::Talk,
-    terminal::Pager,
+    dialect::{ConsoleDialect, no_such_order},
+    pattern::OutputEnding,
+    plug::{self, ConsolePlug, PlugNotation},
+    reading::{PlugRow, RefusalPatterns, RowFormat},
+    step::ConsoleInput,
+    talk::ConsoleDialogue,
+    terminal::PagerPrompt,
 };
 use crate::{
-    failure::{Failure, Step},
-    fence::{Outlet, PowerState, Wanted},
+    failure::{AgentFailure, FailedStep},
+    fence::{ListedOutlet, PowerState, WantedState},
 };
 
 /// A query: the inputs to send, the way to parse the answer to the last one, and the inputs that return to
 /// the prompt.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Question {
-    pub(crate) ask: &'static [Say],
-    pub(crate) rows: Rows,
-    pub(crate) back: &'static [Say],
+pub(crate) struct ConsoleQuery {
+    pub(crate) ask: &'static [ConsoleInput],
+    pub(crate) rows: RowFormat,
+    pub(crate) back: &'static [ConsoleInput],
 }
 
-impl Question {
-    pub(crate) const fn new(ask: &'static [Say], rows: Rows) -> Self {
+impl ConsoleQuery {
+    pub(crate) const fn new(ask: &'static [ConsoleInput], rows: RowFormat) -> Self {
         Self { ask, rows, back: &[] }
     }
 
-    pub(crate) const fn back(self, back: &'static [Say]) -> Self {
+    pub(crate) const fn back(self, back: &'static [ConsoleInput]) -> Self {
         Self { back, ..self }
     }
 }
 
 /// A dialect that consists of queries and orders on a command line.
-pub(crate) struct Lines {
-    pub(crate) start: &'static [Say],
-    pub(crate) power: Question,
+pub(crate) struct LineDialect {
+    pub(crate) start: &'static [ConsoleInput],
+    pub(crate) power: ConsoleQuery,
     /// The query for all plugs, or `None` if the device has none.
-    pub(crate) list: Option<Question>,
-    pub(crate) on: &'static [Say],
-    pub(crate) off: &'static [Say],
-    pub(crate) cycle: Option<&'static [Say]>,
-    pub(crate) refusals: Refusals,
+    pub(crate) list: Option<ConsoleQuery>,
+    pub(crate) on: &'static [ConsoleInput],
+    pub(crate) off: &'static [ConsoleInput],
+    pub(crate) cycle: Option<&'static [ConsoleInput]>,
+    pub(crate) refusals: RefusalPatterns,
     /// Questions that interrupt the output, each with the agent's reply.
     pub(crate) pagers: &'static [(&'static str, &'static str)],
     /// Whether orders name the plug by the `id` of its row.
     pub(crate) orders_by_id: bool,
     /// The notation of the plugs in the list.
-    pub(crate) notation: Notation,
+    pub(crate) notation: PlugNotation,
     pub(crate) quit: &'static [&'static str],
 }
 
-impl Lines {
+impl LineDialect {
     /// Returns a dialect with one query for the state, and one order each for on and off.
     pub(crate) const fn new(
-        power: Question,
-        on: &'static [Say],
-        off: &'static [Say],
+        power: ConsoleQuery,
+        on: &'static [ConsoleInput],
+        off: &'static [ConsoleInput],
         quit: &'static [&'static str],
     ) -> Self {
         Self {
@@ -67,10 +67,10 @@ impl Lines {
             on,
             off,
             cycle: None,
-            refusals: Refusals { line: None, absent: None, taken: None },
+            refusals: RefusalPatterns { line: None, absent: None, taken: None },
             pagers: &[],
             orders_by_id: false,
-            notation: Notation::Word,
+            notation: PlugNotation::Word,
             quit,
         }
     }
@@ -81,22 +81,22 @@ impl Lines {
     }
 
     /// Sets a separate query for the list of plugs.
-    pub(crate) const fn lists(self, list: Question) -> Self {
+    pub(crate) const fn lists(self, list: ConsoleQuery) -> Self {
         Self { list: Some(list), ..self }
     }
 
     /// Sets the inputs that prepare a session.
-    pub(crate) const fn starts(self, start: &'static [Say]) -> Self {
+    pub(crate) const fn starts(self, start: &'static [ConsoleInput]) -> Self {
         Self { start, ..self }
     }
 
     /// Sets the order for a power cycle.
-    pub(crate) const fn cycles(self, cycle: &'static [Say]) -> Self {
+    pub(crate) const fn cycles(self, cycle: &'static [ConsoleInput]) -> Self {
         Self { cycle: Some(cycle), ..self }
     }
 
     /// Sets the lines with which the device refuses commands.
-    pub(crate) const fn refuses(self, refusals: Refusals) -> Self {
+    pub(crate) const fn refuses(self, refusals: RefusalPatterns) -> Self {
         Self { refusals, ..self }
     }
 
@@ -111,59 +111,76 @@ impl Lines {
     }
 
     /// Sets the notation of the plugs in the list.
-    pub(crate) const fn writes(self, notation: Notation) -> Self {
+    pub(crate) const fn list_notation(self, notation: PlugNotation) -> Self {
         Self { notation, ..self }
     }
 
-    fn pagers(&self) -> Vec<Pager> {
-        self.pagers.iter().map(|(pattern, say)| Pager { ending: Ending::telling(pattern), say }).collect()
+    fn pagers(&self) -> Vec<PagerPrompt> {
+        self.pagers
+            .iter()
+            .map(|(pattern, say)| PagerPrompt { ending: OutputEnding::distinctive(pattern), say })
+            .collect()
     }
 
     /// Sends a query and returns to the prompt. Names in rows may contain any words, so only an answer
     /// without rows is checked for a refusal.
-    fn ask(&self, talk: &mut Talk<'_, '_>, question: &Question, plug: &Plug) -> Result<String, Failure> {
+    fn ask(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        question: &ConsoleQuery,
+        plug: &ConsolePlug,
+    ) -> Result<String, AgentFailure> {
         let pagers = self.pagers();
         let Some((last, way)) = question.ask.split_last() else { return Ok(String::new()) };
-        talk.say_all(way, plug, &self.refusals, &pagers)?;
-        let answer = talk.say(&last.may_fail(), plug, &self.refusals, &pagers)?;
+        talk.send_all(way, plug, &self.refusals, &pagers)?;
+        let answer = talk.send(&last.may_fail(), plug, &self.refusals, &pagers)?;
         if question.rows.read(&answer.text).rows.is_empty() {
             self.refusals.check(&answer.text, &plug.name, &talk.fill(last.line, plug))?;
         }
-        talk.say_all(question.back, plug, &self.refusals, &pagers)?;
+        talk.send_all(question.back, plug, &self.refusals, &pagers)?;
         Ok(answer.text)
     }
 
     /// Queries the state of each outlet.
-    pub(crate) fn ask_each(&self, talk: &mut Talk<'_, '_>, outlets: &mut [Outlet]) -> Result<(), Failure> {
+    pub(crate) fn ask_each(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        outlets: &mut [ListedOutlet],
+    ) -> Result<(), AgentFailure> {
         for outlet in outlets {
             // A plug whose name cannot be sent safely is not queried.
-            if let Ok(plug) = self.notation.plug(&outlet.plug, false) {
+            if let Ok(plug) = self.notation.parse_plug(&outlet.plug, false) {
                 outlet.state = self.power(talk, &plug)?;
             }
         }
         Ok(())
     }
 
-    fn row(&self, talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<Row, Failure> {
+    fn row(&self, talk: &mut ConsoleDialogue<'_, '_>, plug: &ConsolePlug) -> Result<PlugRow, AgentFailure> {
         let answer = self.ask(talk, &self.power, plug)?;
         self.power.rows.find(&answer, plug)
     }
 
-    fn order(&self, talk: &mut Talk<'_, '_>, says: &[Say], plug: &Plug) -> Result<(), Failure> {
+    fn order(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        says: &[ConsoleInput],
+        plug: &ConsolePlug,
+    ) -> Result<(), AgentFailure> {
         let mut plug = plug.clone();
         if self.orders_by_id {
             let row = self.row(talk, &plug)?;
             let id = row.id.or(row.plug).and_then(|id| plug::word(&id));
             plug.written = id.ok_or_else(|| {
-                Failure::passing(
-                    Step::Command,
+                AgentFailure::transient(
+                    FailedStep::Command,
                     format!("plug {}: the device does not tell its number", plug.name),
                 )
             })?;
         }
         let pagers = self.pagers();
         for say in says {
-            let answer = talk.say(say, &plug, &self.refusals, &pagers)?;
+            let answer = talk.send(say, &plug, &self.refusals, &pagers)?;
             // Only the order itself must be confirmed, not the inputs that lead to it or back.
             if say.slow && say.until.is_none() {
                 self.refusals.check_order(&answer.text, &plug.name, &talk.fill(say.line, &plug))?;
@@ -173,31 +190,44 @@ impl Lines {
     }
 }
 
-impl Dialect for Lines {
-    fn start(&self, talk: &mut Talk<'_, '_>) -> Result<(), Failure> {
-        talk.say_all(self.start, &Plug::default(), &self.refusals, &self.pagers())?;
+impl ConsoleDialect for LineDialect {
+    fn start(&self, talk: &mut ConsoleDialogue<'_, '_>) -> Result<(), AgentFailure> {
+        talk.send_all(self.start, &ConsolePlug::default(), &self.refusals, &self.pagers())?;
         Ok(())
     }
 
-    fn power(&self, talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<PowerState, Failure> {
+    fn power(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+    ) -> Result<PowerState, AgentFailure> {
         Ok(self.row(talk, plug)?.state)
     }
 
-    fn set(&self, talk: &mut Talk<'_, '_>, plug: &Plug, wanted: Wanted) -> Result<(), Failure> {
+    fn set(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
         let says = match wanted {
-            Wanted::On => self.on,
-            Wanted::Off => self.off,
+            WantedState::On => self.on,
+            WantedState::Off => self.off,
         };
         self.order(talk, says, plug)
     }
 
-    fn cycle(&self, talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<(), Failure> {
+    fn cycle(&self, talk: &mut ConsoleDialogue<'_, '_>, plug: &ConsolePlug) -> Result<(), AgentFailure> {
         self.order(talk, self.cycle.ok_or_else(no_such_order)?, plug)
     }
 
-    fn list(&self, talk: &mut Talk<'_, '_>, states: bool) -> Result<Option<Vec<Outlet>>, Failure> {
+    fn list(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        states: bool,
+    ) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
         let Some(list) = &self.list else { return Ok(None) };
-        let answer = self.ask(talk, list, &Plug::default())?;
+        let answer = self.ask(talk, list, &ConsolePlug::default())?;
         let mut outlets = list.rows.read(&answer).outlets();
         if states && !list.rows.row.contains("<state>") {
             self.ask_each(talk, &mut outlets)?;

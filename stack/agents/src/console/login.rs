@@ -8,15 +8,15 @@ use std::time::Duration;
 use fencelab_link::Way;
 
 use super::{
-    kind::{Kind, Login},
-    pattern::{Ending, has},
-    settings::Settings,
-    terminal::{Expected, Repeats, Terminal},
+    kind::{ConsoleKind, LoginMethod},
+    pattern::{OutputEnding, contains_pattern},
+    settings::ConsoleSettings,
+    terminal::{ExpectedOutput, RepeatablePrompts, Terminal},
     text::one_line,
 };
 use crate::{
-    context::Context,
-    failure::{Failure, Step},
+    context::RunContext,
+    failure::{AgentFailure, FailedStep},
 };
 
 /// A line that asks for the user's name.
@@ -44,25 +44,25 @@ const NETIO_REPLY: &str = r"(?:^|\n)\d{3} [^\n]*\n+";
 /// Logs in, and returns all output of the device up to its first prompt.
 pub(crate) fn log_in(
     terminal: &mut Terminal,
-    context: &mut Context<'_>,
-    kind: &Kind,
-    settings: &Settings,
+    context: &mut RunContext<'_>,
+    kind: &ConsoleKind,
+    settings: &ConsoleSettings,
     until: Duration,
-) -> Result<String, Failure> {
+) -> Result<String, AgentFailure> {
     match kind.login {
-        Login::Asked => {
+        LoginMethod::Asked => {
             let left_over = settings.way.is_line() && settings.user.is_some();
-            Asked { terminal, settings, names: 0, passwords: 0, left_over, shown: String::new() }
+            InteractiveLogin { terminal, settings, names: 0, passwords: 0, left_over, shown: String::new() }
                 .run(context, until)
         }
-        Login::Netio => netio(terminal, context, settings, until),
+        LoginMethod::Netio => log_in_to_netio(terminal, context, settings, until),
     }
 }
 
 /// The state of a login in which the device asks for the name and the password.
-struct Asked<'l> {
+struct InteractiveLogin<'l> {
     terminal: &'l mut Terminal,
-    settings: &'l Settings,
+    settings: &'l ConsoleSettings,
     names: u32,
     passwords: u32,
     /// Whether a question for a password may belong to a login that somebody else began on the serial line.
@@ -70,23 +70,23 @@ struct Asked<'l> {
     shown: String,
 }
 
-impl Asked<'_> {
-    fn run(mut self, context: &mut Context<'_>, until: Duration) -> Result<String, Failure> {
+impl InteractiveLogin<'_> {
+    fn run(mut self, context: &mut RunContext<'_>, until: Duration) -> Result<String, AgentFailure> {
         loop {
             let mut endings = self.questions().to_vec();
-            endings.push(Ending::settled(REFUSED_AT_END));
+            endings.push(OutputEnding::before_silence(REFUSED_AT_END));
             endings.extend(self.settings.prompts.iter().cloned());
             // A device that asks for the user's name would take an empty line as the name.
-            let repeats = match self.may_be_in() || self.settings.user.is_none() {
-                true => Repeats::Any,
-                false => Repeats::Never,
+            let repeats = match self.may_be_logged_in() || self.settings.user.is_none() {
+                true => RepeatablePrompts::Any,
+                false => RepeatablePrompts::Never,
             };
-            let expected = Expected { endings: &endings, pagers: &[], repeats };
-            let heard = self.terminal.listen(context, None, &expected, until);
+            let expected = ExpectedOutput { endings: &endings, pagers: &[], repeats };
+            let heard = self.terminal.read_answer(context, None, &expected, until);
             let answer = match heard {
                 // Some devices hang up after a refusal, and others fall silent.
-                Err(_) if self.passwords > 0 && has(REFUSED, &self.terminal.unanswered()) => {
-                    return Err(self.refused(&self.terminal.unanswered(), ""));
+                Err(_) if self.passwords > 0 && contains_pattern(REFUSED, &self.terminal.unanswered()) => {
+                    return Err(self.refusal(&self.terminal.unanswered(), ""));
                 }
                 heard => heard?,
             };
@@ -95,13 +95,13 @@ impl Asked<'_> {
             self.shown.push_str(&answer.end);
             let last_line = self.shown.lines().last().unwrap_or_default();
             match answer.ending {
-                0 if has(LAST_LOGIN, last_line) => {}
-                0 => self.name(context, &answer.text)?,
-                1 => self.password(context, &answer.text)?,
-                2 if self.passwords > 0 => return Err(self.refused(&answer.text, &answer.end)),
+                0 if contains_pattern(LAST_LOGIN, last_line) => {}
+                0 => self.send_name(context, &answer.text)?,
+                1 => self.send_password(context, &answer.text)?,
+                2 if self.passwords > 0 => return Err(self.refusal(&answer.text, &answer.end)),
                 2 => {}
                 _ => {
-                    self.terminal.know_prompt(&answer);
+                    self.terminal.remember_prompt(&answer);
                     return Ok(self.shown);
                 }
             }
@@ -111,20 +111,27 @@ impl Asked<'_> {
     /// Returns the questions for the name and the password. A greeting may contain `User : lab`, too. If the
     /// user may already be logged in, a question therefore counts only if silence follows it. Otherwise the
     /// reply would be typed as a command.
-    fn questions(&self) -> [Ending; 2] {
-        [USER, PASSWORD].map(if self.may_be_in() { Ending::settled } else { Ending::telling })
+    fn questions(&self) -> [OutputEnding; 2] {
+        [USER, PASSWORD].map(if self.may_be_logged_in() {
+            OutputEnding::before_silence
+        } else {
+            OutputEnding::distinctive
+        })
     }
 
-    fn may_be_in(&self) -> bool {
+    fn may_be_logged_in(&self) -> bool {
         self.passwords > 0 || matches!(self.settings.way, Way::Ssh(_))
     }
 
-    fn name(&mut self, context: &mut Context<'_>, text: &str) -> Result<(), Failure> {
+    fn send_name(&mut self, context: &mut RunContext<'_>, text: &str) -> Result<(), AgentFailure> {
         let Some(user) = &self.settings.user else {
             return Err(lasting("the device asks for a user name, and none is given (username, -l)"));
         };
-        if self.passwords > 0 && has(REFUSED, text) || self.passwords >= TRIES || self.names > TRIES {
-            return Err(self.refused(text, ""));
+        if self.passwords > 0 && contains_pattern(REFUSED, text)
+            || self.passwords >= TRIES
+            || self.names > TRIES
+        {
+            return Err(self.refusal(text, ""));
         }
         // A device that asks again without a refusal may need another line ending.
         if self.passwords > 0 {
@@ -134,41 +141,41 @@ impl Asked<'_> {
         }
         self.names += 1;
         context.debug(&format!("{} is told the user name", self.terminal.target));
-        self.terminal.say_raw(&format!("{user}{}", self.terminal.eol))
+        self.terminal.send_raw(&format!("{user}{}", self.terminal.eol))
     }
 
-    fn password(&mut self, context: &mut Context<'_>, text: &str) -> Result<(), Failure> {
+    fn send_password(&mut self, context: &mut RunContext<'_>, text: &str) -> Result<(), AgentFailure> {
         let Some(password) = &self.settings.password else {
             return Err(lasting("the device asks for a password, and none is given (password, -p)"));
         };
-        if self.passwords > 0 && has(REFUSED, text) || self.passwords >= TRIES {
-            return Err(self.refused(text, ""));
+        if self.passwords > 0 && contains_pattern(REFUSED, text) || self.passwords >= TRIES {
+            return Err(self.refusal(text, ""));
         }
         if self.names == 0 && std::mem::take(&mut self.left_over) {
-            return self.terminal.say_raw(self.terminal.eol);
+            return self.terminal.send_raw(self.terminal.eol);
         }
         self.passwords += 1;
         context.debug(&format!("{} is told the password", self.terminal.target));
         let password = String::from_utf8_lossy(password.expose()).into_owned();
-        self.terminal.say_raw(&format!("{password}{}", self.terminal.eol))
+        self.terminal.send_raw(&format!("{password}{}", self.terminal.eol))
     }
 
-    fn refused(&self, text: &str, end: &str) -> Failure {
+    fn refusal(&self, text: &str, end: &str) -> AgentFailure {
         let target = &self.terminal.target;
         let said = format!("{text}{end}");
-        let said = said.lines().rfind(|line| has(REFUSED, line)).map(one_line);
+        let said = said.lines().rfind(|line| contains_pattern(REFUSED, line)).map(one_line);
         let said = said.map(|line| format!(": it says {line:?}")).unwrap_or_default();
         lasting(format!("{target} does not let the user in{said}"))
     }
 }
 
 /// Logs in to a NETIO-230, which takes the name and the password in one line (Koukaam's manual, "KSHELL").
-fn netio(
+fn log_in_to_netio(
     terminal: &mut Terminal,
-    context: &mut Context<'_>,
-    settings: &Settings,
+    context: &mut RunContext<'_>,
+    settings: &ConsoleSettings,
     until: Duration,
-) -> Result<String, Failure> {
+) -> Result<String, AgentFailure> {
     let user = settings.user.clone().unwrap_or_default();
     let password =
         settings.password.as_ref().map(|password| String::from_utf8_lossy(password.expose()).into_owned());
@@ -179,18 +186,18 @@ fn netio(
         ));
     }
     let mut listen = |terminal: &mut Terminal, pattern: &str| {
-        let endings = [Ending::telling(pattern)];
-        terminal.listen(
+        let endings = [OutputEnding::distinctive(pattern)];
+        terminal.read_answer(
             context,
             None,
-            &Expected { endings: &endings, pagers: &[], repeats: Repeats::Never },
+            &ExpectedOutput { endings: &endings, pagers: &[], repeats: RepeatablePrompts::Never },
             until,
         )
     };
     let greeting = listen(terminal, NETIO_GREETING)?;
-    terminal.say_raw(&format!("login {user} {password}{}", terminal.eol))?;
+    terminal.send_raw(&format!("login {user} {password}{}", terminal.eol))?;
     let reply = listen(terminal, NETIO_REPLY)?.text;
-    if !has(r"(?:^|\n)250 ", &reply) {
+    if !contains_pattern(r"(?:^|\n)250 ", &reply) {
         let reply = reply.lines().map(one_line).rfind(|line| !line.is_empty() && !line.contains(&password));
         return Err(lasting(format!(
             "{} does not let the user in: it says {:?}",
@@ -201,6 +208,6 @@ fn netio(
     Ok(greeting.text)
 }
 
-fn lasting(seen: impl Into<String>) -> Failure {
-    Failure::lasting(Step::Login, seen)
+fn lasting(seen: impl Into<String>) -> AgentFailure {
+    AgentFailure::permanent(FailedStep::Login, seen)
 }

@@ -25,7 +25,7 @@ pub(crate) fn regex(pattern: &'static str) -> Arc<Regex> {
 }
 
 /// Compiles a pattern of a dialect that must match a whole line.
-pub(crate) fn whole(pattern: &'static str) -> Arc<Regex> {
+pub(crate) fn whole_line_regex(pattern: &'static str) -> Arc<Regex> {
     compiled(pattern, true)
 }
 
@@ -42,7 +42,7 @@ fn compiled(pattern: &'static str, whole: bool) -> Arc<Regex> {
 }
 
 /// Returns whether a pattern of a dialect matches anywhere in a text.
-pub(crate) fn has(pattern: &'static str, text: &str) -> bool {
+pub(crate) fn contains_pattern(pattern: &'static str, text: &str) -> bool {
     regex(pattern).is_match(text)
 }
 
@@ -54,14 +54,14 @@ pub(crate) fn line_with<'t>(pattern: &'static str, text: &'t str) -> Option<&'t 
 
 /// A pattern that marks the end of a device's output, such as a prompt. Blanks may follow it.
 #[derive(Clone, Debug)]
-pub(crate) struct Ending {
+pub(crate) struct OutputEnding {
     regex: Arc<Regex>,
-    pub(crate) proof: Proof,
+    pub(crate) proof: EndingProof,
 }
 
 /// The evidence that an ending really ends the output, and is not similar text inside an answer.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Proof {
+pub(crate) enum EndingProof {
     /// The pattern is so distinctive that it needs no further evidence.
     Telling,
     /// It is a prompt, which the device repeats after an empty line.
@@ -70,19 +70,19 @@ pub(crate) enum Proof {
     Silence,
 }
 
-impl Ending {
+impl OutputEnding {
     /// Parses an ending that a user wrote as a regular expression of Python.
     ///
     /// # Errors
     /// If the expression is invalid, with the reason.
-    pub(crate) fn of_user(pattern: &str) -> Result<Self, String> {
+    pub(crate) fn parse_python(pattern: &str) -> Result<Self, String> {
         let pattern = from_python(pattern);
         let regex = compile(&format!("(?:{pattern})[ ]*\\z"))
             .map_err(|_| "it is no regular expression that is understood here".to_owned())?;
         if regex.is_match("") {
             return Err("it matches nothing at all".to_owned());
         }
-        Ok(Self { regex: Arc::new(regex), proof: Proof::Repetition })
+        Ok(Self { regex: Arc::new(regex), proof: EndingProof::Repetition })
     }
 
     /// Returns the ending for the usual prompt of a dialect.
@@ -99,17 +99,17 @@ impl Ending {
             });
             regex
         });
-        Self { regex, proof: Proof::Repetition }
+        Self { regex, proof: EndingProof::Repetition }
     }
 
     /// Returns a distinctive ending, which needs no further evidence.
-    pub(crate) fn telling(pattern: &str) -> Self {
-        Self { proof: Proof::Telling, ..Self::prompt(pattern) }
+    pub(crate) fn distinctive(pattern: &str) -> Self {
+        Self { proof: EndingProof::Telling, ..Self::prompt(pattern) }
     }
 
     /// Returns an ending that is not a prompt, and counts only if silence follows it.
-    pub(crate) fn settled(pattern: &str) -> Self {
-        Self { proof: Proof::Silence, ..Self::prompt(pattern) }
+    pub(crate) fn before_silence(pattern: &str) -> Self {
+        Self { proof: EndingProof::Silence, ..Self::prompt(pattern) }
     }
 
     /// Returns the position at which the ending begins, if the text ends with it.
@@ -168,13 +168,13 @@ mod tests {
             (r".*\[My PDU\] #", "[My PDU] # "),
             ("]", "host]"),
         ] {
-            assert!(Ending::of_user(pattern).unwrap().start(text).is_some(), "{pattern}");
+            assert!(OutputEnding::parse_python(pattern).unwrap().start(text).is_some(), "{pattern}");
         }
     }
 
     #[test]
     fn the_end_is_the_end() {
-        let ending = Ending::prompt("apc>");
+        let ending = OutputEnding::prompt("apc>");
         assert_eq!(ending.start("1: x: On\napc> "), Some(9));
         assert_eq!(ending.start("apc> more"), None);
         assert_eq!(ending.start("apc>\n"), None);
@@ -183,7 +183,7 @@ mod tests {
     #[test]
     fn what_is_no_prompt_is_said_before_any_contact() {
         for pattern in ["(", "", "a*", "x{1000}{1000}{1000}", "(?<!a)b"] {
-            assert!(Ending::of_user(pattern).is_err(), "{pattern}");
+            assert!(OutputEnding::parse_python(pattern).is_err(), "{pattern}");
         }
     }
 

@@ -1,10 +1,10 @@
 //! Checks and quotes the names of plugs before they go into a command.
 
-use crate::failure::{Failure, Step};
+use crate::failure::{AgentFailure, FailedStep};
 
 /// The form that the plugs of a dialect have.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Notation {
+pub(crate) enum PlugNotation {
     /// The device has one plug, which has no name.
     Single,
     /// A number.
@@ -21,24 +21,24 @@ pub(crate) enum Notation {
     Listed,
 }
 
-impl Notation {
+impl PlugNotation {
     /// Parses a plug. If `switched` is set, it may begin with the number of a stacked device and a colon.
     ///
     /// # Errors
     /// If the plug could have another meaning in a command, or is not valid for such a device.
-    pub(crate) fn plug(self, given: &str, switched: bool) -> Result<Plug, Failure> {
+    pub(crate) fn parse_plug(self, given: &str, switched: bool) -> Result<ConsolePlug, AgentFailure> {
         let (switch, name) = match given.split_once(':') {
             Some((switch, name)) if switched => (Some(switch), name),
             _ => (None, given),
         };
         let switch = switch.map(|switch| Self::Number.write(switch)).transpose()?;
-        Ok(Plug { name: name.to_owned(), written: self.write(name)?, switch })
+        Ok(ConsolePlug { name: name.to_owned(), written: self.write(name)?, switch })
     }
 }
 
 /// A checked plug of a console.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct Plug {
+pub(crate) struct ConsolePlug {
     /// The device's name for the plug.
     pub(crate) name: String,
     /// The name as it is written in a command.
@@ -55,13 +55,13 @@ pub(crate) fn word(text: &str) -> Option<String> {
     is_word(text).then(|| text.to_owned())
 }
 
-impl Notation {
+impl PlugNotation {
     /// Returns a plug as it is written in a command.
     ///
     /// # Errors
     /// If the plug could have another meaning there, or is not valid for such a device.
-    fn write(self, plug: &str) -> Result<String, Failure> {
-        let wrong = |hint: &str| Err(Failure::lasting(Step::Options, format!("plug: {hint}")));
+    fn write(self, plug: &str) -> Result<String, AgentFailure> {
+        let wrong = |hint: &str| Err(AgentFailure::permanent(FailedStep::Options, format!("plug: {hint}")));
         if plug.chars().any(char::is_control) || plug.len() > LENGTH_MAX {
             return wrong("it may hold no control characters, and at most 255 bytes");
         }
@@ -104,42 +104,49 @@ mod tests {
 
     #[test]
     fn what_would_break_out_of_a_line_is_refused() {
-        for notation in
-            [Notation::Number, Notation::Word, Notation::Outlet, Notation::Shell, Notation::Quoted]
-        {
+        for notation in [
+            PlugNotation::Number,
+            PlugNotation::Word,
+            PlugNotation::Outlet,
+            PlugNotation::Shell,
+            PlugNotation::Quoted,
+        ] {
             for plug in ["", "1\r", "1\n2", "1\u{1b}", "-f", &"1".repeat(256)] {
                 assert!(notation.write(plug).is_err(), "{notation:?} {plug:?}");
             }
         }
         for plug in ["1,2", "1 2", "*", "all;reboot", "$(x)", "a|b", "1?", "`x`", "\"", "'", "ü"] {
-            assert!(Notation::Number.write(plug).is_err() && Notation::Word.write(plug).is_err(), "{plug}");
+            assert!(
+                PlugNotation::Number.write(plug).is_err() && PlugNotation::Word.write(plug).is_err(),
+                "{plug}"
+            );
         }
-        assert!(Notation::Number.write("all").is_err() && Notation::Word.write("ALL").is_err());
+        assert!(PlugNotation::Number.write("all").is_err() && PlugNotation::Word.write("ALL").is_err());
     }
 
     #[test]
     fn a_shell_gets_words_and_quotes() {
-        let shell = |plug| Notation::Shell.write(plug).unwrap();
+        let shell = |plug| PlugNotation::Shell.write(plug).unwrap();
         assert_eq!(shell("vm-1.lab"), "vm-1.lab");
         assert_eq!(shell("my vm"), "'my vm'");
         assert_eq!(shell("a'; reboot; '"), r"'a'\''; reboot; '\'''");
-        let quoted = |plug| Notation::Quoted.write(plug).unwrap();
+        let quoted = |plug| PlugNotation::Quoted.write(plug).unwrap();
         assert_eq!(quoted("my vm"), "\"my vm\"");
         assert_eq!(quoted("$(reboot)"), "'$(reboot)'");
     }
 
     #[test]
     fn a_plug_may_name_its_switch() {
-        let plug = |given| Notation::Number.plug(given, true);
-        let wanted = Plug { name: "7".into(), written: "7".into(), switch: Some("2".into()) };
+        let plug = |given| PlugNotation::Number.parse_plug(given, true);
+        let wanted = ConsolePlug { name: "7".into(), written: "7".into(), switch: Some("2".into()) };
         assert_eq!(plug("2:7"), Ok(wanted));
         assert!(plug("a:7").is_err() && plug("2:").is_err() && plug("2:3:4").is_err());
-        assert!(Notation::Number.plug("2:7", false).is_err());
+        assert!(PlugNotation::Number.parse_plug("2:7", false).is_err());
     }
 
     #[test]
     fn an_outlet_by_number_is_a_path() {
-        assert_eq!(Notation::Outlet.write("7").unwrap(), "/system1/outlet7");
-        assert_eq!(Notation::Outlet.write("/system1/outlet7").unwrap(), "/system1/outlet7");
+        assert_eq!(PlugNotation::Outlet.write("7").unwrap(), "/system1/outlet7");
+        assert_eq!(PlugNotation::Outlet.write("/system1/outlet7").unwrap(), "/system1/outlet7");
     }
 }

@@ -1,26 +1,26 @@
 //! Parses power states and refusals from the answers of a console, by patterns that each dialect provides.
 
 use super::{
-    pattern::{has, line_with, whole},
-    plug::Plug,
+    pattern::{contains_pattern, line_with, whole_line_regex},
+    plug::ConsolePlug,
     text::one_line,
 };
 use crate::{
-    failure::{Failure, FailureKind, Step},
-    fence::{Outlet, PowerState},
+    failure::{AgentFailure, FailedStep, FailureKind},
+    fence::{ListedOutlet, PowerState},
 };
 
 /// A device's words for on and off. Case is ignored, and any other word is an unknown state.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Words {
+pub(crate) struct StateWords {
     pub(crate) on: &'static [&'static str],
     pub(crate) off: &'static [&'static str],
 }
 
 /// The words that most devices use.
-pub(crate) const ON_OFF: Words = Words { on: &["on"], off: &["off"] };
+pub(crate) const ON_OFF: StateWords = StateWords { on: &["on"], off: &["off"] };
 
-impl Words {
+impl StateWords {
     /// Returns the state that a word means.
     pub(crate) fn read(self, word: &str) -> PowerState {
         let word = word.trim();
@@ -38,16 +38,16 @@ impl Words {
 
 /// The way in which the group `state` of a row becomes a power state.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Judge {
+pub(crate) enum StateParser {
     /// It is looked up in the device's words.
-    Words(Words),
+    Words(StateWords),
     /// A function interprets it.
     Code(fn(&str) -> PowerState),
 }
 
 /// The format of the rows that show states in an answer.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Rows {
+pub(crate) struct RowFormat {
     /// The pattern of a whole row, without surrounding blanks. It has the group `state`, and `plug` if the
     /// row names its plug. The optional groups are `name` (an alias), `id` (the plug's name in orders) and
     /// `same` (which must equal `plug`).
@@ -62,19 +62,19 @@ pub(crate) struct Rows {
     pub(crate) names_itself: bool,
     /// Whether the plug may be given by the group `id` or `name`, too.
     pub(crate) by_name: bool,
-    pub(crate) judge: Judge,
+    pub(crate) judge: StateParser,
 }
 
-impl Rows {
+impl RowFormat {
     /// Returns a format whose rows are recognized by their pattern alone.
-    pub(crate) const fn new(row: &'static str, words: Words) -> Self {
+    pub(crate) const fn new(row: &'static str, words: StateWords) -> Self {
         Self {
             row,
             below: None,
             about: None,
             names_itself: false,
             by_name: false,
-            judge: Judge::Words(words),
+            judge: StateParser::Words(words),
         }
     }
 
@@ -99,25 +99,25 @@ impl Rows {
     }
 
     /// Sets a function that interprets the state in place of words.
-    pub(crate) const fn judged(self, judge: fn(&str) -> PowerState) -> Self {
-        Self { judge: Judge::Code(judge), ..self }
+    pub(crate) const fn with_state_parser(self, judge: fn(&str) -> PowerState) -> Self {
+        Self { judge: StateParser::Code(judge), ..self }
     }
 
     fn judge(&self, state: &str) -> PowerState {
         match self.judge {
-            Judge::Words(words) => words.read(state),
-            Judge::Code(judge) => judge(state),
+            StateParser::Words(words) => words.read(state),
+            StateParser::Code(judge) => judge(state),
         }
     }
 
     /// Parses the rows of an answer.
-    pub(crate) fn read(&self, answer: &str) -> Table {
-        let row = whole(self.row);
+    pub(crate) fn read(&self, answer: &str) -> PlugTable {
+        let row = whole_line_regex(self.row);
         let mut begun = self.below.is_none();
         let mut rows = Vec::new();
         for line in answer.lines().map(str::trim).filter(|line| !line.is_empty()) {
             if !begun {
-                begun = self.below.is_some_and(|below| has(below, line));
+                begun = self.below.is_some_and(|below| contains_pattern(below, line));
                 continue;
             }
             let Some(found) = row.captures(line) else { continue };
@@ -135,15 +135,15 @@ impl Rows {
                     one_line(line)
                 ));
             }
-            rows.push(Row { plug, name: group("name").unwrap_or_default(), id: group("id"), state });
+            rows.push(PlugRow { plug, name: group("name").unwrap_or_default(), id: group("id"), state });
         }
-        Table { rows, whole: begun, by_name: self.by_name }
+        PlugTable { rows, whole: begun, by_name: self.by_name }
     }
 
     /// Returns what an answer reports about one plug.
-    pub(crate) fn find(&self, answer: &str, plug: &Plug) -> Result<Row, Failure> {
+    pub(crate) fn find(&self, answer: &str, plug: &ConsolePlug) -> Result<PlugRow, AgentFailure> {
         if let Some(about) = self.about {
-            let about = whole(about);
+            let about = whole_line_regex(about);
             let named =
                 |line: &str| Some(about.captures(line.trim())?.name("plug")?.as_str().trim().to_owned());
             let named: Vec<String> = answer.lines().filter_map(named).collect();
@@ -155,10 +155,10 @@ impl Rows {
                         plug.name,
                         one_line(other)
                     );
-                    return Ok(Row::unknown(why));
+                    return Ok(PlugRow::unknown(why));
                 }
                 None if self.names_itself && !self.read(answer).rows.is_empty() => {
-                    return Ok(Row::unknown("the answer does not say what it is about".to_owned()));
+                    return Ok(PlugRow::unknown("the answer does not say what it is about".to_owned()));
                 }
                 _ => {}
             }
@@ -169,14 +169,14 @@ impl Rows {
 
 /// The contents of the row of one plug.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Row {
+pub(crate) struct PlugRow {
     pub(crate) plug: Option<String>,
     pub(crate) name: String,
     pub(crate) id: Option<String>,
     pub(crate) state: PowerState,
 }
 
-impl Row {
+impl PlugRow {
     fn unknown(why: String) -> Self {
         Self { plug: None, name: String::new(), id: None, state: PowerState::Unknown(why) }
     }
@@ -184,19 +184,20 @@ impl Row {
 
 /// The parsed rows of an answer.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct Table {
-    pub(crate) rows: Vec<Row>,
+pub(crate) struct PlugTable {
+    pub(crate) rows: Vec<PlugRow>,
     /// Whether the beginning of the table was seen.
     pub(crate) whole: bool,
     pub(crate) by_name: bool,
 }
 
-impl Table {
+impl PlugTable {
     /// Returns the row of a plug. A plug with two rows is unknown. A plug counts as absent only if the table
     /// has other rows.
-    pub(crate) fn find(&self, answer: &str, plug: &str) -> Result<Row, Failure> {
-        let by =
-            |is: &dyn Fn(&Row) -> bool| self.rows.iter().filter(|row| is(row)).cloned().collect::<Vec<Row>>();
+    pub(crate) fn find(&self, answer: &str, plug: &str) -> Result<PlugRow, AgentFailure> {
+        let by = |is: &dyn Fn(&PlugRow) -> bool| {
+            self.rows.iter().filter(|row| is(row)).cloned().collect::<Vec<PlugRow>>()
+        };
         let mut found = by(&|row| row.plug.as_deref().is_none_or(|own| own == plug));
         if found.is_empty() && self.by_name {
             found = by(&|row| row.id.as_deref() == Some(plug));
@@ -211,17 +212,19 @@ impl Table {
                     self.rows.iter().flat_map(|row| [row.plug.as_ref(), row.id.as_ref(), Some(&row.name)]);
                 Err(not_listed(plug, labels.flatten()))
             }
-            [] => Ok(Row::unknown(match answer.lines().map(one_line).find(|line| !line.is_empty()) {
+            [] => Ok(PlugRow::unknown(match answer.lines().map(one_line).find(|line| !line.is_empty()) {
                 Some(line) => format!("nothing in the answer tells the state; it begins with {line:?}"),
                 None => "the answer is empty".to_owned(),
             })),
-            several => Ok(Row::unknown(format!("{} rows of the answer tell a state of it", several.len()))),
+            several => {
+                Ok(PlugRow::unknown(format!("{} rows of the answer tell a state of it", several.len())))
+            }
         }
     }
 
     /// Converts the rows to a list of plugs.
-    pub(crate) fn outlets(self) -> Vec<Outlet> {
-        let outlet = |row: Row| Some(Outlet { plug: row.plug?, alias: row.name, state: row.state });
+    pub(crate) fn outlets(self) -> Vec<ListedOutlet> {
+        let outlet = |row: PlugRow| Some(ListedOutlet { plug: row.plug?, alias: row.name, state: row.state });
         self.rows.into_iter().filter_map(outlet).collect()
     }
 }
@@ -235,7 +238,7 @@ pub(crate) fn not_asked() -> PowerState {
 ///
 /// If the list has it as a name, in another case or without leading zeros, the plug exists, and `missing_as_off` must not take
 /// it for off.
-pub(crate) fn not_listed<'a>(plug: &str, mut labels: impl Iterator<Item = &'a String>) -> Failure {
+pub(crate) fn not_listed<'a>(plug: &str, mut labels: impl Iterator<Item = &'a String>) -> AgentFailure {
     let plain = |text: &str| text.trim_start_matches('0').to_lowercase();
     match labels.find(|label| !label.is_empty() && plain(label) == plain(plug)) {
         Some(label) => {
@@ -243,20 +246,24 @@ pub(crate) fn not_listed<'a>(plug: &str, mut labels: impl Iterator<Item = &'a St
                 "plug {plug}: the device lists {:?}; give the plug as `list` prints it in its first column",
                 one_line(label)
             );
-            Failure::lasting(Step::Command, seen)
+            AgentFailure::permanent(FailedStep::Command, seen)
         }
         None => absent(plug, "the device lists other plugs, and not this one"),
     }
 }
 
 /// Returns the failure for a plug that the device does not know.
-pub(crate) fn absent(plug: &str, seen: &str) -> Failure {
-    Failure { step: Step::Command, seen: format!("plug {plug}: {seen}"), kind: FailureKind::Absent }
+pub(crate) fn absent(plug: &str, seen: &str) -> AgentFailure {
+    AgentFailure {
+        step: FailedStep::Command,
+        seen: format!("plug {plug}: {seen}"),
+        kind: FailureKind::Absent,
+    }
 }
 
 /// The patterns of the lines with which a device refuses or accepts a command.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Refusals {
+pub(crate) struct RefusalPatterns {
     /// A line that refuses a command.
     pub(crate) line: Option<&'static str>,
     /// A line that says that there is no such plug.
@@ -265,7 +272,7 @@ pub(crate) struct Refusals {
     pub(crate) taken: Option<&'static str>,
 }
 
-impl Refusals {
+impl RefusalPatterns {
     /// Returns the patterns of a device that refuses with this line.
     pub(crate) const fn line(line: &'static str) -> Self {
         Self { line: Some(line), absent: None, taken: None }
@@ -282,24 +289,24 @@ impl Refusals {
     }
 
     /// Fails if an answer refuses the command.
-    pub(crate) fn check(&self, answer: &str, plug: &str, said: &str) -> Result<(), Failure> {
+    pub(crate) fn check(&self, answer: &str, plug: &str, said: &str) -> Result<(), AgentFailure> {
         if let Some(line) = self.absent.and_then(|absent| line_with(absent, answer)) {
             return Err(absent(plug, &format!("the device answers {:?}", one_line(line))));
         }
         if let Some(line) = self.line.and_then(|refused| line_with(refused, answer)) {
             let seen = format!("the device answers {:?} to {:?}", one_line(line), one_line(said));
-            return Err(Failure::lasting(Step::Command, seen));
+            return Err(AgentFailure::permanent(FailedStep::Command, seen));
         }
         Ok(())
     }
 
     /// Fails unless an answer accepts the order.
-    pub(crate) fn check_order(&self, answer: &str, plug: &str, said: &str) -> Result<(), Failure> {
+    pub(crate) fn check_order(&self, answer: &str, plug: &str, said: &str) -> Result<(), AgentFailure> {
         self.check(answer, plug, said)?;
         match self.taken {
             Some(taken) if line_with(taken, answer).is_none() => {
                 let seen = format!("the device does not confirm {:?}", one_line(said));
-                Err(Failure::passing(Step::Command, seen))
+                Err(AgentFailure::transient(FailedStep::Command, seen))
             }
             _ => Ok(()),
         }
@@ -310,11 +317,11 @@ impl Refusals {
 mod tests {
     use super::*;
 
-    fn plug(name: &str) -> Plug {
-        Plug { name: name.to_owned(), written: format!("/system1/outlet{name}"), switch: None }
+    fn plug(name: &str) -> ConsolePlug {
+        ConsolePlug { name: name.to_owned(), written: format!("/system1/outlet{name}"), switch: None }
     }
 
-    const ROWS: Rows = Rows::new(r"(?P<plug>\d+): (?P<name>.*): (?P<state>\S+)", ON_OFF);
+    const ROWS: RowFormat = RowFormat::new(r"(?P<plug>\d+): (?P<name>.*): (?P<state>\S+)", ON_OFF);
     const ANSWER: &str =
         "\nE000: Success\n 1: web: On\n 11: db: Off\n 12: odd: Wait\n 13: a: On\n 13: b: Off\n";
 
@@ -342,7 +349,7 @@ mod tests {
 
     #[test]
     fn a_table_begins_where_it_begins() {
-        let rows = Rows::new(r"(?P<plug>\S+)\s+(?P<state>\S+)", ON_OFF).below("^NAME +STATE$");
+        let rows = RowFormat::new(r"(?P<plug>\S+)\s+(?P<state>\S+)", ON_OFF).below("^NAME +STATE$");
         let answer = "b off\nNAME STATE\na on\n";
         assert_eq!(rows.find(answer, &plug("a")).unwrap().state, PowerState::On);
         assert_eq!(rows.find(answer, &plug("b")).unwrap_err().kind, FailureKind::Absent);
@@ -355,14 +362,15 @@ mod tests {
 
     #[test]
     fn an_answer_about_another_plug_is_none() {
-        let rows = Rows::new(r"Power: (?P<state>\S+)", ON_OFF).about(r"Blade #(?P<plug>\d+) Status.*");
+        let rows = RowFormat::new(r"Power: (?P<state>\S+)", ON_OFF).about(r"Blade #(?P<plug>\d+) Status.*");
         assert_eq!(rows.find("Blade #3 Status\nPower: Off", &plug("3")).unwrap().state, PowerState::Off);
         assert!(matches!(
             rows.find("Blade #3 Status\nPower: Off", &plug("13")).unwrap().state,
             PowerState::Unknown(_)
         ));
         assert_eq!(rows.find("Power: Off", &plug("3")).unwrap().state, PowerState::Off, "it does not say");
-        let named = Rows::new(r"State: (?P<state>\S+)", ON_OFF).names_itself(r"(?:Name|UUID): (?P<plug>.*)");
+        let named =
+            RowFormat::new(r"State: (?P<state>\S+)", ON_OFF).names_itself(r"(?:Name|UUID): (?P<plug>.*)");
         assert_eq!(named.find("Name: a\nUUID: 3\nState: off", &plug("3")).unwrap().state, PowerState::Off);
         for other in ["State: off", "Name: a\nUUID: 4\nState: off"] {
             assert!(
@@ -370,19 +378,19 @@ mod tests {
                 "{other}"
             );
         }
-        let path = Rows::new(r"is (?P<state>\S+)", ON_OFF).about(r"(?P<plug>/system1/outlet\d+)");
+        let path = RowFormat::new(r"is (?P<state>\S+)", ON_OFF).about(r"(?P<plug>/system1/outlet\d+)");
         assert_eq!(path.find("/system1/outlet3\nis off", &plug("3")).unwrap().state, PowerState::Off);
-        let same = Rows::new(r"(?P<plug>\d+) (?P<same>\d+) (?P<state>\S+)", ON_OFF);
+        let same = RowFormat::new(r"(?P<plug>\d+) (?P<same>\d+) (?P<state>\S+)", ON_OFF);
         assert_eq!(same.find("4 4 off", &plug("4")).unwrap().state, PowerState::Off);
         assert!(matches!(same.find("4 5 off", &plug("4")).unwrap().state, PowerState::Unknown(_)));
     }
 
     #[test]
     fn refusals() {
-        let refusals = Refusals::line("^E1").absent("no such").taken("^E000");
+        let refusals = RefusalPatterns::line("^E1").absent("no such").taken("^E000");
         assert!(refusals.check_order("E000: Success", "1", "x").is_ok());
-        assert!(refusals.check_order("", "1", "x").unwrap_err().is_passing());
-        assert!(!refusals.check("\nE102: Parameter Error", "1", "x").unwrap_err().is_passing());
+        assert!(refusals.check_order("", "1", "x").unwrap_err().is_transient());
+        assert!(!refusals.check("\nE102: Parameter Error", "1", "x").unwrap_err().is_transient());
         assert_eq!(refusals.check("no such plug", "1", "x").unwrap_err().kind, FailureKind::Absent);
     }
 }

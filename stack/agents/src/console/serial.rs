@@ -10,7 +10,7 @@ const PORT_SERVER: &str = "rfc2217://";
 
 /// Returns the transport for a serial line, and adjusts the target to it. Returns `None` if the address is
 /// not that of a serial line.
-pub(crate) fn way(target: &mut Target) -> Option<Result<Way, String>> {
+pub(crate) fn serial_transport(target: &mut Target) -> Option<Result<Way, String>> {
     let given = target.host.clone();
     let server = given.strip_prefix(PORT_SERVER);
     if server.is_none() && !target.is_path() {
@@ -39,9 +39,9 @@ pub(crate) fn way(target: &mut Target) -> Option<Result<Way, String>> {
 mod tests {
     use super::*;
 
-    fn told(ip: &str) -> Option<Result<(String, String), String>> {
+    fn parse_address(ip: &str) -> Option<Result<(String, String), String>> {
         let mut target = Target::new(ip, 23);
-        let way = way(&mut target)?;
+        let way = serial_transport(&mut target)?;
         Some(way.map(|way| {
             let way = match way {
                 Way::Serial(line) => format!("port {line}"),
@@ -61,12 +61,12 @@ mod tests {
             ("rfc2217://ts1:2001,115200", "ts1:2001", "server 115200,8N1"),
             ("rfc2217://[::1]:2001", "[::1]:2001", "server 9600,8N1"),
         ] {
-            assert_eq!(told(ip), Some(Ok((target.to_owned(), way.to_owned()))), "{ip}");
+            assert_eq!(parse_address(ip), Some(Ok((target.to_owned(), way.to_owned()))), "{ip}");
         }
-        assert_eq!(told("pdu1"), None);
-        assert_eq!(told("2001:db8::1"), None);
+        assert_eq!(parse_address("pdu1"), None);
+        assert_eq!(parse_address("2001:db8::1"), None);
         for ip in ["/dev/ttyUSB0,fast", "rfc2217://", "rfc2217://ts1:x", "rfc2217://ts1,9"] {
-            assert!(told(ip).is_some_and(|told| told.is_err() == (ip != "rfc2217://ts1,9")), "{ip}");
+            assert!(parse_address(ip).is_some_and(|told| told.is_err() == (ip != "rfc2217://ts1,9")), "{ip}");
         }
     }
 }

@@ -5,33 +5,33 @@ use std::time::Duration;
 use fencelab_link::Target;
 
 use super::{
-    dialect::Dialect,
-    kind::{Choice, Kind},
+    dialect::ConsoleDialect,
+    kind::{ConsoleKind, DialectChoice},
     login::log_in,
-    settings::Settings,
-    talk::Talk,
+    settings::ConsoleSettings,
+    talk::ConsoleDialogue,
     terminal::Terminal,
 };
-use crate::{context::Context, failure::Failure};
+use crate::{context::RunContext, failure::AgentFailure};
 
 /// The pause before another try, if the device is unreachable or has no free session.
 const BACK_OFF: Duration = Duration::from_millis(500);
 
 /// An open session with a console that is at its prompt.
-pub(crate) struct Session {
+pub(crate) struct ConsoleSession {
     pub(crate) terminal: Terminal,
-    pub(crate) dialect: &'static dyn Dialect,
+    pub(crate) dialect: &'static dyn ConsoleDialect,
     opening: String,
 }
 
-impl Session {
+impl ConsoleSession {
     /// Opens a session. A device that cannot be reached, or hangs up at once, is tried again while time remains.
     pub(crate) fn open(
-        context: &mut Context<'_>,
-        kind: &'static Kind,
-        settings: &Settings,
+        context: &mut RunContext<'_>,
+        kind: &'static ConsoleKind,
+        settings: &ConsoleSettings,
         target: &Target,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, AgentFailure> {
         let until = context.until(context.timing.login());
         loop {
             let failure = match Self::try_open(context, kind, settings, target, until) {
@@ -39,7 +39,7 @@ impl Session {
                 Err(failure) => failure,
             };
             let wake = context.now().saturating_add(BACK_OFF);
-            if !failure.is_passing() || wake >= until || context.cancelled() {
+            if !failure.is_transient() || wake >= until || context.is_cancelled() {
                 return Err(failure);
             }
             context.info(&format!("{failure}; trying again"));
@@ -48,22 +48,22 @@ impl Session {
     }
 
     fn try_open(
-        context: &mut Context<'_>,
-        kind: &'static Kind,
-        settings: &Settings,
+        context: &mut RunContext<'_>,
+        kind: &'static ConsoleKind,
+        settings: &ConsoleSettings,
         target: &Target,
         until: Duration,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Self, AgentFailure> {
         let mut terminal =
             Terminal::open(context, target, &settings.way, kind, settings.prompts.clone(), until)?;
         if settings.way.is_line() {
-            terminal.rouse(until)?;
+            terminal.wake_serial_line(until)?;
         }
         let opening = log_in(&mut terminal, context, kind, settings, until)?;
-        let mut talk = Talk { terminal: &mut terminal, context, settings, opening: &opening };
+        let mut talk = ConsoleDialogue { terminal: &mut terminal, context, settings, opening: &opening };
         let dialect = match kind.dialect {
-            Choice::Always(dialect) => dialect,
-            Choice::By(choose) => choose(&mut talk)?,
+            DialectChoice::Always(dialect) => dialect,
+            DialectChoice::By(choose) => choose(&mut talk)?,
         };
         dialect.start(&mut talk)?;
         Ok(Self { terminal, dialect, opening })
@@ -72,9 +72,9 @@ impl Session {
     /// Returns the handle through which a dialect sends commands.
     pub(crate) fn talk<'t, 'c>(
         &'t mut self,
-        context: &'t mut Context<'c>,
-        settings: &'t Settings,
-    ) -> Talk<'t, 'c> {
-        Talk { terminal: &mut self.terminal, context, settings, opening: &self.opening }
+        context: &'t mut RunContext<'c>,
+        settings: &'t ConsoleSettings,
+    ) -> ConsoleDialogue<'t, 'c> {
+        ConsoleDialogue { terminal: &mut self.terminal, context, settings, opening: &self.opening }
     }
 }

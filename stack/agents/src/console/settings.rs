@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use fencelab_link::{SshLogin, Target, Way};
 use fencelab_wire::Secret;
 
-use super::{kind::Kind, pattern::Ending, plug, ssh_options::SshOptions};
+use super::{kind::ConsoleKind, pattern::OutputEnding, plug, ssh_options::SshOptions};
 use crate::{
-    failure::{Failure, Step},
-    options::Values,
+    failure::{AgentFailure, FailedStep},
+    options::OptionValues,
     target::{target, target_with_port},
 };
 
@@ -22,13 +22,13 @@ const FOREIGN: [(&str, &str); 3] =
 
 /// The address, the login and the other settings of a console agent.
 #[derive(Clone, Debug)]
-pub(crate) struct Settings {
+pub(crate) struct ConsoleSettings {
     pub(crate) target: Target,
     pub(crate) way: Way,
     pub(crate) user: Option<String>,
     pub(crate) password: Option<Secret>,
     /// The prompts of the device.
-    pub(crate) prompts: Vec<Ending>,
+    pub(crate) prompts: Vec<OutputEnding>,
     /// The number of one of several stacked devices.
     pub(crate) switch: Option<String>,
     /// The version of the device, as the agent's own option gives it.
@@ -41,9 +41,9 @@ pub(crate) struct Settings {
     pub(crate) program: String,
 }
 
-impl Settings {
+impl ConsoleSettings {
     /// Returns errors and notes about the options. Scripts have not yet provided their secrets.
-    pub(crate) fn check(kind: &Kind, values: &Values) -> (Vec<String>, Vec<String>) {
+    pub(crate) fn check(kind: &ConsoleKind, values: &OptionValues) -> (Vec<String>, Vec<String>) {
         let mut wrong = Vec::new();
         let mut notes = Vec::new();
         if let Err(failure) = Self::new(kind, values) {
@@ -55,7 +55,7 @@ impl Settings {
             }
         }
         let has = |name: &str| values.text(name).is_some();
-        if kind.managed && values.filled("managed").is_none() {
+        if kind.managed && values.non_empty("managed").is_none() {
             wrong.push("the name of the managed system is needed (managed, -s)".to_owned());
         }
         if values.text("host_os") == Some("windows") {
@@ -79,15 +79,15 @@ impl Settings {
     }
 
     /// Converts the options, after scripts have provided their secrets.
-    pub(crate) fn new(kind: &Kind, values: &Values) -> Result<Self, Failure> {
-        let wrong = |seen: String| Failure::lasting(Step::Options, seen);
+    pub(crate) fn new(kind: &ConsoleKind, values: &OptionValues) -> Result<Self, AgentFailure> {
+        let wrong = |seen: String| AgentFailure::permanent(FailedStep::Options, seen);
         let ssh = kind.is_ssh(values);
         // Both protocols share one option for the port, whose default is that of telnet.
         let mut target =
             if ssh && !values.is_given("ipport") { target_with_port(values, 22) } else { target(values) };
-        let user = values.filled("username").map(str::to_owned);
+        let user = values.non_empty("username").map(str::to_owned);
         let password = values.text("password").map(Secret::from);
-        let line = super::serial::way(&mut target).transpose().map_err(&wrong)?;
+        let line = super::serial::serial_transport(&mut target).transpose().map_err(&wrong)?;
         let way = if let Some(line) = line {
             if ssh {
                 return Err(wrong("--ip: over a serial line no SSH is spoken".to_owned()));
@@ -103,7 +103,7 @@ impl Settings {
             Way::Ssh(SshLogin {
                 user: user.clone().unwrap_or_default(),
                 password: password.clone(),
-                identity: values.filled("identity_file").map(PathBuf::from),
+                identity: values.non_empty("identity_file").map(PathBuf::from),
                 command: options.command,
             })
         } else {
@@ -118,10 +118,10 @@ impl Settings {
         if password_text.chars().any(|c| matches!(c, '\r' | '\n' | '\0')) {
             return Err(wrong("--password may not hold the end of a line".to_owned()));
         }
-        let given = values.filled("command_prompt").filter(|given| Some(*given) != kind.prompt_text);
+        let given = values.non_empty("command_prompt").filter(|given| Some(*given) != kind.prompt_text);
         let prompts = match given {
             Some(pattern) => {
-                let ending = Ending::of_user(pattern);
+                let ending = OutputEnding::parse_python(pattern);
                 vec![ending.map_err(|why| wrong(format!("--command-prompt: {why}")))?]
             }
             None => kind.prompts(user.as_deref().unwrap_or("username")),
@@ -132,11 +132,11 @@ impl Settings {
         };
         // The HMC itself writes type, model and serial number with an asterisk between them.
         let managed = values
-            .filled("managed")
+            .non_empty("managed")
             .map(|text| word("managed", &text.replace('*', "-")).map(|_| text.to_owned()));
         let managed = managed.transpose()?;
         let sudo = match values.flag("use_sudo") {
-            true => format!("{} ", word("sudo-path", values.filled("sudo_path").unwrap_or("sudo"))?),
+            true => format!("{} ", word("sudo-path", values.non_empty("sudo_path").unwrap_or("sudo"))?),
             false => String::new(),
         };
         Ok(Self {
@@ -145,10 +145,10 @@ impl Settings {
             user,
             password,
             prompts,
-            switch: values.filled("switch").map(|switch| word("switch", switch)).transpose()?,
+            switch: values.non_empty("switch").map(|switch| word("switch", switch)).transpose()?,
             version: ["drac_version", "hmc_version"]
                 .iter()
-                .find_map(|name| values.filled(name))
+                .find_map(|name| values.non_empty(name))
                 .map(str::to_owned),
             managed: managed.unwrap_or_default(),
             sudo,
@@ -158,8 +158,8 @@ impl Settings {
 }
 
 /// Returns the path of `VBoxManage` on the host, from the options or by the host's operating system.
-fn program(values: &Values) -> Option<&str> {
-    let given = values.filled("vboxmanage_path")?;
+fn program(values: &OptionValues) -> Option<&str> {
+    let given = values.non_empty("vboxmanage_path")?;
     match values.text("host_os") {
         Some("macos") if given == "VBoxManage" => {
             Some("/Applications/VirtualBox.app/Contents/MacOS/VBoxManage")
@@ -169,8 +169,8 @@ fn program(values: &Values) -> Option<&str> {
 }
 
 /// Returns the plugs that the options name, split as for the action.
-fn plugs(values: &Values) -> impl Iterator<Item = &str> {
-    let separator = values.filled("plug_separator").unwrap_or(",");
-    let text = values.filled("plug").unwrap_or_default();
+fn plugs(values: &OptionValues) -> impl Iterator<Item = &str> {
+    let separator = values.non_empty("plug_separator").unwrap_or(",");
+    let text = values.non_empty("plug").unwrap_or_default();
     text.split(separator).map(str::trim).filter(|plug| !plug.is_empty())
 }

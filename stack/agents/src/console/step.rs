@@ -3,9 +3,9 @@
 /// One input for a console, and the output that must follow it.
 ///
 /// The input may contain `{plug}`, which becomes the plug in the dialect's notation, and the other
-/// placeholders that [`Talk`](super::talk::Talk) fills in.
+/// placeholders that [`Talk`](super::talk::ConsoleDialogue) fills in.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Say {
+pub(crate) struct ConsoleInput {
     /// The line.
     pub(crate) line: &'static str,
     /// Whether the input is sent without a line ending, as the keys of some menus are.
@@ -22,7 +22,7 @@ pub(crate) struct Say {
     pub(crate) slow: bool,
 }
 
-impl Say {
+impl ConsoleInput {
     /// Returns a line after which the device prompts again.
     pub(crate) const fn line(line: &'static str) -> Self {
         Self {

@@ -1,50 +1,52 @@
 //! Sends the inputs of a dialect to a console after the login.
 
 use super::{
-    pattern::Ending,
-    plug::Plug,
-    reading::Refusals,
-    settings::Settings,
-    step::Say,
-    terminal::{Answer, Expected, Pager, Repeats, Terminal},
+    pattern::OutputEnding,
+    plug::ConsolePlug,
+    reading::RefusalPatterns,
+    settings::ConsoleSettings,
+    step::ConsoleInput,
+    terminal::{ConsoleAnswer, ExpectedOutput, PagerPrompt, RepeatablePrompts, Terminal},
     text::one_line,
 };
 use crate::{
-    context::Context,
-    failure::{Failure, Step},
+    context::RunContext,
+    failure::{AgentFailure, FailedStep},
 };
 
 /// The handle through which a dialect talks to a console: the terminal, the settings and the context of the
 /// run.
-pub(crate) struct Talk<'t, 'c> {
+pub(crate) struct ConsoleDialogue<'t, 'c> {
     pub(crate) terminal: &'t mut Terminal,
-    pub(crate) context: &'t mut Context<'c>,
-    pub(crate) settings: &'t Settings,
+    pub(crate) context: &'t mut RunContext<'c>,
+    pub(crate) settings: &'t ConsoleSettings,
     /// The output of the device from the connection to its first prompt.
     pub(crate) opening: &'t str,
 }
 
-impl Talk<'_, '_> {
+impl ConsoleDialogue<'_, '_> {
     /// Sends one input, and returns the answer.
-    pub(crate) fn say(
+    pub(crate) fn send(
         &mut self,
-        say: &Say,
-        plug: &Plug,
-        refusals: &Refusals,
-        pagers: &[Pager],
-    ) -> Result<Answer, Failure> {
+        say: &ConsoleInput,
+        plug: &ConsolePlug,
+        refusals: &RefusalPatterns,
+        pagers: &[PagerPrompt],
+    ) -> Result<ConsoleAnswer, AgentFailure> {
         let mut line = self.fill(say.line, plug);
-        let expected_first =
-            say.until.map(|pattern| Ending::telling(&pattern.replace("{plug}", &regex::escape(&plug.name))));
+        let expected_first = say
+            .until
+            .map(|pattern| OutputEnding::distinctive(&pattern.replace("{plug}", &regex::escape(&plug.name))));
         let mut otherwise = say.otherwise;
         loop {
-            let endings: Vec<Ending> = expected_first.iter().chain(&self.terminal.prompts).cloned().collect();
+            let endings: Vec<OutputEnding> =
+                expected_first.iter().chain(&self.terminal.prompts).cloned().collect();
             let repeats = match (say.bare || say.slow, say.new_prompt) {
-                (true, _) => Repeats::Never,
-                (false, true) => Repeats::Any,
-                (false, false) => Repeats::Known,
+                (true, _) => RepeatablePrompts::Never,
+                (false, true) => RepeatablePrompts::Any,
+                (false, false) => RepeatablePrompts::Known,
             };
-            let expected = Expected { endings: &endings, pagers, repeats };
+            let expected = ExpectedOutput { endings: &endings, pagers, repeats };
             let answer = self.exchange(&line, say.bare, say.slow, &expected)?;
             // The prompt came instead of the expected output.
             if expected_first.is_some() && answer.ending > 0 {
@@ -58,13 +60,13 @@ impl Talk<'_, '_> {
                     one_line(&answer.text),
                     one_line(&line)
                 );
-                return Err(Failure::lasting(Step::Command, seen));
+                return Err(AgentFailure::permanent(FailedStep::Command, seen));
             }
             if !say.may_fail {
                 refusals.check(&answer.text, &plug.name, &line)?;
             }
             if say.new_prompt {
-                self.terminal.know_prompt(&answer);
+                self.terminal.remember_prompt(&answer);
                 // From now on, only the prompt that the agent has set counts.
                 if let Some(own) = &expected_first {
                     self.terminal.prompts = vec![own.clone()];
@@ -75,16 +77,16 @@ impl Talk<'_, '_> {
     }
 
     /// Sends several inputs in order, and returns the answer to the last one.
-    pub(crate) fn say_all(
+    pub(crate) fn send_all(
         &mut self,
-        says: &[Say],
-        plug: &Plug,
-        refusals: &Refusals,
-        pagers: &[Pager],
-    ) -> Result<Answer, Failure> {
-        let mut last = Answer::default();
+        says: &[ConsoleInput],
+        plug: &ConsolePlug,
+        refusals: &RefusalPatterns,
+        pagers: &[PagerPrompt],
+    ) -> Result<ConsoleAnswer, AgentFailure> {
+        let mut last = ConsoleAnswer::default();
         for say in says {
-            last = self.say(say, plug, refusals, pagers)?;
+            last = self.send(say, plug, refusals, pagers)?;
         }
         Ok(last)
     }
@@ -95,14 +97,14 @@ impl Talk<'_, '_> {
         line: &str,
         bare: bool,
         slow: bool,
-        expected: &Expected<'_>,
-    ) -> Result<Answer, Failure> {
+        expected: &ExpectedOutput<'_>,
+    ) -> Result<ConsoleAnswer, AgentFailure> {
         let timing = self.context.timing;
         let until = self.context.until(if slow { timing.order() } else { timing.shell() });
         self.context.debug(&format!("{} is told {:?}", self.terminal.target, one_line(line)));
         let answer = if bare {
-            self.terminal.say_raw(line)?;
-            self.terminal.listen(self.context, None, expected, until)?
+            self.terminal.send_raw(line)?;
+            self.terminal.read_answer(self.context, None, expected, until)?
         } else {
             self.terminal.ask(self.context, line, expected, until)?
         };
@@ -111,14 +113,14 @@ impl Talk<'_, '_> {
     }
 
     /// Sends a line as it is, and returns the output before the next prompt.
-    pub(crate) fn line(&mut self, line: &str) -> Result<String, Failure> {
+    pub(crate) fn send_line(&mut self, line: &str) -> Result<String, AgentFailure> {
         let endings = self.terminal.prompts.clone();
-        let expected = Expected { endings: &endings, pagers: &[], repeats: Repeats::Known };
+        let expected = ExpectedOutput { endings: &endings, pagers: &[], repeats: RepeatablePrompts::Known };
         Ok(self.exchange(line, false, false, &expected)?.text)
     }
 
     /// Fills in the placeholders of a line.
-    pub(crate) fn fill(&self, line: &str, plug: &Plug) -> String {
+    pub(crate) fn fill(&self, line: &str, plug: &ConsolePlug) -> String {
         let settings = self.settings;
         line.replace("{managed}", &settings.managed)
             .replace("{sudo}", &settings.sudo)

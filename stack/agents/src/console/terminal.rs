@@ -18,13 +18,13 @@ use std::time::Duration;
 use fencelab_link::{Heard, Stream, Target, Way};
 
 use super::{
-    kind::Kind,
-    pattern::{Ending, Proof},
-    text::{Text, one_line},
+    kind::ConsoleKind,
+    pattern::{EndingProof, OutputEnding},
+    text::{ScreenText, one_line},
 };
 use crate::{
-    context::Context,
-    failure::{Failure, Step, unreachable},
+    context::RunContext,
+    failure::{AgentFailure, FailedStep, link_failure},
 };
 
 /// The maximum size of the output before a prompt, in bytes.
@@ -34,7 +34,7 @@ const ANSWER_MAX: usize = 1 << 20;
 const TAIL: usize = 512;
 
 /// The length in characters from which a prompt is unlikely to appear alone on a line of an answer.
-const TELLING: usize = 3;
+const DISTINCTIVE_LENGTH: usize = 3;
 
 /// The silence that must follow a short known prompt.
 const SHORT_SETTLING: Duration = Duration::from_millis(100);
@@ -44,17 +44,17 @@ const SHORT_SETTLING: Duration = Duration::from_millis(100);
 const LONG_SETTLING: Duration = Duration::from_millis(500);
 
 /// The patterns by which the end of an answer is recognized.
-pub(crate) struct Expected<'e> {
+pub(crate) struct ExpectedOutput<'e> {
     /// The possible endings of the output.
-    pub(crate) endings: &'e [Ending],
+    pub(crate) endings: &'e [OutputEnding],
     /// The questions that may interrupt the output, with their replies.
-    pub(crate) pagers: &'e [Pager],
-    pub(crate) repeats: Repeats,
+    pub(crate) pagers: &'e [PagerPrompt],
+    pub(crate) repeats: RepeatablePrompts,
 }
 
 /// The prompts that may safely be confirmed with an empty line.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Repeats {
+pub(crate) enum RepeatablePrompts {
     /// None, because the device could take the line as an answer.
     Never,
     /// Only the known prompt.
@@ -64,8 +64,8 @@ pub(crate) enum Repeats {
 }
 
 /// A question that interrupts the output, such as whether to show the next page.
-pub(crate) struct Pager {
-    pub(crate) ending: Ending,
+pub(crate) struct PagerPrompt {
+    pub(crate) ending: OutputEnding,
     /// The reply, which is sent unchanged.
     pub(crate) say: &'static str,
 }
@@ -75,7 +75,7 @@ const PAGES_MAX: u32 = 200;
 
 /// A device's complete answer to one input.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(crate) struct Answer {
+pub(crate) struct ConsoleAnswer {
     /// The text between the echo and the ending.
     pub(crate) text: String,
     /// The text of the ending. The next fields have its whole line and its index among the expected endings.
@@ -90,7 +90,7 @@ pub(crate) struct Terminal {
     pub(crate) target: Target,
     /// The line ending that is sent.
     pub(crate) eol: &'static str,
-    text: Text,
+    text: ScreenText,
     /// Whether the device echoes, once that is known.
     echoes: Option<bool>,
     /// The exact prompt, once it is known.
@@ -98,7 +98,7 @@ pub(crate) struct Terminal {
     /// Whether a requested repetition of the prompt is still outstanding.
     owed: bool,
     /// The patterns of the prompts.
-    pub(crate) prompts: Vec<Ending>,
+    pub(crate) prompts: Vec<OutputEnding>,
     /// Whether an empty line makes the device repeat its prompt. In a menu, it could select an entry.
     repeats: bool,
 }
@@ -106,19 +106,19 @@ pub(crate) struct Terminal {
 impl Terminal {
     /// Opens the connection, without sending anything.
     pub(crate) fn open(
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         target: &Target,
         way: &Way,
-        kind: &Kind,
-        prompts: Vec<Ending>,
+        kind: &ConsoleKind,
+        prompts: Vec<OutputEnding>,
         until: Duration,
-    ) -> Result<Self, Failure> {
-        let stream = context.stream(target, way, until).map_err(|error| unreachable(&error))?;
+    ) -> Result<Self, AgentFailure> {
+        let stream = context.stream(target, way, until).map_err(|error| link_failure(&error))?;
         Ok(Self {
             stream,
             target: target.clone(),
             eol: kind.eol,
-            text: Text::default(),
+            text: ScreenText::default(),
             echoes: None,
             prompt: None,
             owed: false,
@@ -133,31 +133,31 @@ impl Terminal {
     }
 
     /// Returns whether the device echoes, which ties each answer to its command.
-    pub(crate) fn is_sure(&self) -> bool {
+    pub(crate) fn has_echo(&self) -> bool {
         self.echoes == Some(true)
     }
 
     /// Keeps the last line of an answer as the exact prompt.
-    pub(crate) fn know_prompt(&mut self, answer: &Answer) {
+    pub(crate) fn remember_prompt(&mut self, answer: &ConsoleAnswer) {
         let prompt = answer.line.trim();
         self.prompt = Some(prompt.to_owned()).filter(|prompt| !prompt.is_empty());
     }
 
     /// Discards earlier output, and sends bytes for which no echo is expected.
-    pub(crate) fn say_raw(&mut self, bytes: &str) -> Result<(), Failure> {
-        self.hear_the_rest()?;
+    pub(crate) fn send_raw(&mut self, bytes: &str) -> Result<(), AgentFailure> {
+        self.discard_output()?;
         self.send(bytes)
     }
 
     /// Wakes a device on a serial line, and reads its output. Partly typed input is erased first, so that
     /// Enter runs no command.
-    pub(crate) fn rouse(&mut self, until: Duration) -> Result<(), Failure> {
+    pub(crate) fn wake_serial_line(&mut self, until: Duration) -> Result<(), AgentFailure> {
         // Enter is CR here. Telnet's CR LF would count as two lines.
         self.eol = "\r";
         self.send("\x15\r")?;
         loop {
             let quiet = self.stream.now().saturating_add(LONG_SETTLING).min(until);
-            match self.hear(quiet)? {
+            match self.receive(quiet)? {
                 Heard::Bytes(bytes) => self.text.push(&bytes),
                 Heard::Silence => return Ok(()),
                 Heard::End => return Err(self.failure(None, "has hung up")),
@@ -171,28 +171,28 @@ impl Terminal {
     /// Discards earlier output, sends a line, and returns the answer to it.
     pub(crate) fn ask(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         line: &str,
-        expected: &Expected<'_>,
+        expected: &ExpectedOutput<'_>,
         until: Duration,
-    ) -> Result<Answer, Failure> {
-        self.hear_the_rest()?;
+    ) -> Result<ConsoleAnswer, AgentFailure> {
+        self.discard_output()?;
         let eol = self.eol;
         self.send(&format!("{line}{eol}"))?;
-        self.listen(context, Some(line), expected, until)
+        self.read_answer(context, Some(line), expected, until)
     }
 
     /// Reads until the output ends as expected. `said` is the line whose echo begins the answer.
-    pub(crate) fn listen(
+    pub(crate) fn read_answer(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         said: Option<&str>,
-        expected: &Expected<'_>,
+        expected: &ExpectedOutput<'_>,
         until: Duration,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<ConsoleAnswer, AgentFailure> {
         // An empty line has no echo.
         let said = said.filter(|line| !line.trim().is_empty());
-        let mut echo = Echo { line: said, found: false };
+        let mut echo = PendingEcho { line: said, found: false };
         let mut pages = 0;
         // The position and the text of the prompt whose repetition was requested.
         let mut asked_at: Option<(usize, String)> = None;
@@ -209,10 +209,10 @@ impl Terminal {
             if context.now() > until.saturating_add(LONG_SETTLING) {
                 return Err(self.failure(said, "has not come to a prompt in time"));
             }
-            let mut found = self.ending(expected, &echo);
+            let mut found = self.find_ending(expected, &echo);
             if let Some(found) = found.as_mut().filter(|found| found.repeats && self.repeats) {
                 match &asked_at {
-                    Some((at, line)) if self.text.behind(*at).trim() == line => {
+                    Some((at, line)) if self.text.after(*at).trim() == line => {
                         found.repeated = Some(*at);
                         found.line.clone_from(line);
                         found.settling = Duration::ZERO;
@@ -229,7 +229,7 @@ impl Terminal {
                 }
             }
             let wait = found.as_ref().map_or(until, |found| context.now().saturating_add(found.settling));
-            match self.hear(wait)? {
+            match self.receive(wait)? {
                 Heard::Bytes(bytes) => self.text.push(&bytes),
                 Heard::Silence => {
                     if let Some(found) = found {
@@ -238,7 +238,7 @@ impl Terminal {
                             self.text.clear();
                             continue;
                         }
-                        return Ok(self.take(found, &echo));
+                        return Ok(self.take_answer(found, &echo));
                     }
                     return Err(self.failure(said, "has not come to a prompt in time"));
                 }
@@ -251,7 +251,7 @@ impl Terminal {
     }
 
     /// Drops the output up to the end of the echo, because it is not part of the answer.
-    fn cut_echo(&mut self, echo: &mut Echo<'_>) {
+    fn cut_echo(&mut self, echo: &mut PendingEcho<'_>) {
         if let Some(line) = echo.line.filter(|_| !echo.found)
             && let Some(end) = self.text.end_of_echo(line, self.prompt.as_deref())
         {
@@ -264,11 +264,11 @@ impl Terminal {
     }
 
     /// Returns whether the answer can have ended, which is impossible while an expected echo is missing.
-    fn may_end(&self, echo: &Echo<'_>) -> bool {
+    fn may_end(&self, echo: &PendingEcho<'_>) -> bool {
         !echo.is_awaited() || self.echoes != Some(true)
     }
 
-    fn pager<'e>(&self, expected: &Expected<'e>, echo: &Echo<'_>) -> Option<&'e Pager> {
+    fn pager<'e>(&self, expected: &ExpectedOutput<'e>, echo: &PendingEcho<'_>) -> Option<&'e PagerPrompt> {
         if expected.pagers.is_empty() || !self.may_end(echo) {
             return None;
         }
@@ -277,7 +277,7 @@ impl Terminal {
     }
 
     /// Returns the expected ending at which the output stops, and the evidence that it still needs.
-    fn ending(&self, expected: &Expected<'_>, echo: &Echo<'_>) -> Option<Found> {
+    fn find_ending(&self, expected: &ExpectedOutput<'_>, echo: &PendingEcho<'_>) -> Option<MatchedEnding> {
         if !self.may_end(echo) {
             return None;
         }
@@ -292,25 +292,32 @@ impl Terminal {
         let known = self.prompt.as_deref().is_some_and(|prompt| prompt == last.trim());
         // A prompt may follow the answer on the same line, unless the whole line is the known prompt.
         let end = if known { last } else { tail.get(start.max(line)..).unwrap_or_default() };
-        let telling = ending.proof == Proof::Telling;
+        let telling = ending.proof == EndingProof::Telling;
         let settling = if echo.is_awaited() {
             if telling && self.echoes == Some(false) { SHORT_SETTLING } else { LONG_SETTLING }
-        } else if telling || (known && last.trim().chars().count() >= TELLING) {
+        } else if telling || (known && last.trim().chars().count() >= DISTINCTIVE_LENGTH) {
             Duration::ZERO
         } else if known {
             SHORT_SETTLING
         } else {
             LONG_SETTLING
         };
-        let repeats = ending.proof == Proof::Repetition
+        let repeats = ending.proof == EndingProof::Repetition
             && !settling.is_zero()
             && !echo.is_awaited()
             && match expected.repeats {
-                Repeats::Never => false,
-                Repeats::Known => known,
-                Repeats::Any => true,
+                RepeatablePrompts::Never => false,
+                RepeatablePrompts::Known => known,
+                RepeatablePrompts::Any => true,
             };
-        Some(Found { index, end: end.to_owned(), line: last.to_owned(), settling, repeats, repeated: None })
+        Some(MatchedEnding {
+            index,
+            end: end.to_owned(),
+            line: last.to_owned(),
+            settling,
+            repeats,
+            repeated: None,
+        })
     }
 
     /// Returns whether the only output is a late repetition of the prompt.
@@ -319,7 +326,7 @@ impl Terminal {
     }
 
     /// Takes the answer out of the buffer, after its ending is confirmed.
-    fn take(&mut self, found: Found, echo: &Echo<'_>) -> Answer {
+    fn take_answer(&mut self, found: MatchedEnding, echo: &PendingEcho<'_>) -> ConsoleAnswer {
         if let Some(end) = found.repeated {
             self.owed = false;
             self.text.truncate(end);
@@ -333,14 +340,14 @@ impl Terminal {
         // A repeated line is the prompt as a whole, even if the pattern matches only a part of it.
         let end = all.strip_suffix(&found.end).filter(|_| found.repeated.is_none());
         let text = end.unwrap_or_else(last_line).to_owned();
-        Answer { text, end: found.end, line: found.line, ending: found.index }
+        ConsoleAnswer { text, end: found.end, line: found.line, ending: found.index }
     }
 
     /// Discards all output that has arrived so far, because it belongs to earlier commands.
-    fn hear_the_rest(&mut self) -> Result<(), Failure> {
+    fn discard_output(&mut self) -> Result<(), AgentFailure> {
         let now = self.stream.now();
         let mut length = 0;
-        while let Heard::Bytes(bytes) = self.hear(now)? {
+        while let Heard::Bytes(bytes) = self.receive(now)? {
             length += bytes.len();
             // The bytes may end inside an escape sequence, whose state the buffer must keep.
             self.text.push(&bytes);
@@ -352,16 +359,16 @@ impl Terminal {
         Ok(())
     }
 
-    fn hear(&mut self, until: Duration) -> Result<Heard, Failure> {
-        self.stream.receive(until).map_err(|error| unreachable(&error))
+    fn receive(&mut self, until: Duration) -> Result<Heard, AgentFailure> {
+        self.stream.receive(until).map_err(|error| link_failure(&error))
     }
 
-    fn send(&mut self, bytes: &str) -> Result<(), Failure> {
-        self.stream.send(bytes.as_bytes()).map_err(|error| unreachable(&error))
+    fn send(&mut self, bytes: &str) -> Result<(), AgentFailure> {
+        self.stream.send(bytes.as_bytes()).map_err(|error| link_failure(&error))
     }
 
     /// Sends the commands that end the session, without waiting for an answer.
-    pub(crate) fn farewell(&mut self, lines: &[&str]) {
+    pub(crate) fn log_out(&mut self, lines: &[&str]) {
         for line in lines {
             let eol = self.eol;
             // The device may already have hung up.
@@ -370,7 +377,7 @@ impl Terminal {
     }
 
     /// Returns a failure that quotes the last line of the output.
-    pub(crate) fn failure(&self, said: Option<&str>, what: &str) -> Failure {
+    pub(crate) fn failure(&self, said: Option<&str>, what: &str) -> AgentFailure {
         let target = &self.target;
         let after = said.map(|line| format!(" after {:?}", one_line(line))).unwrap_or_default();
         let tail = self.text.tail(TAIL);
@@ -378,17 +385,17 @@ impl Terminal {
             Some(line) => format!("{target} {what}{after}; the last line was {line:?}"),
             None => format!("{target} {what}{after}; it said nothing"),
         };
-        Failure::passing(if said.is_some() { Step::Command } else { Step::Login }, seen)
+        AgentFailure::transient(if said.is_some() { FailedStep::Command } else { FailedStep::Login }, seen)
     }
 }
 
 /// The line that was sent, and whether the device has echoed it.
-struct Echo<'l> {
+struct PendingEcho<'l> {
     line: Option<&'l str>,
     found: bool,
 }
 
-impl Echo<'_> {
+impl PendingEcho<'_> {
     /// Returns whether an echo is expected and has not yet arrived.
     fn is_awaited(&self) -> bool {
         self.line.is_some() && !self.found
@@ -396,7 +403,7 @@ impl Echo<'_> {
 }
 
 /// An ending at which the output currently stops, and which may still need confirmation.
-struct Found {
+struct MatchedEnding {
     index: usize,
     /// The text of the ending, or its last line if it has several.
     end: String,

@@ -2,14 +2,14 @@
 
 /// A buffer with the text of a console's output. The text does not depend on how the bytes were split.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Text {
+pub(crate) struct ScreenText {
     shown: Vec<u8>,
-    state: State,
+    state: EscapeState,
 }
 
 /// The position of the parser within an escape sequence (ECMA-48 §5.3, §5.4).
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-enum State {
+enum EscapeState {
     #[default]
     Plain,
     /// After ESC.
@@ -26,7 +26,7 @@ const BEL: u8 = 0x07;
 const BACKSPACE: u8 = 0x08;
 const ESC: u8 = 0x1b;
 
-impl Text {
+impl ScreenText {
     /// Appends output. Every line ending becomes a line feed, so an overwritten line appears as two. Colours
     /// and cursor movements are dropped, and a backspace removes the previous character.
     pub(crate) fn push(&mut self, bytes: &[u8]) {
@@ -37,28 +37,28 @@ impl Text {
 
     fn take(&mut self, byte: u8) {
         self.state = match (self.state, byte) {
-            (State::Plain, ESC) => State::Escape,
-            (State::Plain, _) => {
+            (EscapeState::Plain, ESC) => EscapeState::Escape,
+            (EscapeState::Plain, _) => {
                 self.show(byte);
-                State::Plain
+                EscapeState::Plain
             }
-            (State::Escape, b'[') => State::Sequence,
-            (State::Escape, b']' | b'P' | b'X' | b'^' | b'_') => State::String,
-            (State::Escape, 0x20..=0x2f) => State::Escape,
-            (State::Escape, _) => State::Plain,
-            (State::Sequence, 0x40..=0x7e) => State::Plain,
-            (State::Sequence, 0x20..=0x3f) => State::Sequence,
+            (EscapeState::Escape, b'[') => EscapeState::Sequence,
+            (EscapeState::Escape, b']' | b'P' | b'X' | b'^' | b'_') => EscapeState::String,
+            (EscapeState::Escape, 0x20..=0x2f) => EscapeState::Escape,
+            (EscapeState::Escape, _) => EscapeState::Plain,
+            (EscapeState::Sequence, 0x40..=0x7e) => EscapeState::Plain,
+            (EscapeState::Sequence, 0x20..=0x3f) => EscapeState::Sequence,
             // A malformed sequence must not hide the text after it.
-            (State::Sequence | State::String, b'\r' | b'\n') => {
+            (EscapeState::Sequence | EscapeState::String, b'\r' | b'\n') => {
                 self.show(byte);
-                State::Plain
+                EscapeState::Plain
             }
-            (State::Sequence, ESC) => State::Escape,
-            (State::Sequence, _) => State::Plain,
-            (State::String, BEL) => State::Plain,
-            (State::String, ESC) => State::StringEscape,
-            (State::String, _) => State::String,
-            (State::StringEscape, _) => State::Plain,
+            (EscapeState::Sequence, ESC) => EscapeState::Escape,
+            (EscapeState::Sequence, _) => EscapeState::Plain,
+            (EscapeState::String, BEL) => EscapeState::Plain,
+            (EscapeState::String, ESC) => EscapeState::StringEscape,
+            (EscapeState::String, _) => EscapeState::String,
+            (EscapeState::StringEscape, _) => EscapeState::Plain,
         };
     }
 
@@ -86,7 +86,7 @@ impl Text {
 
     /// Returns the whole text. Invalid UTF-8 becomes replacement characters, so it cannot be part of a word.
     pub(crate) fn all(&self) -> String {
-        self.behind(0)
+        self.after(0)
     }
 
     /// Returns at most the last `length` bytes.
@@ -107,7 +107,7 @@ impl Text {
     }
 
     /// Returns the text after the first `length` bytes.
-    pub(crate) fn behind(&self, length: usize) -> String {
+    pub(crate) fn after(&self, length: usize) -> String {
         String::from_utf8_lossy(self.shown.get(length..).unwrap_or_default()).into_owned()
     }
 
@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     fn text(bytes: &[u8]) -> String {
-        let mut text = Text::default();
+        let mut text = ScreenText::default();
         text.push(bytes);
         text.all()
     }
@@ -191,7 +191,7 @@ mod tests {
     #[test]
     fn an_echo_is_found_as_a_whole_line_only() {
         let end = |shown: &str, line: &str| {
-            let mut text = Text::default();
+            let mut text = ScreenText::default();
             text.push(shown.as_bytes());
             text.end_of_echo(line, Some("apc>"))
         };
@@ -215,7 +215,7 @@ mod tests {
         #[test]
         fn how_the_bytes_are_cut_means_nothing(bytes: Vec<u8>, at: usize) {
             let at = at % (bytes.len() + 1);
-            let mut cut = Text::default();
+            let mut cut = ScreenText::default();
             cut.push(&bytes[..at]);
             cut.push(&bytes[at..]);
             prop_assert_eq!(cut.all(), text(&bytes));

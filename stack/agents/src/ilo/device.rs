@@ -6,10 +6,10 @@ use fencelab_link::{Heard, Stream, Target, Way};
 use fencelab_wire::ribcl::{TAG_LIMIT, Tag};
 
 use crate::{
-    context::Context,
-    failure::{Failure, Step, unreachable},
-    fence::{Fence, PowerState, Wanted},
-    options::Values,
+    context::RunContext,
+    failure::{AgentFailure, FailedStep, link_failure},
+    fence::{Fence, PowerState, WantedState},
+    options::OptionValues,
     target::{target, with_address},
 };
 
@@ -17,7 +17,7 @@ use crate::{
 const LOGIN_FAILED: [u32; 2] = [0x0a, 0x5f];
 
 /// An iLO that speaks RIBCL, or several under `port_as_ip`.
-pub(super) struct Device {
+pub(super) struct IloFence {
     target: Target,
     way: Way,
     /// The tag with the user and the password.
@@ -29,24 +29,27 @@ pub(super) struct Device {
     held: BTreeSet<String>,
 }
 
-impl Device {
-    pub(super) fn new(values: &Values) -> Result<Self, Failure> {
+impl IloFence {
+    pub(super) fn new(values: &OptionValues) -> Result<Self, AgentFailure> {
         // An iLO does not unescape attributes, so only the choice of the quotes protects a value.
         let quoted = |name: &str| {
             let value = values.text(name).unwrap_or_default();
             let quote = ['"', '\''].into_iter().find(|quote| !value.contains(*quote));
             let refusal = || {
-                Failure::lasting(Step::Options, format!("--{name}: RIBCL cannot carry both kinds of quotes"))
+                AgentFailure::permanent(
+                    FailedStep::Options,
+                    format!("--{name}: RIBCL cannot carry both kinds of quotes"),
+                )
             };
             quote.map(|quote| format!("{quote}{value}{quote}")).ok_or_else(refusal)
         };
-        let version = values.filled("ribcl_version").map(str::parse).transpose();
+        let version = values.non_empty("ribcl_version").map(str::parse).transpose();
         Ok(Self {
             target: target(values),
             way: Way::Tls { is_checked: !values.flag("ssl_insecure") },
             login: format!("<LOGIN USER_LOGIN={} PASSWORD={}>", quoted("username")?, quoted("password")?),
             version: version.map_err(|_| {
-                Failure::lasting(Step::Options, "--ribcl-version must be a number, such as 2.0")
+                AgentFailure::permanent(FailedStep::Options, "--ribcl-version must be a number, such as 2.0")
             })?,
             on: BTreeSet::new(),
             held: BTreeSet::new(),
@@ -56,16 +59,16 @@ impl Device {
     /// Connects, and returns the connection and the script for a command.
     fn open(
         &self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         plug: &str,
         mode: &str,
         command: &str,
-    ) -> Result<(Connection, String), Failure> {
+    ) -> Result<(RibclConnection, String), AgentFailure> {
         let target = with_address(&self.target, plug);
         context.debug(&format!("{target}: {command}"));
         let until = context.until(context.timing.login());
-        let stream = context.stream(&target, &self.way, until).map_err(|error| unreachable(&error))?;
-        let mut connection = Connection { stream, input: Vec::new(), until };
+        let stream = context.stream(&target, &self.way, until).map_err(|error| link_failure(&error))?;
+        let mut connection = RibclConnection { stream, input: Vec::new(), until };
         // The declaration must be in a packet of its own, and the answer to it names the version.
         connection.send("<?xml version=\"1.0\"?>\r\n")?;
         let offered = connection.expect("RIBCL")?.get("VERSION").and_then(|version| version.parse().ok());
@@ -81,8 +84,8 @@ impl Device {
     }
 }
 
-impl Fence for Device {
-    fn power(&mut self, context: &mut Context<'_>, plug: &str) -> Result<PowerState, Failure> {
+impl Fence for IloFence {
+    fn power(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<PowerState, AgentFailure> {
         self.on.remove(plug);
         let (mut connection, script) = self.open(context, plug, "read", "GET_HOST_POWER_STATUS")?;
         connection.send(&script)?;
@@ -96,77 +99,84 @@ impl Fence for Device {
         })
     }
 
-    fn set(&mut self, context: &mut Context<'_>, plug: &str, wanted: Wanted) -> Result<(), Failure> {
+    fn set(
+        &mut self,
+        context: &mut RunContext<'_>,
+        plug: &str,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
         let command = match wanted {
-            Wanted::On => "SET_HOST_POWER HOST_POWER=\"Yes\"",
-            Wanted::Off if self.held.contains(plug) => return Ok(()),
-            Wanted::Off if self.on.contains(plug) => "HOLD_PWR_BTN",
-            Wanted::Off => {
-                return Err(Failure::passing(
-                    Step::Command,
+            WantedState::On => "SET_HOST_POWER HOST_POWER=\"Yes\"",
+            WantedState::Off if self.held.contains(plug) => return Ok(()),
+            WantedState::Off if self.on.contains(plug) => "HOLD_PWR_BTN",
+            WantedState::Off => {
+                return Err(AgentFailure::transient(
+                    FailedStep::Command,
                     "the state is unknown, so the button could start the server",
                 ));
             }
         };
         let (mut connection, script) = self.open(context, plug, "write", command)?;
-        if wanted == Wanted::Off {
+        if wanted == WantedState::Off {
             self.held.insert(plug.to_owned());
         }
         connection.send(&script)?;
-        while connection.next()?.is_some() {}
+        while connection.next_tag()?.is_some() {}
         Ok(())
     }
 }
 
 /// The connection to an iLO for one command.
-struct Connection {
+struct RibclConnection {
     stream: Box<dyn Stream>,
     input: Vec<u8>,
     until: Duration,
 }
 
-impl Connection {
-    fn send(&mut self, text: &str) -> Result<(), Failure> {
-        self.stream.send(text.as_bytes()).map_err(|error| unreachable(&error))
+impl RibclConnection {
+    fn send(&mut self, text: &str) -> Result<(), AgentFailure> {
+        self.stream.send(text.as_bytes()).map_err(|error| link_failure(&error))
     }
 
-    fn expect(&mut self, name: &str) -> Result<Tag, Failure> {
-        while let Some(tag) = self.next()? {
+    fn expect(&mut self, name: &str) -> Result<Tag, AgentFailure> {
+        while let Some(tag) = self.next_tag()? {
             if tag.name == name {
                 return Ok(tag);
             }
         }
-        Err(Failure::passing(
-            Step::Command,
+        Err(AgentFailure::transient(
+            FailedStep::Command,
             format!("the device hung up without sending {name}; is it an iLO 1 or 2?"),
         ))
     }
 
     /// Returns the next tag, or `None` when the device has hung up. A status other than 0 is a failure.
-    fn next(&mut self) -> Result<Option<Tag>, Failure> {
+    fn next_tag(&mut self) -> Result<Option<Tag>, AgentFailure> {
         loop {
             if let Some((tag, size)) = Tag::parse(&self.input) {
                 self.input.drain(..size);
                 return check_status(&tag).map(|()| Some(tag));
             }
             if self.input.len() > TAG_LIMIT || self.stream.now() > self.until {
-                return Err(Failure::passing(Step::Parse, "the answer does not end"));
+                return Err(AgentFailure::transient(FailedStep::Parse, "the answer does not end"));
             }
-            match self.stream.receive(self.until).map_err(|error| unreachable(&error))? {
+            match self.stream.receive(self.until).map_err(|error| link_failure(&error))? {
                 Heard::Bytes(bytes) => self.input.extend(bytes),
-                Heard::Silence => return Err(Failure::passing(Step::Command, "no answer in time")),
+                Heard::Silence => {
+                    return Err(AgentFailure::transient(FailedStep::Command, "no answer in time"));
+                }
                 Heard::End => return Ok(None),
             }
         }
     }
 }
 
-fn check_status(tag: &Tag) -> Result<(), Failure> {
+fn check_status(tag: &Tag) -> Result<(), AgentFailure> {
     let Some(status) = tag.get("STATUS").filter(|_| tag.name == "RESPONSE") else { return Ok(()) };
     let seen = format!("status {status:?}: {:?}", tag.get("MESSAGE").unwrap_or_default());
     match u32::from_str_radix(status.trim_start_matches("0x"), 16) {
         Ok(0) => Ok(()),
-        Ok(code) if LOGIN_FAILED.contains(&code) => Err(Failure::lasting(Step::Login, seen)),
-        _ => Err(Failure::passing(Step::Command, seen)),
+        Ok(code) if LOGIN_FAILED.contains(&code) => Err(AgentFailure::permanent(FailedStep::Login, seen)),
+        _ => Err(AgentFailure::transient(FailedStep::Command, seen)),
     }
 }

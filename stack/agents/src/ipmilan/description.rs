@@ -1,10 +1,10 @@
 //! The names, texts and options of the IPMI agents.
 
-use super::{device::Device, settings::Settings};
+use super::{device::IpmiFence, settings::IpmiSettings};
 use crate::{
-    agent::{Abilities, Agent},
+    agent::{AgentAbilities, AgentDescription},
     invocation::AgentName,
-    options::{ALWAYS, IP, Kind, LOGIN, Needs, Opt, PORT_AS_IP, SUDO, standard},
+    options::{ALWAYS, IP, LOGIN, OptionSpec, PORT_AS_IP, RequiredOptions, SUDO, ValueKind, standard},
 };
 
 /// The names of the IPMI agents, beginning with the main one.
@@ -29,43 +29,51 @@ too short to be seen, use method=onoff.";
 const AUTH_TYPES: &[&str] = &["md5", "password", "none"];
 const PRIVILEGES: &[&str] = &["callback", "user", "operator", "administrator"];
 
-const OWN: &[Opt] = &[
-    Opt::new(
+const OWN: &[OptionSpec] = &[
+    OptionSpec::new(
         "auth",
-        Kind::Choice(AUTH_TYPES),
+        ValueKind::Choice(AUTH_TYPES),
         "Authentication of IPMI 1.5 sessions; the strongest that the BMC offers if not given",
     )
     .short('A')
     .value("type"),
-    Opt::new(
+    OptionSpec::new(
         "cipher",
-        Kind::Text,
+        ValueKind::Text,
         "Cipher suite of IPMI 2.0 sessions (0 to 17); the best that the BMC offers if not given",
     )
     .short('C')
     .value("id"),
-    Opt::new("hexadecimal_kg", Kind::Text, "BMC key (Kg) of IPMI 2.0 sessions, in hexadecimal digits")
-        .value("key")
-        .secret(),
-    Opt::new("lanplus", Kind::Flag, "Open IPMI 2.0 (RMCP+) sessions, which are safer than those of IPMI 1.5")
-        .short('P'),
-    Opt::new("privlvl", Kind::Choice(PRIVILEGES), "Privilege level of the session")
+    OptionSpec::new(
+        "hexadecimal_kg",
+        ValueKind::Text,
+        "BMC key (Kg) of IPMI 2.0 sessions, in hexadecimal digits",
+    )
+    .value("key")
+    .secret(),
+    OptionSpec::new(
+        "lanplus",
+        ValueKind::Flag,
+        "Open IPMI 2.0 (RMCP+) sessions, which are safer than those of IPMI 1.5",
+    )
+    .short('P'),
+    OptionSpec::new("privlvl", ValueKind::Choice(PRIVILEGES), "Privilege level of the session")
         .short('L')
         .default("administrator")
         .value("level"),
-    Opt::new(
+    OptionSpec::new(
         "target",
-        Kind::Text,
+        ValueKind::Text,
         "Address of the server's own controller behind the BMC, such as 0x82; requests are bridged to it",
     )
     .value("address"),
-    Opt::new("ipmitool_path", Kind::Text, "Accepted for compatibility; ipmitool is not used")
+    OptionSpec::new("ipmitool_path", ValueKind::Text, "Accepted for compatibility; ipmitool is not used")
         .default("/usr/bin/ipmitool")
         .value("path")
         .order(200),
-    Opt::new(
+    OptionSpec::new(
         "ipmitool_timeout",
-        Kind::Text,
+        ValueKind::Text,
         "Accepted for compatibility; login_timeout and shell_timeout rule",
     )
     .default("2")
@@ -74,7 +82,7 @@ const OWN: &[Opt] = &[
 ];
 
 /// Returns the IPMI agent of this name, if there is one.
-pub(crate) fn agent(name: &str) -> Option<Agent> {
+pub(crate) fn agent(name: &str) -> Option<AgentDescription> {
     let own = NAMES.iter().find(|own| own.name == name)?;
     let lanplus = matches!(own.name, "fence_ipmilanplus" | "fence_ilo3" | "fence_ilo4" | "fence_ilo5");
     let power_wait = if own.name == "fence_ilo3" { "4" } else { "2" };
@@ -83,23 +91,23 @@ pub(crate) fn agent(name: &str) -> Option<Agent> {
         "inet4_only",
         "inet6_only",
     ]);
-    let adapt = |option: Opt| match option.name {
+    let adapt = |option: OptionSpec| match option.name {
         "ipport" => option.default("623"),
         "power_wait" => option.default(power_wait),
         "plug" => option.value("ip").text("Name or address of the fence device, together with port_as_ip"),
         "lanplus" => option.default(if lanplus { "1" } else { "0" }),
         _ => option,
     };
-    Some(Agent {
+    Some(AgentDescription {
         name: own.name,
         short_description: own.description,
         long_description: LONG,
         vendor_url: "",
         other_names: NAMES.iter().filter(|other| other.name != name).copied().collect(),
         options: groups.filter_map(|name| standard(name)).chain(OWN.iter().copied()).map(adapt).collect(),
-        needs: Needs { username: false, password: false, plug: false },
-        abilities: Abilities { diag: true, ..Abilities::default() },
-        check: Box::new(Settings::check),
-        build: Box::new(move |values| Ok(Box::new(Device::new(Settings::new(values)?, own.name)))),
+        needs: RequiredOptions { username: false, password: false, plug: false },
+        abilities: AgentAbilities { diag: true, ..AgentAbilities::default() },
+        check: Box::new(IpmiSettings::check),
+        build: Box::new(move |values| Ok(Box::new(IpmiFence::new(IpmiSettings::new(values)?, own.name)))),
     })
 }

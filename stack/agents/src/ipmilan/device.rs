@@ -7,27 +7,27 @@ use fencelab_wire::ipmi::command::chassis::{Control, PowerState as Bits};
 use fencelab_wire::ipmi::command::number::{CHASSIS_CONTROL, GET_CHASSIS_STATUS};
 use fencelab_wire::ipmi::{Completion, NetFn, Request, Response};
 
-use super::{exchange::Session, refusal::is_busy, settings::Settings};
+use super::{exchange::IpmiSession, refusal::is_busy, settings::IpmiSettings};
 use crate::{
-    context::Context,
-    failure::{Failure, Step},
-    fence::{Fence, Outlet, PowerState, Wanted},
+    context::RunContext,
+    failure::{AgentFailure, FailedStep},
+    fence::{Fence, ListedOutlet, PowerState, WantedState},
 };
 
 /// The pause before a retry, if a BMC is busy or has no free session.
 const BACK_OFF: Duration = Duration::from_millis(500);
 
 /// A BMC, or several under `port_as_ip`.
-pub(crate) struct Device {
-    settings: Settings,
+pub(crate) struct IpmiFence {
+    settings: IpmiSettings,
     /// Whether the BMC is expected to list its cipher suites. iLO 3 and 4 never answer that request.
     lists_suites: bool,
     /// The open sessions by host and port.
-    sessions: BTreeMap<String, Session>,
+    sessions: BTreeMap<String, IpmiSession>,
 }
 
-impl Device {
-    pub(crate) fn new(settings: Settings, agent: &str) -> Self {
+impl IpmiFence {
+    pub(crate) fn new(settings: IpmiSettings, agent: &str) -> Self {
         Self {
             settings,
             lists_suites: !matches!(agent, "fence_ilo3" | "fence_ilo4"),
@@ -42,7 +42,12 @@ impl Device {
 
     /// Sends a request until it is answered. If a session is lost or cannot be opened, it opens a new one
     /// while time remains.
-    fn ask(&mut self, context: &mut Context<'_>, plug: &str, request: &Request) -> Result<Response, Failure> {
+    fn ask(
+        &mut self,
+        context: &mut RunContext<'_>,
+        plug: &str,
+        request: &Request,
+    ) -> Result<Response, AgentFailure> {
         let target = self.target(plug);
         let until = context.until(context.timing.login().saturating_add(context.timing.shell()));
         // Only after a session was lost may a login happen later than the login timeout.
@@ -54,7 +59,10 @@ impl Device {
                     if context.now() >= until {
                         return Ok(response);
                     }
-                    Failure::passing(Step::Command, format!("{}: {}", request.name(), response.completion))
+                    AgentFailure::transient(
+                        FailedStep::Command,
+                        format!("{}: {}", request.name(), response.completion),
+                    )
                 }
                 Err(failure) => {
                     if let Some(session) = self.sessions.remove(&target.to_string()) {
@@ -66,7 +74,7 @@ impl Device {
             };
             let wake = context.now().saturating_add(BACK_OFF);
             let end = if self.sessions.contains_key(&target.to_string()) { until } else { login_until };
-            if !failure.is_passing() || wake >= end || context.cancelled() {
+            if !failure.is_transient() || wake >= end || context.is_cancelled() {
                 return Err(failure);
             }
             context.info(&format!("{failure}; trying again"));
@@ -76,15 +84,15 @@ impl Device {
 
     fn ask_once(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         target: &Target,
         request: &Request,
         login_until: Duration,
         until: Duration,
-    ) -> Result<Response, Failure> {
+    ) -> Result<Response, AgentFailure> {
         let mut session = match self.sessions.remove(&target.to_string()) {
             Some(session) => session,
-            None => Session::open(context, target, &self.settings.login, self.lists_suites, login_until)?,
+            None => IpmiSession::open(context, target, &self.settings.login, self.lists_suites, login_until)?,
         };
         context.debug(&format!("{target}: {}", request.name()));
         let until = until.min(context.until(context.timing.shell()));
@@ -94,7 +102,12 @@ impl Device {
     }
 
     /// Sends Chassis Control (IPMI 2.0 §28.3).
-    fn control(&mut self, context: &mut Context<'_>, plug: &str, control: Control) -> Result<(), Failure> {
+    fn control(
+        &mut self,
+        context: &mut RunContext<'_>,
+        plug: &str,
+        control: Control,
+    ) -> Result<(), AgentFailure> {
         let request = Request::new(NetFn::CHASSIS, CHASSIS_CONTROL, [u8::from(control)]);
         let response = self.ask(context, plug, &request)?;
         let completion = response.completion;
@@ -115,15 +128,15 @@ impl Device {
             _ => format!("the bmc refuses {what}: {completion}"),
         };
         Err(if is_busy(completion) {
-            Failure::passing(Step::Command, seen)
+            AgentFailure::transient(FailedStep::Command, seen)
         } else {
-            Failure::lasting(Step::Command, seen)
+            AgentFailure::permanent(FailedStep::Command, seen)
         })
     }
 }
 
-impl Fence for Device {
-    fn power(&mut self, context: &mut Context<'_>, plug: &str) -> Result<PowerState, Failure> {
+impl Fence for IpmiFence {
+    fn power(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<PowerState, AgentFailure> {
         let request = Request::new(NetFn::CHASSIS, GET_CHASSIS_STATUS, []);
         let response = self.ask(context, plug, &request)?;
         let (state, note) = read_status(&response);
@@ -133,27 +146,32 @@ impl Fence for Device {
         Ok(state)
     }
 
-    fn set(&mut self, context: &mut Context<'_>, plug: &str, wanted: Wanted) -> Result<(), Failure> {
+    fn set(
+        &mut self,
+        context: &mut RunContext<'_>,
+        plug: &str,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
         let control = match wanted {
-            Wanted::On => Control::PowerUp,
-            Wanted::Off => Control::PowerDown,
+            WantedState::On => Control::PowerUp,
+            WantedState::Off => Control::PowerDown,
         };
         self.control(context, plug, control)
     }
 
-    fn cycle(&mut self, context: &mut Context<'_>, plug: &str) -> Result<(), Failure> {
+    fn cycle(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<(), AgentFailure> {
         self.control(context, plug, Control::PowerCycle)
     }
 
-    fn diag(&mut self, context: &mut Context<'_>, plug: &str) -> Result<(), Failure> {
+    fn diag(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<(), AgentFailure> {
         self.control(context, plug, Control::Diagnostic)
     }
 
-    fn list(&mut self, _: &mut Context<'_>, _: bool) -> Result<Option<Vec<Outlet>>, Failure> {
+    fn list(&mut self, _: &mut RunContext<'_>, _: bool) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
         Ok(None)
     }
 
-    fn close(&mut self, context: &mut Context<'_>) {
+    fn close(&mut self, context: &mut RunContext<'_>) {
         context.deadline = None;
         for (_, session) in std::mem::take(&mut self.sessions) {
             session.close(context);

@@ -8,11 +8,11 @@ use fencelab_wire::ipmi::{
     client::{Client, Config, Interface, Progress},
 };
 
-use super::refusal::{not_passed_on, refusal};
+use super::refusal::{bridging_failure, refusal};
 use crate::{
-    context::Context,
-    failure::{Failure, Step},
-    line::{Dialogue, Line, Waited},
+    context::RunContext,
+    failure::{AgentFailure, FailedStep},
+    line::{DatagramProtocol, ExchangeResult, RetryingLink},
 };
 
 /// The time limit for closing a session.
@@ -25,38 +25,43 @@ const LOGIN_TRIES: u32 = 3;
 const UNLIKELY: Duration = Duration::from_millis(100);
 
 /// An open session with a BMC.
-pub(crate) struct Session {
-    line: Line,
+pub(crate) struct IpmiSession {
+    line: RetryingLink,
     client: Client,
 }
 
-impl Dialogue for Client {
+impl DatagramProtocol for Client {
     type Progress = Progress;
 
-    fn again(&mut self, context: &mut Context<'_>) -> Vec<u8> {
+    fn retransmission(&mut self, context: &mut RunContext<'_>) -> Vec<u8> {
         match self.skip(&mut |buf| context.random(buf)) {
             Some(instead) => instead,
             None => self.retransmit(&mut |buf| context.random(buf)),
         }
     }
 
-    fn hear(&mut self, context: &mut Context<'_>, datagram: &[u8]) -> Result<Option<Progress>, Failure> {
+    fn handle_datagram(
+        &mut self,
+        context: &mut RunContext<'_>,
+        datagram: &[u8],
+    ) -> Result<Option<Progress>, AgentFailure> {
         let progress =
             self.receive(datagram, &mut |buf| context.random(buf)).map_err(|refused| refusal(&refused))?;
         Ok(Some(progress).filter(|progress| *progress != Progress::Ignored))
     }
 }
 
-impl Session {
+impl IpmiSession {
     /// Logs in, and gives up at `until`.
     pub(crate) fn open(
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         target: &Target,
         login: &Config,
         lists_suites: bool,
         until: Duration,
-    ) -> Result<Self, Failure> {
-        let mut session = Self { line: Line::open(context, target)?, client: Client::new(login.clone()) };
+    ) -> Result<Self, AgentFailure> {
+        let mut session =
+            Self { line: RetryingLink::open(context, target)?, client: Client::new(login.clone()) };
         let mut heard = false;
         let mut datagram = session.client.start(&mut |buf| context.random(buf));
         loop {
@@ -65,19 +70,22 @@ impl Session {
             if !lists_suites && session.client.waits_for().ends_with("cipher suites") {
                 session.line.first_try = UNLIKELY;
             }
-            match session.say(context, &datagram, until, tries)? {
-                Waited::Progress(Progress::Established) => {
+            match session.exchange(context, &datagram, until, tries)? {
+                ExchangeResult::Progress(Progress::Established) => {
                     context.debug(&format!("{target}: logged in"));
                     return Ok(session);
                 }
-                Waited::Progress(Progress::Send(next)) => {
+                ExchangeResult::Progress(Progress::Send(next)) => {
                     heard = true;
                     datagram = next;
                 }
-                Waited::Progress(_) => {
-                    return Err(Failure::passing(Step::Login, "the bmc ended the session at once"));
+                ExchangeResult::Progress(_) => {
+                    return Err(AgentFailure::transient(
+                        FailedStep::Login,
+                        "the bmc ended the session at once",
+                    ));
                 }
-                Waited::Silence(silence) if heard => {
+                ExchangeResult::Silence(silence) if heard => {
                     let step = session.client.waits_for();
                     // An IPMI 1.5 BMC silently drops unauthenticated messages (IPMI 2.0 §6.11.4). With RMCP+,
                     // it reports the reason.
@@ -85,12 +93,12 @@ impl Session {
                     let hint =
                         if lan && step.contains("activate") { "; a wrong password looks so" } else { "" };
                     let seen = format!("{target} does not answer to {step}{hint}");
-                    return Err(session.line.unheard(silence, Step::Login, seen));
+                    return Err(session.line.timeout_failure(silence, FailedStep::Login, seen));
                 }
-                Waited::Silence(silence) => {
-                    return Err(session.line.unheard(
+                ExchangeResult::Silence(silence) => {
+                    return Err(session.line.timeout_failure(
                         silence,
-                        Step::Reach,
+                        FailedStep::Reach,
                         format!("no answer from {target}"),
                     ));
                 }
@@ -101,34 +109,38 @@ impl Session {
     /// Sends one request and returns its answer, or gives up at `until`.
     pub(crate) fn ask(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         request: &Request,
         until: Duration,
-    ) -> Result<Response, Failure> {
+    ) -> Result<Response, AgentFailure> {
         let datagram = self.client.request(request, &mut |buf| context.random(buf));
-        match self.say(context, &datagram, until, u32::MAX)? {
-            Waited::Progress(Progress::Answer(response)) => {
-                match not_passed_on(self.client.target(), &response) {
+        match self.exchange(context, &datagram, until, u32::MAX)? {
+            ExchangeResult::Progress(Progress::Answer(response)) => {
+                match bridging_failure(self.client.target(), &response) {
                     Some(failure) => Err(failure),
                     None => Ok(response),
                 }
             }
-            Waited::Progress(_) => Err(Failure::passing(Step::Command, "the bmc has ended the session")),
-            Waited::Silence(silence) => {
+            ExchangeResult::Progress(_) => {
+                Err(AgentFailure::transient(FailedStep::Command, "the bmc has ended the session"))
+            }
+            ExchangeResult::Silence(silence) => {
                 let seen = format!("{} does not answer to {}", self.line.target, request.name());
-                Err(self.line.unheard(silence, Step::Command, seen))
+                Err(self.line.timeout_failure(silence, FailedStep::Command, seen))
             }
         }
     }
 
     /// Closes the session. A BMC has few sessions, so the request is sent even if there is no time to wait
     /// for the answer.
-    pub(crate) fn close(mut self, context: &mut Context<'_>) {
+    pub(crate) fn close(mut self, context: &mut RunContext<'_>) {
         let datagram = self.client.close(&mut |buf| context.random(buf));
         if !datagram.is_empty() {
             let until = context.now().saturating_add(CLOSE_TRY);
-            let closed =
-                matches!(self.say(context, &datagram, until, 1), Ok(Waited::Progress(Progress::Closed)));
+            let closed = matches!(
+                self.exchange(context, &datagram, until, 1),
+                Ok(ExchangeResult::Progress(Progress::Closed))
+            );
             context.debug(&format!(
                 "{}: {}",
                 self.line.target,
@@ -137,13 +149,13 @@ impl Session {
         }
     }
 
-    fn say(
+    fn exchange(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         datagram: &[u8],
         until: Duration,
         tries: u32,
-    ) -> Result<Waited<Progress>, Failure> {
-        self.line.say(context, &mut self.client, datagram, until, tries)
+    ) -> Result<ExchangeResult<Progress>, AgentFailure> {
+        self.line.exchange(context, &mut self.client, datagram, until, tries)
     }
 }

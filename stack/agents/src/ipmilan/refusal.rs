@@ -4,7 +4,7 @@ use fencelab_wire::ipmi::{
     Completion, NetFn, Response, client::Refused, command::completion::meaning, command::number::SEND_MESSAGE,
 };
 
-use crate::failure::{Failure, Step};
+use crate::failure::{AgentFailure, FailedStep};
 
 /// The transient status codes of RMCP+ (IPMI 2.0 table 13-15). The BMC has no room for a session, or none at
 /// this privilege level, or has forgotten the session during the login.
@@ -23,7 +23,7 @@ pub(crate) fn is_busy(completion: Completion) -> bool {
 }
 
 /// Converts a refused login to a failure.
-pub(crate) fn refusal(refused: &Refused) -> Failure {
+pub(crate) fn refusal(refused: &Refused) -> AgentFailure {
     let passing = match refused {
         Refused::Status { status, .. } => PASSING_STATUS.contains(status),
         Refused::Completion { step, completion, .. } => {
@@ -40,7 +40,11 @@ pub(crate) fn refusal(refused: &Refused) -> Failure {
         }
         _ => refused.to_string(),
     };
-    if passing { Failure::passing(Step::Login, seen) } else { Failure::lasting(Step::Login, seen) }
+    if passing {
+        AgentFailure::transient(FailedStep::Login, seen)
+    } else {
+        AgentFailure::permanent(FailedStep::Login, seen)
+    }
 }
 
 /// The transient completion codes of Send Message: lost arbitration and bus error (IPMI 2.0 §22.7).
@@ -48,7 +52,7 @@ const BUS_TROUBLE: [Completion; 2] = [Completion(0x81), Completion(0x82)];
 
 /// Returns the failure if a BMC does not forward a request to the bridged controller. A BMC that is only busy
 /// is asked again.
-pub(crate) fn not_passed_on(target: Option<u8>, response: &Response) -> Option<Failure> {
+pub(crate) fn bridging_failure(target: Option<u8>, response: &Response) -> Option<AgentFailure> {
     let target = target?;
     let completion = response.completion;
     if (response.netfn, response.command) != (NetFn::APP.response(), SEND_MESSAGE) || is_busy(completion) {
@@ -59,8 +63,9 @@ pub(crate) fn not_passed_on(target: Option<u8>, response: &Response) -> Option<F
         "the bmc does not reach the controller at {target:#04x} (target): {:#04x}, {meaning}",
         completion.0
     );
-    let make = if BUS_TROUBLE.contains(&completion) { Failure::passing } else { Failure::lasting };
-    Some(make(Step::Command, seen))
+    let make =
+        if BUS_TROUBLE.contains(&completion) { AgentFailure::transient } else { AgentFailure::permanent };
+    Some(make(FailedStep::Command, seen))
 }
 
 #[cfg(test)]
@@ -70,19 +75,19 @@ mod tests {
     #[test]
     fn a_full_session_table_passes_and_a_wrong_password_stays() {
         let full = Refused::Status { step: "open session", status: 0x01 };
-        assert!(refusal(&full).is_passing());
+        assert!(refusal(&full).is_transient());
         let slot = Refused::Completion {
             step: "activate session",
             completion: Completion(0x81),
             meaning: "no slot",
         };
-        assert!(refusal(&slot).is_passing());
+        assert!(refusal(&slot).is_transient());
         let user = Refused::Completion {
             step: "get session challenge",
             completion: Completion(0x81),
             meaning: "no such user",
         };
-        assert!(!refusal(&user).is_passing());
-        assert!(!refusal(&Refused::Authentication { step: "rakp 2" }).is_passing());
+        assert!(!refusal(&user).is_transient());
+        assert!(!refusal(&Refused::Authentication { step: "rakp 2" }).is_transient());
     }
 }

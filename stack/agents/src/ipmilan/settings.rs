@@ -9,8 +9,8 @@ use fencelab_wire::ipmi::{
 };
 
 use crate::{
-    failure::{Failure, Step},
-    options::Values,
+    failure::{AgentFailure, FailedStep},
+    options::OptionValues,
     target::target,
 };
 
@@ -22,24 +22,24 @@ const KEY_MAX: usize = 20;
 
 /// The address and the login of a BMC.
 #[derive(Clone, Debug)]
-pub(crate) struct Settings {
+pub(crate) struct IpmiSettings {
     pub(crate) target: Target,
     pub(crate) login: Config,
 }
 
-impl Settings {
+impl IpmiSettings {
     /// Returns errors and notes about the options.
-    pub(crate) fn check(values: &Values) -> (Vec<String>, Vec<String>) {
+    pub(crate) fn check(values: &OptionValues) -> (Vec<String>, Vec<String>) {
         let mut wrong = Vec::new();
         let mut notes = Vec::new();
         if let Err(failure) = Self::new(values) {
             wrong.push(failure.seen);
         }
-        if values.flag("lanplus") && values.filled("auth").is_some() {
+        if values.flag("lanplus") && values.non_empty("auth").is_some() {
             notes.push("auth is for IPMI 1.5 sessions; with lanplus the cipher suite rules".to_owned());
         }
         if !values.flag("lanplus")
-            && (values.filled("cipher").is_some() || values.filled("hexadecimal_kg").is_some())
+            && (values.non_empty("cipher").is_some() || values.non_empty("hexadecimal_kg").is_some())
         {
             notes.push(
                 "cipher and hexadecimal_kg are for IPMI 2.0 sessions; they mean nothing without lanplus"
@@ -61,7 +61,7 @@ impl Settings {
     }
 
     /// Converts the options.
-    pub(crate) fn new(values: &Values) -> Result<Self, Failure> {
+    pub(crate) fn new(values: &OptionValues) -> Result<Self, AgentFailure> {
         let target = target(values);
 
         let username = values.text("username").unwrap_or_default();
@@ -82,16 +82,16 @@ impl Settings {
             Some("operator") => Privilege::Operator,
             _ => Privilege::Administrator,
         };
-        login.target = bridged(values)?;
+        login.target = bridged_address(values)?;
         Ok(Self { target, login })
     }
 }
 
-fn wrong(seen: &str) -> Failure {
-    Failure::lasting(Step::Options, seen)
+fn wrong(seen: &str) -> AgentFailure {
+    AgentFailure::permanent(FailedStep::Options, seen)
 }
 
-fn auth(values: &Values) -> Option<AuthType> {
+fn auth(values: &OptionValues) -> Option<AuthType> {
     match values.text("auth")? {
         "md5" => Some(AuthType::Md5),
         "password" => Some(AuthType::Password),
@@ -100,8 +100,8 @@ fn auth(values: &Values) -> Option<AuthType> {
     }
 }
 
-fn cipher(values: &Values) -> Result<Option<u8>, Failure> {
-    let Some(text) = values.filled("cipher") else { return Ok(None) };
+fn cipher(values: &OptionValues) -> Result<Option<u8>, AgentFailure> {
+    let Some(text) = values.non_empty("cipher") else { return Ok(None) };
     let id = text
         .trim()
         .parse()
@@ -113,8 +113,8 @@ fn cipher(values: &Values) -> Result<Option<u8>, Failure> {
 }
 
 /// Returns the address of the bridged controller, unless the BMC itself is meant.
-fn bridged(values: &Values) -> Result<Option<u8>, Failure> {
-    let Some(text) = values.filled("target") else { return Ok(None) };
+fn bridged_address(values: &OptionValues) -> Result<Option<u8>, AgentFailure> {
+    let Some(text) = values.non_empty("target") else { return Ok(None) };
     match number(text) {
         Some(LanMessage::BMC) => Ok(None),
         Some(address) => Ok(Some(address)),
@@ -123,8 +123,8 @@ fn bridged(values: &Values) -> Result<Option<u8>, Failure> {
 }
 
 /// A BMC key in hexadecimal digits, as ipmitool's `-y` takes it.
-fn key(values: &Values) -> Result<Option<Secret>, Failure> {
-    let Some(text) = values.filled("hexadecimal_kg") else { return Ok(None) };
+fn key(values: &OptionValues) -> Result<Option<Secret>, AgentFailure> {
+    let Some(text) = values.non_empty("hexadecimal_kg") else { return Ok(None) };
     let digits = text.trim();
     let digits = digits.strip_prefix("0x").unwrap_or(digits);
     let bytes = fencelab_base::hex::decode(digits.as_bytes());
@@ -151,23 +151,23 @@ mod tests {
 
     use crate::{catalogue::find_agent, options::parse_argv};
 
-    fn values(args: &[&str]) -> Values {
+    fn values(args: &[&str]) -> OptionValues {
         let agent = find_agent("fence_ipmilan").unwrap();
         let args: Vec<String> = args.iter().map(|&arg| arg.to_owned()).collect();
         let (mut values, _) = parse_argv(&agent.options, &args).unwrap();
-        values.fill(&agent.options);
+        values.fill_defaults(&agent.options);
         values
     }
 
     fn wrong(args: &[&str]) -> Vec<String> {
-        Settings::check(&values(args)).0
+        IpmiSettings::check(&values(args)).0
     }
 
     #[test]
     fn a_target_is_an_address_and_the_bmc_itself_needs_no_bridge() {
         assert!(wrong(&["--target=bogus"])[0].contains("such as 0x82"));
         assert!(wrong(&["--target=0x182"])[0].contains("such as 0x82"));
-        let target = |text| Settings::new(&values(&["--target", text])).unwrap().login.target;
+        let target = |text| IpmiSettings::new(&values(&["--target", text])).unwrap().login.target;
         assert_eq!((target("0x82"), target("130")), (Some(0x82), Some(0x82)));
         assert_eq!((target("0x20"), target("32"), target("")), (None, None, None));
     }
@@ -184,28 +184,30 @@ mod tests {
         for key in ["0", "0g", "abc", &"00".repeat(21)] {
             assert_eq!(wrong(&["-P", "--hexadecimal-kg", key]).len(), 1, "{key}");
         }
-        let settings = Settings::new(&values(&["-P", "--hexadecimal-kg=0x00fF"])).unwrap();
+        let settings = IpmiSettings::new(&values(&["-P", "--hexadecimal-kg=0x00fF"])).unwrap();
         assert_eq!(settings.login.kg, Some(Secret::new([0x00, 0xff])));
     }
 
     #[test]
     fn what_is_ignored_is_noted() {
-        let notes = Settings::check(&values(&["--ipmitool-path=/opt/x", "--use-sudo", "-P", "-A", "md5"])).1;
+        let notes =
+            IpmiSettings::check(&values(&["--ipmitool-path=/opt/x", "--use-sudo", "-P", "-A", "md5"])).1;
         assert_eq!(notes.len(), 3, "{notes:?}");
-        assert!(Settings::check(&values(&[])).1.is_empty());
+        assert!(IpmiSettings::check(&values(&[])).1.is_empty());
     }
 
     #[test]
     fn addresses_and_families() {
-        let target = |args: &[&str]| Settings::new(&values(args)).unwrap().target.to_string();
+        let target = |args: &[&str]| IpmiSettings::new(&values(args)).unwrap().target.to_string();
         assert_eq!(target(&["-a", "[::1]", "-u", "6230"]), "[::1]:6230");
         assert_eq!(target(&["-a", "fe80::1"]), "[fe80::1]:623");
-        assert_eq!(Settings::new(&values(&["-a", "h", "-6"])).unwrap().target.family, Family::V6);
+        assert_eq!(IpmiSettings::new(&values(&["-a", "h", "-6"])).unwrap().target.family, Family::V6);
     }
 
     #[test]
     fn debug_shows_no_secret() {
-        let settings = Settings::new(&values(&["-P", "-p", "calvin", "--hexadecimal-kg=c0ffee"])).unwrap();
+        let settings =
+            IpmiSettings::new(&values(&["-P", "-p", "calvin", "--hexadecimal-kg=c0ffee"])).unwrap();
         let text = format!("{settings:?}");
         assert!(!text.contains("calvin") && !text.contains("192") && text.contains("***"), "{text}");
     }

@@ -1,15 +1,20 @@
 //! Parses options on the command line, as GNU getopt does.
 
-use super::{Kind, Opt, Values, suggest::is_printable_key, suggest::suggest, values::boolean};
-use crate::failure::{Failure, Step};
+use super::{
+    OptionSpec, OptionValues, ValueKind, suggest::is_printable_key, suggest::suggest, values::boolean,
+};
+use crate::failure::{AgentFailure, FailedStep};
 
 /// Parses the options, and returns them with warnings. No message contains a value, because it could be a
 /// secret.
 ///
 /// # Errors
 /// If an option is unknown or ambiguous, or a value is missing or not allowed.
-pub(crate) fn parse_argv(options: &[Opt], args: &[String]) -> Result<(Values, Vec<String>), Failure> {
-    let mut values = Values::default();
+pub(crate) fn parse_argv(
+    options: &[OptionSpec],
+    args: &[String],
+) -> Result<(OptionValues, Vec<String>), AgentFailure> {
+    let mut values = OptionValues::default();
     let mut unused = 0;
     let mut rest = args.iter();
     while let Some(arg) = rest.next() {
@@ -49,19 +54,19 @@ pub(crate) fn parse_argv(options: &[Opt], args: &[String]) -> Result<(Values, Ve
 }
 
 fn take(
-    values: &mut Values,
-    option: &Opt,
+    values: &mut OptionValues,
+    option: &OptionSpec,
     value: Option<&str>,
     name: impl Fn() -> String,
-) -> Result<(), Failure> {
+) -> Result<(), AgentFailure> {
     match (option.kind, value) {
-        (Kind::Flag, None) => {
+        (ValueKind::Flag, None) => {
             values.verbose_count += u32::from(option.name == "verbose");
             values.set(option, "1");
         }
         // Unlike getopt, this accepts a boolean for a flag, so that a default can be switched off as on
         // stdin.
-        (Kind::Flag, Some(value)) => match boolean(value) {
+        (ValueKind::Flag, Some(value)) => match boolean(value) {
             Some(on) => values.set(option, if on { "1" } else { "0" }),
             None => return Err(failure(format!("{} takes no value, or yes or no", name()))),
         },
@@ -71,7 +76,7 @@ fn take(
     Ok(())
 }
 
-fn find_short(options: &[Opt], letter: char) -> Result<&Opt, Failure> {
+fn find_short(options: &[OptionSpec], letter: char) -> Result<&OptionSpec, AgentFailure> {
     let found = options.iter().find(|option| [option.short, option.older_short].contains(&Some(letter)));
     found.ok_or_else(|| {
         failure(if letter.is_ascii_alphanumeric() {
@@ -83,12 +88,13 @@ fn find_short(options: &[Opt], letter: char) -> Result<&Opt, Failure> {
 }
 
 /// Returns the option with this long name, or the only one that begins with it.
-fn find_long<'a>(options: &'a [Opt], name: &str) -> Result<&'a Opt, Failure> {
+fn find_long<'a>(options: &'a [OptionSpec], name: &str) -> Result<&'a OptionSpec, AgentFailure> {
     let name = name.replace('_', "-");
     if let Some(exact) = options.iter().find(|option| option.long_name().replace('_', "-") == name) {
         return Ok(exact);
     }
-    let begins: Vec<&Opt> = options.iter().filter(|option| option.long_name().starts_with(&name)).collect();
+    let begins: Vec<&OptionSpec> =
+        options.iter().filter(|option| option.long_name().starts_with(&name)).collect();
     match begins.as_slice() {
         [only] if !name.is_empty() => Ok(only),
         [] if !is_printable_key(&name) => Err(failure("unknown option".to_owned())),
@@ -104,8 +110,8 @@ fn find_long<'a>(options: &'a [Opt], name: &str) -> Result<&'a Opt, Failure> {
     }
 }
 
-fn failure(seen: String) -> Failure {
-    Failure::lasting(Step::Options, seen)
+fn failure(seen: String) -> AgentFailure {
+    AgentFailure::permanent(FailedStep::Options, seen)
 }
 
 #[cfg(test)]
@@ -113,7 +119,7 @@ mod tests {
     use super::*;
     use crate::catalogue::find_agent;
 
-    fn parse(args: &[&str]) -> Result<(Values, Vec<String>), Failure> {
+    fn parse(args: &[&str]) -> Result<(OptionValues, Vec<String>), AgentFailure> {
         let args: Vec<String> = args.iter().map(|&arg| arg.to_owned()).collect();
         parse_argv(&find_agent("fence_ipmilan").unwrap().options, &args)
     }

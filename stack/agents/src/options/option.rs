@@ -2,7 +2,7 @@
 
 /// The type of an option's value.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Kind {
+pub(crate) enum ValueKind {
     /// Present or not on the command line, a boolean on stdin.
     Flag,
     /// Any text.
@@ -15,7 +15,7 @@ pub(crate) enum Kind {
     Choice(&'static [&'static str]),
 }
 
-impl Kind {
+impl ValueKind {
     /// Returns the name of the type in the metadata.
     pub(crate) fn metadata(self) -> &'static str {
         match self {
@@ -30,7 +30,7 @@ impl Kind {
 
 /// The description of an option. It is `Copy`, so that an agent can take a standard option and adapt it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Opt {
+pub(crate) struct OptionSpec {
     /// The name in metadata and on stdin.
     pub(crate) name: &'static str,
     /// A deprecated name that is still accepted.
@@ -42,7 +42,7 @@ pub(crate) struct Opt {
     /// A deprecated short option that is still accepted.
     pub(crate) older_short: Option<char>,
     /// The type of the value.
-    pub(crate) kind: Kind,
+    pub(crate) kind: ValueKind,
     /// The value if none is given.
     pub(crate) default: Option<&'static str>,
     /// Whether the metadata marks it as required.
@@ -58,12 +58,12 @@ pub(crate) struct Opt {
     pub(crate) text: &'static str,
 }
 
-impl Opt {
+impl OptionSpec {
     /// Returns an option that only one agent has. Such options come early in the metadata.
-    pub(crate) const fn new(name: &'static str, kind: Kind, text: &'static str) -> Self {
+    pub(crate) const fn new(name: &'static str, kind: ValueKind, text: &'static str) -> Self {
         let value = match kind {
-            Kind::Seconds => "seconds",
-            Kind::Integer => "number",
+            ValueKind::Seconds => "seconds",
+            ValueKind::Integer => "number",
             _ => "value",
         };
         Self {
@@ -125,11 +125,11 @@ impl Opt {
 
     /// Returns whether the option takes a value on the command line.
     pub(crate) fn takes_value(&self) -> bool {
-        self.kind != Kind::Flag
+        self.kind != ValueKind::Flag
     }
 
     /// Returns whether `key` on stdin means this option. It may be any of its names, with `_` or `-`.
-    pub(crate) fn answers_to(&self, key: &str) -> bool {
+    pub(crate) fn matches_key(&self, key: &str) -> bool {
         let same = |name: &str| {
             name.len() == key.len()
                 && name
@@ -141,7 +141,7 @@ impl Opt {
     }
 
     /// Returns the option as the usage text and the metadata show it, such as `-a, --ip=[address]`.
-    pub(crate) fn mixed(&self) -> String {
+    pub(crate) fn synopsis(&self) -> String {
         let short = self.short.map(|short| format!("-{short}, ")).unwrap_or_default();
         let value = if self.takes_value() { format!("=[{}]", self.value) } else { String::new() };
         format!("{short}--{}{value}", self.long_name())

@@ -1,11 +1,11 @@
 //! Parses options on standard input, which has one `key=value` on each line.
 
 use super::{
-    Kind, Opt, Values,
+    OptionSpec, OptionValues, ValueKind,
     suggest::{is_printable_key, suggest},
     values::boolean,
 };
-use crate::failure::{Failure, Step};
+use crate::failure::{AgentFailure, FailedStep};
 
 /// The keys that callers send to every agent, whether or not it has such an option.
 const IGNORED: &[&str] = &["nodename"];
@@ -16,8 +16,11 @@ const IGNORED: &[&str] = &["nodename"];
 /// # Errors
 /// If there is an unknown key and no action. The key may be a misspelt `action`, and the default action would
 /// switch a node off.
-pub(crate) fn parse_stdin(options: &[Opt], text: &str) -> Result<(Values, Vec<String>), Failure> {
-    let mut values = Values::default();
+pub(crate) fn parse_stdin(
+    options: &[OptionSpec],
+    text: &str,
+) -> Result<(OptionValues, Vec<String>), AgentFailure> {
+    let mut values = OptionValues::default();
     let mut warnings = Vec::new();
     let mut unknown = None;
     for (number, line) in text.lines().enumerate() {
@@ -27,7 +30,7 @@ pub(crate) fn parse_stdin(options: &[Opt], text: &str) -> Result<(Values, Vec<St
         }
         let (key, value) = line.split_once('=').unwrap_or((line, ""));
         let key = key.trim();
-        let Some(option) = options.iter().find(|option| option.answers_to(key)) else {
+        let Some(option) = options.iter().find(|option| option.matches_key(key)) else {
             if !IGNORED.contains(&key) {
                 let message = unknown_key(options, number + 1, key);
                 warnings.push(format!("{message}; it is ignored"));
@@ -36,7 +39,7 @@ pub(crate) fn parse_stdin(options: &[Opt], text: &str) -> Result<(Values, Vec<St
             continue;
         };
         let value = unquote(value);
-        if option.kind == Kind::Flag {
+        if option.kind == ValueKind::Flag {
             match boolean(value) {
                 Some(on) => values.set(option, if on { "1" } else { "0" }),
                 None => warnings.push(format!(
@@ -53,13 +56,13 @@ pub(crate) fn parse_stdin(options: &[Opt], text: &str) -> Result<(Values, Vec<St
         Some(unknown) if values.text("action").is_none() => {
             let seen =
                 format!("{unknown}, and no action is given; the default action is not taken on a guess");
-            Err(Failure::lasting(Step::Options, seen))
+            Err(AgentFailure::permanent(FailedStep::Options, seen))
         }
         _ => Ok((values, warnings)),
     }
 }
 
-fn unknown_key(options: &[Opt], line: usize, key: &str) -> String {
+fn unknown_key(options: &[OptionSpec], line: usize, key: &str) -> String {
     if !is_printable_key(key) {
         return format!("line {line}: not an option");
     }
@@ -79,7 +82,7 @@ mod tests {
     use super::*;
     use crate::catalogue::find_agent;
 
-    fn parse(text: &str) -> Result<(Values, Vec<String>), Failure> {
+    fn parse(text: &str) -> Result<(OptionValues, Vec<String>), AgentFailure> {
         parse_stdin(&find_agent("fence_ipmilan").unwrap().options, text)
     }
 

@@ -2,10 +2,10 @@
 
 use fencelab_base::spelling::EditMetric;
 
-use super::Opt;
+use super::OptionSpec;
 
 /// The name nearest to `key`, if it is near.
-pub(crate) fn suggest(options: &[Opt], key: &str) -> Option<&'static str> {
+pub(crate) fn suggest(options: &[OptionSpec], key: &str) -> Option<&'static str> {
     let key = key.to_lowercase().replace('-', "_");
     let names = options.iter().flat_map(|option| [Some(option.name), option.older]).flatten();
     EditMetric::LevenshteinBytes.nearest(&key, names, 1 + key.len() / 5)

@@ -1,6 +1,6 @@
 //! The standard options. Each agent selects some of them, and adapts them.
 
-use super::{Kind, Opt};
+use super::{OptionSpec, ValueKind};
 
 const SNMP_VERSIONS: &[&str] = &["1", "2c", "3"];
 const AUTH_PROTOCOLS: &[&str] = &["MD5", "SHA", "SHA-224", "SHA-256", "SHA-384", "SHA-512"];
@@ -59,9 +59,9 @@ pub(crate) const SSH: &[&str] =
 pub(crate) const SUDO: &[&str] = &["use_sudo", "sudo_path"];
 
 /// Returns the options of an agent that reaches the controller of one server over TLS.
-pub(crate) fn over_tls() -> impl Iterator<Item = Opt> {
+pub(crate) fn over_tls() -> impl Iterator<Item = OptionSpec> {
     const TLS: &[&str] = &["gnutlscli_path", "inet4_only", "inet6_only", "ssl", "ssl_insecure", "ssl_secure"];
-    let adapt = |option: Opt| match option.name {
+    let adapt = |option: OptionSpec| match option.name {
         "ipport" => option.default("443"),
         "plug" => option.value("ip").text("Name or address of the fence device, together with port_as_ip"),
         "ssl" => option.default("1"),
@@ -72,150 +72,171 @@ pub(crate) fn over_tls() -> impl Iterator<Item = Opt> {
 }
 
 /// Returns the standard option of this name.
-pub(crate) fn standard(name: &str) -> Option<Opt> {
+pub(crate) fn standard(name: &str) -> Option<OptionSpec> {
     STANDARD.iter().copied().find(|option| option.name == name)
 }
 
-const STANDARD: &[Opt] = &[
-    Opt::new("action", Kind::Text, "What to do")
+const STANDARD: &[OptionSpec] = &[
+    OptionSpec::new("action", ValueKind::Text, "What to do")
         .alias("option")
         .short('o')
         .default("reboot")
         .required()
         .value("action"),
-    Opt::new("ip", Kind::Text, "Name or address of the fence device").older("ipaddr").short('a').value("ip"),
-    Opt::new("ipport", Kind::Integer, "Port of the fence device").short('u').value("port"),
-    Opt::new("username", Kind::Text, "User on the fence device").older("login").short('l').value("name"),
-    Opt::new("password", Kind::Text, "Password of the user")
+    OptionSpec::new("ip", ValueKind::Text, "Name or address of the fence device")
+        .older("ipaddr")
+        .short('a')
+        .value("ip"),
+    OptionSpec::new("ipport", ValueKind::Integer, "Port of the fence device").short('u').value("port"),
+    OptionSpec::new("username", ValueKind::Text, "User on the fence device")
+        .older("login")
+        .short('l')
+        .value("name"),
+    OptionSpec::new("password", ValueKind::Text, "Password of the user")
         .older("passwd")
         .short('p')
         .value("password")
         .secret(),
-    Opt::new("password_script", Kind::Text, "Command whose output is the password")
+    OptionSpec::new("password_script", ValueKind::Text, "Command whose output is the password")
         .older("passwd_script")
         .short('S')
         .value("script"),
-    Opt::new("plug", Kind::Text, "Plug, outlet, slot or machine on the fence device")
+    OptionSpec::new("plug", ValueKind::Text, "Plug, outlet, slot or machine on the fence device")
         .older("port")
         .short('n')
         .value("id"),
-    Opt::new(
+    OptionSpec::new(
         "method",
-        Kind::Choice(METHODS),
+        ValueKind::Choice(METHODS),
         "How to reboot: off and then on, or the device's own power cycle",
     )
     .short('m')
     .default("onoff")
     .value("method"),
-    Opt::new("ssh", Kind::Flag, "Speak SSH").older("secure").short('x'),
-    Opt::new("identity_file", Kind::Text, "Private key for SSH").short('k').value("file"),
-    Opt::new("ssh_options", Kind::Text, "More options for SSH").value("options"),
-    Opt::new("command_prompt", Kind::Text, "Regular expression of the device's prompt")
+    OptionSpec::new("ssh", ValueKind::Flag, "Speak SSH").older("secure").short('x'),
+    OptionSpec::new("identity_file", ValueKind::Text, "Private key for SSH").short('k').value("file"),
+    OptionSpec::new("ssh_options", ValueKind::Text, "More options for SSH").value("options"),
+    OptionSpec::new("command_prompt", ValueKind::Text, "Regular expression of the device's prompt")
         .older("cmd_prompt")
         .short('c')
         .value("regex"),
-    Opt::new("inet4_only", Kind::Flag, "Use IPv4 only").short('4'),
-    Opt::new("inet6_only", Kind::Flag, "Use IPv6 only").short('6'),
-    Opt::new("ssl", Kind::Flag, "Speak TLS, and check the certificate").short('z'),
-    Opt::new("ssl_secure", Kind::Flag, "Speak TLS, and check the certificate"),
-    Opt::new("ssl_insecure", Kind::Flag, "Speak TLS, without checking the certificate"),
-    Opt::new("notls", Kind::Flag, "Speak SSL 3.0 only").short('t'),
-    Opt::new("tls1.0", Kind::Flag, "Speak TLS 1.0 only"),
-    Opt::new("snmp_version", Kind::Choice(SNMP_VERSIONS), "SNMP version").short('d').value("version"),
-    Opt::new("community", Kind::Text, "SNMP community").short('c').value("community").secret(),
-    Opt::new("snmp_auth_prot", Kind::Choice(AUTH_PROTOCOLS), "SNMPv3 authentication")
+    OptionSpec::new("inet4_only", ValueKind::Flag, "Use IPv4 only").short('4'),
+    OptionSpec::new("inet6_only", ValueKind::Flag, "Use IPv6 only").short('6'),
+    OptionSpec::new("ssl", ValueKind::Flag, "Speak TLS, and check the certificate").short('z'),
+    OptionSpec::new("ssl_secure", ValueKind::Flag, "Speak TLS, and check the certificate"),
+    OptionSpec::new("ssl_insecure", ValueKind::Flag, "Speak TLS, without checking the certificate"),
+    OptionSpec::new("notls", ValueKind::Flag, "Speak SSL 3.0 only").short('t'),
+    OptionSpec::new("tls1.0", ValueKind::Flag, "Speak TLS 1.0 only"),
+    OptionSpec::new("snmp_version", ValueKind::Choice(SNMP_VERSIONS), "SNMP version")
+        .short('d')
+        .value("version"),
+    OptionSpec::new("community", ValueKind::Text, "SNMP community").short('c').value("community").secret(),
+    OptionSpec::new("snmp_auth_prot", ValueKind::Choice(AUTH_PROTOCOLS), "SNMPv3 authentication")
         .short('b')
         .value("protocol"),
-    Opt::new("snmp_sec_level", Kind::Choice(SECURITY_LEVELS), "SNMPv3 security level")
+    OptionSpec::new("snmp_sec_level", ValueKind::Choice(SECURITY_LEVELS), "SNMPv3 security level")
         .short('E')
         .value("level"),
-    Opt::new("snmp_priv_prot", Kind::Choice(PRIVACY_PROTOCOLS), "SNMPv3 encryption")
+    OptionSpec::new("snmp_priv_prot", ValueKind::Choice(PRIVACY_PROTOCOLS), "SNMPv3 encryption")
         .short('B')
         .value("protocol"),
-    Opt::new("snmp_priv_passwd", Kind::Text, "Password of the SNMPv3 encryption")
+    OptionSpec::new("snmp_priv_passwd", ValueKind::Text, "Password of the SNMPv3 encryption")
         .short('P')
         .value("password")
         .secret(),
-    Opt::new("snmp_priv_passwd_script", Kind::Text, "Command whose output is that password")
+    OptionSpec::new("snmp_priv_passwd_script", ValueKind::Text, "Command whose output is that password")
         .short('R')
         .value("script"),
-    Opt::new("switch", Kind::Text, "Which of several stacked devices").short('s').value("id"),
-    Opt::new("quiet", Kind::Flag, "Print no log to standard error, unless asked to be verbose")
+    OptionSpec::new("switch", ValueKind::Text, "Which of several stacked devices").short('s').value("id"),
+    OptionSpec::new("quiet", ValueKind::Flag, "Print no log to standard error, unless asked to be verbose")
         .short('q')
         .order(50),
-    Opt::new("verbose", Kind::Flag, "Tell what is done; more often: more").short('v').order(51),
-    Opt::new("verbose_level", Kind::Integer, "How much to tell: 0 failures, 1 or more each step")
+    OptionSpec::new("verbose", ValueKind::Flag, "Tell what is done; more often: more").short('v').order(51),
+    OptionSpec::new("verbose_level", ValueKind::Integer, "How much to tell: 0 failures, 1 or more each step")
         .value("level")
         .order(52),
-    Opt::new("debug_file", Kind::Text, "File to which everything is logged")
+    OptionSpec::new("debug_file", ValueKind::Text, "File to which everything is logged")
         .older("debug")
         .short('D')
         .value("file")
         .order(53),
-    Opt::new("version", Kind::Flag, "Print the version").short('V').order(54),
-    Opt::new("help", Kind::Flag, "Print the options").short('h').order(55),
-    Opt::new("plug_separator", Kind::Text, "What separates several plugs")
+    OptionSpec::new("version", ValueKind::Flag, "Print the version").short('V').order(54),
+    OptionSpec::new("help", ValueKind::Flag, "Print the options").short('h').order(55),
+    OptionSpec::new("plug_separator", ValueKind::Text, "What separates several plugs")
         .default(",")
         .value("char")
         .order(100),
-    Opt::new("separator", Kind::Text, "What separates the columns of a list")
+    OptionSpec::new("separator", ValueKind::Text, "What separates the columns of a list")
         .short('C')
         .default(",")
         .value("char")
         .order(100),
-    Opt::new("delay", Kind::Seconds, "Seconds to wait before off and reboot").default("0").order(200),
-    Opt::new(
+    OptionSpec::new("delay", ValueKind::Seconds, "Seconds to wait before off and reboot")
+        .default("0")
+        .order(200),
+    OptionSpec::new(
         "disable_timeout",
-        Kind::Text,
+        ValueKind::Text,
         "Lift the login, shell and power timeouts (default: true under Pacemaker's fencer)",
     )
     .value("true/false")
     .order(200),
-    Opt::new("login_timeout", Kind::Seconds, "Longest time in seconds to log in").default("5").order(200),
-    Opt::new("missing_as_off", Kind::Flag, "Take a plug that the device does not know for off").order(200),
-    Opt::new("port_as_ip", Kind::Flag, "The plug is the address of the device").order(200),
-    Opt::new(
+    OptionSpec::new("login_timeout", ValueKind::Seconds, "Longest time in seconds to log in")
+        .default("5")
+        .order(200),
+    OptionSpec::new("missing_as_off", ValueKind::Flag, "Take a plug that the device does not know for off")
+        .order(200),
+    OptionSpec::new("port_as_ip", ValueKind::Flag, "The plug is the address of the device").order(200),
+    OptionSpec::new(
         "power_timeout",
-        Kind::Seconds,
+        ValueKind::Seconds,
         "Longest time in seconds for a plug to reach the state asked for",
     )
     .default("20")
     .order(200),
-    Opt::new("power_wait", Kind::Seconds, "Seconds to wait after each order to a plug")
+    OptionSpec::new("power_wait", ValueKind::Seconds, "Seconds to wait after each order to a plug")
         .default("0")
         .order(200),
-    Opt::new("shell_timeout", Kind::Seconds, "Longest time in seconds for a command to be answered")
-        .default("3")
-        .order(200),
-    Opt::new("stonith_status_sleep", Kind::Seconds, "Seconds to wait between two looks at a plug")
-        .default("1")
-        .order(200),
-    Opt::new("retry_on", Kind::Integer, "How often to try again to switch on")
+    OptionSpec::new(
+        "shell_timeout",
+        ValueKind::Seconds,
+        "Longest time in seconds for a command to be answered",
+    )
+    .default("3")
+    .order(200),
+    OptionSpec::new(
+        "stonith_status_sleep",
+        ValueKind::Seconds,
+        "Seconds to wait between two looks at a plug",
+    )
+    .default("1")
+    .order(200),
+    OptionSpec::new("retry_on", ValueKind::Integer, "How often to try again to switch on")
         .default("1")
         .value("attempts")
         .order(201),
-    Opt::new("use_sudo", Kind::Flag, "Accepted for compatibility; no other program is called")
+    OptionSpec::new("use_sudo", ValueKind::Flag, "Accepted for compatibility; no other program is called")
         .older("sudo")
         .order(205),
-    Opt::new("gnutlscli_path", Kind::Text, "Accepted for compatibility; TLS is spoken natively")
+    OptionSpec::new("gnutlscli_path", ValueKind::Text, "Accepted for compatibility; TLS is spoken natively")
         .default("/usr/bin/gnutls-cli")
         .order(300),
-    Opt::new("snmpget_path", Kind::Text, "Accepted for compatibility; SNMP is spoken natively")
+    OptionSpec::new("snmpget_path", ValueKind::Text, "Accepted for compatibility; SNMP is spoken natively")
         .default("/usr/bin/snmpget")
         .order(300),
-    Opt::new("snmpset_path", Kind::Text, "Accepted for compatibility; SNMP is spoken natively")
+    OptionSpec::new("snmpset_path", ValueKind::Text, "Accepted for compatibility; SNMP is spoken natively")
         .default("/usr/bin/snmpset")
         .order(300),
-    Opt::new("snmpwalk_path", Kind::Text, "Accepted for compatibility; SNMP is spoken natively")
+    OptionSpec::new("snmpwalk_path", ValueKind::Text, "Accepted for compatibility; SNMP is spoken natively")
         .default("/usr/bin/snmpwalk")
         .order(300),
-    Opt::new("ssh_path", Kind::Text, "Accepted for compatibility; SSH is spoken natively")
+    OptionSpec::new("ssh_path", ValueKind::Text, "Accepted for compatibility; SSH is spoken natively")
         .default("/usr/bin/ssh")
         .order(300),
-    Opt::new("sudo_path", Kind::Text, "Accepted for compatibility; no other program is called")
+    OptionSpec::new("sudo_path", ValueKind::Text, "Accepted for compatibility; no other program is called")
         .default("/usr/bin/sudo")
         .order(300),
-    Opt::new("telnet_path", Kind::Text, "Accepted for compatibility; telnet is spoken natively")
+    OptionSpec::new("telnet_path", ValueKind::Text, "Accepted for compatibility; telnet is spoken natively")
         .default("/usr/bin/telnet")
         .order(300),
 ];
@@ -229,7 +250,7 @@ mod tests {
         for (index, option) in STANDARD.iter().enumerate() {
             for other in STANDARD.iter().skip(index + 1) {
                 assert_ne!(option.name, other.name);
-                assert!(!option.answers_to(other.name), "{} and {}", option.name, other.name);
+                assert!(!option.matches_key(other.name), "{} and {}", option.name, other.name);
             }
         }
         for name in [ALWAYS, IP, LOGIN, PORT_AS_IP, SNMP, SSH, SUDO].concat() {

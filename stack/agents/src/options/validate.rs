@@ -1,14 +1,14 @@
 //! Checks the values of options before any contact with the device.
 
 use super::{
-    Kind, Opt, Values,
+    OptionSpec, OptionValues, ValueKind,
     values::{boolean, whole_number},
 };
-use crate::action::Action;
+use crate::action::FenceAction;
 
 /// The options that an agent requires.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Needs {
+pub(crate) struct RequiredOptions {
     /// A user name.
     pub(crate) username: bool,
     /// A password, a password script, or a key.
@@ -19,28 +19,33 @@ pub(crate) struct Needs {
 
 /// Checks the values, and converts choices and numbers to their canonical form. The returned errors contain
 /// no values, because a value could be a misplaced secret.
-pub(crate) fn validate(options: &[Opt], needs: Needs, action: Action, values: &mut Values) -> Vec<String> {
+pub(crate) fn validate(
+    options: &[OptionSpec],
+    needs: RequiredOptions,
+    action: FenceAction,
+    values: &mut OptionValues,
+) -> Vec<String> {
     let mut wrong = Vec::new();
     let has = |name: &str| options.iter().any(|option| option.name == name);
 
-    if needs.username && values.filled("username").is_none() {
+    if needs.username && values.non_empty("username").is_none() {
         wrong.push("a user name is needed (username, -l)".to_owned());
     }
-    if let Some(ip) = options.iter().find(|option| option.name == "ip" && values.filled("ip").is_none()) {
+    if let Some(ip) = options.iter().find(|option| option.name == "ip" && values.non_empty("ip").is_none()) {
         wrong.push(format!("the address of the fence device is needed (ip, -{})", ip.short.unwrap_or('a')));
     }
     let identified = ["password", "password_script"].iter().any(|name| values.text(name).is_some())
-        || values.filled("identity_file").is_some();
+        || values.non_empty("identity_file").is_some();
     if needs.password && !identified {
         let key = if has("identity_file") { ", or an identity file (identity_file, -k)" } else { "" };
         wrong.push(format!(
             "a password (password, -p) or password script (password_script, -S){key} is needed"
         ));
     }
-    if needs.plug && action.needs_plug() && values.filled("plug").is_none() {
+    if needs.plug && action.needs_plug() && values.non_empty("plug").is_none() {
         wrong.push("a plug is needed (plug, -n)".to_owned());
     }
-    if values.filled("identity_file").is_some() && !values.flag("ssh") {
+    if values.non_empty("identity_file").is_some() && !values.flag("ssh") {
         wrong.push("an identity file is for SSH (ssh, -x)".to_owned());
     }
     if values.flag("inet4_only") && values.flag("inet6_only") {
@@ -50,15 +55,17 @@ pub(crate) fn validate(options: &[Opt], needs: Needs, action: Action, values: &m
         let Some(text) = values.text(option.name) else { continue };
         let long = option.long_name();
         match option.kind {
-            Kind::Choice(choices) => match choices.iter().find(|choice| choice.eq_ignore_ascii_case(text)) {
-                Some(choice) => values.replace(option.name, (*choice).to_owned()),
-                None => wrong.push(format!("--{long} must be one of {}", choices.join(", "))),
-            },
-            Kind::Seconds if whole_number(text).is_none() => {
+            ValueKind::Choice(choices) => {
+                match choices.iter().find(|choice| choice.eq_ignore_ascii_case(text)) {
+                    Some(choice) => values.replace(option.name, (*choice).to_owned()),
+                    None => wrong.push(format!("--{long} must be one of {}", choices.join(", "))),
+                }
+            }
+            ValueKind::Seconds if whole_number(text).is_none() => {
                 wrong.push(format!("--{long} must be a time in whole seconds"));
             }
             // An invalid verbose level must not prevent fencing. It causes a warning elsewhere.
-            Kind::Integer if option.name != "verbose_level" && whole_number(text).is_none() => {
+            ValueKind::Integer if option.name != "verbose_level" && whole_number(text).is_none() => {
                 wrong.push(format!("--{long} must be a whole number"));
             }
             _ => {}
@@ -83,12 +90,12 @@ mod tests {
     use super::*;
     use crate::{catalogue::find_agent, options::parse_argv};
 
-    fn check(args: &[&str]) -> (Vec<String>, Values) {
+    fn check(args: &[&str]) -> (Vec<String>, OptionValues) {
         let args: Vec<String> = args.iter().map(|&arg| arg.to_owned()).collect();
         let agent = find_agent("fence_ipmilan").unwrap();
         let (mut values, _) = parse_argv(&agent.options, &args).unwrap();
-        values.fill(&agent.options);
-        let wrong = validate(&agent.options, agent.needs, Action::Status, &mut values);
+        values.fill_defaults(&agent.options);
+        let wrong = validate(&agent.options, agent.needs, FenceAction::Status, &mut values);
         (wrong, values)
     }
 
@@ -127,13 +134,13 @@ mod tests {
     #[test]
     fn needs_are_needs() {
         let agent = find_agent("fence_ipmilan").unwrap();
-        let needs = Needs { username: true, password: true, plug: true };
-        let mut values = Values::default();
+        let needs = RequiredOptions { username: true, password: true, plug: true };
+        let mut values = OptionValues::default();
         values.replace("ip", "h".to_owned());
-        values.fill(&agent.options);
-        assert_eq!(validate(&agent.options, needs, Action::Off, &mut values.clone()).len(), 3);
+        values.fill_defaults(&agent.options);
+        assert_eq!(validate(&agent.options, needs, FenceAction::Off, &mut values.clone()).len(), 3);
         assert_eq!(
-            validate(&agent.options, needs, Action::Monitor, &mut values).len(),
+            validate(&agent.options, needs, FenceAction::Monitor, &mut values).len(),
             2,
             "monitor needs no plug"
         );

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_wire::Secret;
 
-use super::Opt;
+use super::OptionSpec;
 
 /// The values of an agent's options, by name. It has no `Debug`, because some are secret.
 #[derive(Clone, Default)]
-pub(crate) struct Values {
+pub(crate) struct OptionValues {
     given: BTreeMap<&'static str, String>,
     /// The options that have only their default.
     defaults: BTreeSet<&'static str>,
@@ -16,14 +16,14 @@ pub(crate) struct Values {
     pub(crate) verbose_count: u32,
 }
 
-impl Values {
+impl OptionValues {
     /// Sets a value, and replaces any earlier one.
-    pub(crate) fn set(&mut self, option: &Opt, value: impl Into<String>) {
+    pub(crate) fn set(&mut self, option: &OptionSpec, value: impl Into<String>) {
         self.given.insert(option.name, value.into());
     }
 
     /// Fills in the defaults.
-    pub(crate) fn fill(&mut self, options: &[Opt]) {
+    pub(crate) fn fill_defaults(&mut self, options: &[OptionSpec]) {
         for option in options {
             if let Some(default) = option.default.filter(|_| !self.given.contains_key(option.name)) {
                 self.given.insert(option.name, default.to_owned());
@@ -43,7 +43,7 @@ impl Values {
     }
 
     /// Returns the value, unless it is missing or empty.
-    pub(crate) fn filled(&self, name: &str) -> Option<&str> {
+    pub(crate) fn non_empty(&self, name: &str) -> Option<&str> {
         self.text(name).filter(|text| !text.is_empty())
     }
 
@@ -68,7 +68,7 @@ impl Values {
     }
 
     /// Returns the values that the log must mask.
-    pub(crate) fn secrets<'a>(&'a self, options: &'a [Opt]) -> impl Iterator<Item = &'a str> {
+    pub(crate) fn secrets<'a>(&'a self, options: &'a [OptionSpec]) -> impl Iterator<Item = &'a str> {
         options.iter().filter(|option| option.secret).filter_map(|option| self.text(option.name))
     }
 }

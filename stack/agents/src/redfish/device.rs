@@ -5,14 +5,14 @@ use std::{collections::BTreeMap, time::Duration};
 use serde_json::json;
 
 use super::{
-    resource::{ChassisOwnership, Resource, is_of_other_system, stays_in_service},
-    settings::Settings,
+    resource::{ChassisOwnership, RedfishResource, is_of_other_system, stays_in_service},
+    settings::RedfishSettings,
 };
 use crate::{
-    context::Context,
-    failure::{Failure, Step},
-    fence::{Fence, PowerState, Wanted},
-    http::Client,
+    context::RunContext,
+    failure::{AgentFailure, FailedStep},
+    fence::{Fence, PowerState, WantedState},
+    http::HttpClient,
     uri,
 };
 
@@ -26,14 +26,14 @@ const PAGES_MAX: usize = 16;
 const ANSWERS: u32 = 4;
 
 /// A Redfish service, or several under `port_as_ip`.
-pub(crate) struct Device {
-    settings: Settings,
-    services: BTreeMap<String, Service>,
+pub(crate) struct RedfishFence {
+    settings: RedfishSettings,
+    services: BTreeMap<String, ServiceState>,
 }
 
 /// The client for one service, and what it has found out so far.
-struct Service {
-    client: Client,
+struct ServiceState {
+    client: HttpClient,
     /// The path of the system to fence, once it is known.
     system: Option<String>,
     /// The path of that system's reset action.
@@ -42,14 +42,14 @@ struct Service {
     is_chassis_silent: bool,
 }
 
-impl Device {
-    pub(crate) fn new(settings: Settings) -> Self {
+impl RedfishFence {
+    pub(crate) fn new(settings: RedfishSettings) -> Self {
         Self { settings, services: BTreeMap::new() }
     }
 
-    fn service(&mut self, plug: &str) -> (&Settings, &mut Service) {
+    fn service(&mut self, plug: &str) -> (&RedfishSettings, &mut ServiceState) {
         let settings = &self.settings;
-        let service = self.services.entry(plug.to_owned()).or_insert_with(|| Service {
+        let service = self.services.entry(plug.to_owned()).or_insert_with(|| ServiceState {
             client: settings.client(plug),
             system: None,
             reset: None,
@@ -59,15 +59,18 @@ impl Device {
     }
 
     /// Orders a reset of this type (DMTF DSP2046, ResetType).
-    fn reset(&mut self, context: &mut Context<'_>, plug: &str, kind: &str) -> Result<(), Failure> {
-        let until = limit(context);
+    fn reset(&mut self, context: &mut RunContext<'_>, plug: &str, kind: &str) -> Result<(), AgentFailure> {
+        let until = query_deadline(context);
         let (settings, service) = self.service(plug);
         if service.reset.is_none() {
             service.reset = service.system(settings, context, until)?.reset_path();
         }
         let system = service.system.as_deref().unwrap_or_default();
         let Some(target) = &service.reset else {
-            return Err(Failure::lasting(Step::Command, format!("{system} takes no orders for its power")));
+            return Err(AgentFailure::permanent(
+                FailedStep::Command,
+                format!("{system} takes no orders for its power"),
+            ));
         };
         let order = json!({"ResetType": kind}).to_string();
         let may_redirect = |path: &str| stays_in_service(target, path) && !is_of_other_system(path, system);
@@ -82,23 +85,28 @@ fn parent(path: &str) -> &str {
 }
 
 /// Returns the deadline for a query that starts now.
-fn limit(context: &Context<'_>) -> Duration {
+fn query_deadline(context: &RunContext<'_>) -> Duration {
     context.until(context.timing.login().saturating_add(context.timing.shell().saturating_mul(ANSWERS)))
 }
 
-impl Service {
-    fn get(&mut self, context: &mut Context<'_>, path: &str, until: Duration) -> Result<Resource, Failure> {
+impl ServiceState {
+    fn get(
+        &mut self,
+        context: &mut RunContext<'_>,
+        path: &str,
+        until: Duration,
+    ) -> Result<RedfishResource, AgentFailure> {
         let (path, response) = self.client.get(context, path, &|to| stays_in_service(path, to), until)?;
-        Resource::parse(self.client.target.clone(), path, &response.body)
+        RedfishResource::parse(self.client.target.clone(), path, &response.body)
     }
 
     /// Reads the system to fence. It is searched only once, so that a run never deals with two systems.
     fn system(
         &mut self,
-        settings: &Settings,
-        context: &mut Context<'_>,
+        settings: &RedfishSettings,
+        context: &mut RunContext<'_>,
         until: Duration,
-    ) -> Result<Resource, Failure> {
+    ) -> Result<RedfishResource, AgentFailure> {
         let Some(path) = self.system.clone() else {
             let system = self.find_system(settings, context, until)?;
             self.system = Some(system.path.clone());
@@ -106,8 +114,8 @@ impl Service {
         };
         let system = self.get(context, &path, until)?;
         if !uri::is_same(&system.path, &path) {
-            return Err(Failure::passing(
-                Step::Parse,
+            return Err(AgentFailure::transient(
+                FailedStep::Parse,
                 format!("GET {path}: now redirected to {}", system.path),
             ));
         }
@@ -116,10 +124,10 @@ impl Service {
 
     fn find_system(
         &mut self,
-        settings: &Settings,
-        context: &mut Context<'_>,
+        settings: &RedfishSettings,
+        context: &mut RunContext<'_>,
         until: Duration,
-    ) -> Result<Resource, Failure> {
+    ) -> Result<RedfishResource, AgentFailure> {
         let Some(path) = &settings.system else {
             let list = self.get(context, &settings.root, until)?.systems()?;
             return self.choose(context, &list, until);
@@ -135,7 +143,7 @@ impl Service {
         // A service may redirect an unknown member to its list, whose only system is then another one.
         if uri::segments(&resource.path).last() != uri::segments(path).last() {
             let seen = format!("GET {path}: redirected to the list {}; check systems_uri", resource.path);
-            return Err(Failure::lasting(Step::Options, seen));
+            return Err(AgentFailure::permanent(FailedStep::Options, seen));
         }
         self.choose(context, &resource.path, until)
     }
@@ -143,30 +151,30 @@ impl Service {
     /// Fails unless a path that was redirected is only an alias. A member of the list is a system of its own.
     fn check_alias(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         named: &str,
         found: &str,
         until: Duration,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), AgentFailure> {
         let (step, why) = match self.members(context, parent(named), until) {
             Ok(members) if !members.iter().any(|member| uri::is_same(member, named)) => return Ok(()),
-            Ok(_) => (Step::Options, "the service lists it as a system of its own".to_owned()),
-            Err(failure) if failure.is_passing() => return Err(failure),
+            Ok(_) => (FailedStep::Options, "the service lists it as a system of its own".to_owned()),
+            Err(failure) if failure.is_transient() => return Err(failure),
             Err(failure) => (failure.step, failure.seen),
         };
         let seen = format!(
             "GET {named}: redirected to {found}, which may be another machine ({why}); if that is the one that is meant, give it as systems_uri"
         );
-        Err(Failure::lasting(step, seen))
+        Err(AgentFailure::permanent(step, seen))
     }
 
     /// Returns the only machine in a list of systems, and fails if there are several.
     fn choose(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         list: &str,
         until: Duration,
-    ) -> Result<Resource, Failure> {
+    ) -> Result<RedfishResource, AgentFailure> {
         let members = self.members(context, list, until)?;
         let mut machines = Vec::new();
         if members.len() <= SYSTEMS_MAX {
@@ -181,14 +189,14 @@ impl Service {
         match machines.pop() {
             Some(system) if machines.is_empty() => Ok(system),
             _ if members.is_empty() => {
-                Err(Failure::lasting(Step::Command, format!("{list} lists no system")))
+                Err(AgentFailure::permanent(FailedStep::Command, format!("{list} lists no system")))
             }
             _ => {
                 let seen = format!(
                     "the service has several systems, and systems_uri must name the one that is meant: {}",
                     members.join(", ")
                 );
-                Err(Failure::lasting(Step::Options, seen))
+                Err(AgentFailure::permanent(FailedStep::Options, seen))
             }
         }
     }
@@ -196,10 +204,10 @@ impl Service {
     /// Returns the paths of all members of a list, which may come in pages. A part of a list is a failure.
     fn members(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         list: &str,
         until: Duration,
-    ) -> Result<Vec<String>, Failure> {
+    ) -> Result<Vec<String>, AgentFailure> {
         let mut members = Vec::new();
         let mut count = 0;
         let mut path = list.to_owned();
@@ -215,25 +223,25 @@ impl Service {
                         "{list} counts {count} systems, but lists {}; name the one that is meant with systems_uri",
                         members.len()
                     );
-                    return Err(Failure::lasting(Step::Parse, seen));
+                    return Err(AgentFailure::permanent(FailedStep::Parse, seen));
                 }
             }
         }
-        Err(Failure::lasting(Step::Parse, format!("{list} does not end")))
+        Err(AgentFailure::permanent(FailedStep::Parse, format!("{list} does not end")))
     }
 
     /// Returns whether a system that is reported as off has a chassis of its own that has power.
     fn is_contradicted(
         &mut self,
-        context: &mut Context<'_>,
-        system: &Resource,
+        context: &mut RunContext<'_>,
+        system: &RedfishResource,
         until: Duration,
-    ) -> Result<bool, Failure> {
+    ) -> Result<bool, AgentFailure> {
         let Some(path) = system.chassis().filter(|_| !self.is_chassis_silent) else { return Ok(false) };
         let chassis = match self.get(context, &path, until) {
             Ok(chassis) => chassis,
             // Some parts of a service need a licence, are missing, or are on another host.
-            Err(failure) if !failure.is_passing() && failure.step != Step::Login => {
+            Err(failure) if !failure.is_transient() && failure.step != FailedStep::Login => {
                 self.is_chassis_silent = true;
                 return Ok(false);
             }
@@ -253,9 +261,9 @@ impl Service {
     }
 }
 
-impl Fence for Device {
-    fn power(&mut self, context: &mut Context<'_>, plug: &str) -> Result<PowerState, Failure> {
-        let until = limit(context);
+impl Fence for RedfishFence {
+    fn power(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<PowerState, AgentFailure> {
+        let until = query_deadline(context);
         let (settings, service) = self.service(plug);
         let system = service.system(settings, context, until)?;
         service.reset = system.reset_path();
@@ -273,19 +281,24 @@ impl Fence for Device {
         true
     }
 
-    fn set(&mut self, context: &mut Context<'_>, plug: &str, wanted: Wanted) -> Result<(), Failure> {
+    fn set(
+        &mut self,
+        context: &mut RunContext<'_>,
+        plug: &str,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
         let kind = match wanted {
-            Wanted::On => "On",
-            Wanted::Off => "ForceOff",
+            WantedState::On => "On",
+            WantedState::Off => "ForceOff",
         };
         self.reset(context, plug, kind)
     }
 
-    fn diag(&mut self, context: &mut Context<'_>, plug: &str) -> Result<(), Failure> {
+    fn diag(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<(), AgentFailure> {
         self.reset(context, plug, "Nmi")
     }
 
-    fn close(&mut self, _: &mut Context<'_>) {
+    fn close(&mut self, _: &mut RunContext<'_>) {
         self.services.clear();
     }
 }

@@ -4,28 +4,31 @@ use fencelab_link::Target;
 use serde_json::Value;
 
 use crate::{
-    failure::{Failure, Step},
+    failure::{AgentFailure, FailedStep},
     fence::PowerState,
-    uri::{self, Destination},
+    uri::{self, LinkDestination},
 };
 
 /// The values of `ChassisType` for the housing of a single server.
 const SERVER_CHASSIS: [&str; 7] = ["RackMount", "StandAlone", "Blade", "Sled", "Cartridge", "Card", "Module"];
 
 /// One JSON document of a service.
-pub(super) struct Resource {
+pub(super) struct RedfishResource {
     origin: Target,
     /// The path that has answered, after all redirects.
     pub(super) path: String,
     json: Value,
 }
 
-impl Resource {
-    pub(super) fn parse(origin: Target, path: String, body: &[u8]) -> Result<Self, Failure> {
+impl RedfishResource {
+    pub(super) fn parse(origin: Target, path: String, body: &[u8]) -> Result<Self, AgentFailure> {
         match serde_json::from_slice(body) {
             Ok(json @ Value::Object(_)) => Ok(Self { origin, path, json }),
             // If an answer has two documents, either could be the true one.
-            _ => Err(Failure::passing(Step::Parse, format!("GET {path}: the answer is not one JSON object"))),
+            _ => Err(AgentFailure::transient(
+                FailedStep::Parse,
+                format!("GET {path}: the answer is not one JSON object"),
+            )),
         }
     }
 
@@ -37,39 +40,42 @@ impl Resource {
         self.json.pointer(pointer).and_then(Value::as_array).map_or(&[], Vec::as_slice)
     }
 
-    fn failure(&self, what: &str) -> Failure {
-        Failure::lasting(Step::Parse, format!("{} {what}", self.path))
+    fn failure(&self, what: &str) -> AgentFailure {
+        AgentFailure::permanent(FailedStep::Parse, format!("{} {what}", self.path))
     }
 
     /// Returns the path for a reference, unless that leaves this service.
-    fn follow(&self, reference: &str) -> Result<String, Failure> {
+    fn follow(&self, reference: &str) -> Result<String, AgentFailure> {
         match uri::resolve(&self.origin, &self.path, reference) {
-            Destination::Own(path) if prefix(&path).unwrap_or_default() == prefix(&self.path).unwrap_or_default() => Ok(path),
+            LinkDestination::Own(path) if prefix(&path).unwrap_or_default() == prefix(&self.path).unwrap_or_default() => Ok(path),
             _ => Err(self.failure(&format!(
                 "links to {reference:?}, which may belong to another machine; set ip, ipport and systems_uri to the address of the system that is meant"
             ))),
         }
     }
 
-    fn follow_link(&self, link: &Value) -> Result<String, Failure> {
+    fn follow_link(&self, link: &Value) -> Result<String, AgentFailure> {
         let reference = link.get("@odata.id").and_then(Value::as_str).filter(|text| !text.is_empty());
         self.follow(reference.ok_or_else(|| self.failure("has a link without an address"))?)
     }
 
     /// Fails if the resource says that it is another one than the one that was asked for.
-    pub(super) fn check_identity(&self) -> Result<(), Failure> {
+    pub(super) fn check_identity(&self) -> Result<(), AgentFailure> {
         let Some(own) = self.text("/@odata.id") else { return Ok(()) };
         // The answer came from the device, so its name for itself does not matter.
-        let (Destination::Own(path) | Destination::Foreign(path)) =
+        let (LinkDestination::Own(path) | LinkDestination::Foreign(path)) =
             uri::resolve(&self.origin, &self.path, own);
         if uri::is_same(&path, &self.path) {
             return Ok(());
         }
-        Err(Failure::passing(Step::Parse, format!("GET {}: the answer is about {path}", self.path)))
+        Err(AgentFailure::transient(
+            FailedStep::Parse,
+            format!("GET {}: the answer is about {path}", self.path),
+        ))
     }
 
     /// Returns the path of the list of systems, if this is the root of a service.
-    pub(super) fn systems(&self) -> Result<String, Failure> {
+    pub(super) fn systems(&self) -> Result<String, AgentFailure> {
         match self.json.get("Systems").filter(|link| link.get("@odata.id").is_some()) {
             Some(link) => self.follow_link(link),
             None => Ok(format!("{}/Systems", self.path.trim_end_matches('/'))),
@@ -81,20 +87,20 @@ impl Resource {
     }
 
     /// Returns the paths of the members on this page of a list.
-    pub(super) fn members(&self) -> Result<Vec<String>, Failure> {
+    pub(super) fn members(&self) -> Result<Vec<String>, AgentFailure> {
         let members = self.json.get("Members").and_then(Value::as_array);
         let members = members.ok_or_else(|| self.failure("is no list of systems"))?;
         members.iter().map(|link| self.follow_link(link)).collect()
     }
 
     /// Returns the number of members on all pages, or 0 if the list does not state it.
-    pub(super) fn member_count(&self) -> Result<usize, Failure> {
+    pub(super) fn member_count(&self) -> Result<usize, AgentFailure> {
         let Some(count) = self.first_of(["Members@odata.count", "@odata.count"]) else { return Ok(0) };
         let count = count.as_str().map_or_else(|| count.to_string(), str::to_owned);
         count.parse().map_err(|_| self.failure("has a count of members that is no number"))
     }
 
-    pub(super) fn next_page(&self) -> Result<Option<String>, Failure> {
+    pub(super) fn next_page(&self) -> Result<Option<String>, AgentFailure> {
         match self.first_of(["Members@odata.nextLink", "@odata.nextLink"]) {
             None => Ok(None),
             Some(Value::String(next)) => self.follow(next).map(Some),
@@ -216,11 +222,11 @@ mod tests {
 
     use super::*;
 
-    fn parse(body: &[u8]) -> Result<Resource, Failure> {
-        Resource::parse(Target::new("bmc", 443), "/s/1".to_owned(), body)
+    fn parse(body: &[u8]) -> Result<RedfishResource, AgentFailure> {
+        RedfishResource::parse(Target::new("bmc", 443), "/s/1".to_owned(), body)
     }
 
-    fn resource(json: &Value) -> Resource {
+    fn resource(json: &Value) -> RedfishResource {
         parse(json.to_string().as_bytes()).unwrap()
     }
 
@@ -239,7 +245,7 @@ mod tests {
         for odd in
             [&br#"{"error":{}}{"PowerState":"Off"}"#[..], br#"{"PowerState":"Off""#, br#"["Off"]"#, b""]
         {
-            assert!(parse(odd).is_err_and(|failure| failure.is_passing()));
+            assert!(parse(odd).is_err_and(|failure| failure.is_transient()));
         }
     }
 
@@ -247,7 +253,7 @@ mod tests {
     fn another_resource_is_no_answer() {
         assert!(resource(&json!({"@odata.id": "/S/1/"})).check_identity().is_ok());
         assert!(resource(&json!({})).check_identity().is_ok());
-        assert!(resource(&json!({"@odata.id": "/s/10"})).check_identity().unwrap_err().is_passing());
+        assert!(resource(&json!({"@odata.id": "/s/10"})).check_identity().unwrap_err().is_transient());
     }
 
     #[test]

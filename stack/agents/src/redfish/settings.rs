@@ -4,16 +4,16 @@ use fencelab_link::{Target, Way};
 use fencelab_wire::Secret;
 
 use crate::{
-    failure::{Failure, Step},
-    http::Client,
-    options::Values,
+    failure::{AgentFailure, FailedStep},
+    http::HttpClient,
+    options::OptionValues,
     target::{target, with_address},
     uri::escape,
 };
 
 /// The address and the login of a Redfish service, and the system to fence.
 #[derive(Clone, Debug)]
-pub(crate) struct Settings {
+pub(crate) struct RedfishSettings {
     target: Target,
     way: Way,
     user: String,
@@ -24,19 +24,19 @@ pub(crate) struct Settings {
     pub(crate) system: Option<String>,
 }
 
-impl Settings {
+impl RedfishSettings {
     /// Converts the options.
-    pub(crate) fn new(values: &Values) -> Result<Self, Failure> {
-        let wrong = |seen: &str| Err(Failure::lasting(Step::Options, seen));
+    pub(crate) fn new(values: &OptionValues) -> Result<Self, AgentFailure> {
+        let wrong = |seen: &str| Err(AgentFailure::permanent(FailedStep::Options, seen));
         let user = values.text("username").unwrap_or_default();
         if user.contains(':') {
             return wrong("--username: a name with a colon cannot be sent over HTTP");
         }
-        let root = values.filled("redfish_uri").unwrap_or("/redfish/v1");
+        let root = values.non_empty("redfish_uri").unwrap_or("/redfish/v1");
         if !root.starts_with('/') {
             return wrong("--redfish-uri must be a path, such as /redfish/v1");
         }
-        let system = values.filled("systems_uri");
+        let system = values.non_empty("systems_uri");
         if system.is_some_and(|uri| !uri.starts_with('/')) {
             return wrong("--systems-uri must be a path, such as /redfish/v1/Systems/1");
         }
@@ -51,8 +51,13 @@ impl Settings {
     }
 
     /// Returns a client for the service that has a plug. Under `port_as_ip`, the plug is its address.
-    pub(crate) fn client(&self, plug: &str) -> Client {
+    pub(crate) fn client(&self, plug: &str) -> HttpClient {
         let target = with_address(&self.target, plug);
-        Client::new(target, self.way.clone(), (&self.user, &self.password), super::resource::is_about_state)
+        HttpClient::new(
+            target,
+            self.way.clone(),
+            (&self.user, &self.password),
+            super::resource::is_about_state,
+        )
     }
 }

@@ -1,17 +1,17 @@
 //! The names, texts and options of the SNMP agents.
 
 use super::{
-    device::Device,
-    dialect::Dialects,
+    device::SnmpFence,
+    dialect::DialectSet,
     kinds::{APC, BLADE_CENTER, CISCO_MDS, EATON, EMERSON, IF_MIB, IPDU, MODULAR_SERVER},
-    lindy::Lindy,
-    settings::Settings,
+    lindy::LindyFence,
+    settings::SnmpSettings,
 };
 use crate::{
-    agent::{Abilities, Agent},
+    agent::{AgentAbilities, AgentDescription},
     fence::Fence,
     invocation::AgentName,
-    options::{ALWAYS, IP, LOGIN, Needs, Opt, SNMP, standard},
+    options::{ALWAYS, IP, LOGIN, OptionSpec, RequiredOptions, SNMP, standard},
 };
 
 /// The names of all SNMP agents.
@@ -64,15 +64,15 @@ const CISCO_MDS_NAMES: &[AgentName] = &[AgentName {
 
 /// The way in which an agent's devices store their outlets.
 #[derive(Clone, Copy)]
-enum Kind {
+enum OutletLayout {
     /// In tables, with one object for each outlet.
-    Tables(Dialects),
+    Tables(DialectSet),
     /// In one string for all outlets.
     Lindy,
 }
 
 /// The texts, defaults and devices of one SNMP agent.
-struct Family {
+struct SnmpFamily {
     names: &'static [AgentName],
     long: &'static str,
     vendor_url: &'static str,
@@ -82,11 +82,11 @@ struct Family {
     /// Whether the agent has the option `switch`.
     switch: bool,
     fabric: bool,
-    kind: Kind,
+    kind: OutletLayout,
 }
 
-const FAMILIES: &[Family] = &[
-    Family {
+const FAMILIES: &[SnmpFamily] = &[
+    SnmpFamily {
         names: APC_SNMP,
         long: "Fences a node through its outlet on a PDU of APC or Tripp Lite. The plug is the outlet's number or name; on \
 a MasterSwitch plus switch:outlet. A device that is not known is tried as an APC MasterSwitch, whose objects every APC PDU \
@@ -97,9 +97,9 @@ has.",
         power_wait: "0",
         switch: false,
         fabric: false,
-        kind: Kind::Tables(APC),
+        kind: OutletLayout::Tables(APC),
     },
-    Family {
+    SnmpFamily {
         names: EATON_SNMP,
         long: "Fences a node through its outlet on an Eaton ePDU, managed or switched. The plug is the outlet's number, from \
 1.",
@@ -109,9 +109,9 @@ has.",
         power_wait: "2",
         switch: false,
         fabric: false,
-        kind: Kind::Tables(EATON),
+        kind: OutletLayout::Tables(EATON),
     },
-    Family {
+    SnmpFamily {
         names: EMERSON_NAMES,
         long: "Fences a node through its receptacle on an Emerson (Liebert) MPX or MPH2 rack PDU. The plug is \
 PDU.BANK.RECEPTACLE, such as 1.2.7, or the label of a receptacle.",
@@ -121,9 +121,9 @@ PDU.BANK.RECEPTACLE, such as 1.2.7, or the label of a receptacle.",
         power_wait: "5",
         switch: false,
         fabric: false,
-        kind: Kind::Tables(EMERSON),
+        kind: OutletLayout::Tables(EMERSON),
     },
-    Family {
+    SnmpFamily {
         names: IPDU_NAMES,
         long: "Fences a node through its outlet on an IBM iPDU. The plug is the outlet's number or name.",
         vendor_url: "http://www.ibm.com",
@@ -132,9 +132,9 @@ PDU.BANK.RECEPTACLE, such as 1.2.7, or the label of a receptacle.",
         power_wait: "0",
         switch: false,
         fabric: false,
-        kind: Kind::Tables(IPDU),
+        kind: OutletLayout::Tables(IPDU),
     },
-    Family {
+    SnmpFamily {
         names: LINDY_NAMES,
         long: "Fences a node through its outlet on a Lindy PDU. The plug is the outlet's number or name, or switch:outlet. \
 These devices take the states of all outlets of a switch at once, so two nodes should not be fenced through one of them at \
@@ -145,9 +145,9 @@ the same moment.",
         power_wait: "0",
         switch: true,
         fabric: false,
-        kind: Kind::Lindy,
+        kind: OutletLayout::Lindy,
     },
-    Family {
+    SnmpFamily {
         names: IBMBLADE,
         long: "Fences a blade in an IBM BladeCenter through the management module. The plug is the number of the bay.",
         vendor_url: "http://www.ibm.com",
@@ -156,9 +156,9 @@ the same moment.",
         power_wait: "0",
         switch: false,
         fabric: false,
-        kind: Kind::Tables(BLADE_CENTER),
+        kind: OutletLayout::Tables(BLADE_CENTER),
     },
-    Family {
+    SnmpFamily {
         names: INTELMODULAR,
         long: "Fences a blade in an Intel Modular Server (MFSYS25, MFSYS35). The plug is the number of the bay. Firmware 2.7 \
 and later takes orders by SNMP version 3 only.",
@@ -168,9 +168,9 @@ and later takes orders by SNMP version 3 only.",
         power_wait: "0",
         switch: false,
         fabric: false,
-        kind: Kind::Tables(MODULAR_SERVER),
+        kind: OutletLayout::Tables(MODULAR_SERVER),
     },
-    Family {
+    SnmpFamily {
         names: IFMIB,
         long: "Cuts a node off from a network by setting a port of a switch down (ifAdminStatus of IF-MIB, RFC 2863). The plug \
 is the port's number (ifIndex) or description (ifDescr).",
@@ -180,9 +180,9 @@ is the port's number (ifIndex) or description (ifDescr).",
         power_wait: "0",
         switch: false,
         fabric: true,
-        kind: Kind::Tables(IF_MIB),
+        kind: OutletLayout::Tables(IF_MIB),
     },
-    Family {
+    SnmpFamily {
         names: CISCO_MDS_NAMES,
         long: "Cuts a node off from its storage by taking a Fibre Channel port of a Cisco MDS 9000 switch offline. The plug is \
 fcSLOT/PORT, such as fc1/7.",
@@ -192,7 +192,7 @@ fcSLOT/PORT, such as fc1/7.",
         power_wait: "0",
         switch: false,
         fabric: true,
-        kind: Kind::Tables(CISCO_MDS),
+        kind: OutletLayout::Tables(CISCO_MDS),
     },
 ];
 
@@ -200,13 +200,13 @@ fcSLOT/PORT, such as fc1/7.",
 const MORE: &[&str] = &["inet4_only", "inet6_only", "missing_as_off", "separator"];
 
 /// Returns the SNMP agent of this name, if there is one.
-pub(crate) fn agent(name: &str) -> Option<Agent> {
+pub(crate) fn agent(name: &str) -> Option<AgentDescription> {
     let (family, own) = FAMILIES
         .iter()
         .find_map(|family| Some((family, family.names.iter().find(|own| own.name == name)?)))?;
     let groups = ALWAYS.iter().chain(IP).chain(LOGIN).chain(SNMP).chain(MORE).copied();
     let groups = groups.chain(["plug"]).chain(family.switch.then_some("switch"));
-    let adapt = |option: Opt| match option.name {
+    let adapt = |option: OptionSpec| match option.name {
         "action" if family.fabric => option.default("off"),
         "ip" | "plug" => option.required(),
         "ipport" => option.default("161"),
@@ -217,21 +217,23 @@ pub(crate) fn agent(name: &str) -> Option<Agent> {
         _ => option,
     };
     let kind = family.kind;
-    Some(Agent {
+    Some(AgentDescription {
         name: own.name,
         short_description: own.description,
         long_description: family.long,
         vendor_url: family.vendor_url,
         other_names: family.names.iter().filter(|other| other.name != name).copied().collect(),
         options: groups.filter_map(standard).map(adapt).collect(),
-        needs: Needs { username: false, password: false, plug: true },
-        abilities: Abilities { fabric: family.fabric, many_plugs: true, ..Abilities::default() },
-        check: Box::new(Settings::check),
+        needs: RequiredOptions { username: false, password: false, plug: true },
+        abilities: AgentAbilities { fabric: family.fabric, many_plugs: true, ..AgentAbilities::default() },
+        check: Box::new(SnmpSettings::check),
         build: Box::new(move |values| {
-            let settings = Settings::new(values);
+            let settings = SnmpSettings::new(values);
             Ok(match kind {
-                Kind::Tables(dialects) => Box::new(Device::new(settings, dialects)) as Box<dyn Fence>,
-                Kind::Lindy => Box::new(Lindy::new(settings)),
+                OutletLayout::Tables(dialects) => {
+                    Box::new(SnmpFence::new(settings, dialects)) as Box<dyn Fence>
+                }
+                OutletLayout::Lindy => Box::new(LindyFence::new(settings)),
             })
         }),
     })

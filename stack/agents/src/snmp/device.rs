@@ -5,34 +5,34 @@ use std::collections::{BTreeMap, BTreeSet};
 use fencelab_wire::snmp::{Oid, Value};
 
 use super::{
-    dialect::{Codes, Dialect, Dialects},
-    identify::{Found, identify},
-    index::{Column, Place},
+    dialect::{CodedColumn, DialectSet, SnmpDialect},
+    identify::{ChosenDialect, identify},
+    index::{PlugNumbers, TableColumn},
     listing,
-    names::{text, the_only_one},
-    session::{Reading, Session},
-    settings::Settings,
+    names::{text, unique_plug},
+    session::{ObjectReading, SnmpSession},
+    settings::SnmpSettings,
 };
 use crate::{
-    context::Context,
-    failure::{Failure, FailureKind, Step},
-    fence::{Fence, Outlet, PowerState, Wanted},
+    context::RunContext,
+    failure::{AgentFailure, FailedStep, FailureKind},
+    fence::{Fence, ListedOutlet, PowerState, WantedState},
 };
 
 /// An SNMP device whose outlets are in tables.
-pub(crate) struct Device {
-    settings: Settings,
-    dialects: Dialects,
-    session: Option<Session>,
-    found: Option<Found>,
+pub(crate) struct SnmpFence {
+    settings: SnmpSettings,
+    dialects: DialectSet,
+    session: Option<SnmpSession>,
+    found: Option<ChosenDialect>,
     /// The numbers of the plugs that were already looked up.
-    places: BTreeMap<String, Place>,
+    places: BTreeMap<String, PlugNumbers>,
     /// The plugs whose control object is known to hold a documented state.
     sane: BTreeSet<String>,
 }
 
-impl Device {
-    pub(crate) fn new(settings: Settings, dialects: Dialects) -> Self {
+impl SnmpFence {
+    pub(crate) fn new(settings: SnmpSettings, dialects: DialectSet) -> Self {
         Self {
             settings,
             dialects,
@@ -43,12 +43,12 @@ impl Device {
         }
     }
 
-    fn session(&mut self, context: &mut Context<'_>) -> Result<&mut Session, Failure> {
-        Session::of(&mut self.session, context, &self.settings)
+    fn session(&mut self, context: &mut RunContext<'_>) -> Result<&mut SnmpSession, AgentFailure> {
+        SnmpSession::get_or_open(&mut self.session, context, &self.settings)
     }
 
     /// Returns the dialect. The device is asked for it at most once.
-    fn found(&mut self, context: &mut Context<'_>) -> Result<Found, Failure> {
+    fn dialect(&mut self, context: &mut RunContext<'_>) -> Result<ChosenDialect, AgentFailure> {
         if let Some(found) = self.found {
             return Ok(found);
         }
@@ -61,13 +61,17 @@ impl Device {
     }
 
     /// Returns the numbers of a plug, which is given by these numbers or by a unique name.
-    fn place(&mut self, context: &mut Context<'_>, plug: &str) -> Result<Place, Failure> {
-        let Found { dialect, .. } = self.found(context)?;
+    fn plug_numbers(
+        &mut self,
+        context: &mut RunContext<'_>,
+        plug: &str,
+    ) -> Result<PlugNumbers, AgentFailure> {
+        let ChosenDialect { dialect, .. } = self.dialect(context)?;
         if let Some(place) = self.places.get(plug) {
             return Ok(place.clone());
         }
         let written = dialect.notation.parse(plug, self.settings.switch);
-        let written = written.map_err(|why| Failure::lasting(Step::Options, why))?;
+        let written = written.map_err(|why| AgentFailure::permanent(FailedStep::Options, why))?;
         let place = match (written, dialect.names) {
             (Some(place), _) => place,
             (None, Some(names)) => {
@@ -75,13 +79,13 @@ impl Device {
                 let places = found
                     .iter()
                     .filter(|binding| text(&binding.value).as_deref() == Some(plug))
-                    .filter_map(|binding| names.place(&binding.object));
-                the_only_one(plug, places.collect(), dialect.notation)?
+                    .filter_map(|binding| names.plug_numbers(&binding.object));
+                unique_plug(plug, places.collect(), dialect.notation)?
             }
             (None, None) => {
                 let hint = dialect.notation.hint();
                 let seen = format!("plug {plug}: a plug of this device is {hint}");
-                return Err(Failure::lasting(Step::Options, seen));
+                return Err(AgentFailure::permanent(FailedStep::Options, seen));
             }
         };
         self.places.insert(plug.to_owned(), place.clone());
@@ -89,51 +93,66 @@ impl Device {
     }
 
     /// Returns the object of a plug in a column.
-    fn object(&mut self, context: &mut Context<'_>, plug: &str, column: &Column) -> Result<Oid, Failure> {
-        let place = self.place(context, plug)?;
+    fn object(
+        &mut self,
+        context: &mut RunContext<'_>,
+        plug: &str,
+        column: &TableColumn,
+    ) -> Result<Oid, AgentFailure> {
+        let place = self.plug_numbers(context, plug)?;
         let object = column.object(&place);
-        object
-            .ok_or_else(|| Failure::lasting(Step::Options, format!("plug {plug}: no device has such a plug")))
+        object.ok_or_else(|| {
+            AgentFailure::permanent(FailedStep::Options, format!("plug {plug}: no device has such a plug"))
+        })
     }
 
     /// Returns the failure for a missing object. The plug counts as absent only if the device is a known
     /// model and has the table.
-    fn missing(
+    fn missing_object(
         &mut self,
-        context: &mut Context<'_>,
-        found: Found,
-        codes: &Codes,
+        context: &mut RunContext<'_>,
+        found: ChosenDialect,
+        codes: &CodedColumn,
         seen: &str,
-    ) -> Result<Failure, Failure> {
+    ) -> Result<AgentFailure, AgentFailure> {
         let column = &codes.column;
         if self.session(context)?.first(context, &column.oid())?.is_none() {
             let name = found.dialect.name;
             let why = format!("{seen}: the device has no {} at all, so it is no {name}", column.name);
-            return Ok(Failure::lasting(Step::Command, why));
+            return Ok(AgentFailure::permanent(FailedStep::Command, why));
         }
         let kind = if found.known { FailureKind::Absent } else { FailureKind::Lasting };
-        Ok(Failure { step: Step::Command, seen: format!("{seen}: the device has no such plug"), kind })
+        Ok(AgentFailure {
+            step: FailedStep::Command,
+            seen: format!("{seen}: the device has no such plug"),
+            kind,
+        })
     }
 
     /// Checks that a plug that was switched off really is off, if the device has a separate object for that.
     fn confirm(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         plug: &str,
-        dialect: &Dialect,
-    ) -> Result<PowerState, Failure> {
+        dialect: &SnmpDialect,
+    ) -> Result<PowerState, AgentFailure> {
         let Some(confirmation) = dialect.confirmation else { return Ok(PowerState::Off) };
         let object = self.object(context, plug, &confirmation.column)?;
         Ok(match self.session(context)?.get(context, &object)? {
-            Reading::Value(value) => confirmation.judge(Some(&value)),
-            Reading::Missing(_) => confirmation.judge(None),
-            Reading::Odd(why) => PowerState::Unknown(why),
+            ObjectReading::Value(value) => confirmation.judge(Some(&value)),
+            ObjectReading::Missing(_) => confirmation.judge(None),
+            ObjectReading::Odd(why) => PowerState::Unknown(why),
         })
     }
 
     /// Fails unless the object that is about to be written holds a documented state. If state and order are
     /// one object, a wrong object would be read back as it was written, and would falsely confirm the order.
-    fn sane(&mut self, context: &mut Context<'_>, plug: &str, dialect: &Dialect) -> Result<(), Failure> {
+    fn check_control_object(
+        &mut self,
+        context: &mut RunContext<'_>,
+        plug: &str,
+        dialect: &SnmpDialect,
+    ) -> Result<(), AgentFailure> {
         let Some(range) = dialect.range else { return Ok(()) };
         if self.sane.contains(plug) {
             return Ok(());
@@ -141,38 +160,40 @@ impl Device {
         let column = dialect.control.column;
         let object = self.object(context, plug, &column)?;
         match self.session(context)?.get(context, &object)? {
-            Reading::Value(value) if range.holds(&value) => {
+            ObjectReading::Value(value) if range.contains(&value) => {
                 self.sane.insert(plug.to_owned());
                 Ok(())
             }
-            Reading::Value(value) => {
+            ObjectReading::Value(value) => {
                 let seen = dialect.status.read(&value);
                 let why = if let PowerState::Unknown(why) = seen { why } else { object.to_string() };
-                Err(Failure::lasting(
-                    Step::Command,
+                Err(AgentFailure::permanent(
+                    FailedStep::Command,
                     format!("{why}; with this firmware the object is something else, so nothing is written"),
                 ))
             }
-            Reading::Missing(what) => Err(Failure::lasting(Step::Command, format!("{object}: {what}"))),
-            Reading::Odd(why) => Err(Failure::passing(Step::Command, why)),
+            ObjectReading::Missing(what) => {
+                Err(AgentFailure::permanent(FailedStep::Command, format!("{object}: {what}")))
+            }
+            ObjectReading::Odd(why) => Err(AgentFailure::transient(FailedStep::Command, why)),
         }
     }
 }
 
-impl Fence for Device {
-    fn power(&mut self, context: &mut Context<'_>, plug: &str) -> Result<PowerState, Failure> {
-        let found = self.found(context)?;
-        let Found { dialect, .. } = found;
+impl Fence for SnmpFence {
+    fn power(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<PowerState, AgentFailure> {
+        let found = self.dialect(context)?;
+        let ChosenDialect { dialect, .. } = found;
         let codes = &dialect.status;
         let object = self.object(context, plug, &codes.column)?;
         let name = codes.column.name;
         match self.session(context)?.get(context, &object)? {
-            Reading::Value(Value::Integer(code)) if dialect.absent.map(i64::from) == Some(code) => {
+            ObjectReading::Value(Value::Integer(code)) if dialect.absent.map(i64::from) == Some(code) => {
                 let seen = format!("plug {plug}: the device has no such plug ({name} {object} is {code})");
-                Err(Failure { step: Step::Command, seen, kind: FailureKind::Absent })
+                Err(AgentFailure { step: FailedStep::Command, seen, kind: FailureKind::Absent })
             }
-            Reading::Value(value) => {
-                if dialect.range.is_some_and(|range| range.holds(&value)) {
+            ObjectReading::Value(value) => {
+                if dialect.range.is_some_and(|range| range.contains(&value)) {
                     self.sane.insert(plug.to_owned());
                 }
                 match codes.read(&value) {
@@ -180,44 +201,53 @@ impl Fence for Device {
                     state => Ok(state),
                 }
             }
-            Reading::Odd(why) => Ok(PowerState::Unknown(why)),
-            Reading::Missing(what) => {
+            ObjectReading::Odd(why) => Ok(PowerState::Unknown(why)),
+            ObjectReading::Missing(what) => {
                 let seen = format!("plug {plug} ({name} {object}): {what}");
-                Err(self.missing(context, found, codes, &seen)?)
+                Err(self.missing_object(context, found, codes, &seen)?)
             }
         }
     }
 
-    fn set(&mut self, context: &mut Context<'_>, plug: &str, wanted: Wanted) -> Result<(), Failure> {
-        let Found { dialect, .. } = self.found(context)?;
-        self.sane(context, plug, dialect)?;
+    fn set(
+        &mut self,
+        context: &mut RunContext<'_>,
+        plug: &str,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
+        let ChosenDialect { dialect, .. } = self.dialect(context)?;
+        self.check_control_object(context, plug, dialect)?;
         let object = self.object(context, plug, &dialect.control.column)?;
         self.session(context)?.set(context, &object, dialect.control.order(wanted))
     }
 
-    fn cycle(&mut self, _: &mut Context<'_>, _: &str) -> Result<(), Failure> {
+    fn cycle(&mut self, _: &mut RunContext<'_>, _: &str) -> Result<(), AgentFailure> {
         Err(no_such_order())
     }
 
-    fn diag(&mut self, _: &mut Context<'_>, _: &str) -> Result<(), Failure> {
+    fn diag(&mut self, _: &mut RunContext<'_>, _: &str) -> Result<(), AgentFailure> {
         Err(no_such_order())
     }
 
-    fn list(&mut self, context: &mut Context<'_>, _: bool) -> Result<Option<Vec<Outlet>>, Failure> {
-        let Found { dialect, .. } = self.found(context)?;
+    fn list(
+        &mut self,
+        context: &mut RunContext<'_>,
+        _: bool,
+    ) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
+        let ChosenDialect { dialect, .. } = self.dialect(context)?;
         let session = self.session(context)?;
         let outlets = listing::outlets(context, session, dialect)?;
         if outlets.is_empty() {
             let seen = format!("the device has no outlets to list, so it is no {}", dialect.name);
-            return Err(Failure::lasting(Step::Parse, seen));
+            return Err(AgentFailure::permanent(FailedStep::Parse, seen));
         }
         Ok(Some(outlets))
     }
 
-    fn close(&mut self, _: &mut Context<'_>) {}
+    fn close(&mut self, _: &mut RunContext<'_>) {}
 }
 
 /// Returns the failure for an order that no SNMP device supports.
-pub(crate) fn no_such_order() -> Failure {
-    Failure::lasting(Step::Command, "there is no such order to this device")
+pub(crate) fn no_such_order() -> AgentFailure {
+    AgentFailure::permanent(FailedStep::Command, "there is no such order to this device")
 }

@@ -2,26 +2,26 @@
 
 use fencelab_wire::snmp::{Oid, Value};
 
-use super::index::{Column, Notation};
-use crate::fence::{PowerState, Wanted};
+use super::index::{IndexNotation, TableColumn};
+use crate::fence::{PowerState, WantedState};
 
 /// The object that identifies the model of a device (RFC 3418, sysObjectID.0).
 pub(crate) const SYS_OBJECT_ID: &[u32] = &[1, 3, 6, 1, 2, 1, 1, 2, 0];
 
 /// A column with its codes for on and off.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Codes {
+pub(crate) struct CodedColumn {
     /// The column.
-    pub(crate) column: Column,
+    pub(crate) column: TableColumn,
     /// The code for a plug with power.
     pub(crate) on: i32,
     /// The code for a plug without power.
     pub(crate) off: i32,
 }
 
-impl Codes {
+impl CodedColumn {
     /// Returns a column with these codes.
-    pub(crate) const fn new(column: Column, on: i32, off: i32) -> Self {
+    pub(crate) const fn new(column: TableColumn, on: i32, off: i32) -> Self {
         Self { column, on, off }
     }
 
@@ -41,10 +41,10 @@ impl Codes {
     }
 
     /// Returns the value that orders a state.
-    pub(crate) fn order(&self, wanted: Wanted) -> Value {
+    pub(crate) fn order(&self, wanted: WantedState) -> Value {
         Value::Integer(i64::from(match wanted {
-            Wanted::On => self.on,
-            Wanted::Off => self.off,
+            WantedState::On => self.on,
+            WantedState::Off => self.off,
         }))
     }
 }
@@ -52,14 +52,14 @@ impl Codes {
 /// A column that shows whether a plug is still on after it was switched off. It is for devices that report
 /// the ordered and the actual state separately.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Confirmation {
+pub(crate) struct OffConfirmation {
     /// The column.
-    pub(crate) column: Column,
+    pub(crate) column: TableColumn,
     /// The code of a plug that is still on.
     pub(crate) on: i32,
 }
 
-impl Confirmation {
+impl OffConfirmation {
     /// Returns the state of a plug that was switched off. It is off if the device lacks the object.
     pub(crate) fn judge(&self, value: Option<&Value>) -> PowerState {
         let name = self.column.name;
@@ -76,18 +76,18 @@ impl Confirmation {
 
 /// The lowest and the highest code that a column of states can hold.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Range(pub(crate) i32, pub(crate) i32);
+pub(crate) struct CodeRange(pub(crate) i32, pub(crate) i32);
 
-impl Range {
+impl CodeRange {
     /// Returns whether a value is in the range.
-    pub(crate) fn holds(self, value: &Value) -> bool {
+    pub(crate) fn contains(self, value: &Value) -> bool {
         matches!(value, Value::Integer(code) if (i64::from(self.0)..=i64::from(self.1)).contains(code))
     }
 }
 
 /// The way in which `list` names the plugs of a device.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Listing {
+pub(crate) enum ListingStyle {
     /// By number, with their names if the device keeps some.
     Named,
     /// By number, which is the alias too.
@@ -100,7 +100,7 @@ pub(crate) enum Listing {
 
 /// The feature that distinguishes a dialect from others with the same sysObjectID.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Sign {
+pub(crate) enum DialectSign {
     /// The sysObjectID is enough.
     Identity,
     /// The column of states has this dialect's index.
@@ -118,62 +118,62 @@ pub(crate) enum Sign {
 
 /// The objects and codes of one kind of SNMP device.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Dialect {
+pub(crate) struct SnmpDialect {
     /// The name in messages.
     pub(crate) name: &'static str,
     /// The values of sysObjectID that these devices have.
     pub(crate) identities: &'static [&'static [u32]],
     /// The distinguishing feature. The first dialect whose feature the device has is chosen.
-    pub(crate) sign: Sign,
+    pub(crate) sign: DialectSign,
     /// The column with the state of each plug.
-    pub(crate) status: Codes,
+    pub(crate) status: CodedColumn,
     /// A separate column that confirms that a plug is off.
-    pub(crate) confirmation: Option<Confirmation>,
+    pub(crate) confirmation: Option<OffConfirmation>,
     /// The code of a plug that does not exist.
     pub(crate) absent: Option<i32>,
     /// The column that takes orders.
-    pub(crate) control: Codes,
+    pub(crate) control: CodedColumn,
     /// The values that the control object must hold before it is written. It is set if state and order are
     /// one object, and other firmware has something else there.
-    pub(crate) range: Option<Range>,
+    pub(crate) range: Option<CodeRange>,
     /// The column with the names of the plugs, if they have names.
-    pub(crate) names: Option<Column>,
+    pub(crate) names: Option<TableColumn>,
     /// The notation of plugs.
-    pub(crate) notation: Notation,
+    pub(crate) notation: IndexNotation,
     /// The way in which plugs are listed.
-    pub(crate) listing: Listing,
+    pub(crate) listing: ListingStyle,
 }
 
-impl Dialect {
+impl SnmpDialect {
     /// Returns a dialect with numbered outlets and no optional features.
-    pub(crate) const fn new(name: &'static str, status: Codes, control: Codes) -> Self {
+    pub(crate) const fn new(name: &'static str, status: CodedColumn, control: CodedColumn) -> Self {
         Self {
             name,
             identities: &[],
-            sign: Sign::Identity,
+            sign: DialectSign::Identity,
             status,
             confirmation: None,
             absent: None,
             control,
             range: None,
             names: None,
-            notation: Notation::Number,
-            listing: Listing::Named,
+            notation: IndexNotation::Number,
+            listing: ListingStyle::Named,
         }
     }
 }
 
 /// The dialects that an agent supports, and the way to choose one.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Dialects {
+pub(crate) enum DialectSet {
     /// There is only one, so the device is not asked.
-    One(&'static Dialect),
+    One(&'static SnmpDialect),
     /// The dialect is chosen by the device's sysObjectID.
     Identified {
         /// The dialects of known devices.
-        known: &'static [Dialect],
+        known: &'static [SnmpDialect],
         /// The dialects that are tried for an unknown device.
-        otherwise: &'static [Dialect],
+        otherwise: &'static [SnmpDialect],
     },
 }
 
@@ -207,8 +207,8 @@ mod tests {
 
     #[test]
     fn only_the_documented_integer_is_off() {
-        let column = Column { name: "state", base: &[1, 3], index: &[] };
-        let codes = Codes::new(column, 1, 2);
+        let column = TableColumn { name: "state", base: &[1, 3], index: &[] };
+        let codes = CodedColumn::new(column, 1, 2);
         assert_eq!(codes.read(&Value::Integer(1)), PowerState::On);
         assert_eq!(codes.read(&Value::Integer(2)), PowerState::Off);
         let others = [
@@ -232,8 +232,8 @@ mod tests {
 
     #[test]
     fn what_is_still_on_is_not_off() {
-        let column = Column { name: "state", base: &[1, 3], index: &[] };
-        let confirmation = Confirmation { column, on: 1 };
+        let column = TableColumn { name: "state", base: &[1, 3], index: &[] };
+        let confirmation = OffConfirmation { column, on: 1 };
         assert_eq!(confirmation.judge(None), PowerState::Off);
         assert_eq!(confirmation.judge(Some(&Value::Integer(2))), PowerState::Off);
         for value in [Value::Integer(1), Value::Gauge32(2), Value::Null] {
@@ -243,8 +243,8 @@ mod tests {
 
     #[test]
     fn the_ends_of_a_range_belong_to_it() {
-        let holds = |code| Range(-1, 5).holds(&Value::Integer(code));
+        let holds = |code| CodeRange(-1, 5).contains(&Value::Integer(code));
         assert!(holds(-1) && holds(5) && !holds(-2) && !holds(6));
-        assert!(!Range(-1, 5).holds(&Value::Gauge32(1)));
+        assert!(!CodeRange(-1, 5).contains(&Value::Gauge32(1)));
     }
 }

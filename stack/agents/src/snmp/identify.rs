@@ -3,46 +3,46 @@
 use fencelab_wire::snmp::{Oid, Value};
 
 use super::{
-    dialect::{Dialect, Dialects, SYS_OBJECT_ID, Sign, is_known, type_name},
+    dialect::{DialectSet, DialectSign, SYS_OBJECT_ID, SnmpDialect, is_known, type_name},
     names::text,
-    session::{Reading, Session},
+    session::{ObjectReading, SnmpSession},
 };
 use crate::{
-    context::Context,
-    failure::{Failure, Step},
+    context::RunContext,
+    failure::{AgentFailure, FailedStep},
 };
 
 /// The dialect that was chosen for a device.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Found {
-    pub(crate) dialect: &'static Dialect,
+pub(crate) struct ChosenDialect {
+    pub(crate) dialect: &'static SnmpDialect,
     /// Whether the device is a known model. Otherwise the dialect is only a guess.
     pub(crate) known: bool,
 }
 
 /// Reads the device's sysObjectID, and chooses its dialect.
 pub(crate) fn identify(
-    context: &mut Context<'_>,
-    session: &mut Session,
-    dialects: Dialects,
-) -> Result<Found, Failure> {
+    context: &mut RunContext<'_>,
+    session: &mut SnmpSession,
+    dialects: DialectSet,
+) -> Result<ChosenDialect, AgentFailure> {
     let (known, otherwise) = match dialects {
-        Dialects::One(dialect) => return Ok(Found { dialect, known: true }),
-        Dialects::Identified { known, otherwise } => (known, otherwise),
+        DialectSet::One(dialect) => return Ok(ChosenDialect { dialect, known: true }),
+        DialectSet::Identified { known, otherwise } => (known, otherwise),
     };
     let identity = identity(context, session)?;
     for dialect in known {
         let is = identity.as_ref().is_some_and(|identity| is_known(dialect.identities, identity));
-        if is && has(context, session, dialect)? {
-            return Ok(Found { dialect, known: true });
+        if is && has_sign(context, session, dialect)? {
+            return Ok(ChosenDialect { dialect, known: true });
         }
     }
-    let what = say(identity.as_ref());
+    let what = describe_identity(identity.as_ref());
     for dialect in otherwise {
-        if has(context, session, dialect)? {
+        if has_sign(context, session, dialect)? {
             let name = dialect.name;
             context.warn(&format!("{what}, which this agent does not know; it is tried as {name}"));
-            return Ok(Found { dialect, known: false });
+            return Ok(ChosenDialect { dialect, known: false });
         }
     }
     let mut names: Vec<&str> = known.iter().map(|dialect| dialect.name).collect();
@@ -51,19 +51,23 @@ pub(crate) fn identify(
 }
 
 /// Returns whether a device has the distinguishing feature of a dialect.
-fn has(context: &mut Context<'_>, session: &mut Session, dialect: &Dialect) -> Result<bool, Failure> {
+fn has_sign(
+    context: &mut RunContext<'_>,
+    session: &mut SnmpSession,
+    dialect: &SnmpDialect,
+) -> Result<bool, AgentFailure> {
     match dialect.sign {
-        Sign::Identity => Ok(true),
-        Sign::Index => {
+        DialectSign::Identity => Ok(true),
+        DialectSign::Index => {
             let column = dialect.status.column;
             let first = session.first(context, &column.oid())?;
-            Ok(first.is_some_and(|object| column.place(&object).is_some()))
+            Ok(first.is_some_and(|object| column.plug_numbers(&object).is_some()))
         }
-        Sign::Firmware { version, words, column } => {
+        DialectSign::Firmware { version, words, column } => {
             let told = match session.get(context, &Oid::from(version))? {
-                Reading::Value(value) => text(&value),
-                Reading::Missing(_) => None,
-                Reading::Odd(why) => return Err(Failure::passing(Step::Parse, why)),
+                ObjectReading::Value(value) => text(&value),
+                ObjectReading::Missing(_) => None,
+                ObjectReading::Odd(why) => return Err(AgentFailure::transient(FailedStep::Parse, why)),
             };
             let named = told.is_some_and(|told| words.iter().any(|word| told.contains(word)));
             Ok(named || session.first(context, &Oid::from(column))?.is_some())
@@ -72,23 +76,29 @@ fn has(context: &mut Context<'_>, session: &mut Session, dialect: &Dialect) -> R
 }
 
 /// Returns the device's sysObjectID, or `None` if it reports none.
-pub(crate) fn identity(context: &mut Context<'_>, session: &mut Session) -> Result<Option<Oid>, Failure> {
+pub(crate) fn identity(
+    context: &mut RunContext<'_>,
+    session: &mut SnmpSession,
+) -> Result<Option<Oid>, AgentFailure> {
     match session.get(context, &Oid::from(SYS_OBJECT_ID))? {
-        Reading::Value(Value::ObjectId(identity)) => Ok(Some(identity)),
-        Reading::Missing(_) => Ok(None),
-        Reading::Value(other) => {
-            Err(Failure::passing(Step::Parse, format!("sysObjectID is {}", type_name(&other))))
+        ObjectReading::Value(Value::ObjectId(identity)) => Ok(Some(identity)),
+        ObjectReading::Missing(_) => Ok(None),
+        ObjectReading::Value(other) => {
+            Err(AgentFailure::transient(FailedStep::Parse, format!("sysObjectID is {}", type_name(&other))))
         }
-        Reading::Odd(why) => Err(Failure::passing(Step::Parse, why)),
+        ObjectReading::Odd(why) => Err(AgentFailure::transient(FailedStep::Parse, why)),
     }
 }
 
 /// Returns the failure for a device that the agent must not switch.
-pub(crate) fn unknown_device(identity: Option<&Oid>, known: &[&str]) -> Failure {
-    Failure::lasting(Step::Parse, format!("{}; this agent knows {}", say(identity), known.join(", ")))
+pub(crate) fn unknown_device(identity: Option<&Oid>, known: &[&str]) -> AgentFailure {
+    AgentFailure::permanent(
+        FailedStep::Parse,
+        format!("{}; this agent knows {}", describe_identity(identity), known.join(", ")),
+    )
 }
 
-fn say(identity: Option<&Oid>) -> String {
+fn describe_identity(identity: Option<&Oid>) -> String {
     identity.map_or_else(
         || "the device does not tell what it is (it has no sysObjectID)".to_owned(),
         |identity| format!("the device says that it is {identity}"),

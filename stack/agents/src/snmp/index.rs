@@ -3,11 +3,11 @@
 use fencelab_wire::snmp::Oid;
 
 /// The numbers of a plug: an outlet, or a switch and an outlet, or a PDU, a bank and an outlet.
-pub(crate) type Place = Vec<u32>;
+pub(crate) type PlugNumbers = Vec<u32>;
 
 /// One arc of the index of a table.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Arc {
+pub(crate) enum IndexArc {
     /// The same for every plug.
     Fixed(u32),
     /// One of the plug's numbers, by its position from 0, plus an offset.
@@ -16,16 +16,16 @@ pub(crate) enum Arc {
 
 /// A column of a table, with one object for each plug.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Column {
+pub(crate) struct TableColumn {
     /// Its name in the MIB of the device.
     pub(crate) name: &'static str,
     /// The arcs before the index.
     pub(crate) base: &'static [u32],
     /// The index.
-    pub(crate) index: &'static [Arc],
+    pub(crate) index: &'static [IndexArc],
 }
 
-impl Column {
+impl TableColumn {
     /// Returns the identifier of the column, at which a walk begins.
     pub(crate) fn oid(&self) -> Oid {
         Oid::from(self.base)
@@ -34,26 +34,26 @@ impl Column {
     /// Returns the object of a plug, or `None` if its numbers give no valid index.
     pub(crate) fn object(&self, place: &[u32]) -> Option<Oid> {
         let arcs = self.index.iter().map(|arc| match *arc {
-            Arc::Fixed(arc) => Some(arc),
-            Arc::Part(part, plus) => place.get(part)?.checked_add_signed(plus),
+            IndexArc::Fixed(arc) => Some(arc),
+            IndexArc::Part(part, plus) => place.get(part)?.checked_add_signed(plus),
         });
         let arcs: Vec<u32> = arcs.collect::<Option<_>>()?;
         Some(self.oid().child(&arcs))
     }
 
     /// Returns the plug of an object, or `None` if the object is not in this column.
-    pub(crate) fn place(&self, object: &Oid) -> Option<Place> {
+    pub(crate) fn plug_numbers(&self, object: &Oid) -> Option<PlugNumbers> {
         let index = object.as_arcs().strip_prefix(self.base)?;
         if index.len() != self.index.len() {
             return None;
         }
-        let mut place = Place::new();
+        let mut place = PlugNumbers::new();
         for (arc, &found) in self.index.iter().zip(index) {
             match *arc {
-                Arc::Fixed(arc) if arc == found => {}
-                Arc::Fixed(_) => return None,
+                IndexArc::Fixed(arc) if arc == found => {}
+                IndexArc::Fixed(_) => return None,
                 // In all known tables, the index has the numbers in their order.
-                Arc::Part(_, plus) => place.push(found.checked_add_signed(plus.checked_neg()?)?),
+                IndexArc::Part(_, plus) => place.push(found.checked_add_signed(plus.checked_neg()?)?),
             }
         }
         Some(place)
@@ -62,7 +62,7 @@ impl Column {
 
 /// The notation of the plugs of an SNMP device.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Notation {
+pub(crate) enum IndexNotation {
     /// `7`.
     Number,
     /// `7` or `1:7`, for a device with one switch whose related models have several.
@@ -75,13 +75,13 @@ pub(crate) enum Notation {
     Port,
 }
 
-impl Notation {
+impl IndexNotation {
     /// Parses the numbers of a plug. Returns `None` if it has another form, and so may be a name. `switch`
     /// applies to a plain number.
     ///
     /// # Errors
     /// If the plug has this notation but is invalid.
-    pub(crate) fn parse(self, plug: &str, switch: Option<u32>) -> Result<Option<Place>, String> {
+    pub(crate) fn parse(self, plug: &str, switch: Option<u32>) -> Result<Option<PlugNumbers>, String> {
         let pair = plug.split_once(':').and_then(|(switch, outlet)| Some((number(switch)?, number(outlet)?)));
         Ok(match self {
             Self::Number => number(plug).map(|outlet| vec![outlet]),
@@ -105,7 +105,7 @@ impl Notation {
                 (None, None) => None,
             },
             Self::Dotted(parts) => {
-                let place: Option<Place> = plug.split('.').map(number).collect();
+                let place: Option<PlugNumbers> = plug.split('.').map(number).collect();
                 place.filter(|place| place.len() == parts)
             }
             Self::Port => {
@@ -148,14 +148,17 @@ pub(crate) fn number(text: &str) -> Option<u32> {
 mod tests {
     use super::*;
 
-    const MIDDLE: Column =
-        Column { name: "x", base: &[1, 3, 9], index: &[Arc::Part(0, 21), Arc::Fixed(1), Arc::Part(1, -1)] };
+    const MIDDLE: TableColumn = TableColumn {
+        name: "x",
+        base: &[1, 3, 9],
+        index: &[IndexArc::Part(0, 21), IndexArc::Fixed(1), IndexArc::Part(1, -1)],
+    };
 
     #[test]
     fn an_index_and_back() {
         let object = MIDDLE.object(&[1, 3]).unwrap();
         assert_eq!(object.as_arcs(), [1, 3, 9, 22, 1, 2]);
-        assert_eq!(MIDDLE.place(&object), Some(vec![1, 3]));
+        assert_eq!(MIDDLE.plug_numbers(&object), Some(vec![1, 3]));
         assert_eq!(MIDDLE.object(&[1, 0]), None, "there is no port before the first");
         assert_eq!(MIDDLE.object(&[u32::MAX, 1]), None);
         assert_eq!(MIDDLE.object(&[1]), None);
@@ -166,44 +169,44 @@ mod tests {
             &[1, 3, 8, 22, 1, 2],
             &[1, 3, 9, 20, 1, 2],
         ] {
-            assert_eq!(MIDDLE.place(&Oid::from(other)), None, "{other:?}");
+            assert_eq!(MIDDLE.plug_numbers(&Oid::from(other)), None, "{other:?}");
         }
     }
 
     #[test]
     fn how_plugs_are_written() {
-        let parse = |notation: Notation, plug: &str| notation.parse(plug, Some(4));
-        assert_eq!(parse(Notation::Number, "007"), Ok(Some(vec![7])));
-        assert_eq!(parse(Notation::Number, "1:7"), Ok(None), "an interface may be called so");
-        assert_eq!(parse(Notation::OneSwitch, "7"), Ok(Some(vec![7])));
-        assert_eq!(parse(Notation::OneSwitch, "1:7"), Ok(Some(vec![7])));
-        assert!(parse(Notation::OneSwitch, "2:7").is_err(), "not outlet 7 of whatever there is");
-        assert_eq!(parse(Notation::Switched, "2:7"), Ok(Some(vec![2, 7])));
-        assert_eq!(parse(Notation::Switched, "7"), Ok(Some(vec![4, 7])));
-        assert!(Notation::Switched.parse("7", None).is_err());
-        assert_eq!(parse(Notation::Dotted(3), "1.2.3"), Ok(Some(vec![1, 2, 3])));
-        assert_eq!(parse(Notation::Port, "FC10/1"), Ok(Some(vec![10, 1])));
+        let parse = |notation: IndexNotation, plug: &str| notation.parse(plug, Some(4));
+        assert_eq!(parse(IndexNotation::Number, "007"), Ok(Some(vec![7])));
+        assert_eq!(parse(IndexNotation::Number, "1:7"), Ok(None), "an interface may be called so");
+        assert_eq!(parse(IndexNotation::OneSwitch, "7"), Ok(Some(vec![7])));
+        assert_eq!(parse(IndexNotation::OneSwitch, "1:7"), Ok(Some(vec![7])));
+        assert!(parse(IndexNotation::OneSwitch, "2:7").is_err(), "not outlet 7 of whatever there is");
+        assert_eq!(parse(IndexNotation::Switched, "2:7"), Ok(Some(vec![2, 7])));
+        assert_eq!(parse(IndexNotation::Switched, "7"), Ok(Some(vec![4, 7])));
+        assert!(IndexNotation::Switched.parse("7", None).is_err());
+        assert_eq!(parse(IndexNotation::Dotted(3), "1.2.3"), Ok(Some(vec![1, 2, 3])));
+        assert_eq!(parse(IndexNotation::Port, "FC10/1"), Ok(Some(vec![10, 1])));
         for (notation, plug) in [
-            (Notation::Number, "+7"),
-            (Notation::Number, ""),
-            (Notation::Number, "99999999999"),
-            (Notation::Switched, "rack:db1"),
-            (Notation::Switched, ":"),
-            (Notation::Dotted(3), "1.2"),
-            (Notation::Dotted(3), "1.2.3.4"),
-            (Notation::Dotted(3), "1..3"),
-            (Notation::Port, "fc1/2/3"),
-            (Notation::Port, "fc1"),
-            (Notation::Port, "é1/1"),
-            (Notation::Port, "f"),
+            (IndexNotation::Number, "+7"),
+            (IndexNotation::Number, ""),
+            (IndexNotation::Number, "99999999999"),
+            (IndexNotation::Switched, "rack:db1"),
+            (IndexNotation::Switched, ":"),
+            (IndexNotation::Dotted(3), "1.2"),
+            (IndexNotation::Dotted(3), "1.2.3.4"),
+            (IndexNotation::Dotted(3), "1..3"),
+            (IndexNotation::Port, "fc1/2/3"),
+            (IndexNotation::Port, "fc1"),
+            (IndexNotation::Port, "é1/1"),
+            (IndexNotation::Port, "f"),
         ] {
             assert_eq!(parse(notation, plug), Ok(None), "{notation:?} {plug}");
         }
         for (notation, plug) in [
-            (Notation::Number, "7"),
-            (Notation::Switched, "2:7"),
-            (Notation::Dotted(3), "1.2.7"),
-            (Notation::Port, "fc1/7"),
+            (IndexNotation::Number, "7"),
+            (IndexNotation::Switched, "2:7"),
+            (IndexNotation::Dotted(3), "1.2.7"),
+            (IndexNotation::Port, "fc1/7"),
         ] {
             assert_eq!(notation.show(&parse(notation, plug).unwrap().unwrap()), plug);
         }

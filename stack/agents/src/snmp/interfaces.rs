@@ -6,13 +6,13 @@ use super::{
     index::number,
     kinds::{IF_ALIAS, IF_DESCR},
     names::text,
-    session::Session,
+    session::SnmpSession,
 };
-use crate::{context::Context, failure::Failure};
+use crate::{context::RunContext, failure::AgentFailure};
 
 /// An interface of a switch.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Interface {
+pub(crate) struct SwitchInterface {
     /// Its number, ifIndex.
     pub(crate) index: u32,
     /// The device's name for it, ifDescr.
@@ -22,28 +22,35 @@ pub(crate) struct Interface {
 }
 
 /// Reads all interfaces, sorted by their numbers.
-pub(crate) fn walk(context: &mut Context<'_>, session: &mut Session) -> Result<Vec<Interface>, Failure> {
+pub(crate) fn walk(
+    context: &mut RunContext<'_>,
+    session: &mut SnmpSession,
+) -> Result<Vec<SwitchInterface>, AgentFailure> {
     let descriptions = session.walk(context, &IF_DESCR.oid())?;
     let aliases = session.walk(context, &IF_ALIAS.oid())?;
     let aliases: BTreeMap<u32, String> = aliases
         .iter()
-        .filter_map(|binding| Some((*IF_ALIAS.place(&binding.object)?.first()?, text(&binding.value)?)))
+        .filter_map(|binding| {
+            Some((*IF_ALIAS.plug_numbers(&binding.object)?.first()?, text(&binding.value)?))
+        })
         .collect();
-    let interface = |(index, description): (u32, String)| Interface {
+    let interface = |(index, description): (u32, String)| SwitchInterface {
         index,
         description,
         alias: aliases.get(&index).cloned().unwrap_or_default(),
     };
     Ok(descriptions
         .iter()
-        .filter_map(|binding| Some((*IF_DESCR.place(&binding.object)?.first()?, text(&binding.value)?)))
+        .filter_map(|binding| {
+            Some((*IF_DESCR.plug_numbers(&binding.object)?.first()?, text(&binding.value)?))
+        })
         .map(interface)
         .collect())
 }
 
 /// Returns the value of the option `plug` for an interface. That is its description, or its number if the
 /// description is ambiguous.
-pub(crate) fn plug(interface: &Interface, all: &[Interface]) -> String {
+pub(crate) fn plug(interface: &SwitchInterface, all: &[SwitchInterface]) -> String {
     let description = &interface.description;
     let same = all.iter().filter(|other| other.description == *description).count();
     let means_it =
@@ -57,7 +64,7 @@ mod tests {
 
     #[test]
     fn a_listed_plug_means_the_interface_that_it_stands_for() {
-        let interface = |index, description: &str| Interface {
+        let interface = |index, description: &str| SwitchInterface {
             index,
             description: description.to_owned(),
             alias: String::new(),

@@ -14,35 +14,35 @@ pub(crate) use fabric::{CISCO_MDS, IF_ALIAS, IF_DESCR, IF_MIB};
 pub(crate) use ibm::{BLADE_CENTER, IPDU};
 pub(crate) use intel::MODULAR_SERVER;
 
-use super::index::{Arc, Column};
+use super::index::{IndexArc, TableColumn};
 
 /// An index that is the number of the outlet.
-const OUTLET: &[Arc] = &[Arc::Part(0, 0)];
+const OUTLET: &[IndexArc] = &[IndexArc::Part(0, 0)];
 
 /// An index of the number 1, for the only device, and the number of the outlet.
-const FIRST_OUTLET: &[Arc] = &[Arc::Fixed(1), Arc::Part(0, 0)];
+const FIRST_OUTLET: &[IndexArc] = &[IndexArc::Fixed(1), IndexArc::Part(0, 0)];
 
 /// An index of a switch and an outlet.
-const SWITCH_AND_OUTLET: &[Arc] = &[Arc::Part(0, 0), Arc::Part(1, 0)];
+const SWITCH_AND_OUTLET: &[IndexArc] = &[IndexArc::Part(0, 0), IndexArc::Part(1, 0)];
 
-const fn column(name: &'static str, base: &'static [u32], index: &'static [Arc]) -> Column {
-    Column { name, base, index }
+const fn column(name: &'static str, base: &'static [u32], index: &'static [IndexArc]) -> TableColumn {
+    TableColumn { name, base, index }
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::{
-        dialect::{Dialect, Dialects},
-        index::Notation,
+        dialect::{DialectSet, SnmpDialect},
+        index::IndexNotation,
     };
     use super::*;
 
-    fn all() -> Vec<Dialect> {
+    fn all() -> Vec<SnmpDialect> {
         let mut all = Vec::new();
         for dialects in [APC, EATON, EMERSON, IPDU, BLADE_CENTER, MODULAR_SERVER, IF_MIB, CISCO_MDS] {
             match dialects {
-                Dialects::One(one) => all.push(*one),
-                Dialects::Identified { known, otherwise } => {
+                DialectSet::One(one) => all.push(*one),
+                DialectSet::Identified { known, otherwise } => {
                     all.extend(known.iter().chain(otherwise).copied())
                 }
             }
@@ -54,10 +54,10 @@ mod tests {
     fn every_plug_has_an_object_of_its_own_and_can_be_found_again() {
         for dialect in all() {
             let plugs = match dialect.notation {
-                Notation::Number | Notation::OneSwitch => ["1", "2", "24"],
-                Notation::Switched => ["1:1", "2:1", "1:24"],
-                Notation::Dotted(_) => ["1.1.1", "1.2.1", "2.1.24"],
-                Notation::Port => ["fc1/1", "fc1/2", "fc9/1"],
+                IndexNotation::Number | IndexNotation::OneSwitch => ["1", "2", "24"],
+                IndexNotation::Switched => ["1:1", "2:1", "1:24"],
+                IndexNotation::Dotted(_) => ["1.1.1", "1.2.1", "2.1.24"],
+                IndexNotation::Port => ["fc1/1", "fc1/2", "fc9/1"],
             };
             let confirmation = dialect.confirmation.map(|confirmation| confirmation.column);
             let columns =
@@ -67,7 +67,7 @@ mod tests {
                 for plug in plugs {
                     let place = dialect.notation.parse(plug, None).unwrap().unwrap();
                     let object = column.object(&place).unwrap();
-                    assert_eq!(column.place(&object), Some(place), "{} {}", dialect.name, column.name);
+                    assert_eq!(column.plug_numbers(&object), Some(place), "{} {}", dialect.name, column.name);
                     assert!(!objects.contains(&object), "{} {}", dialect.name, column.name);
                     objects.push(object);
                 }

@@ -10,15 +10,15 @@ use super::{
     device::no_such_order,
     dialect::{is_known, type_name},
     identify::{identity, unknown_device},
-    index::{Arc, Column, Notation, Place},
-    names::{text, the_only_one},
-    session::{Reading, Session},
-    settings::Settings,
+    index::{IndexArc, IndexNotation, PlugNumbers, TableColumn},
+    names::{text, unique_plug},
+    session::{ObjectReading, SnmpSession},
+    settings::SnmpSettings,
 };
 use crate::{
-    context::Context,
-    failure::{Failure, FailureKind, Step},
-    fence::{Fence, Outlet, PowerState, Wanted},
+    context::RunContext,
+    failure::{AgentFailure, FailedStep, FailureKind},
+    fence::{Fence, ListedOutlet, PowerState, WantedState},
 };
 
 const IDENTITIES: &[&[u32]] = &[&[1, 3, 6, 1, 4, 1, 17_420]];
@@ -28,17 +28,17 @@ const NAME: &str = "Lindy PDU";
 const SWITCHES: &[u32] = &[1, 3, 6, 1, 4, 1, 17_420, 1, 2, 9];
 
 /// The states of the outlets of a switch.
-const STATES: Column = Column {
+const STATES: TableColumn = TableColumn {
     name: "outlet states",
     base: SWITCHES,
-    index: &[Arc::Part(0, 0), Arc::Fixed(13), Arc::Fixed(0)],
+    index: &[IndexArc::Part(0, 0), IndexArc::Fixed(13), IndexArc::Fixed(0)],
 };
 
 /// The names of the outlets. Each is the first of several fields that commas separate.
-const NAMES: Column = Column {
+const NAMES: TableColumn = TableColumn {
     name: "outlet name",
     base: SWITCHES,
-    index: &[Arc::Part(0, 0), Arc::Fixed(14), Arc::Part(1, 0), Arc::Fixed(0)],
+    index: &[IndexArc::Part(0, 0), IndexArc::Fixed(14), IndexArc::Part(1, 0), IndexArc::Fixed(0)],
 };
 
 /// The number of attached switches and then their numbers, separated by commas.
@@ -48,20 +48,20 @@ const ATTACHED: &[u32] = &[1, 3, 6, 1, 4, 1, 17_420, 1, 2, 5, 0];
 const OUTLETS_MAX: usize = 1024;
 
 /// A Lindy PDU, with the orders of this run.
-pub(crate) struct Lindy {
-    settings: Settings,
-    session: Option<Session>,
+pub(crate) struct LindyFence {
+    settings: SnmpSettings,
+    session: Option<SnmpSession>,
     identified: bool,
-    places: BTreeMap<String, Place>,
+    places: BTreeMap<String, PlugNumbers>,
     /// The number of outlets of each switch, once its names and its string have agreed on it.
     counts: BTreeMap<u32, usize>,
     /// The orders of this run. The string may show an order late, and writing back the old state would undo
     /// it.
-    ordered: BTreeMap<Place, bool>,
+    ordered: BTreeMap<PlugNumbers, bool>,
 }
 
-impl Lindy {
-    pub(crate) fn new(settings: Settings) -> Self {
+impl LindyFence {
+    pub(crate) fn new(settings: SnmpSettings) -> Self {
         Self {
             settings,
             session: None,
@@ -73,8 +73,8 @@ impl Lindy {
     }
 
     /// Returns the session, after checking that the device is a Lindy PDU.
-    fn session(&mut self, context: &mut Context<'_>) -> Result<&mut Session, Failure> {
-        let session = Session::of(&mut self.session, context, &self.settings)?;
+    fn session(&mut self, context: &mut RunContext<'_>) -> Result<&mut SnmpSession, AgentFailure> {
+        let session = SnmpSession::get_or_open(&mut self.session, context, &self.settings)?;
         if !self.identified {
             match identity(context, session)? {
                 Some(identity) if is_known(IDENTITIES, &identity) => self.identified = true,
@@ -85,20 +85,24 @@ impl Lindy {
     }
 
     /// Returns the switch and the outlet of a plug.
-    fn place(&mut self, context: &mut Context<'_>, plug: &str) -> Result<Place, Failure> {
+    fn plug_numbers(
+        &mut self,
+        context: &mut RunContext<'_>,
+        plug: &str,
+    ) -> Result<PlugNumbers, AgentFailure> {
         if let Some(place) = self.places.get(plug) {
             return Ok(place.clone());
         }
-        let written = Notation::Switched.parse(plug, self.settings.switch);
-        let place = match written.map_err(|why| Failure::lasting(Step::Options, why))? {
+        let written = IndexNotation::Switched.parse(plug, self.settings.switch);
+        let place = match written.map_err(|why| AgentFailure::permanent(FailedStep::Options, why))? {
             Some(place) => place,
             None => {
                 let walked = self.session(context)?.walk(context, &Oid::from(SWITCHES))?;
                 let places = walked.iter().filter_map(|binding| {
-                    let place = NAMES.place(&binding.object)?;
+                    let place = NAMES.plug_numbers(&binding.object)?;
                     (first_field(&binding.value)? == plug).then_some(place)
                 });
-                the_only_one(plug, places.collect(), Notation::Switched)?
+                unique_plug(plug, places.collect(), IndexNotation::Switched)?
             }
         };
         self.places.insert(plug.to_owned(), place.clone());
@@ -106,17 +110,21 @@ impl Lindy {
     }
 
     /// Reads the states of all outlets of a switch. The inner error is the reason why they are unknown.
-    fn read(&mut self, context: &mut Context<'_>, switch: u32) -> Result<Result<Vec<bool>, String>, Failure> {
+    fn read(
+        &mut self,
+        context: &mut RunContext<'_>,
+        switch: u32,
+    ) -> Result<Result<Vec<bool>, String>, AgentFailure> {
         let Some(object) = STATES.object(&[switch]) else {
-            return Err(Failure::lasting(Step::Options, format!("there is no switch {switch}")));
+            return Err(AgentFailure::permanent(FailedStep::Options, format!("there is no switch {switch}")));
         };
         let session = self.session(context)?;
         let states = match session.get(context, &object)? {
-            Reading::Value(value) => elements(&value),
-            Reading::Odd(why) => Err(why),
-            Reading::Missing(what) => {
+            ObjectReading::Value(value) => elements(&value),
+            ObjectReading::Odd(why) => Err(why),
+            ObjectReading::Missing(what) => {
                 let seen = format!("the device has no switch {switch} ({object}: {what})");
-                return Err(Failure::lasting(Step::Command, seen));
+                return Err(AgentFailure::permanent(FailedStep::Command, seen));
             }
         };
         Ok(states.and_then(|states| match self.counts.get(&switch) {
@@ -130,22 +138,29 @@ impl Lindy {
 
     /// Reads the states before an order. They must be complete, because writing the string back would lose
     /// any missing ones.
-    fn read_to_write(&mut self, context: &mut Context<'_>, switch: u32) -> Result<Vec<bool>, Failure> {
-        let states = self.read(context, switch)?.map_err(|why| Failure::passing(Step::Parse, why))?;
-        match self.lacks(context, switch, states.len())? {
-            Some(what) => Err(Failure::lasting(Step::Parse, format!("{what}; nothing is written"))),
+    fn read_to_write(
+        &mut self,
+        context: &mut RunContext<'_>,
+        switch: u32,
+    ) -> Result<Vec<bool>, AgentFailure> {
+        let states =
+            self.read(context, switch)?.map_err(|why| AgentFailure::transient(FailedStep::Parse, why))?;
+        match self.check_length(context, switch, states.len())? {
+            Some(what) => {
+                Err(AgentFailure::permanent(FailedStep::Parse, format!("{what}; nothing is written")))
+            }
             None => Ok(states),
         }
     }
 
     /// Returns what is wrong with a string of this length. It must have an element for each outlet that the
     /// device names.
-    fn lacks(
+    fn check_length(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         switch: u32,
         count: usize,
-    ) -> Result<Option<String>, Failure> {
+    ) -> Result<Option<String>, AgentFailure> {
         if self.counts.contains_key(&switch) {
             return Ok(None);
         }
@@ -162,23 +177,27 @@ impl Lindy {
     }
 
     /// Reads the names of the outlets of a switch.
-    fn names(&mut self, context: &mut Context<'_>, switch: u32) -> Result<BTreeMap<u32, String>, Failure> {
+    fn names(
+        &mut self,
+        context: &mut RunContext<'_>,
+        switch: u32,
+    ) -> Result<BTreeMap<u32, String>, AgentFailure> {
         let base = Oid::from(SWITCHES).child(&[switch, 14]);
         let walked = self.session(context)?.walk(context, &base)?;
         let name = |binding: &fencelab_wire::snmp::Binding| {
-            Some((*NAMES.place(&binding.object)?.get(1)?, first_field(&binding.value)?))
+            Some((*NAMES.plug_numbers(&binding.object)?.get(1)?, first_field(&binding.value)?))
         };
         Ok(walked.iter().filter_map(name).collect())
     }
 
     /// Returns the switches to list: the one that the options name, or all that the device has.
-    fn switches(&mut self, context: &mut Context<'_>) -> Result<Vec<u32>, Failure> {
+    fn switches(&mut self, context: &mut RunContext<'_>) -> Result<Vec<u32>, AgentFailure> {
         if let Some(switch) = self.settings.switch {
             return Ok(vec![switch]);
         }
         let attached = match self.session(context)?.get(context, &Oid::from(ATTACHED))? {
-            Reading::Value(value) => text(&value),
-            Reading::Missing(_) | Reading::Odd(_) => None,
+            ObjectReading::Value(value) => text(&value),
+            ObjectReading::Missing(_) | ObjectReading::Odd(_) => None,
         };
         let switches = attached.and_then(|text| {
             let fields: Option<Vec<u32>> = text.split(',').map(|field| field.trim().parse().ok()).collect();
@@ -188,26 +207,26 @@ impl Lindy {
             Some([_, switches @ ..]) if !switches.is_empty() => Ok(switches.to_vec()),
             _ => {
                 let seen = "the device does not tell which switches it has; the option switch names one";
-                Err(Failure::lasting(Step::Parse, seen))
+                Err(AgentFailure::permanent(FailedStep::Parse, seen))
             }
         }
     }
 
     /// Returns the plugs that changed between two reads, apart from those that this run has ordered.
-    fn changed(&self, switch: u32, before: &[bool], after: &[bool]) -> Vec<String> {
+    fn other_changes(&self, switch: u32, before: &[bool], after: &[bool]) -> Vec<String> {
         let outlets = (1_u32..).zip(before.iter().zip(after));
         outlets
             .filter(|(outlet, (before, after))| {
                 before != after && !self.ordered.contains_key(&vec![switch, *outlet])
             })
-            .map(|(outlet, _)| Notation::Switched.show(&[switch, outlet]))
+            .map(|(outlet, _)| IndexNotation::Switched.show(&[switch, outlet]))
             .collect()
     }
 }
 
-impl Fence for Lindy {
-    fn power(&mut self, context: &mut Context<'_>, plug: &str) -> Result<PowerState, Failure> {
-        let place = self.place(context, plug)?;
+impl Fence for LindyFence {
+    fn power(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<PowerState, AgentFailure> {
+        let place = self.plug_numbers(context, plug)?;
         let (switch, outlet) = split(&place);
         let states = match self.read(context, switch)? {
             Ok(states) => states,
@@ -215,36 +234,46 @@ impl Fence for Lindy {
         };
         // A truncated string may end within an element.
         let is_last = usize::try_from(outlet) == Ok(states.len());
-        if is_last && let Some(what) = self.lacks(context, switch, states.len())? {
+        if is_last && let Some(what) = self.check_length(context, switch, states.len())? {
             return Ok(PowerState::Unknown(what));
         }
-        match at(outlet).and_then(|at| states.get(at)) {
+        match string_position(outlet).and_then(|at| states.get(at)) {
             Some(true) => Ok(PowerState::On),
             Some(false) => Ok(PowerState::Off),
             None => {
                 let seen = out_of_range(plug, switch, states.len());
-                Err(Failure { step: Step::Command, seen, kind: FailureKind::Absent })
+                Err(AgentFailure { step: FailedStep::Command, seen, kind: FailureKind::Absent })
             }
         }
     }
 
-    fn set(&mut self, context: &mut Context<'_>, plug: &str, wanted: Wanted) -> Result<(), Failure> {
-        let place = self.place(context, plug)?;
+    fn set(
+        &mut self,
+        context: &mut RunContext<'_>,
+        plug: &str,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
+        let place = self.plug_numbers(context, plug)?;
         let (switch, outlet) = split(&place);
         let before = self.read_to_write(context, switch)?;
-        let (Some(object), Some(_)) = (STATES.object(&[switch]), at(outlet).and_then(|at| before.get(at)))
+        let (Some(object), Some(_)) =
+            (STATES.object(&[switch]), string_position(outlet).and_then(|at| before.get(at)))
         else {
-            return Err(Failure::lasting(Step::Command, out_of_range(plug, switch, before.len())));
+            return Err(AgentFailure::permanent(
+                FailedStep::Command,
+                out_of_range(plug, switch, before.len()),
+            ));
         };
-        self.ordered.insert(place, wanted == Wanted::On);
+        self.ordered.insert(place, wanted == WantedState::On);
         let written = (1..)
             .zip(&before)
             .map(|(outlet, &on)| self.ordered.get(&vec![switch, outlet]).copied().unwrap_or(on))
             .map(|on| if on { "1" } else { "0" });
         let string = written.collect::<Vec<_>>().join(",");
         self.session(context)?.set(context, &object, Value::text(&string))?;
-        let after = self.read(context, switch)?.map_err(|why| Failure::passing(Step::Verify, why))?;
-        let changed = self.changed(switch, &before, &after);
+        let after =
+            self.read(context, switch)?.map_err(|why| AgentFailure::transient(FailedStep::Verify, why))?;
+        let changed = self.other_changes(switch, &before, &after);
         if !changed.is_empty() {
             // Another agent that fences at the same moment has the same effect, so this order has not failed.
             context.error(&format!(
@@ -255,15 +284,19 @@ impl Fence for Lindy {
         Ok(())
     }
 
-    fn cycle(&mut self, _: &mut Context<'_>, _: &str) -> Result<(), Failure> {
+    fn cycle(&mut self, _: &mut RunContext<'_>, _: &str) -> Result<(), AgentFailure> {
         Err(no_such_order())
     }
 
-    fn diag(&mut self, _: &mut Context<'_>, _: &str) -> Result<(), Failure> {
+    fn diag(&mut self, _: &mut RunContext<'_>, _: &str) -> Result<(), AgentFailure> {
         Err(no_such_order())
     }
 
-    fn list(&mut self, context: &mut Context<'_>, _: bool) -> Result<Option<Vec<Outlet>>, Failure> {
+    fn list(
+        &mut self,
+        context: &mut RunContext<'_>,
+        _: bool,
+    ) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
         let mut outlets = Vec::new();
         for switch in self.switches(context)? {
             let names = self.names(context, switch)?;
@@ -273,7 +306,7 @@ impl Fence for Lindy {
                 (1..).zip(told).map(|(outlet, _)| outlet).chain(names.keys().copied()).collect();
             for outlet in all {
                 let state = match &states {
-                    Ok(states) => match at(outlet).and_then(|at| states.get(at)) {
+                    Ok(states) => match string_position(outlet).and_then(|at| states.get(at)) {
                         Some(true) => PowerState::On,
                         Some(false) => PowerState::Off,
                         None => PowerState::Unknown("the string has no element for it".to_owned()),
@@ -281,16 +314,20 @@ impl Fence for Lindy {
                     Err(why) => PowerState::Unknown(why.clone()),
                 };
                 let alias = names.get(&outlet).cloned().unwrap_or_default();
-                outlets.push(Outlet { plug: Notation::Switched.show(&[switch, outlet]), alias, state });
+                outlets.push(ListedOutlet {
+                    plug: IndexNotation::Switched.show(&[switch, outlet]),
+                    alias,
+                    state,
+                });
             }
         }
         if outlets.is_empty() {
-            return Err(Failure::lasting(Step::Parse, "the device has no outlets to list"));
+            return Err(AgentFailure::permanent(FailedStep::Parse, "the device has no outlets to list"));
         }
         Ok(Some(outlets))
     }
 
-    fn close(&mut self, _: &mut Context<'_>) {}
+    fn close(&mut self, _: &mut RunContext<'_>) {}
 }
 
 /// Returns the switch and the outlet. Each plug of this agent has both.
@@ -303,7 +340,7 @@ fn out_of_range(plug: &str, switch: u32, count: usize) -> String {
 }
 
 /// Returns the position of an outlet in the string.
-fn at(outlet: u32) -> Option<usize> {
+fn string_position(outlet: u32) -> Option<usize> {
     usize::try_from(outlet.checked_sub(1)?).ok()
 }
 

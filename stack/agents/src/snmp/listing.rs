@@ -5,87 +5,91 @@ use std::collections::{BTreeMap, BTreeSet};
 use fencelab_wire::snmp::{Oid, Value};
 
 use super::{
-    dialect::{Dialect, Listing},
-    index::{Column, Place},
+    dialect::{ListingStyle, SnmpDialect},
+    index::{PlugNumbers, TableColumn},
     interfaces,
     names::text,
-    session::Session,
+    session::SnmpSession,
 };
 use crate::{
-    context::Context,
-    failure::Failure,
-    fence::{Outlet, PowerState},
+    context::RunContext,
+    failure::AgentFailure,
+    fence::{ListedOutlet, PowerState},
 };
 
 /// Returns the plugs in the order of their numbers.
 pub(crate) fn outlets(
-    context: &mut Context<'_>,
-    session: &mut Session,
-    dialect: &Dialect,
-) -> Result<Vec<Outlet>, Failure> {
+    context: &mut RunContext<'_>,
+    session: &mut SnmpSession,
+    dialect: &SnmpDialect,
+) -> Result<Vec<ListedOutlet>, AgentFailure> {
     match dialect.listing {
-        Listing::Named | Listing::Numbered => numbered(context, session, dialect),
-        Listing::Interfaces | Listing::Ports => by_interface(context, session, dialect),
+        ListingStyle::Named | ListingStyle::Numbered => numbered(context, session, dialect),
+        ListingStyle::Interfaces | ListingStyle::Ports => by_interface(context, session, dialect),
     }
 }
 
 /// Lists plugs by number. A plug that is in only one of the tables is listed too, so a table that ends early
 /// hides no plug.
 fn numbered(
-    context: &mut Context<'_>,
-    session: &mut Session,
-    dialect: &Dialect,
-) -> Result<Vec<Outlet>, Failure> {
+    context: &mut RunContext<'_>,
+    session: &mut SnmpSession,
+    dialect: &SnmpDialect,
+) -> Result<Vec<ListedOutlet>, AgentFailure> {
     let names = match &dialect.names {
         Some(column) => values(context, session, column)?,
         None => BTreeMap::new(),
     };
-    let states = States::walk(context, session, dialect)?;
-    let places: BTreeSet<&Place> = names.keys().chain(states.status.keys()).collect();
+    let states = PlugStates::walk(context, session, dialect)?;
+    let places: BTreeSet<&PlugNumbers> = names.keys().chain(states.status.keys()).collect();
     let outlets = places.into_iter().filter_map(|place| {
         if states.is_absent(place) {
             return None;
         }
         let plug = dialect.notation.show(place);
         let alias = match dialect.listing {
-            Listing::Numbered => plug.clone(),
+            ListingStyle::Numbered => plug.clone(),
             _ => names.get(place).and_then(text).unwrap_or_default(),
         };
-        Some(Outlet { plug, alias, state: states.of(place) })
+        Some(ListedOutlet { plug, alias, state: states.power_state(place) })
     });
     Ok(outlets.collect())
 }
 
 /// Lists interfaces by their descriptions.
 fn by_interface(
-    context: &mut Context<'_>,
-    session: &mut Session,
-    dialect: &Dialect,
-) -> Result<Vec<Outlet>, Failure> {
+    context: &mut RunContext<'_>,
+    session: &mut SnmpSession,
+    dialect: &SnmpDialect,
+) -> Result<Vec<ListedOutlet>, AgentFailure> {
     let interfaces = interfaces::walk(context, session)?;
-    let states = States::walk(context, session, dialect)?;
+    let states = PlugStates::walk(context, session, dialect)?;
     let outlets = interfaces.iter().filter_map(|interface| {
         let (plug, place) = match dialect.listing {
-            Listing::Ports => {
+            ListingStyle::Ports => {
                 let place = dialect.notation.parse(&interface.description, None).ok().flatten()?;
                 (interface.description.clone(), place)
             }
             _ => (interfaces::plug(interface, &interfaces), vec![interface.index]),
         };
-        Some(Outlet { plug, alias: interface.alias.clone(), state: states.of(&place) })
+        Some(ListedOutlet { plug, alias: interface.alias.clone(), state: states.power_state(&place) })
     });
     Ok(outlets.collect())
 }
 
 /// The values that show the states of all plugs.
-struct States<'d> {
-    dialect: &'d Dialect,
-    status: BTreeMap<Place, Value>,
-    confirmation: BTreeMap<Place, Value>,
+struct PlugStates<'d> {
+    dialect: &'d SnmpDialect,
+    status: BTreeMap<PlugNumbers, Value>,
+    confirmation: BTreeMap<PlugNumbers, Value>,
 }
 
-impl<'d> States<'d> {
-    fn walk(context: &mut Context<'_>, session: &mut Session, dialect: &'d Dialect) -> Result<Self, Failure> {
+impl<'d> PlugStates<'d> {
+    fn walk(
+        context: &mut RunContext<'_>,
+        session: &mut SnmpSession,
+        dialect: &'d SnmpDialect,
+    ) -> Result<Self, AgentFailure> {
         let status = values(context, session, &dialect.status.column)?;
         let confirmation = match &dialect.confirmation {
             Some(confirmation) => values(context, session, &confirmation.column)?,
@@ -94,12 +98,12 @@ impl<'d> States<'d> {
         Ok(Self { dialect, status, confirmation })
     }
 
-    fn is_absent(&self, place: &Place) -> bool {
+    fn is_absent(&self, place: &PlugNumbers) -> bool {
         let absent = self.dialect.absent.map(|code| Value::Integer(code.into()));
         absent.is_some() && self.status.get(place) == absent.as_ref()
     }
 
-    fn of(&self, place: &Place) -> PowerState {
+    fn power_state(&self, place: &PlugNumbers) -> PowerState {
         let codes = &self.dialect.status;
         let Some(value) = self.status.get(place) else {
             return PowerState::Unknown(format!("the device does not tell its {}", codes.column.name));
@@ -113,13 +117,13 @@ impl<'d> States<'d> {
 
 /// Reads the values of a column, by plug.
 fn values(
-    context: &mut Context<'_>,
-    session: &mut Session,
-    column: &Column,
-) -> Result<BTreeMap<Place, Value>, Failure> {
+    context: &mut RunContext<'_>,
+    session: &mut SnmpSession,
+    column: &TableColumn,
+) -> Result<BTreeMap<PlugNumbers, Value>, AgentFailure> {
     let base: Oid = column.oid();
     let walked = session.walk(context, &base)?;
     let values =
-        walked.into_iter().filter_map(|binding| Some((column.place(&binding.object)?, binding.value)));
+        walked.into_iter().filter_map(|binding| Some((column.plug_numbers(&binding.object)?, binding.value)));
     Ok(values.collect())
 }

@@ -2,8 +2,8 @@
 
 use fencelab_wire::snmp::Value;
 
-use super::index::{Notation, Place};
-use crate::failure::{Failure, Step};
+use super::index::{IndexNotation, PlugNumbers};
+use crate::failure::{AgentFailure, FailedStep};
 
 /// Returns a name on one line, without the padding that some devices add.
 pub(crate) fn text(value: &Value) -> Option<String> {
@@ -17,7 +17,11 @@ pub(crate) fn text(value: &Value) -> Option<String> {
 }
 
 /// Returns the only plug that has a name, and fails if there are none or several.
-pub(crate) fn the_only_one(plug: &str, places: Vec<Place>, notation: Notation) -> Result<Place, Failure> {
+pub(crate) fn unique_plug(
+    plug: &str,
+    places: Vec<PlugNumbers>,
+    notation: IndexNotation,
+) -> Result<PlugNumbers, AgentFailure> {
     let seen = match places.as_slice() {
         [place] => return Ok(place.clone()),
         [] => format!("no plug of the device is called {plug}"),
@@ -27,7 +31,7 @@ pub(crate) fn the_only_one(plug: &str, places: Vec<Place>, notation: Notation) -
             format!("{plug} is the name of {count} plugs ({}); give the number", several.join(", "))
         }
     };
-    Err(Failure::lasting(Step::Command, seen))
+    Err(AgentFailure::permanent(FailedStep::Command, seen))
 }
 
 #[cfg(test)]

@@ -2,9 +2,9 @@
 
 use fencelab_wire::snmp::manager::Refused;
 
-use crate::failure::{Failure, Step};
+use crate::failure::{AgentFailure, FailedStep};
 
 /// Returns the failure for a refused login. It is permanent, because the device has already refused twice.
-pub(crate) fn refusal(refused: &Refused) -> Failure {
-    Failure::lasting(Step::Login, refused.to_string())
+pub(crate) fn refusal(refused: &Refused) -> AgentFailure {
+    AgentFailure::permanent(FailedStep::Login, refused.to_string())
 }

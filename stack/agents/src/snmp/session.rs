@@ -7,11 +7,11 @@ use fencelab_wire::snmp::{
     manager::{Manager, Progress},
 };
 
-use super::{dialect::type_name, refusal::refusal, settings::Settings};
+use super::{dialect::type_name, refusal::refusal, settings::SnmpSettings};
 use crate::{
-    context::Context,
-    failure::{Failure, Step},
-    line::{Dialogue, Line, Waited},
+    context::RunContext,
+    failure::{AgentFailure, FailedStep},
+    line::{DatagramProtocol, ExchangeResult, RetryingLink},
 };
 
 /// The maximum number of rounds for one request, in which the device may correct its engine id or its time.
@@ -24,26 +24,30 @@ const REPETITIONS: u16 = 20;
 const REFUSALS: u32 = 1;
 
 /// An SNMP session with one device.
-pub(crate) struct Session {
-    line: Line,
-    speaker: Speaker,
+pub(crate) struct SnmpSession {
+    line: RetryingLink,
+    speaker: ProtocolState,
 }
 
 /// The state of the protocol, which builds requests and checks answers.
-struct Speaker {
+struct ProtocolState {
     manager: Manager,
     /// The number of refusals of the current request.
     refusals: u32,
 }
 
-impl Dialogue for Speaker {
+impl DatagramProtocol for ProtocolState {
     type Progress = Progress;
 
-    fn again(&mut self, context: &mut Context<'_>) -> Vec<u8> {
+    fn retransmission(&mut self, context: &mut RunContext<'_>) -> Vec<u8> {
         self.manager.retransmit(context.now(), &mut |buf| context.random(buf))
     }
 
-    fn hear(&mut self, context: &mut Context<'_>, datagram: &[u8]) -> Result<Option<Progress>, Failure> {
+    fn handle_datagram(
+        &mut self,
+        context: &mut RunContext<'_>,
+        datagram: &[u8],
+    ) -> Result<Option<Progress>, AgentFailure> {
         let now = context.now();
         match self.manager.receive(now, datagram, &mut |buf| context.random(buf)) {
             Ok(Progress::Ignored(why)) => {
@@ -54,7 +58,7 @@ impl Dialogue for Speaker {
             Err(refused) if self.refusals < REFUSALS => {
                 self.refusals += 1;
                 context.info(&format!("{refused}; asking again"));
-                Ok(Some(Progress::Send(self.again(context))))
+                Ok(Some(Progress::Send(self.retransmission(context))))
             }
             Err(refused) => Err(refusal(&refused)),
         }
@@ -63,7 +67,7 @@ impl Dialogue for Speaker {
 
 /// The result of reading one object.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) enum Reading {
+pub(crate) enum ObjectReading {
     /// Its value.
     Value(Value),
     /// The object does not exist. This is the protocol's name for the error.
@@ -72,20 +76,23 @@ pub(crate) enum Reading {
     Odd(String),
 }
 
-impl Session {
+impl SnmpSession {
     /// Opens a session, without sending anything.
-    fn open(context: &mut Context<'_>, settings: &Settings) -> Result<Self, Failure> {
+    fn open(context: &mut RunContext<'_>, settings: &SnmpSettings) -> Result<Self, AgentFailure> {
         let manager = Manager::new(settings.login.clone())
-            .map_err(|error| Failure::lasting(Step::Options, error.to_string()))?;
-        Ok(Self { line: Line::open(context, &settings.target)?, speaker: Speaker { manager, refusals: 0 } })
+            .map_err(|error| AgentFailure::permanent(FailedStep::Options, error.to_string()))?;
+        Ok(Self {
+            line: RetryingLink::open(context, &settings.target)?,
+            speaker: ProtocolState { manager, refusals: 0 },
+        })
     }
 
     /// Returns the session, and opens it if necessary.
-    pub(crate) fn of<'s>(
+    pub(crate) fn get_or_open<'s>(
         session: &'s mut Option<Self>,
-        context: &mut Context<'_>,
-        settings: &Settings,
-    ) -> Result<&'s mut Self, Failure> {
+        context: &mut RunContext<'_>,
+        settings: &SnmpSettings,
+    ) -> Result<&'s mut Self, AgentFailure> {
         Ok(match session {
             Some(session) => session,
             None => session.insert(Self::open(context, settings)?),
@@ -98,14 +105,18 @@ impl Session {
     }
 
     /// Reads one object.
-    pub(crate) fn get(&mut self, context: &mut Context<'_>, object: &Oid) -> Result<Reading, Failure> {
+    pub(crate) fn get(
+        &mut self,
+        context: &mut RunContext<'_>,
+        object: &Oid,
+    ) -> Result<ObjectReading, AgentFailure> {
         let until = context.until(context.timing.exchange());
         let pdu = self.ask(context, PduKind::Get, vec![Binding::ask(object.clone())], until)?;
         let reading = read(&pdu, object);
         match &reading {
-            Reading::Value(value) => context.debug(&format!("{object} is {}", type_name(value))),
-            Reading::Missing(what) => context.debug(&format!("{object}: {what}")),
-            Reading::Odd(what) => context.debug(what),
+            ObjectReading::Value(value) => context.debug(&format!("{object} is {}", type_name(value))),
+            ObjectReading::Missing(what) => context.debug(&format!("{object}: {what}")),
+            ObjectReading::Odd(what) => context.debug(what),
         }
         Ok(reading)
     }
@@ -113,55 +124,55 @@ impl Session {
     /// Writes one object. `Ok` means that the device has confirmed the request.
     pub(crate) fn set(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         object: &Oid,
         value: Value,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), AgentFailure> {
         let until = context.until(context.timing.exchange());
         context.debug(&format!("{object} is set to {}", type_name(&value)));
         let binding = Binding { object: object.clone(), value: value.clone() };
         let pdu = self.ask(context, PduKind::Set, vec![binding], until)?;
-        written(context, &pdu, object, &value)
+        check_set_answer(context, &pdu, object, &value)
     }
 
     /// Sends a request and returns its answer, or gives up at `until`.
     pub(crate) fn ask(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         kind: PduKind,
         bindings: Vec<Binding>,
         until: Duration,
-    ) -> Result<Pdu, Failure> {
+    ) -> Result<Pdu, AgentFailure> {
         let now = context.now();
         let random = &mut |buf: &mut [u8]| context.random(buf);
         let datagram = match kind {
             PduKind::GetBulk => self.speaker.manager.bulk(now, 0, REPETITIONS, bindings, random),
             _ => self.speaker.manager.request(now, kind, bindings, random),
         };
-        self.say(context, datagram, until)
+        self.exchange(context, datagram, until)
     }
 
     /// Sends a datagram until the device answers it.
-    fn say(
+    fn exchange(
         &mut self,
-        context: &mut Context<'_>,
+        context: &mut RunContext<'_>,
         mut datagram: Vec<u8>,
         until: Duration,
-    ) -> Result<Pdu, Failure> {
+    ) -> Result<Pdu, AgentFailure> {
         self.speaker.refusals = 0;
         for _ in 0..ROUNDS {
-            match self.line.say(context, &mut self.speaker, &datagram, until, u32::MAX)? {
-                Waited::Progress(Progress::Answer(pdu)) => return Ok(pdu),
-                Waited::Progress(Progress::Send(next)) => datagram = next,
-                Waited::Progress(Progress::Ready | Progress::Ignored(_)) => break,
-                Waited::Silence(silence) => {
+            match self.line.exchange(context, &mut self.speaker, &datagram, until, u32::MAX)? {
+                ExchangeResult::Progress(Progress::Answer(pdu)) => return Ok(pdu),
+                ExchangeResult::Progress(Progress::Send(next)) => datagram = next,
+                ExchangeResult::Progress(Progress::Ready | Progress::Ignored(_)) => break,
+                ExchangeResult::Silence(silence) => {
                     let seen = format!("no answer from {}{}", self.line.target, self.silence_hint());
-                    return Err(self.line.unheard(silence, Step::Reach, seen));
+                    return Err(self.line.timeout_failure(silence, FailedStep::Reach, seen));
                 }
             }
         }
         let seen = format!("{} wants the question in another way again and again", self.line.target);
-        Err(Failure::passing(Step::Login, seen))
+        Err(AgentFailure::transient(FailedStep::Login, seen))
     }
 
     /// Returns the likely reasons for silence. A device does not answer a wrong community (RFC 1157 §4.1),
@@ -179,40 +190,52 @@ impl Session {
 }
 
 /// Interprets the answer to a request for one object. An answer about any other object is invalid.
-fn read(pdu: &Pdu, object: &Oid) -> Reading {
+fn read(pdu: &Pdu, object: &Oid) -> ObjectReading {
     match pdu.error {
         ErrorStatus::NO_ERROR => {}
         // RFC 1157 §4.1.2: a refusal repeats the request. If it names another object, the request was
         // damaged.
-        ErrorStatus::NO_SUCH_NAME if repeats(pdu, object) => return Reading::Missing("noSuchName"),
-        error => return Reading::Odd(format!("the device answers {} to {object}", in_words(error))),
+        ErrorStatus::NO_SUCH_NAME if repeats_request(pdu, object) => {
+            return ObjectReading::Missing("noSuchName");
+        }
+        error => {
+            return ObjectReading::Odd(format!("the device answers {} to {object}", describe_error(error)));
+        }
     }
     match pdu.bindings.as_slice() {
         [binding] if binding.object == *object => match &binding.value {
-            Value::NoSuchObject => Reading::Missing("noSuchObject"),
-            Value::NoSuchInstance => Reading::Missing("noSuchInstance"),
-            value => Reading::Value(value.clone()),
+            Value::NoSuchObject => ObjectReading::Missing("noSuchObject"),
+            Value::NoSuchInstance => ObjectReading::Missing("noSuchInstance"),
+            value => ObjectReading::Value(value.clone()),
         },
-        [binding] => Reading::Odd(format!("asked for {object}, the device answers about {}", binding.object)),
-        bindings => {
-            Reading::Odd(format!("asked for {object}, the device answers with {} objects", bindings.len()))
+        [binding] => {
+            ObjectReading::Odd(format!("asked for {object}, the device answers about {}", binding.object))
         }
+        bindings => ObjectReading::Odd(format!(
+            "asked for {object}, the device answers with {} objects",
+            bindings.len()
+        )),
     }
 }
 
 /// Returns whether a refusal is about the requested object.
-pub(super) fn repeats(pdu: &Pdu, object: &Oid) -> bool {
+pub(super) fn repeats_request(pdu: &Pdu, object: &Oid) -> bool {
     matches!(pdu.bindings.as_slice(), [binding] if binding.object == *object)
 }
 
 /// Checks the answer to a request that wrote one object.
-fn written(context: &mut Context<'_>, pdu: &Pdu, object: &Oid, value: &Value) -> Result<(), Failure> {
+fn check_set_answer(
+    context: &mut RunContext<'_>,
+    pdu: &Pdu,
+    object: &Oid,
+    value: &Value,
+) -> Result<(), AgentFailure> {
     if !pdu.error.is_ok() {
-        let seen = format!("the device refuses to set {object}: {}", in_words(pdu.error));
-        return Err(if may_pass(pdu.error) {
-            Failure::passing(Step::Command, seen)
+        let seen = format!("the device refuses to set {object}: {}", describe_error(pdu.error));
+        return Err(if is_transient(pdu.error) {
+            AgentFailure::transient(FailedStep::Command, seen)
         } else {
-            Failure::lasting(Step::Command, seen)
+            AgentFailure::permanent(FailedStep::Command, seen)
         });
     }
     match pdu.bindings.as_slice() {
@@ -228,19 +251,19 @@ fn written(context: &mut Context<'_>, pdu: &Pdu, object: &Oid, value: &Value) ->
             }
             Ok(())
         }
-        [binding] => Err(Failure::passing(
-            Step::Command,
+        [binding] => Err(AgentFailure::transient(
+            FailedStep::Command,
             format!("{object} was set, and the device confirms {}", binding.object),
         )),
-        bindings => Err(Failure::passing(
-            Step::Command,
+        bindings => Err(AgentFailure::transient(
+            FailedStep::Command,
             format!("{object} was set, and the device confirms {} objects", bindings.len()),
         )),
     }
 }
 
 /// Returns the standard name of an error, with an explanation.
-pub(crate) fn in_words(error: ErrorStatus) -> String {
+pub(crate) fn describe_error(error: ErrorStatus) -> String {
     match (error.standard_name(), error.meaning()) {
         (Some(name), Some(meaning)) => format!("{name} ({meaning})"),
         _ => format!("error {}", error.0),
@@ -248,7 +271,7 @@ pub(crate) fn in_words(error: ErrorStatus) -> String {
 }
 
 /// Returns whether an error is one that busy devices report, so that a retry may succeed.
-fn may_pass(error: ErrorStatus) -> bool {
+fn is_transient(error: ErrorStatus) -> bool {
     matches!(
         error,
         ErrorStatus::GEN_ERR
@@ -266,7 +289,7 @@ mod tests {
 
     const ASKED: [u32; 5] = [1, 3, 6, 1, 7];
 
-    fn answer(error: ErrorStatus, bindings: &[(&[u32], Value)]) -> Reading {
+    fn answer(error: ErrorStatus, bindings: &[(&[u32], Value)]) -> ObjectReading {
         let bindings = bindings
             .iter()
             .map(|(object, value)| Binding { object: Oid::from(*object), value: value.clone() })
@@ -277,14 +300,17 @@ mod tests {
     #[test]
     fn only_an_answer_about_the_very_object_says_something() {
         let off = Value::Integer(2);
-        assert_eq!(answer(ErrorStatus::NO_ERROR, &[(&ASKED, off.clone())]), Reading::Value(off.clone()));
+        assert_eq!(
+            answer(ErrorStatus::NO_ERROR, &[(&ASKED, off.clone())]),
+            ObjectReading::Value(off.clone())
+        );
         assert_eq!(
             answer(ErrorStatus::NO_SUCH_NAME, &[(&ASKED, off.clone())]),
-            Reading::Missing("noSuchName")
+            ObjectReading::Missing("noSuchName")
         );
         assert_eq!(
             answer(ErrorStatus::NO_ERROR, &[(&ASKED, Value::NoSuchInstance)]),
-            Reading::Missing("noSuchInstance")
+            ObjectReading::Missing("noSuchInstance")
         );
         let other: &[u32] = &[1, 3, 6, 1, 8];
         for (error, bindings) in [
@@ -298,7 +324,7 @@ mod tests {
             (ErrorStatus(-1), &[(&ASKED, off.clone())]),
             (ErrorStatus(99), &[(&ASKED, off.clone())]),
         ] {
-            assert!(matches!(answer(error, bindings), Reading::Odd(_)), "{error} {bindings:?}");
+            assert!(matches!(answer(error, bindings), ObjectReading::Odd(_)), "{error} {bindings:?}");
         }
     }
 }

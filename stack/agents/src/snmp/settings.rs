@@ -11,7 +11,7 @@ use fencelab_wire::{
 };
 
 use super::index::number;
-use crate::{options::Values, target::target};
+use crate::{options::OptionValues, target::target};
 
 /// The options that name programs which ClusterLabs' agents call.
 const FOREIGN: [(&str, &str); 3] = [
@@ -22,24 +22,24 @@ const FOREIGN: [(&str, &str); 3] = [
 
 /// The address and the login of an SNMP device.
 #[derive(Clone, Debug)]
-pub(crate) struct Settings {
+pub(crate) struct SnmpSettings {
     pub(crate) target: Target,
     pub(crate) login: Config,
     /// The switch for a plug that is a plain number, if the options name one.
     pub(crate) switch: Option<u32>,
 }
 
-impl Settings {
+impl SnmpSettings {
     /// Returns errors and notes about the options. Scripts have not yet provided their secrets.
-    pub(crate) fn check(values: &Values) -> (Vec<String>, Vec<String>) {
+    pub(crate) fn check(values: &OptionValues) -> (Vec<String>, Vec<String>) {
         let mut wrong = Vec::new();
         let mut notes = Vec::new();
-        let given = |name: &str, script: &str| values.filled(name).or(values.filled(script)).is_some();
+        let given = |name: &str, script: &str| values.non_empty(name).or(values.non_empty(script)).is_some();
         let password = given("password", "password_script");
         let privacy = given("snmp_priv_passwd", "snmp_priv_passwd_script");
         let version = version(values, password, privacy);
         if version == Version::V3 {
-            if values.filled("username").is_none() {
+            if values.non_empty("username").is_none() {
                 wrong.push("SNMP version 3 needs a user name (username, -l)".to_owned());
             }
             let level = level(values, password, privacy);
@@ -59,7 +59,7 @@ impl Settings {
                         .to_owned(),
                 );
             }
-        } else if values.filled("community").is_none() {
+        } else if values.non_empty("community").is_none() {
             wrong.push("SNMP versions 1 and 2c need a community (community, -c)".to_owned());
         }
         for (name, _) in FOREIGN.iter().filter(|(name, default)| values.text(name) != Some(default)) {
@@ -69,8 +69,8 @@ impl Settings {
     }
 
     /// Converts the options, after scripts have provided their secrets.
-    pub(crate) fn new(values: &Values) -> Self {
-        let given = |name: &str| values.filled(name).map(Secret::from);
+    pub(crate) fn new(values: &OptionValues) -> Self {
+        let given = |name: &str| values.non_empty(name).map(Secret::from);
         let password = given("password");
         let privacy = given("snmp_priv_passwd");
         let version = version(values, password.is_some(), privacy.is_some());
@@ -94,15 +94,15 @@ impl Settings {
 
 /// Returns the version that the options name. By default it is 2c if only a community is given, and otherwise
 /// net-snmp's default.
-fn version(values: &Values, password: bool, privacy: bool) -> Version {
-    match values.filled("snmp_version") {
+fn version(values: &OptionValues, password: bool, privacy: bool) -> Version {
+    match values.non_empty("snmp_version") {
         Some("1") => Version::V1,
         Some("2c") => Version::V2c,
         Some("3") => Version::V3,
         // The check of the choices reports this.
         Some(_) => Version::V2c,
-        None if values.filled("community").is_some()
-            && values.filled("username").is_none()
+        None if values.non_empty("community").is_some()
+            && values.non_empty("username").is_none()
             && !password
             && !privacy =>
         {
@@ -114,19 +114,19 @@ fn version(values: &Values, password: bool, privacy: bool) -> Version {
 
 /// Returns the security level that the options name. By default it is authPriv if both passwords are given,
 /// and otherwise net-snmp's default.
-fn level(values: &Values, password: bool, privacy: bool) -> Level {
+fn level(values: &OptionValues, password: bool, privacy: bool) -> Level {
     let completed = if password && privacy { Level::AuthPriv } else { Level::NoAuthNoPriv };
-    values.filled("snmp_sec_level").map_or(completed, |name| name.parse().unwrap_or(completed))
+    values.non_empty("snmp_sec_level").map_or(completed, |name| name.parse().unwrap_or(completed))
 }
 
 /// Returns the authentication protocol. The default is MD5, as in net-snmp.
-fn auth(values: &Values) -> AuthProtocol {
-    values.filled("snmp_auth_prot").and_then(|name| name.parse().ok()).unwrap_or(AuthProtocol::Md5)
+fn auth(values: &OptionValues) -> AuthProtocol {
+    values.non_empty("snmp_auth_prot").and_then(|name| name.parse().ok()).unwrap_or(AuthProtocol::Md5)
 }
 
 /// Returns the privacy protocol. The default is DES, as in net-snmp.
-fn privacy_protocol(values: &Values) -> PrivProtocol {
-    values.filled("snmp_priv_prot").and_then(|name| name.parse().ok()).unwrap_or(PrivProtocol::Des)
+fn privacy_protocol(values: &OptionValues) -> PrivProtocol {
+    values.non_empty("snmp_priv_prot").and_then(|name| name.parse().ok()).unwrap_or(PrivProtocol::Des)
 }
 
 #[cfg(test)]
@@ -134,16 +134,16 @@ mod tests {
     use super::*;
     use crate::{catalogue::find_agent, options::parse_argv};
 
-    fn values(agent: &str, args: &[&str]) -> Values {
+    fn values(agent: &str, args: &[&str]) -> OptionValues {
         let agent = find_agent(agent).unwrap();
         let args: Vec<String> = args.iter().map(|&arg| arg.to_owned()).collect();
         let (mut values, _) = parse_argv(&agent.options, &args).unwrap();
-        values.fill(&agent.options);
+        values.fill_defaults(&agent.options);
         values
     }
 
     fn login(agent: &str, args: &[&str]) -> (Version, Level) {
-        let login = Settings::new(&values(agent, args)).login;
+        let login = SnmpSettings::new(&values(agent, args)).login;
         (login.version, login.level)
     }
 
@@ -167,7 +167,7 @@ mod tests {
 
     #[test]
     fn what_is_missing_is_said_before_any_contact() {
-        let wrong = |agent: &str, args: &[&str]| Settings::check(&values(agent, args)).0;
+        let wrong = |agent: &str, args: &[&str]| SnmpSettings::check(&values(agent, args)).0;
         assert!(wrong("fence_apc_snmp", &[]).is_empty(), "its community has a default");
         assert!(wrong("fence_ibmblade", &[])[0].contains("need a community"));
         assert!(wrong("fence_emerson", &[])[0].contains("user name"));
@@ -180,7 +180,7 @@ mod tests {
 
     #[test]
     fn what_is_ignored_is_noted() {
-        let notes = |args: &[&str]| Settings::check(&values("fence_ipdu", args)).1;
+        let notes = |args: &[&str]| SnmpSettings::check(&values("fence_ipdu", args)).1;
         assert!(notes(&["-l", "u"]).is_empty());
         assert_eq!(notes(&["-l", "u", "-p", "p", "--snmpget-path=/opt/x"]).len(), 2);
     }
@@ -190,7 +190,7 @@ mod tests {
         let args = ["-c", "cee-secret", "-l", "u", "-p", "auth-secret", "-P", "priv-secret"];
         for version in ["1", "3"] {
             let values = values("fence_apc_snmp", &[&args[..], &["-d", version]].concat());
-            let text = format!("{:?}", Settings::new(&values));
+            let text = format!("{:?}", SnmpSettings::new(&values));
             assert!(!text.contains("-secret") && text.contains("***"), "{text}");
         }
     }

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use fencelab_wire::snmp::{Binding, ErrorStatus, Oid, Pdu, PduKind, Value, Version};
 
-use super::session::{Session, in_words, repeats};
+use super::session::{SnmpSession, describe_error, repeats_request};
 use crate::{
-    context::Context,
-    failure::{Failure, Step},
+    context::RunContext,
+    failure::{AgentFailure, FailedStep},
 };
 
 /// The time that a walk may take in addition to that of one request.
@@ -17,10 +17,14 @@ const WALK_EXTRA: Duration = Duration::from_secs(30);
 /// endless.
 const OBJECTS_MAX: usize = 20_000;
 
-impl Session {
+impl SnmpSession {
     /// Returns all objects below `base`, in order. A walk that does not end as the protocol specifies is a
     /// failure, not a short list.
-    pub(crate) fn walk(&mut self, context: &mut Context<'_>, base: &Oid) -> Result<Vec<Binding>, Failure> {
+    pub(crate) fn walk(
+        &mut self,
+        context: &mut RunContext<'_>,
+        base: &Oid,
+    ) -> Result<Vec<Binding>, AgentFailure> {
         let end = context.until(context.timing.exchange().saturating_add(WALK_EXTRA));
         let mut found: Vec<Binding> = Vec::new();
         let mut bulk = self.version() != Version::V1;
@@ -35,7 +39,7 @@ impl Session {
                     context.info(&format!("{why}; asking for one object after the other"));
                     bulk = false;
                 }
-                Err(why) => return Err(Failure::passing(Step::Parse, why)),
+                Err(why) => return Err(AgentFailure::transient(FailedStep::Parse, why)),
                 Ok(page) => {
                     found.extend(page.bindings);
                     if page.last {
@@ -46,42 +50,46 @@ impl Session {
             }
             if found.len() > OBJECTS_MAX {
                 let seen = format!("the walk of {base} does not end after {} objects", found.len());
-                return Err(Failure::lasting(Step::Parse, seen));
+                return Err(AgentFailure::permanent(FailedStep::Parse, seen));
             }
-            if context.now() >= end || context.cancelled() {
+            if context.now() >= end || context.is_cancelled() {
                 let seen = format!("the walk of {base} was not over in time; it had {} objects", found.len());
-                return Err(Failure::passing(Step::Reach, seen));
+                return Err(AgentFailure::transient(FailedStep::Reach, seen));
             }
         }
     }
 
     /// Returns the first object below `base`, with a single request.
-    pub(crate) fn first(&mut self, context: &mut Context<'_>, base: &Oid) -> Result<Option<Oid>, Failure> {
+    pub(crate) fn first(
+        &mut self,
+        context: &mut RunContext<'_>,
+        base: &Oid,
+    ) -> Result<Option<Oid>, AgentFailure> {
         let until = context.until(context.timing.exchange());
         let pdu = self.ask(context, PduKind::GetNext, vec![Binding::ask(base.clone())], until)?;
-        let page = page(&pdu, base, base).map_err(|why| Failure::passing(Step::Parse, why))?;
+        let page = page(&pdu, base, base).map_err(|why| AgentFailure::transient(FailedStep::Parse, why))?;
         Ok(page.bindings.into_iter().next().map(|binding| binding.object))
     }
 }
 
 /// The objects that one answer adds to a walk.
-struct Page {
+struct WalkPage {
     bindings: Vec<Binding>,
     /// Whether the walk is over.
     last: bool,
 }
 
 /// Checks one answer of a walk below `base` whose previous object was `last`.
-fn page(pdu: &Pdu, base: &Oid, last: &Oid) -> Result<Page, String> {
+fn page(pdu: &Pdu, base: &Oid, last: &Oid) -> Result<WalkPage, String> {
     match pdu.error {
         ErrorStatus::NO_ERROR => {}
         // RFC 1157 §4.1.3: this is how v1 reports the end. The answer repeats the request.
-        ErrorStatus::NO_SUCH_NAME if repeats(pdu, last) => {
-            return Ok(Page { bindings: Vec::new(), last: true });
+        ErrorStatus::NO_SUCH_NAME if repeats_request(pdu, last) => {
+            return Ok(WalkPage { bindings: Vec::new(), last: true });
         }
-        error => return Err(format!("the walk of {base} ends with {}", in_words(error))),
+        error => return Err(format!("the walk of {base} ends with {}", describe_error(error))),
     }
-    let mut page = Page { bindings: Vec::new(), last: false };
+    let mut page = WalkPage { bindings: Vec::new(), last: false };
     let mut last = last;
     for binding in &pdu.bindings {
         if binding.value == Value::EndOfMibView || !binding.object.starts_with(base) {

@@ -23,7 +23,7 @@ const NAMES_TWO: &str = "systems_uri=/redfish/v1/Systems/2";
 
 /// A scripted Redfish service with arbitrary resources and redirects. By default, it lists only system 1.
 #[derive(Default)]
-struct Service {
+struct ScriptedService {
     resources: BTreeMap<String, Value>,
     redirects: BTreeMap<String, String>,
     output: Vec<(SocketAddr, Vec<u8>)>,
@@ -33,7 +33,7 @@ fn link(path: &str) -> Value {
     json!({"@odata.id": path})
 }
 
-impl Service {
+impl ScriptedService {
     fn new() -> Self {
         let system =
             |path| json!({"@odata.id": path, "PowerState": "On", "Links": {"Chassis": [link(CHASSIS)]}});
@@ -85,7 +85,7 @@ impl Service {
     }
 }
 
-impl Peer for Service {
+impl Peer for ScriptedService {
     fn deliver(&mut self, _: Duration, from: SocketAddr, bytes: &[u8]) {
         let mut requests = Requests::default();
         requests.hear(bytes);
@@ -115,7 +115,7 @@ const OTHER_ORIGINS: [&str; 4] = ["https://other", "//other", "https://bmc:8443"
 fn links_to_the_device_are_followed_in_every_form() {
     for member in [&format!("//bmc{TWO}"), &format!("https://BMC:443{TWO}"), "Systems/2"] {
         assert_eq!(
-            Service::new().with(LIST, json!({"Members": [link(member)]})).fence(""),
+            ScriptedService::new().with(LIST, json!({"Members": [link(member)]})).fence(""),
             (0, vec![TWO]),
             "{member}"
         );
@@ -127,14 +127,17 @@ fn links_and_redirects_to_another_origin_are_refused() {
     for origin in OTHER_ORIGINS {
         let at = |path: &str| format!("{origin}{path}");
         for (service, options) in [
-            (Service::new().with("/redfish/v1/", json!({"Systems": link(&at(LIST))})), ""),
-            (Service::new().with(LIST, json!({"Members": [link(&at(ONE))]})), ""),
+            (ScriptedService::new().with("/redfish/v1/", json!({"Systems": link(&at(LIST))})), ""),
+            (ScriptedService::new().with(LIST, json!({"Members": [link(&at(ONE))]})), ""),
             (
-                Service::new().redirect("/node2/redfish/v1/", &at("/redfish/v1/")),
+                ScriptedService::new().redirect("/node2/redfish/v1/", &at("/redfish/v1/")),
                 "redfish_uri=/node2/redfish/v1",
             ),
-            (Service::new().redirect(TWO, &at(ONE)), NAMES_TWO),
-            (Service::new().redirect(&format!("{TWO}{RESET}"), &at(&format!("{ONE}{RESET}"))), NAMES_TWO),
+            (ScriptedService::new().redirect(TWO, &at(ONE)), NAMES_TWO),
+            (
+                ScriptedService::new().redirect(&format!("{TWO}{RESET}"), &at(&format!("{ONE}{RESET}"))),
+                NAMES_TWO,
+            ),
         ] {
             assert_eq!(service.fence(options), REFUSED, "{origin} {options}");
         }
@@ -143,43 +146,49 @@ fn links_and_redirects_to_another_origin_are_refused() {
 
 #[test]
 fn a_device_may_use_another_name_to_correct_a_slash() {
-    let service = Service::new().redirect(&format!("{TWO}/"), &format!("https://own-name{TWO}"));
+    let service = ScriptedService::new().redirect(&format!("{TWO}/"), &format!("https://own-name{TWO}"));
     assert_eq!(service.fence(&format!("{NAMES_TWO}/")), (0, vec![TWO]));
 }
 
 #[test]
 fn an_alias_is_followed() {
     let alias = format!("{LIST}/Self");
-    assert_eq!(Service::new().redirect(&alias, TWO).fence(&format!("systems_uri={alias}")), (0, vec![TWO]));
-    let listed = Service::new().redirect(&alias, TWO).with(LIST, json!({"Members": [link(&alias)]}));
+    assert_eq!(
+        ScriptedService::new().redirect(&alias, TWO).fence(&format!("systems_uri={alias}")),
+        (0, vec![TWO])
+    );
+    let listed = ScriptedService::new().redirect(&alias, TWO).with(LIST, json!({"Members": [link(&alias)]}));
     assert_eq!(listed.fence(""), (0, vec![TWO]));
 }
 
 #[test]
 fn a_named_system_is_never_exchanged_for_another() {
     let reset_one = format!("{ONE}{RESET}");
-    assert_eq!(Service::new().redirect(TWO, LIST).fence(NAMES_TWO), REFUSED);
-    assert_eq!(Service::new().redirect(&format!("{TWO}{RESET}"), &reset_one).fence(NAMES_TWO), REFUSED);
+    assert_eq!(ScriptedService::new().redirect(TWO, LIST).fence(NAMES_TWO), REFUSED);
+    assert_eq!(
+        ScriptedService::new().redirect(&format!("{TWO}{RESET}"), &reset_one).fence(NAMES_TWO),
+        REFUSED
+    );
     for origin in OTHER_ORIGINS.into_iter().chain([""]) {
         let actions =
             json!({"Actions": {"#ComputerSystem.Reset": {"target": format!("{origin}{reset_one}")}}});
-        assert_eq!(Service::new().with(TWO, actions).fence(NAMES_TWO), (0, vec![TWO]), "{origin}");
+        assert_eq!(ScriptedService::new().with(TWO, actions).fence(NAMES_TWO), (0, vec![TWO]), "{origin}");
     }
-    let proxy = Service::new().with("/node2/redfish/v1/", json!({"Systems": link(LIST)}));
+    let proxy = ScriptedService::new().with("/node2/redfish/v1/", json!({"Systems": link(LIST)}));
     assert_eq!(proxy.fence("redfish_uri=/node2/redfish/v1"), REFUSED);
 }
 
 #[test]
 fn a_redirect_to_another_machine_of_the_same_host_is_refused() {
     let both = json!({"Members": [link(ONE), link(TWO)]});
-    assert_eq!(Service::new().with(LIST, both).redirect(TWO, ONE).fence(NAMES_TWO), REFUSED);
-    assert_eq!(Service::new().redirect(LIST, "/absent").redirect(TWO, ONE).fence(NAMES_TWO), REFUSED);
+    assert_eq!(ScriptedService::new().with(LIST, both).redirect(TWO, ONE).fence(NAMES_TWO), REFUSED);
+    assert_eq!(ScriptedService::new().redirect(LIST, "/absent").redirect(TWO, ONE).fence(NAMES_TWO), REFUSED);
     for root in ["/node2/redfish/v1", "/node2/rest/v1", "/node2"] {
-        let proxy = Service::new().redirect(&format!("{root}/"), "/redfish/v1/");
+        let proxy = ScriptedService::new().redirect(&format!("{root}/"), "/redfish/v1/");
         assert_eq!(proxy.fence(&format!("redfish_uri={root}")), REFUSED, "{root}");
     }
     let named = format!("/node2{ONE}");
-    assert_eq!(Service::new().redirect(&named, ONE).fence(&format!("systems_uri={named}")), REFUSED);
+    assert_eq!(ScriptedService::new().redirect(&named, ONE).fence(&format!("systems_uri={named}")), REFUSED);
 }
 
 #[test]
@@ -194,7 +203,8 @@ fn no_system_is_chosen_from_a_part_of_the_list() {
         json!({"Members@odata.nextLink": LIST}),
         json!({"Members@odata.nextLink": 2}),
     ] {
-        let service = Service::new().with(&format!("{LIST}?$skip=1"), json!({"Members": [link(TWO)]}));
+        let service =
+            ScriptedService::new().with(&format!("{LIST}?$skip=1"), json!({"Members": [link(TWO)]}));
         assert_eq!(service.with(LIST, rest.clone()).fence(""), REFUSED, "{rest}");
     }
 }
@@ -210,7 +220,7 @@ fn only_a_chassis_of_its_own_contradicts_a_system() {
         ("Enclosure", vec![TWO], 1, 0),
     ] {
         let links = json!({"ComputerSystems": housed.iter().copied().map(link).collect::<Vec<_>>()});
-        let service = Service::new()
+        let service = ScriptedService::new()
             .with(CHASSIS, json!({"PowerState": "On", "ChassisType": kind, "Links": links}))
             .with(LIST, json!({"Members": &[TWO, ONE].map(link)[..listed]}));
         assert_eq!(service.fence(NAMES_TWO), (exit, vec![TWO]), "{kind} {housed:?} {listed}");

@@ -18,13 +18,13 @@ fn sim() -> IpmiSim {
 
 /// The way in which an agent gets its options.
 #[derive(Clone, Copy, Debug)]
-enum By {
+enum OptionStyle {
     Argv,
     Stdin,
 }
 
 /// Runs an agent; `options` are stdin keys and values, flags with the value 1.
-fn agent(sim: &IpmiSim, name: &str, by: By, options: &[(&str, &str)]) -> (i32, String, String) {
+fn agent(sim: &IpmiSim, name: &str, by: OptionStyle, options: &[(&str, &str)]) -> (i32, String, String) {
     let port = sim.address.port().to_string();
     let timeout = HANG_LIMIT.as_secs().to_string();
     let common = [
@@ -41,13 +41,13 @@ fn agent(sim: &IpmiSim, name: &str, by: By, options: &[(&str, &str)]) -> (i32, S
     let mut command = Command::new(env!("CARGO_BIN_EXE_fence-agents"));
     command.arg(name).stdout(Stdio::piped()).stderr(Stdio::piped());
     let output: Output = match by {
-        By::Argv => {
+        OptionStyle::Argv => {
             for (key, value) in &options {
                 command.arg(format!("--{}={value}", key.replace('_', "-")));
             }
             command.stdin(Stdio::null()).output().expect("runs")
         }
-        By::Stdin => {
+        OptionStyle::Stdin => {
             let mut child = command.stdin(Stdio::piped()).spawn().expect("runs");
             let text: String = options.iter().map(|(key, value)| format!("{key}={value}\n")).collect();
             child.stdin.take().expect("piped").write_all(text.as_bytes()).expect("read");
@@ -64,7 +64,7 @@ fn agent(sim: &IpmiSim, name: &str, by: By, options: &[(&str, &str)]) -> (i32, S
 fn every_action_over_both_interfaces_and_both_inputs() {
     let sim = sim();
     for lanplus in ["0", "1"] {
-        for by in [By::Argv, By::Stdin] {
+        for by in [OptionStyle::Argv, OptionStyle::Stdin] {
             let run = |options: &[(&str, &str)]| {
                 agent(&sim, "fence_ipmilan", by, &[&[("lanplus", lanplus)], options].concat())
             };
@@ -120,7 +120,7 @@ fn a_node_behind_the_bmc() {
             agent(
                 &sim,
                 "fence_ipmilan",
-                By::Stdin,
+                OptionStyle::Stdin,
                 &[("lanplus", lanplus), ("target", target), ("action", action)],
             )
         };
@@ -148,7 +148,7 @@ fn every_name() {
     let bmcs: Vec<_> = names().iter().filter(|agent| agent.description.contains("IPMI")).collect();
     assert_eq!(bmcs.len(), 7);
     for name in bmcs {
-        let ran = agent(&sim, name.name, By::Argv, &[("action", "status")]);
+        let ran = agent(&sim, name.name, OptionStyle::Argv, &[("action", "status")]);
         assert_eq!((ran.0, ran.1.as_str()), (0, "Status: ON\n"), "{}: {ran:?}", name.name);
     }
 }
@@ -157,11 +157,12 @@ fn every_name() {
 fn cipher_suites_and_authentication_types() {
     let sim = sim();
     for suite in ["0", "1", "2", "3"] {
-        let ran = agent(&sim, "fence_ipmilanplus", By::Argv, &[("action", "status"), ("cipher", suite)]);
+        let ran =
+            agent(&sim, "fence_ipmilanplus", OptionStyle::Argv, &[("action", "status"), ("cipher", suite)]);
         assert_eq!((ran.0, ran.1.as_str()), (0, "Status: ON\n"), "{suite}: {ran:?}");
     }
     for auth in ["none", "md5", "password"] {
-        let ran = agent(&sim, "fence_ipmilan", By::Argv, &[("action", "status"), ("auth", auth)]);
+        let ran = agent(&sim, "fence_ipmilan", OptionStyle::Argv, &[("action", "status"), ("auth", auth)]);
         assert_eq!((ran.0, ran.1.as_str()), (0, "Status: ON\n"), "{auth}: {ran:?}");
     }
 }
@@ -173,11 +174,12 @@ fn who_may_not_is_told_so() {
     for (name, timeout) in [("fence_ipmilan", SILENCE_LIMIT), ("fence_ipmilanplus", HANG_LIMIT)] {
         let timeout = timeout.as_secs().to_string();
         let wrong = [("action", "off"), ("password", "falsch"), ("login_timeout", &timeout)];
-        let (exit, stdout, stderr) = agent(&sim, name, By::Argv, &wrong);
+        let (exit, stdout, stderr) = agent(&sim, name, OptionStyle::Argv, &wrong);
         assert_eq!((exit, stdout.as_str()), (1, ""), "{stderr}");
         assert!(stderr.contains("login"), "{name}: {stderr}");
         assert!(!stderr.contains("falsch"), "{stderr}");
-        let (exit, _, stderr) = agent(&sim, name, By::Argv, &[("action", "off"), ("username", "niemand")]);
+        let (exit, _, stderr) =
+            agent(&sim, name, OptionStyle::Argv, &[("action", "off"), ("username", "niemand")]);
         assert!(exit == 1 && stderr.contains("login"), "{name}: {stderr}");
     }
     assert!(sim.is_on());

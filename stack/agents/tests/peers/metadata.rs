@@ -24,7 +24,7 @@ pub(crate) fn theirs(name: &str) -> String {
 
 /// The parts of a parameter in the metadata that are compared: attributes, type, default and choices.
 #[derive(Debug, Default, Eq, PartialEq)]
-pub(crate) struct Parameter {
+pub(crate) struct MetadataParameter {
     pub(crate) attributes: BTreeMap<String, String>,
     pub(crate) content: BTreeMap<String, String>,
     options: Vec<String>,
@@ -43,7 +43,7 @@ fn attributes(element: &quick_xml::events::BytesStart<'_>) -> BTreeMap<String, S
     pairs.collect()
 }
 
-pub(crate) fn parse(xml: &str) -> (BTreeMap<String, Parameter>, Vec<String>) {
+pub(crate) fn parse(xml: &str) -> (BTreeMap<String, MetadataParameter>, Vec<String>) {
     let mut reader = Reader::from_str(xml);
     let mut parameters = BTreeMap::new();
     let mut actions = Vec::new();
@@ -60,8 +60,10 @@ pub(crate) fn parse(xml: &str) -> (BTreeMap<String, Parameter>, Vec<String>) {
         match element.name().as_ref() {
             b"parameter" => {
                 current = found.remove("name").expect("a parameter has a name");
-                let before = parameters
-                    .insert(current.clone(), Parameter { attributes: found, ..Parameter::default() });
+                let before = parameters.insert(
+                    current.clone(),
+                    MetadataParameter { attributes: found, ..MetadataParameter::default() },
+                );
                 assert!(before.is_none(), "{current} is there twice");
             }
             b"getopt" => {

@@ -12,7 +12,7 @@ const PRIVACY: &str = "noch-geheimer";
 
 /// A device for snmpd to serve: its fence agent, a plug, the objects for state and order with their codes,
 /// and any further objects.
-struct Device {
+struct SnmpdDevice {
     agent: &'static str,
     plug: &'static str,
     status: (&'static str, &'static str, &'static str),
@@ -22,8 +22,8 @@ struct Device {
 
 const SYS_OBJECT_ID: &str = "1.3.6.1.2.1.1.2.0";
 
-const DEVICES: &[Device] = &[
-    Device {
+const DEVICES: &[SnmpdDevice] = &[
+    SnmpdDevice {
         agent: "fence_apc_snmp",
         plug: "db1",
         status: ("1.3.6.1.4.1.318.1.1.12.3.5.1.1.4.7", "1", "2"),
@@ -33,91 +33,91 @@ const DEVICES: &[Device] = &[
             ("1.3.6.1.4.1.318.1.1.12.3.5.1.1.2.7", "octet_str", "\"db1\""),
         ],
     },
-    Device {
+    SnmpdDevice {
         agent: "fence_apc_snmp",
         plug: "2:7",
         status: ("1.3.6.1.4.1.318.1.1.6.7.1.1.5.2.1.7", "1", "2"),
         control: ("1.3.6.1.4.1.318.1.1.6.5.1.1.5.2.1.7", "1", "3"),
         more: &[(SYS_OBJECT_ID, "object_id", ".1.3.6.1.4.1.318.1.3.4.4")],
     },
-    Device {
+    SnmpdDevice {
         agent: "fence_apc_snmp",
         plug: "7",
         status: ("1.3.6.1.4.1.318.1.1.4.4.2.1.3.7", "1", "2"),
         control: ("1.3.6.1.4.1.318.1.1.4.4.2.1.3.7", "1", "2"),
         more: &[(SYS_OBJECT_ID, "object_id", ".1.3.6.1.4.1.318.1.3.4.2")],
     },
-    Device {
+    SnmpdDevice {
         agent: "fence_apc_snmp",
         plug: "7",
         status: ("1.3.6.1.4.1.318.1.1.4.4.2.1.3.7", "1", "2"),
         control: ("1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.7", "1", "2"),
         more: &[(SYS_OBJECT_ID, "object_id", ".1.3.6.1.4.1.318.1.3.4.6")],
     },
-    Device {
+    SnmpdDevice {
         agent: "fence_tripplite_snmp",
         plug: "7",
         status: ("1.3.6.1.4.1.850.10.2.3.5.1.2.1.7", "2", "1"),
         control: ("1.3.6.1.4.1.850.10.2.3.5.1.4.1.7", "2", "1"),
         more: &[(SYS_OBJECT_ID, "object_id", ".1.3.6.1.4.1.850.1")],
     },
-    Device {
+    SnmpdDevice {
         agent: "fence_tripplite_snmp",
         plug: "7",
         status: ("1.3.6.1.4.1.850.1.1.3.2.3.3.1.1.4.1.7", "2", "1"),
         control: ("1.3.6.1.4.1.850.1.1.3.2.3.3.1.1.6.1.7", "2", "1"),
         more: &[(SYS_OBJECT_ID, "object_id", ".1.3.6.1.4.1.850.1.1.1")],
     },
-    Device {
+    SnmpdDevice {
         agent: "fence_eaton_snmp",
         plug: "7",
         status: ("1.3.6.1.4.1.534.6.6.6.1.2.2.1.3.6", "1", "0"),
         control: ("1.3.6.1.4.1.534.6.6.6.1.2.2.1.3.6", "1", "0"),
         more: &[(SYS_OBJECT_ID, "object_id", ".1.3.6.1.4.1.534.6.6.6")],
     },
-    Device {
+    SnmpdDevice {
         agent: "fence_eaton_snmp",
         plug: "7",
         status: ("1.3.6.1.4.1.20677.2.6.3.7.0", "1", "2"),
         control: ("1.3.6.1.4.1.20677.2.6.2.8.0", "1", "2"),
         more: &[(SYS_OBJECT_ID, "object_id", ".1.3.6.1.4.1.20677.1")],
     },
-    Device {
+    SnmpdDevice {
         agent: "fence_emerson",
         plug: "1.2.7",
         status: ("1.3.6.1.4.1.476.1.42.3.8.50.20.1.95.1.2.7", "2", "1"),
         control: ("1.3.6.1.4.1.476.1.42.3.8.50.20.1.100.1.2.7", "1", "0"),
         more: &[],
     },
-    Device {
+    SnmpdDevice {
         agent: "fence_ipdu",
         plug: "7",
         status: ("1.3.6.1.4.1.2.6.223.8.2.2.1.11.7", "1", "0"),
         control: ("1.3.6.1.4.1.2.6.223.8.2.2.1.11.7", "1", "0"),
         more: &[(SYS_OBJECT_ID, "object_id", ".1.3.6.1.4.1.2.6.223")],
     },
-    Device {
+    SnmpdDevice {
         agent: "fence_ibmblade",
         plug: "7",
         status: ("1.3.6.1.4.1.2.3.51.2.22.1.5.1.1.4.7", "1", "0"),
         control: ("1.3.6.1.4.1.2.3.51.2.22.1.6.1.1.7.7", "1", "0"),
         more: &[],
     },
-    Device {
+    SnmpdDevice {
         agent: "fence_intelmodular",
         plug: "7",
         status: ("1.3.6.1.4.1.343.2.19.1.2.10.202.1.1.6.7", "2", "0"),
         control: ("1.3.6.1.4.1.343.2.19.1.2.10.202.1.1.6.7", "2", "3"),
         more: &[],
     },
-    Device {
+    SnmpdDevice {
         agent: "fence_ifmib",
         plug: "Gi1/0/7",
         status: ("1.3.6.1.2.1.2.2.1.7.10107", "1", "2"),
         control: ("1.3.6.1.2.1.2.2.1.7.10107", "1", "2"),
         more: &[("1.3.6.1.2.1.2.2.1.2.10107", "octet_str", "\"Gi1/0/7\"")],
     },
-    Device {
+    SnmpdDevice {
         agent: "fence_cisco_mds",
         plug: "fc2/7",
         status: ("1.3.6.1.2.1.75.1.2.2.1.1.23.6", "1", "2"),
@@ -126,7 +126,7 @@ const DEVICES: &[Device] = &[
     },
 ];
 
-impl Device {
+impl SnmpdDevice {
     fn start(&self) -> Snmpd {
         let user = SnmpUser { name: "lab", auth: Some(("SHA-256", AUTH)), privacy: Some(("AES", PRIVACY)) };
         let weak = SnmpUser { name: "weak", auth: Some(("MD5", AUTH)), privacy: Some(("DES", PRIVACY)) };
@@ -189,7 +189,7 @@ const LOGINS: [&[&str]; 4] = [
 ];
 
 /// Tests the status and the orders. The state follows an order only if both are one object.
-fn play(device: &Device) {
+fn play(device: &SnmpdDevice) {
     let snmpd = device.start();
     let status = device.status;
     let control = device.control;

@@ -35,11 +35,11 @@ esac
 "#;
 
 /// An SSH server whose virtual machines are files.
-struct Host {
+struct VirshHost {
     sshd: Sshd,
 }
 
-impl Host {
+impl VirshHost {
     fn start(lines: &str) -> Self {
         let machines = tempfile::tempdir().expect("a folder").keep();
         let programs = machines.join("bin");
@@ -93,7 +93,7 @@ impl Host {
     }
 }
 
-impl Drop for Host {
+impl Drop for VirshHost {
     fn drop(&mut self) {
         if let Ok(folder) = fs::read_to_string(self.sshd.path("folder")) {
             let _ = fs::remove_dir_all(folder);
@@ -103,7 +103,7 @@ impl Drop for Host {
 
 #[test]
 fn every_action_works_in_a_real_shell() {
-    let host = Host::start("");
+    let host = VirshHost::start("");
     let identity = format!("identity_file={}\n", host.sshd.identity().display());
     let run = |more: &str| host.agent(&format!("{identity}{more}"));
     let expect = |more: &str, exit: i32, stdout: &str| {
@@ -130,7 +130,7 @@ fn every_action_works_in_a_real_shell() {
 
 #[test]
 fn a_key_may_have_a_passphrase() {
-    let host = Host::start("");
+    let host = VirshHost::start("");
     let identity = host.sshd.encrypted_identity(PASSPHRASE);
     let identity = format!("identity_file={}\naction=status\nplug=vm1", identity.display());
     let with = host.agent(&format!("{identity}\npassword={PASSPHRASE}"));
@@ -141,7 +141,7 @@ fn a_key_may_have_a_passphrase() {
 
 #[test]
 fn a_key_that_is_not_known_is_refused_at_once() {
-    let host = Host::start("AuthorizedKeysFile none");
+    let host = VirshHost::start("AuthorizedKeysFile none");
     let identity = host.sshd.identity();
     // The first line of its configuration wins, so the key is taken away instead.
     fs::write(host.sshd.path("key.pub"), "").expect("written");
@@ -159,7 +159,7 @@ fn old_devices_are_spoken_to_with_what_they_know() {
         "KexAlgorithms diffie-hellman-group14-sha1\nHostKeyAlgorithms ssh-rsa\nCiphers aes128-cbc\nMACs hmac-sha1",
         "KexAlgorithms curve25519-sha256\nHostKeyAlgorithms rsa-sha2-512\nCiphers aes256-gcm@openssh.com",
     ] {
-        let host = Host::start(algorithms);
+        let host = VirshHost::start(algorithms);
         let identity = host.sshd.identity();
         let ran = host.agent(&format!("identity_file={}\naction=status\nplug=vm1", identity.display()));
         assert_eq!((ran.0, ran.1.as_str()), (0, "Status: ON\n"), "{algorithms}: {ran:?} {}", host.sshd.log());

@@ -41,13 +41,13 @@ done
 "#;
 
 /// A telnet server that runs the script for a given number of connections.
-struct Adapter {
+struct TelnetAdapter {
     folder: TempDir,
     port: u16,
     server: JoinHandle<()>,
 }
 
-impl Adapter {
+impl TelnetAdapter {
     fn start(connections: usize) -> Self {
         let folder = TempDir::new().expect("a folder");
         let script = folder.path().join("adapter");
@@ -106,7 +106,7 @@ fn telnetd(link: TcpStream, script: &Path) -> Child {
 
 #[test]
 fn every_action_works_over_telnet() {
-    let adapter = Adapter::start(6);
+    let adapter = TelnetAdapter::start(6);
     for (action, exit, stdout, state) in [
         ("status", 0, "Status: ON\n", "On"),
         ("off", 0, "Success: Powered OFF\n", "Off"),
@@ -124,7 +124,7 @@ fn every_action_works_over_telnet() {
 
 #[test]
 fn a_wrong_password_is_a_refusal() {
-    let adapter = Adapter::start(1);
+    let adapter = TelnetAdapter::start(1);
     let (exit, _, stderr) = adapter.agent("off", "wrong");
     assert_eq!(exit, Some(1));
     assert!(stderr.contains("Failed: login"), "{stderr}");

@@ -34,19 +34,19 @@ pub(crate) fn install(directory: &Path, force: bool) -> Result<String, InstallEr
     let links: Vec<PathBuf> = names().iter().map(|agent| directory.join(agent.name)).collect();
     let mut states = Vec::new();
     for link in &links {
-        let state = look(link, &program).map_err(at(link))?;
+        let state = inspect_path(link, &program).map_err(at(link))?;
         match state {
-            State::Directory => return Err(InstallError::Directory(link.clone())),
-            State::Foreign if !force => return Err(InstallError::Foreign(link.clone())),
+            PathState::Directory => return Err(InstallError::Directory(link.clone())),
+            PathState::Foreign if !force => return Err(InstallError::Foreign(link.clone())),
             _ => states.push(state),
         }
     }
     let mut report = String::new();
     for (link, state) in links.iter().zip(states) {
         let did = match state {
-            State::Ours => "there already",
-            State::Free => symlink(&program, link).map(|()| "made").map_err(at(link))?,
-            State::Foreign | State::Directory => {
+            PathState::Ours => "there already",
+            PathState::Free => symlink(&program, link).map(|()| "made").map_err(at(link))?,
+            PathState::Foreign | PathState::Directory => {
                 replace(link, &program).map(|()| "replaced").map_err(at(link))?
             }
         };
@@ -64,7 +64,7 @@ fn replace(link: &Path, program: &Path) -> io::Result<()> {
 
 /// What exists at the path of a link.
 #[derive(Clone, Copy)]
-enum State {
+enum PathState {
     /// Nothing is there.
     Free,
     /// A link to this program.
@@ -75,15 +75,15 @@ enum State {
     Directory,
 }
 
-fn look(link: &Path, program: &Path) -> io::Result<State> {
+fn inspect_path(link: &Path, program: &Path) -> io::Result<PathState> {
     match fs::symlink_metadata(link) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(State::Free),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(PathState::Free),
         Err(error) => Err(error),
-        Ok(metadata) if metadata.is_dir() => Ok(State::Directory),
+        Ok(metadata) if metadata.is_dir() => Ok(PathState::Directory),
         Ok(_) => {
             let ours = fs::canonicalize(link).is_ok_and(|target| target == program);
             // If this program itself has an agent's name, it must not be replaced with a link to itself.
-            Ok(if ours { State::Ours } else { State::Foreign })
+            Ok(if ours { PathState::Ours } else { PathState::Foreign })
         }
     }
 }

@@ -31,7 +31,7 @@ fn main() -> ExitCode {
         Path::new(&path).file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     let args: Vec<String> = args.collect();
     if is_agent(&called) {
-        return agent(called, args);
+        return run_agent(called, args);
     }
     let words: Vec<&str> = args.iter().map(String::as_str).collect();
     match words.as_slice() {
@@ -48,7 +48,7 @@ fn main() -> ExitCode {
         ["-h" | "--help" | "help"] => print(USAGE),
         ["-V" | "--version"] => print(concat!("fence-agents ", env!("CARGO_PKG_VERSION"), "\n")),
         [name, rest @ ..] if is_agent(name) => {
-            agent((*name).to_owned(), rest.iter().map(|&arg| arg.to_owned()).collect())
+            run_agent((*name).to_owned(), rest.iter().map(|&arg| arg.to_owned()).collect())
         }
         [name, ..] if !matches!(*name, "install" | "list") => {
             fail(&format!("no agent is called {name:?}; `fence-agents list` shows the names"))
@@ -62,7 +62,7 @@ fn is_agent(name: &str) -> bool {
 }
 
 /// Runs one agent with the real network and clock.
-fn agent(program: String, args: Vec<String>) -> ExitCode {
+fn run_agent(program: String, args: Vec<String>) -> ExitCode {
     let input = match args.is_empty().then(read_stdin).transpose() {
         Ok(input) => input,
         Err(why) => return fail(&why),

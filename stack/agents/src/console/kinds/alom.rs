@@ -3,32 +3,36 @@
 //! The host runs on standby power when it is off. ALOM asks for name and password in the terminal even over SSH.
 
 use crate::console::{
-    kind::{Choice, Kind},
-    lines::{Lines, Question},
-    plug::Notation,
-    reading::{Refusals, Rows, Words},
-    step::Say,
+    kind::{ConsoleKind, DialectChoice},
+    lines::{ConsoleQuery, LineDialect},
+    plug::PlugNotation,
+    reading::{RefusalPatterns, RowFormat, StateWords},
+    step::ConsoleInput,
 };
 
-const STATES: Words = Words {
+const STATES: StateWords = StateWords {
     on: &["OS Running", "Running", "OS Stopped", "OS Booting", "OpenBoot Running", "OpenBoot initializing"],
     off: &["OS Standby", "Standby", "Powered off"],
 };
 
 /// The table of domains, which has one row below a separator line.
-const PLATFORM: Question = Question::new(
-    &[Say::line("showplatform")],
-    Rows::new(r"(?:[^-\s]\S*)\s+(?P<state>[A-Za-z].*)", STATES).below(r"(?i)^Domain\s+Status$"),
+const PLATFORM: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("showplatform")],
+    RowFormat::new(r"(?:[^-\s]\S*)\s+(?P<state>[A-Za-z].*)", STATES).below(r"(?i)^Domain\s+Status$"),
 );
 
-static ALOM_LINES: Lines =
-    Lines::new(PLATFORM, &[Say::line("poweron").slow()], &[Say::line("poweroff -f -y").slow()], &["logout"])
-        .refuses(Refusals::line(
-            r"(?i)^(?:error|invalid|unknown command|.*permission denied|.*not (?:allowed|authorized))",
-        ));
+static ALOM_LINES: LineDialect = LineDialect::new(
+    PLATFORM,
+    &[ConsoleInput::line("poweron").slow()],
+    &[ConsoleInput::line("poweroff -f -y").slow()],
+    &["logout"],
+)
+.refuses(RefusalPatterns::line(
+    r"(?i)^(?:error|invalid|unknown command|.*permission denied|.*not (?:allowed|authorized))",
+));
 
 /// The consoles of `fence_alom`.
-pub(crate) static ALOM: Kind = Kind::new(Choice::Always(&ALOM_LINES))
-    .prompts_are(r"['sc\\>\\ ']", &["sc> "])
+pub(crate) static ALOM: ConsoleKind = ConsoleKind::new(DialectChoice::Always(&ALOM_LINES))
+    .with_prompts(r"['sc\\>\\ ']", &["sc> "])
     .ssh()
-    .plugs(Notation::Single);
+    .plugs(PlugNotation::Single);

@@ -6,24 +6,24 @@
 
 use crate::{
     console::{
-        dialect::Dialect,
-        pattern::{Ending, has, regex},
-        plug::Plug,
-        reading::{Rows, Words},
-        talk::Talk,
-        terminal::{Expected, Pager, Repeats},
+        dialect::ConsoleDialect,
+        pattern::{OutputEnding, contains_pattern, regex},
+        plug::ConsolePlug,
+        reading::{RowFormat, StateWords},
+        talk::ConsoleDialogue,
+        terminal::{ExpectedOutput, PagerPrompt, RepeatablePrompts},
         text::one_line,
     },
-    failure::{Failure, Step},
-    fence::{Outlet, PowerState, Wanted},
+    failure::{AgentFailure, FailedStep},
+    fence::{ListedOutlet, PowerState, WantedState},
 };
 
-pub(super) static MENU: Menu = Menu;
+pub(super) static MENU: ApcMenu = ApcMenu;
 
 /// The rows of outlets. An outlet with a pending order has an asterisk, and is then neither on nor off.
-const ROWS: Rows = Rows::new(
+const ROWS: RowFormat = RowFormat::new(
     r"(?P<plug>\d+)- (?P<name>.*?)\s+(?P<state>(?:ON|OFF)\*?)",
-    Words { on: &["ON"], off: &["OFF"] },
+    StateWords { on: &["ON"], off: &["OFF"] },
 );
 
 /// The last line of each screen, and the prompt below it.
@@ -35,17 +35,17 @@ const PAGER: &str = r"Press <ENTER>[^\n]*";
 const TO_MAIN: &str = "\u{3}";
 
 /// The dialect of APC's menus.
-pub(super) struct Menu;
+pub(super) struct ApcMenu;
 
-impl Menu {
+impl ApcMenu {
     /// Goes from the main menu to the list of outlets, and returns that list.
-    fn outlets(talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<String, Failure> {
+    fn outlets(talk: &mut ConsoleDialogue<'_, '_>, plug: &ConsolePlug) -> Result<String, AgentFailure> {
         let devices = enter(talk, "1")?;
         let switch = plug.switch.as_deref().unwrap_or("1");
-        if has(r"(?im)^\s*\d+- MasterSwitch plus", &devices) {
-            if plug.switch.is_none() && has(r"(?im)^\s*\d+- MasterSwitch plus 2", &devices) {
+        if contains_pattern(r"(?im)^\s*\d+- MasterSwitch plus", &devices) {
+            if plug.switch.is_none() && contains_pattern(r"(?im)^\s*\d+- MasterSwitch plus 2", &devices) {
                 let seen = "there are several switches: say which one (switch, -s, or a plug like 1:3)";
-                return Err(Failure::lasting(Step::Command, seen));
+                return Err(AgentFailure::permanent(FailedStep::Command, seen));
             }
             // The first of them may have no number.
             let of_switch = |label: &str| {
@@ -53,66 +53,82 @@ impl Menu {
                     label.get("MasterSwitch plus".len()..).and_then(|rest| rest.split_whitespace().next());
                 number.unwrap_or("1") == switch
             };
-            let entry = entry(&devices, r"(?i)^MasterSwitch plus", of_switch)?;
+            let entry = find_entry(&devices, r"(?i)^MasterSwitch plus", of_switch)?;
             return enter(talk, &entry);
         }
         if plug.switch.as_deref().is_some_and(|switch| switch != "1") {
-            return Err(Failure::lasting(Step::Command, format!("this device has no switch {switch}")));
+            return Err(AgentFailure::permanent(
+                FailedStep::Command,
+                format!("this device has no switch {switch}"),
+            ));
         }
         let mut menu = devices;
-        if let Ok(management) = entry(&menu, r"(?i)^Outlet Management", |_| true) {
+        if let Ok(management) = find_entry(&menu, r"(?i)^Outlet Management", |_| true) {
             menu = enter(talk, &management)?;
         }
-        let control = entry(&menu, r"(?i)^Outlet Control", |_| true)?;
+        let control = find_entry(&menu, r"(?i)^Outlet Control", |_| true)?;
         enter(talk, &control)
     }
 
-    fn back(talk: &mut Talk<'_, '_>) -> Result<(), Failure> {
+    fn back(talk: &mut ConsoleDialogue<'_, '_>) -> Result<(), AgentFailure> {
         let endings = talk.terminal.prompts.clone();
         let shown = talk.exchange(
             TO_MAIN,
             true,
             false,
-            &Expected { endings: &endings, pagers: &[], repeats: Repeats::Never },
+            &ExpectedOutput { endings: &endings, pagers: &[], repeats: RepeatablePrompts::Never },
         )?;
-        if has("- Logout", &shown.text) {
+        if contains_pattern("- Logout", &shown.text) {
             return Ok(());
         }
-        Err(Failure::passing(Step::Command, "Ctrl-C does not lead back to the main menu"))
+        Err(AgentFailure::transient(FailedStep::Command, "Ctrl-C does not lead back to the main menu"))
     }
 }
 
-impl Dialect for Menu {
-    fn power(&self, talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<PowerState, Failure> {
+impl ConsoleDialect for ApcMenu {
+    fn power(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+    ) -> Result<PowerState, AgentFailure> {
         let listing = Self::outlets(talk, plug)?;
         let row = ROWS.find(&listing, plug)?;
         Self::back(talk)?;
         Ok(row.state)
     }
 
-    fn set(&self, talk: &mut Talk<'_, '_>, plug: &Plug, wanted: Wanted) -> Result<(), Failure> {
+    fn set(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
         let listing = Self::outlets(talk, plug)?;
         // The number also selects an entry of the menu, so it must be that of an outlet.
         ROWS.find(&listing, plug)?;
         let mut menu = enter(talk, &plug.written)?;
         let order = match wanted {
-            Wanted::On => r"(?i)^Immediate On\b",
-            Wanted::Off => r"(?i)^Immediate Off\b",
+            WantedState::On => r"(?i)^Immediate On\b",
+            WantedState::Off => r"(?i)^Immediate Off\b",
         };
-        if entry(&menu, order, |_| true).is_err() {
-            let control = entry(&menu, r"(?i)^(?:Control Outlet|Outlet Control)", |_| true)?;
+        if find_entry(&menu, order, |_| true).is_err() {
+            let control = find_entry(&menu, r"(?i)^(?:Control Outlet|Outlet Control)", |_| true)?;
             menu = enter(talk, &control)?;
         }
-        let order = entry(&menu, order, |_| true)?;
-        let asked = until(talk, &order, r"Enter 'YES' to continue or <ENTER> to cancel :")?;
+        let order = find_entry(&menu, order, |_| true)?;
+        let asked = send_until(talk, &order, r"Enter 'YES' to continue or <ENTER> to cancel :")?;
         check_outlet(&asked, plug)?;
-        until(talk, "YES", PAGER)?;
+        send_until(talk, "YES", PAGER)?;
         enter(talk, "")?;
         Self::back(talk)
     }
 
-    fn list(&self, talk: &mut Talk<'_, '_>, _: bool) -> Result<Option<Vec<Outlet>>, Failure> {
-        let plug = Plug { switch: talk.settings.switch.clone(), ..Plug::default() };
+    fn list(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        _: bool,
+    ) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
+        let plug = ConsolePlug { switch: talk.settings.switch.clone(), ..ConsolePlug::default() };
         let listing = Self::outlets(talk, &plug)?;
         Self::back(talk)?;
         Ok(Some(ROWS.read(&listing).outlets()))
@@ -124,38 +140,42 @@ impl Dialect for Menu {
 }
 
 /// Selects an entry, and returns all pages of the screen that follows.
-fn enter(talk: &mut Talk<'_, '_>, entry: &str) -> Result<String, Failure> {
+fn enter(talk: &mut ConsoleDialogue<'_, '_>, entry: &str) -> Result<String, AgentFailure> {
     let endings = talk.terminal.prompts.clone();
-    let pagers = [Pager { ending: Ending::telling(PAGER), say: "\r\n" }];
+    let pagers = [PagerPrompt { ending: OutputEnding::distinctive(PAGER), say: "\r\n" }];
     Ok(talk
         .exchange(
             entry,
             false,
             true,
-            &Expected { endings: &endings, pagers: &pagers, repeats: Repeats::Never },
+            &ExpectedOutput { endings: &endings, pagers: &pagers, repeats: RepeatablePrompts::Never },
         )?
         .text)
 }
 
 /// Sends a line, and reads until the device asks this question.
-fn until(talk: &mut Talk<'_, '_>, line: &str, question: &str) -> Result<String, Failure> {
-    let mut endings = vec![Ending::telling(question)];
+fn send_until(
+    talk: &mut ConsoleDialogue<'_, '_>,
+    line: &str,
+    question: &str,
+) -> Result<String, AgentFailure> {
+    let mut endings = vec![OutputEnding::distinctive(question)];
     endings.extend(talk.terminal.prompts.iter().cloned());
     let answer = talk.exchange(
         line,
         false,
         true,
-        &Expected { endings: &endings, pagers: &[], repeats: Repeats::Never },
+        &ExpectedOutput { endings: &endings, pagers: &[], repeats: RepeatablePrompts::Never },
     )?;
     if answer.ending == 0 {
         return Ok(answer.text);
     }
     let seen = format!("the menu does not ask back, but shows {:?}", one_line(&answer.text));
-    Err(Failure::lasting(Step::Command, seen))
+    Err(AgentFailure::permanent(FailedStep::Command, seen))
 }
 
 /// Returns the number of the only entry with a matching label.
-fn entry(menu: &str, label: &'static str, is: impl Fn(&str) -> bool) -> Result<String, Failure> {
+fn find_entry(menu: &str, label: &'static str, is: impl Fn(&str) -> bool) -> Result<String, AgentFailure> {
     let entries = regex(r"(?m)^[ ]*(?P<number>\d+)- (?P<label>[^\n]*)$");
     let label = regex(label);
     let mut found = entries.captures_iter(menu).filter_map(|entry| {
@@ -170,12 +190,12 @@ fn entry(menu: &str, label: &'static str, is: impl Fn(&str) -> bool) -> Result<S
     }
 }
 
-fn missing(menu: &str, what: &str) -> Failure {
-    Failure::lasting(Step::Parse, format!("{what}; it shows {:?}", one_line(menu)))
+fn missing(menu: &str, what: &str) -> AgentFailure {
+    AgentFailure::permanent(FailedStep::Parse, format!("{what}; it shows {:?}", one_line(menu)))
 }
 
 /// Fails if the confirmation question names another outlet. Most devices name the outlet there.
-fn check_outlet(question: &str, plug: &Plug) -> Result<(), Failure> {
+fn check_outlet(question: &str, plug: &ConsolePlug) -> Result<(), AgentFailure> {
     let named = regex(r"(?i)\boutlet (?P<plug>\d+) named\b");
     let other = named
         .captures_iter(question)
@@ -183,8 +203,8 @@ fn check_outlet(question: &str, plug: &Plug) -> Result<(), Failure> {
         .find(|other| other.as_str() != plug.name);
     match other {
         None => Ok(()),
-        Some(other) => Err(Failure::lasting(
-            Step::Command,
+        Some(other) => Err(AgentFailure::permanent(
+            FailedStep::Command,
             format!("the device asks about outlet {} instead of {}", other.as_str(), plug.name),
         )),
     }

@@ -6,22 +6,22 @@
 
 use crate::{
     console::{
-        dialect::Dialect,
-        kind::{Choice, Kind},
-        lines::{Lines, Question},
+        dialect::ConsoleDialect,
+        kind::{ConsoleKind, DialectChoice},
+        lines::{ConsoleQuery, LineDialect},
         pattern::regex,
-        plug::Notation,
-        reading::{ON_OFF, Refusals, Rows},
-        step::Say,
-        talk::Talk,
+        plug::PlugNotation,
+        reading::{ON_OFF, RefusalPatterns, RowFormat},
+        step::ConsoleInput,
+        talk::ConsoleDialogue,
     },
-    failure::Failure,
+    failure::AgentFailure,
 };
 
 /// The table of outlets. Its columns are identifier, name, status and control state.
-const OUTLETS: Question = Question::new(
-    &[Say::line("STATUS")],
-    Rows::new(
+const OUTLETS: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("STATUS")],
+    RowFormat::new(
         r"(?P<id>\.\w+)\s+(?P<plug>\S+(?: \S+)*?)\s+(?P<state>\w+)\s+(?:(?i:Idle|Wake|Pend|Reboot) )?\w+",
         ON_OFF,
     )
@@ -29,37 +29,38 @@ const OUTLETS: Question = Question::new(
 );
 
 /// The table of firmware 8, which has the control state before the status.
-const OUTLETS_8: Question = Question::new(
-    &[Say::line("STATUS ALL")],
-    Rows::new(
+const OUTLETS_8: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("STATUS ALL")],
+    RowFormat::new(
         r"(?P<id>\w+)\s+(?P<plug>\S+)\s+(?i:(?:Idle |Wake |Pend )?(?:On|Off)|Reboot)\s+(?P<state>\w+)(?:\s.*)?",
         ON_OFF,
     )
     .by_name(),
 );
 
-const ON: &[Say] = &[Say::line("on {plug}").slow()];
-const OFF: &[Say] = &[Say::line("off {plug}").slow()];
+const ON: &[ConsoleInput] = &[ConsoleInput::line("on {plug}").slow()];
+const OFF: &[ConsoleInput] = &[ConsoleInput::line("off {plug}").slow()];
 const QUIT: &[&str] = &["LOGOUT"];
 const MORE: &[(&str, &str)] = &[(r"(?i)More \(Y/es N/o\):\s*", "Y\r\n")];
-const REFUSALS: Refusals =
-    Refusals::line(r"(?i)^\s*(?:invalid|error|.*(?:access denied|not found|command failed|no outlets))");
+const REFUSALS: RefusalPatterns = RefusalPatterns::line(
+    r"(?i)^\s*(?:invalid|error|.*(?:access denied|not found|command failed|no outlets))",
+);
 
-static FIRMWARE_6: Lines =
-    Lines::new(OUTLETS, ON, OFF, QUIT).lists_all().orders_by_id().pages(MORE).refuses(REFUSALS);
+static FIRMWARE_6: LineDialect =
+    LineDialect::new(OUTLETS, ON, OFF, QUIT).lists_all().orders_by_id().pages(MORE).refuses(REFUSALS);
 
-static FIRMWARE_7: Lines = Lines::new(OUTLETS, ON, OFF, QUIT)
-    .starts(&[Say::line("set option more disabled").may_fail()])
+static FIRMWARE_7: LineDialect = LineDialect::new(OUTLETS, ON, OFF, QUIT)
+    .starts(&[ConsoleInput::line("set option more disabled").may_fail()])
     .lists_all()
     .orders_by_id()
     .pages(MORE)
     .refuses(REFUSALS);
 
-static FIRMWARE_8: Lines =
-    Lines::new(OUTLETS_8, ON, OFF, QUIT).lists_all().orders_by_id().pages(MORE).refuses(REFUSALS);
+static FIRMWARE_8: LineDialect =
+    LineDialect::new(OUTLETS_8, ON, OFF, QUIT).lists_all().orders_by_id().pages(MORE).refuses(REFUSALS);
 
-fn choose(talk: &mut Talk<'_, '_>) -> Result<&'static dyn Dialect, Failure> {
-    let shown = talk.line("VERSION")?;
+fn choose(talk: &mut ConsoleDialogue<'_, '_>) -> Result<&'static dyn ConsoleDialect, AgentFailure> {
+    let shown = talk.send_line("VERSION")?;
     let version = regex(r"Sentry Switched [PC]DU Version (?P<major>\d+)");
     let major =
         version.captures(&shown).and_then(|found| found.name("major")).map_or("6", |found| found.as_str());
@@ -71,8 +72,8 @@ fn choose(talk: &mut Talk<'_, '_>) -> Result<&'static dyn Dialect, Failure> {
 }
 
 /// The consoles of `fence_cdu`.
-pub(crate) static CDU: Kind = Kind::new(Choice::By(choose))
+pub(crate) static CDU: ConsoleKind = ConsoleKind::new(DialectChoice::By(choose))
     .fixed_prompts(&["Switched [PC]DU: "])
     .telnet()
-    .plugs(Notation::Listed)
+    .plugs(PlugNotation::Listed)
     .switched();

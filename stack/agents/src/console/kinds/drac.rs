@@ -3,105 +3,129 @@
 
 use crate::{
     console::{
-        dialect::Dialect,
-        kind::{Choice, Kind},
-        lines::{Lines, Question},
-        plug::{Notation, Plug},
-        reading::{ON_OFF, Refusals, Rows},
-        step::Say,
-        talk::Talk,
+        dialect::ConsoleDialect,
+        kind::{ConsoleKind, DialectChoice},
+        lines::{ConsoleQuery, LineDialect},
+        plug::{ConsolePlug, PlugNotation},
+        reading::{ON_OFF, RefusalPatterns, RowFormat},
+        step::ConsoleInput,
+        talk::ConsoleDialogue,
     },
-    failure::{Failure, Step},
-    fence::{Outlet, PowerState, Wanted},
+    failure::{AgentFailure, FailedStep},
+    fence::{ListedOutlet, PowerState, WantedState},
 };
 
-const REFUSALS: Refusals = Refusals::line(
+const REFUSALS: RefusalPatterns = RefusalPatterns::line(
     r"(?i)^\s*(?:error|invalid|usage|unknown|.*(?:permission denied|insufficient|not supported|failed))",
 );
 
 /// The row of the server among the modules.
-const MODULE: Question =
-    Question::new(&[Say::line("getmodinfo")], Rows::new(r"(?i)(?:.*\s)?(?P<state>on|off)(?:\s.*)?", ON_OFF));
+const MODULE: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("getmodinfo")],
+    RowFormat::new(r"(?i)(?:.*\s)?(?P<state>on|off)(?:\s.*)?", ON_OFF),
+);
 
-static DRAC_IV: Lines = Lines::new(
+static DRAC_IV: LineDialect = LineDialect::new(
     MODULE,
-    &[Say::line("serveraction -d 0 powerup").slow()],
-    &[Say::line("serveraction -d 0 powerdown").slow()],
+    &[ConsoleInput::line("serveraction -d 0 powerup").slow()],
+    &[ConsoleInput::line("serveraction -d 0 powerdown").slow()],
     &["exit"],
 )
 .refuses(REFUSALS);
 
 /// The consoles of `fence_drac`.
-pub(crate) static DRAC: Kind = Kind::new(Choice::Always(&DRAC_IV))
-    .prompts_are(r"['\\[username\\]# ']", &[r"\[{user}\]# "])
+pub(crate) static DRAC: ConsoleKind = ConsoleKind::new(DialectChoice::Always(&DRAC_IV))
+    .with_prompts(r"['\\[username\\]# ']", &[r"\[{user}\]# "])
     .telnet()
-    .plugs(Notation::Single);
+    .plugs(PlugNotation::Single);
 
 /// A server that is being switched (`Powering ON`, `Powering OFF`) is neither on nor off yet.
 const STATUS: &str = r"(?i)(?:.*: )?(?P<state>on|off|powering on|powering off)";
 
-static DRAC_5: Lines = Lines::new(
-    Question::new(&[Say::line("racadm serveraction powerstatus")], Rows::new(STATUS, ON_OFF)),
-    &[Say::line("racadm serveraction powerup").slow()],
-    &[Say::line("racadm serveraction powerdown").slow()],
+static DRAC_5: LineDialect = LineDialect::new(
+    ConsoleQuery::new(
+        &[ConsoleInput::line("racadm serveraction powerstatus")],
+        RowFormat::new(STATUS, ON_OFF),
+    ),
+    &[ConsoleInput::line("racadm serveraction powerup").slow()],
+    &[ConsoleInput::line("racadm serveraction powerdown").slow()],
     &["exit"],
 )
 .refuses(REFUSALS);
 
 /// The table of a CMC. Its columns are module, presence, power, health and service tag.
-const MODULES: Question = Question::new(
-    &[Say::line("getmodinfo")],
-    Rows::new(r"(?i)(?P<plug>\S+)\s+Present\s+(?P<state>\S+)(?:\s.*)?", ON_OFF),
+const MODULES: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("getmodinfo")],
+    RowFormat::new(r"(?i)(?P<plug>\S+)\s+Present\s+(?P<state>\S+)(?:\s.*)?", ON_OFF),
 );
 
-static CMC_LINES: Lines = Lines::new(
-    Question::new(&[Say::line("racadm serveraction powerstatus -m {plug}")], Rows::new(STATUS, ON_OFF)),
-    &[Say::line("racadm serveraction powerup -m {plug}").slow()],
-    &[Say::line("racadm serveraction powerdown -m {plug}").slow()],
+static CMC_LINES: LineDialect = LineDialect::new(
+    ConsoleQuery::new(
+        &[ConsoleInput::line("racadm serveraction powerstatus -m {plug}")],
+        RowFormat::new(STATUS, ON_OFF),
+    ),
+    &[ConsoleInput::line("racadm serveraction powerup -m {plug}").slow()],
+    &[ConsoleInput::line("racadm serveraction powerdown -m {plug}").slow()],
     &["exit"],
 )
 .lists(MODULES)
 .refuses(REFUSALS);
 
 /// The table of a DRAC/MC. Its columns are group, an arrow, module, presence, power, health and service tag.
-const MODULES_OF_MC: Question = Question::new(
-    &[Say::line("getmodinfo")],
-    Rows::new(r"(?i)(?:\S+\s*)?---->\s*(?P<plug>\S+)\s+Present\s+(?P<state>\S+)(?:\s.*)?", ON_OFF),
+const MODULES_OF_MC: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("getmodinfo")],
+    RowFormat::new(r"(?i)(?:\S+\s*)?---->\s*(?P<plug>\S+)\s+Present\s+(?P<state>\S+)(?:\s.*)?", ON_OFF),
 );
 
-static MC_LINES: Lines = Lines::new(
+static MC_LINES: LineDialect = LineDialect::new(
     MODULES_OF_MC,
-    &[Say::line("racadm serveraction -s {plug} powerup").slow()],
-    &[Say::line("racadm serveraction -s {plug} powerdown").slow()],
+    &[ConsoleInput::line("racadm serveraction -s {plug} powerup").slow()],
+    &[ConsoleInput::line("racadm serveraction -s {plug} powerdown").slow()],
     &["exit"],
 )
 .lists_all()
 .refuses(REFUSALS);
 
 /// The dialect of a chassis, which requires the name of a module.
-struct Chassis(&'static Lines);
+struct ChassisDialect(&'static LineDialect);
 
-impl Chassis {
-    fn check(plug: &Plug) -> Result<(), Failure> {
+impl ChassisDialect {
+    fn check(plug: &ConsolePlug) -> Result<(), AgentFailure> {
         if plug.name.is_empty() {
-            return Err(Failure::lasting(Step::Options, "this is a chassis: name the module (plug, -n)"));
+            return Err(AgentFailure::permanent(
+                FailedStep::Options,
+                "this is a chassis: name the module (plug, -n)",
+            ));
         }
         Ok(())
     }
 }
 
-impl Dialect for Chassis {
-    fn power(&self, talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<PowerState, Failure> {
+impl ConsoleDialect for ChassisDialect {
+    fn power(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+    ) -> Result<PowerState, AgentFailure> {
         Self::check(plug)?;
         self.0.power(talk, plug)
     }
 
-    fn set(&self, talk: &mut Talk<'_, '_>, plug: &Plug, wanted: Wanted) -> Result<(), Failure> {
+    fn set(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
         Self::check(plug)?;
         self.0.set(talk, plug, wanted)
     }
 
-    fn list(&self, talk: &mut Talk<'_, '_>, states: bool) -> Result<Option<Vec<Outlet>>, Failure> {
+    fn list(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        states: bool,
+    ) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
         self.0.list(talk, states)
     }
 
@@ -110,11 +134,11 @@ impl Dialect for Chassis {
     }
 }
 
-static CMC: Chassis = Chassis(&CMC_LINES);
-static MC: Chassis = Chassis(&MC_LINES);
+static CMC: ChassisDialect = ChassisDialect(&CMC_LINES);
+static MC: ChassisDialect = ChassisDialect(&MC_LINES);
 
 /// Chooses the dialect by the version in the options, or else by the device's output.
-fn choose(talk: &mut Talk<'_, '_>) -> Result<&'static dyn Dialect, Failure> {
+fn choose(talk: &mut ConsoleDialogue<'_, '_>) -> Result<&'static dyn ConsoleDialect, AgentFailure> {
     let shown = talk.opening;
     Ok(match talk.settings.version.as_deref() {
         Some("DRAC CMC") => &CMC,
@@ -128,7 +152,7 @@ fn choose(talk: &mut Talk<'_, '_>) -> Result<&'static dyn Dialect, Failure> {
 }
 
 /// The consoles of `fence_drac5`.
-pub(crate) static DRAC5: Kind = Kind::new(Choice::By(choose))
-    .prompts_are(r"['\\$', 'DRAC\\/MC:']", &[r"\$", "DRAC/MC:"])
-    .plugs(Notation::Word)
+pub(crate) static DRAC5: ConsoleKind = ConsoleKind::new(DialectChoice::By(choose))
+    .with_prompts(r"['\\$', 'DRAC\\/MC:']", &[r"\$", "DRAC/MC:"])
+    .plugs(PlugNotation::Word)
     .optional_plug();

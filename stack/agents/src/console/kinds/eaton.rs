@@ -2,32 +2,33 @@
 
 use crate::{
     console::{
-        dialect::Dialect,
-        kind::{Choice, Kind},
-        lines::{Lines, Question},
-        plug::Plug,
-        reading::{Refusals, Rows, Words, not_asked},
-        step::Say,
-        talk::Talk,
+        dialect::ConsoleDialect,
+        kind::{ConsoleKind, DialectChoice},
+        lines::{ConsoleQuery, LineDialect},
+        plug::ConsolePlug,
+        reading::{RefusalPatterns, RowFormat, StateWords, not_asked},
+        step::ConsoleInput,
+        talk::ConsoleDialogue,
         text::one_line,
     },
-    failure::{Failure, Step},
-    fence::{Outlet, PowerState, Wanted},
+    failure::{AgentFailure, FailedStep},
+    fence::{ListedOutlet, PowerState, WantedState},
 };
 
 /// The query for a state. A valid answer is one line with only the value.
-const STATE: Question = Question::new(
-    &[Say::line("get PDU.OutletSystem.Outlet[{plug}].PresentStatus.SwitchOnOff")],
-    Rows::new(r"(?P<state>\S+)", Words { on: &["1"], off: &["0"] }),
+const STATE: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("get PDU.OutletSystem.Outlet[{plug}].PresentStatus.SwitchOnOff")],
+    RowFormat::new(r"(?P<state>\S+)", StateWords { on: &["1"], off: &["0"] }),
 );
 
-const REFUSALS: Refusals =
-    Refusals::line(r"(?i)^\s*(?:error|invalid|unknown|usage|.*(?:denied|not (?:found|allowed|writable)))");
+const REFUSALS: RefusalPatterns = RefusalPatterns::line(
+    r"(?i)^\s*(?:error|invalid|unknown|usage|.*(?:denied|not (?:found|allowed|writable)))",
+);
 
-static LINES: Lines = Lines::new(
+static LINES: LineDialect = LineDialect::new(
     STATE,
-    &[Say::line("set PDU.OutletSystem.Outlet[{plug}].DelayBeforeStartup 0").slow()],
-    &[Say::line("set PDU.OutletSystem.Outlet[{plug}].DelayBeforeShutdown 0").slow()],
+    &[ConsoleInput::line("set PDU.OutletSystem.Outlet[{plug}].DelayBeforeStartup 0").slow()],
+    &[ConsoleInput::line("set PDU.OutletSystem.Outlet[{plug}].DelayBeforeShutdown 0").slow()],
     &["quit"],
 )
 .refuses(REFUSALS);
@@ -36,22 +37,38 @@ static LINES: Lines = Lines::new(
 const OUTLETS_MAX: usize = 1_000;
 
 /// The dialect of an ePDU G3.
-struct Epdu;
+struct EpduDialect;
 
-impl Dialect for Epdu {
-    fn power(&self, talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<PowerState, Failure> {
+impl ConsoleDialect for EpduDialect {
+    fn power(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+    ) -> Result<PowerState, AgentFailure> {
         LINES.power(talk, plug)
     }
 
-    fn set(&self, talk: &mut Talk<'_, '_>, plug: &Plug, wanted: Wanted) -> Result<(), Failure> {
+    fn set(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
         LINES.set(talk, plug, wanted)
     }
 
     /// Reads the names of all outlets from one line, and then queries each state.
-    fn list(&self, talk: &mut Talk<'_, '_>, states: bool) -> Result<Option<Vec<Outlet>>, Failure> {
+    fn list(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        states: bool,
+    ) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
         let count = value(talk, "get PDU.OutletSystem.Outlet.Count")?;
         let count: usize = count.parse().ok().filter(|count| *count <= OUTLETS_MAX).ok_or_else(|| {
-            Failure::lasting(Step::Parse, format!("the device counts {:?} outlets", one_line(&count)))
+            AgentFailure::permanent(
+                FailedStep::Parse,
+                format!("the device counts {:?} outlets", one_line(&count)),
+            )
         })?;
         let names = value(talk, "get PDU.OutletSystem.Outlet[x].iName")?;
         let mut names: Vec<&str> = names.split('|').collect();
@@ -61,11 +78,12 @@ impl Dialect for Epdu {
         }
         (1..=count)
             .map(|number| {
-                let plug = Plug { name: number.to_string(), written: number.to_string(), switch: None };
+                let plug =
+                    ConsolePlug { name: number.to_string(), written: number.to_string(), switch: None };
                 let state = if states { self.power(talk, &plug)? } else { not_asked() };
                 let alias =
                     names.get(number - 1).filter(|_| names.len() == count).copied().unwrap_or_default();
-                Ok(Outlet { plug: plug.name, alias: alias.to_owned(), state })
+                Ok(ListedOutlet { plug: plug.name, alias: alias.to_owned(), state })
             })
             .collect::<Result<_, _>>()
             .map(Some)
@@ -77,21 +95,21 @@ impl Dialect for Epdu {
 }
 
 /// Sends a query, and returns the only line of its answer.
-fn value(talk: &mut Talk<'_, '_>, question: &str) -> Result<String, Failure> {
-    let answer = talk.line(question)?;
+fn value(talk: &mut ConsoleDialogue<'_, '_>, question: &str) -> Result<String, AgentFailure> {
+    let answer = talk.send_line(question)?;
     REFUSALS.check(&answer, "", question)?;
     let mut lines = answer.lines().map(str::trim).filter(|line| !line.is_empty());
     match (lines.next(), lines.next()) {
         (Some(line), None) => Ok(line.to_owned()),
-        _ => Err(Failure::passing(
-            Step::Parse,
+        _ => Err(AgentFailure::transient(
+            FailedStep::Parse,
             format!("the device answers {:?} to {question:?}", one_line(&answer)),
         )),
     }
 }
 
-static EPDU: Epdu = Epdu;
+static EPDU: EpduDialect = EpduDialect;
 
 /// The consoles of `fence_eaton_ssh`.
-pub(crate) static EATON_SSH: Kind =
-    Kind::new(Choice::Always(&EPDU)).fixed_prompts(&["pdu#0>"]).ssh().port(None);
+pub(crate) static EATON_SSH: ConsoleKind =
+    ConsoleKind::new(DialectChoice::Always(&EPDU)).fixed_prompts(&["pdu#0>"]).ssh().port(None);

@@ -2,17 +2,17 @@
 
 use crate::{
     console::{
-        dialect::Dialect,
-        kind::{Choice, Kind},
-        lines::{Lines, Question},
-        plug::Plug,
-        reading::{Refusals, Rows, Words},
-        step::Say,
-        talk::Talk,
+        dialect::ConsoleDialect,
+        kind::{ConsoleKind, DialectChoice},
+        lines::{ConsoleQuery, LineDialect},
+        plug::ConsolePlug,
+        reading::{RefusalPatterns, RowFormat, StateWords},
+        step::ConsoleInput,
+        talk::ConsoleDialogue,
         text::one_line,
     },
-    failure::{Failure, Step},
-    fence::{Outlet, PowerState, Wanted},
+    failure::{AgentFailure, FailedStep},
+    fence::{ListedOutlet, PowerState, WantedState},
 };
 
 /// The states of a port that is not disabled ("Fabric OS Command Reference", `switchshow`).
@@ -54,82 +54,96 @@ fn brocade_state(state: &str) -> PowerState {
 /// The table of ports. Its columns are index, port or area, an optional address, media, speed and state. On
 /// switches with slots, the second column is the slot and the index is not a port, so the first two columns
 /// must be equal.
-const PORTS: Question = Question::new(
-    &[Say::line("switchshow")],
-    Rows::new(
+const PORTS: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("switchshow")],
+    RowFormat::new(
         r"(?P<plug>\d+)\s+(?P<same>\d+)\s+(?:[0-9a-f]{6}\s+)?(?:\S+)\s+(?:\S+)\s+(?P<state>[A-Z]\w+.*)",
-        Words { on: &[], off: &[] },
+        StateWords { on: &[], off: &[] },
     )
-    .judged(brocade_state)
+    .with_state_parser(brocade_state)
     .below("^=+$"),
 );
 
-static FABRIC_OS: Lines = Lines::new(
+static FABRIC_OS: LineDialect = LineDialect::new(
     PORTS,
-    &[Say::line("portCfgPersistentEnable {plug}").slow()],
-    &[Say::line("portCfgPersistentDisable {plug}").slow()],
+    &[ConsoleInput::line("portCfgPersistentEnable {plug}").slow()],
+    &[ConsoleInput::line("portCfgPersistentDisable {plug}").slow()],
     &["exit"],
 )
 .lists_all()
-.refuses(Refusals::line(
+.refuses(RefusalPatterns::line(
     r"(?i)^(?:error|invalid|usage|.*(?:permission denied|RBAC|not (?:permitted|allowed|a valid|valid)|command not found))",
 ))
 .pages(&[(r"(?i)Type <CR> to continue, Q<CR> to stop:?|--more--", "\n")]);
 
 /// The consoles of `fence_brocade`.
-pub(crate) static BROCADE: Kind =
-    Kind::new(Choice::Always(&FABRIC_OS)).prompts_are("['> ']", &["> "]).eol("\n");
+pub(crate) static BROCADE: ConsoleKind =
+    ConsoleKind::new(DialectChoice::Always(&FABRIC_OS)).with_prompts("['> ']", &["> "]).eol("\n");
 
-const ONLINE_OFFLINE: Words = Words { on: &["online"], off: &["offline"] };
+const ONLINE_OFFLINE: StateWords = StateWords { on: &["online"], off: &["offline"] };
 
-const PORT: Question = Question::new(
-    &[Say::line("show port {plug}")],
-    Rows::new(r"(?i)AdminState\s+(?P<state>\S+)(?:\s.*)?", ONLINE_OFFLINE)
+const PORT: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("show port {plug}")],
+    RowFormat::new(r"(?i)AdminState\s+(?P<state>\S+)(?:\s.*)?", ONLINE_OFFLINE)
         .about(r"(?i)Port (?:Number|ID)?:?\s*(?P<plug>\d+)"),
 );
 
-const ALL_PORTS: Question = Question::new(
-    &[Say::line("show port")],
-    Rows::new(r"(?i)(?P<plug>\d+)\s+(?P<state>\S+)\s+.*", ONLINE_OFFLINE),
+const ALL_PORTS: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("show port")],
+    RowFormat::new(r"(?i)(?P<plug>\d+)\s+(?P<state>\S+)\s+.*", ONLINE_OFFLINE),
 );
 
-const SAN_REFUSALS: Refusals = Refusals::line(
+const SAN_REFUSALS: RefusalPatterns = RefusalPatterns::line(
     r"(?i)^\s*(?:error|invalid|unknown|usage|.*(?:requires? (?:an )?admin|not (?:permitted|allowed|valid)))",
 );
 
 /// The order for off. It is sent twice, because some firmware acts only on the second one, and repeating it
 /// is harmless.
-const OFFLINE: Say = Say::line("set port {plug} state offline").slow();
-const ONLINE: Say = Say::line("set port {plug} state online").slow();
+const OFFLINE: ConsoleInput = ConsoleInput::line("set port {plug} state offline").slow();
+const ONLINE: ConsoleInput = ConsoleInput::line("set port {plug} state online").slow();
 
-static SAN_LINES: Lines = Lines::new(PORT, &[ONLINE, ONLINE], &[OFFLINE, OFFLINE], &["admin end", "exit"])
-    .lists(ALL_PORTS)
-    .refuses(SAN_REFUSALS);
+static SAN_LINES: LineDialect =
+    LineDialect::new(PORT, &[ONLINE, ONLINE], &[OFFLINE, OFFLINE], &["admin end", "exit"])
+        .lists(ALL_PORTS)
+        .refuses(SAN_REFUSALS);
 
 /// The dialect of QLogic's SANbox. Orders need an "admin" session, which only one user can have at a time.
 struct SanBox;
 
-impl Dialect for SanBox {
-    fn start(&self, talk: &mut Talk<'_, '_>) -> Result<(), Failure> {
-        let start = Say::line("admin start").new_prompt().may_fail();
-        let answer = talk.say(&start, &Plug::default(), &SAN_REFUSALS, &[])?;
+impl ConsoleDialect for SanBox {
+    fn start(&self, talk: &mut ConsoleDialogue<'_, '_>) -> Result<(), AgentFailure> {
+        let start = ConsoleInput::line("admin start").new_prompt().may_fail();
+        let answer = talk.send(&start, &ConsolePlug::default(), &SAN_REFUSALS, &[])?;
         if answer.text.contains("(admin)") || answer.line.contains("(admin)") {
             return Ok(());
         }
         let seen = format!("no admin session is to be had: the switch says {:?}", one_line(&answer.text));
         // Another user may have the admin session.
-        Err(Failure::passing(Step::Login, seen))
+        Err(AgentFailure::transient(FailedStep::Login, seen))
     }
 
-    fn power(&self, talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<PowerState, Failure> {
+    fn power(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+    ) -> Result<PowerState, AgentFailure> {
         SAN_LINES.power(talk, plug)
     }
 
-    fn set(&self, talk: &mut Talk<'_, '_>, plug: &Plug, wanted: Wanted) -> Result<(), Failure> {
+    fn set(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
         SAN_LINES.set(talk, plug, wanted)
     }
 
-    fn list(&self, talk: &mut Talk<'_, '_>, states: bool) -> Result<Option<Vec<Outlet>>, Failure> {
+    fn list(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        states: bool,
+    ) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
         SAN_LINES.list(talk, states)
     }
 
@@ -141,5 +155,5 @@ impl Dialect for SanBox {
 static SAN_BOX: SanBox = SanBox;
 
 /// The consoles of `fence_sanbox2`.
-pub(crate) static SANBOX2: Kind =
-    Kind::new(Choice::Always(&SAN_BOX)).prompts_are("[' #> ']", &[" #> "]).telnet();
+pub(crate) static SANBOX2: ConsoleKind =
+    ConsoleKind::new(DialectChoice::Always(&SAN_BOX)).with_prompts("[' #> ']", &[" #> "]).telnet();

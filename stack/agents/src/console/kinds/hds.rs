@@ -1,38 +1,38 @@
 //! Hitachi Compute Blade: the system console of its management module, a menu.
 
 use crate::console::{
-    kind::{Choice, Kind},
-    lines::{Lines, Question},
-    reading::{ON_OFF, Refusals, Rows},
-    step::Say,
+    kind::{ConsoleKind, DialectChoice},
+    lines::{ConsoleQuery, LineDialect},
+    reading::{ON_OFF, RefusalPatterns, RowFormat},
+    step::ConsoleInput,
 };
 
 /// Goes from the main menu to the menu of commands.
-const COMMANDS: Say = Say::line("S").until("SVP>");
-const PARTITIONS: Say = Say::line("PC");
+const COMMANDS: ConsoleInput = ConsoleInput::line("S").until("SVP>");
+const PARTITIONS: ConsoleInput = ConsoleInput::line("PC");
 /// Returns to the menu of commands.
-const TO_COMMANDS: Say = Say::line("Q").until("SVP>");
-const TO_MAIN: Say = Say::line("EX");
+const TO_COMMANDS: ConsoleInput = ConsoleInput::line("Q").until("SVP>");
+const TO_MAIN: ConsoleInput = ConsoleInput::line("EX");
 
-const POWER: Question = Question::new(
+const POWER: ConsoleQuery = ConsoleQuery::new(
     &[COMMANDS, PARTITIONS],
-    Rows::new(r"(?P<plug>\d+)\s+(?P<state>\S+)(?:\s+\S+){4}.*", ON_OFF),
+    RowFormat::new(r"(?P<plug>\d+)\s+(?P<state>\S+)(?:\s+\S+){4}.*", ON_OFF),
 )
 .back(&[TO_COMMANDS, TO_MAIN]);
 
-const POWER_MENU: Say = Say::line("P");
-const PARTITION: Say = Say::line("{plug}");
-const YES: Say = Say::line("Y").until(r"Hit enter key\.?").slow();
-const ENTER: Say = Say::line("");
-const TO_PARTITIONS: Say = Say::line("Q");
+const POWER_MENU: ConsoleInput = ConsoleInput::line("P");
+const PARTITION: ConsoleInput = ConsoleInput::line("{plug}");
+const YES: ConsoleInput = ConsoleInput::line("Y").until(r"Hit enter key\.?").slow();
+const ENTER: ConsoleInput = ConsoleInput::line("");
+const TO_PARTITIONS: ConsoleInput = ConsoleInput::line("Q");
 
-static CONSOLE: Lines = Lines::new(
+static CONSOLE: LineDialect = LineDialect::new(
     POWER,
     &[
         COMMANDS,
         PARTITIONS,
         POWER_MENU,
-        Say::line("P"),
+        ConsoleInput::line("P"),
         PARTITION,
         YES,
         ENTER,
@@ -44,7 +44,7 @@ static CONSOLE: Lines = Lines::new(
         COMMANDS,
         PARTITIONS,
         POWER_MENU,
-        Say::line("F"),
+        ConsoleInput::line("F"),
         PARTITION,
         YES,
         ENTER,
@@ -55,8 +55,8 @@ static CONSOLE: Lines = Lines::new(
     &["X"],
 )
 .lists_all()
-.refuses(Refusals::line(r"(?i)^\s*(?:error|invalid|.*(?:not (?:available|permitted)|failed))"));
+.refuses(RefusalPatterns::line(r"(?i)^\s*(?:error|invalid|.*(?:not (?:available|permitted)|failed))"));
 
 /// The consoles of `fence_hds_cb`.
-pub(crate) static HDS: Kind =
-    Kind::new(Choice::Always(&CONSOLE)).prompts_are(r"['\\) :']", &[r"\) :"]).menu();
+pub(crate) static HDS: ConsoleKind =
+    ConsoleKind::new(DialectChoice::Always(&CONSOLE)).with_prompts(r"['\\) :']", &[r"\) :"]).menu();

@@ -5,61 +5,71 @@
 //! only if the answer has `status=0`.
 
 use crate::console::{
-    kind::{Choice, Kind},
-    lines::{Lines, Question},
-    plug::Notation,
-    reading::{ON_OFF, Refusals, Rows, Words},
-    step::Say,
+    kind::{ConsoleKind, DialectChoice},
+    lines::{ConsoleQuery, LineDialect},
+    plug::PlugNotation,
+    reading::{ON_OFF, RefusalPatterns, RowFormat, StateWords},
+    step::ConsoleInput,
 };
 
-const STATES: Words = Words { on: &["enabled"], off: &["disabled"] };
+const STATES: StateWords = StateWords { on: &["enabled"], off: &["disabled"] };
 
-const POWER: Question =
-    Question::new(&[Say::line("show /system1")], Rows::new(r"(?i)EnabledState\s*=\s*(?P<state>.*)", STATES));
+const POWER: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("show /system1")],
+    RowFormat::new(r"(?i)EnabledState\s*=\s*(?P<state>.*)", STATES),
+);
 
 /// `SMCLP` goes from the menu of an MP to its SM CLP. An iLO is already there, and refuses the command.
-const START: &[Say] = &[Say::line("SMCLP").new_prompt().may_fail()];
+const START: &[ConsoleInput] = &[ConsoleInput::line("SMCLP").new_prompt().may_fail()];
 
-const REFUSALS: Refusals = Refusals::line(
+const REFUSALS: RefusalPatterns = RefusalPatterns::line(
     r"(?i)^\s*status\s*=\s*[1-9]|^\s*status_tag\s*=\s*COMMAND (?:PROCESSING FAILED|ERROR)|^invalid command|privilege",
 );
 
-const ON: &[Say] = &[Say::line("start /system1").slow()];
+const ON: &[ConsoleInput] = &[ConsoleInput::line("start /system1").slow()];
 
-static ILO: Lines = Lines::new(POWER, ON, &[Say::line("power off hard").slow()], &["exit"])
-    .starts(START)
-    .cycles(&[Say::line("reset /system1 hard").slow()])
-    .refuses(REFUSALS);
+static ILO: LineDialect =
+    LineDialect::new(POWER, ON, &[ConsoleInput::line("power off hard").slow()], &["exit"])
+        .starts(START)
+        .cycles(&[ConsoleInput::line("reset /system1 hard").slow()])
+        .refuses(REFUSALS);
 
-static MP: Lines =
-    Lines::new(POWER, ON, &[Say::line("stop -f /system1").slow()], &["exit"]).starts(START).refuses(REFUSALS);
+static MP: LineDialect =
+    LineDialect::new(POWER, ON, &[ConsoleInput::line("stop -f /system1").slow()], &["exit"])
+        .starts(START)
+        .refuses(REFUSALS);
 
 /// The table of nodes. It begins with slot and identifier, and has the power in the ninth of ten columns.
-const NODES: Question = Question::new(
-    &[Say::line("show node list")],
-    Rows::new(r"\S+\s+(?P<plug>\S+)(?:\s+\S+){6}\s+(?P<state>\S+)\s+\S+", ON_OFF),
+const NODES: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("show node list")],
+    RowFormat::new(r"\S+\s+(?P<plug>\S+)(?:\s+\S+){6}\s+(?P<state>\S+)\s+\S+", ON_OFF),
 );
 
-static CHASSIS: Lines = Lines::new(
+static CHASSIS: LineDialect = LineDialect::new(
     NODES,
-    &[Say::line("set node power on {plug}").slow()],
-    &[Say::line("set node power off force {plug}").slow()],
+    &[ConsoleInput::line("set node power on {plug}").slow()],
+    &[ConsoleInput::line("set node power off force {plug}").slow()],
     &["exit"],
 )
 .lists_all()
-.refuses(Refusals::line(r"(?i)^\s*(?:error|invalid|unknown|unrecognized|.*\bfailed\b)"));
+.refuses(RefusalPatterns::line(r"(?i)^\s*(?:error|invalid|unknown|unrecognized|.*\bfailed\b)"));
 
 const PROMPT_TEXT: &str = "['MP>', 'hpiLO->']";
 const PROMPTS: &[&str] = &["MP>", "hpiLO->"];
 
 /// The consoles of `fence_ilo_ssh` and its other names.
-pub(crate) static ILO_SSH: Kind =
-    Kind::new(Choice::Always(&ILO)).prompts_are(PROMPT_TEXT, PROMPTS).eol("\r").plugs(Notation::Single);
+pub(crate) static ILO_SSH: ConsoleKind = ConsoleKind::new(DialectChoice::Always(&ILO))
+    .with_prompts(PROMPT_TEXT, PROMPTS)
+    .eol("\r")
+    .plugs(PlugNotation::Single);
 
 /// The consoles of `fence_ilo_mp`.
-pub(crate) static ILO_MP: Kind =
-    Kind::new(Choice::Always(&MP)).prompts_are(PROMPT_TEXT, PROMPTS).plugs(Notation::Single);
+pub(crate) static ILO_MP: ConsoleKind = ConsoleKind::new(DialectChoice::Always(&MP))
+    .with_prompts(PROMPT_TEXT, PROMPTS)
+    .plugs(PlugNotation::Single);
 
 /// The consoles of `fence_ilo_moonshot`.
-pub(crate) static ILO_MOONSHOT: Kind =
-    Kind::new(Choice::Always(&CHASSIS)).prompts_are(PROMPT_TEXT, PROMPTS).ssh().plugs(Notation::Word);
+pub(crate) static ILO_MOONSHOT: ConsoleKind = ConsoleKind::new(DialectChoice::Always(&CHASSIS))
+    .with_prompts(PROMPT_TEXT, PROMPTS)
+    .ssh()
+    .plugs(PlugNotation::Word);

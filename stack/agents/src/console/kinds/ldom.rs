@@ -5,39 +5,39 @@
 //! run either. The states `starting`, `stopping`, `suspended` and `resuming` are neither on nor off.
 
 use crate::console::{
-    kind::{Choice, Kind},
-    lines::{Lines, Question},
-    plug::Notation,
-    reading::{Refusals, Rows, Words},
-    step::Say,
+    kind::{ConsoleKind, DialectChoice},
+    lines::{ConsoleQuery, LineDialect},
+    plug::PlugNotation,
+    reading::{RefusalPatterns, RowFormat, StateWords},
+    step::ConsoleInput,
 };
 
-const STATES: Words = Words { on: &["active"], off: &["bound", "inactive"] };
+const STATES: StateWords = StateWords { on: &["active"], off: &["bound", "inactive"] };
 
 /// Sets an unmistakable prompt, in a Bourne shell or in a C shell.
-const START: &[Say] = &[Say::line("PS1='[PEXPECT]'")
+const START: &[ConsoleInput] = &[ConsoleInput::line("PS1='[PEXPECT]'")
     .until(r"(?:^|\n)\[PEXPECT\]")
     .otherwise("set prompt='[PEXPECT]'")
     .new_prompt()
     .may_fail()];
 
-const DOMAINS: Question = Question::new(
-    &[Say::line("ldm ls")],
-    Rows::new(r"(?P<plug>\S+)\s+(?P<state>\S+)(?:\s.*)?", STATES).below(r"^NAME\s+STATE\b"),
+const DOMAINS: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("ldm ls")],
+    RowFormat::new(r"(?P<plug>\S+)\s+(?P<state>\S+)(?:\s.*)?", STATES).below(r"^NAME\s+STATE\b"),
 );
 
-static CONTROL_DOMAIN: Lines = Lines::new(
+static CONTROL_DOMAIN: LineDialect = LineDialect::new(
     DOMAINS,
-    &[Say::line("ldm start {plug}").slow()],
-    &[Say::line("ldm stop -f {plug}").slow()],
+    &[ConsoleInput::line("ldm start {plug}").slow()],
+    &[ConsoleInput::line("ldm stop -f {plug}").slow()],
     &["logout"],
 )
 .starts(START)
 .lists_all()
-.refuses(Refusals::line(r"(?i)not found|not supported|failed|permission denied|^(?:invalid|usage)"));
+.refuses(RefusalPatterns::line(r"(?i)not found|not supported|failed|permission denied|^(?:invalid|usage)"));
 
 /// The consoles of `fence_ldom`.
-pub(crate) static LDOM: Kind = Kind::new(Choice::Always(&CONTROL_DOMAIN))
-    .prompts_are(r"['\\ $']", &[" $"])
+pub(crate) static LDOM: ConsoleKind = ConsoleKind::new(DialectChoice::Always(&CONTROL_DOMAIN))
+    .with_prompts(r"['\\ $']", &[" $"])
     .ssh()
-    .plugs(Notation::Quoted);
+    .plugs(PlugNotation::Quoted);

@@ -6,40 +6,44 @@
 
 use crate::{
     console::{
-        dialect::Dialect,
-        kind::{Choice, Kind, Login},
-        lines::{Lines, Question},
-        pattern::whole,
-        plug::{Notation, Plug},
-        reading::{Refusals, Rows, Words, absent, not_asked},
-        step::Say,
-        talk::Talk,
+        dialect::ConsoleDialect,
+        kind::{ConsoleKind, DialectChoice, LoginMethod},
+        lines::{ConsoleQuery, LineDialect},
+        pattern::whole_line_regex,
+        plug::{ConsolePlug, PlugNotation},
+        reading::{RefusalPatterns, RowFormat, StateWords, absent, not_asked},
+        step::ConsoleInput,
+        talk::ConsoleDialogue,
     },
-    failure::Failure,
-    fence::{Outlet, PowerState, Wanted},
+    failure::AgentFailure,
+    fence::{ListedOutlet, PowerState, WantedState},
 };
 
 /// The query for a state. Other replies mean that the outlet is switched by hand or by a timer, or is being
 /// restarted.
-const STATE: Question = Question::new(
-    &[Say::line("port {plug}")],
-    Rows::new(r"250 (?P<state>\S+)", Words { on: &["1"], off: &["0"] }),
+const STATE: ConsoleQuery = ConsoleQuery::new(
+    &[ConsoleInput::line("port {plug}")],
+    RowFormat::new(r"250 (?P<state>\S+)", StateWords { on: &["1"], off: &["0"] }),
 );
 
-const REFUSALS: Refusals = Refusals::line(r"^[45]\d\d ").taken(r"^250 OK");
+const REFUSALS: RefusalPatterns = RefusalPatterns::line(r"^[45]\d\d ").taken(r"^250 OK");
 
-static LINES: Lines =
-    Lines::new(STATE, &[Say::line("port {plug} 1").slow()], &[Say::line("port {plug} 0").slow()], &["quit"])
-        .refuses(REFUSALS);
+static LINES: LineDialect = LineDialect::new(
+    STATE,
+    &[ConsoleInput::line("port {plug} 1").slow()],
+    &[ConsoleInput::line("port {plug} 0").slow()],
+    &["quit"],
+)
+.refuses(REFUSALS);
 
 /// The outlets of the device.
 const OUTLETS: [&str; 4] = ["1", "2", "3", "4"];
 
 /// The dialect of a NETIO.
-struct Netio;
+struct NetioDialect;
 
-impl Netio {
-    fn check(plug: &Plug) -> Result<(), Failure> {
+impl NetioDialect {
+    fn check(plug: &ConsolePlug) -> Result<(), AgentFailure> {
         if OUTLETS.contains(&plug.name.as_str()) {
             return Ok(());
         }
@@ -47,29 +51,42 @@ impl Netio {
     }
 }
 
-impl Dialect for Netio {
-    fn power(&self, talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<PowerState, Failure> {
+impl ConsoleDialect for NetioDialect {
+    fn power(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+    ) -> Result<PowerState, AgentFailure> {
         Self::check(plug)?;
         LINES.power(talk, plug)
     }
 
-    fn set(&self, talk: &mut Talk<'_, '_>, plug: &Plug, wanted: Wanted) -> Result<(), Failure> {
+    fn set(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
         Self::check(plug)?;
         LINES.set(talk, plug, wanted)
     }
 
-    fn list(&self, talk: &mut Talk<'_, '_>, states: bool) -> Result<Option<Vec<Outlet>>, Failure> {
+    fn list(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        states: bool,
+    ) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
         let mut outlets = Vec::new();
         for number in OUTLETS {
-            let plug = Plug { name: number.to_owned(), written: number.to_owned(), switch: None };
-            let setup = talk.say(&Say::line("port setup {plug}"), &plug, &REFUSALS, &[])?.text;
+            let plug = ConsolePlug { name: number.to_owned(), written: number.to_owned(), switch: None };
+            let setup = talk.send(&ConsoleInput::line("port setup {plug}"), &plug, &REFUSALS, &[])?.text;
             // The name comes first, in quotes.
-            let name = whole(r#"250 "(?P<name>[^"]*)".*"#);
+            let name = whole_line_regex(r#"250 "(?P<name>[^"]*)".*"#);
             let alias = setup
                 .lines()
                 .find_map(|line| Some(name.captures(line.trim())?.name("name")?.as_str().to_owned()));
             let state = if states { self.power(talk, &plug)? } else { not_asked() };
-            outlets.push(Outlet { plug: plug.name, alias: alias.unwrap_or_default(), state });
+            outlets.push(ListedOutlet { plug: plug.name, alias: alias.unwrap_or_default(), state });
         }
         Ok(Some(outlets))
     }
@@ -79,12 +96,12 @@ impl Dialect for Netio {
     }
 }
 
-static NETIO_230: Netio = Netio;
+static NETIO_230: NetioDialect = NetioDialect;
 
 /// The consoles of `fence_netio`.
-pub(crate) static NETIO: Kind = Kind::new(Choice::Always(&NETIO_230))
-    .telling(&[r"(?:^|\n)\d{3} [^\n]*\n+"])
+pub(crate) static NETIO: ConsoleKind = ConsoleKind::new(DialectChoice::Always(&NETIO_230))
+    .distinctive_endings(&[r"(?:^|\n)\d{3} [^\n]*\n+"])
     .telnet()
     .port(Some("1234"))
-    .login(Login::Netio)
-    .plugs(Notation::Number);
+    .login(LoginMethod::Netio)
+    .plugs(PlugNotation::Number);

@@ -5,20 +5,20 @@
 
 use crate::{
     console::{
-        dialect::Dialect,
-        kind::{Choice, Kind},
-        pattern::whole,
-        plug::{Notation, Plug},
-        reading::{ON_OFF, Refusals, not_listed},
-        step::Say,
-        talk::Talk,
+        dialect::ConsoleDialect,
+        kind::{ConsoleKind, DialectChoice},
+        pattern::whole_line_regex,
+        plug::{ConsolePlug, PlugNotation},
+        reading::{ON_OFF, RefusalPatterns, not_listed},
+        step::ConsoleInput,
+        talk::ConsoleDialogue,
         text::one_line,
     },
-    failure::{Failure, Step},
-    fence::{Outlet, PowerState, Wanted},
+    failure::{AgentFailure, FailedStep},
+    fence::{ListedOutlet, PowerState, WantedState},
 };
 
-const REFUSALS: Refusals = Refusals::line(
+const REFUSALS: RefusalPatterns = RefusalPatterns::line(
     r"(?i)^\s*(?:error|invalid|unknown|.*(?:not (?:found|permitted|allowed)|denied|failed|unrecognized))",
 );
 
@@ -29,7 +29,7 @@ const GROUP_STATE: &str = r"State:\s*(?P<state>\S.*)";
 
 /// The paragraph of an answer that describes one outlet or group.
 #[derive(Clone, Debug)]
-struct Paragraph {
+struct OutletParagraph {
     number: String,
     name: String,
     state: PowerState,
@@ -42,16 +42,16 @@ fn paragraphs(
     head: &'static str,
     state: &'static str,
     judge: fn(&str) -> PowerState,
-) -> Vec<Paragraph> {
-    let head = whole(head);
-    let state = whole(state);
-    let mut found: Vec<(Paragraph, usize)> = Vec::new();
+) -> Vec<OutletParagraph> {
+    let head = whole_line_regex(head);
+    let state = whole_line_regex(state);
+    let mut found: Vec<(OutletParagraph, usize)> = Vec::new();
     for line in answer.lines().map(str::trim) {
         if let Some(new) = head.captures(line) {
             let group =
                 |name: &str| new.name(name).map(|found| found.as_str().trim().to_owned()).unwrap_or_default();
             let unknown = PowerState::Unknown("the device does not tell its state".to_owned());
-            found.push((Paragraph { number: group("number"), name: group("name"), state: unknown }, 0));
+            found.push((OutletParagraph { number: group("number"), name: group("name"), state: unknown }, 0));
         } else if let (Some((paragraph, states)), Some(told)) = (found.last_mut(), state.captures(line)) {
             *states += 1;
             let word = told.name("state").map_or("", |word| word.as_str());
@@ -71,7 +71,7 @@ fn outlet_state(word: &str) -> PowerState {
 
 /// Parses a text such as `2 on`, `2 off` or `1 on, 1 off`.
 fn group_state(text: &str) -> PowerState {
-    let part = whole(r"(?i)(?P<count>[1-9]\d*) (?P<state>on|off)");
+    let part = whole_line_regex(r"(?i)(?P<count>[1-9]\d*) (?P<state>on|off)");
     let states: Option<Vec<PowerState>> = text
         .split(',')
         .map(|text| Some(ON_OFF.read(part.captures(text.trim())?.name("state")?.as_str())))
@@ -84,37 +84,45 @@ fn group_state(text: &str) -> PowerState {
 }
 
 /// The dialect of a PX2 or PX3.
-struct Px3;
+struct Px3Dialect;
 
-impl Px3 {
-    fn outlets(talk: &mut Talk<'_, '_>) -> Result<Vec<Paragraph>, Failure> {
-        let answer = talk.say(&Say::line("show outlets"), &Plug::default(), &REFUSALS, &[])?;
+impl Px3Dialect {
+    fn outlets(talk: &mut ConsoleDialogue<'_, '_>) -> Result<Vec<OutletParagraph>, AgentFailure> {
+        let answer =
+            talk.send(&ConsoleInput::line("show outlets"), &ConsolePlug::default(), &REFUSALS, &[])?;
         let outlets = paragraphs(&answer.text, OUTLET, OUTLET_STATE, outlet_state);
         if outlets.is_empty() {
             let seen = format!("the device lists no outlets, but says {:?}", one_line(&answer.text));
-            return Err(Failure::passing(Step::Parse, seen));
+            return Err(AgentFailure::transient(FailedStep::Parse, seen));
         }
         Ok(outlets)
     }
 
-    fn groups(talk: &mut Talk<'_, '_>) -> Result<Vec<Paragraph>, Failure> {
+    fn groups(talk: &mut ConsoleDialogue<'_, '_>) -> Result<Vec<OutletParagraph>, AgentFailure> {
         // Firmware without groups does not know the command.
-        let answer =
-            talk.say(&Say::line("show outletgroups").may_fail(), &Plug::default(), &REFUSALS, &[])?;
+        let answer = talk.send(
+            &ConsoleInput::line("show outletgroups").may_fail(),
+            &ConsolePlug::default(),
+            &REFUSALS,
+            &[],
+        )?;
         Ok(paragraphs(&answer.text, GROUP, GROUP_STATE, group_state))
     }
 
     /// Returns the outlet or group of this name, and the word that orders use for its kind.
-    fn find(talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<(Paragraph, &'static str), Failure> {
+    fn find(
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+    ) -> Result<(OutletParagraph, &'static str), AgentFailure> {
         let outlets = Self::outlets(talk)?;
         let name = plug.name.as_str();
         let is_number = name.bytes().all(|byte| byte.is_ascii_digit());
         let found =
-            the_only_one(&outlets, name, |outlet| if is_number { &outlet.number } else { &outlet.name })?;
+            find_unique(&outlets, name, |outlet| if is_number { &outlet.number } else { &outlet.name })?;
         if let Some(outlet) = found {
             return Ok((outlet, "outlets"));
         }
-        if !is_number && let Some(group) = the_only_one(&Self::groups(talk)?, name, |group| &group.name)? {
+        if !is_number && let Some(group) = find_unique(&Self::groups(talk)?, name, |group| &group.name)? {
             return Ok((group, "outletgroup"));
         }
         Err(not_listed(name, outlets.iter().flat_map(|outlet| [&outlet.number, &outlet.name])))
@@ -122,42 +130,56 @@ impl Px3 {
 }
 
 /// Returns the paragraph of this name, and fails if there are several.
-fn the_only_one(
-    all: &[Paragraph],
+fn find_unique(
+    all: &[OutletParagraph],
     wanted: &str,
-    name: impl Fn(&Paragraph) -> &String,
-) -> Result<Option<Paragraph>, Failure> {
+    name: impl Fn(&OutletParagraph) -> &String,
+) -> Result<Option<OutletParagraph>, AgentFailure> {
     let mut found = all.iter().filter(|one| name(one) == wanted);
     match (found.next(), found.next()) {
         (first, None) => Ok(first.cloned()),
-        _ => Err(Failure::lasting(
-            Step::Command,
+        _ => Err(AgentFailure::permanent(
+            FailedStep::Command,
             format!("{wanted} is the name of several outlets; give the number"),
         )),
     }
 }
 
-impl Dialect for Px3 {
-    fn power(&self, talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<PowerState, Failure> {
+impl ConsoleDialect for Px3Dialect {
+    fn power(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+    ) -> Result<PowerState, AgentFailure> {
         Ok(Self::find(talk, plug)?.0.state)
     }
 
-    fn set(&self, talk: &mut Talk<'_, '_>, plug: &Plug, wanted: Wanted) -> Result<(), Failure> {
+    fn set(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
         let (found, kind) = Self::find(talk, plug)?;
-        let plug = Plug { written: found.number, ..plug.clone() };
+        let plug = ConsolePlug { written: found.number, ..plug.clone() };
         let order = match (kind, wanted) {
-            ("outlets", Wanted::On) => Say::line("power outlets {plug} on"),
-            ("outlets", Wanted::Off) => Say::line("power outlets {plug} off"),
-            (_, Wanted::On) => Say::line("power outletgroup {plug} on"),
-            (_, Wanted::Off) => Say::line("power outletgroup {plug} off"),
+            ("outlets", WantedState::On) => ConsoleInput::line("power outlets {plug} on"),
+            ("outlets", WantedState::Off) => ConsoleInput::line("power outlets {plug} off"),
+            (_, WantedState::On) => ConsoleInput::line("power outletgroup {plug} on"),
+            (_, WantedState::Off) => ConsoleInput::line("power outletgroup {plug} off"),
         };
-        talk.say(&order.until(r"Do you wish to [^\n]*[\])]"), &plug, &REFUSALS, &[])?;
-        talk.say(&Say::line("y").slow(), &plug, &REFUSALS, &[])?;
+        talk.send(&order.until(r"Do you wish to [^\n]*[\])]"), &plug, &REFUSALS, &[])?;
+        talk.send(&ConsoleInput::line("y").slow(), &plug, &REFUSALS, &[])?;
         Ok(())
     }
 
-    fn list(&self, talk: &mut Talk<'_, '_>, _: bool) -> Result<Option<Vec<Outlet>>, Failure> {
-        let outlet = |one: Paragraph| Outlet { plug: one.number, alias: one.name, state: one.state };
+    fn list(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        _: bool,
+    ) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
+        let outlet =
+            |one: OutletParagraph| ListedOutlet { plug: one.number, alias: one.name, state: one.state };
         Ok(Some(Self::outlets(talk)?.into_iter().map(outlet).collect()))
     }
 
@@ -166,12 +188,12 @@ impl Dialect for Px3 {
     }
 }
 
-static PX3: Px3 = Px3;
+static PX3: Px3Dialect = Px3Dialect;
 
 /// The consoles of `fence_raritan_px3`.
-pub(crate) static RARITAN_PX3: Kind = Kind::new(Choice::Always(&PX3))
-    .prompts_are(r".*\[My PDU\] #", &[r"\[My PDU\] #"])
-    .plugs(Notation::Listed);
+pub(crate) static RARITAN_PX3: ConsoleKind = ConsoleKind::new(DialectChoice::Always(&PX3))
+    .with_prompts(r".*\[My PDU\] #", &[r"\[My PDU\] #"])
+    .plugs(PlugNotation::Listed);
 
 #[cfg(test)]
 mod tests {

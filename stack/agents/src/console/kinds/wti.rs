@@ -6,37 +6,39 @@
 
 use crate::{
     console::{
-        dialect::Dialect,
-        kind::{Choice, Kind},
-        pattern::Ending,
-        plug::{Notation, Plug},
-        reading::{ON_OFF, Refusals, not_listed},
-        step::Say,
-        talk::Talk,
-        terminal::Pager,
+        dialect::ConsoleDialect,
+        kind::{ConsoleKind, DialectChoice},
+        pattern::OutputEnding,
+        plug::{ConsolePlug, PlugNotation},
+        reading::{ON_OFF, RefusalPatterns, not_listed},
+        step::ConsoleInput,
+        talk::ConsoleDialogue,
+        terminal::PagerPrompt,
         text::one_line,
     },
-    failure::{Failure, Step},
-    fence::{Outlet, PowerState, Wanted},
+    failure::{AgentFailure, FailedStep},
+    fence::{ListedOutlet, PowerState, WantedState},
 };
 
-const REFUSALS: Refusals =
-    Refusals::line(r"(?i)^\s*(?:error|invalid|.*(?:invalid (?:command|plug)|access denied|not permitted))");
+const REFUSALS: RefusalPatterns = RefusalPatterns::line(
+    r"(?i)^\s*(?:error|invalid|.*(?:invalid (?:command|plug)|access denied|not permitted))",
+);
 
 /// The cells of one row of a table.
-type Row = Vec<String>;
+type TableCells = Vec<String>;
 
 /// A table of a status screen.
-struct Table {
-    heads: Row,
-    rows: Vec<Row>,
+struct StatusTable {
+    heads: TableCells,
+    rows: Vec<TableCells>,
 }
 
-impl Table {
+impl StatusTable {
     /// Parses the table whose first heading is `first`. Each page may repeat the headings. A row with too few
     /// cells ends the table, and other lines are skipped.
-    fn read(screen: &str, first: &str) -> Option<Self> {
-        let columns = |line: &str| line.split('|').map(|column| column.trim().to_owned()).collect::<Row>();
+    fn parse(screen: &str, first: &str) -> Option<Self> {
+        let columns =
+            |line: &str| line.split('|').map(|column| column.trim().to_owned()).collect::<TableCells>();
         let mut lines = screen.lines().map(str::trim_end);
         let heads = lines.find_map(|line| {
             let heads = columns(line);
@@ -47,32 +49,35 @@ impl Table {
         Some(Self { heads, rows })
     }
 
-    fn column(&self, head: &str) -> Result<usize, Failure> {
+    fn column(&self, head: &str) -> Result<usize, AgentFailure> {
         self.heads.iter().position(|own| own.eq_ignore_ascii_case(head)).ok_or_else(|| {
-            Failure::lasting(Step::Parse, format!("the table of the device has no column {head:?}"))
+            AgentFailure::permanent(
+                FailedStep::Parse,
+                format!("the table of the device has no column {head:?}"),
+            )
         })
     }
 }
 
 /// The name, the alias and the state of a plug or a group.
-type Found = (String, String, PowerState);
+type ListedPlug = (String, String, PowerState);
 
-fn plugs(screen: &str) -> Result<Vec<Found>, Failure> {
-    let Some(table) = Table::read(screen, "PLUG") else {
+fn plugs(screen: &str) -> Result<Vec<ListedPlug>, AgentFailure> {
+    let Some(table) = StatusTable::parse(screen, "PLUG") else {
         let seen = format!("the device shows no table of plugs, but {:?}", one_line(screen));
-        return Err(Failure::passing(Step::Parse, seen));
+        return Err(AgentFailure::transient(FailedStep::Parse, seen));
     };
     let plug = table.column("PLUG")?;
     let name = table.column("NAME")?;
     let status = table.column("STATUS")?;
-    let cell = |row: &Row, column: usize| row.get(column).cloned().unwrap_or_default();
+    let cell = |row: &TableCells, column: usize| row.get(column).cloned().unwrap_or_default();
     let rows = table.rows.iter().filter(|row| !cell(row, plug).is_empty());
     Ok(rows.map(|row| (cell(row, plug), cell(row, name), ON_OFF.read(&cell(row, status)))).collect())
 }
 
 /// Parses the groups. The rows of a group are consecutive, and only the first has its name.
-fn groups(screen: &str) -> Result<Vec<Found>, Failure> {
-    let Some(table) = Table::read(screen, "GROUP NAME") else { return Ok(Vec::new()) };
+fn groups(screen: &str) -> Result<Vec<ListedPlug>, AgentFailure> {
+    let Some(table) = StatusTable::parse(screen, "GROUP NAME") else { return Ok(Vec::new()) };
     let name = table.column("GROUP NAME")?;
     let plug = table.column("PLUG")?;
     let status = table.column("STATUS")?;
@@ -90,11 +95,11 @@ fn groups(screen: &str) -> Result<Vec<Found>, Failure> {
             states.push(ON_OFF.read(cell(status)));
         }
     }
-    Ok(groups.into_iter().map(|(name, states)| (name.clone(), name, together(&states))).collect())
+    Ok(groups.into_iter().map(|(name, states)| (name.clone(), name, combined_state(&states))).collect())
 }
 
 /// Returns on if any state is on, off if all are off, and otherwise unknown.
-fn together(states: &[PowerState]) -> PowerState {
+fn combined_state(states: &[PowerState]) -> PowerState {
     let unknown = || PowerState::Unknown("not all plugs of the group are known to be off".to_owned());
     match states {
         [] => PowerState::Unknown("the group has no plugs".to_owned()),
@@ -106,14 +111,17 @@ fn together(states: &[PowerState]) -> PowerState {
 
 /// Returns the only entry of this name. The device ignores case, so a name in another case is the second
 /// choice.
-fn find(all: &[Found], wanted: &str) -> Result<Option<Found>, Failure> {
+fn find(all: &[ListedPlug], wanted: &str) -> Result<Option<ListedPlug>, AgentFailure> {
     for same in [str::eq, str::eq_ignore_ascii_case] {
         let mut found = all.iter().filter(|(name, ..)| same(name, wanted));
         match (found.next(), found.next()) {
             (None, _) => {}
             (Some(one), None) => return Ok(Some(one.clone())),
             (Some(_), Some(_)) => {
-                return Err(Failure::lasting(Step::Command, format!("the device lists plug {wanted} twice")));
+                return Err(AgentFailure::permanent(
+                    FailedStep::Command,
+                    format!("the device lists plug {wanted} twice"),
+                ));
             }
         }
     }
@@ -121,24 +129,28 @@ fn find(all: &[Found], wanted: &str) -> Result<Option<Found>, Failure> {
 }
 
 /// The dialect of WTI's switches.
-struct Wti;
+struct WtiDialect;
 
-impl Wti {
-    fn plugs(talk: &mut Talk<'_, '_>) -> Result<Vec<Found>, Failure> {
-        plugs(&Self::say(talk, Say::line("/S"), &Plug::default())?)
+impl WtiDialect {
+    fn plugs(talk: &mut ConsoleDialogue<'_, '_>) -> Result<Vec<ListedPlug>, AgentFailure> {
+        plugs(&Self::send(talk, ConsoleInput::line("/S"), &ConsolePlug::default())?)
     }
 
     /// Some firmware has no groups, and does not know the command.
-    fn groups(talk: &mut Talk<'_, '_>) -> Result<Vec<Found>, Failure> {
-        groups(&Self::say(talk, Say::line("/SG").may_fail(), &Plug::default())?)
+    fn groups(talk: &mut ConsoleDialogue<'_, '_>) -> Result<Vec<ListedPlug>, AgentFailure> {
+        groups(&Self::send(talk, ConsoleInput::line("/SG").may_fail(), &ConsolePlug::default())?)
     }
 
-    fn say(talk: &mut Talk<'_, '_>, say: Say, plug: &Plug) -> Result<String, Failure> {
-        let pagers = [Pager { ending: Ending::telling("(?i)Enter:"), say: "\r\n" }];
-        Ok(talk.say(&say, plug, &REFUSALS, &pagers)?.text)
+    fn send(
+        talk: &mut ConsoleDialogue<'_, '_>,
+        say: ConsoleInput,
+        plug: &ConsolePlug,
+    ) -> Result<String, AgentFailure> {
+        let pagers = [PagerPrompt { ending: OutputEnding::distinctive("(?i)Enter:"), say: "\r\n" }];
+        Ok(talk.send(&say, plug, &REFUSALS, &pagers)?.text)
     }
 
-    fn find(talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<Found, Failure> {
+    fn find(talk: &mut ConsoleDialogue<'_, '_>, plug: &ConsolePlug) -> Result<ListedPlug, AgentFailure> {
         let plugs = Self::plugs(talk)?;
         if let Some(found) = find(&plugs, &plug.name)? {
             return Ok(found);
@@ -148,26 +160,39 @@ impl Wti {
     }
 }
 
-impl Dialect for Wti {
-    fn power(&self, talk: &mut Talk<'_, '_>, plug: &Plug) -> Result<PowerState, Failure> {
+impl ConsoleDialect for WtiDialect {
+    fn power(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+    ) -> Result<PowerState, AgentFailure> {
         Ok(Self::find(talk, plug)?.2)
     }
 
-    fn set(&self, talk: &mut Talk<'_, '_>, plug: &Plug, wanted: Wanted) -> Result<(), Failure> {
+    fn set(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        plug: &ConsolePlug,
+        wanted: WantedState,
+    ) -> Result<(), AgentFailure> {
         // This refuses expressions for several plugs, because the device does not list them.
         Self::find(talk, plug)?;
         let say = match wanted {
-            Wanted::On => Say::line("/on {plug},y"),
-            Wanted::Off => Say::line("/off {plug},y"),
+            WantedState::On => ConsoleInput::line("/on {plug},y"),
+            WantedState::Off => ConsoleInput::line("/off {plug},y"),
         };
-        Self::say(talk, say.slow(), plug)?;
+        Self::send(talk, say.slow(), plug)?;
         Ok(())
     }
 
-    fn list(&self, talk: &mut Talk<'_, '_>, _: bool) -> Result<Option<Vec<Outlet>>, Failure> {
+    fn list(
+        &self,
+        talk: &mut ConsoleDialogue<'_, '_>,
+        _: bool,
+    ) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
         let mut all = Self::plugs(talk)?;
         all.extend(Self::groups(talk)?);
-        Ok(Some(all.into_iter().map(|(plug, alias, state)| Outlet { plug, alias, state }).collect()))
+        Ok(Some(all.into_iter().map(|(plug, alias, state)| ListedOutlet { plug, alias, state }).collect()))
     }
 
     fn quit(&self) -> &'static [&'static str] {
@@ -175,12 +200,12 @@ impl Dialect for Wti {
     }
 }
 
-static NPS: Wti = Wti;
+static NPS: WtiDialect = WtiDialect;
 
 /// The consoles of `fence_wti`. Some of these devices ask for a password only, or for nothing.
-pub(crate) static WTI: Kind = Kind::new(Choice::Always(&NPS))
-    .prompts_are(
+pub(crate) static WTI: ConsoleKind = ConsoleKind::new(DialectChoice::Always(&NPS))
+    .with_prompts(
         "['RSM>', 'MPC>', 'IPS>', 'TPS>', 'NBB>', 'NPS>', 'VMR>']",
         &["RSM>", "MPC>", "IPS>", "TPS>", "NBB>", "NPS>", "VMR>"],
     )
-    .plugs(Notation::Word);
+    .plugs(PlugNotation::Word);

@@ -4,40 +4,48 @@
 
 use super::{OUTLET, column};
 use crate::snmp::{
-    dialect::{Codes, Confirmation, Dialect, Dialects, Listing},
-    index::{Arc, Column, Notation},
+    dialect::{CodedColumn, DialectSet, ListingStyle, OffConfirmation, SnmpDialect},
+    index::{IndexArc, IndexNotation, TableColumn},
 };
 
 /// The device's name for an interface.
-pub(crate) const IF_DESCR: Column = column("ifDescr", &[1, 3, 6, 1, 2, 1, 2, 2, 1, 2], OUTLET);
+pub(crate) const IF_DESCR: TableColumn = column("ifDescr", &[1, 3, 6, 1, 2, 1, 2, 2, 1, 2], OUTLET);
 
 /// The name that an operator gave an interface.
-pub(crate) const IF_ALIAS: Column = column("ifAlias", &[1, 3, 6, 1, 2, 1, 31, 1, 1, 1, 18], OUTLET);
+pub(crate) const IF_ALIAS: TableColumn = column("ifAlias", &[1, 3, 6, 1, 2, 1, 31, 1, 1, 1, 18], OUTLET);
 
-const IF_ADMIN_STATUS: Column = column("ifAdminStatus", &[1, 3, 6, 1, 2, 1, 2, 2, 1, 7], OUTLET);
-const IF_OPER_STATUS: Column = column("ifOperStatus", &[1, 3, 6, 1, 2, 1, 2, 2, 1, 8], OUTLET);
+const IF_ADMIN_STATUS: TableColumn = column("ifAdminStatus", &[1, 3, 6, 1, 2, 1, 2, 2, 1, 7], OUTLET);
+const IF_OPER_STATUS: TableColumn = column("ifOperStatus", &[1, 3, 6, 1, 2, 1, 2, 2, 1, 8], OUTLET);
 
 /// The devices of `fence_ifmib`. An interface is given by its index or its description. The state 3 is
 /// "testing", which is neither on nor off.
-pub(crate) const IF_MIB: Dialects = Dialects::One(&Dialect {
-    confirmation: Some(Confirmation { column: IF_OPER_STATUS, on: 1 }),
+pub(crate) const IF_MIB: DialectSet = DialectSet::One(&SnmpDialect {
+    confirmation: Some(OffConfirmation { column: IF_OPER_STATUS, on: 1 }),
     names: Some(IF_DESCR),
-    listing: Listing::Interfaces,
-    ..Dialect::new("switch with IF-MIB", Codes::new(IF_ADMIN_STATUS, 1, 2), Codes::new(IF_ADMIN_STATUS, 1, 2))
+    listing: ListingStyle::Interfaces,
+    ..SnmpDialect::new(
+        "switch with IF-MIB",
+        CodedColumn::new(IF_ADMIN_STATUS, 1, 2),
+        CodedColumn::new(IF_ADMIN_STATUS, 1, 2),
+    )
 });
 
 /// The index of port fcSLOT/PORT is slot + 21 and port - 1.
-const PORT: &[Arc] = &[Arc::Part(0, 21), Arc::Part(1, -1)];
+const PORT: &[IndexArc] = &[IndexArc::Part(0, 21), IndexArc::Part(1, -1)];
 
-const PORT_ADMIN_STATUS: Column =
+const PORT_ADMIN_STATUS: TableColumn =
     column("fcFxPortPhysAdminStatus", &[1, 3, 6, 1, 2, 1, 75, 1, 2, 2, 1, 1], PORT);
-const PORT_OPER_STATUS: Column =
+const PORT_OPER_STATUS: TableColumn =
     column("fcFxPortPhysOperStatus", &[1, 3, 6, 1, 2, 1, 75, 1, 2, 2, 1, 2], PORT);
 
 /// The devices of `fence_cisco_mds`.
-pub(crate) const CISCO_MDS: Dialects = Dialects::One(&Dialect {
-    confirmation: Some(Confirmation { column: PORT_OPER_STATUS, on: 1 }),
-    notation: Notation::Port,
-    listing: Listing::Ports,
-    ..Dialect::new("Cisco MDS", Codes::new(PORT_ADMIN_STATUS, 1, 2), Codes::new(PORT_ADMIN_STATUS, 1, 2))
+pub(crate) const CISCO_MDS: DialectSet = DialectSet::One(&SnmpDialect {
+    confirmation: Some(OffConfirmation { column: PORT_OPER_STATUS, on: 1 }),
+    notation: IndexNotation::Port,
+    listing: ListingStyle::Ports,
+    ..SnmpDialect::new(
+        "Cisco MDS",
+        CodedColumn::new(PORT_ADMIN_STATUS, 1, 2),
+        CodedColumn::new(PORT_ADMIN_STATUS, 1, 2),
+    )
 });

@@ -7,7 +7,9 @@ use std::sync::Mutex;
 use fencelab_peers::is_campaign;
 
 use super::run::observe;
-use super::table::{Agent, Difference, Evidence, Row, Style, Table, has_word};
+use super::table::{
+    ComparedAgent, ExtraEvidence, KnownDifference, OptionRow, OptionTable, PassingStyle, has_word,
+};
 
 /// Agents mostly wait, so more of them run at once than there are processors.
 const PARALLEL_RUNS: usize = 12;
@@ -18,7 +20,7 @@ const FILTER: &str = "FENCELAB_TEST_OPTIONS";
 
 #[test]
 fn every_option_has_a_row_or_a_reason() {
-    let table = Table::load();
+    let table = OptionTable::load();
     let mut missing = Vec::new();
     for agent in &table.agents {
         let rows = table.rows.iter().filter(|row| agent.runs(row)).map(|row| &row.options);
@@ -50,7 +52,7 @@ fn both_agents_behave_as_the_table_says() {
     if std::env::var_os(ISOLATED).is_none() {
         return repeat_in_own_network();
     }
-    let table = Table::load();
+    let table = OptionTable::load();
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     let cases = cases(&table);
     let count = cases.len();
@@ -91,12 +93,12 @@ fn repeat_in_own_network() {
 }
 
 /// Returns each row for the first agent of each family that runs it, or in a campaign for all agents.
-fn cases(table: &Table) -> Vec<(&Agent, &Row, Style)> {
+fn cases(table: &OptionTable) -> Vec<(&ComparedAgent, &OptionRow, PassingStyle)> {
     let filter = std::env::var(FILTER).ok().map(|filter| {
         let (rows, agents) = filter.split_once(' ').unwrap_or((&filter, ""));
         (rows.replace(',', " "), agents.replace(',', " "))
     });
-    let styles = [Style::Stdin, Style::OldNames, Style::Long, Style::Short];
+    let styles = [PassingStyle::Stdin, PassingStyle::OldNames, PassingStyle::Long, PassingStyle::Short];
     let mut cases = Vec::new();
     for row in &table.rows {
         let mut families = BTreeSet::new();
@@ -118,7 +120,12 @@ fn cases(table: &Table) -> Vec<(&Agent, &Row, Style)> {
 }
 
 /// Returns a description of what is wrong, if anything is.
-fn compare(table: &Table, agent: &Agent, row: &Row, style: Style) -> Option<String> {
+fn compare(
+    table: &OptionTable,
+    agent: &ComparedAgent,
+    row: &OptionRow,
+    style: PassingStyle,
+) -> Option<String> {
     let name = agent.program();
     let ours = observe(table, agent, row, style, &[env!("CARGO_BIN_EXE_fence-agents"), &name]);
     let known = table.difference(agent, row);
@@ -131,10 +138,10 @@ fn compare(table: &Table, agent: &Agent, row: &Row, style: Style) -> Option<Stri
     // The C agents print no result, and the text of a failure is free.
     let output_matters = known.is_none()
         && agent.family != "virt"
-        && !matches!(row.watch, Some(Evidence::Stdout))
+        && !matches!(row.watch, Some(ExtraEvidence::Stdout))
         && !row.expect.starts_with('1');
     let is_right = [&ours.summary, &theirs.summary] == expected.each_ref()
-        && (known.is_some_and(Difference::changes_result) || ours.plugs == theirs.plugs)
+        && (known.is_some_and(KnownDifference::changes_result) || ours.plugs == theirs.plugs)
         && (!output_matters || ours.stdout == theirs.stdout);
     (!is_right).then(|| {
         format!("* {} {}: expected {expected:?}\n  ours {ours}\n  theirs {theirs}", row.name, agent.name)

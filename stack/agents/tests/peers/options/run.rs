@@ -11,11 +11,11 @@ use fencelab_devices::{ConsoleCarrier, Credentials, Device, Fault, Power};
 use fencelab_peers::HANG_LIMIT;
 use fencelab_serve::BoundEndpoint;
 
-use super::command::{self, Options};
-use super::table::{Agent, Evidence, Row, Style, Table};
+use super::command::{self, RunOptions};
+use super::table::{ComparedAgent, ExtraEvidence, OptionRow, OptionTable, PassingStyle};
 
 /// The observed behaviour of an agent in one run.
-pub(super) struct Observation {
+pub(super) struct RunObservation {
     /// The exit code, each change of power, and the row's evidence if it was seen: the form of `expect`.
     pub(super) summary: String,
     /// The plug of each change.
@@ -26,7 +26,7 @@ pub(super) struct Observation {
     pub(super) log: String,
 }
 
-impl fmt::Display for Observation {
+impl fmt::Display for RunObservation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?} {:?} {:?}\n    {}", self.summary, self.plugs, self.stdout, self.log)
     }
@@ -34,12 +34,12 @@ impl fmt::Display for Observation {
 
 /// Runs a row. `program` is the command without options. A tokio runtime must have been entered.
 pub(super) fn observe(
-    table: &Table,
-    agent: &Agent,
-    row: &Row,
-    style: Style,
+    table: &OptionTable,
+    agent: &ComparedAgent,
+    row: &OptionRow,
+    style: PassingStyle,
     program: &[&str],
-) -> Observation {
+) -> RunObservation {
     let mut options = command::options(table, agent, row);
     let served = serve(agent, row, &options);
     let folder = tempfile::tempdir().unwrap();
@@ -90,19 +90,19 @@ pub(super) fn observe(
         }
     });
     summary += match row.watch {
-        Some(Evidence::Stdout) if !output.stdout.is_empty() => " stdout",
-        Some(Evidence::Stderr) if !output.stderr.is_empty() => " stderr",
-        Some(Evidence::File) if file("debug.log").metadata().is_ok_and(|log| log.len() > 0) => " file",
-        Some(Evidence::Waited) if start.elapsed() >= Duration::from_secs(3) => " waited",
+        Some(ExtraEvidence::Stdout) if !output.stdout.is_empty() => " stdout",
+        Some(ExtraEvidence::Stderr) if !output.stderr.is_empty() => " stderr",
+        Some(ExtraEvidence::File) if file("debug.log").metadata().is_ok_and(|log| log.len() > 0) => " file",
+        Some(ExtraEvidence::Waited) if start.elapsed() >= Duration::from_secs(3) => " waited",
         _ => "",
     };
     let mut stdout: Vec<String> = String::from_utf8_lossy(&output.stdout).lines().map(Into::into).collect();
     stdout.sort();
     let log = format!("{arguments:?} {stdin:?}: {}", String::from_utf8_lossy(&output.stderr).trim());
-    Observation { summary, plugs, stdout, log }
+    RunObservation { summary, plugs, stdout, log }
 }
 
-fn serve(agent: &Agent, row: &Row, options: &Options) -> BoundEndpoint {
+fn serve(agent: &ComparedAgent, row: &OptionRow, options: &RunOptions) -> BoundEndpoint {
     let spec = agent.spec();
     let is_ssh = options.get("ssh").is_some_and(|value| value == "1");
     let carrier = if is_ssh { ConsoleCarrier::Ssh } else { ConsoleCarrier::Telnet };

@@ -8,25 +8,25 @@ use std::time::Duration;
 use fencelab_devices::{DeviceSpec, corpus};
 use serde::Deserialize;
 
-use crate::metadata::{NOT_PACKAGED, Parameter, parse, theirs};
+use crate::metadata::{MetadataParameter, NOT_PACKAGED, parse, theirs};
 use crate::support::ours;
 
 /// The contents of `table.toml`.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Table {
+pub(super) struct OptionTable {
     /// The options that every run of a protocol family starts from.
     pub(super) families: BTreeMap<String, String>,
-    pub(super) agents: Vec<Agent>,
-    pub(super) rows: Vec<Row>,
-    pub(super) differences: Vec<Difference>,
+    pub(super) agents: Vec<ComparedAgent>,
+    pub(super) rows: Vec<OptionRow>,
+    pub(super) differences: Vec<KnownDifference>,
     pub(super) not_compared: Vec<NotCompared>,
 }
 
 /// An agent of the table, with its device and the metadata of both implementations.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Agent {
+pub(super) struct ComparedAgent {
     /// The name without `fence_`.
     pub(super) name: String,
     pub(super) family: String,
@@ -37,9 +37,9 @@ pub(super) struct Agent {
     #[serde(default)]
     pub(super) give: String,
     #[serde(skip)]
-    pub(super) ours: BTreeMap<String, Parameter>,
+    pub(super) ours: BTreeMap<String, MetadataParameter>,
     #[serde(skip)]
-    pub(super) theirs: BTreeMap<String, Parameter>,
+    pub(super) theirs: BTreeMap<String, MetadataParameter>,
     #[serde(skip)]
     spec: OnceLock<Arc<DeviceSpec>>,
 }
@@ -47,13 +47,13 @@ pub(super) struct Agent {
 /// One run of both agents. `table.toml` explains the fields.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub(super) struct Row {
+pub(super) struct OptionRow {
     pub(super) name: String,
     pub(super) options: String,
     pub(super) only: String,
     pub(super) each: bool,
     pub(super) give: String,
-    pub(super) style: Option<Style>,
+    pub(super) style: Option<PassingStyle>,
     pub(super) env: BTreeMap<String, String>,
     pub(super) host: Option<String>,
     pub(super) default_port: bool,
@@ -61,13 +61,13 @@ pub(super) struct Row {
     pub(super) fault: Option<String>,
     pub(super) kg: Option<String>,
     pub(super) expect: String,
-    pub(super) watch: Option<Evidence>,
+    pub(super) watch: Option<ExtraEvidence>,
 }
 
 /// The way in which an agent gets its options.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Style {
+pub(super) enum PassingStyle {
     Stdin,
     OldNames,
     Long,
@@ -77,7 +77,7 @@ pub(super) enum Style {
 /// An effect that is observed in addition to the exit code and the plugs.
 #[derive(Clone, Copy, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Evidence {
+pub(super) enum ExtraEvidence {
     /// Standard output has text, which may differ between the agents.
     Stdout,
     Stderr,
@@ -90,7 +90,7 @@ pub(super) enum Evidence {
 /// A known difference. The manual must contain its reason.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Difference {
+pub(super) struct KnownDifference {
     /// The names of rows, or else the beginning of their `expect`. The first entry that applies counts.
     #[serde(default)]
     pub(super) rows: String,
@@ -112,14 +112,14 @@ pub(super) struct NotCompared {
     pub(super) reason: String,
 }
 
-impl Table {
+impl OptionTable {
     pub(super) fn load() -> Self {
         let text =
             std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/peers/options/table.toml"));
         let mut table: Self =
             toml::from_str(&text.unwrap()).unwrap_or_else(|error| panic!("table.toml: {error}"));
         let listed: BTreeSet<String> =
-            table.agents.iter().map(Agent::program).chain([NOT_PACKAGED.into()]).collect();
+            table.agents.iter().map(ComparedAgent::program).chain([NOT_PACKAGED.into()]).collect();
         assert_eq!(listed, fencelab_agents::names().iter().map(|agent| agent.name.to_owned()).collect());
         for agent in &mut table.agents {
             agent.ours = parse(&ours(&agent.program())).0;
@@ -128,8 +128,8 @@ impl Table {
         table
     }
 
-    pub(super) fn difference(&self, agent: &Agent, row: &Row) -> Option<&Difference> {
-        let applies = |known: &Difference| {
+    pub(super) fn difference(&self, agent: &ComparedAgent, row: &OptionRow) -> Option<&KnownDifference> {
+        let applies = |known: &KnownDifference| {
             has_word(&known.rows, &row.name)
                 || known.expect.as_ref().is_some_and(|start| row.expect.starts_with(start))
         };
@@ -137,19 +137,19 @@ impl Table {
     }
 }
 
-impl Difference {
+impl KnownDifference {
     pub(super) fn changes_result(&self) -> bool {
         self.ours.is_some() || self.theirs.is_some()
     }
 
     /// Returns what our agent and the original are expected to do in a row.
-    pub(super) fn expected(&self, row: &Row) -> [String; 2] {
+    pub(super) fn expected(&self, row: &OptionRow) -> [String; 2] {
         let start = self.expect.as_ref().unwrap_or(&row.expect);
         [&self.ours, &self.theirs].map(|own| row.expect.replacen(start, own.as_ref().unwrap_or(start), 1))
     }
 }
 
-impl Agent {
+impl ComparedAgent {
     pub(super) fn program(&self) -> String {
         format!("fence_{}", self.name)
     }
@@ -174,12 +174,12 @@ impl Agent {
     }
 
     /// Returns the name and the description of an option in ClusterLabs' agent, which may only know its deprecated name.
-    pub(super) fn original(&self, name: &str) -> Option<(&String, &Parameter)> {
+    pub(super) fn original(&self, name: &str) -> Option<(&String, &MetadataParameter)> {
         self.theirs.get_key_value(name).or_else(|| self.theirs.get_key_value(self.old_name(name)?))
     }
 
     /// Returns whether ClusterLabs' agent has all options of a row. If not, only ours is run.
-    pub(super) fn is_comparable(&self, row: &Row) -> bool {
+    pub(super) fn is_comparable(&self, row: &OptionRow) -> bool {
         row.options.split_whitespace().all(|name| self.original(name).is_some())
     }
 
@@ -195,7 +195,7 @@ impl Agent {
         Arc::clone(self.spec.get_or_init(load))
     }
 
-    pub(super) fn runs(&self, row: &Row) -> bool {
+    pub(super) fn runs(&self, row: &OptionRow) -> bool {
         let options = self.options();
         self.is_among(&row.only)
             && row.options.split_whitespace().all(|name| options.contains(name))
