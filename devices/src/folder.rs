@@ -5,7 +5,7 @@ mod search;
 use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};
 
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_transcript::{self as transcript, Transcript};
 
 pub use search::Corpus;
@@ -42,7 +42,7 @@ impl DeviceFolder {
     pub fn read(&self, name: &str) -> io::Result<Vec<u8>> {
         match &self.place {
             FolderStorage::Nowhere => Err(io::ErrorKind::NotFound.into()),
-            FolderStorage::Directory => Whole::Recording.read(&self.path.join(name)),
+            FolderStorage::Directory => InputKind::Recording.read(&self.path.join(name)),
             FolderStorage::Archive(archive) => archive.read(&self.path.join(name)),
         }
     }

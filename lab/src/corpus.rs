@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::corpus::Corpus;
 use fencelab_recorder::import::{ImportKind, recognise};
@@ -106,7 +106,7 @@ fn advice_for_file(name: &str) -> Option<String> {
         let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
         return Some(format!("name the folder of `{name}`: {}", quoted(&folder.display().to_string())));
     }
-    let bytes = match Whole::Recording.read(path) {
+    let bytes = match InputKind::Recording.read(path) {
         Ok(bytes) => bytes,
         Err(error) => return Some(format!("`{name}` is no device, and cannot be read: {error}")),
     };

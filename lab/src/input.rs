@@ -5,7 +5,7 @@ use std::io::{self, BufRead};
 use std::path::Path;
 
 use fencelab_base::encoding;
-use fencelab_base::input::packed;
+use fencelab_base::input::packed_file_error;
 use fencelab_recorder::memory::MemoryBudget;
 use fencelab_transcript::{Reader, Transcript};
 
@@ -18,11 +18,12 @@ pub(crate) fn unreadable(path: &Path, reason: impl std::fmt::Display) -> VerbErr
 
 /// Returns the text of a file in UTF-8.
 pub(crate) fn text(path: &Path) -> Result<Box<dyn BufRead>, VerbError> {
-    let text =
-        File::open(path).and_then(encoding::read).and_then(|mut text| match packed(text.fill_buf()?) {
+    let text = File::open(path).and_then(encoding::read).and_then(|mut text| {
+        match packed_file_error(text.fill_buf()?) {
             Some(reason) => Err(io::Error::other(reason)),
             None => Ok(text),
-        });
+        }
+    });
     text.map_err(|error| unreadable(path, error))
 }
 

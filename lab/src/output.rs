@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::anyhow;
 use clap::Args;
 use fencelab_base::atomic;
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_serve::authority_certificate;
 use fencelab_transcript::Error;
 
@@ -113,7 +113,7 @@ impl OutputArgs {
 }
 
 /// Reads a file that the user named, up to the size limit for its kind.
-pub(crate) fn read(path: &Path, kind: Whole) -> Result<Vec<u8>, VerbError> {
+pub(crate) fn read(path: &Path, kind: InputKind) -> Result<Vec<u8>, VerbError> {
     kind.read(path)
         .map_err(|error| anyhow!("cannot read {}: {error}", path.display()))
         .or_exit(ExitKind::Input)

@@ -3,7 +3,7 @@
 use std::io::BufRead;
 use std::path::Path;
 
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 
 use crate::joined::LineJoiner;
 use crate::scan::{Leak, Scan, Secret};
@@ -32,7 +32,7 @@ impl Transcript {
     /// # Errors
     /// The file cannot be read, or a line violates the format.
     pub fn load(path: &Path) -> Result<Self, Error> {
-        Whole::Transcript.check(path).map_err(|source| Error::Io {
+        InputKind::Transcript.check(path).map_err(|source| Error::Io {
             doing: "read",
             path: path.into(),
             source,

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use fencelab_base::encoding;
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_base::position::TextPosition;
 use fencelab_devices::spec::PlantSpec;
 use serde::Deserialize;
@@ -13,7 +13,7 @@ use crate::Error;
 
 /// Reads a text in whatever encoding it was saved.
 pub(crate) fn read(path: &Path) -> Result<String, Error> {
-    let bytes = Whole::Settings
+    let bytes = InputKind::Settings
         .read(path)
         .map_err(|error| Error::Input(format!("cannot read {}: {error}", path.display())))?;
     Ok(encoding::decode_with_unix_lines(&bytes))

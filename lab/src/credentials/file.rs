@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use fencelab_base::encoding::{Decoded, decode};
-use fencelab_base::input::Whole;
+use fencelab_base::encoding::{DecodedText, decode};
+use fencelab_base::input::InputKind;
 
 use crate::exit::{ExitKind, VerbError};
 use crate::output;
@@ -43,7 +43,7 @@ pub(crate) fn read(path: &Path, shape: &LoginFileFormat) -> Result<Vec<LoginEntr
     let hint = shape.hint;
     let wrong =
         |line: usize, what: &str| VerbError::new(ExitKind::Input, format!("{name}:{line}:1: {what}; {hint}"));
-    let Decoded { text, is_guessed } = decode(&output::read(path, Whole::Settings)?);
+    let DecodedText { text, is_guessed } = decode(&output::read(path, InputKind::Settings)?);
     if is_guessed {
         eprintln!("fencelab: {name} is not UTF-8; it is read as Latin-1 (Windows-1252)");
     }

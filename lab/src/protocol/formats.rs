@@ -15,7 +15,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_recorder::import::fabric::FabricProtocol;
 use fencelab_recorder::import::{self, ImportKind, console, walk};
 use fencelab_recorder::link::{RecordedProtocol, console as link};
@@ -227,7 +227,7 @@ fn kind(args: &ImportSourceArgs) -> Result<ImportKind, VerbError> {
     if read.is_ok() && import::recognise(&start) == Ok(ImportKind::Capture) {
         return Ok(ImportKind::Capture);
     }
-    let bytes = output::read(&args.file, Whole::Recording)?;
+    let bytes = output::read(&args.file, InputKind::Recording)?;
     import::recognise(&bytes)
         .map_err(|reason| VerbError::new(ExitKind::Input, format!("{}:1:1: {reason}", args.file.display())))
 }

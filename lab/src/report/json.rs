@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, anyhow, ensure};
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_suites::{Finding, Report, Suite, Verdict};
 use serde::{Deserialize, Serialize};
 
@@ -107,7 +107,7 @@ pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
 
 /// Reads a JSON report from a file.
 pub(crate) fn load(path: &Path) -> Result<RunOutcome, VerbError> {
-    parse(&output::read(path, Whole::Report)?, &path.display().to_string()).or_exit(ExitKind::Input)
+    parse(&output::read(path, InputKind::Report)?, &path.display().to_string()).or_exit(ExitKind::Input)
 }
 
 /// Parses a JSON report. `name` is the name of its file, for errors.

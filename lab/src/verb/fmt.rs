@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use fencelab_base::encoding::to_utf8;
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_transcript::fmt::canonical;
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Saver, Writer};
@@ -52,7 +52,7 @@ pub(crate) fn run(args: FmtArgs) -> Result<ExitKind, VerbError> {
 fn is_canonical(path: &Path) -> Result<bool, VerbError> {
     if !path.is_file() {
         // A pipe can be read only once.
-        let bytes = output::read(path, Whole::Transcript)?;
+        let bytes = output::read(path, InputKind::Transcript)?;
         let text = canonical(&path.display().to_string(), &String::from_utf8_lossy(&to_utf8(&bytes)));
         return Ok(text.or_exit(ExitKind::Input)?.as_bytes() == bytes);
     }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use fencelab_base::encoding::to_utf8;
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_devices::DeviceSpec;
 use fencelab_transcript::lint::{self, Rules, Severity};
 use fencelab_transcript::redact::is_secret_field;
@@ -72,7 +72,7 @@ fn environment_secrets() -> Scan {
 fn open(path: &Path) -> Result<(Vec<u8>, Box<dyn BufRead>), VerbError> {
     if !path.is_file() {
         // A pipe can be read only once, and it may be endless.
-        let bytes = output::read(path, Whole::Transcript)?;
+        let bytes = output::read(path, InputKind::Transcript)?;
         return Ok((
             bytes.iter().take(4).copied().collect(),
             Box::new(Cursor::new(to_utf8(&bytes).into_owned())),

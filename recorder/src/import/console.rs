@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use fencelab_base::encoding::{to_utf8, with_line_feeds};
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::turns::Prompts;
 use fencelab_transcript::{DeviceIdentity, Transcript};
@@ -183,7 +183,7 @@ fn first_warning(warnings: &[String]) -> String {
 pub fn import_file(files: &RecordingPaths, options: &ConsoleOptions) -> Result<ConsoleImport, ImportError> {
     let read = |path: &PathBuf| {
         let name = path.display().to_string();
-        match Whole::Recording.read(path) {
+        match InputKind::Recording.read(path) {
             Ok(bytes) => Ok((name, bytes)),
             Err(source) => Err(ImportError::Read { file: name, source }),
         }

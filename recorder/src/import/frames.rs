@@ -12,7 +12,7 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use bytes::CountingReader;
-use fencelab_base::input::packed;
+use fencelab_base::input::packed_file_error;
 
 /// One captured packet.
 pub(super) struct CapturedPacket<'a> {
@@ -34,7 +34,7 @@ const PACKET_BYTES_MAX: u32 = 1 << 20;
 /// Describes what a file that is not a capture seems to be.
 pub(super) fn describe_other_format(bytes: &[u8]) -> Option<&'static str> {
     let is_transcript = bytes.starts_with(b"{\"");
-    packed(bytes).or(is_transcript.then_some("it looks like a transcript already"))
+    packed_file_error(bytes).or(is_transcript.then_some("it looks like a transcript already"))
 }
 
 /// Hands each packet to `each` in order, until it returns a break. A damaged or truncated file yields the

@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use fencelab_base::encoding::to_utf8;
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::Secret;
 use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, Map, Mark, Side, Transcript};
@@ -142,7 +142,7 @@ pub fn objects(transcript: &Transcript) -> usize {
 pub fn import_file(path: &Path, options: &WalkImportOptions) -> Result<WalkImport, ImportError> {
     let name = path.display().to_string();
     let bytes =
-        Whole::Recording.read(path).map_err(|source| ImportError::Read { file: name.clone(), source })?;
+        InputKind::Recording.read(path).map_err(|source| ImportError::Read { file: name.clone(), source })?;
     let short = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     import_named(&name, &short, &bytes, options)
 }

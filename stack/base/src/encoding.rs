@@ -12,7 +12,7 @@ use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 /// because they may be the output of a device.
 #[must_use]
 pub fn to_utf8(bytes: &[u8]) -> Cow<'_, [u8]> {
-    let (encoding, mark) = of(bytes);
+    let (encoding, mark) = detect(bytes);
     let rest = bytes.get(mark..).unwrap_or_default();
     if encoding == UTF_8 {
         return Cow::Borrowed(rest);
@@ -36,8 +36,8 @@ pub fn with_line_feeds(text: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
 /// The file cannot be read.
 pub fn read(mut file: impl Read + 'static) -> io::Result<Box<dyn BufRead>> {
     let mut bytes = Vec::new();
-    file.by_ref().take(TOLD_BY).read_to_end(&mut bytes)?;
-    let (encoding, mark) = of(&bytes);
+    file.by_ref().take(DETECTION_BYTES).read_to_end(&mut bytes)?;
+    let (encoding, mark) = detect(&bytes);
     if encoding == UTF_8 {
         bytes.drain(..mark);
         return Ok(Box::new(BufReader::new(Cursor::new(bytes).chain(file))));
@@ -47,22 +47,22 @@ pub fn read(mut file: impl Read + 'static) -> io::Result<Box<dyn BufRead>> {
 }
 
 /// The number of bytes at the start of a file from which its encoding is detected.
-const TOLD_BY: u64 = 4;
+const DETECTION_BYTES: u64 = 4;
 
 /// Returns the encoding of a file, and the length of its byte-order mark.
-fn of(bytes: &[u8]) -> (&'static Encoding, usize) {
+fn detect(bytes: &[u8]) -> (&'static Encoding, usize) {
     // Telnet commands can look like the mark of UTF-16, but in real UTF-16 the first character has a zero
     // byte.
     Encoding::for_bom(bytes)
         .filter(|(encoding, _)| {
             *encoding == UTF_8 || matches!(bytes, [_, _] | [_, _, 0, ..] | [_, _, _, 0, ..])
         })
-        .unwrap_or_else(|| (without_mark(bytes), 0))
+        .unwrap_or_else(|| (detect_without_mark(bytes), 0))
 }
 
 /// The decoded text of a file that a person wrote.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Decoded {
+pub struct DecodedText {
     /// The text.
     pub text: String,
     /// Whether its encoding was guessed: it is not UTF-8, and was read as Windows-1252, which contains Latin-1.
@@ -71,12 +71,12 @@ pub struct Decoded {
 
 /// Decodes a text that a person wrote, whatever editor saved it.
 #[must_use]
-pub fn decode(bytes: &[u8]) -> Decoded {
+pub fn decode(bytes: &[u8]) -> DecodedText {
     match String::from_utf8(with_line_feeds(to_utf8(bytes)).into_owned()) {
-        Ok(text) => Decoded { text, is_guessed: false },
+        Ok(text) => DecodedText { text, is_guessed: false },
         Err(error) => {
             let (text, _) = WINDOWS_1252.decode_without_bom_handling(error.as_bytes());
-            Decoded { text: text.into_owned(), is_guessed: true }
+            DecodedText { text: text.into_owned(), is_guessed: true }
         }
     }
 }
@@ -89,7 +89,7 @@ pub fn decode_with_unix_lines(bytes: &[u8]) -> String {
 
 /// Detects UTF-16 that has no mark. This works because every file that we read starts with two ASCII
 /// characters.
-fn without_mark(bytes: &[u8]) -> &'static Encoding {
+fn detect_without_mark(bytes: &[u8]) -> &'static Encoding {
     match bytes {
         [a, 0, b, 0, ..] if a.is_ascii_graphic() && b.is_ascii_graphic() => UTF_16LE,
         [0, a, 0, b, ..] if a.is_ascii_graphic() && b.is_ascii_graphic() => UTF_16BE,
@@ -123,14 +123,14 @@ mod tests {
             assert_eq!(to_utf8(&bytes), text.as_bytes(), "{}", bytes.escape_ascii());
             let all: io::Result<Vec<u8>> = read(Cursor::new(bytes.clone())).unwrap().bytes().collect();
             assert_eq!(all.unwrap(), text.as_bytes(), "{}", bytes.escape_ascii());
-            assert_eq!(decode(&bytes), Decoded { text: text.into(), is_guessed: false });
+            assert_eq!(decode(&bytes), DecodedText { text: text.into(), is_guessed: false });
         }
         assert_eq!(
             decode(b"user=a\rpassword=b\r").text.lines().collect::<Vec<_>>(),
             ["user=a", "password=b"]
         );
         let latin = b"user=j\xf6rg\n";
-        assert_eq!(decode(latin), Decoded { text: text.into(), is_guessed: true });
+        assert_eq!(decode(latin), DecodedText { text: text.into(), is_guessed: true });
         assert_eq!(to_utf8(latin), &latin[..], "a device may have said these bytes");
         let telnet = &b"\xff\xfe\x01\xff\xfb\x03"[..];
         assert_eq!((to_utf8(b"\r\0\r\0"), to_utf8(telnet)), (b"\r\0\r\0"[..].into(), telnet.into()));

@@ -10,7 +10,7 @@ pub const LINE_BYTES_MAX: u64 = 16 << 20;
 
 /// A kind of file that is read whole. Each kind has its own size limit.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Whole {
+pub enum InputKind {
     /// A transcript.
     Transcript,
     /// A recording that is made into a transcript: a walk, or a session at a console with its timing and input.
@@ -21,7 +21,7 @@ pub enum Whole {
     Settings,
 }
 
-impl Whole {
+impl InputKind {
     /// Returns the largest allowed size in bytes. `docs/limits.md` has the table.
     #[must_use]
     pub const fn limit(self) -> u64 {
@@ -44,7 +44,8 @@ impl Whole {
         }
         let mut start = Vec::new();
         file.take(4).read_to_end(&mut start)?;
-        packed(&start).map_or(Ok(()), |reason| Err(io::Error::new(io::ErrorKind::InvalidData, reason)))
+        packed_file_error(&start)
+            .map_or(Ok(()), |reason| Err(io::Error::new(io::ErrorKind::InvalidData, reason)))
     }
 
     /// Opens a file and returns it with its length, which is 0 for a pipe.
@@ -64,7 +65,7 @@ impl Whole {
         bytes.try_reserve_exact(usize::try_from(length).unwrap_or(usize::MAX))?;
         let mut file = file.take(LINE_BYTES_MAX + 1);
         file.read_to_end(&mut bytes)?;
-        if let Some(reason) = packed(&bytes) {
+        if let Some(reason) = packed_file_error(&bytes) {
             return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
         }
         if self == Self::Report && file.limit() == 0 && bytes.contains(&0) {
@@ -72,7 +73,7 @@ impl Whole {
         }
         let has_lines = matches!(self, Self::Transcript | Self::Recording);
         if has_lines && file.limit() == 0 && !bytes.contains(&b'\n') {
-            let reason = format!("its first line is longer than {}", size(LINE_BYTES_MAX));
+            let reason = format!("its first line is longer than {}", format_size(LINE_BYTES_MAX));
             return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
         }
         file.set_limit((self.limit() + 1).saturating_sub(bytes.len() as u64));
@@ -87,13 +88,13 @@ impl Whole {
             Self::Report => "a report",
             Self::Settings => "such a file",
         };
-        let reason = format!("it is larger than {}, the limit for {kind}", size(self.limit()));
+        let reason = format!("it is larger than {}, the limit for {kind}", format_size(self.limit()));
         io::Error::new(io::ErrorKind::FileTooLarge, reason)
     }
 }
 
 /// Formats a limit, such as `16 MiB` or `1 GiB`.
-fn size(bytes: u64) -> String {
+fn format_size(bytes: u64) -> String {
     if bytes >= 1 << 30 { format!("{} GiB", bytes >> 30) } else { format!("{} MiB", bytes >> 20) }
 }
 
@@ -107,7 +108,7 @@ const PACKED: [(&[u8], &str); 4] = [
 
 /// Returns the message for a file that starts with these bytes, if it is compressed.
 #[must_use]
-pub fn packed(bytes: &[u8]) -> Option<&'static str> {
+pub fn packed_file_error(bytes: &[u8]) -> Option<&'static str> {
     PACKED.iter().find(|(magic, _)| bytes.starts_with(magic)).map(|(_, reason)| *reason)
 }
 
@@ -118,10 +119,10 @@ mod tests {
     #[test]
     fn an_endless_file_is_refused() {
         for (kind, reason) in [
-            (Whole::Transcript, "its first line is longer than 16 MiB"),
-            (Whole::Recording, "its first line is longer than 16 MiB"),
-            (Whole::Report, "it is no text"),
-            (Whole::Settings, "it is larger than 1 MiB, the limit for such a file"),
+            (InputKind::Transcript, "its first line is longer than 16 MiB"),
+            (InputKind::Recording, "its first line is longer than 16 MiB"),
+            (InputKind::Report, "it is no text"),
+            (InputKind::Settings, "it is larger than 1 MiB, the limit for such a file"),
         ] {
             assert_eq!(kind.read(Path::new("/dev/zero")).unwrap_err().to_string(), reason);
         }
@@ -131,12 +132,12 @@ mod tests {
     fn a_large_file_is_refused_by_its_length() {
         let path = std::env::temp_dir().join(format!("fencelab-whole-{}", std::process::id()));
         // Nothing is written, so the file is sparse.
-        File::create(&path).unwrap().set_len(Whole::Report.limit() + 1).unwrap();
-        let report = Whole::Report.read(&path).unwrap_err().to_string();
-        File::create(&path).unwrap().set_len(Whole::Settings.limit()).unwrap();
-        let whole = Whole::Settings.read(&path).unwrap().len() as u64;
+        File::create(&path).unwrap().set_len(InputKind::Report.limit() + 1).unwrap();
+        let report = InputKind::Report.read(&path).unwrap_err().to_string();
+        File::create(&path).unwrap().set_len(InputKind::Settings.limit()).unwrap();
+        let whole = InputKind::Settings.read(&path).unwrap().len() as u64;
         std::fs::remove_file(&path).unwrap();
         assert_eq!(report, "it is larger than 1 GiB, the limit for a report");
-        assert_eq!(whole, Whole::Settings.limit());
+        assert_eq!(whole, InputKind::Settings.limit());
     }
 }

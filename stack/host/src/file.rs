@@ -32,7 +32,7 @@ pub fn text_of(stream: impl Read) -> anyhow::Result<String> {
     if stream.take((MIB_MAX << 20) + 1).read_to_end(&mut bytes)? as u64 > MIB_MAX << 20 {
         bail!("it is larger than the limit of {MIB_MAX} MiB");
     }
-    if let Some(reason) = input::packed(&bytes) {
+    if let Some(reason) = input::packed_file_error(&bytes) {
         bail!(reason);
     }
     Ok(encoding::decode_with_unix_lines(&bytes))

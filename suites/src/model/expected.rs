@@ -24,7 +24,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_base::position::TextPosition;
 use serde::{Deserialize, Serialize};
 
@@ -118,7 +118,7 @@ impl Expected {
     /// # Errors
     /// The file cannot be read, or its content is invalid.
     pub fn load(file: &Path) -> Result<Self, ExpectedError> {
-        let bytes = Whole::Settings
+        let bytes = InputKind::Settings
             .read(file)
             .map_err(|error| ExpectedError::Unreadable { file: file.to_owned(), error })?;
         Self::parse(file, &fencelab_base::encoding::decode(&bytes).text)

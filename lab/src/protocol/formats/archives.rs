@@ -1,6 +1,6 @@
 //! Imports HTTP archives (HAR).
 
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_recorder::import::har;
 
 use super::{ImportSourceArgs, LoadedTranscript, consoles, warn};
@@ -10,7 +10,7 @@ use crate::output;
 /// Returns a transcript for each server in the archive.
 pub(super) fn import(args: &ImportSourceArgs) -> Result<Vec<LoadedTranscript>, VerbError> {
     let options = consoles::options(args, None)?;
-    let bytes = output::read(&args.file, Whole::Recording)?;
+    let bytes = output::read(&args.file, InputKind::Recording)?;
     let imported = har::import(&args.file.display().to_string(), &bytes, &options)
         .map_err(|words| VerbError::new(ExitKind::Input, words))?;
     warn(&imported.warnings);

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_devices::DeviceSpec;
 use fencelab_suites::{Action, Agent, AgentChoice, Caller, Stop, Subject, agents_for, stopwatch};
 use rand_chacha::ChaCha8Rng;
@@ -98,7 +98,7 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
 
 fn read_baseline(path: &Path, action: Action) -> Result<TimingFile, VerbError> {
     let wrong = |what: String| VerbError::new(ExitKind::Input, format!("{}: {what}", path.display()));
-    let sheet: TimingFile = serde_json::from_slice(&output::read(path, Whole::Report)?)
+    let sheet: TimingFile = serde_json::from_slice(&output::read(path, InputKind::Report)?)
         .map_err(|error| wrong(format!("this is not a file of `fencelab bench agent --json`: {error}")))?;
     if !sheet.format.starts_with("1.") {
         return Err(wrong(format!("it has format {}, and this fencelab reads 1.x", sheet.format)));

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use clap::{Args, Parser, ValueEnum};
-use fencelab_base::input::Whole;
+use fencelab_base::input::InputKind;
 use fencelab_fabric::bench::{self, Comparison, Parts, Plan, Report, Settings, Tested};
 use fencelab_fabric::load::Offer;
 use fencelab_fabric::transport::{Error, Kind, Waiting};
@@ -431,7 +431,7 @@ fn program(path: &Path) -> Result<PathBuf, VerbError> {
 
 /// Reads an earlier report.
 fn load(path: &Path) -> Result<Report, VerbError> {
-    let bytes = output::read(path, Whole::Report)?;
+    let bytes = output::read(path, InputKind::Report)?;
     serde_json::from_slice(&bytes).map_err(|error| {
         let words = format!(
             "{}:{}:{}: this is no JSON report of `bench fabric`: {error}",
