@@ -2,14 +2,14 @@
 
 use std::io::IsTerminal;
 
-use fencelab_blackbox::Flight;
+use fencelab_blackbox::FlightRecorder;
 use tracing_subscriber::prelude::*;
 
 use crate::cli::Verb;
 
 /// Starts logging to standard error, as FENCELAB_LOG asks; by default only warnings and errors. Verbs that
 /// serve also get a flight recorder.
-pub(crate) fn start(verb: &Verb) -> Option<Flight> {
+pub(crate) fn start(verb: &Verb) -> Option<FlightRecorder> {
     let name = match verb {
         Verb::Emulate(_) => Some("emulate"),
         Verb::Record(_) => Some("record"),
@@ -17,7 +17,7 @@ pub(crate) fn start(verb: &Verb) -> Option<Flight> {
         Verb::Test(_) => std::env::var_os(fencelab_blackbox::VARIABLE).map(|_| "test"),
         _ => None,
     };
-    let (flight, recorder) = name.and_then(|name| Flight::start(name, 1 << 20)).unzip();
+    let (flight, recorder) = name.and_then(|name| FlightRecorder::start(name, 1 << 20)).unzip();
     let filter = tracing_subscriber::EnvFilter::try_from_env("FENCELAB_LOG")
         .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new("warn"));
     let colours =

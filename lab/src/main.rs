@@ -51,7 +51,7 @@ fn main() -> ExitCode {
             flight
                 .filter(|_| exit == exit::ExitKind::Success)
                 .into_iter()
-                .for_each(fencelab_blackbox::Flight::discard);
+                .for_each(fencelab_blackbox::FlightRecorder::discard);
             exit.into()
         }
         Err(failure) => {

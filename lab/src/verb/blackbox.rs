@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::{Duration, UNIX_EPOCH};
 
 use clap::Args;
-use fencelab_blackbox::{PRIORITIES, Record};
+use fencelab_blackbox::{BlackboxRecord, PRIORITIES};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
@@ -65,7 +65,7 @@ pub(crate) fn run(args: &BlackboxArgs) -> Result<ExitKind, VerbError> {
         let dump = fencelab_blackbox::read(file).unwrap_or_else(|error| {
             print_notice(format!("{}: {error}", file.display()));
             exit = ExitKind::Input;
-            fencelab_blackbox::Dump::default()
+            fencelab_blackbox::BlackboxDump::default()
         });
         if dump.damaged > 0 {
             print_notice(format!(
@@ -85,7 +85,7 @@ pub(crate) fn run(args: &BlackboxArgs) -> Result<ExitKind, VerbError> {
     });
     let mut out = output::stdout();
     let zone = TimeZone::system();
-    let printed = records.into_iter().try_for_each(|(file, Record { at, priority, function, line, tags, message })| {
+    let printed = records.into_iter().try_for_each(|(file, BlackboxRecord { at, priority, function, line, tags, message })| {
         let at = Timestamp::try_from(UNIX_EPOCH + at).unwrap_or_default();
         let priority = PRIORITIES[priority];
         let file = file.to_string();

@@ -8,7 +8,7 @@ use std::time::UNIX_EPOCH;
 
 use nix::unistd::geteuid;
 
-use crate::Recorder;
+use crate::RecorderLayer;
 
 /// The variable that names another folder for rings, or turns them `off`.
 pub const VARIABLE: &str = "FENCELAB_BLACKBOX";
@@ -24,18 +24,18 @@ pub fn folder() -> Option<PathBuf> {
     }
 }
 
-/// The flight recorder of this process. Its file stays unless [`Flight::discard`] is called.
-pub struct Flight {
+/// The flight recorder of this process. Its file stays unless [`FlightRecorder::discard`] is called.
+pub struct FlightRecorder {
     path: PathBuf,
     /// Its lock shows that the process is alive.
     _file: File,
 }
 
-impl Flight {
+impl FlightRecorder {
     /// Creates a ring of about `size` bytes, and records panics in it. If that fails, the program has to run
     /// without it.
     #[must_use]
-    pub fn start(program: &str, size: usize) -> Option<(Self, Recorder)> {
+    pub fn start(program: &str, size: usize) -> Option<(Self, RecorderLayer)> {
         let folder = folder()?;
         let started = Self::create(&folder, program, size);
         if let (Err(error), Some(_)) = (&started, std::env::var_os(VARIABLE)) {
@@ -49,7 +49,7 @@ impl Flight {
         started.ok()
     }
 
-    fn create(folder: &Path, program: &str, size: usize) -> io::Result<(Self, Recorder)> {
+    fn create(folder: &Path, program: &str, size: usize) -> io::Result<(Self, RecorderLayer)> {
         DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
         if fs::symlink_metadata(folder)?.uid() != geteuid().as_raw() {
             return Err(io::Error::other("the folder belongs to another user"));
@@ -60,7 +60,7 @@ impl Flight {
         let file = File::options().read(true).write(true).create_new(true).mode(0o600).open(&path)?;
         let recorder = file
             .lock()
-            .and_then(|()| Recorder::new(&file, size))
+            .and_then(|()| RecorderLayer::new(&file, size))
             .inspect_err(|_| drop(fs::remove_file(&path)))?;
         Ok((Self { path, _file: file }, recorder))
     }

@@ -10,7 +10,7 @@ use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Metadata, Subscriber};
 use tracing_subscriber::layer::{Context, Layer};
 
-use crate::ring::Ring;
+use crate::ring::RingBuffer;
 
 /// qb-blackbox stops at a message of more than 512 bytes, whether stored or formatted.
 const MESSAGE_MAX: usize = 480;
@@ -24,7 +24,7 @@ const FIELDS_MAX: usize = 21;
 
 /// The type in which a field is stored. Each is an index of [`CONVERSIONS`].
 #[derive(Clone, Copy)]
-enum Kind {
+enum FieldType {
     Text = 1,
     Signed,
     Unsigned,
@@ -34,19 +34,19 @@ enum Kind {
 const CONVERSIONS: [&str; 5] = ["", "%s", "%lld", "%llu", "%g"];
 
 /// The `tracing` layer that writes each event to the ring.
-pub struct Recorder(Mutex<Ring>);
+pub struct RecorderLayer(Mutex<RingBuffer>);
 
-impl Recorder {
+impl RecorderLayer {
     /// Makes a ring of about `size` bytes in a new file that is open for reading and writing.
     ///
     /// # Errors
     /// There is no room, or the file cannot be mapped.
     pub fn new(file: &File, size: usize) -> std::io::Result<Self> {
-        Ok(Self(Mutex::new(Ring::new(file, size)?)))
+        Ok(Self(Mutex::new(RingBuffer::new(file, size)?)))
     }
 
     fn record(&self, event: &Event<'_>) {
-        thread_local!(static ALL: RefCell<[Draft; DRAFTS]> = RefCell::default());
+        thread_local!(static ALL: RefCell<[RecordDraft; DRAFTS]> = RefCell::default());
         // An event is lost if it comes from the formatting of another one, or while its thread ends.
         let _ = ALL.try_with(|drafts| {
             if let Ok(mut drafts) = drafts.try_borrow_mut() {
@@ -58,7 +58,7 @@ impl Recorder {
     }
 }
 
-impl<S: Subscriber> Layer<S> for Recorder {
+impl<S: Subscriber> Layer<S> for RecorderLayer {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         self.record(event);
     }
@@ -67,7 +67,7 @@ impl<S: Subscriber> Layer<S> for Recorder {
 /// A record that is being built. Its start, up to the end of the format, is reused for the next event from
 /// the same call site.
 #[derive(Default)]
-struct Draft {
+struct RecordDraft {
     record: Vec<u8>,
     /// The address of the metadata, and the kinds, that the start was made for.
     made_for: (usize, u64),
@@ -77,7 +77,7 @@ struct Draft {
     room: usize,
 }
 
-impl Draft {
+impl RecordDraft {
     fn fill(&mut self, event: &Event<'_>) {
         self.record.truncate(self.format.end);
         (self.kinds, self.room) = (0, MESSAGE_MAX);
@@ -126,7 +126,7 @@ impl Draft {
 
     /// Notes a field, and returns whether there is room for it. Fields must come once and in their order.
     #[inline]
-    fn begin(&mut self, field: &Field, kind: Kind) -> bool {
+    fn begin(&mut self, field: &Field, kind: FieldType) -> bool {
         let size = field.name().len() + NUMBER;
         let fits = size <= self.room && field.index() < FIELDS_MAX && self.kinds >> (3 * field.index()) == 0;
         if fits {
@@ -137,21 +137,21 @@ impl Draft {
     }
 
     #[inline]
-    fn number(&mut self, field: &Field, kind: Kind, bytes: [u8; 8]) {
+    fn number(&mut self, field: &Field, kind: FieldType, bytes: [u8; 8]) {
         if self.begin(field, kind) {
             self.record.extend_from_slice(&bytes);
         }
     }
 
     fn text(&mut self, field: &Field, write: impl FnOnce(&mut Self) -> fmt::Result) {
-        if self.begin(field, Kind::Text) {
+        if self.begin(field, FieldType::Text) {
             let _ = write(self);
             self.record.push(0);
         }
     }
 }
 
-impl Write for Draft {
+impl Write for RecordDraft {
     fn write_str(&mut self, text: &str) -> fmt::Result {
         let kept = &text[..text.floor_char_boundary(self.room)];
         self.room -= kept.len();
@@ -160,17 +160,17 @@ impl Write for Draft {
     }
 }
 
-impl Visit for Draft {
+impl Visit for RecordDraft {
     fn record_i64(&mut self, field: &Field, value: i64) {
-        self.number(field, Kind::Signed, value.to_le_bytes());
+        self.number(field, FieldType::Signed, value.to_le_bytes());
     }
 
     fn record_u64(&mut self, field: &Field, value: u64) {
-        self.number(field, Kind::Unsigned, value.to_le_bytes());
+        self.number(field, FieldType::Unsigned, value.to_le_bytes());
     }
 
     fn record_f64(&mut self, field: &Field, value: f64) {
-        self.number(field, Kind::Real, value.to_le_bytes());
+        self.number(field, FieldType::Real, value.to_le_bytes());
     }
 
     fn record_str(&mut self, field: &Field, value: &str) {

@@ -8,9 +8,9 @@ mod printf;
 mod read;
 mod ring;
 
-pub use flight::{Flight, VARIABLE, folder};
-pub use layer::Recorder;
-pub use read::{Dump, PRIORITIES, Record, parse, read};
+pub use flight::{FlightRecorder, VARIABLE, folder};
+pub use layer::RecorderLayer;
+pub use read::{BlackboxDump, BlackboxRecord, PRIORITIES, parse, read};
 
 /// A file of version 2 starts with these words. One of version 1 starts with the header of its ring.
 const VERSION_2: [u32; 5] = [0, 0xccbb_ccbb, 0xbbcc_bbcc, 2, 0];

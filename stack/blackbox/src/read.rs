@@ -14,7 +14,7 @@ const FILE_MAX: u64 = 512 << 20;
 
 /// One event that was read from a flight recorder.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Record {
+pub struct BlackboxRecord {
     /// The time since 1970.
     pub at: Duration,
     /// An index of [`PRIORITIES`].
@@ -31,9 +31,9 @@ pub struct Record {
 
 /// The contents of a flight recorder's file.
 #[derive(Debug, Default)]
-pub struct Dump {
+pub struct BlackboxDump {
     /// The records, oldest first.
-    pub records: Vec<Record>,
+    pub records: Vec<BlackboxRecord>,
     /// The number of bytes that are damaged or missing.
     pub damaged: usize,
 }
@@ -42,7 +42,7 @@ pub struct Dump {
 ///
 /// # Errors
 /// The file cannot be read, or is none of these.
-pub fn read(path: &Path) -> io::Result<Dump> {
+pub fn read(path: &Path) -> io::Result<BlackboxDump> {
     let whole = |path: &Path| {
         let about = std::fs::metadata(path)?;
         if !about.is_file() || about.len() > FILE_MAX {
@@ -71,7 +71,7 @@ fn words<const N: usize>(bytes: &mut &[u8]) -> Option<[u32; N]> {
 
 /// Reads the bytes of a dump. Returns `None` if they have neither a header nor a record.
 #[must_use]
-pub fn parse(mut bytes: &[u8]) -> Option<Dump> {
+pub fn parse(mut bytes: &[u8]) -> Option<BlackboxDump> {
     let first = words(&mut bytes)?;
     let header =
         if first[1] == VERSION_2[1] || first[2] == VERSION_2[2] { words(&mut bytes)? } else { first };
@@ -85,7 +85,7 @@ pub fn parse(mut bytes: &[u8]) -> Option<Dump> {
 }
 
 /// Reads from the read position to the write position. Without them it finds all records, and sorts them by time.
-fn ring(data: &[u8], positions: Option<(u32, u32)>) -> Dump {
+fn ring(data: &[u8], positions: Option<(u32, u32)>) -> BlackboxDump {
     let data = &data[..data.len() & !3];
     let positions = positions
         .map(|(read, write)| (read as usize, write as usize))
@@ -96,7 +96,7 @@ fn ring(data: &[u8], positions: Option<(u32, u32)>) -> Dump {
     // A record may go on at the start of the ring.
     let twice = data.repeat(2);
     let end = at + length;
-    let mut dump = Dump::default();
+    let mut dump = BlackboxDump::default();
     while at < end {
         let mut rest = &twice[at..];
         let chunk = words(&mut rest)
@@ -119,7 +119,7 @@ fn ring(data: &[u8], positions: Option<(u32, u32)>) -> Dump {
 }
 
 /// Version 1 has no nanoseconds. A ring does not say its version, but only one of the two makes the sizes fit.
-fn record(mut bytes: &[u8], has_nanoseconds: bool) -> Option<Record> {
+fn record(mut bytes: &[u8], has_nanoseconds: bool) -> Option<BlackboxRecord> {
     let [line, tags] = words(&mut bytes)?;
     let [priority] = take(&mut bytes)?;
     let [length] = words(&mut bytes)?;
@@ -130,7 +130,7 @@ fn record(mut bytes: &[u8], has_nanoseconds: bool) -> Option<Record> {
     // libqb replaces a long message by a notice, and counts that twice in the size of the record.
     let fits = bytes.len() == length as usize
         || (bytes.len() / 2 == length as usize && bytes.starts_with(b"Log message too long"));
-    (fits && nanoseconds < 1_000_000_000 && seconds < 1 << 36).then(|| Record {
+    (fits && nanoseconds < 1_000_000_000 && seconds < 1 << 36).then(|| BlackboxRecord {
         at: Duration::new(seconds, nanoseconds as u32),
         priority: usize::from(priority).min(PRIORITIES.len() - 1),
         function: String::from_utf8_lossy(function).into_owned(),

@@ -15,7 +15,7 @@ const DATA: usize = 40;
 const PAGE: usize = 1 << 16;
 
 /// A ring buffer of records in a memory-mapped file.
-pub(crate) struct Ring {
+pub(crate) struct RingBuffer {
     map: MmapMut,
     /// The size minus one. The size is a power of two.
     mask: usize,
@@ -24,7 +24,7 @@ pub(crate) struct Ring {
     write: usize,
 }
 
-impl Ring {
+impl RingBuffer {
     pub(crate) fn new(file: &File, size: usize) -> io::Result<Self> {
         let size = size.clamp(PAGE, 1 << 28).next_power_of_two();
         // A write to a sparse file on a full disk would end the program with SIGBUS.

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use fencelab_blackbox::Flight;
+use fencelab_blackbox::FlightRecorder;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::prelude::*;
 
@@ -10,7 +10,7 @@ use crate::terminal::harmless_lines;
 
 /// Runs a daemon with a flight recorder, and logs to standard error what `FENCELAB_LOG` asks for.
 pub fn daemon(name: &str, run: impl FnOnce() -> anyhow::Result<()>) -> ExitCode {
-    let (_flight, recorder) = Flight::start(name, 1 << 20).unzip();
+    let (_flight, recorder) = FlightRecorder::start(name, 1 << 20).unzip();
     let filter = EnvFilter::try_from_env("FENCELAB_LOG").unwrap_or_else(|_| EnvFilter::new("info"));
     let log =
         tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(false).with_target(false);

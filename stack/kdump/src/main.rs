@@ -13,7 +13,7 @@ use std::io::BufRead;
 use std::process::ExitCode;
 
 use clap::Parser;
-use fencelab_blackbox::Flight;
+use fencelab_blackbox::FlightRecorder;
 use tracing_subscriber::prelude::*;
 
 /// Fencing that waits for crash dumps. A link named fence_kdump_send runs `send`, and any other named fence_kdump* runs `agent`.
@@ -50,7 +50,7 @@ fn main() -> ExitCode {
             return ExitCode::from(u8::from(error.use_stderr()));
         }
     };
-    let (flight, recorder) = Flight::start("kdump", 1 << 16).unzip();
+    let (flight, recorder) = FlightRecorder::start("kdump", 1 << 16).unzip();
     tracing_subscriber::registry().with(recorder).init();
     let result = match verb {
         Verb::Agent(options) => agent::run(&options),
@@ -63,6 +63,6 @@ fn main() -> ExitCode {
         eprintln!("fencelab-kdump: {error:#}");
         return ExitCode::FAILURE;
     }
-    flight.into_iter().for_each(Flight::discard);
+    flight.into_iter().for_each(FlightRecorder::discard);
     ExitCode::SUCCESS
 }

@@ -46,7 +46,7 @@ fn time<'a>(line: &'a str, now: &Zoned) -> Option<(Timestamp, &'a str)> {
 }
 
 /// Formats the records of a flight recorder as log lines.
-pub(crate) fn format_blackbox(dump: &fencelab_blackbox::Dump) -> String {
+pub(crate) fn format_blackbox(dump: &fencelab_blackbox::BlackboxDump) -> String {
     let lines = dump.records.iter().map(|record| {
         let at = Timestamp::try_from(UNIX_EPOCH + record.at).unwrap_or_default();
         format!(

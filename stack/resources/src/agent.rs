@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
-use fencelab_blackbox::Flight;
+use fencelab_blackbox::FlightRecorder;
 use fencelab_host::command;
 use tracing_subscriber::prelude::*;
 
@@ -126,15 +126,16 @@ impl Agent {
             print!("{}", self.metadata());
             return 0;
         }
-        let (flight, recorder) = Flight::start(self.name, 1 << 16).unzip();
+        let (flight, recorder) = FlightRecorder::start(self.name, 1 << 16).unzip();
         tracing_subscriber::registry().with(recorder).init();
-        let exit = self.act(action).inspect(|_| flight.into_iter().for_each(Flight::discard)).unwrap_or_else(
-            |(code, error)| {
+        let exit = self
+            .act(action)
+            .inspect(|_| flight.into_iter().for_each(FlightRecorder::discard))
+            .unwrap_or_else(|(code, error)| {
                 tracing::error!("{action}: {error:#}");
                 eprintln!("ocf-exit-reason:{}", fencelab_host::terminal::harmless(&format!("{error:#}")));
                 code
-            },
-        );
+            });
         exit as u8
     }
 

@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use clap::Parser;
 use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, median, peer, snmp};
-use fencelab_blackbox::{Recorder, VARIABLE};
+use fencelab_blackbox::{RecorderLayer, VARIABLE};
 use fencelab_peers::Emulator;
 use tracing_flight_recorder::{FlightRecorder, FlightRecorderLayer};
 use tracing_subscriber::prelude::*;
@@ -51,7 +51,7 @@ fn main() -> Result<()> {
         );
         times[0].push(nanoseconds_per_event(begun));
         times[1].push(measure_layer(FlightRecorderLayer::new(FlightRecorder::new(10_000))));
-        times[2].push(measure_layer(Recorder::new(&tempfile::tempfile_in("/dev/shm")?, 1 << 20)?));
+        times[2].push(measure_layer(RecorderLayer::new(&tempfile::tempfile_in("/dev/shm")?, 1 << 20)?));
     }
     let mut table = ResultTable::new("blackbox", ["what", "costs", "target"]);
     for (name, time) in

@@ -9,7 +9,7 @@ use std::{
 };
 
 use fencelab_agents::{Invocation, Outcome, names, run_streaming};
-use fencelab_blackbox::Flight;
+use fencelab_blackbox::FlightRecorder;
 use fencelab_link::live::LiveWorld;
 use tracing_subscriber::prelude::*;
 
@@ -69,7 +69,7 @@ fn run_agent(program: String, args: Vec<String>) -> ExitCode {
     };
     let env = env::var_os("PCMK_service")
         .map(|value| ("PCMK_service".to_owned(), value.to_string_lossy().into_owned()));
-    let (flight, recorder) = Flight::start("agent", 1 << 16).unzip();
+    let (flight, recorder) = FlightRecorder::start("agent", 1 << 16).unzip();
     // `init` could also take in what libraries write with `log`, and that is not checked for secrets.
     let _ = tracing::subscriber::set_global_default(tracing_subscriber::registry().with(recorder));
     tracing::info!(program, "started");
@@ -80,7 +80,7 @@ fn run_agent(program: String, args: Vec<String>) -> ExitCode {
     let Outcome { exit, stdout, .. } =
         run_streaming(&invocation, &mut world, &mut |line| drop(stderr().write_all(line.as_bytes())));
     let printed = print(&stdout);
-    flight.filter(|_| exit != 1).into_iter().for_each(Flight::discard);
+    flight.filter(|_| exit != 1).into_iter().for_each(FlightRecorder::discard);
     match u8::try_from(exit) {
         // The exit status is the result, and counts even if the output cannot be written.
         Ok(exit) => ExitCode::from(exit),

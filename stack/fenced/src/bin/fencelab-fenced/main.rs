@@ -20,7 +20,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::Parser;
-use fencelab_blackbox::Flight;
+use fencelab_blackbox::FlightRecorder;
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::fmt::writer::BoxMakeWriter;
 use tracing_subscriber::prelude::*;
@@ -87,12 +87,12 @@ fn run(options: &Options) -> Result<()> {
         };
     let level =
         [LevelFilter::INFO, LevelFilter::DEBUG, LevelFilter::TRACE][usize::from(options.verbose.min(2))];
-    let (flight, recorder) = Flight::start("fenced", 2 << 20).unzip();
+    let (flight, recorder) = FlightRecorder::start("fenced", 2 << 20).unzip();
     tracing_subscriber::registry()
         .with(recorder)
         .with(tracing_subscriber::fmt::layer().with_ansi(false).with_writer(writer).with_filter(level))
         .init();
     daemon::run(options).inspect_err(|error| tracing::error!("{error:#}"))?;
-    flight.into_iter().for_each(Flight::discard);
+    flight.into_iter().for_each(FlightRecorder::discard);
     Ok(())
 }
