@@ -1,6 +1,9 @@
 //! Renders the HTML page of `fencelab check`.
 
-use fencelab_check::{Fenceable, Finding, NodeReport, Report, Route, RouteDevice, Severity, Verdict};
+use fencelab_check::{
+    CheckFinding, CheckReport, CheckVerdict, FencingRoute, NodeFenceability, NodeReport, RouteDevice,
+    Severity,
+};
 use maud::{Markup, PreEscaped, html};
 
 use super::page;
@@ -34,11 +37,11 @@ fn severity_class(severity: Severity) -> &'static str {
     }
 }
 
-pub(crate) fn html(source: &str, report: &Report) -> String {
+pub(crate) fn html(source: &str, report: &CheckReport) -> String {
     let verdict = match report.verdict {
-        Verdict::Passed => "good",
-        Verdict::Failed => "bad",
-        Verdict::Unknown => "odd",
+        CheckVerdict::Passed => "good",
+        CheckVerdict::Failed => "bad",
+        CheckVerdict::Unknown => "odd",
     };
     let title = report.cluster.as_ref().map_or("Fencing".to_owned(), |name| format!("Fencing of {name}"));
     let body = html! {
@@ -57,7 +60,7 @@ pub(crate) fn html(source: &str, report: &Report) -> String {
     page::render(&title, body)
 }
 
-fn card(finding: &Finding) -> Markup {
+fn card(finding: &CheckFinding) -> Markup {
     let look = severity_class(finding.severity);
     let fix = &finding.fix;
     html! {
@@ -77,7 +80,7 @@ fn route_height(devices: usize) -> usize {
     HEADING + devices * (DEVICE_HEIGHT + PADDING)
 }
 
-fn drawing(report: &Report) -> Markup {
+fn drawing(report: &CheckReport) -> Markup {
     let routes = report.nodes.iter().map(|node| node.routes.len()).max().unwrap_or(0);
     let longest = report.nodes.iter().filter_map(|node| node.worst_seconds).max().unwrap_or(0).max(1);
     let mut rows = Vec::new();
@@ -117,10 +120,10 @@ fn label(class: &str, y: usize, characters: usize, text: &str) -> Markup {
 
 fn node_box(node: &NodeReport, longest: u64) -> Markup {
     let (look, state) = match node.fenceable {
-        Fenceable::Yes => ("good", "can be fenced"),
-        Fenceable::No => ("bad", "cannot be fenced"),
-        Fenceable::Unknown => ("odd", "unknown"),
-        Fenceable::Guest => ("plain", "guest: its resource is stopped"),
+        NodeFenceability::Yes => ("good", "can be fenced"),
+        NodeFenceability::No => ("bad", "cannot be fenced"),
+        NodeFenceability::Unknown => ("odd", "unknown"),
+        NodeFenceability::Guest => ("plain", "guest: its resource is stopped"),
     };
     let bar = |seconds: u64| (seconds * (NODE_WIDTH as u64 - 20) / longest).max(2);
     html! {
@@ -135,7 +138,7 @@ fn node_box(node: &NodeReport, longest: u64) -> Markup {
     }
 }
 
-fn route_box(report: &Report, node: &NodeReport, route: &Route, position: usize) -> Markup {
+fn route_box(report: &CheckReport, node: &NodeReport, route: &FencingRoute, position: usize) -> Markup {
     let middle = route_height(1) / 2;
     html! {
         path d=(format!("M4 {middle}h{}m-6 -4l6 4l-6 4", ARROW - 8)) {}
@@ -150,8 +153,8 @@ fn route_box(report: &Report, node: &NodeReport, route: &Route, position: usize)
     }
 }
 
-fn device_box(report: &Report, node: &NodeReport, device: &RouteDevice) -> Markup {
-    let is_about = |finding: &&Finding| {
+fn device_box(report: &CheckReport, node: &NodeReport, device: &RouteDevice) -> Markup {
+    let is_about = |finding: &&CheckFinding| {
         finding.devices.contains(&device.id)
             && (finding.nodes.is_empty() || finding.nodes.contains(&node.name))
     };

@@ -4,7 +4,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use fencelab_check::{Input, Verdict};
+use fencelab_check::{CheckInput, CheckVerdict};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::output;
@@ -45,8 +45,9 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
     }
     let source =
         if args.cib == Path::new("-") { "standard input".to_owned() } else { args.cib.display().to_string() };
-    let mut input =
-        Input::open(&args.cib).with_context(|| format!("cannot read {source}")).or_exit(ExitKind::Input)?;
+    let mut input = CheckInput::open(&args.cib)
+        .with_context(|| format!("cannot read {source}"))
+        .or_exit(ExitKind::Input)?;
     if let Some(path) = &args.corosync {
         input.corosync = Some(fencelab_host::file::text(path).or_exit(ExitKind::Input)?);
         input.remarks.retain(|remark| !remark.ends_with("corosync.conf"));
@@ -63,9 +64,9 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitKind, VerbError> {
         args.html.iter().try_for_each(|path| output::to_file(path, page::html(&source, &report).as_bytes()));
     printed.and(json_saved).and(html_saved)?;
     Ok(match report.verdict {
-        Verdict::Passed => ExitKind::Success,
-        Verdict::Failed => ExitKind::Findings,
-        Verdict::Unknown => ExitKind::Untested,
+        CheckVerdict::Passed => ExitKind::Success,
+        CheckVerdict::Failed => ExitKind::Findings,
+        CheckVerdict::Unknown => ExitKind::Untested,
     })
 }
 

@@ -6,18 +6,18 @@ mod common;
 
 use std::process::Command;
 
-use common::{MISTAKES, checked, edited, kinds};
-use fencelab_check::{Fix, Severity};
+use common::{MISTAKES, edit_example, kinds, run_check};
+use fencelab_check::{FixCommands, Severity};
 use fencelab_cib::Element;
 
 /// Fixes the most severe finding until none is left. Returns the number of commands that were run.
-fn repair(edits: &str, commands: fn(&Fix) -> &Vec<String>) -> Result<usize, String> {
+fn repair(edits: &str, commands: fn(&FixCommands) -> &Vec<String>) -> Result<usize, String> {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("cib.xml");
-    std::fs::write(&file, format!("{:#}", edited(edits))).unwrap();
+    std::fs::write(&file, format!("{:#}", edit_example(edits))).unwrap();
     let mut count = 0;
     for round in 10..20 {
-        let report = checked(Element::parse(&std::fs::read_to_string(&file).unwrap()).unwrap(), None);
+        let report = run_check(Element::parse(&std::fs::read_to_string(&file).unwrap()).unwrap(), None);
         let Some(finding) = report.findings.iter().find(|it| it.severity != Severity::Note) else {
             return Ok(count);
         };
@@ -39,11 +39,11 @@ fn repair(edits: &str, commands: fn(&Fix) -> &Vec<String>) -> Result<usize, Stri
             count += 1;
         }
     }
-    let rest = checked(Element::parse(&std::fs::read_to_string(&file).unwrap()).unwrap(), None);
+    let rest = run_check(Element::parse(&std::fs::read_to_string(&file).unwrap()).unwrap(), None);
     Err(format!("{edits}\nleaves {}\n{rest}", kinds(&rest)))
 }
 
-fn repair_all(tool: &str, commands: fn(&Fix) -> &Vec<String>) {
+fn repair_all(tool: &str, commands: fn(&FixCommands) -> &Vec<String>) {
     let wanted = std::env::args().nth(1).unwrap_or_default();
     let mistakes = MISTAKES.iter().filter(|(edits, _)| edits.contains(&wanted));
     let results: Vec<_> = mistakes.map(|(edits, _)| repair(edits, commands)).collect();

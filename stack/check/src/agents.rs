@@ -18,7 +18,7 @@ pub enum MetadataOrigin {
 
 /// The metadata of a fence agent, with its source.
 #[derive(Clone, Debug)]
-pub struct Agent {
+pub struct DescribedAgent {
     /// Its metadata.
     pub metadata: AgentMetadata,
     /// The source of the metadata.
@@ -27,16 +27,16 @@ pub struct Agent {
 
 /// Returns an agent from the built-in table.
 #[must_use]
-pub fn known_agent(name: &str) -> Option<Agent> {
-    AgentMetadata::known(name).map(|metadata| Agent { metadata, origin: MetadataOrigin::BuiltIn })
+pub fn known_agent(name: &str) -> Option<DescribedAgent> {
+    AgentMetadata::known(name).map(|metadata| DescribedAgent { metadata, origin: MetadataOrigin::BuiltIn })
 }
 
 /// Asks the agent on this machine for its metadata. If it is missing or fails, the built-in table is used.
 #[must_use]
-pub fn installed_or_known(name: &str) -> Option<Agent> {
+pub fn installed_or_known(name: &str) -> Option<DescribedAgent> {
     let installed = load::installed_agent(load::AGENT_FOLDER.as_ref(), name).ok().flatten();
     installed
-        .map(|metadata| Agent { metadata, origin: MetadataOrigin::Installed })
+        .map(|metadata| DescribedAgent { metadata, origin: MetadataOrigin::Installed })
         .or_else(|| known_agent(name))
 }
 

@@ -7,13 +7,13 @@ use fencelab_quorum::conf::Section;
 use fencelab_quorum::rules::Rules;
 use jiff::Zoned;
 
-use crate::agents::{Agent, MetadataOrigin};
-use crate::finding::listed;
+use crate::agents::{DescribedAgent, MetadataOrigin};
+use crate::finding::join_with_and;
 use crate::plan::NodePlan;
-use crate::rules::{self, Subject};
-use crate::setup::Setup;
-use crate::simulation::Simulation;
-use crate::{Input, Report, Verdict};
+use crate::rules::{self, RuleContext};
+use crate::setup::ClusterSetup;
+use crate::simulation::FencingSimulator;
+use crate::{CheckInput, CheckReport, CheckVerdict};
 
 /// The limits on the size of a cluster. The work grows with their product.
 const MEMBERS_MAX: usize = 64;
@@ -44,11 +44,11 @@ pub enum CheckError {
 /// # Errors
 /// See [`CheckError`]. A part of the CIB that cannot be evaluated is a finding instead.
 pub fn check(
-    input: Input,
-    find_agent: &dyn Fn(&str) -> Option<Agent>,
+    input: CheckInput,
+    find_agent: &dyn Fn(&str) -> Option<DescribedAgent>,
     now: &Zoned,
-) -> Result<Report, CheckError> {
-    let Input { cib: mut root, corosync, mut remarks } = input;
+) -> Result<CheckReport, CheckError> {
+    let CheckInput { cib: mut root, corosync, mut remarks } = input;
     let file = corosync.as_deref().map(Section::parse).transpose();
     let file = file.map_err(|error| CheckError::Corosync(format!("{error:#}")))?;
     let (quorum, quorum_error) = match file.as_ref().map(Rules::of).transpose() {
@@ -67,10 +67,10 @@ pub fn check(
     if cib.nodes.len() > NODES_MAX || cib.devices.len() > DEVICES_MAX {
         return Err(CheckError::TooLarge);
     }
-    let setup = Setup::new(cib, find_agent);
-    let simulation = Simulation::new(&setup);
+    let setup = ClusterSetup::new(cib, find_agent);
+    let simulation = FencingSimulator::new(&setup);
     let plans: Vec<_> = setup.cib.nodes.iter().map(|node| simulation.plan(node)).collect();
-    let subject = Subject {
+    let subject = RuleContext {
         root: &root,
         setup: &setup,
         simulation: &simulation,
@@ -82,15 +82,15 @@ pub fn check(
     let built_in: Vec<_> =
         setup.agents().filter(|(_, agent)| agent.origin == MetadataOrigin::BuiltIn).collect();
     if !built_in.is_empty() {
-        let names = listed(built_in.iter().map(|(name, _)| name));
+        let names = join_with_and(built_in.iter().map(|(name, _)| name));
         remarks.push(format!("The metadata of {names} is that of fence-agents 4.12.1."));
     }
     if setup.cib.depends_on_time {
         remarks.push(format!("Rules about dates were evaluated for {}.", now.strftime("%F %R %:z")));
     }
-    Ok(Report {
+    Ok(CheckReport {
         cluster: setup.cib.options.values.get("cluster-name").ok().flatten().map(str::to_owned),
-        verdict: Verdict::from_findings(&findings),
+        verdict: CheckVerdict::from_findings(&findings),
         nodes: plans.iter().map(NodePlan::report).collect(),
         findings,
         remarks,

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::fix::{Change, Fix};
+use crate::fix::{ConfigChange, FixCommands};
 
 /// The severity of a finding. The most severe comes first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, Serialize)]
@@ -110,7 +110,7 @@ kinds! {
 /// A mistake or risk in the configuration, with its fix. No text in it holds the value of an option, except
 /// for addresses, plugs, names of nodes, and times.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
-pub struct Finding {
+pub struct CheckFinding {
     /// Its kind.
     pub kind: FindingKind,
     /// The severity of that kind.
@@ -122,14 +122,21 @@ pub struct Finding {
     /// What is wrong, and what follows from it.
     pub reason: String,
     /// How to fix it.
-    pub fix: Fix,
+    pub fix: FixCommands,
 }
 
-impl Finding {
+impl CheckFinding {
     pub(crate) fn new(kind: FindingKind, reason: impl Into<String>) -> Self {
         let nodes = Vec::new();
         let devices = Vec::new();
-        Self { kind, severity: kind.severity(), nodes, devices, reason: reason.into(), fix: Fix::default() }
+        Self {
+            kind,
+            severity: kind.severity(),
+            nodes,
+            devices,
+            reason: reason.into(),
+            fix: FixCommands::default(),
+        }
     }
 
     pub(crate) fn nodes(self, nodes: impl IntoIterator<Item = impl ToString>) -> Self {
@@ -140,13 +147,13 @@ impl Finding {
         Self { devices: devices.into_iter().map(|device| device.to_string()).collect(), ..self }
     }
 
-    pub(crate) fn fixed_by(self, changes: impl IntoIterator<Item = Change>) -> Self {
+    pub(crate) fn fixed_by(self, changes: impl IntoIterator<Item = ConfigChange>) -> Self {
         Self { fix: changes.into_iter().collect(), ..self }
     }
 }
 
 /// Joins words as `a, b and c`.
-pub(crate) fn listed(words: impl IntoIterator<Item = impl ToString>) -> String {
+pub(crate) fn join_with_and(words: impl IntoIterator<Item = impl ToString>) -> String {
     let mut words: Vec<_> = words.into_iter().map(|word| word.to_string()).collect();
     let last = words.pop().unwrap_or_default();
     if words.is_empty() { last } else { format!("{} and {last}", words.join(", ")) }

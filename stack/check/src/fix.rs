@@ -4,7 +4,7 @@ use serde::Serialize;
 
 /// One change to the configuration. Words in capitals are placeholders for what only the administrator knows.
 #[derive(Clone, Debug)]
-pub(crate) enum Change {
+pub(crate) enum ConfigChange {
     /// Sets options of a device. An empty value removes an option.
     Options {
         device: String,
@@ -43,12 +43,12 @@ pub(crate) enum Change {
     Run(&'static str),
 }
 
-impl Change {
+impl ConfigChange {
     pub(crate) fn option(device: &str, name: &str, value: impl ToString) -> Self {
         Self::Options { device: device.to_owned(), values: vec![(name.to_owned(), value.to_string())] }
     }
 
-    fn pcs(&self) -> String {
+    fn pcs_command(&self) -> String {
         match self {
             Self::Options { device, values } => {
                 let values = values.iter().map(|(name, value)| format!("{name}={value}"));
@@ -74,7 +74,7 @@ impl Change {
     }
 
     /// Returns the commands for crmsh, or `None` if it cannot make this change.
-    fn crm(&self) -> Option<Vec<String>> {
+    fn crm_commands(&self) -> Option<Vec<String>> {
         match self {
             Self::Options { device, values } => {
                 let command = |(name, value): &(String, String)| match value.as_str() {
@@ -106,7 +106,7 @@ impl Change {
 }
 
 fn line(command: &str, words: impl IntoIterator<Item = impl AsRef<str>>) -> String {
-    words.into_iter().fold(command.to_owned(), |line, word| format!("{line} {}", quoted(word.as_ref())))
+    words.into_iter().fold(command.to_owned(), |line, word| format!("{line} {}", shell_quote(word.as_ref())))
 }
 
 /// Returns a command for crmsh, or `None` if a word has special characters. crmsh parses its arguments again
@@ -119,7 +119,7 @@ fn is_plain(c: char) -> bool {
     c.is_ascii_alphanumeric() || "_-.,:/=+@%".contains(c)
 }
 
-fn quoted(word: &str) -> String {
+fn shell_quote(word: &str) -> String {
     if !word.is_empty() && word.chars().all(is_plain) {
         word.to_owned()
     } else {
@@ -129,16 +129,17 @@ fn quoted(word: &str) -> String {
 
 /// The commands that fix a finding, for a POSIX shell.
 #[derive(Clone, Debug, Default, Eq, PartialEq, Serialize)]
-pub struct Fix {
+pub struct FixCommands {
     /// The commands for pcs.
     pub pcs: Vec<String>,
     /// The commands for crmsh. There are none if it cannot make one of the changes.
     pub crm: Vec<String>,
 }
 
-impl FromIterator<Change> for Fix {
-    fn from_iter<T: IntoIterator<Item = Change>>(changes: T) -> Self {
-        let (pcs, crm): (_, Vec<_>) = changes.into_iter().map(|change| (change.pcs(), change.crm())).unzip();
+impl FromIterator<ConfigChange> for FixCommands {
+    fn from_iter<T: IntoIterator<Item = ConfigChange>>(changes: T) -> Self {
+        let (pcs, crm): (_, Vec<_>) =
+            changes.into_iter().map(|change| (change.pcs_command(), change.crm_commands())).unzip();
         Self { pcs, crm: crm.into_iter().collect::<Option<Vec<_>>>().unwrap_or_default().concat() }
     }
 }
@@ -163,7 +164,7 @@ mod tests {
             ("a'b", &[]),
             ("$(a)", &[]),
         ] {
-            assert_eq!(Fix::from_iter([Change::option("d", "o", value)]).crm, expected);
+            assert_eq!(FixCommands::from_iter([ConfigChange::option("d", "o", value)]).crm, expected);
         }
     }
 }

@@ -45,7 +45,7 @@ pub enum InputError {
 
 /// The input of a check: the configuration files of a cluster.
 #[derive(Debug)]
-pub struct Input {
+pub struct CheckInput {
     /// The CIB.
     pub cib: Element,
     /// The text of corosync.conf.
@@ -54,7 +54,7 @@ pub struct Input {
     pub remarks: Vec<String>,
 }
 
-impl Input {
+impl CheckInput {
     /// Reads a CIB, or a report as an archive or folder. `-` is standard input.
     ///
     /// # Errors
@@ -76,13 +76,13 @@ impl Input {
     /// # Errors
     /// There is no CIB that can be read.
     pub fn read(stream: impl Read) -> Result<Self, InputError> {
-        let mut stream = unpacked(stream)?.take(ARCHIVE_MAX);
+        let mut stream = decompress(stream)?.take(ARCHIVE_MAX);
         let mut head = Vec::new();
         stream.by_ref().take(512).read_to_end(&mut head)?;
         let is_tar = head.get(257..262) == Some(b"ustar");
         let stream = Cursor::new(head).chain(stream);
         if !is_tar {
-            return Ok(Self { cib: whole_cib(stream)?, corosync: None, remarks: Vec::new() });
+            return Ok(Self { cib: read_whole_cib(stream)?, corosync: None, remarks: Vec::new() });
         }
         let mut files = ReportFiles::default();
         for entry in tar::Archive::new(stream).entries()? {
@@ -97,7 +97,7 @@ impl Input {
     }
 }
 
-fn whole_cib(stream: impl Read) -> Result<Element, InputError> {
+fn read_whole_cib(stream: impl Read) -> Result<Element, InputError> {
     let root = Element::parse(&fencelab_cib::decode_xml(&load::bytes(stream)?)?)?;
     match root.name.as_str() {
         "cib" if root.named("configuration").count() == 1 => Ok(root),
@@ -108,7 +108,7 @@ fn whole_cib(stream: impl Read) -> Result<Element, InputError> {
 }
 
 /// Returns the stream decompressed, if it starts like gzip, bzip2 or xz.
-fn unpacked<'a>(stream: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> {
+fn decompress<'a>(stream: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> {
     let mut stream = BufReader::new(stream);
     Ok(match stream.fill_buf()? {
         [0x1f, 0x8b, ..] => Box::new(flate2::read::MultiGzDecoder::new(stream)),
@@ -165,13 +165,13 @@ impl ReportFiles {
     }
 
     /// Takes the CIB with the highest version, as the cluster would, and the corosync.conf that is nearest to it.
-    fn newest(&self) -> Result<Input, InputError> {
+    fn newest(&self) -> Result<CheckInput, InputError> {
         let named = |name| self.contents.iter().filter(move |(path, _)| path.ends_with(name));
         let version = |cib: &Element| COUNTERS.map(|name| cib.number::<u64>(name));
         let mut newest = None::<(&Path, Element)>;
         let mut errors = Vec::new();
         for (path, bytes) in named(CIB) {
-            match whole_cib(&bytes[..]) {
+            match read_whole_cib(&bytes[..]) {
                 Ok(cib) if newest.as_ref().is_some_and(|(_, other)| version(other) >= version(&cib)) => {}
                 Ok(cib) => newest = Some((path, cib)),
                 Err(error) => errors.push(InputError::InReport { path: path.clone(), error: error.into() }),
@@ -187,7 +187,7 @@ impl ReportFiles {
             remarks.push(format!("Used {}", path.display()));
             file::text_of(&bytes[..]).map_err(io::Error::other)
         });
-        Ok(Input { cib, corosync: corosync.transpose()?, remarks })
+        Ok(CheckInput { cib, corosync: corosync.transpose()?, remarks })
     }
 }
 
@@ -205,7 +205,7 @@ mod tests {
         ("report/n3/cib.xml", "<cib epoch='11'><config"),
     ];
 
-    fn tar_of(files: &[(&str, &str)]) -> Vec<u8> {
+    fn make_tar(files: &[(&str, &str)]) -> Vec<u8> {
         let mut tar = tar::Builder::new(Vec::new());
         for (path, text) in files {
             let mut header = tar::Header::new_gnu();
@@ -215,7 +215,7 @@ mod tests {
         tar.into_inner().unwrap()
     }
 
-    fn bzip2_of(bytes: &[u8]) -> Vec<u8> {
+    fn compress_bzip2(bytes: &[u8]) -> Vec<u8> {
         let mut packed = bzip2::write::BzEncoder::new(Vec::new(), bzip2::Compression::fast());
         packed.write_all(bytes).unwrap();
         packed.finish().unwrap()
@@ -228,7 +228,9 @@ mod tests {
             std::fs::create_dir_all(folder.path().join(path).with_file_name("")).unwrap();
             std::fs::write(folder.path().join(path), text).unwrap();
         }
-        for input in [Input::read(&bzip2_of(&tar_of(&REPORT))[..]), Input::open(folder.path())] {
+        for input in
+            [CheckInput::read(&compress_bzip2(&make_tar(&REPORT))[..]), CheckInput::open(folder.path())]
+        {
             let input = input.unwrap();
             assert_eq!((input.cib.get("epoch"), input.corosync.as_deref()), ("10", Some("new")));
             assert!(input.remarks[0].starts_with("Skipped report/n3/cib.xml"), "{:?}", input.remarks);
@@ -238,15 +240,15 @@ mod tests {
     #[test]
     fn only_a_whole_cib_is_taken() {
         for (bytes, error) in [
-            (bzip2_of(REPORT[0].1.as_bytes()), None),
+            (compress_bzip2(REPORT[0].1.as_bytes()), None),
             (b"<configuration/>".to_vec(), None),
             (b"<resources/>".to_vec(), Some("not a whole CIB")),
             (b"<cib/>".to_vec(), Some("not a whole CIB")),
             (Vec::new(), Some("no XML element")),
-            (tar_of(&REPORT[1..2]), Some("holds no cib.xml")),
-            (tar_of(&REPORT[4..]), Some("report/n3/cib.xml: line 1")),
+            (make_tar(&REPORT[1..2]), Some("holds no cib.xml")),
+            (make_tar(&REPORT[4..]), Some("report/n3/cib.xml: line 1")),
         ] {
-            let found = Input::read(&bytes[..]).err().map(|error| error.to_string());
+            let found = CheckInput::read(&bytes[..]).err().map(|error| error.to_string());
             assert!(error.map_or(found.is_none(), |it| found.as_ref().unwrap().contains(it)), "{found:?}");
         }
     }

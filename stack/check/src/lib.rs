@@ -16,9 +16,11 @@ mod setup;
 mod simulation;
 mod text;
 
-pub use agents::{Agent, MetadataOrigin, installed_or_known, known_agent};
+pub use agents::{DescribedAgent, MetadataOrigin, installed_or_known, known_agent};
 pub use check::{CheckError, check};
-pub use finding::{Finding, FindingKind, Severity};
-pub use fix::Fix;
-pub use input::{Input, InputError};
-pub use report::{AgentCall, Fenceable, NodeReport, Report, Route, RouteDevice, Verdict};
+pub use finding::{CheckFinding, FindingKind, Severity};
+pub use fix::FixCommands;
+pub use input::{CheckInput, InputError};
+pub use report::{
+    AgentCall, CheckReport, CheckVerdict, FencingRoute, NodeFenceability, NodeReport, RouteDevice,
+};

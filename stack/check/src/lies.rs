@@ -2,7 +2,7 @@
 
 /// The condition under which an agent lies.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Condition {
+pub(crate) enum LieCondition {
     /// No option prevents it.
     Always,
     /// It has `method=cycle`.
@@ -14,9 +14,9 @@ pub(crate) enum Condition {
 }
 
 /// A known way in which some agents report a success or a state that is not true.
-pub(crate) struct Lie {
+pub(crate) struct KnownLie {
     agents: &'static str,
-    pub(crate) condition: Condition,
+    pub(crate) condition: LieCondition,
     /// The end of a sentence that begins with the name of the agent.
     pub(crate) effect: &'static str,
     pub(crate) page: &'static str,
@@ -26,91 +26,91 @@ const IPMI: &str = "ipmilan ipmilanplus idrac ilo3 ilo4 ilo5 imm";
 const UNVERIFIED: &str =
     "reports a reboot as done when the order is acknowledged, without checking that the power went off";
 
-const LIES: [Lie; 15] = [
-    Lie { agents: IPMI, condition: Condition::Cycle, effect: UNVERIFIED, page: "cycle-unverified" },
-    Lie { agents: "pve", condition: Condition::Cycle, effect: UNVERIFIED, page: "http" },
-    Lie {
+const LIES: [KnownLie; 15] = [
+    KnownLie { agents: IPMI, condition: LieCondition::Cycle, effect: UNVERIFIED, page: "cycle-unverified" },
+    KnownLie { agents: "pve", condition: LieCondition::Cycle, effect: UNVERIFIED, page: "http" },
+    KnownLie {
         agents: "apc_snmp tripplite_snmp ipdu eaton_snmp",
-        condition: Condition::SeveralPlugs,
+        condition: LieCondition::SeveralPlugs,
         effect: "switches only one outlet if it gets several, and reports success",
         page: "first-of-several",
     },
-    Lie {
+    KnownLie {
         agents: "vmware_soap vmware_rest rhevm",
-        condition: Condition::SeveralPlugs,
+        condition: LieCondition::SeveralPlugs,
         effect: "handles only one machine if it gets several",
         page: "http",
     },
-    Lie {
+    KnownLie {
         agents: "redfish",
-        condition: Condition::NoSystem,
+        condition: LieCondition::NoSystem,
         effect: "asks the last system that the BMC lists, which may be another one, and then reports \"off\" for a server that runs",
         page: "last-of-several-systems",
     },
-    Lie {
+    KnownLie {
         agents: IPMI,
-        condition: Condition::Always,
+        condition: LieCondition::Always,
         effect: "takes an empty answer for \"off\"",
         page: "empty-answer-is-off",
     },
-    Lie {
+    KnownLie {
         agents: "apc_snmp cisco_mds eaton_snmp emerson ifmib lindypdu",
-        condition: Condition::Always,
+        condition: LieCondition::Always,
         effect: "takes every answer but \"on\" for \"off\"",
         page: "not-on-is-off",
     },
-    Lie {
+    KnownLie {
         agents: "cisco_mds emerson intelmodular ipdu",
-        condition: Condition::Always,
+        condition: LieCondition::Always,
         effect: "takes an outlet that does not exist for \"off\"",
         page: "absent-plug",
     },
-    Lie {
+    KnownLie {
         agents: "ipdu apc_snmp",
-        condition: Condition::Always,
+        condition: LieCondition::Always,
         effect: "reads the wrong object on some models, and reports success without switching",
         page: "threshold-for-outlet",
     },
-    Lie {
+    KnownLie {
         agents: "ilo_ssh ilo3_ssh ilo4_ssh ilo5_ssh ilo_mp",
-        condition: Condition::Always,
+        condition: LieCondition::Always,
         effect: "takes an answer that arrives in two pieces for \"off\"",
         page: "answer-in-pieces",
     },
-    Lie {
+    KnownLie {
         agents: "cisco_ucs skalar vmware_rest vmware_soap vmware_vcloud ibmz",
-        condition: Condition::Always,
+        condition: LieCondition::Always,
         effect: "takes a machine that is suspended, degraded or out of reach for \"off\"",
         page: "http",
     },
-    Lie {
+    KnownLie {
         agents: "redfish",
-        condition: Condition::Always,
+        condition: LieCondition::Always,
         effect: "believes a BMC that reports \"off\" for a server that is starting",
         page: "http",
     },
-    Lie {
+    KnownLie {
         agents: "virt xvm",
-        condition: Condition::Always,
+        condition: LieCondition::Always,
         effect: "reports \"off\" for a machine that the host does not know",
         page: "hypervisors",
     },
-    Lie {
+    KnownLie {
         agents: "cyberpower_ssh",
-        condition: Condition::Always,
+        condition: LieCondition::Always,
         effect: "takes outlet 18 for outlet 8",
         page: "consoles",
     },
-    Lie {
+    KnownLie {
         agents: "rhevm",
-        condition: Condition::Always,
+        condition: LieCondition::Always,
         effect: "reports a reboot as done while the machine still waits for its start",
         page: "http",
     },
 ];
 
 /// Returns the known lies of an agent, whose name starts with `fence_`.
-pub(crate) fn of_agent(agent: &str) -> impl Iterator<Item = &'static Lie> {
+pub(crate) fn find_by_agent(agent: &str) -> impl Iterator<Item = &'static KnownLie> {
     let name = agent.strip_prefix("fence_");
     LIES.iter().filter(move |lie| lie.agents.split(' ').any(|known| Some(known) == name))
 }

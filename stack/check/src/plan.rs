@@ -4,14 +4,14 @@ use fencelab_fenced::Action;
 use fencelab_fenced::topology::{Level, Target};
 
 use crate::agents::Hardware;
-use crate::fix::Change;
-use crate::report::{AgentCall, Fenceable, NodeReport, Route, RouteDevice};
-use crate::setup::Candidate;
+use crate::fix::ConfigChange;
+use crate::report::{AgentCall, FencingRoute, NodeFenceability, NodeReport, RouteDevice};
+use crate::setup::DeviceCandidate;
 
 const LEVEL_MAX: u8 = 9;
 
 /// One run of an agent that switches a plug. Unlike the daemon's record, it holds no options.
-pub(crate) struct Order {
+pub(crate) struct PlugOrder {
     pub(crate) device: String,
     pub(crate) runner: String,
     pub(crate) action: Action,
@@ -22,8 +22,8 @@ pub(crate) struct Order {
 
 /// The result of one simulated request to fence a node.
 #[derive(Default)]
-pub(crate) struct Trace {
-    pub(crate) calls: Vec<Order>,
+pub(crate) struct FencingTrace {
+    pub(crate) calls: Vec<PlugOrder>,
     pub(crate) is_fenced: bool,
     pub(crate) seconds: u64,
 }
@@ -31,36 +31,36 @@ pub(crate) struct Trace {
 /// The devices and routes that can fence one node, with the simulated best and worst case.
 pub(crate) struct NodePlan<'a> {
     pub(crate) name: &'a str,
-    pub(crate) candidates: Vec<Candidate<'a>>,
+    pub(crate) candidates: Vec<DeviceCandidate<'a>>,
     pub(crate) levels: Vec<Level>,
     /// The ids of the devices of each level. Without levels, each candidate is a route.
     pub(crate) routes: Vec<Vec<String>>,
-    pub(crate) fenceable: Fenceable,
+    pub(crate) fenceable: NodeFenceability,
     /// The result if all devices work.
-    pub(crate) best: Trace,
+    pub(crate) best: FencingTrace,
     /// The result if every agent runs until its timeout.
-    pub(crate) worst: Trace,
+    pub(crate) worst: FencingTrace,
 }
 
 impl<'a> NodePlan<'a> {
-    pub(crate) fn candidate(&self, id: &str) -> Option<&Candidate<'a>> {
+    pub(crate) fn candidate(&self, id: &str) -> Option<&DeviceCandidate<'a>> {
         self.candidates.iter().find(|candidate| candidate.id() == id)
     }
 
     /// Returns the candidates that are in a route.
-    pub(crate) fn used(&self) -> impl Iterator<Item = &Candidate<'a>> {
+    pub(crate) fn used(&self) -> impl Iterator<Item = &DeviceCandidate<'a>> {
         self.candidates.iter().filter(|it| self.routes.iter().flatten().any(|id| id == it.id()))
     }
 
     /// Returns the candidates that switch the node off while all devices work.
-    pub(crate) fn first_choice(&self) -> impl Iterator<Item = &Candidate<'a>> {
+    pub(crate) fn first_choice(&self) -> impl Iterator<Item = &DeviceCandidate<'a>> {
         self.used().filter(|it| {
             it.hardware != Hardware::CrashWatcher && self.best.calls.iter().any(|call| call.device == it.id())
         })
     }
 
     /// Returns the changes that give the node these levels. Levels for its name override those for a pattern or an attribute.
-    pub(crate) fn set_levels(&self, routes: Vec<Vec<String>>) -> Vec<Change> {
+    pub(crate) fn set_levels(&self, routes: Vec<Vec<String>>) -> Vec<ConfigChange> {
         let mut obsolete: Vec<_> =
             self.levels.iter().filter(|level| matches!(level.key.target, Target::Name(_))).collect();
         // Levels under another spelling of the name would not join those that are kept.
@@ -77,12 +77,12 @@ impl<'a> NodePlan<'a> {
                 index = obsolete.remove(at).key.index;
             } else if index < LEVEL_MAX {
                 index += 1;
-                added.push(Change::AddLevel { index, target: target.clone(), devices });
+                added.push(ConfigChange::AddLevel { index, target: target.clone(), devices });
             }
         }
         let deleted = obsolete
             .iter()
-            .map(|level| Change::DeleteLevel { index: level.key.index, target: target.clone() });
+            .map(|level| ConfigChange::DeleteLevel { index: level.key.index, target: target.clone() });
         deleted.chain(added).collect()
     }
 
@@ -102,7 +102,7 @@ impl<'a> NodePlan<'a> {
                     .collect(),
             }
         };
-        let routes = self.routes.iter().enumerate().map(|(at, ids)| Route {
+        let routes = self.routes.iter().enumerate().map(|(at, ids)| FencingRoute {
             level: self.levels.get(at).map(|level| level.key.index),
             devices: ids.iter().map(device).collect(),
         });

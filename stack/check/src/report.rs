@@ -2,19 +2,19 @@
 
 use serde::Serialize;
 
-use crate::{Finding, Severity};
+use crate::{CheckFinding, Severity};
 
 /// The result of a check. `{}` displays it as text.
 #[derive(Clone, Debug, Serialize)]
-pub struct Report {
+pub struct CheckReport {
     /// The name of the cluster.
     pub cluster: Option<String>,
     /// The conclusion from the findings.
-    pub verdict: Verdict,
+    pub verdict: CheckVerdict,
     /// The routes and times of each node.
     pub nodes: Vec<NodeReport>,
     /// The findings, the most severe first.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<CheckFinding>,
     /// Notes on which files were read, and on what was assumed.
     pub remarks: Vec<String>,
 }
@@ -22,7 +22,7 @@ pub struct Report {
 /// The conclusion of a check.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Verdict {
+pub enum CheckVerdict {
     /// Everything could be evaluated, and no mistake was found.
     Passed,
     /// There is an error or a warning.
@@ -31,8 +31,8 @@ pub enum Verdict {
     Unknown,
 }
 
-impl Verdict {
-    pub(crate) fn from_findings(findings: &[Finding]) -> Self {
+impl CheckVerdict {
+    pub(crate) fn from_findings(findings: &[CheckFinding]) -> Self {
         match findings.iter().map(|finding| finding.severity).min() {
             Some(Severity::Error | Severity::Warning) => Self::Failed,
             Some(Severity::Unknown) => Self::Unknown,
@@ -44,7 +44,7 @@ impl Verdict {
 /// The answer to whether the other nodes can fence a node while all devices work.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Fenceable {
+pub enum NodeFenceability {
     /// They can.
     Yes,
     /// They cannot.
@@ -61,9 +61,9 @@ pub struct NodeReport {
     /// Its name.
     pub name: String,
     /// Whether it can be fenced.
-    pub fenceable: Fenceable,
+    pub fenceable: NodeFenceability,
     /// The ways to fence it, in the order in which they are tried.
-    pub routes: Vec<Route>,
+    pub routes: Vec<FencingRoute>,
     /// The runs of agents while all devices work.
     pub calls: Vec<AgentCall>,
     /// The time that fencing takes at best.
@@ -74,7 +74,7 @@ pub struct NodeReport {
 
 /// One way to fence a node: a list of devices that must all succeed.
 #[derive(Clone, Debug, Serialize)]
-pub struct Route {
+pub struct FencingRoute {
     /// The index of the level, if the node has levels.
     pub level: Option<u8>,
     /// The devices in their order.
@@ -109,7 +109,7 @@ pub struct AgentCall {
     pub start_seconds: u64,
 }
 
-impl Report {
+impl CheckReport {
     /// Returns the counts of the findings in words, such as `1 error, 2 warnings`.
     #[must_use]
     pub fn summary(&self) -> String {
@@ -129,11 +129,11 @@ impl NodeReport {
     pub fn summary(&self) -> String {
         let times = self.best_seconds.zip(self.worst_seconds);
         match (self.fenceable, times.map(|(best, worst)| format!("{best} s at best, {worst} s at worst"))) {
-            (Fenceable::Yes, Some(times)) => format!("fenced in {times}"),
-            (Fenceable::Unknown, Some(times)) => format!("unknown; if its devices know it, {times}"),
-            (Fenceable::Yes | Fenceable::Unknown, None) => "unknown".to_owned(),
-            (Fenceable::No, _) => "cannot be fenced".to_owned(),
-            (Fenceable::Guest, _) => "a guest, fenced by stopping its resource".to_owned(),
+            (NodeFenceability::Yes, Some(times)) => format!("fenced in {times}"),
+            (NodeFenceability::Unknown, Some(times)) => format!("unknown; if its devices know it, {times}"),
+            (NodeFenceability::Yes | NodeFenceability::Unknown, None) => "unknown".to_owned(),
+            (NodeFenceability::No, _) => "cannot be fenced".to_owned(),
+            (NodeFenceability::Guest, _) => "a guest, fenced by stopping its resource".to_owned(),
         }
     }
 }

@@ -10,4 +10,4 @@ mod redundancy;
 mod subject;
 mod unknowns;
 
-pub(crate) use subject::{Subject, findings};
+pub(crate) use subject::{RuleContext, findings};

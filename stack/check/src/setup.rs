@@ -7,7 +7,7 @@ use fencelab_fenced::Action;
 use fencelab_fenced::cib::{Cib, FenceResource, NodeKind, Placement};
 use fencelab_fenced::device::{AgentMetadata, Device, HostCheck};
 
-use crate::agents::{Agent, AgentOptions, Hardware};
+use crate::agents::{AgentOptions, DescribedAgent, Hardware};
 
 /// The metadata that is assumed for an agent that has none.
 const USUAL_METADATA: &str = "<resource-agent><parameter name='port'/><action name='on'/><action name='off'/>\
@@ -35,15 +35,15 @@ const SELECTORS: [&str; 17] = [
 ];
 
 /// The fencing configuration of a cluster, with the metadata of the agents that it uses.
-pub(crate) struct Setup {
+pub(crate) struct ClusterSetup {
     pub(crate) cib: Cib,
     /// The agents that have metadata, with that metadata as the daemon reads it.
-    agents: BTreeMap<String, (Agent, String)>,
+    agents: BTreeMap<String, (DescribedAgent, String)>,
 }
 
 /// The reason why a device may fence a node.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Claim {
+pub(crate) enum TargetClaim {
     /// Its host list or host map names the node.
     Named,
     /// It accepts any node.
@@ -54,11 +54,11 @@ pub(crate) enum Claim {
 
 /// A device as it would be used to fence one node.
 #[derive(Clone)]
-pub(crate) struct Candidate<'a> {
+pub(crate) struct DeviceCandidate<'a> {
     pub(crate) resource: &'a FenceResource,
     pub(crate) device: &'a Device,
     pub(crate) options: AgentOptions<'a>,
-    pub(crate) claim: Claim,
+    pub(crate) claim: TargetClaim,
     pub(crate) hardware: Hardware,
     /// The nodes that can run it for this node, without the node itself.
     pub(crate) runners: Vec<&'a str>,
@@ -72,30 +72,30 @@ pub(crate) struct Candidate<'a> {
 /// The identity of one piece of hardware, which several resources can share. It may hold any option's value,
 /// so it must not be printed.
 #[derive(Clone, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) struct Unit<'a> {
+pub(crate) struct HardwareUnit<'a> {
     /// The address, or the agent if it has none.
     place: String,
     selectors: [Option<&'a str>; SELECTORS.len()],
 }
 
-impl Setup {
-    pub(crate) fn new(cib: Cib, find_agent: &dyn Fn(&str) -> Option<Agent>) -> Self {
+impl ClusterSetup {
+    pub(crate) fn new(cib: Cib, find_agent: &dyn Fn(&str) -> Option<DescribedAgent>) -> Self {
         let mut agents = BTreeMap::new();
         for name in cib.devices.iter().filter_map(|resource| resource.agent.as_deref()) {
             agents.entry(name.to_owned()).or_insert_with(|| find_agent(name));
         }
-        let with_text = |(name, agent): (String, Option<Agent>)| {
+        let with_text = |(name, agent): (String, Option<DescribedAgent>)| {
             let text = agent.as_ref()?.metadata.to_xml().to_string();
             Some((name, (agent?, text)))
         };
         Self { cib, agents: agents.into_iter().filter_map(with_text).collect() }
     }
 
-    pub(crate) fn agent(&self, name: &str) -> Option<&Agent> {
+    pub(crate) fn agent(&self, name: &str) -> Option<&DescribedAgent> {
         self.agents.get(name).map(|(agent, _)| agent)
     }
 
-    pub(crate) fn agents(&self) -> impl Iterator<Item = (&str, &Agent)> {
+    pub(crate) fn agents(&self) -> impl Iterator<Item = (&str, &DescribedAgent)> {
         self.agents.iter().map(|(name, (agent, _))| (name.as_str(), agent))
     }
 
@@ -122,13 +122,13 @@ impl Setup {
     }
 
     /// Returns the devices that may fence a node, wherever they can run.
-    pub(crate) fn candidates<'a>(&'a self, node: &'a str) -> Vec<Candidate<'a>> {
+    pub(crate) fn candidates<'a>(&'a self, node: &'a str) -> Vec<DeviceCandidate<'a>> {
         self.cib.devices.iter().filter_map(|resource| self.candidate(resource, node)).collect()
     }
 
     /// Returns a resource as a candidate for a node, with the address and plug that its agent would use,
     /// unless it is not for that node.
-    fn candidate<'a>(&'a self, resource: &'a FenceResource, node: &'a str) -> Option<Candidate<'a>> {
+    fn candidate<'a>(&'a self, resource: &'a FenceResource, node: &'a str) -> Option<DeviceCandidate<'a>> {
         let is_static = |device: &Device| {
             device.check(None) == HostCheck::StaticList
                 && (device.host_check.is_some() || device.host_list.is_some() || device.host_map.is_some())
@@ -170,17 +170,17 @@ impl Setup {
             plug = argument.take().map(|(_, value)| value).or(plug);
         }
         let claim = match device.check(metadata.as_ref()) {
-            HostCheck::StaticList => Claim::Named,
-            HostCheck::None => Claim::AnyNode,
+            HostCheck::StaticList => TargetClaim::Named,
+            HostCheck::None => TargetClaim::AnyNode,
             // The agent reports the state of the same machine, whichever node it is asked about.
             HostCheck::Status
                 if [address, plug].iter().all(|it| *it != passed.map(|(_, plug)| plug) || it.is_none()) =>
             {
-                Claim::AnyNode
+                TargetClaim::AnyNode
             }
-            HostCheck::Status | HostCheck::DynamicList => Claim::Asked,
+            HostCheck::Status | HostCheck::DynamicList => TargetClaim::Asked,
         };
-        Some(Candidate {
+        Some(DeviceCandidate {
             resource,
             device,
             options,
@@ -188,7 +188,7 @@ impl Setup {
             hardware: Hardware::of_agent(&device.agent),
             runners: others.iter().map(|(runner, _)| *runner).collect(),
             runs_on_target: !own.is_empty(),
-            address: address.map(host_of),
+            address: address.map(extract_host),
             plug: plug.map(without_secret),
             argument,
         })
@@ -208,7 +208,7 @@ pub(crate) fn host_name(text: &str) -> &str {
 }
 
 /// Returns the host and port of an address. A URL or a typing error may put a password before it or after it.
-fn host_of(address: &str) -> &str {
+fn extract_host(address: &str) -> &str {
     let rest = without_secret(address).split_whitespace().next().unwrap_or_default();
     let rest = rest.split_once("://").map_or(rest, |(_, rest)| rest).rsplit('@').next().unwrap_or_default();
     let host =
@@ -222,12 +222,12 @@ fn host_of(address: &str) -> &str {
     if is_ipv6 || has_port { host } else { host_name(host) }
 }
 
-impl<'a> Candidate<'a> {
+impl<'a> DeviceCandidate<'a> {
     pub(crate) fn id(&self) -> &'a str {
         &self.resource.id
     }
 
-    pub(crate) fn unit(&self) -> Unit<'a> {
+    pub(crate) fn unit(&self) -> HardwareUnit<'a> {
         let place = self.address.map_or_else(|| self.device.agent.clone(), str::to_lowercase);
         // A port that is left out equals the usual port, and one device is reached with several protocols.
         let default_port =
@@ -239,7 +239,7 @@ impl<'a> Candidate<'a> {
             };
             passed.or(self.options.explicit(name)).filter(|value| !is_implied(*value))
         };
-        Unit { place, selectors: SELECTORS.map(selector) }
+        HardwareUnit { place, selectors: SELECTORS.map(selector) }
     }
 
     /// Returns the action that the agent gets for `off`, which is also the first half of a reboot by several
@@ -256,7 +256,7 @@ impl<'a> Candidate<'a> {
 
     /// Returns the hardware and plug of each outlet that is switched. The list is empty if the options do not
     /// determine them.
-    pub(crate) fn outlets(&self) -> Vec<(Unit<'a>, Option<&'a str>)> {
+    pub(crate) fn outlets(&self) -> Vec<(HardwareUnit<'a>, Option<&'a str>)> {
         if self.plug.is_none() && self.address.is_some() {
             return vec![(self.unit(), None)];
         }

@@ -8,12 +8,12 @@ use fencelab_fenced::dry_run::{self, AgentModel, Behaviour, RandomDelay, Request
 use fencelab_fenced::{Action, Configuration, Outcome, Run};
 
 use crate::agents::Hardware;
-use crate::plan::{NodePlan, Order, Trace};
-use crate::report::Fenceable;
-use crate::setup::{Candidate, Claim, Setup};
+use crate::plan::{FencingTrace, NodePlan, PlugOrder};
+use crate::report::NodeFenceability;
+use crate::setup::{ClusterSetup, DeviceCandidate, TargetClaim};
 
 /// The behaviour of the devices and the other nodes in one simulation.
-pub(crate) enum Scenario<'a> {
+pub(crate) enum FailureScenario<'a> {
     /// All of them work, and each device that is asked knows the node.
     Healthy,
     /// Each order to switch off takes all of its time, and the last device of each route fails.
@@ -25,17 +25,17 @@ pub(crate) enum Scenario<'a> {
 }
 
 /// The configuration of each member's daemon, ready to simulate requests.
-pub(crate) struct Simulation<'a> {
-    setup: &'a Setup,
+pub(crate) struct FencingSimulator<'a> {
+    setup: &'a ClusterSetup,
     members: BTreeMap<&'a str, Configuration>,
     pub(crate) action: Action,
     pub(crate) timeout: u32,
 }
 
-impl<'a> Simulation<'a> {
+impl<'a> FencingSimulator<'a> {
     /// Prepares the simulation. The default is used for a cluster option that cannot be read; a rule reports
     /// that option.
-    pub(crate) fn new(setup: &'a Setup) -> Self {
+    pub(crate) fn new(setup: &'a ClusterSetup) -> Self {
         Self {
             setup,
             members: setup.members().map(|name| (name, setup.cib.configuration(name))).collect(),
@@ -53,9 +53,9 @@ impl<'a> Simulation<'a> {
             candidates: Vec::new(),
             levels: Vec::new(),
             routes: Vec::new(),
-            fenceable: Fenceable::Guest,
-            best: Trace::default(),
-            worst: Trace::default(),
+            fenceable: NodeFenceability::Guest,
+            best: FencingTrace::default(),
+            worst: FencingTrace::default(),
         };
         if node.kind == NodeKind::Guest {
             return plan;
@@ -68,11 +68,11 @@ impl<'a> Simulation<'a> {
             || setup.cib.devices.iter().flat_map(|it| it.placements.values()).any(is_unreadable);
         (plan.candidates, plan.levels) = (setup.candidates(name), levels.unwrap_or_default());
         plan.routes = plan.levels.iter().map(|level| level.devices.clone()).collect();
-        plan.best = self.play(&plan, &Scenario::Healthy);
-        plan.worst = self.play(&plan, &Scenario::Slowest);
+        plan.best = self.play(&plan, &FailureScenario::Healthy);
+        plan.worst = self.play(&plan, &FailureScenario::Slowest);
         if has_no_levels {
             // Without levels, the slowest scenario shows the order in which the daemon tries the devices.
-            let mut ids: Vec<_> = plan.candidates.iter().map(Candidate::id).collect();
+            let mut ids: Vec<_> = plan.candidates.iter().map(DeviceCandidate::id).collect();
             ids.sort_by_key(|id| {
                 plan.worst.calls.iter().position(|call| call.device == *id).unwrap_or(usize::MAX)
             });
@@ -80,35 +80,40 @@ impl<'a> Simulation<'a> {
         }
         // The node is only certain to be fenced if that also works without the devices that might not know
         // it.
-        let asked: Vec<_> =
-            plan.candidates.iter().filter(|it| it.claim == Claim::Asked).map(Candidate::id).collect();
+        let asked: Vec<_> = plan
+            .candidates
+            .iter()
+            .filter(|it| it.claim == TargetClaim::Asked)
+            .map(DeviceCandidate::id)
+            .collect();
         plan.fenceable = if is_in_doubt || !plan.best.is_fenced && setup.cib.options.uses_watchdog {
-            Fenceable::Unknown
+            NodeFenceability::Unknown
         } else if !plan.best.is_fenced {
-            Fenceable::No
-        } else if asked.is_empty() || self.play(&plan, &Scenario::Silent(asked)).is_fenced {
-            Fenceable::Yes
+            NodeFenceability::No
+        } else if asked.is_empty() || self.play(&plan, &FailureScenario::Silent(asked)).is_fenced {
+            NodeFenceability::Yes
         } else {
-            Fenceable::Unknown
+            NodeFenceability::Unknown
         };
         plan
     }
 
     /// Simulates one request to fence the node of a plan.
-    pub(crate) fn play(&self, plan: &NodePlan<'_>, scenario: &Scenario<'_>) -> Trace {
+    pub(crate) fn play(&self, plan: &NodePlan<'_>, scenario: &FailureScenario<'_>) -> FencingTrace {
         // The only member of a cluster has to fence itself.
         let is_alone = self.members.len() == 1;
         let is_up = |name: &str| {
-            (name != plan.name || is_alone) && !matches!(scenario, Scenario::Down(down) if *down == name)
+            (name != plan.name || is_alone)
+                && !matches!(scenario, FailureScenario::Down(down) if *down == name)
         };
         let members = self.members.iter().filter(|(name, _)| is_up(name));
         let members: BTreeMap<_, _> =
             members.map(|(name, all)| ((*name).to_owned(), relevant_part(all, plan))).collect();
-        let Some(asked) = members.keys().next() else { return Trace::default() };
+        let Some(asked) = members.keys().next() else { return FencingTrace::default() };
         let request = Request {
             timeout: self.timeout,
             may_fence_itself: is_alone,
-            random_delay: if matches!(scenario, Scenario::Slowest) {
+            random_delay: if matches!(scenario, FailureScenario::Slowest) {
                 RandomDelay::Longest
             } else {
                 RandomDelay::Shortest
@@ -117,14 +122,15 @@ impl<'a> Simulation<'a> {
         };
         let played =
             dry_run::play(&members, &request, &mut ModelledAgents { setup: self.setup, plan, scenario });
-        let orders = played.calls.into_iter().filter(|call| call.run.action.is_order()).map(|call| Order {
-            command: command(&call.run).to_owned(),
-            action: call.run.action,
-            start: call.start.as_secs(),
-            device: call.device,
-            runner: call.node,
-        });
-        Trace {
+        let orders =
+            played.calls.into_iter().filter(|call| call.run.action.is_order()).map(|call| PlugOrder {
+                command: command(&call.run).to_owned(),
+                action: call.run.action,
+                start: call.start.as_secs(),
+                device: call.device,
+                runner: call.node,
+            });
+        FencingTrace {
             calls: orders.collect(),
             is_fenced: played.outcome.is_ok(),
             seconds: played.duration.as_secs(),
@@ -149,9 +155,9 @@ fn command(run: &Run) -> &str {
 
 /// A model of the agents, which behave as their options and the scenario say.
 struct ModelledAgents<'a> {
-    setup: &'a Setup,
+    setup: &'a ClusterSetup,
     plan: &'a NodePlan<'a>,
-    scenario: &'a Scenario<'a>,
+    scenario: &'a FailureScenario<'a>,
 }
 
 impl AgentModel for ModelledAgents<'_> {
@@ -171,10 +177,10 @@ impl AgentModel for ModelledAgents<'_> {
         let id = candidate.id();
         let options = candidate.options;
         match self.scenario {
-            Scenario::Silent(ids) if ids.contains(&id) => hangs,
+            FailureScenario::Silent(ids) if ids.contains(&id) => hangs,
             _ if !run.action.is_order() => ends(0, 0, candidate.device.plug(self.plan.name)),
             _ if candidate.hardware == Hardware::CrashWatcher => ends(options.seconds("timeout"), 1, ""),
-            Scenario::Slowest if run.action.is_fencing() => {
+            FailureScenario::Slowest if run.action.is_fencing() => {
                 let is_last = self.plan.levels.is_empty()
                     || self.plan.routes.iter().any(|ids| ids.last().is_some_and(|it| it == id));
                 if is_last { hangs } else { Behaviour { takes: run.timeout, ..ends(0, 0, "") } }

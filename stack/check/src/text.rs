@@ -4,7 +4,7 @@ use std::fmt;
 
 use fencelab_host::terminal::harmless;
 
-use crate::{Finding, NodeReport, Report};
+use crate::{CheckFinding, CheckReport, NodeReport};
 
 const WIDTH: usize = 100;
 
@@ -26,7 +26,7 @@ fn node_lines(node: &NodeReport) -> Vec<String> {
     lines
 }
 
-fn finding_lines(finding: &Finding) -> Vec<String> {
+fn finding_lines(finding: &CheckFinding) -> Vec<String> {
     let mut lines = vec![String::new(), format!("{}: {}", finding.severity.name(), finding.kind.name())];
     let mut line = " ".to_owned();
     for word in finding.reason.split(' ') {
@@ -44,7 +44,7 @@ fn finding_lines(finding: &Finding) -> Vec<String> {
     lines
 }
 
-impl fmt::Display for Report {
+impl fmt::Display for CheckReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut lines: Vec<_> = self.nodes.iter().flat_map(node_lines).collect();
         lines.extend(self.findings.iter().flat_map(finding_lines));

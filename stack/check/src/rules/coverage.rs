@@ -5,40 +5,40 @@ use std::collections::BTreeSet;
 use fencelab_base::spelling::EditMetric;
 use fencelab_fenced::cib::{FenceResource, Placement};
 
-use super::Subject;
+use super::RuleContext;
 use crate::agents::Hardware;
-use crate::finding::{Finding, FindingKind, listed};
-use crate::fix::Change;
+use crate::finding::{CheckFinding, FindingKind, join_with_and};
+use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
-use crate::report::Fenceable;
-use crate::setup::{Candidate, Claim};
+use crate::report::NodeFenceability;
+use crate::setup::{DeviceCandidate, TargetClaim};
 
 /// Finds that `stonith-enabled` is false.
-pub(super) fn disabled_fencing(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn disabled_fencing(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let reason = "stonith-enabled is false, so no node is ever fenced. The resources of a lost node are started elsewhere \
                   while it may still run them.";
-    let finding = Finding::new(FindingKind::FencingDisabled, reason)
-        .fixed_by([Change::Property { name: "stonith-enabled", value: "true".to_owned() }]);
+    let finding = CheckFinding::new(FindingKind::FencingDisabled, reason)
+        .fixed_by([ConfigChange::Property { name: "stonith-enabled", value: "true".to_owned() }]);
     (subject.setup.cib.options.is_fencing_enabled() == Ok(false)).then_some(finding).into_iter().collect()
 }
 
 /// Finds the nodes that nothing can fence.
-pub(super) fn unfenceable_nodes(subject: &Subject<'_>) -> Vec<Finding> {
-    let unfenceable = subject.plans.iter().filter(|plan| plan.fenceable == Fenceable::No);
+pub(super) fn unfenceable_nodes(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
+    let unfenceable = subject.plans.iter().filter(|plan| plan.fenceable == NodeFenceability::No);
     let finding = |plan: &NodePlan<'_>| {
-        let (cause, changes) = cause(subject, plan);
+        let (cause, changes) = explain_unfenceable(subject, plan);
         let reason = format!(
             "Nothing can fence {}: {cause}. If it fails, its resources are not recovered.",
             plan.name
         );
-        Finding::new(FindingKind::UnfenceableNode, reason).nodes([plan.name]).fixed_by(changes)
+        CheckFinding::new(FindingKind::UnfenceableNode, reason).nodes([plan.name]).fixed_by(changes)
     };
     unfenceable.map(finding).collect()
 }
 
 /// Returns why a node cannot be fenced, and the changes that fix it.
-fn cause(subject: &Subject<'_>, plan: &NodePlan<'_>) -> (String, Vec<Change>) {
-    let switches = |it: &&Candidate<'_>| it.hardware != Hardware::CrashWatcher;
+fn explain_unfenceable(subject: &RuleContext<'_>, plan: &NodePlan<'_>) -> (String, Vec<ConfigChange>) {
+    let switches = |it: &&DeviceCandidate<'_>| it.hardware != Hardware::CrashWatcher;
     let stranded: Vec<_> = plan.used().filter(switches).filter(|it| it.runners.is_empty()).collect();
     let working = plan.candidates.iter().filter(switches).filter(|it| !it.runners.is_empty());
     let working: Vec<_> = working.map(|it| it.id().to_owned()).collect();
@@ -46,7 +46,7 @@ fn cause(subject: &Subject<'_>, plan: &NodePlan<'_>) -> (String, Vec<Change>) {
     if !stranded.is_empty() {
         let changes = stranded.iter().flat_map(|it| allow_elsewhere(subject, it.resource, Some(plan.name)));
         return (
-            format!("no other node can run {}", listed(stranded.iter().map(|it| it.id()))),
+            format!("no other node can run {}", join_with_and(stranded.iter().map(|it| it.id()))),
             changes.collect(),
         );
     }
@@ -77,7 +77,11 @@ pub(super) fn sound_routes(plan: &NodePlan<'_>) -> Vec<Vec<String>> {
 }
 
 /// Returns the id of a new device for a node, and the change that creates it.
-pub(super) fn new_device(subject: &Subject<'_>, node: &str, hardware: Hardware) -> (String, Change) {
+pub(super) fn new_device(
+    subject: &RuleContext<'_>,
+    node: &str,
+    hardware: Hardware,
+) -> (String, ConfigChange) {
     let list = format!("pcmk_host_list={node}");
     let map = format!("pcmk_host_map={}", super::names::map_entry(node, "PLUG"));
     let (prefix, agent, options) = match hardware {
@@ -92,7 +96,7 @@ pub(super) fn new_device(subject: &Subject<'_>, node: &str, hardware: Hardware) 
     let id = subject.new_id(&format!("{prefix}-{node}"));
     (
         id.clone(),
-        Change::CreateDevice {
+        ConfigChange::CreateDevice {
             id,
             agent: agent.to_owned(),
             options: options.into_iter().map(str::to_owned).collect(),
@@ -102,18 +106,18 @@ pub(super) fn new_device(subject: &Subject<'_>, node: &str, hardware: Hardware) 
 
 /// Returns the changes that let all members but the target run a device.
 pub(super) fn allow_elsewhere(
-    subject: &Subject<'_>,
+    subject: &RuleContext<'_>,
     resource: &FenceResource,
     target: Option<&str>,
-) -> Vec<Change> {
+) -> Vec<ConfigChange> {
     let device = resource.id.clone();
     let mut changes = Vec::new();
     let mut bans = BTreeSet::new();
     for (node, placement) in resource.placements.iter().filter(|(node, _)| Some(node.as_str()) != target) {
         match placement {
-            Placement::Disabled => return vec![Change::EnableDevice { device }],
+            Placement::Disabled => return vec![ConfigChange::EnableDevice { device }],
             Placement::NotOptedIn => {
-                changes.push(Change::AllowDevice { device: device.clone(), node: node.clone() })
+                changes.push(ConfigChange::AllowDevice { device: device.clone(), node: node.clone() })
             }
             Placement::Banned(ids) => bans.extend(ids),
             _ => {}
@@ -122,11 +126,11 @@ pub(super) fn allow_elsewhere(
     // The health of a node can ban a device, too.
     let constraints = subject.root.all("rsc_location");
     bans.retain(|id| constraints.iter().any(|constraint| constraint.get("id") == *id));
-    bans.into_iter().map(|id| Change::DeleteConstraint { id: id.clone() }).chain(changes).collect()
+    bans.into_iter().map(|id| ConfigChange::DeleteConstraint { id: id.clone() }).chain(changes).collect()
 }
 
 /// Finds the devices that no node can run, or only their own target.
-pub(super) fn misplaced_devices(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn misplaced_devices(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     let has_peers = subject.setup.members().count() > 1;
     for plan in subject.plans {
@@ -140,7 +144,7 @@ pub(super) fn misplaced_devices(subject: &Subject<'_>) -> Vec<Finding> {
             // Such a device is meant for the other nodes, and accepts this one only because it has no host
             // list.
             if candidate.runs_on_target
-                && (!has_peers || candidate.claim != Claim::Named && plan.levels.is_empty())
+                && (!has_peers || candidate.claim != TargetClaim::Named && plan.levels.is_empty())
             {
                 continue;
             }
@@ -148,7 +152,7 @@ pub(super) fn misplaced_devices(subject: &Subject<'_>) -> Vec<Finding> {
                 let reason = format!(
                     "Only {node} itself can run {id} to fence {node}. A node that has failed cannot fence itself."
                 );
-                Finding::new(FindingKind::VictimOnly, reason).nodes([node]).fixed_by(allow_elsewhere(
+                CheckFinding::new(FindingKind::VictimOnly, reason).nodes([node]).fixed_by(allow_elsewhere(
                     subject,
                     candidate.resource,
                     Some(node),
@@ -157,8 +161,11 @@ pub(super) fn misplaced_devices(subject: &Subject<'_>) -> Vec<Finding> {
                 let is_stopped = placements.values().any(|it| *it == Placement::Disabled);
                 let cause =
                     if is_stopped { "it is disabled" } else { "the location constraints allow it nowhere" };
-                Finding::new(FindingKind::UnusableDevice, format!("No node can run {id}, because {cause}."))
-                    .fixed_by(allow_elsewhere(subject, candidate.resource, None))
+                CheckFinding::new(
+                    FindingKind::UnusableDevice,
+                    format!("No node can run {id}, because {cause}."),
+                )
+                .fixed_by(allow_elsewhere(subject, candidate.resource, None))
             };
             findings.push(finding.devices([id]));
         }
@@ -167,7 +174,7 @@ pub(super) fn misplaced_devices(subject: &Subject<'_>) -> Vec<Finding> {
 }
 
 /// Finds levels with a device that is missing, or is not for the node.
-pub(super) fn broken_levels(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn broken_levels(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     for plan in subject.plans {
         for (level, id) in
@@ -188,12 +195,13 @@ pub(super) fn broken_levels(subject: &Subject<'_>) -> Vec<Finding> {
                             entries.map(|(node, plug)| super::names::map_entry(node, plug)).collect();
                         (
                             "whose host map lacks the node",
-                            vec![Change::option(id, "pcmk_host_map", entries.join(";"))],
+                            vec![ConfigChange::option(id, "pcmk_host_map", entries.join(";"))],
                         )
                     }
-                    None if device.host_list.iter().flatten().all(|name| !subject.setup.is_node(name)) => {
-                        ("whose host list has no node", vec![Change::option(id, "pcmk_host_list", plan.name)])
-                    }
+                    None if device.host_list.iter().flatten().all(|name| !subject.setup.is_node(name)) => (
+                        "whose host list has no node",
+                        vec![ConfigChange::option(id, "pcmk_host_list", plan.name)],
+                    ),
                     None => ("whose host list lacks the node", corrected_levels(subject, plan)),
                 },
                 None => ("which is no fence device", corrected_levels(subject, plan)),
@@ -203,7 +211,7 @@ pub(super) fn broken_levels(subject: &Subject<'_>) -> Vec<Finding> {
                 level.key.index, plan.name
             );
             findings.push(
-                Finding::new(FindingKind::BrokenLevel, reason)
+                CheckFinding::new(FindingKind::BrokenLevel, reason)
                     .nodes([plan.name])
                     .devices([id])
                     .fixed_by(changes),
@@ -214,9 +222,9 @@ pub(super) fn broken_levels(subject: &Subject<'_>) -> Vec<Finding> {
 }
 
 /// Replaces each wrong device by the most similar unused one of the node. A level without such a device is removed.
-fn corrected_levels(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Vec<Change> {
+fn corrected_levels(subject: &RuleContext<'_>, plan: &NodePlan<'_>) -> Vec<ConfigChange> {
     let unused =
-        || plan.candidates.iter().map(Candidate::id).filter(|id| plan.used().all(|it| it.id() != *id));
+        || plan.candidates.iter().map(DeviceCandidate::id).filter(|id| plan.used().all(|it| it.id() != *id));
     let corrected = |id: &String| match plan.candidate(id) {
         None if subject.setup.resource(id).is_none_or(|resource| resource.device.is_ok()) => {
             unused().min_by_key(|other| EditMetric::Levenshtein.distance(id, other)).map(str::to_owned)

@@ -5,9 +5,9 @@ use fencelab_fenced::cib::FenceResource;
 use fencelab_fenced::device::{DelayBase, Device};
 use fencelab_fenced::topology::Target;
 
-use super::Subject;
-use crate::finding::{Finding, FindingKind, listed};
-use crate::fix::Change;
+use super::RuleContext;
+use crate::finding::{CheckFinding, FindingKind, join_with_and};
+use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
 use crate::setup::host_name;
 
@@ -20,7 +20,7 @@ pub(super) fn map_entry(node: &str, value: &str) -> String {
 }
 
 /// Returns the node among `plans` that a wrong name in a device or level probably means.
-fn intended<'a>(
+fn guess_intended_node<'a>(
     name: &str,
     device: Option<&str>,
     plans: impl Iterator<Item = &'a NodePlan<'a>>,
@@ -42,21 +42,21 @@ fn intended<'a>(
 }
 
 /// Finds unknown names in host lists, host maps and delays.
-pub(super) fn in_devices(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn unknown_in_devices(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     let devices = subject.setup.cib.devices.iter().filter_map(|it| Some((it, it.device.as_ref().ok()?)));
     for (resource, device) in devices.filter(|_| !subject.plans.is_empty()) {
         for (option, entries) in options_with_names(device) {
-            findings.extend(in_option(subject, resource, option, &entries));
+            findings.extend(unknown_in_option(subject, resource, option, &entries));
         }
     }
     findings
 }
 
 /// One entry of a host list or host map: a name, with its value if the option is a map.
-type Entry<'a> = (&'a str, Option<String>);
+type HostEntry<'a> = (&'a str, Option<String>);
 
-fn options_with_names(device: &Device) -> [(&'static str, Vec<Entry<'_>>); 3] {
+fn options_with_names(device: &Device) -> [(&'static str, Vec<HostEntry<'_>>); 3] {
     let list = device.host_list.iter().flatten().map(|name| (name.as_str(), None));
     let map = device
         .host_map
@@ -76,12 +76,12 @@ fn options_with_names(device: &Device) -> [(&'static str, Vec<Entry<'_>>); 3] {
 }
 
 /// Returns the finding for the unknown names in one option, with a corrected value as its fix.
-fn in_option(
-    subject: &Subject<'_>,
+fn unknown_in_option(
+    subject: &RuleContext<'_>,
     resource: &FenceResource,
     option: &str,
-    entries: &[Entry<'_>],
-) -> Option<Finding> {
+    entries: &[HostEntry<'_>],
+) -> Option<CheckFinding> {
     let mut wrong = Vec::new();
     let mut meant = Vec::<&str>::new();
     let mut corrected = Vec::new();
@@ -103,7 +103,7 @@ fn in_option(
             let is_reversed = |value: &&str| subject.setup.is_node(value) && name.parse::<u32>().is_ok();
             entry = match (
                 entry.1.filter(is_reversed),
-                intended(name, Some(&resource.id), subject.plans.iter().filter(is_free)),
+                guess_intended_node(name, Some(&resource.id), subject.plans.iter().filter(is_free)),
             ) {
                 (Some(node), _) => (node, Some(name)),
                 (None, Some(node)) => (node, entry.1),
@@ -121,16 +121,22 @@ fn in_option(
         _ => corrected.join(if is_map { ";" } else { "," }),
     };
     let which = if wrong.len() == 1 { "which is no node" } else { "which are no nodes" };
-    let hint =
-        if meant.is_empty() { String::new() } else { format!(" It probably means {}.", listed(&meant)) };
-    let reason =
-        format!("The {option} of {} has {}, {which} of the cluster.{hint}", resource.id, listed(wrong));
-    let finding = Finding::new(FindingKind::UnknownNode, reason).nodes(meant).devices([&resource.id]);
-    Some(finding.fixed_by([Change::option(&resource.id, option, value)]))
+    let hint = if meant.is_empty() {
+        String::new()
+    } else {
+        format!(" It probably means {}.", join_with_and(&meant))
+    };
+    let reason = format!(
+        "The {option} of {} has {}, {which} of the cluster.{hint}",
+        resource.id,
+        join_with_and(wrong)
+    );
+    let finding = CheckFinding::new(FindingKind::UnknownNode, reason).nodes(meant).devices([&resource.id]);
+    Some(finding.fixed_by([ConfigChange::option(&resource.id, option, value)]))
 }
 
 /// Finds the levels that are never used, because of their target.
-pub(super) fn in_levels(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn unknown_in_levels(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let topology = &subject.setup.cib.topology;
     let mut findings = Vec::new();
     for level in topology.all().filter(|_| !subject.plans.is_empty()) {
@@ -145,7 +151,7 @@ pub(super) fn in_levels(subject: &Subject<'_>) -> Vec<Finding> {
         let target = match &level.key.target {
             Target::Name(name) => {
                 let is_free = |plan: &&NodePlan<'_>| plan.levels.iter().all(|own| own.key.index != index);
-                meant = intended(name, None, subject.plans.iter().filter(is_free));
+                meant = guess_intended_node(name, None, subject.plans.iter().filter(is_free));
                 name.clone()
             }
             Target::Pattern(pattern) => format!("regexp%{}", pattern.as_str()),
@@ -157,13 +163,15 @@ pub(super) fn in_levels(subject: &Subject<'_>) -> Vec<Finding> {
             "other levels have the exact spelling of the node"
         };
         let reason = format!("Level {index} for {target} is never used, because {cause}.");
-        let added = meant.map(|node| Change::AddLevel {
+        let added = meant.map(|node| ConfigChange::AddLevel {
             index,
             target: node.to_owned(),
             devices: level.devices.clone(),
         });
-        let finding = Finding::new(FindingKind::UnknownNode, reason).nodes(meant).devices(&level.devices);
-        findings.push(finding.fixed_by([Change::DeleteLevel { index, target }].into_iter().chain(added)));
+        let finding =
+            CheckFinding::new(FindingKind::UnknownNode, reason).nodes(meant).devices(&level.devices);
+        findings
+            .push(finding.fixed_by([ConfigChange::DeleteLevel { index, target }].into_iter().chain(added)));
     }
     findings
 }

@@ -9,16 +9,16 @@ use fencelab_fenced::Action;
 use fencelab_fenced::cib::{FenceResource, Placement};
 use fencelab_fenced::device::{Device, HostArgument};
 
-use super::Subject;
+use super::RuleContext;
 use super::coverage::{new_device, sound_routes};
 use super::names::map_entry;
 use super::plugs::follows_power_cut;
 use crate::agents::Hardware;
-use crate::finding::{Finding, FindingKind, listed};
-use crate::fix::Change;
-use crate::lies::{self, Condition, Lie};
+use crate::finding::{CheckFinding, FindingKind, join_with_and};
+use crate::fix::ConfigChange;
+use crate::lies::{self, KnownLie, LieCondition};
 use crate::plan::NodePlan;
-use crate::setup::Candidate;
+use crate::setup::DeviceCandidate;
 
 /// The options that Pacemaker accepts for any device, besides those in the metadata of its fencer.
 const OLD_OPTIONS: [&str; 4] = ["action", "priority", "provides", "stonith-timeout"];
@@ -42,7 +42,7 @@ const WITHOUT_REPLACEMENT: [&str; 8] =
     ["cisco_ucs", "ibmz", "pve", "rhevm", "skalar", "vmware_rest", "vmware_soap", "vmware_vcloud"];
 
 /// Finds unknown agents, and options that are unknown, missing or invalid according to the agent's metadata.
-pub(super) fn against_metadata(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn against_metadata(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let fencer = Element::parse(&fencelab_fenced::device::metadata()).unwrap_or_default();
     let of_pacemaker: Vec<_> =
         fencer.all("parameter").into_iter().map(|it| it.get("name")).chain(OLD_OPTIONS).collect();
@@ -55,10 +55,10 @@ pub(super) fn against_metadata(subject: &Subject<'_>) -> Vec<Finding> {
             let reason = format!(
                 "{name} is neither installed here nor a known agent, so its options and timeouts are not checked.{hint}"
             );
-            findings.push(Finding::new(FindingKind::UnknownAgent, reason).devices([&resource.id]));
+            findings.push(CheckFinding::new(FindingKind::UnknownAgent, reason).devices([&resource.id]));
             continue;
         };
-        let placed: Vec<&Device> = resource.placements.values().filter_map(allowed).collect();
+        let placed: Vec<&Device> = resource.placements.values().filter_map(allowed_device).collect();
         let of_nodes = placed.iter().flat_map(|device| device.parameters.keys().map(String::as_str));
         let given: BTreeSet<&str> = resource.options.names().chain(of_nodes).collect();
         findings.extend(unknown_options(resource, &agent.metadata, &given, &of_pacemaker));
@@ -70,7 +70,7 @@ pub(super) fn against_metadata(subject: &Subject<'_>) -> Vec<Finding> {
     findings
 }
 
-fn allowed(placement: &Placement) -> Option<&Device> {
+fn allowed_device(placement: &Placement) -> Option<&Device> {
     if let Placement::Allowed(device) = placement { Some(device) } else { None }
 }
 
@@ -79,7 +79,7 @@ fn unknown_options(
     metadata: &AgentMetadata,
     given: &BTreeSet<&str>,
     of_pacemaker: &[&str],
-) -> Option<Finding> {
+) -> Option<CheckFinding> {
     let known = || metadata.parameters.keys().map(String::as_str).chain(of_pacemaker.iter().copied());
     let mut names = Vec::new();
     let mut values = Vec::new();
@@ -94,18 +94,18 @@ fn unknown_options(
     let reason = format!(
         "{} has {}, which the metadata of {agent} and of Pacemaker lack.",
         resource.id,
-        listed(names)
+        join_with_and(names)
     );
-    let change = Change::Options { device: resource.id.clone(), values };
-    Some(Finding::new(FindingKind::UnknownOption, reason).devices([&resource.id]).fixed_by([change]))
+    let change = ConfigChange::Options { device: resource.id.clone(), values };
+    Some(CheckFinding::new(FindingKind::UnknownOption, reason).devices([&resource.id]).fixed_by([change]))
 }
 
 fn missing_options(
-    subject: &Subject<'_>,
+    subject: &RuleContext<'_>,
     resource: &FenceResource,
     device: &Device,
     metadata: &AgentMetadata,
-) -> Option<Finding> {
+) -> Option<CheckFinding> {
     let options = subject.setup.options(device);
     let passed = if let HostArgument::Named(name) = &device.host_argument { Some(name) } else { None };
     let given: Vec<_> =
@@ -123,14 +123,15 @@ fn missing_options(
     {
         missing.push("plug");
     }
-    let reason = format!("{} lacks {}, so {} will fail.", resource.id, listed(&missing), device.agent);
+    let reason = format!("{} lacks {}, so {} will fail.", resource.id, join_with_and(&missing), device.agent);
     let values = missing.iter().map(|name| ((*name).to_owned(), "VALUE".to_owned())).collect();
-    let finding = Finding::new(FindingKind::MissingOption, reason).devices([&resource.id]);
-    (!missing.is_empty()).then(|| finding.fixed_by([Change::Options { device: resource.id.clone(), values }]))
+    let finding = CheckFinding::new(FindingKind::MissingOption, reason).devices([&resource.id]);
+    (!missing.is_empty())
+        .then(|| finding.fixed_by([ConfigChange::Options { device: resource.id.clone(), values }]))
 }
 
 /// Finds the values and actions that the metadata rules out.
-fn invalid_values(resource: &FenceResource, device: &Device, metadata: &AgentMetadata) -> Vec<Finding> {
+fn invalid_values(resource: &FenceResource, device: &Device, metadata: &AgentMetadata) -> Vec<CheckFinding> {
     let id = &resource.id;
     let agent = &device.agent;
     let mut found = Vec::new();
@@ -140,7 +141,7 @@ fn invalid_values(resource: &FenceResource, device: &Device, metadata: &AgentMet
     {
         if let Some(expected) = metadata.expectation(name, value) {
             let reason = format!("The {name} of {id} must be {expected}, or else {agent} will fail.");
-            found.push((reason, Change::option(id, name, "VALUE")));
+            found.push((reason, ConfigChange::option(id, name, "VALUE")));
         }
     }
     for action in Action::CONFIGURABLE {
@@ -148,26 +149,30 @@ fn invalid_values(resource: &FenceResource, device: &Device, metadata: &AgentMet
         if command != action.name() && !metadata.has_action(command) {
             let reason = format!(
                 "{id} replaces {action} by an action that {agent} lacks, so it will fail. The agent has {}.",
-                listed(metadata.actions.keys())
+                join_with_and(metadata.actions.keys())
             );
             found.push((reason, default_command(resource, action)));
         }
     }
-    let finding =
-        |(reason, change)| Finding::new(FindingKind::InvalidValue, reason).devices([id]).fixed_by([change]);
+    let finding = |(reason, change)| {
+        CheckFinding::new(FindingKind::InvalidValue, reason).devices([id]).fixed_by([change])
+    };
     found.into_iter().map(finding).collect()
 }
 
 /// Returns the change after which the agent gets an action under its own name.
-pub(super) fn default_command(resource: &FenceResource, action: Action) -> Change {
+pub(super) fn default_command(resource: &FenceResource, action: Action) -> ConfigChange {
     let names =
         [format!("pcmk_{action}_action")].into_iter().chain(action.is_fencing().then(|| "action".to_owned()));
     let given = names.filter(|name| resource.options.names().any(|it| it == name));
-    Change::Options { device: resource.id.clone(), values: given.map(|name| (name, String::new())).collect() }
+    ConfigChange::Options {
+        device: resource.id.clone(),
+        values: given.map(|name| (name, String::new())).collect(),
+    }
 }
 
 /// Finds settings that make an agent do something other than fencing.
-pub(super) fn wrong_orders(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn wrong_orders(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     for plan in subject.plans {
         for call in plan.best.calls.iter().chain(&plan.worst.calls).filter(|call| call.action.is_fencing()) {
@@ -184,13 +189,14 @@ pub(super) fn wrong_orders(subject: &Subject<'_>) -> Vec<Finding> {
                     "{id} runs the action {command} in place of {action}, so it reports success while the node keeps running."
                 );
                 let change = default_command(candidate.resource, action);
-                findings
-                    .push(Finding::new(FindingKind::LyingOption, reason).devices([id]).fixed_by([change]));
+                findings.push(
+                    CheckFinding::new(FindingKind::LyingOption, reason).devices([id]).fixed_by([change]),
+                );
             } else if !is_fine && candidate.options.metadata.is_some_and(|it| it.has_action(&command)) {
                 let reason = format!(
                     "{id} runs the action {command} in place of {action}. Whether that stops a node is not known."
                 );
-                findings.push(Finding::new(FindingKind::NotEvaluated, reason).devices([id]));
+                findings.push(CheckFinding::new(FindingKind::NotEvaluated, reason).devices([id]));
             }
             let has_domain = ["fence_virt", "fence_xvm"].contains(&device.agent.as_str())
                 && device.parameters.contains_key("domain");
@@ -199,9 +205,10 @@ pub(super) fn wrong_orders(subject: &Subject<'_>) -> Vec<Finding> {
                     "{id} has domain, and Pacemaker adds the plug. {} fails if it gets both.",
                     device.agent
                 );
-                let change = Change::option(id, "pcmk_host_argument", "none");
-                findings
-                    .push(Finding::new(FindingKind::InvalidOption, reason).devices([id]).fixed_by([change]));
+                let change = ConfigChange::option(id, "pcmk_host_argument", "none");
+                findings.push(
+                    CheckFinding::new(FindingKind::InvalidOption, reason).devices([id]).fixed_by([change]),
+                );
             }
         }
     }
@@ -209,7 +216,7 @@ pub(super) fn wrong_orders(subject: &Subject<'_>) -> Vec<Finding> {
 }
 
 /// Finds routes whose agents all succeed without switching anything.
-pub(super) fn idle_routes(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn idle_routes(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let of_plan = |plan: &NodePlan<'_>| {
         let is_idle = |id: &String| plan.candidate(id).is_some_and(|it| it.hardware == Hardware::Nothing);
         let (idle, rest): (Vec<_>, Vec<_>) =
@@ -218,7 +225,7 @@ pub(super) fn idle_routes(subject: &Subject<'_>) -> Vec<Finding> {
         let reason = format!(
             "{} can count as fenced by {} alone, whose agent switches nothing.",
             plan.name,
-            listed(ids)
+            join_with_and(ids)
         );
         let (id, create) = new_device(subject, plan.name, Hardware::Bmc);
         let changes = if rest.is_empty() {
@@ -226,13 +233,18 @@ pub(super) fn idle_routes(subject: &Subject<'_>) -> Vec<Finding> {
         } else {
             plan.set_levels(rest)
         };
-        Some(Finding::new(FindingKind::IdleAgent, reason).nodes([plan.name]).devices(ids).fixed_by(changes))
+        Some(
+            CheckFinding::new(FindingKind::IdleAgent, reason)
+                .nodes([plan.name])
+                .devices(ids)
+                .fixed_by(changes),
+        )
     };
     subject.plans.iter().filter_map(of_plan).collect()
 }
 
 /// Finds devices whose agents may wait longer than Pacemaker allows them.
-pub(super) fn short_timeouts(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn short_timeouts(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     for plan in subject.plans {
         for call in plan.best.calls.iter().chain(&plan.worst.calls).filter(|call| call.action.is_fencing()) {
@@ -247,59 +259,60 @@ pub(super) fn short_timeouts(subject: &Subject<'_>) -> Vec<Finding> {
             let reason = format!(
                 "Pacemaker gives {id} {limit} s for {}, but its agent may need {needed} s: {}.",
                 call.action,
-                listed(waits.iter().map(|(name, time)| format!("{name} {time} s")))
+                join_with_and(waits.iter().map(|(name, time)| format!("{name} {time} s")))
             );
             // A reboot also has to switch the power on again.
             let advised = format!("{}s", (2 * needed).next_multiple_of(10));
-            let change = Change::option(id, &format!("pcmk_{}_timeout", call.action), advised);
-            findings.push(Finding::new(FindingKind::ShortTimeout, reason).devices([id]).fixed_by([change]));
+            let change = ConfigChange::option(id, &format!("pcmk_{}_timeout", call.action), advised);
+            findings
+                .push(CheckFinding::new(FindingKind::ShortTimeout, reason).devices([id]).fixed_by([change]));
         }
     }
     findings
 }
 
 /// Finds the agents that are known to lie, always or with their present options.
-pub(super) fn known_lies(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn known_lies(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     let mut liars = BTreeMap::<&str, BTreeSet<&str>>::new();
     for (plan, candidate) in subject.plans.iter().flat_map(|plan| plan.used().map(move |it| (plan, it))) {
-        for lie in lies::of_agent(&candidate.device.agent) {
-            if lie.condition == Condition::Always {
+        for lie in lies::find_by_agent(&candidate.device.agent) {
+            if lie.condition == LieCondition::Always {
                 liars.entry(&candidate.device.agent).or_default().insert(candidate.id());
             }
             findings.extend(lying_option(subject, plan, candidate, lie));
         }
     }
     for (agent, devices) in liars {
-        let lies = lies::of_agent(agent).filter(|lie| lie.condition == Condition::Always);
+        let lies = lies::find_by_agent(agent).filter(|lie| lie.condition == LieCondition::Always);
         let effects = lies.map(|lie| format!("{} (docs/findings/{}.md)", lie.effect, lie.page));
         let reason =
             format!("ClusterLabs' {agent} 4.12.1 {}.", effects.collect::<Vec<_>>().join(". It also "));
         let has_replacement =
             WITHOUT_REPLACEMENT.iter().all(|name| Some(*name) != agent.strip_prefix("fence_"));
-        let install = has_replacement.then_some(Change::Run("fence-agents install --force /usr/sbin"));
-        findings.push(Finding::new(FindingKind::LyingAgent, reason).devices(devices).fixed_by(install));
+        let install = has_replacement.then_some(ConfigChange::Run("fence-agents install --force /usr/sbin"));
+        findings.push(CheckFinding::new(FindingKind::LyingAgent, reason).devices(devices).fixed_by(install));
     }
     findings
 }
 
 fn lying_option(
-    subject: &Subject<'_>,
+    subject: &RuleContext<'_>,
     plan: &NodePlan<'_>,
-    candidate: &Candidate<'_>,
-    lie: &Lie,
-) -> Option<Finding> {
+    candidate: &DeviceCandidate<'_>,
+    lie: &KnownLie,
+) -> Option<CheckFinding> {
     let id = candidate.id();
     let options = candidate.options;
     let (setting, changes) = match lie.condition {
-        Condition::Cycle if options.get("method").is_some_and(|it| it.eq_ignore_ascii_case("cycle")) => {
-            ("uses method=cycle".to_owned(), vec![Change::option(id, "method", "onoff")])
+        LieCondition::Cycle if options.get("method").is_some_and(|it| it.eq_ignore_ascii_case("cycle")) => {
+            ("uses method=cycle".to_owned(), vec![ConfigChange::option(id, "method", "onoff")])
         }
-        Condition::NoSystem if options.explicit("systems_uri").is_none() => (
+        LieCondition::NoSystem if options.explicit("systems_uri").is_none() => (
             "has no systems_uri".to_owned(),
-            vec![Change::option(id, "systems_uri", "/redfish/v1/Systems/ID")],
+            vec![ConfigChange::option(id, "systems_uri", "/redfish/v1/Systems/ID")],
         ),
-        Condition::SeveralPlugs if candidate.plugs().len() > 1 => (
+        LieCondition::SeveralPlugs if candidate.plugs().len() > 1 => (
             format!("has several plugs for {}", plan.name),
             one_device_for_each_plug(subject, plan, candidate, &candidate.plugs()),
         ),
@@ -310,17 +323,17 @@ fn lying_option(
         "{id} {setting}. ClusterLabs' {agent} 4.12.1 then {} (docs/findings/{}.md).",
         lie.effect, lie.page
     );
-    Some(Finding::new(FindingKind::LyingOption, reason).devices([id]).fixed_by(changes))
+    Some(CheckFinding::new(FindingKind::LyingOption, reason).devices([id]).fixed_by(changes))
 }
 
 /// Returns the changes that leave the first plug to the device, and put a copy for each further plug into the
 /// same levels.
 pub(super) fn one_device_for_each_plug(
-    subject: &Subject<'_>,
+    subject: &RuleContext<'_>,
     plan: &NodePlan<'_>,
-    candidate: &Candidate<'_>,
+    candidate: &DeviceCandidate<'_>,
     plugs: &[&str],
-) -> Vec<Change> {
+) -> Vec<ConfigChange> {
     let id = candidate.id();
     let device = candidate.device;
     let fixed = ["plug", "port"].into_iter().find(|name| device.parameters.contains_key(*name));
@@ -332,8 +345,8 @@ pub(super) fn one_device_for_each_plug(
     let mut entries: Vec<_> = entries.map(entry).collect();
     entries.dedup();
     let mut changes = vec![match fixed {
-        Some(name) => Change::option(id, name, plugs[0]),
-        None => Change::option(id, "pcmk_host_map", entries.join(";")),
+        Some(name) => ConfigChange::option(id, name, plugs[0]),
+        None => ConfigChange::option(id, "pcmk_host_map", entries.join(";")),
     }];
     let mut ids = vec![id.to_owned()];
     for plug in &plugs[1..] {
@@ -346,7 +359,7 @@ pub(super) fn one_device_for_each_plug(
             });
         let options = copied.chain([format!("pcmk_host_map={}", map_entry(plan.name, plug))]).collect();
         let copy = subject.new_id(&format!("{id}-{}-{plug}", plan.name));
-        changes.push(Change::CreateDevice { id: copy.clone(), agent: device.agent.clone(), options });
+        changes.push(ConfigChange::CreateDevice { id: copy.clone(), agent: device.agent.clone(), options });
         ids.push(copy);
     }
     let expanded = |route: Vec<String>| {

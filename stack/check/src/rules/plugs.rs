@@ -4,21 +4,21 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_fenced::Action;
 
-use super::Subject;
+use super::RuleContext;
 use super::coverage::sound_routes;
 use super::names::map_entry;
 use super::options::{default_command, one_device_for_each_plug};
 use crate::agents::Hardware;
-use crate::finding::{Finding, FindingKind, listed};
-use crate::fix::Change;
+use crate::finding::{CheckFinding, FindingKind, join_with_and};
+use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
-use crate::setup::{Candidate, Claim};
+use crate::setup::{DeviceCandidate, TargetClaim};
 
 /// Finds the plugs that are switched for more than one node.
-pub(super) fn shared_plugs(subject: &Subject<'_>) -> Vec<Finding> {
-    let mut users = BTreeMap::<_, Vec<(&str, &Candidate<'_>)>>::new();
+pub(super) fn shared_plugs(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
+    let mut users = BTreeMap::<_, Vec<(&str, &DeviceCandidate<'_>)>>::new();
     for plan in subject.plans {
-        for candidate in plan.used().filter(|it| !it.runners.is_empty() || it.claim != Claim::Named) {
+        for candidate in plan.used().filter(|it| !it.runners.is_empty() || it.claim != TargetClaim::Named) {
             for outlet in candidate.outlets() {
                 users.entry(outlet).or_default().push((plan.name, candidate));
             }
@@ -28,10 +28,10 @@ pub(super) fn shared_plugs(subject: &Subject<'_>) -> Vec<Finding> {
 }
 
 fn shared_plug(
-    subject: &Subject<'_>,
+    subject: &RuleContext<'_>,
     plug: Option<&str>,
-    users: &[(&str, &Candidate<'_>)],
-) -> Option<Finding> {
+    users: &[(&str, &DeviceCandidate<'_>)],
+) -> Option<CheckFinding> {
     let (nodes, devices): (BTreeSet<_>, BTreeSet<_>) =
         users.iter().map(|(node, it)| (*node, it.id())).unzip();
     let (node, last) = users.last().filter(|_| nodes.len() > 1)?;
@@ -39,15 +39,15 @@ fn shared_plug(
     let has_many = users.iter().filter(|(_, it)| it.id() == last.id()).count() > 1;
     let place = last.address.map_or(id.to_owned(), str::to_owned);
     let what = plug.map_or(format!("the machine at {place}"), |plug| format!("plug {plug} of {place}"));
-    let cause = if last.claim == Claim::Named {
+    let cause = if last.claim == TargetClaim::Named {
         String::new()
     } else {
         format!(" {id} has no host list, so it is used for any node.")
     };
     let reason = format!(
         "{} are all fenced by switching {what}, through {}.{cause} The wrong node may be switched off while the failed one counts as fenced.",
-        listed(&nodes),
-        listed(&devices)
+        join_with_and(&nodes),
+        join_with_and(&devices)
     );
     let reason = if nodes.len() == 2 { reason.replacen(" are all ", " are both ", 1) } else { reason };
     let given = |names: &[&'static str]| {
@@ -59,29 +59,30 @@ fn shared_plug(
             let entry = |(name, plug): &(String, String)| {
                 map_entry(name, if name.eq_ignore_ascii_case(node) { "PLUG" } else { plug })
             };
-            Change::option(id, "pcmk_host_map", entries.map(entry).collect::<Vec<_>>().join(";"))
+            ConfigChange::option(id, "pcmk_host_map", entries.map(entry).collect::<Vec<_>>().join(";"))
         }
         // The fixed plug overrides the map.
-        (Some(_), Some(name)) if has_many => Change::option(id, name, ""),
-        _ if has_many || last.claim != Claim::Named => {
+        (Some(_), Some(name)) if has_many => ConfigChange::option(id, name, ""),
+        _ if has_many || last.claim != TargetClaim::Named => {
             let owner = nodes.iter().find(|node| id.contains(*node));
-            Change::option(id, "pcmk_host_list", owner.unwrap_or(&"NODE"))
+            ConfigChange::option(id, "pcmk_host_list", owner.unwrap_or(&"NODE"))
         }
-        (_, Some(name)) => Change::option(id, name, "PLUG"),
-        (_, None) => Change::option(id, given(&["ip", "ipaddr"]).unwrap_or("ip"), "ADDRESS"),
+        (_, Some(name)) => ConfigChange::option(id, name, "PLUG"),
+        (_, None) => ConfigChange::option(id, given(&["ip", "ipaddr"]).unwrap_or("ip"), "ADDRESS"),
     };
-    Some(Finding::new(FindingKind::SharedPlug, reason).nodes(nodes).devices(devices).fixed_by([change]))
+    Some(CheckFinding::new(FindingKind::SharedPlug, reason).nodes(nodes).devices(devices).fixed_by([change]))
 }
 
 /// Finds nodes with a level that switches off only some of their power feeds or storage paths.
-pub(super) fn split_feeds(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn split_feeds(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let of_plan = |plan| [Hardware::Pdu, Hardware::Fabric].map(|hardware| split_feed(plan, hardware));
     subject.plans.iter().flat_map(of_plan).flatten().collect()
 }
 
-fn split_feed(plan: &NodePlan<'_>, hardware: Hardware) -> Option<Finding> {
-    let is_meant =
-        |it: &&Candidate<'_>| it.claim == Claim::Named || plan.used().any(|used| used.id() == it.id());
+fn split_feed(plan: &NodePlan<'_>, hardware: Hardware) -> Option<CheckFinding> {
+    let is_meant = |it: &&DeviceCandidate<'_>| {
+        it.claim == TargetClaim::Named || plan.used().any(|used| used.id() == it.id())
+    };
     // One device for each outlet is enough, since a PDU may be configured once for each of its protocols.
     let mut outlets = BTreeSet::new();
     let mut feeds = Vec::new();
@@ -93,7 +94,7 @@ fn split_feed(plan: &NodePlan<'_>, hardware: Hardware) -> Option<Finding> {
     let is_feed = |id: &String| plan.candidate(id).is_some_and(|it| it.hardware == hardware);
     let is_partial = |ids: &&Vec<String>| {
         let cut: BTreeSet<_> =
-            ids.iter().filter_map(|id| plan.candidate(id)).flat_map(Candidate::outlets).collect();
+            ids.iter().filter_map(|id| plan.candidate(id)).flat_map(DeviceCandidate::outlets).collect();
         ids.iter().any(is_feed) && !cut.is_superset(&outlets)
     };
     let mut routes = sound_routes(plan);
@@ -106,11 +107,11 @@ fn split_feed(plan: &NodePlan<'_>, hardware: Hardware) -> Option<Finding> {
     let reason = format!(
         "{} gets {what} through {}, which are not in one level. Pacemaker reports success after switching only {}, while the node {effect}.",
         plan.name,
-        listed(&feeds),
-        listed(partial.iter().filter(|id| is_feed(id)))
+        join_with_and(&feeds),
+        join_with_and(partial.iter().filter(|id| is_feed(id)))
     );
     Some(
-        Finding::new(FindingKind::SplitFeeds, reason)
+        CheckFinding::new(FindingKind::SplitFeeds, reason)
             .nodes([plan.name])
             .devices(feeds)
             .fixed_by(plan.set_levels(routes)),
@@ -120,7 +121,7 @@ fn split_feed(plan: &NodePlan<'_>, hardware: Hardware) -> Option<Finding> {
 /// Returns the position of the device at which all outlets of a level are off together, if they ever are.
 fn all_off_at(plan: &NodePlan<'_>, ids: &[String]) -> Option<usize> {
     let feed = |id: &String| plan.candidate(id).filter(|it| it.hardware == Hardware::Pdu);
-    let all: BTreeSet<_> = ids.iter().filter_map(feed).flat_map(Candidate::outlets).collect();
+    let all: BTreeSet<_> = ids.iter().filter_map(feed).flat_map(DeviceCandidate::outlets).collect();
     let mut off = BTreeSet::new();
     for (at, candidate) in ids.iter().enumerate().filter_map(|(at, id)| Some((at, feed(id)?))) {
         let command = candidate.off_command();
@@ -146,7 +147,7 @@ pub(super) fn follows_power_cut(plan: &NodePlan<'_>, id: &str) -> bool {
 }
 
 /// Finds levels that switch one feed on again before the last one is off.
-pub(super) fn cycled_feeds(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn cycled_feeds(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let of_route = |plan: &NodePlan<'_>, ids: &[String]| {
         let feeds = ids.iter().filter_map(|id| plan.candidate(id)).filter(|it| it.hardware == Hardware::Pdu);
         let cycling: Vec<_> = feeds.filter(|it| it.off_command() == "reboot").collect();
@@ -157,18 +158,23 @@ pub(super) fn cycled_feeds(subject: &Subject<'_>) -> Vec<Finding> {
         let reason = format!(
             "The feeds of {} are never off together, because reboot is run in place of off by {}. Pacemaker reports success while the node keeps running.",
             plan.name,
-            listed(&ids)
+            join_with_and(&ids)
         );
         let changes = cycling.iter().map(|it| default_command(it.resource, Action::Off));
-        Some(Finding::new(FindingKind::SplitFeeds, reason).nodes([plan.name]).devices(ids).fixed_by(changes))
+        Some(
+            CheckFinding::new(FindingKind::SplitFeeds, reason)
+                .nodes([plan.name])
+                .devices(ids)
+                .fixed_by(changes),
+        )
     };
     let routes = subject.plans.iter().flat_map(|plan| plan.routes.iter().map(move |ids| (plan, ids)));
     routes.filter_map(|(plan, ids)| of_route(plan, ids)).collect()
 }
 
 /// Finds nodes that have several entries in a host map, of which only the last counts.
-pub(super) fn repeated_nodes(subject: &Subject<'_>) -> Vec<Finding> {
-    let of_candidate = |plan: &NodePlan<'_>, candidate: &Candidate<'_>| {
+pub(super) fn repeated_nodes(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
+    let of_candidate = |plan: &NodePlan<'_>, candidate: &DeviceCandidate<'_>| {
         let entries = candidate.device.host_map.as_ref()?.entries().iter();
         let own = entries.filter(|(node, _)| node.eq_ignore_ascii_case(plan.name));
         let plugs = Vec::from_iter(own.map(|(_, plug)| plug.as_str()).collect::<BTreeSet<_>>());
@@ -181,7 +187,7 @@ pub(super) fn repeated_nodes(subject: &Subject<'_>) -> Vec<Finding> {
             "The pcmk_host_map of {id} has several entries for {node}, and only the last plug is switched. Pacemaker reports success while the others stay on."
         );
         let changes = one_device_for_each_plug(subject, plan, candidate, &plugs);
-        Some(Finding::new(FindingKind::SplitFeeds, reason).nodes([node]).devices([id]).fixed_by(changes))
+        Some(CheckFinding::new(FindingKind::SplitFeeds, reason).nodes([node]).devices([id]).fixed_by(changes))
     };
     let used = subject.plans.iter().flat_map(|plan| plan.used().map(move |it| (plan, it)));
     used.filter_map(|(plan, candidate)| of_candidate(plan, candidate)).collect()

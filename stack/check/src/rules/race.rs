@@ -3,11 +3,11 @@
 use fencelab_quorum::cluster::Cluster;
 use fencelab_quorum::rules::Rules;
 
-use super::Subject;
+use super::RuleContext;
 use super::names::map_entry;
 use crate::agents::Hardware;
-use crate::finding::{Finding, FindingKind};
-use crate::fix::Change;
+use crate::finding::{CheckFinding, FindingKind};
+use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
 
 /// The seconds by which one node must be ahead. With less, both orders may be under way before either takes
@@ -26,7 +26,7 @@ fn quorate_halves(rules: &Rules) -> usize {
 }
 
 /// Returns the earliest time of the order that stops a node, and the random delay that may be added to it.
-fn order_time(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Option<(u64, u64)> {
+fn order_time(subject: &RuleContext<'_>, plan: &NodePlan<'_>) -> Option<(u64, u64)> {
     let (call, candidate) = plan.best.calls.iter().filter(|_| plan.best.is_fenced).find_map(|call| {
         plan.first_choice().find(|it| it.id() == call.device).map(|candidate| (call, candidate))
     })?;
@@ -35,7 +35,7 @@ fn order_time(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Option<(u64, u64)> 
 }
 
 /// Finds that neither of two nodes has quorum alone, or that both would fence at the same time.
-pub(super) fn two_nodes(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn two_nodes(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let options = &subject.setup.cib.options;
     let members: Vec<_> =
         subject.plans.iter().filter(|plan| subject.setup.members().any(|it| it == plan.name)).collect();
@@ -47,9 +47,11 @@ pub(super) fn two_nodes(subject: &Subject<'_>) -> Vec<Finding> {
             "Neither {} nor {} has quorum alone, so the survivor of a failure does not fence. Set two_node: 1 in corosync.conf, or add a quorum device.",
             first.name, second.name
         );
-        let device = Change::Run("pcs quorum device add model net host=ADDRESS algorithm=ffsplit");
+        let device = ConfigChange::Run("pcs quorum device add model net host=ADDRESS algorithm=ffsplit");
         return vec![
-            Finding::new(FindingKind::NoQuorum, reason).nodes([first.name, second.name]).fixed_by([device]),
+            CheckFinding::new(FindingKind::NoQuorum, reason)
+                .nodes([first.name, second.name])
+                .fixed_by([device]),
         ];
     }
     let has_priorities = subject
@@ -87,8 +89,8 @@ pub(super) fn two_nodes(subject: &Subject<'_>) -> Vec<Finding> {
         // pcmk_delay_max would limit the delay.
         let limit = it.device.delay_max.map(|_| ("pcmk_delay_max".to_owned(), String::new()));
         let values = [("pcmk_delay_base".to_owned(), delay)].into_iter().chain(limit).collect();
-        Change::Options { device: it.id().to_owned(), values }
+        ConfigChange::Options { device: it.id().to_owned(), values }
     });
-    let finding = Finding::new(FindingKind::FenceRace, reason).nodes([first.name, second.name]);
+    let finding = CheckFinding::new(FindingKind::FenceRace, reason).nodes([first.name, second.name]);
     vec![finding.devices(leading.iter().map(|it| it.id())).fixed_by(changes)]
 }

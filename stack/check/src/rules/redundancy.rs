@@ -2,18 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use super::Subject;
+use super::RuleContext;
 use super::coverage::{allow_elsewhere, new_device, sound_routes};
 use crate::agents::Hardware;
-use crate::finding::{Finding, FindingKind, listed};
-use crate::fix::Change;
+use crate::finding::{CheckFinding, FindingKind, join_with_and};
+use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
-use crate::setup::Candidate;
-use crate::simulation::Scenario;
+use crate::setup::DeviceCandidate;
+use crate::simulation::FailureScenario;
 
 /// Returns the plans that these rules apply to. There are none with a watchdog, because a node whose devices
 /// fail then resets itself.
-fn plans<'a>(subject: &Subject<'a>) -> impl Iterator<Item = &'a NodePlan<'a>> {
+fn plans<'a>(subject: &RuleContext<'a>) -> impl Iterator<Item = &'a NodePlan<'a>> {
     let has_fallback = subject.setup.cib.options.uses_watchdog;
     let setup = subject.setup;
     let has_peer = move |plan: &NodePlan<'_>| setup.members().any(|member| member != plan.name);
@@ -21,7 +21,7 @@ fn plans<'a>(subject: &Subject<'a>) -> impl Iterator<Item = &'a NodePlan<'a>> {
 }
 
 /// Finds the nodes whose fencing depends on one device, or on one other node.
-pub(super) fn single_failures(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn single_failures(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     plans(subject)
         .flat_map(|plan| [silent_device(subject, plan), lost_runner(subject, plan)])
         .flatten()
@@ -29,19 +29,19 @@ pub(super) fn single_failures(subject: &Subject<'_>) -> Vec<Finding> {
 }
 
 /// Returns the ids of the devices that use the same hardware as a candidate.
-fn on_same_unit<'a>(plan: &NodePlan<'a>, candidate: &Candidate<'a>) -> Vec<&'a str> {
-    plan.candidates.iter().filter(|it| it.unit() == candidate.unit()).map(Candidate::id).collect()
+fn on_same_unit<'a>(plan: &NodePlan<'a>, candidate: &DeviceCandidate<'a>) -> Vec<&'a str> {
+    plan.candidates.iter().filter(|it| it.unit() == candidate.unit()).map(DeviceCandidate::id).collect()
 }
 
-fn silent_device(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Option<Finding> {
+fn silent_device(subject: &RuleContext<'_>, plan: &NodePlan<'_>) -> Option<CheckFinding> {
     // sbd needs only a majority of its disks.
-    let is_redundant = |it: &Candidate<'_>| {
+    let is_redundant = |it: &DeviceCandidate<'_>| {
         it.device.agent == "fence_sbd"
             && it.options.get("devices").is_some_and(|disks| disks.split([',', ';']).count() > 2)
     };
-    let is_vital = |it: &&Candidate<'_>| {
+    let is_vital = |it: &&DeviceCandidate<'_>| {
         !is_redundant(it)
-            && !subject.simulation.play(plan, &Scenario::Silent(on_same_unit(plan, it))).is_fenced
+            && !subject.simulation.play(plan, &FailureScenario::Silent(on_same_unit(plan, it))).is_fenced
     };
     let vital: Vec<_> = plan.first_choice().filter(is_vital).collect();
     let (hint, other) = match vital.first()?.hardware {
@@ -51,21 +51,26 @@ fn silent_device(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Option<Finding> 
     };
     let ids: Vec<_> = vital.iter().map(|it| it.id()).collect();
     let reason = format!("If {} does not answer, nothing can fence {}.{hint}", ids.join(" or "), plan.name);
-    let is_spare = |it: &&Candidate<'_>| {
+    let is_spare = |it: &&DeviceCandidate<'_>| {
         !it.runners.is_empty() && it.hardware.switches() && plan.used().all(|used| used.unit() != it.unit())
     };
     let spares: Vec<_> = plan.candidates.iter().filter(is_spare).map(|it| it.id().to_owned()).collect();
     let (id, create) = new_device(subject, plan.name, other);
     let (level, create) = if spares.is_empty() { (vec![id], Some(create)) } else { (spares, None) };
     let changes = create.into_iter().chain(plan.set_levels([sound_routes(plan), vec![level]].concat()));
-    Some(Finding::new(FindingKind::SingleFailure, reason).nodes([plan.name]).devices(ids).fixed_by(changes))
+    Some(
+        CheckFinding::new(FindingKind::SingleFailure, reason)
+            .nodes([plan.name])
+            .devices(ids)
+            .fixed_by(changes),
+    )
 }
 
-fn lost_runner(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Option<Finding> {
+fn lost_runner(subject: &RuleContext<'_>, plan: &NodePlan<'_>) -> Option<CheckFinding> {
     let has_third = subject.setup.members().filter(|member| *member != plan.name).count() > 1;
     let (candidate, runner) =
         plan.first_choice().filter(|_| has_third).find_map(|it| match it.runners[..] {
-            [runner] if !subject.simulation.play(plan, &Scenario::Down(runner)).is_fenced => {
+            [runner] if !subject.simulation.play(plan, &FailureScenario::Down(runner)).is_fenced => {
                 Some((it, runner))
             }
             _ => None,
@@ -76,33 +81,33 @@ fn lost_runner(subject: &Subject<'_>, plan: &NodePlan<'_>) -> Option<Finding> {
         candidate.id()
     );
     let finding =
-        Finding::new(FindingKind::SingleFailure, reason).nodes([plan.name]).devices([candidate.id()]);
+        CheckFinding::new(FindingKind::SingleFailure, reason).nodes([plan.name]).devices([candidate.id()]);
     Some(finding.fixed_by(allow_elsewhere(subject, candidate.resource, Some(plan.name))))
 }
 
 /// Finds the nodes that have one PDU and a BMC. If that PDU is dead the node is off, but neither the PDU nor
 /// the BMC can confirm it.
-pub(super) fn shared_power(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn shared_power(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let depends_on_one_pdu = |plan: &&NodePlan<'_>| {
         let pdus: BTreeSet<_> =
-            plan.used().filter(|it| it.hardware == Hardware::Pdu).map(Candidate::unit).collect();
+            plan.used().filter(|it| it.hardware == Hardware::Pdu).map(DeviceCandidate::unit).collect();
         let powered: Vec<_> =
             plan.used().filter(|it| matches!(it.hardware, Hardware::Pdu | Hardware::Bmc)).collect();
         pdus.len() == 1
             && powered.iter().any(|it| it.hardware == Hardware::Bmc)
             && !subject
                 .simulation
-                .play(plan, &Scenario::Silent(powered.iter().map(|it| it.id()).collect()))
+                .play(plan, &FailureScenario::Silent(powered.iter().map(|it| it.id()).collect()))
                 .is_fenced
     };
     let nodes: Vec<_> = plans(subject).filter(depends_on_one_pdu).map(|plan| plan.name).collect();
     let reason = format!(
         "The power of {} comes from a single PDU. If that loses power, the BMC is silent too, and the cluster waits until you confirm that the node is off.",
-        listed(&nodes)
+        join_with_and(&nodes)
     );
-    let confirm = Change::Run("stonith_admin --confirm NODE");
+    let confirm = ConfigChange::Run("stonith_admin --confirm NODE");
     (!nodes.is_empty())
-        .then(|| Finding::new(FindingKind::SharedPower, reason).nodes(nodes).fixed_by([confirm]))
+        .then(|| CheckFinding::new(FindingKind::SharedPower, reason).nodes(nodes).fixed_by([confirm]))
         .into_iter()
         .collect()
 }

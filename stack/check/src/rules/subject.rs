@@ -6,29 +6,29 @@ use fencelab_cib::Element;
 use fencelab_quorum::rules::Rules;
 
 use super::{coverage, names, options, plugs, race, redundancy, unknowns};
-use crate::Finding;
+use crate::CheckFinding;
 use crate::plan::NodePlan;
-use crate::setup::Setup;
-use crate::simulation::Simulation;
+use crate::setup::ClusterSetup;
+use crate::simulation::FencingSimulator;
 
 /// Everything that a rule can examine: the configuration, the plan of each node, and the quorum rules.
-pub(crate) struct Subject<'a> {
+pub(crate) struct RuleContext<'a> {
     pub(crate) root: &'a Element,
-    pub(crate) setup: &'a Setup,
-    pub(crate) simulation: &'a Simulation<'a>,
+    pub(crate) setup: &'a ClusterSetup,
+    pub(crate) simulation: &'a FencingSimulator<'a>,
     pub(crate) plans: &'a [NodePlan<'a>],
     pub(crate) quorum: Option<&'a Rules>,
     /// The reason why the quorum rules of a corosync.conf could not be read.
     pub(crate) quorum_error: Option<String>,
 }
 
-const RULES: [fn(&Subject<'_>) -> Vec<Finding>; 21] = [
+const RULES: [fn(&RuleContext<'_>) -> Vec<CheckFinding>; 21] = [
     coverage::disabled_fencing,
     coverage::unfenceable_nodes,
     coverage::misplaced_devices,
     coverage::broken_levels,
-    names::in_devices,
-    names::in_levels,
+    names::unknown_in_devices,
+    names::unknown_in_levels,
     plugs::shared_plugs,
     plugs::split_feeds,
     plugs::cycled_feeds,
@@ -47,7 +47,7 @@ const RULES: [fn(&Subject<'_>) -> Vec<Finding>; 21] = [
 ];
 
 /// Applies all rules, and returns their findings without duplicates, the most severe first.
-pub(crate) fn findings(subject: &Subject<'_>) -> Vec<Finding> {
+pub(crate) fn findings(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let mut findings: Vec<_> = RULES.iter().flat_map(|rule| rule(subject)).collect();
     let mut seen = BTreeSet::new();
     findings.retain(|finding| seen.insert(finding.reason.clone()));
@@ -55,7 +55,7 @@ pub(crate) fn findings(subject: &Subject<'_>) -> Vec<Finding> {
     findings
 }
 
-impl Subject<'_> {
+impl RuleContext<'_> {
     /// Returns an id like `wish` that is valid, and that no device has.
     pub(super) fn new_id(&self, wish: &str) -> String {
         let mut id = wish.replace(|c: char| !c.is_ascii_alphanumeric() && !"-.".contains(c), "_");

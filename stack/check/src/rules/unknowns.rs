@@ -4,21 +4,21 @@ use fencelab_fenced::cib::Placement;
 use fencelab_fenced::device::DeviceError;
 use fencelab_fenced::{ConfigError, Problem};
 
-use super::Subject;
+use super::RuleContext;
 use super::names::map_entry;
-use crate::finding::{Finding, FindingKind, listed};
-use crate::fix::Change;
-use crate::setup::Claim;
+use crate::finding::{CheckFinding, FindingKind, join_with_and};
+use crate::fix::ConfigChange;
+use crate::setup::TargetClaim;
 
-fn not_evaluated(error: &ConfigError) -> Finding {
-    Finding::new(
+fn not_evaluated(error: &ConfigError) -> CheckFinding {
+    CheckFinding::new(
         FindingKind::NotEvaluated,
         format!("This cannot be evaluated, so what depends on it is not checked: {error}."),
     )
 }
 
 /// Finds the options, levels and devices that cannot be evaluated.
-pub(super) fn unreadable_parts(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn unreadable_parts(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let cib = &subject.setup.cib;
     let options = &subject.setup.cib.options;
     let of_cluster = [
@@ -37,30 +37,28 @@ pub(super) fn unreadable_parts(subject: &Subject<'_>) -> Vec<Finding> {
             _ => None,
         });
         for error in resource.device.as_ref().err().into_iter().chain(of_nodes) {
-            let finding = match &error.problem {
-                Problem::Device(DeviceError::Watchdog) if options.uses_watchdog => continue,
-                Problem::Device(DeviceError::Value { option, expected }) => {
-                    let value = match option.as_str() {
-                        "pcmk_host_map" => subject
-                            .setup
-                            .members()
-                            .map(|it| map_entry(it, "PLUG"))
-                            .collect::<Vec<_>>()
-                            .join(";"),
-                        _ => "VALUE".to_owned(),
-                    };
-                    let reason = format!(
-                        "The {option} of {} must be {expected}. The device is not checked further.",
-                        resource.id
-                    );
-                    Finding::new(FindingKind::InvalidOption, reason).fixed_by([Change::option(
-                        &resource.id,
-                        option,
-                        value,
-                    )])
-                }
-                _ => not_evaluated(error),
-            };
+            let finding =
+                match &error.problem {
+                    Problem::Device(DeviceError::Watchdog) if options.uses_watchdog => continue,
+                    Problem::Device(DeviceError::Value { option, expected }) => {
+                        let value = match option.as_str() {
+                            "pcmk_host_map" => subject
+                                .setup
+                                .members()
+                                .map(|it| map_entry(it, "PLUG"))
+                                .collect::<Vec<_>>()
+                                .join(";"),
+                            _ => "VALUE".to_owned(),
+                        };
+                        let reason = format!(
+                            "The {option} of {} must be {expected}. The device is not checked further.",
+                            resource.id
+                        );
+                        CheckFinding::new(FindingKind::InvalidOption, reason)
+                            .fixed_by([ConfigChange::option(&resource.id, option, value)])
+                    }
+                    _ => not_evaluated(error),
+                };
             findings.push(finding.devices([&resource.id]));
         }
     }
@@ -68,12 +66,12 @@ pub(super) fn unreadable_parts(subject: &Subject<'_>) -> Vec<Finding> {
 }
 
 /// Finds the devices that Pacemaker asks for their nodes at run time.
-pub(super) fn asked_devices(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn asked_devices(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let mut findings = Vec::new();
     for resource in &subject.setup.cib.devices {
         let id = resource.id.as_str();
         let asking = subject.plans.iter().filter_map(|plan| {
-            Some((plan.name, plan.used().find(|it| it.id() == id && it.claim == Claim::Asked)?.device))
+            Some((plan.name, plan.used().find(|it| it.id() == id && it.claim == TargetClaim::Asked)?.device))
         });
         let (nodes, devices): (Vec<_>, Vec<_>) = asking.unzip();
         let Some(device) = devices.first() else { continue };
@@ -85,17 +83,17 @@ pub(super) fn asked_devices(subject: &Subject<'_>) -> Vec<Finding> {
         values.extend(device.host_check.map(|_| ("pcmk_host_check".to_owned(), "static-list".to_owned())));
         let reason = format!(
             "Pacemaker asks {id} which nodes it can fence, so the configuration does not say. The routes assume that it knows {}.",
-            listed(&nodes)
+            join_with_and(&nodes)
         );
-        let finding = Finding::new(FindingKind::UnknownTargets, reason).nodes(nodes).devices([id]);
-        findings.push(finding.fixed_by([Change::Options { device: id.to_owned(), values }]));
+        let finding = CheckFinding::new(FindingKind::UnknownTargets, reason).nodes(nodes).devices([id]);
+        findings.push(finding.fixed_by([ConfigChange::Options { device: id.to_owned(), values }]));
     }
     findings
 }
 
 /// Finds what cannot be checked for the whole cluster: it has no nodes, uses a watchdog, or has unreadable
 /// quorum rules.
-pub(super) fn cluster(subject: &Subject<'_>) -> Vec<Finding> {
+pub(super) fn cluster(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let reasons = [
         (
             subject.setup.members().next().is_none(),
@@ -112,5 +110,5 @@ pub(super) fn cluster(subject: &Subject<'_>) -> Vec<Finding> {
         .quorum_error
         .iter()
         .map(|error| format!("The quorum of corosync.conf is not checked: {error}."));
-    reasons.chain(of_quorum).map(|reason| Finding::new(FindingKind::NotEvaluated, reason)).collect()
+    reasons.chain(of_quorum).map(|reason| CheckFinding::new(FindingKind::NotEvaluated, reason)).collect()
 }

@@ -3,8 +3,8 @@
 #[path = "../common/mod.rs"]
 mod common;
 
-use common::{MISTAKES, checked, edited, kinds};
-use fencelab_check::{Fenceable, FindingKind, Severity, Verdict};
+use common::{MISTAKES, edit_example, kinds, run_check};
+use fencelab_check::{CheckVerdict, FindingKind, NodeFenceability, Severity};
 use fencelab_cib::agent::AgentMetadata;
 use fencelab_cib::{Element, cman};
 
@@ -15,10 +15,10 @@ const THIRD_NODE: &str = "nodes + <node id='3' uname='n3'/> | pdu-a-hosts value=
 fn each_planted_mistake_is_found_and_has_a_fix() {
     let mut wrong = Vec::new();
     for (edits, expected) in MISTAKES {
-        let report = checked(edited(edits), None);
+        let report = run_check(edit_example(edits), None);
         let mut counted = report.findings.iter().filter(|finding| finding.severity != Severity::Note);
         if kinds(&report) != *expected
-            || report.verdict != Verdict::Failed
+            || report.verdict != CheckVerdict::Failed
             || counted.any(|it| it.fix.pcs.is_empty())
         {
             wrong.push(format!("{edits}\nexpected: {expected}\n{report}"));
@@ -45,18 +45,18 @@ fn sound_configurations_have_no_findings() {
         "resources + <primitive id='vm' class='ocf' provider='heartbeat' type='VirtualDomain'><meta_attributes id='m'>\
          <nvpair id='g' name='remote-node' value='guest'/></meta_attributes></primitive>",
     ] {
-        let report = checked(edited(edits), None);
-        assert!(report.findings.is_empty() && report.verdict == Verdict::Passed, "{edits}\n{report}");
+        let report = run_check(edit_example(edits), None);
+        assert!(report.findings.is_empty() && report.verdict == CheckVerdict::Passed, "{edits}\n{report}");
     }
 }
 
 #[test]
 fn what_cannot_be_evaluated_is_unknown() {
-    use Fenceable::{Unknown, Yes};
+    use NodeFenceability::{Unknown, Yes};
     for (edits, expected, second_node) in [
         ("pdu-a-hosts -", "unknown-targets", Yes),
         ("bmc2 type=fence_mine", "unknown-agent", Yes),
-        ("bmc2 type=fence_kdump_fencelab | n2-2 -", "unfenceable-node unknown-agent", Fenceable::No),
+        ("bmc2 type=fence_kdump_fencelab | n2-2 -", "unfenceable-node unknown-agent", NodeFenceability::No),
         (
             "bmc2 type=external/ipmi | bmc2-hosts - | n2-2 -",
             "single-failure unknown-targets unknown-agent",
@@ -72,15 +72,15 @@ fn what_cannot_be_evaluated_is_unknown() {
             Unknown,
         ),
     ] {
-        let report = checked(edited(edits), None);
+        let report = run_check(edit_example(edits), None);
         assert_eq!(
             (kinds(&report).as_str(), report.nodes[1].fenceable),
             (expected, second_node),
             "{edits}\n{report}"
         );
-        assert_ne!(report.verdict, Verdict::Passed);
+        assert_ne!(report.verdict, CheckVerdict::Passed);
     }
-    assert_eq!(checked(edited("nodes -"), None).verdict, Verdict::Unknown);
+    assert_eq!(run_check(edit_example("nodes -"), None).verdict, CheckVerdict::Unknown);
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn corosync_decides_whether_two_nodes_race() {
             "node {\nnodeid: 1\nname: n1\nring0_addr: a\n}\nnode {\nnodeid: 2\nname: n2\nring0_addr: b\n}";
         let conf =
             format!("quorum {{\nprovider: corosync_votequorum\n{quorum}\n}}\nnodelist {{\n{nodes}\n}}\n");
-        let report = checked(edited(edits), Some(&conf));
+        let report = run_check(edit_example(edits), Some(&conf));
         assert_eq!(
             (kinds(&report).as_str(), report.nodes.len()),
             (expected, 2),
@@ -113,7 +113,7 @@ fn corosync_decides_whether_two_nodes_race() {
 #[test]
 fn a_device_that_one_peer_alone_can_run_is_a_single_failure() {
     let ban = "constraints + <rsc_location id='c' rsc='pdu-a' node='n2' score='-INFINITY'/>";
-    let report = checked(edited(&format!("{THIRD_NODE} | {ban}")), None);
+    let report = run_check(edit_example(&format!("{THIRD_NODE} | {ban}")), None);
     let finding =
         report.findings.iter().find(|it| it.reason.starts_with("If n1 is down, nothing can fence n3"));
     assert_eq!(finding.unwrap().fix.pcs, ["pcs constraint delete c"]);
@@ -122,9 +122,9 @@ fn a_device_that_one_peer_alone_can_run_is_a_single_failure() {
 /// A BMC needs 1 s and waits 15 s. At worst it takes its 60 s, and then each PDU takes as long for `off`.
 #[test]
 fn routes_and_times_are_those_of_the_daemon() {
-    let report = checked(edited(""), None);
+    let report = run_check(edit_example(""), None);
     let node = &report.nodes[0];
-    let ids = |route: &fencelab_check::Route| {
+    let ids = |route: &fencelab_check::FencingRoute| {
         route.devices.iter().map(|it| it.id.clone()).collect::<Vec<_>>().join(",")
     };
     assert_eq!(node.routes.iter().map(ids).collect::<Vec<_>>(), ["bmc1", "pdu-a,pdu-b"]);
@@ -142,7 +142,7 @@ fn the_plug_of_a_former_node_is_not_given_to_another() {
         ("1:n1;2:n2", "'pcmk_host_map=n1:1;n2:2'"),
         ("n1:1;n7:7", "pcmk_host_map=n1:1"),
     ] {
-        let report = checked(edited(&format!("pdu-a-hosts value={map}")), None);
+        let report = run_check(edit_example(&format!("pdu-a-hosts value={map}")), None);
         assert_eq!(report.findings[0].fix.pcs, [format!("pcs stonith update pdu-a {expected}")]);
     }
 }
@@ -159,8 +159,8 @@ fn a_converted_cluster_conf_has_no_findings() {
     });
     for source in [source, two_nodes] {
         let converted = cman::convert(&source, false, &AgentMetadata::known).unwrap();
-        let report = checked(converted.cib, Some(&converted.corosync));
-        assert_eq!(report.verdict, Verdict::Passed, "{report}");
+        let report = run_check(converted.cib, Some(&converted.corosync));
+        assert_eq!(report.verdict, CheckVerdict::Passed, "{report}");
     }
 }
 
@@ -186,7 +186,7 @@ fn values_keys_and_spellings_are_read_as_agents_and_pacemaker_read_them() {
         ("n2-1 target=N2 | n2-2 target=N2".to_owned(), ""),
         ("n2-2 target=N2".to_owned(), "unknown-node single-failure"),
     ] {
-        let report = checked(edited(&edits), None);
+        let report = run_check(edit_example(&edits), None);
         assert_eq!(kinds(&report), expected, "{edits}\n{report}");
     }
 }
@@ -205,7 +205,7 @@ fn a_level_may_switch_feeds_on_after_all_were_off() {
     };
     let devices = [device("a-on", "192.0.2.110", "n1:1"), device("b-on", "192.0.2.111", "n1:5")].join(" | ");
     for (level, expected) in [("pdu-a,pdu-b,a-on,b-on", ""), ("pdu-a,a-on,pdu-b,b-on", "lying-option")] {
-        let report = checked(edited(&format!("{devices} | n1-2 devices={level}")), None);
+        let report = run_check(edit_example(&format!("{devices} | n1-2 devices={level}")), None);
         assert_eq!(kinds(&report), expected, "{level}\n{report}");
     }
 }
@@ -239,7 +239,7 @@ fn a_device_that_converts_without_loss_has_no_error() {
                 cman::convert(&Element::parse(&source).unwrap(), false, &AgentMetadata::known).unwrap();
             if converted.fates.iter().all(|fate| fate.losses.is_empty()) {
                 lossless += 1;
-                let report = checked(converted.cib, None);
+                let report = run_check(converted.cib, None);
                 let mut errors = report.findings.iter().filter(|it| it.severity == Severity::Error);
                 assert!(errors.all(|it| it.kind == FindingKind::LyingOption), "{agent} {options}\n{report}");
             }
@@ -265,7 +265,7 @@ fn no_password_is_in_a_report() {
         "pdu-a-hosts value=n1:1 password=ab;example-password:1",
     ];
     for edits in MISTAKES.iter().map(|(edits, _)| *edits).chain(slips) {
-        let report = checked(edited(edits), None);
+        let report = run_check(edit_example(edits), None);
         let all = format!("{report}{}", serde_json::to_string(&report).unwrap());
         assert!(!all.contains("example-password"), "{edits}\n{report}");
     }
@@ -273,7 +273,8 @@ fn no_password_is_in_a_report() {
 
 #[test]
 fn a_name_cannot_paint_the_terminal_or_add_a_command() {
-    let report = checked(edited("nodes + <node id='3' uname='a&#10;&#155;2J&#x202e;$(reboot)'/>"), None);
+    let report =
+        run_check(edit_example("nodes + <node id='3' uname='a&#10;&#155;2J&#x202e;$(reboot)'/>"), None);
     let text = report.to_string();
     assert!(text.contains(r"'pcmk_host_list=a\n\u{9b}2J\u{202e}$(reboot)'"), "{text}");
     assert!(!text.contains("crm configure"), "{text}");

@@ -1,6 +1,6 @@
 //! Mistakes that the tests plant in the example configuration of the manual.
 
-use fencelab_check::{FindingKind, Input, Report, Severity, check, known_agent};
+use fencelab_check::{CheckInput, CheckReport, FindingKind, Severity, check, known_agent};
 use fencelab_cib::{Element, xpath};
 
 pub(crate) const EXAMPLE: &str = include_str!("../../../../docs/examples/cib.xml");
@@ -76,7 +76,7 @@ pub(crate) const MISTAKES: &[(&str, &str)] = &[
 
 /// Returns the example with edits, which `|` separates: `ID -` removes an element, `ID + XML` adds a child, and `ID NAME=VALUE` sets an
 /// attribute. The name of a section stands for its id.
-pub(crate) fn edited(edits: &str) -> Element {
+pub(crate) fn edit_example(edits: &str) -> Element {
     let mut cib = Element::parse(EXAMPLE).unwrap();
     for edit in edits.split(" | ").filter(|edit| !edit.is_empty()) {
         let (id, change) = edit.split_once(' ').unwrap();
@@ -94,13 +94,13 @@ pub(crate) fn edited(edits: &str) -> Element {
     cib
 }
 
-pub(crate) fn checked(cib: Element, corosync: Option<&str>) -> Report {
-    let input = Input { cib, corosync: corosync.map(str::to_owned), remarks: Vec::new() };
+pub(crate) fn run_check(cib: Element, corosync: Option<&str>) -> CheckReport {
+    let input = CheckInput { cib, corosync: corosync.map(str::to_owned), remarks: Vec::new() };
     check(input, &known_agent, &jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC)).unwrap()
 }
 
 /// Returns the kinds of the findings, except for notes.
-pub(crate) fn kinds(report: &Report) -> String {
+pub(crate) fn kinds(report: &CheckReport) -> String {
     let is_found = |kind: &&FindingKind| {
         kind.severity() != Severity::Note && report.findings.iter().any(|finding| finding.kind == **kind)
     };
