@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use fencelab_cib::agent::AgentMetadata;
-pub(crate) use fencelab_cib::hardware::Hardware;
+pub(crate) use fencelab_cib::hardware::HardwareKind;
 use fencelab_cib::load;
 
 /// The source of an agent's metadata.

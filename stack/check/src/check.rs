@@ -122,7 +122,7 @@ fn add_nodes(root: &mut Element, rules: &Rules) -> Result<(), CheckError> {
     }
     let new = new.into_iter().map(|(name, id)| Element::new("node").with("id", id).with("uname", name));
     if let Some(configuration) = root.children.iter_mut().find(|child| child.name == "configuration") {
-        configuration.children.push(Element::new("nodes").holding(new));
+        configuration.children.push(Element::new("nodes").with_children(new));
     }
     Ok(())
 }

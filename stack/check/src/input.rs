@@ -102,7 +102,7 @@ fn read_whole_cib(stream: impl Read) -> Result<Element, InputError> {
     match root.name.as_str() {
         "cib" if root.named("configuration").count() == 1 => Ok(root),
         // `pcs cluster cib --config` prints only this part.
-        "configuration" => Ok(Element::new("cib").holding([root])),
+        "configuration" => Ok(Element::new("cib").with_children([root])),
         _ => Err(InputError::NotCib(root.name)),
     }
 }

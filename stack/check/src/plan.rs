@@ -3,7 +3,7 @@
 use fencelab_fenced::Action;
 use fencelab_fenced::topology::{Level, Target};
 
-use crate::agents::Hardware;
+use crate::agents::HardwareKind;
 use crate::fix::ConfigChange;
 use crate::report::{AgentCall, FencingRoute, NodeFenceability, NodeReport, RouteDevice};
 use crate::setup::DeviceCandidate;
@@ -55,7 +55,8 @@ impl<'a> NodePlan<'a> {
     /// Returns the candidates that switch the node off while all devices work.
     pub(crate) fn first_choice(&self) -> impl Iterator<Item = &DeviceCandidate<'a>> {
         self.used().filter(|it| {
-            it.hardware != Hardware::CrashWatcher && self.best.calls.iter().any(|call| call.device == it.id())
+            it.hardware != HardwareKind::CrashWatcher
+                && self.best.calls.iter().any(|call| call.device == it.id())
         })
     }
 

@@ -7,7 +7,7 @@ use fencelab_fenced::Action;
 use fencelab_fenced::cib::{Cib, FenceResource, NodeKind, Placement};
 use fencelab_fenced::device::{AgentMetadata, Device, HostCheck};
 
-use crate::agents::{AgentOptions, DescribedAgent, Hardware};
+use crate::agents::{AgentOptions, DescribedAgent, HardwareKind};
 
 /// The metadata that is assumed for an agent that has none.
 const USUAL_METADATA: &str = "<resource-agent><parameter name='port'/><action name='on'/><action name='off'/>\
@@ -59,7 +59,7 @@ pub(crate) struct DeviceCandidate<'a> {
     pub(crate) device: &'a Device,
     pub(crate) options: AgentOptions<'a>,
     pub(crate) claim: TargetClaim,
-    pub(crate) hardware: Hardware,
+    pub(crate) hardware: HardwareKind,
     /// The nodes that can run it for this node, without the node itself.
     pub(crate) runners: Vec<&'a str>,
     pub(crate) runs_on_target: bool,
@@ -185,7 +185,7 @@ impl ClusterSetup {
             device,
             options,
             claim,
-            hardware: Hardware::of_agent(&device.agent),
+            hardware: HardwareKind::from_agent(&device.agent),
             runners: others.iter().map(|(runner, _)| *runner).collect(),
             runs_on_target: !own.is_empty(),
             address: address.map(extract_host),

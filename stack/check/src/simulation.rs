@@ -7,7 +7,7 @@ use fencelab_fenced::cib::{Node, NodeKind, Placement};
 use fencelab_fenced::dry_run::{self, AgentModel, Behaviour, RandomDelay, Request};
 use fencelab_fenced::{Action, Configuration, Outcome, Run};
 
-use crate::agents::Hardware;
+use crate::agents::HardwareKind;
 use crate::plan::{FencingTrace, NodePlan, PlugOrder};
 use crate::report::NodeFenceability;
 use crate::setup::{ClusterSetup, DeviceCandidate, TargetClaim};
@@ -179,7 +179,7 @@ impl AgentModel for ModelledAgents<'_> {
         match self.scenario {
             FailureScenario::Silent(ids) if ids.contains(&id) => hangs,
             _ if !run.action.is_order() => ends(0, 0, candidate.device.plug(self.plan.name)),
-            _ if candidate.hardware == Hardware::CrashWatcher => ends(options.seconds("timeout"), 1, ""),
+            _ if candidate.hardware == HardwareKind::CrashWatcher => ends(options.seconds("timeout"), 1, ""),
             FailureScenario::Slowest if run.action.is_fencing() => {
                 let is_last = self.plan.levels.is_empty()
                     || self.plan.routes.iter().any(|ids| ids.last().is_some_and(|it| it == id));

@@ -2,11 +2,11 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use crate::{Element, Kind, Place, Result, xpath};
+use crate::{CibErrorKind, Element, ElementPosition, Result, xpath};
 
 /// The access that a user has to an element. Of two rules for the same element, the later variant wins.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub enum Access {
+pub enum AccessLevel {
     /// The user may read it.
     Read,
     /// The user may read and change it.
@@ -16,20 +16,20 @@ pub enum Access {
 }
 
 /// The access rules for one user.
-pub struct Acl {
+pub struct UserAcl {
     user: String,
-    rules: Vec<(Access, String)>,
+    rules: Vec<(AccessLevel, String)>,
 }
 
 /// A document, with the access that the rules give to each element that they select.
-pub struct Marked<'a> {
+pub struct AccessMap<'a> {
     root: &'a Element,
-    marks: HashMap<Place, Access>,
+    marks: HashMap<ElementPosition, AccessLevel>,
 }
 
-impl Acl {
+impl UserAcl {
     /// Returns the rules for a user, or `None` if that user may do everything.
-    pub fn of(cib: &Element, user: &str, is_in_group: impl Fn(&str) -> bool) -> Option<Self> {
+    pub fn for_user(cib: &Element, user: &str, is_in_group: impl Fn(&str) -> bool) -> Option<Self> {
         let mut options = cib.all("crm_config").into_iter().flat_map(|options| options.all("nvpair"));
         if ["", "root", "hacluster"].contains(&user)
             || !options.any(|option| option.get("name") == "enable-acl" && option.is("value"))
@@ -55,7 +55,7 @@ impl Acl {
             rules: roles
                 .flat_map(|role| &role.children)
                 .chain(own.iter().copied())
-                .filter_map(rule)
+                .filter_map(parse_rule)
                 .collect(),
         })
     }
@@ -64,17 +64,17 @@ impl Acl {
     ///
     /// # Errors
     /// A rule has an XPath that is not supported. Ignoring it could grant too much.
-    pub fn mark<'a>(&self, root: &'a Element) -> Result<Marked<'a>> {
+    pub fn mark<'a>(&self, root: &'a Element) -> Result<AccessMap<'a>> {
         let mut marks = HashMap::new();
         for (access, xpath) in &self.rules {
             for place in xpath::select(root, xpath)? {
                 marks
                     .entry(place)
-                    .and_modify(|mark: &mut Access| *mark = (*mark).max(*access))
+                    .and_modify(|mark: &mut AccessLevel| *mark = (*mark).max(*access))
                     .or_insert(*access);
             }
         }
-        Ok(Marked { root, marks })
+        Ok(AccessMap { root, marks })
     }
 
     /// Returns the part of a CIB that the user may read.
@@ -84,7 +84,7 @@ impl Acl {
     pub fn readable(&self, cib: &Element) -> Result<Element> {
         self.mark(cib)?
             .readable(&[])
-            .ok_or_else(|| Kind::Denied.because(format!("{} may not read the CIB", self.user)))
+            .ok_or_else(|| CibErrorKind::Denied.because(format!("{} may not read the CIB", self.user)))
     }
 
     /// Checks that the user may change `old` into `new`.
@@ -97,16 +97,16 @@ impl Acl {
         } else {
             check(&self.mark(old)?, &[], &self.mark(new)?, &[])
         };
-        result.map_err(|path| Kind::Denied.because(format!("{} may not change {path}", self.user)))
+        result.map_err(|path| CibErrorKind::Denied.because(format!("{} may not change {path}", self.user)))
     }
 }
 
 /// Parses a permission into its access and its XPath.
-fn rule(element: &Element) -> Option<(Access, String)> {
+fn parse_rule(element: &Element) -> Option<(AccessLevel, String)> {
     let access = match element.attribute("kind").unwrap_or(&element.name) {
-        "read" => Access::Read,
-        "write" => Access::Write,
-        "deny" => Access::Deny,
+        "read" => AccessLevel::Read,
+        "write" => AccessLevel::Write,
+        "deny" => AccessLevel::Deny,
         _ => return None,
     };
     if let Some(xpath) = element.attribute("xpath") {
@@ -123,38 +123,39 @@ fn rule(element: &Element) -> Option<(Access, String)> {
     })
 }
 
-fn below(place: &[usize], at: usize) -> Place {
+fn child_position(place: &[usize], at: usize) -> ElementPosition {
     [place, &[at]].concat()
 }
 
 /// The result of an access check. The error is the path of the forbidden element.
-type Check = std::result::Result<(), String>;
+type AccessResult = std::result::Result<(), String>;
 
-impl Marked<'_> {
+impl AccessMap<'_> {
     /// Returns the user's access to an element: the highest that is granted on it or its ancestors, up to the
     /// nearest denial.
     #[must_use]
-    pub fn access(&self, place: &[usize]) -> Access {
+    pub fn access(&self, place: &[usize]) -> AccessLevel {
         let upwards = (0..=place.len()).rev().filter_map(|depth| self.marks.get(&place[..depth]).copied());
-        upwards.take_while(|access| *access != Access::Deny).max().unwrap_or(Access::Deny)
+        upwards.take_while(|access| *access != AccessLevel::Deny).max().unwrap_or(AccessLevel::Deny)
     }
 
     fn readable(&self, place: &[usize]) -> Option<Element> {
         let element = self.root.at(place);
         let children: Vec<_> =
-            (0..element.children.len()).filter_map(|at| self.readable(&below(place, at))).collect();
+            (0..element.children.len()).filter_map(|at| self.readable(&child_position(place, at))).collect();
         match self.access(place) {
-            Access::Deny => (!children.is_empty())
-                .then(|| Element::new(&element.name).copying(element, &["id"]).holding(children)),
-            Access::Read | Access::Write => Some(element.shallow().holding(children)),
+            AccessLevel::Deny => (!children.is_empty()).then(|| {
+                Element::new(&element.name).with_attributes_from(element, &["id"]).with_children(children)
+            }),
+            AccessLevel::Read | AccessLevel::Write => Some(element.shallow().with_children(children)),
         }
     }
 
-    fn may_write(&self, place: &[usize]) -> Check {
-        if self.access(place) == Access::Write { Ok(()) } else { Err(self.root.path(place)) }
+    fn may_write(&self, place: &[usize]) -> AccessResult {
+        if self.access(place) == AccessLevel::Write { Ok(()) } else { Err(self.root.path(place)) }
     }
 
-    fn may_create(&self, place: &[usize]) -> Check {
+    fn may_create(&self, place: &[usize]) -> AccessResult {
         let element = self.root.at(place);
         // A user who may set an option must be able to create the set around it.
         let is_container = element.attributes.iter().all(|(name, _)| name == "id")
@@ -162,13 +163,13 @@ impl Marked<'_> {
         if !is_container {
             self.may_write(place)?;
         }
-        (0..element.children.len()).try_for_each(|at| self.may_create(&below(place, at)))
+        (0..element.children.len()).try_for_each(|at| self.may_create(&child_position(place, at)))
     }
 }
 
 /// Compares two versions of an element, and checks that the user may make each change, creation, move and
 /// deletion.
-fn check(old: &Marked<'_>, old_place: &[usize], new: &Marked<'_>, new_place: &[usize]) -> Check {
+fn check(old: &AccessMap<'_>, old_place: &[usize], new: &AccessMap<'_>, new_place: &[usize]) -> AccessResult {
     let before = old.root.at(old_place);
     let after = new.root.at(new_place);
     if before.attributes != after.attributes {
@@ -183,18 +184,18 @@ fn check(old: &Marked<'_>, old_place: &[usize], new: &Marked<'_>, new_place: &[u
         .for_each(|(at, child)| unmatched.entry(child.key()).or_default().push_back(at));
     for (position, child) in after.children.iter().enumerate() {
         let Some(at) = unmatched.get_mut(&child.key()).and_then(VecDeque::pop_front) else {
-            new.may_create(&below(new_place, position))?;
+            new.may_create(&child_position(new_place, position))?;
             continue;
         };
         // These two children have changed their order, which needs the right to write one of them.
         if at < last_in_place {
-            old.may_write(&below(old_place, at))
-                .or_else(|_| old.may_write(&below(old_place, last_in_place)))?;
+            old.may_write(&child_position(old_place, at))
+                .or_else(|_| old.may_write(&child_position(old_place, last_in_place)))?;
         }
         last_in_place = last_in_place.max(at);
-        check(old, &below(old_place, at), new, &below(new_place, position))?;
+        check(old, &child_position(old_place, at), new, &child_position(new_place, position))?;
     }
-    unmatched.into_values().flatten().try_for_each(|at| old.may_write(&below(old_place, at)))
+    unmatched.into_values().flatten().try_for_each(|at| old.may_write(&child_position(old_place, at)))
 }
 
 #[cfg(test)]
@@ -211,7 +212,7 @@ mod tests {
 
     #[test]
     fn the_rules_decide_the_access_to_an_element() {
-        use Access::{Deny, Read, Write};
+        use AccessLevel::{Deny, Read, Write};
         for (rules, expected) in [
             ("", Some(Deny)),
             ("<acl_permission kind='read' xpath='/cib'/>", Some(Read)),
@@ -226,7 +227,7 @@ mod tests {
             let old = cib(rules);
             let mut new = cib(rules);
             new.at_mut(&[1, 0]).set("a", 2);
-            let acl = Acl::of(&old, "ann", |_| false).unwrap();
+            let acl = UserAcl::for_user(&old, "ann", |_| false).unwrap();
             assert_eq!(acl.mark(&old).ok().map(|marked| marked.access(&[1, 0])), expected, "{rules}");
             assert_eq!(acl.check(&old, &new).is_ok(), expected == Some(Write), "{rules}");
         }
@@ -235,7 +236,7 @@ mod tests {
     #[test]
     fn only_the_users_of_the_cluster_are_exempt() {
         for (user, is_exempt) in [("root", true), ("hacluster", true), ("ann", false), ("stranger", false)] {
-            assert_eq!(Acl::of(&cib(""), user, |_| false).is_none(), is_exempt, "{user}");
+            assert_eq!(UserAcl::for_user(&cib(""), user, |_| false).is_none(), is_exempt, "{user}");
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Element, Kind, Result};
+use crate::{CibErrorKind, Element, Result};
 
 /// The metadata of ClusterLabs' agents, for machines that do not have them. Its first lines explain the format.
 const KNOWN: &str = include_str!("../agents.tsv");
@@ -36,14 +36,14 @@ impl ValueType {
             Self::Integer => content.with("type", "integer"),
             Self::Choice(choices) => content
                 .with("type", "select")
-                .holding(choices.iter().map(|choice| Element::new("option").with("value", choice))),
+                .with_children(choices.iter().map(|choice| Element::new("option").with("value", choice))),
         }
     }
 }
 
 /// One parameter of an agent.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Parameter {
+pub struct AgentParameter {
     /// Whether the agent needs a value.
     pub is_required: bool,
     /// The older name that this one replaces.
@@ -56,7 +56,7 @@ pub struct Parameter {
 
 /// One action of an agent.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub struct Action {
+pub struct ActionFlags {
     /// Whether it has to run whenever a node joins.
     pub is_automatic: bool,
     /// Whether it has to run on its target.
@@ -67,9 +67,9 @@ pub struct Action {
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct AgentMetadata {
     /// Its actions.
-    pub actions: BTreeMap<String, Action>,
+    pub actions: BTreeMap<String, ActionFlags>,
     /// Its parameters.
-    pub parameters: BTreeMap<String, Parameter>,
+    pub parameters: BTreeMap<String, AgentParameter>,
 }
 
 impl AgentMetadata {
@@ -80,8 +80,8 @@ impl AgentMetadata {
     pub fn from_xml(root: &Element) -> Result<Self> {
         let name = |element: &Element| element.get("name").to_owned();
         let action =
-            |it: &Element| Action { is_automatic: it.is("automatic"), is_on_target: it.is("on_target") };
-        let parameter = |it: &Element| Parameter {
+            |it: &Element| ActionFlags { is_automatic: it.is("automatic"), is_on_target: it.is("on_target") };
+        let parameter = |it: &Element| AgentParameter {
             is_required: it.is("required"),
             obsoletes: it.attribute("obsoletes").map(str::to_owned),
             default: it.named("content").find_map(|content| content.attribute("default")).map(str::to_owned),
@@ -92,7 +92,7 @@ impl AgentMetadata {
             parameters: root.all("parameter").into_iter().map(|it| (name(it), parameter(it))).collect(),
         };
         if root.name != "resource-agent" || metadata.actions.is_empty() {
-            return Err(Kind::Invalid.because("the metadata is no <resource-agent> with actions"));
+            return Err(CibErrorKind::Invalid.because("the metadata is no <resource-agent> with actions"));
         }
         Ok(metadata)
     }
@@ -105,7 +105,7 @@ impl AgentMetadata {
                 .with("name", name)
                 .with("required", u8::from(parameter.is_required))
                 .with("obsoletes", parameter.obsoletes.as_deref().unwrap_or_default())
-                .holding([parameter
+                .with_children([parameter
                     .value_type
                     .to_xml()
                     .with("default", parameter.default.as_deref().unwrap_or_default())])
@@ -116,9 +116,9 @@ impl AgentMetadata {
                 .with("automatic", u8::from(action.is_automatic))
                 .with("on_target", u8::from(action.is_on_target))
         });
-        Element::new("resource-agent").holding([
-            Element::new("parameters").holding(parameters),
-            Element::new("actions").holding(actions),
+        Element::new("resource-agent").with_children([
+            Element::new("parameters").with_children(parameters),
+            Element::new("actions").with_children(actions),
         ])
     }
 
@@ -128,7 +128,7 @@ impl AgentMetadata {
         let line = KNOWN.lines().find_map(|line| line.split_once('\t').filter(|(name, _)| *name == agent))?;
         let (actions, parameters) = line.1.split_once('\t')?;
         let action = |word: &str| {
-            let action = Action { is_automatic: word.contains('+'), is_on_target: word.contains('@') };
+            let action = ActionFlags { is_automatic: word.contains('+'), is_on_target: word.contains('@') };
             (word.trim_end_matches(['+', '@']).to_owned(), action)
         };
         let parameter = |word| {
@@ -140,7 +140,8 @@ impl AgentMetadata {
                 Some(choices) => ValueType::Choice(choices.split('|').map(str::to_owned).collect()),
             };
             let (word, obsoletes) = split_off(word, '<');
-            let parameter = Parameter { is_required: word.ends_with('!'), obsoletes, default, value_type };
+            let parameter =
+                AgentParameter { is_required: word.ends_with('!'), obsoletes, default, value_type };
             (word.trim_end_matches('!').to_owned(), parameter)
         };
         Some(Self {
@@ -195,7 +196,7 @@ impl AgentMetadata {
     /// Returns the parameters that the agent needs, and that have a value under neither of their names. The action and the plug
     /// are left to the caller, since Pacemaker can add them.
     #[must_use]
-    pub fn missing<'a>(&self, options: impl IntoIterator<Item = (&'a str, &'a str)>) -> Vec<&str> {
+    pub fn missing_parameters<'a>(&self, options: impl IntoIterator<Item = (&'a str, &'a str)>) -> Vec<&str> {
         let options: Vec<_> = options.into_iter().filter(|(_, value)| !value.trim().is_empty()).collect();
         let given: Vec<&str> =
             options.iter().map(|(name, _)| *name).chain(["action", "plug", "port", "nodename"]).collect();
@@ -240,7 +241,7 @@ mod tests {
             (&["ip", "login"], &[]),
             (&["ipaddr", "username"], &[]),
         ] {
-            assert_eq!(agent.missing(given.iter().map(|name| (*name, "x"))), missing, "{given:?}");
+            assert_eq!(agent.missing_parameters(given.iter().map(|name| (*name, "x"))), missing, "{given:?}");
         }
     }
 

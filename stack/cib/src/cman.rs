@@ -10,18 +10,18 @@ mod source;
 use std::collections::{HashMap, HashSet};
 
 use crate::agent::AgentMetadata;
-use crate::{Element, Kind, Result, edit};
-pub use source::Fate;
-use source::{Definitions, Source};
+use crate::{CibErrorKind, Element, Result, edit};
+pub use source::ElementReport;
+use source::{DefinitionIndex, SourceElement};
 
 /// The result of converting a `cluster.conf`.
-pub struct Converted {
+pub struct ConvertedCluster {
     /// The CIB.
     pub cib: Element,
     /// The content of `corosync.conf`.
     pub corosync: String,
     /// What became of each element, in the order of the file.
-    pub fates: Vec<Fate>,
+    pub fates: Vec<ElementReport>,
 }
 
 /// A function that returns the metadata of a fence agent, if there is such an agent.
@@ -31,44 +31,44 @@ pub type MetadataSource<'a> = &'a dyn Fn(&str) -> Option<AgentMetadata>;
 ///
 /// # Errors
 /// It is not a `cluster.conf`, or refers to something that it does not define.
-pub fn convert(root: &Element, with_dummies: bool, metadata: MetadataSource<'_>) -> Result<Converted> {
+pub fn convert(root: &Element, with_dummies: bool, metadata: MetadataSource<'_>) -> Result<ConvertedCluster> {
     if root.name != "cluster" {
-        return Err(Kind::Invalid
+        return Err(CibErrorKind::Invalid
             .because(format!("the root is <{}>, but that of a cluster.conf is <cluster>", root.name)));
     }
-    let source = Source::new(root);
+    let source = SourceElement::new(root);
     let mut output =
-        Output { cib: edit::empty("pacemaker-3.0"), ids: HashSet::new(), numbers: HashMap::new() };
+        CibBuilder { cib: edit::empty("pacemaker-3.0"), ids: HashSet::new(), numbers: HashMap::new() };
     let corosync = corosync::convert(&source, &mut output)?;
-    let definitions = Definitions::new(&source);
+    let definitions = DefinitionIndex::new(&source);
     services::convert(&source, &definitions, &mut output, with_dummies)?;
     let fences = fencing::convert(&source, &definitions, metadata, &mut output)? && !with_dummies;
     let mut options =
         vec![("cluster-name", source.require("name")?.to_owned()), ("stonith-enabled", fences.to_string())];
-    for daemon in source.below("fence_daemon") {
+    for daemon in source.find_all("fence_daemon") {
         if let Some(clean) = daemon.take("clean_start") {
             options.push(("startup-fencing", (!crate::is_true(clean)).to_string()));
-            daemon.becomes("the option startup-fencing");
+            daemon.record_result("the option startup-fencing");
         }
     }
     if let Some(options) = output.pairs("cluster_property_set", "cib-bootstrap-options", options) {
         output.add("crm_config", options);
     }
-    Ok(Converted { cib: output.cib, corosync, fates: source.fates() })
+    Ok(ConvertedCluster { cib: output.cib, corosync, fates: source.reports() })
 }
 
 /// The names and values of options, in their order.
-type Pairs<'a> = Vec<(&'a str, String)>;
+type OptionPairs<'a> = Vec<(&'a str, String)>;
 
 /// The CIB under construction, with the ids that are taken.
-struct Output {
+struct CibBuilder {
     cib: Element,
     ids: HashSet<String>,
     /// The last number that was appended to each id.
     numbers: HashMap<String, usize>,
 }
 
-impl Output {
+impl CibBuilder {
     /// Returns an element with an id that is valid, unique, and like `wish`.
     fn element(&mut self, tag: &str, wish: &str) -> Element {
         let mut id = wish.replace(|c: char| !c.is_ascii_alphanumeric() && !"-.".contains(c), "_");
@@ -85,9 +85,9 @@ impl Output {
     }
 
     /// Returns a set of options, unless it would be empty.
-    fn pairs(&mut self, tag: &str, id: &str, pairs: Pairs<'_>) -> Option<Element> {
+    fn pairs(&mut self, tag: &str, id: &str, pairs: OptionPairs<'_>) -> Option<Element> {
         let set = self.element(tag, id);
-        let set = set.holding(pairs.into_iter().map(|(name, value)| {
+        let set = set.with_children(pairs.into_iter().map(|(name, value)| {
             self.element("nvpair", &format!("{id}-{name}")).with("name", name).with("value", value)
         }));
         (!set.children.is_empty()).then_some(set)
@@ -98,8 +98,8 @@ impl Output {
         &mut self,
         wish: &str,
         agent: &str,
-        parameters: Pairs<'_>,
-        meta: Pairs<'_>,
+        parameters: OptionPairs<'_>,
+        meta: OptionPairs<'_>,
         operations: Vec<Element>,
     ) -> Element {
         let (class, rest) = agent.split_once(':').unwrap_or_default();
@@ -115,11 +115,11 @@ impl Output {
         ];
         let operations = operations.iter().map(|op| {
             self.element("op", &format!("{wish}-{}", op.get("name")))
-                .copying(op, &["name", "interval", "timeout", "on-fail"])
+                .with_attributes_from(op, &["name", "interval", "timeout", "on-fail"])
         });
         primitive
-            .holding(sets.into_iter().flatten())
-            .holding([Element::new("operations").holding(operations)])
+            .with_children(sets.into_iter().flatten())
+            .with_children([Element::new("operations").with_children(operations)])
     }
 
     fn add(&mut self, section: &str, element: Element) {

@@ -12,18 +12,18 @@ impl Element {
     /// Returns the digest of `cib.xml.sig`.
     #[must_use]
     pub fn file_digest(&self) -> String {
-        md5(&format!(" {}\n", self.digested(&[])))
+        md5(&format!(" {}\n", self.digest_input(&[])))
     }
 
     /// Returns the digest that nodes compare, and that a patch names.
     #[must_use]
     pub fn digest(&self) -> String {
         let version = self.get("crm_feature_set").split('.').map(|part| part.parse().unwrap_or(0));
-        if version.lt([3_u32, 0, 5]) { self.file_digest() } else { md5(&self.digested(&LOCAL)) }
+        if version.lt([3_u32, 0, 5]) { self.file_digest() } else { md5(&self.digest_input(&LOCAL)) }
     }
 
     /// Returns the text that Pacemaker hashes, without the attributes in `left_out`.
-    fn digested(&self, left_out: &[&str]) -> String {
+    fn digest_input(&self, left_out: &[&str]) -> String {
         let mut text = String::new();
         let _ = self.write(&mut text, None, &|out, name, value| {
             if left_out.contains(&name) {

@@ -2,7 +2,7 @@
 
 use crate::index::ChildIndex;
 use crate::version::version;
-use crate::{Element, Error, Kind, Place, Result, patch, xpath};
+use crate::{CibErrorKind, Element, ElementPosition, Error, Result, patch, xpath};
 
 const SECTIONS: [&str; 10] = [
     "crm_config",
@@ -20,26 +20,26 @@ const INFINITY: i64 = 1_000_000;
 
 /// The part of the CIB that a request is about.
 #[derive(Clone, Copy, Eq, PartialEq)]
-pub enum Scope<'a> {
+pub enum EditScope<'a> {
     /// A section such as `resources`, or `cib` for all.
     Section(&'a str),
     /// The elements that an XPath matches.
     Matches(&'a str),
 }
 
-impl Scope<'_> {
+impl EditScope<'_> {
     /// Returns the positions of its elements.
     ///
     /// # Errors
     /// There are none, or the XPath is wrong.
-    pub fn places(self, cib: &Element) -> Result<Vec<Place>> {
+    pub fn places(self, cib: &Element) -> Result<Vec<ElementPosition>> {
         let xpath = match self {
             Self::Matches(xpath) => xpath.to_owned(),
-            Self::Section(name) => format!("{}/{name}", parent_of(name)?),
+            Self::Section(name) => format!("{}/{name}", parent_path(name)?),
         };
         Some(xpath::select(cib, &xpath)?)
             .filter(|places| !places.is_empty())
-            .ok_or_else(|| Kind::Missing.because(format!("nothing matches {xpath}")))
+            .ok_or_else(|| CibErrorKind::Missing.because(format!("nothing matches {xpath}")))
     }
 }
 
@@ -47,13 +47,13 @@ impl Scope<'_> {
 ///
 /// # Errors
 /// There is no such section.
-pub fn parent_of(section: &str) -> Result<&'static str> {
+pub fn parent_path(section: &str) -> Result<&'static str> {
     match section {
         "cib" => Ok(""),
         "configuration" | "status" => Ok("/cib"),
         "tickets" => Ok("/cib/status"),
         _ if SECTIONS.contains(&section) => Ok("/cib/configuration"),
-        _ => Err(Kind::Missing.because(format!(
+        _ => Err(CibErrorKind::Missing.because(format!(
             "there is no scope {section:?}; use configuration, status, {}",
             SECTIONS.join(", ")
         ))),
@@ -62,7 +62,7 @@ pub fn parent_of(section: &str) -> Result<&'static str> {
 
 /// A kind of change to a CIB, as an option of `cibadmin` selects it.
 #[derive(Clone, Copy, Eq, PartialEq)]
-pub enum Change {
+pub enum EditOperation {
     /// Add the input.
     Create,
     /// Merge the input into the element of the same kind and id.
@@ -87,13 +87,13 @@ pub enum Change {
 #[must_use]
 pub fn empty(schema: &str) -> Element {
     let configuration =
-        Element::new("configuration").holding(SECTIONS[..4].iter().copied().map(Element::new));
+        Element::new("configuration").with_children(SECTIONS[..4].iter().copied().map(Element::new));
     // This is the oldest feature set with patches of format 2. Pacemaker refuses one that is newer than its own.
     let root = Element::new("cib").with("crm_feature_set", "3.0.9").with("validate-with", schema);
     root.with("epoch", 1)
         .with("num_updates", 0)
         .with("admin_epoch", 0)
-        .holding([configuration, Element::new("status")])
+        .with_children([configuration, Element::new("status")])
 }
 
 /// Adds 1 to a counter.
@@ -102,7 +102,7 @@ pub fn raise(cib: &mut Element, counter: &str) {
 }
 
 /// Adds the status section, which files often lack.
-pub fn complete(cib: &mut Element) {
+pub fn ensure_status_section(cib: &mut Element) {
     cib.child_or(|child| child.name == "status", "status");
 }
 
@@ -110,7 +110,7 @@ pub fn complete(cib: &mut Element) {
 ///
 /// # Errors
 /// The change has lowered the version.
-pub fn count(old: &Element, new: &mut Element) -> Result<()> {
+pub fn update_version(old: &Element, new: &mut Element) -> Result<()> {
     if version(new)[..2] < version(old)[..2] {
         return Err(outdated(old, new));
     }
@@ -124,7 +124,7 @@ pub fn count(old: &Element, new: &mut Element) -> Result<()> {
 }
 
 fn outdated(old: &Element, new: &Element) -> Error {
-    Kind::Old.because(format!(
+    CibErrorKind::Old.because(format!(
         "the update has version {:?}, but the CIB has {:?}; query it again, or use --scope configuration",
         version(new),
         version(old)
@@ -132,21 +132,22 @@ fn outdated(old: &Element, new: &Element) -> Error {
 }
 
 fn missing(input: &Element) -> Error {
-    Kind::Missing.because(format!("there is no /{} in this scope", input.step()))
+    CibErrorKind::Missing.because(format!("there is no /{} in this scope", input.step()))
 }
 
-impl Change {
+impl EditOperation {
     /// Returns the changed CIB. The caller must then raise its version with [`count`].
     ///
     /// # Errors
     /// The input is missing, or does not fit the CIB.
-    pub fn apply(self, old: &Element, scope: Scope<'_>, input: Option<&Element>) -> Result<Element> {
+    pub fn apply(self, old: &Element, scope: EditScope<'_>, input: Option<&Element>) -> Result<Element> {
         let input = match (input, scope) {
-            (Some(whole), Scope::Section(_)) if whole.name == "cib" => {
+            (Some(whole), EditScope::Section(_)) if whole.name == "cib" => {
                 scope.places(whole).map(|places| whole.at(&places[0]))
             }
             _ => input.ok_or_else(|| {
-                Kind::Argument.because("the input is missing; use --xml-text, --xml-file or --xml-pipe")
+                CibErrorKind::Argument
+                    .because("the input is missing; use --xml-text, --xml-file or --xml-pipe")
             }),
         };
         let mut cib = old.clone();
@@ -161,35 +162,39 @@ impl Change {
                     patch::check_version(old, input).and_then(|()| patch::apply(old, input))
                 })?
             }
-            (Self::Delete | Self::DeleteAll, Scope::Matches(xpath)) => {
+            (Self::Delete | Self::DeleteAll, EditScope::Matches(xpath)) => {
                 for place in xpath::select(old, xpath)?
                     .iter()
                     .take(if self == Self::Delete { 1 } else { usize::MAX })
                     .rev()
                 {
-                    cib.remove(place)
-                        .ok_or_else(|| Kind::Argument.because("the root cannot be deleted; use --erase"))?;
+                    cib.remove(place).ok_or_else(|| {
+                        CibErrorKind::Argument.because("the root cannot be deleted; use --erase")
+                    })?;
                 }
             }
-            (Self::Delete | Self::DeleteAll, Scope::Section(_)) => {
+            (Self::Delete | Self::DeleteAll, EditScope::Section(_)) => {
                 let input = input?;
                 scope.places(old).iter().for_each(|places| delete(cib.at_mut(&places[0]), input));
             }
             (Self::Replace, _) => replace(&mut cib, scope, input?)?,
-            (Self::Modify | Self::ModifyOrCreate, _) | (Self::Create, Scope::Section("cib")) => {
+            (Self::Modify | Self::ModifyOrCreate, _) | (Self::Create, EditScope::Section("cib")) => {
                 modify(&mut cib, scope, input?, self == Self::ModifyOrCreate)?
             }
-            (Self::Create, Scope::Matches(_)) => {
+            (Self::Create, EditScope::Matches(_)) => {
                 cib.at_mut(&scope.places(old)?[0]).children.push(input?.clone())
             }
-            (Self::Create, Scope::Section(_)) => create(
-                cib.at_mut(&scope.places(old).map_err(|error| Kind::Argument.because(error))?[0]),
+            (Self::Create, EditScope::Section(_)) => create(
+                cib.at_mut(&scope.places(old).map_err(|error| CibErrorKind::Argument.because(error))?[0]),
                 input?,
             )?,
         }
-        complete(&mut cib);
+        ensure_status_section(&mut cib);
         cib.visit(&mut |element| {
-            element.attributes.iter_mut().for_each(|(name, value)| *value = expanded(name, "0", value))
+            element
+                .attributes
+                .iter_mut()
+                .for_each(|(name, value)| *value = expand_increment(name, "0", value))
         });
         Ok(cib)
     }
@@ -208,7 +213,7 @@ fn create(section: &mut Element, input: &Element) -> Result<()> {
     let mut index = ChildIndex::new(section);
     for item in items(section, input) {
         if index.find(item).is_some() {
-            return Err(Kind::Exists.because(format!(
+            return Err(CibErrorKind::Exists.because(format!(
                 "{}{} exists already; use --modify or --replace",
                 section.name,
                 item.step()
@@ -232,12 +237,12 @@ fn delete(section: &mut Element, input: &Element) {
     }
 }
 
-fn replace(cib: &mut Element, scope: Scope<'_>, input: &Element) -> Result<()> {
+fn replace(cib: &mut Element, scope: EditScope<'_>, input: &Element) -> Result<()> {
     let place = scope.places(cib)?.remove(0);
     if input.name == "cib" && version(input) < version(cib) {
         return Err(outdated(cib, input));
     }
-    if matches!(scope, Scope::Matches(_)) && cib.remove(&place).is_some() {
+    if matches!(scope, EditScope::Matches(_)) && cib.remove(&place).is_some() {
         // Pacemaker puts it after its siblings.
         cib.at_mut(&place[..place.len() - 1]).children.push(input.clone());
     } else {
@@ -248,15 +253,15 @@ fn replace(cib: &mut Element, scope: Scope<'_>, input: &Element) -> Result<()> {
     Ok(())
 }
 
-fn modify(cib: &mut Element, scope: Scope<'_>, input: &Element, may_create: bool) -> Result<()> {
-    if let (Scope::Section(name), Err(_)) = (scope, scope.places(cib)) {
-        let parent = Scope::Matches(parent_of(name)?).places(cib)?;
+fn modify(cib: &mut Element, scope: EditScope<'_>, input: &Element, may_create: bool) -> Result<()> {
+    if let (EditScope::Section(name), Err(_)) = (scope, scope.places(cib)) {
+        let parent = EditScope::Matches(parent_path(name)?).places(cib)?;
         cib.at_mut(&parent[0]).children.push(Element::new(name));
     }
     let section = cib.at_mut(&scope.places(cib)?[0]);
     match section.find(&|element| element.key() == input.key()) {
         Some(place) => merge(section.at_mut(&place), input),
-        None if may_create && matches!(scope, Scope::Section(_)) => section.children.push(input.clone()),
+        None if may_create && matches!(scope, EditScope::Section(_)) => section.children.push(input.clone()),
         None => return Err(missing(input)),
     }
     Ok(())
@@ -265,7 +270,7 @@ fn modify(cib: &mut Element, scope: Scope<'_>, input: &Element, may_create: bool
 /// Merges the attributes and children of the input into an element, recursively.
 fn merge(target: &mut Element, input: &Element) {
     for (name, value) in &input.attributes {
-        target.set(name, expanded(name, target.get(name), value));
+        target.set(name, expand_increment(name, target.get(name), value));
     }
     let mut index = ChildIndex::new(target);
     for item in &input.children {
@@ -281,7 +286,7 @@ fn merge(target: &mut Element, input: &Element) {
 }
 
 /// Computes values such as `epoch++` and `value+=2`.
-fn expanded(name: &str, old: &str, new: &str) -> String {
+fn expand_increment(name: &str, old: &str, new: &str) -> String {
     let score = |text: &str| {
         text.replace("INFINITY", &INFINITY.to_string()).parse().unwrap_or(0_i64).clamp(-INFINITY, INFINITY)
     };
@@ -305,12 +310,12 @@ mod tests {
 
     #[test]
     fn each_change_has_its_result_or_exit_code() {
-        use Change::{Create, Delete, Modify, ModifyOrCreate, Replace};
+        use EditOperation::{Create, Delete, Modify, ModifyOrCreate, Replace};
         let old = "<node id='1' a='2'/>";
         for (change, input, expected) in [
             (Create, "<node id='2'/>", Ok("<node id='1' a='2'/><node id='2'/>")),
-            (Create, "<node id='1'/>", Err(Kind::Exists)),
-            (Create, "<nodes><node id='2'/><node id='2'/></nodes>", Err(Kind::Exists)),
+            (Create, "<node id='1'/>", Err(CibErrorKind::Exists)),
+            (Create, "<nodes><node id='2'/><node id='2'/></nodes>", Err(CibErrorKind::Exists)),
             (Modify, "<node id='1' a='a++' b='x'/>", Ok("<node id='1' a='3' b='x'/>")),
             (Modify, "<node id='1' a='a+=INFINITY'/>", Ok("<node id='1' a='1000000'/>")),
             (
@@ -323,14 +328,14 @@ mod tests {
                 "<node id='1'><s id-ref='x'/><s id-ref='y'/><s id-ref='x'/></node>",
                 Ok("<node id='1' a='2'><s id-ref='x'/><s id-ref='y'/></node>"),
             ),
-            (Modify, "<node id='2'/>", Err(Kind::Missing)),
+            (Modify, "<node id='2'/>", Err(CibErrorKind::Missing)),
             (ModifyOrCreate, "<node id='2'/>", Ok("<node id='1' a='2'/><node id='2'/>")),
             (Replace, "<node id='1'/>", Ok("<node id='1'/>")),
-            (Replace, "<node id='2'/>", Err(Kind::Missing)),
+            (Replace, "<node id='2'/>", Err(CibErrorKind::Missing)),
             (Delete, "<node a='2'/>", Ok("")),
             (Delete, "<node id='1' a='3'/>", Ok(old)),
         ] {
-            let new = change.apply(&with_nodes(old), Scope::Section("nodes"), Some(&xml(input)));
+            let new = change.apply(&with_nodes(old), EditScope::Section("nodes"), Some(&xml(input)));
             assert_eq!(new.map_err(|error| error.kind), expected.map(with_nodes), "{input}");
         }
     }
@@ -342,10 +347,10 @@ mod tests {
             ("<configuration/>", "<configuration><nodes/></configuration>", Ok([0, 3, 0])),
             ("<status/>", "<status><node_state/></status>", Ok([0, 2, 6])),
             ("", "", Ok([0, 2, 5])),
-            ("epoch='2'", "epoch='1'", Err(Kind::Old)),
+            ("epoch='2'", "epoch='1'", Err(CibErrorKind::Old)),
         ] {
             let mut new = xml(&old.replace(from, to));
-            let counted = count(&xml(old), &mut new).map(|()| version(&new));
+            let counted = update_version(&xml(old), &mut new).map(|()| version(&new));
             assert_eq!(counted.map_err(|error| error.kind), expected, "{to}");
         }
     }

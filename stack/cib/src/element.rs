@@ -6,7 +6,7 @@ use std::str::FromStr;
 pub(crate) const COMMENT: &str = "!--";
 
 /// The position of an element in a tree: its index among its siblings at each level below the root.
-pub type Place = Vec<usize>;
+pub type ElementPosition = Vec<usize>;
 
 /// An XML element with its attributes and children. `{}` displays it in one line, and `{:#}` indented.
 #[derive(Clone, Debug, Default, Eq)]
@@ -52,13 +52,13 @@ impl Element {
 
     /// Copies the named attributes from another element.
     #[must_use]
-    pub fn copying(self, other: &Self, names: &[&str]) -> Self {
+    pub fn with_attributes_from(self, other: &Self, names: &[&str]) -> Self {
         names.iter().fold(self, |element, name| element.with(name, other.get(name)))
     }
 
     /// Adds children.
     #[must_use]
-    pub fn holding(mut self, children: impl IntoIterator<Item = Self>) -> Self {
+    pub fn with_children(mut self, children: impl IntoIterator<Item = Self>) -> Self {
         self.children.extend(children);
         self
     }
@@ -157,11 +157,11 @@ impl Element {
     }
 
     /// Returns the position of the first element at or below this one for which `fits` is true.
-    pub(crate) fn find(&self, fits: &impl Fn(&Self) -> bool) -> Option<Place> {
+    pub(crate) fn find(&self, fits: &impl Fn(&Self) -> bool) -> Option<ElementPosition> {
         fits(self).then(Vec::new).or_else(|| self.find_below(fits))
     }
 
-    pub(crate) fn find_below(&self, fits: &impl Fn(&Self) -> bool) -> Option<Place> {
+    pub(crate) fn find_below(&self, fits: &impl Fn(&Self) -> bool) -> Option<ElementPosition> {
         self.children.iter().enumerate().find_map(|(at, child)| Some([vec![at], child.find(fits)?].concat()))
     }
 

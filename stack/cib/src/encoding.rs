@@ -2,7 +2,7 @@
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
-use crate::{Kind, Result};
+use crate::{CibErrorKind, Result};
 
 /// Returns the text of an XML document. Without a byte-order mark or a declaration it has to be UTF-8.
 ///
@@ -14,9 +14,8 @@ pub fn decode_xml(bytes: &[u8]) -> Result<String> {
         [0xff, 0xfe, rest @ ..] | rest @ [b'<', 0, ..] => decode(rest, UTF_16LE, "UTF-16"),
         [0xfe, 0xff, rest @ ..] | rest @ [0, b'<', ..] => decode(rest, UTF_16BE, "UTF-16"),
         [0xef, 0xbb, 0xbf, rest @ ..] => decode(rest, UTF_8, "UTF-8"),
-        _ => {
-            declaration(bytes).map_or_else(|| decode(bytes, UTF_8, "UTF-8"), |label| declared(bytes, &label))
-        }
+        _ => declaration(bytes)
+            .map_or_else(|| decode(bytes, UTF_8, "UTF-8"), |label| decode_declared(bytes, &label)),
     };
     Ok(text?.replace("\r\n", "\n").replace('\r', "\n"))
 }
@@ -29,13 +28,13 @@ fn declaration(bytes: &[u8]) -> Option<String> {
 }
 
 /// Decodes a document in the encoding that its declaration names.
-fn declared(bytes: &[u8], label: &str) -> Result<String> {
+fn decode_declared(bytes: &[u8], label: &str) -> Result<String> {
     let plain = label.to_ascii_lowercase().replace(['-', '_'], "");
     let encoding = Encoding::for_label(label.as_bytes())
         .or_else(|| Encoding::for_label(plain.as_bytes()))
         .filter(|encoding| encoding.is_ascii_compatible())
         .ok_or_else(|| {
-            Kind::Invalid.because(format!(
+            CibErrorKind::Invalid.because(format!(
                 "it declares the encoding {label:.40}, which is unknown or does not fit; convert it to UTF-8 with iconv, and correct its first line"
             ))
         })?;
@@ -63,7 +62,7 @@ fn decode(bytes: &[u8], encoding: &'static Encoding, label: &str) -> Result<Stri
 }
 
 fn mismatch(label: &str) -> crate::Error {
-    Kind::Invalid.because(format!(
+    CibErrorKind::Invalid.because(format!(
         "it is no text in {label}; name its encoding in the first line, as in <?xml version=\"1.0\" encoding=\"ISO-8859-1\"?>"
     ))
 }

@@ -4,7 +4,7 @@ use std::fmt;
 
 /// The kind of an error. Its number is the exit code.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Kind {
+pub enum CibErrorKind {
     /// A patch does not apply, or the system has failed.
     Failed = 1,
     /// The access rules forbid it.
@@ -25,7 +25,7 @@ pub enum Kind {
     Exists = 108,
 }
 
-impl Kind {
+impl CibErrorKind {
     /// Returns an error of this kind.
     pub fn because(self, message: impl fmt::Display) -> Error {
         Error { kind: self, message: format!("{message:#}") }
@@ -36,7 +36,7 @@ impl Kind {
 #[derive(Debug, Eq, PartialEq)]
 pub struct Error {
     /// Its kind.
-    pub kind: Kind,
+    pub kind: CibErrorKind,
     message: String,
 }
 

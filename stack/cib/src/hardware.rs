@@ -2,7 +2,7 @@
 
 /// The kind of hardware that a fence agent switches.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Hardware {
+pub enum HardwareKind {
     /// A management controller, which is powered by its server.
     Bmc,
     /// Outlets. A node runs until all of its feeds are off.
@@ -17,20 +17,20 @@ pub enum Hardware {
     Other,
 }
 
-const HARDWARE: [(Hardware, &str); 4] = [
+const HARDWARE: [(HardwareKind, &str); 4] = [
     (
-        Hardware::Bmc,
+        HardwareKind::Bmc,
         "alom amt drac drac5 idrac ilo ilo2 ilo3 ilo3_ssh ilo4 ilo4_ssh ilo5 ilo5_ssh ilo_mp ilo_ssh imm ipmilan ipmilanplus redfish rsa rsb",
     ),
     (
-        Hardware::Pdu,
+        HardwareKind::Pdu,
         "apc apc_snmp cdu cyberpower_ssh eaton_snmp eaton_ssh emerson eps ipdu lindypdu netio raritan raritan_px3 tripplite_snmp wti",
     ),
-    (Hardware::Fabric, "brocade cisco_mds ifmib sanbox2"),
-    (Hardware::Nothing, "dummy heuristics_ping"),
+    (HardwareKind::Fabric, "brocade cisco_mds ifmib sanbox2"),
+    (HardwareKind::Nothing, "dummy heuristics_ping"),
 ];
 
-impl Hardware {
+impl HardwareKind {
     /// Returns whether the agent can stop a node that runs.
     #[must_use]
     pub fn switches(self) -> bool {
@@ -39,7 +39,7 @@ impl Hardware {
 
     /// Returns the hardware that the agent of this name switches.
     #[must_use]
-    pub fn of_agent(agent: &str) -> Self {
+    pub fn from_agent(agent: &str) -> Self {
         // Our own agent is linked under a name that begins like this.
         if agent.starts_with("fence_kdump") {
             return Self::CrashWatcher;

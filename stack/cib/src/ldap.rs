@@ -9,8 +9,8 @@ use std::collections::{HashMap, HashSet};
 
 use crate::element::COMMENT;
 use crate::text::DEPTH_MAX;
-use crate::{Element, Kind, Result, is_name};
-use ldif::Entry;
+use crate::{CibErrorKind, Element, Result, is_name};
+use ldif::LdifEntry;
 
 /// An element, its class, and the attributes that the class requires and allows, as `XML:LDAP`.
 const CLASSES: [(&str, &str, &str, &str); 10] = [
@@ -44,7 +44,7 @@ fn pairs(text: &str) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// Returns whether a value fits the syntax of an attribute.
-fn fits(attribute: &str, value: &str) -> bool {
+fn is_valid_value(attribute: &str, value: &str) -> bool {
     match attribute {
         "name" => {
             (1..128).contains(&value.len())
@@ -62,7 +62,7 @@ pub fn export(root: &Element, base: &str) -> String {
     write(root, 0, base, &mut HashSet::new(), &mut entries);
     let count = entries.len();
     entries[0].add("description", format!("entries {count}"));
-    entries.iter().map(Entry::to_string).collect()
+    entries.iter().map(LdifEntry::to_string).collect()
 }
 
 /// Appends the entries of an element and its children. `taken` has the names that its siblings already use.
@@ -71,25 +71,24 @@ fn write(
     position: usize,
     parent: &str,
     taken: &mut HashSet<String>,
-    entries: &mut Vec<Entry>,
+    entries: &mut Vec<LdifEntry>,
 ) {
     let tag = element.name.as_str();
     let is_root = entries.is_empty();
-    let class = CLASSES
-        .iter()
-        .find(|class| class.0 == tag && pairs(class.2).all(|(xml, ldap)| fits(ldap, element.get(xml))));
+    let class = CLASSES.iter().find(|class| {
+        class.0 == tag && pairs(class.2).all(|(xml, ldap)| is_valid_value(ldap, element.get(xml)))
+    });
     let (_, class, required, allowed) = class
         .filter(|_| tag != "primitive" || element.get("class") == "stonith")
         .unwrap_or(&("", CONTAINER, "", ""));
-    let mut entry = Entry::default();
+    let mut entry = LdifEntry::default();
     entry.add("objectClass", class);
     entry.add("objectClass", "extensibleObject");
     entry.add("description", format!("element {position} {tag}"));
     for (at, (name, value)) in element.attributes.iter().enumerate() {
-        match pairs(required)
-            .chain(pairs(allowed))
-            .find(|(xml, ldap)| xml == name && fits(ldap, value) && entry.values(ldap).next().is_none())
-        {
+        match pairs(required).chain(pairs(allowed)).find(|(xml, ldap)| {
+            xml == name && is_valid_value(ldap, value) && entry.values(ldap).next().is_none()
+        }) {
             Some((_, ldap)) => {
                 entry.add(ldap, value);
                 entry.add("description", format!("attribute {at} {name} {ldap}"));
@@ -109,15 +108,15 @@ fn write(
                 ("objectClass", CONTAINER.to_owned()),
                 ("cn", tag.to_owned()),
             ];
-            entries.push(Entry(group.map(|(name, value)| (name.to_owned(), value)).into()));
+            entries.push(LdifEntry(group.map(|(name, value)| (name.to_owned(), value)).into()));
         }
         format!("name={name},cn={tag},{parent}")
     } else {
         let is_grouped = CLASSES.iter().any(|class| class.0 == tag && class.2.contains(":name"));
         let cn = match element.attribute("id") {
             _ if is_root => "cluster".to_owned(),
-            Some(id) if fits("name", id) && is_free(format!("{tag} {id}")) => format!("{tag} {id}"),
-            None if fits("name", tag) && !is_grouped && is_free(tag.to_owned()) => tag.to_owned(),
+            Some(id) if is_valid_value("name", id) && is_free(format!("{tag} {id}")) => format!("{tag} {id}"),
+            None if is_valid_value("name", tag) && !is_grouped && is_free(tag.to_owned()) => tag.to_owned(),
             _ => position.to_string(),
         };
         entry.add("cn", &cn);
@@ -139,7 +138,7 @@ pub fn import(text: &str) -> Result<Element> {
     require(roots.len() == 1, || {
         format!("there are {} entries cn=cluster; search below one of them", roots.len())
     })?;
-    let mut tree = Tree::default();
+    let mut tree = EntryTree::default();
     let top = roots[0].name();
     for entry in &entries {
         let name = entry.name();
@@ -154,7 +153,7 @@ pub fn import(text: &str) -> Result<Element> {
     let root = tree
         .read(roots[0], "")?
         .pop()
-        .ok_or_else(|| Kind::Invalid.because("the entry cn=cluster is empty"))?
+        .ok_or_else(|| CibErrorKind::Invalid.because("the entry cn=cluster is empty"))?
         .1;
     let expected = notes(roots[0], "entries").next().map_or(0, |(count, _)| count);
     require(tree.count >= expected, || {
@@ -167,7 +166,7 @@ pub fn import(text: &str) -> Result<Element> {
 }
 
 /// Returns the number and the rest of each description of this kind.
-fn notes<'a>(entry: &'a Entry, kind: &'a str) -> impl Iterator<Item = (usize, &'a str)> {
+fn notes<'a>(entry: &'a LdifEntry, kind: &'a str) -> impl Iterator<Item = (usize, &'a str)> {
     entry.values("description").filter_map(move |note| {
         let mut words = note.strip_prefix(kind)?.trim_start().splitn(2, ' ');
         Some((words.next()?.parse().ok()?, words.next().unwrap_or_default()))
@@ -176,14 +175,14 @@ fn notes<'a>(entry: &'a Entry, kind: &'a str) -> impl Iterator<Item = (usize, &'
 
 /// The entries that have not been read yet, by the name of their parent, and the number of those that have.
 #[derive(Default)]
-struct Tree<'a> {
-    children: HashMap<Vec<String>, Vec<&'a Entry>>,
+struct EntryTree<'a> {
+    children: HashMap<Vec<String>, Vec<&'a LdifEntry>>,
     count: usize,
 }
 
-impl Tree<'_> {
+impl EntryTree<'_> {
     /// Returns the element of an entry with its position, or the elements of an entry that only groups them.
-    fn read(&mut self, entry: &Entry, group: &str) -> Result<Vec<(usize, Element)>> {
+    fn read(&mut self, entry: &LdifEntry, group: &str) -> Result<Vec<(usize, Element)>> {
         self.count += 1;
         let name = entry.name();
         let below = self.children.remove(&name).unwrap_or_default();
@@ -203,7 +202,7 @@ impl Tree<'_> {
             return Ok(children);
         }
         children.sort_by_key(|(position, _)| *position);
-        let mut element = Element::new(tag).holding(children.into_iter().map(|(_, child)| child));
+        let mut element = Element::new(tag).with_children(children.into_iter().map(|(_, child)| child));
         let mut attributes: Vec<_> = notes(entry, "attribute").collect();
         let mut used = Vec::new();
         attributes.sort_unstable();
@@ -238,5 +237,5 @@ impl Tree<'_> {
 }
 
 fn require(condition: bool, reason: impl FnOnce() -> String) -> Result<()> {
-    if condition { Ok(()) } else { Err(Kind::Invalid.because(reason())) }
+    if condition { Ok(()) } else { Err(CibErrorKind::Invalid.because(reason())) }
 }

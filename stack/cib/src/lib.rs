@@ -18,8 +18,8 @@ mod text;
 mod version;
 pub mod xpath;
 
-pub use element::{Element, Place, is_name, is_true};
+pub use element::{Element, ElementPosition, is_name, is_true};
 pub use encoding::decode_xml;
-pub use error::{Error, Kind, Result};
+pub use error::{CibErrorKind, Error, Result};
 pub use secret::is_secret;
 pub use version::COUNTERS;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use fencelab_host::command;
 
 use crate::agent::AgentMetadata;
-use crate::{Element, Kind, Result, decode_xml};
+use crate::{CibErrorKind, Element, Result, decode_xml};
 
 const MIB_MAX: u64 = 64;
 /// Pacemaker looks for fence agents only here.
@@ -22,16 +22,24 @@ const METADATA_LIMIT: Duration = Duration::from_secs(30);
 pub fn bytes(stream: impl Read) -> Result<Vec<u8>> {
     let mut stream = BufReader::new(stream);
     let mut bytes = Vec::new();
-    let plain: Box<dyn Read> = match stream.fill_buf().map_err(|error| Kind::Invalid.because(error))? {
+    let plain: Box<dyn Read> = match stream
+        .fill_buf()
+        .map_err(|error| CibErrorKind::Invalid.because(error))?
+    {
         [b'B', b'Z', b'h', ..] => Box::new(bzip2::read::MultiBzDecoder::new(stream)),
         [0x1f, 0x8b, ..] | [0xfd, b'7', b'z', ..] | [0x28, 0xb5, 0x2f, 0xfd, ..] | [b'P', b'K', 3, 4, ..] => {
-            return Err(Kind::Invalid.because("it is compressed, and not with bzip2; unpack it first"));
+            return Err(
+                CibErrorKind::Invalid.because("it is compressed, and not with bzip2; unpack it first")
+            );
         }
         _ => Box::new(stream),
     };
-    plain.take((MIB_MAX << 20) + 1).read_to_end(&mut bytes).map_err(|error| Kind::Invalid.because(error))?;
+    plain
+        .take((MIB_MAX << 20) + 1)
+        .read_to_end(&mut bytes)
+        .map_err(|error| CibErrorKind::Invalid.because(error))?;
     if bytes.len() as u64 > MIB_MAX << 20 {
-        return Err(Kind::Invalid.because(format!("it is larger than the limit of {MIB_MAX} MiB")));
+        return Err(CibErrorKind::Invalid.because(format!("it is larger than the limit of {MIB_MAX} MiB")));
     }
     Ok(bytes)
 }
@@ -58,12 +66,12 @@ pub fn installed_agent(folder: &Path, name: &str) -> Result<Option<AgentMetadata
         return Ok(None);
     }
     let running = command::start(&mut Command::new(&path), b"action=metadata\n");
-    let ended = running.map_err(|error| Kind::Failed.because(error))?.end(METADATA_LIMIT);
+    let ended = running.map_err(|error| CibErrorKind::Failed.because(error))?.end(METADATA_LIMIT);
     if ended.code != Some(0) {
-        return Err(Kind::Failed.because(format!("{} fails to print its metadata", path.display())));
+        return Err(CibErrorKind::Failed.because(format!("{} fails to print its metadata", path.display())));
     }
     let metadata = document(&ended.output[..]).and_then(|root| AgentMetadata::from_xml(&root));
-    metadata.map(Some).map_err(|error| Kind::Invalid.because(format!("{}: {error}", path.display())))
+    metadata.map(Some).map_err(|error| CibErrorKind::Invalid.because(format!("{}: {error}", path.display())))
 }
 
 /// The programs whose names start with `fence_`, but that are not agents.

@@ -7,20 +7,20 @@ use std::collections::{HashMap, HashSet};
 
 use crate::index::ChildIndex;
 use crate::version::{COUNTERS, version};
-use crate::{Element, Kind, Result};
-use changes::Operation;
+use crate::{CibErrorKind, Element, Result};
+use changes::PatchOperation;
 
 const MARKER: &str = "__crm_diff_marker__";
 
 /// Returns the patch from one document to another with the same kind of root, unless they are equal.
 #[must_use]
 pub fn diff(old: &Element, new: &Element) -> Option<Element> {
-    let versions =
-        [("source", old), ("target", new)].map(|(name, cib)| Element::new(name).copying(cib, &COUNTERS));
+    let versions = [("source", old), ("target", new)]
+        .map(|(name, cib)| Element::new(name).with_attributes_from(cib, &COUNTERS));
     let mut patch = Element::new("diff")
         .with("format", 2)
         .with("digest", new.digest())
-        .holding([Element::new("version").holding(versions)]);
+        .with_children([Element::new("version").with_children(versions)]);
     compare(old, new, &old.step(), &mut patch.children);
     (old != new).then_some(patch)
 }
@@ -38,7 +38,7 @@ fn is_ambiguous(parent: &Element) -> bool {
 
 /// Appends the changes that turn `old` into `new`, which are both at `path`.
 fn compare(old: &Element, new: &Element, path: &str, changes: &mut Vec<Element>) {
-    let change = |operation: Operation, step: &str| {
+    let change = |operation: PatchOperation, step: &str| {
         Element::new("change").with("operation", operation.name()).with("path", format!("{path}{step}"))
     };
     if old.attributes != new.attributes {
@@ -55,10 +55,10 @@ fn compare(old: &Element, new: &Element, path: &str, changes: &mut Vec<Element>)
             .filter(|(name, _)| new.attribute(name).is_none())
             .map(|(name, _)| entry(name, "unset"));
         let parts = [
-            Element::new("change-list").holding(set.chain(unset)),
-            Element::new("change-result").holding([new.shallow()]),
+            Element::new("change-list").with_children(set.chain(unset)),
+            Element::new("change-result").with_children([new.shallow()]),
         ];
-        changes.push(change(Operation::Modify, "").holding(parts));
+        changes.push(change(PatchOperation::Modify, "").with_children(parts));
     }
     if old.children == new.children {
         return;
@@ -79,18 +79,20 @@ fn compare(old: &Element, new: &Element, path: &str, changes: &mut Vec<Element>)
         if wanted.contains(&child.key()) {
             kept.insert(child.key(), at);
         } else {
-            changes.push(change(Operation::Delete, &child.step()));
+            changes.push(change(PatchOperation::Delete, &child.step()));
         }
     }
     let mut last_in_place = 0;
     for (position, child) in new.children.iter().enumerate() {
         let Some(&at) = kept.get(&child.key()) else {
-            changes.push(change(Operation::Create, "").with("position", position).holding([child.clone()]));
+            changes.push(
+                change(PatchOperation::Create, "").with("position", position).with_children([child.clone()]),
+            );
             continue;
         };
         compare(&old.children[at], child, &format!("{path}{}", child.step()), changes);
         if at < last_in_place {
-            changes.push(change(Operation::Move, &child.step()).with("position", position));
+            changes.push(change(PatchOperation::Move, &child.step()).with("position", position));
         }
         last_in_place = last_in_place.max(at);
     }
@@ -111,9 +113,9 @@ pub(crate) fn check_version(cib: &Element, patch: &Element) -> Result<()> {
     let source = named("source", "diff-removed").unwrap_or(version(cib));
     let kind = match own.cmp(&source) {
         Ordering::Equal if named("target", "diff-added").is_none_or(|target| target > own) => return Ok(()),
-        Ordering::Equal => return Err(Kind::Old.because("the patch does not raise the version; raise the epoch of the new file, or use `diff --no-version`")),
-        Ordering::Less => Kind::Failed,
-        Ordering::Greater => Kind::Old,
+        Ordering::Equal => return Err(CibErrorKind::Old.because("the patch does not raise the version; raise the epoch of the new file, or use `diff --no-version`")),
+        Ordering::Less => CibErrorKind::Failed,
+        Ordering::Greater => CibErrorKind::Old,
     };
     Err(kind.because(format!("the patch is for version {source:?}, but the CIB has {own:?}; make it again")))
 }
@@ -123,21 +125,21 @@ pub(crate) fn check_version(cib: &Element, patch: &Element) -> Result<()> {
 /// # Errors
 /// An element is missing, or the result has another digest than the patch names.
 pub fn apply(document: &Element, patch: &Element) -> Result<Element> {
-    let mut outer = Element::default().holding([document.clone()]);
+    let mut outer = Element::default().with_children([document.clone()]);
     match (patch.name.as_str(), patch.get("format")) {
         ("diff", "2") => changes::apply(&mut outer, patch)?,
         ("diff", "1" | "") => {
             patch.named("diff-removed").for_each(|removed| subtract(&mut outer, removed));
             patch.named("diff-added").for_each(|added| add(&mut outer, added));
         }
-        _ => return Err(Kind::Argument.because("a patch is a <diff> of format 1 or 2")),
+        _ => return Err(CibErrorKind::Argument.because("a patch is a <diff> of format 1 or 2")),
     }
     let result = outer
         .children
         .pop()
         .filter(|result| patch.attribute("digest").is_none_or(|digest| digest == result.digest()));
     result.ok_or_else(|| {
-        Kind::Failed
+        CibErrorKind::Failed
             .because("the result has another digest than the patch names; it was made for another CIB")
     })
 }

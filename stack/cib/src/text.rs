@@ -6,12 +6,12 @@ use quick_xml::XmlVersion;
 use quick_xml::events::{BytesStart, Event};
 
 use crate::element::COMMENT;
-use crate::{Element, Kind, Result};
+use crate::{CibErrorKind, Element, Result};
 
 pub(crate) const DEPTH_MAX: usize = 64;
 
 /// A function that writes one attribute, given its name and value.
-pub(crate) type Writer<'a> = &'a dyn Fn(&mut dyn Write, &str, &str) -> fmt::Result;
+pub(crate) type AttributeWriter<'a> = &'a dyn Fn(&mut dyn Write, &str, &str) -> fmt::Result;
 
 impl Element {
     /// Reads the first element of a text, without comments.
@@ -34,7 +34,7 @@ impl Element {
         &self,
         out: &mut dyn Write,
         indent: Option<usize>,
-        attribute: Writer<'_>,
+        attribute: AttributeWriter<'_>,
     ) -> fmt::Result {
         let (margin, end) = indent.map_or((String::new(), ""), |width| (" ".repeat(width), "\n"));
         if self.is_comment() {
@@ -82,7 +82,7 @@ fn read(text: &str, is_document: bool) -> Result<Element> {
             .filter(|byte| **byte == b'\n')
             .count();
         counted = position;
-        let wrong = |what: &dyn fmt::Display| Kind::Invalid.because(format!("line {line}: {what}"));
+        let wrong = |what: &dyn fmt::Display| CibErrorKind::Invalid.because(format!("line {line}: {what}"));
         let complete = match reader.read_event().map_err(|error| wrong(&error))? {
             Event::Start(_) if root.is_some() => {
                 return Err(wrong(&"there is a second root; put one element around both"));

@@ -4,40 +4,41 @@ mod parse;
 
 use std::collections::BTreeSet;
 
-use parse::{Axis, Expression, Step};
+use parse::{LocationStep, XPathAxis, XPathExpr};
 
-use crate::{Element, Kind, Place, Result};
+use crate::{CibErrorKind, Element, ElementPosition, Result};
 
 /// Returns the matching elements in document order. An attribute stands for its element.
 ///
 /// # Errors
 /// The expression is malformed, or uses what is not supported.
-pub fn select(root: &Element, xpath: &str) -> Result<Vec<Place>> {
+pub fn select(root: &Element, xpath: &str) -> Result<Vec<ElementPosition>> {
     let expression = parse::parse(xpath).map_err(|rest| {
-        Kind::Argument.because(format!(
+        CibErrorKind::Argument.because(format!(
             "cannot read the XPath {xpath:?} near {rest:?}; docs/stack/cib.md lists what is supported"
         ))
     })?;
-    let nodes = Document(root).evaluate(&expression, &(None, None), [1, 1]).nodes();
-    let mut places: Vec<Place> = nodes.into_iter().map(|(place, _)| place.unwrap_or_default()).collect();
+    let nodes = XPathEvaluator(root).evaluate(&expression, &(None, None), [1, 1]).nodes();
+    let mut places: Vec<ElementPosition> =
+        nodes.into_iter().map(|(place, _)| place.unwrap_or_default()).collect();
     places.dedup();
     Ok(places)
 }
 
 /// A node of XPath: the position of an element (`None` for the document itself), and the index of an
 /// attribute if it is one.
-type Node = (Option<Place>, Option<usize>);
+type XPathNode = (Option<ElementPosition>, Option<usize>);
 
 /// The value of an expression.
-enum Value {
-    Nodes(BTreeSet<Node>),
+enum XPathValue {
+    Nodes(BTreeSet<XPathNode>),
     Text(String),
     Number(usize),
     Truth(bool),
 }
 
-impl Value {
-    fn nodes(self) -> BTreeSet<Node> {
+impl XPathValue {
+    fn nodes(self) -> BTreeSet<XPathNode> {
         if let Self::Nodes(nodes) = self { nodes } else { BTreeSet::new() }
     }
 
@@ -52,68 +53,74 @@ impl Value {
 }
 
 /// An evaluator of expressions on the document with this root.
-struct Document<'a>(&'a Element);
+struct XPathEvaluator<'a>(&'a Element);
 
-impl Document<'_> {
-    fn name_and_value(&self, (place, attribute): &Node) -> (&str, &str) {
+impl XPathEvaluator<'_> {
+    fn name_and_value(&self, (place, attribute): &XPathNode) -> (&str, &str) {
         let Some(element) = place.as_ref().map(|place| self.0.at(place)) else { return ("", "") };
         attribute.map_or((&element.name, ""), |at| (&element.attributes[at].0, &element.attributes[at].1))
     }
 
-    fn texts(&self, value: &Value) -> Vec<String> {
+    fn texts(&self, value: &XPathValue) -> Vec<String> {
         match value {
-            Value::Nodes(nodes) => nodes.iter().map(|node| self.name_and_value(node).1.to_owned()).collect(),
-            Value::Text(text) => vec![text.clone()],
-            Value::Number(number) => vec![number.to_string()],
-            Value::Truth(truth) => vec![truth.to_string()],
+            XPathValue::Nodes(nodes) => {
+                nodes.iter().map(|node| self.name_and_value(node).1.to_owned()).collect()
+            }
+            XPathValue::Text(text) => vec![text.clone()],
+            XPathValue::Number(number) => vec![number.to_string()],
+            XPathValue::Truth(truth) => vec![truth.to_string()],
         }
     }
 
     /// Returns the nodes on an axis of a node.
-    fn along(&self, axis: Axis, node: &Node) -> Vec<Node> {
-        let onwards =
-            |first, then| self.along(first, node).iter().flat_map(|next| self.along(then, next)).collect();
+    fn nodes_on_axis(&self, axis: XPathAxis, node: &XPathNode) -> Vec<XPathNode> {
+        let onwards = |first, then| {
+            self.nodes_on_axis(first, node).iter().flat_map(|next| self.nodes_on_axis(then, next)).collect()
+        };
         match (axis, node) {
-            (Axis::Own, _) => vec![node.clone()],
-            (Axis::Child, (None, _)) => vec![(Some(Vec::new()), None)],
-            (Axis::Child, (Some(place), None)) => {
+            (XPathAxis::Own, _) => vec![node.clone()],
+            (XPathAxis::Child, (None, _)) => vec![(Some(Vec::new()), None)],
+            (XPathAxis::Child, (Some(place), None)) => {
                 let children =
                     self.0.at(place).children.iter().enumerate().filter(|(_, child)| !child.is_comment());
                 children.map(|(at, _)| (Some([&place[..], &[at]].concat()), None)).collect()
             }
-            (Axis::Attribute, (Some(place), None)) => {
+            (XPathAxis::Attribute, (Some(place), None)) => {
                 (0..self.0.at(place).attributes.len()).map(|at| (node.0.clone(), Some(at))).collect()
             }
-            (Axis::Parent, (place, Some(_))) => vec![(place.clone(), None)],
-            (Axis::Parent, (Some(place), None)) => {
+            (XPathAxis::Parent, (place, Some(_))) => vec![(place.clone(), None)],
+            (XPathAxis::Parent, (Some(place), None)) => {
                 vec![(place.split_last().map(|(_, parent)| parent.to_vec()), None)]
             }
-            (Axis::Child | Axis::Attribute | Axis::Parent, _) => Vec::new(),
-            (Axis::Descendant, _) => onwards(Axis::Child, Axis::DescendantOrOwn),
-            (Axis::Ancestor, _) => onwards(Axis::Parent, Axis::AncestorOrOwn),
-            (Axis::DescendantOrOwn, _) => {
-                std::iter::once(node.clone()).chain(self.along(Axis::Descendant, node)).collect()
+            (XPathAxis::Child | XPathAxis::Attribute | XPathAxis::Parent, _) => Vec::new(),
+            (XPathAxis::Descendant, _) => onwards(XPathAxis::Child, XPathAxis::DescendantOrOwn),
+            (XPathAxis::Ancestor, _) => onwards(XPathAxis::Parent, XPathAxis::AncestorOrOwn),
+            (XPathAxis::DescendantOrOwn, _) => {
+                std::iter::once(node.clone()).chain(self.nodes_on_axis(XPathAxis::Descendant, node)).collect()
             }
-            (Axis::AncestorOrOwn, _) => {
-                std::iter::once(node.clone()).chain(self.along(Axis::Ancestor, node)).collect()
+            (XPathAxis::AncestorOrOwn, _) => {
+                std::iter::once(node.clone()).chain(self.nodes_on_axis(XPathAxis::Ancestor, node)).collect()
             }
         }
     }
 
-    fn filter(&self, nodes: Vec<Node>, predicates: &[Expression<'_>]) -> Vec<Node> {
+    fn filter(&self, nodes: Vec<XPathNode>, predicates: &[XPathExpr<'_>]) -> Vec<XPathNode> {
         predicates.iter().fold(nodes, |nodes, predicate| {
             let size = nodes.len();
-            let holds =
-                |(position, node): &(usize, Node)| match self.evaluate(predicate, node, [*position, size]) {
-                    Value::Number(number) => number == *position,
-                    value => value.is_true(),
-                };
+            let holds = |(position, node): &(usize, XPathNode)| match self.evaluate(
+                predicate,
+                node,
+                [*position, size],
+            ) {
+                XPathValue::Number(number) => number == *position,
+                value => value.is_true(),
+            };
             (1..).zip(nodes).filter(holds).map(|(_, node)| node).collect()
         })
     }
 
-    fn step(&self, step: &Step<'_>, node: &Node) -> Vec<Node> {
-        let mut nodes = self.along(step.axis, node);
+    fn step(&self, step: &LocationStep<'_>, node: &XPathNode) -> Vec<XPathNode> {
+        let mut nodes = self.nodes_on_axis(step.axis, node);
         nodes.retain(|node| {
             step.name
                 .is_none_or(|name| node.0.is_some() && (name == "*" || name == self.name_and_value(node).0))
@@ -121,40 +128,45 @@ impl Document<'_> {
         self.filter(nodes, &step.predicates)
     }
 
-    fn evaluate(&self, expression: &Expression<'_>, node: &Node, position_and_size: [usize; 2]) -> Value {
+    fn evaluate(
+        &self,
+        expression: &XPathExpr<'_>,
+        node: &XPathNode,
+        position_and_size: [usize; 2],
+    ) -> XPathValue {
         let inner = |expression| self.evaluate(expression, node, position_and_size);
         let (function, arguments): (_, Vec<_>) = match expression {
-            Expression::Root => return Value::Nodes([(None, None)].into()),
-            Expression::Here => return Value::Nodes([node.clone()].into()),
-            Expression::Text(text) => return Value::Text((*text).to_owned()),
-            Expression::Number(number) => return Value::Number(*number),
-            Expression::Filter(all, predicates) => {
-                return Value::Nodes(
+            XPathExpr::Root => return XPathValue::Nodes([(None, None)].into()),
+            XPathExpr::Here => return XPathValue::Nodes([node.clone()].into()),
+            XPathExpr::Text(text) => return XPathValue::Text((*text).to_owned()),
+            XPathExpr::Number(number) => return XPathValue::Number(*number),
+            XPathExpr::Filter(all, predicates) => {
+                return XPathValue::Nodes(
                     self.filter(inner(all).nodes().into_iter().collect(), predicates).into_iter().collect(),
                 );
             }
-            Expression::Step(from, step) => {
-                return Value::Nodes(
+            XPathExpr::Step(from, step) => {
+                return XPathValue::Nodes(
                     inner(from).nodes().iter().flat_map(|node| self.step(step, node)).collect(),
                 );
             }
-            Expression::Call(function, arguments) => (*function, arguments.iter().map(inner).collect()),
+            XPathExpr::Call(function, arguments) => (*function, arguments.iter().map(inner).collect()),
         };
         let text = |at: usize| self.texts(&arguments[at]).into_iter().next().unwrap_or_default();
         match function {
-            "|" => Value::Nodes(arguments.into_iter().flat_map(Value::nodes).collect()),
-            "count" => Value::Number(arguments.into_iter().flat_map(Value::nodes).count()),
-            "position" => Value::Number(position_and_size[0]),
-            "last" => Value::Number(position_and_size[1]),
-            "name" | "local-name" => Value::Text(self.name_and_value(node).0.to_owned()),
-            "or" => Value::Truth(arguments.iter().any(Value::is_true)),
-            "and" => Value::Truth(arguments.iter().all(Value::is_true)),
-            "not" => Value::Truth(!arguments[0].is_true()),
-            "contains" => Value::Truth(text(0).contains(&text(1))),
-            "starts-with" => Value::Truth(text(0).starts_with(&text(1))),
+            "|" => XPathValue::Nodes(arguments.into_iter().flat_map(XPathValue::nodes).collect()),
+            "count" => XPathValue::Number(arguments.into_iter().flat_map(XPathValue::nodes).count()),
+            "position" => XPathValue::Number(position_and_size[0]),
+            "last" => XPathValue::Number(position_and_size[1]),
+            "name" | "local-name" => XPathValue::Text(self.name_and_value(node).0.to_owned()),
+            "or" => XPathValue::Truth(arguments.iter().any(XPathValue::is_true)),
+            "and" => XPathValue::Truth(arguments.iter().all(XPathValue::is_true)),
+            "not" => XPathValue::Truth(!arguments[0].is_true()),
+            "contains" => XPathValue::Truth(text(0).contains(&text(1))),
+            "starts-with" => XPathValue::Truth(text(0).starts_with(&text(1))),
             comparison => {
                 let is_numeric = comparison.contains(['<', '>'])
-                    || arguments.iter().any(|value| matches!(value, Value::Number(_)));
+                    || arguments.iter().any(|value| matches!(value, XPathValue::Number(_)));
                 let number = |text: &str| {
                     text.trim().parse().ok().filter(|number: &f64| number.is_finite()).unwrap_or(f64::NAN)
                 };
@@ -168,7 +180,7 @@ impl Document<'_> {
                     _ => comparison == "!=",
                 };
                 let right = self.texts(&arguments[1]);
-                Value::Truth(self.texts(&arguments[0]).iter().any(|a| right.iter().any(|b| holds(a, b))))
+                XPathValue::Truth(self.texts(&arguments[0]).iter().any(|a| right.iter().any(|b| holds(a, b))))
             }
         }
     }
@@ -195,7 +207,7 @@ mod tests {
             ("//a[", None),
             ("//a[translate(@id, 1, 2)]", None),
         ] {
-            let ids = |places: Vec<Place>| {
+            let ids = |places: Vec<ElementPosition>| {
                 places.iter().map(|it| root.at(it).get("id")).collect::<Vec<_>>().join(" ")
             };
             assert_eq!(select(&root, xpath).ok().map(ids).as_deref(), expected, "{xpath}");

@@ -6,7 +6,7 @@ use fencelab_base::spelling::EditMetric;
 use fencelab_fenced::cib::{FenceResource, Placement};
 
 use super::RuleContext;
-use crate::agents::Hardware;
+use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
@@ -38,7 +38,7 @@ pub(super) fn unfenceable_nodes(subject: &RuleContext<'_>) -> Vec<CheckFinding> 
 
 /// Returns why a node cannot be fenced, and the changes that fix it.
 fn explain_unfenceable(subject: &RuleContext<'_>, plan: &NodePlan<'_>) -> (String, Vec<ConfigChange>) {
-    let switches = |it: &&DeviceCandidate<'_>| it.hardware != Hardware::CrashWatcher;
+    let switches = |it: &&DeviceCandidate<'_>| it.hardware != HardwareKind::CrashWatcher;
     let stranded: Vec<_> = plan.used().filter(switches).filter(|it| it.runners.is_empty()).collect();
     let working = plan.candidates.iter().filter(switches).filter(|it| !it.runners.is_empty());
     let working: Vec<_> = working.map(|it| it.id().to_owned()).collect();
@@ -64,7 +64,7 @@ fn explain_unfenceable(subject: &RuleContext<'_>, plan: &NodePlan<'_>) -> (Strin
     } else {
         "fence_kdump succeeds only after a crash"
     };
-    let (id, create) = new_device(subject, plan.name, Hardware::Bmc);
+    let (id, create) = new_device(subject, plan.name, HardwareKind::Bmc);
     routes.push(vec![id]);
     let levels =
         if routes.len() > 1 || !plan.levels.is_empty() { plan.set_levels(routes) } else { Vec::new() };
@@ -80,17 +80,17 @@ pub(super) fn sound_routes(plan: &NodePlan<'_>) -> Vec<Vec<String>> {
 pub(super) fn new_device(
     subject: &RuleContext<'_>,
     node: &str,
-    hardware: Hardware,
+    hardware: HardwareKind,
 ) -> (String, ConfigChange) {
     let list = format!("pcmk_host_list={node}");
     let map = format!("pcmk_host_map={}", super::names::map_entry(node, "PLUG"));
     let (prefix, agent, options) = match hardware {
-        Hardware::Bmc => (
+        HardwareKind::Bmc => (
             "bmc",
             "fence_ipmilan",
             vec!["ip=ADDRESS", "lanplus=1", "username=USER", "password_script=SCRIPT", &list],
         ),
-        Hardware::Pdu => ("pdu", "fence_apc_snmp", vec!["ip=ADDRESS", &map]),
+        HardwareKind::Pdu => ("pdu", "fence_apc_snmp", vec!["ip=ADDRESS", &map]),
         _ => ("sbd", "fence_sbd", vec!["devices=DISK", &list]),
     };
     let id = subject.new_id(&format!("{prefix}-{node}"));

@@ -13,7 +13,7 @@ use super::RuleContext;
 use super::coverage::{new_device, sound_routes};
 use super::names::map_entry;
 use super::plugs::follows_power_cut;
-use crate::agents::Hardware;
+use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
 use crate::lies::{self, KnownLie, LieCondition};
@@ -111,7 +111,7 @@ fn missing_options(
     let given: Vec<_> =
         device.parameters.keys().chain(passed).map(|name| metadata.current_name(name)).collect();
     let values = device.parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-    let mut missing = metadata.missing(values.chain(passed.map(|name| (name.as_str(), "PLUG"))));
+    let mut missing = metadata.missing_parameters(values.chain(passed.map(|name| (name.as_str(), "PLUG"))));
     let needs_plug =
         metadata.parameters.get("plug").is_some_and(|plug| plug.is_required) && !options.takes("nodename");
     let is_node_name = ["fence_scsi", "fence_sbd"].contains(&device.agent.as_str());
@@ -182,8 +182,8 @@ pub(super) fn wrong_orders(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
             let action = call.action;
             let command = call.command.to_lowercase();
             let is_fine = ["off", "reboot", "disable"].contains(&command.as_str())
-                || candidate.hardware == Hardware::CrashWatcher
-                || command == "on" && candidate.hardware == Hardware::Pdu && follows_power_cut(plan, id);
+                || candidate.hardware == HardwareKind::CrashWatcher
+                || command == "on" && candidate.hardware == HardwareKind::Pdu && follows_power_cut(plan, id);
             if !is_fine && HARMLESS_ACTIONS.contains(&command.as_str()) {
                 let reason = format!(
                     "{id} runs the action {command} in place of {action}, so it reports success while the node keeps running."
@@ -218,7 +218,7 @@ pub(super) fn wrong_orders(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
 /// Finds routes whose agents all succeed without switching anything.
 pub(super) fn idle_routes(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let of_plan = |plan: &NodePlan<'_>| {
-        let is_idle = |id: &String| plan.candidate(id).is_some_and(|it| it.hardware == Hardware::Nothing);
+        let is_idle = |id: &String| plan.candidate(id).is_some_and(|it| it.hardware == HardwareKind::Nothing);
         let (idle, rest): (Vec<_>, Vec<_>) =
             sound_routes(plan).into_iter().partition(|ids| ids.iter().all(is_idle));
         let ids = idle.first()?;
@@ -227,7 +227,7 @@ pub(super) fn idle_routes(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
             plan.name,
             join_with_and(ids)
         );
-        let (id, create) = new_device(subject, plan.name, Hardware::Bmc);
+        let (id, create) = new_device(subject, plan.name, HardwareKind::Bmc);
         let changes = if rest.is_empty() {
             [vec![create], plan.set_levels(vec![vec![id]])].concat()
         } else {

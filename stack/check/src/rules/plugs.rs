@@ -8,7 +8,7 @@ use super::RuleContext;
 use super::coverage::sound_routes;
 use super::names::map_entry;
 use super::options::{default_command, one_device_for_each_plug};
-use crate::agents::Hardware;
+use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
@@ -75,11 +75,11 @@ fn shared_plug(
 
 /// Finds nodes with a level that switches off only some of their power feeds or storage paths.
 pub(super) fn split_feeds(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
-    let of_plan = |plan| [Hardware::Pdu, Hardware::Fabric].map(|hardware| split_feed(plan, hardware));
+    let of_plan = |plan| [HardwareKind::Pdu, HardwareKind::Fabric].map(|hardware| split_feed(plan, hardware));
     subject.plans.iter().flat_map(of_plan).flatten().collect()
 }
 
-fn split_feed(plan: &NodePlan<'_>, hardware: Hardware) -> Option<CheckFinding> {
+fn split_feed(plan: &NodePlan<'_>, hardware: HardwareKind) -> Option<CheckFinding> {
     let is_meant = |it: &&DeviceCandidate<'_>| {
         it.claim == TargetClaim::Named || plan.used().any(|used| used.id() == it.id())
     };
@@ -102,8 +102,11 @@ fn split_feed(plan: &NodePlan<'_>, hardware: Hardware) -> Option<CheckFinding> {
     let place = routes.iter().position(|ids| ids.iter().any(is_feed))?;
     routes.retain(|ids| !ids.iter().any(is_feed));
     routes.insert(place, partial.iter().filter(|id| !is_feed(id)).chain(&feeds).cloned().collect());
-    let (what, effect) =
-        if hardware == Hardware::Pdu { ("power", "keeps running") } else { ("its paths", "can still write") };
+    let (what, effect) = if hardware == HardwareKind::Pdu {
+        ("power", "keeps running")
+    } else {
+        ("its paths", "can still write")
+    };
     let reason = format!(
         "{} gets {what} through {}, which are not in one level. Pacemaker reports success after switching only {}, while the node {effect}.",
         plan.name,
@@ -120,7 +123,7 @@ fn split_feed(plan: &NodePlan<'_>, hardware: Hardware) -> Option<CheckFinding> {
 
 /// Returns the position of the device at which all outlets of a level are off together, if they ever are.
 fn all_off_at(plan: &NodePlan<'_>, ids: &[String]) -> Option<usize> {
-    let feed = |id: &String| plan.candidate(id).filter(|it| it.hardware == Hardware::Pdu);
+    let feed = |id: &String| plan.candidate(id).filter(|it| it.hardware == HardwareKind::Pdu);
     let all: BTreeSet<_> = ids.iter().filter_map(feed).flat_map(DeviceCandidate::outlets).collect();
     let mut off = BTreeSet::new();
     for (at, candidate) in ids.iter().enumerate().filter_map(|(at, id)| Some((at, feed(id)?))) {
@@ -149,7 +152,8 @@ pub(super) fn follows_power_cut(plan: &NodePlan<'_>, id: &str) -> bool {
 /// Finds levels that switch one feed on again before the last one is off.
 pub(super) fn cycled_feeds(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let of_route = |plan: &NodePlan<'_>, ids: &[String]| {
-        let feeds = ids.iter().filter_map(|id| plan.candidate(id)).filter(|it| it.hardware == Hardware::Pdu);
+        let feeds =
+            ids.iter().filter_map(|id| plan.candidate(id)).filter(|it| it.hardware == HardwareKind::Pdu);
         let cycling: Vec<_> = feeds.filter(|it| it.off_command() == "reboot").collect();
         if cycling.is_empty() || all_off_at(plan, ids).is_some() {
             return None;

@@ -5,7 +5,7 @@ use fencelab_quorum::rules::Rules;
 
 use super::RuleContext;
 use super::names::map_entry;
-use crate::agents::Hardware;
+use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind};
 use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
@@ -77,7 +77,7 @@ pub(super) fn two_nodes(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
         first.name, second.name
     );
     let leading = first.routes.iter().filter_map(|ids| first.candidate(ids.first()?));
-    let leading: Vec<_> = leading.filter(|it| it.hardware != Hardware::CrashWatcher).collect();
+    let leading: Vec<_> = leading.filter(|it| it.hardware != HardwareKind::CrashWatcher).collect();
     let changes = leading.iter().map(|it| {
         let base = |node| u64::from(it.device.delays(subject.simulation.action, node).0);
         let mut delay = format!("{}s", base(first.name) + ADVISED_DELAY);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::RuleContext;
 use super::coverage::{allow_elsewhere, new_device, sound_routes};
-use crate::agents::Hardware;
+use crate::agents::HardwareKind;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
 use crate::fix::ConfigChange;
 use crate::plan::NodePlan;
@@ -45,9 +45,9 @@ fn silent_device(subject: &RuleContext<'_>, plan: &NodePlan<'_>) -> Option<Check
     };
     let vital: Vec<_> = plan.first_choice().filter(is_vital).collect();
     let (hint, other) = match vital.first()?.hardware {
-        Hardware::Bmc => (" A BMC is silent when its server has lost power.", Hardware::Pdu),
-        Hardware::Pdu | Hardware::Fabric => ("", Hardware::Bmc),
-        _ => ("", Hardware::Other),
+        HardwareKind::Bmc => (" A BMC is silent when its server has lost power.", HardwareKind::Pdu),
+        HardwareKind::Pdu | HardwareKind::Fabric => ("", HardwareKind::Bmc),
+        _ => ("", HardwareKind::Other),
     };
     let ids: Vec<_> = vital.iter().map(|it| it.id()).collect();
     let reason = format!("If {} does not answer, nothing can fence {}.{hint}", ids.join(" or "), plan.name);
@@ -90,11 +90,11 @@ fn lost_runner(subject: &RuleContext<'_>, plan: &NodePlan<'_>) -> Option<CheckFi
 pub(super) fn shared_power(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     let depends_on_one_pdu = |plan: &&NodePlan<'_>| {
         let pdus: BTreeSet<_> =
-            plan.used().filter(|it| it.hardware == Hardware::Pdu).map(DeviceCandidate::unit).collect();
+            plan.used().filter(|it| it.hardware == HardwareKind::Pdu).map(DeviceCandidate::unit).collect();
         let powered: Vec<_> =
-            plan.used().filter(|it| matches!(it.hardware, Hardware::Pdu | Hardware::Bmc)).collect();
+            plan.used().filter(|it| matches!(it.hardware, HardwareKind::Pdu | HardwareKind::Bmc)).collect();
         pdus.len() == 1
-            && powered.iter().any(|it| it.hardware == Hardware::Bmc)
+            && powered.iter().any(|it| it.hardware == HardwareKind::Bmc)
             && !subject
                 .simulation
                 .play(plan, &FailureScenario::Silent(powered.iter().map(|it| it.id()).collect()))

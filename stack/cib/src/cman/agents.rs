@@ -1,6 +1,6 @@
 //! Maps the resource agents of rgmanager to those of Pacemaker.
 
-use super::{Pairs, Source};
+use super::{OptionPairs, SourceElement};
 use crate::Result;
 
 /// rgmanager starts these kinds in this order, and then all others.
@@ -28,9 +28,9 @@ const AGENTS: [(&str, &str, &str); 15] = [
 
 /// Returns the agent and parameters of a resource, which inherits from the resources around it.
 pub(super) fn translate<'a>(
-    resource: &Source<'a>,
-    parents: &[&Source<'a>],
-) -> Result<Option<(String, Pairs<'a>)>> {
+    resource: &SourceElement<'a>,
+    parents: &[&SourceElement<'a>],
+) -> Result<Option<(String, OptionPairs<'a>)>> {
     match resource.tag() {
         "script" => {
             let file = resource.require("file")?;
@@ -46,7 +46,7 @@ pub(super) fn translate<'a>(
     let Some((tag, agent, names)) = AGENTS.iter().find(|agent| agent.0 == resource.tag()) else {
         return Ok(None);
     };
-    let mut parameters = resource.renamed(names);
+    let mut parameters = resource.take_renamed(names);
     let mut add = |name, value: &str| parameters.push((name, value.to_owned()));
     match *tag {
         "ip" => ["ip", "cidr_netmask"]
@@ -54,7 +54,7 @@ pub(super) fn translate<'a>(
             .zip(resource.require("address")?.split('/'))
             .for_each(|(name, value)| add(name, value)),
         "fs" | "clusterfs" if resource.take("fstype").is_none() => {
-            resource.loses("the detection of the type (set the parameter fstype)")
+            resource.record_loss("the detection of the type (set the parameter fstype)")
         }
         "netfs" => {
             let host = resource.require("host")?;
@@ -80,7 +80,7 @@ pub(super) fn translate<'a>(
                     .find_map(|it| old_names.iter().find_map(|old| it.take(old)))
                 {
                     Some(value) => add(name, value),
-                    None => resource.loses(format!("the default of {name} (set that parameter)")),
+                    None => resource.record_loss(format!("the default of {name} (set that parameter)")),
                 }
             }
         }

@@ -2,12 +2,12 @@
 
 use std::collections::HashSet;
 
-use super::{Output, Pairs, Source};
-use crate::{Element, Kind, Result};
+use super::{CibBuilder, OptionPairs, SourceElement};
+use crate::{CibErrorKind, Element, Result};
 
 /// The values that corosync accepts for an option.
 #[derive(Clone, Copy)]
-enum Values {
+enum ValueSyntax {
     /// A number with this minimum.
     Number(u32),
     /// A boolean, with the words for false and true.
@@ -18,18 +18,18 @@ enum Values {
 
 /// corosync refuses a shorter time, in milliseconds.
 const TIME_MIN: u32 = 30;
-const TIME: Values = Values::Number(TIME_MIN);
-const COUNT: Values = Values::Number(1);
-const YES_NO: Values = Values::Switch(["no", "yes"]);
-const PRIORITY: Values = Values::Word("alert crit debug emerg err info notice warning");
+const TIME: ValueSyntax = ValueSyntax::Number(TIME_MIN);
+const COUNT: ValueSyntax = ValueSyntax::Number(1);
+const YES_NO: ValueSyntax = ValueSyntax::Switch(["no", "yes"]);
+const PRIORITY: ValueSyntax = ValueSyntax::Word("alert crit debug emerg err info notice warning");
 
-const TOTEM: [(&str, Values); 15] = [
+const TOTEM: [(&str, ValueSyntax); 15] = [
     ("token", TIME),
     ("token_retransmit", TIME),
     ("token_retransmits_before_loss_const", COUNT),
     ("consensus", TIME),
     ("join", TIME),
-    ("send_join", Values::Number(0)),
+    ("send_join", ValueSyntax::Number(0)),
     ("merge", TIME),
     ("downcheck", TIME),
     ("hold", TIME),
@@ -40,17 +40,17 @@ const TOTEM: [(&str, Values); 15] = [
     ("miss_count_const", COUNT),
     ("netmtu", COUNT),
 ];
-const LOGGING: [(&str, Values); 7] = [
+const LOGGING: [(&str, ValueSyntax); 7] = [
     ("to_syslog", YES_NO),
     ("to_logfile", YES_NO),
-    ("syslog_facility", Values::Word("daemon local0 local1 local2 local3 local4 local5 local6 local7")),
+    ("syslog_facility", ValueSyntax::Word("daemon local0 local1 local2 local3 local4 local5 local6 local7")),
     ("syslog_priority", PRIORITY),
-    ("logfile", Values::Text),
+    ("logfile", ValueSyntax::Text),
     ("logfile_priority", PRIORITY),
-    ("debug", Values::Switch(["off", "on"])),
+    ("debug", ValueSyntax::Switch(["off", "on"])),
 ];
 
-impl Values {
+impl ValueSyntax {
     /// Returns a value in corosync's spelling, or `None` if corosync would refuse it.
     fn spell(self, value: &str) -> Option<String> {
         let word = value.trim().to_ascii_lowercase();
@@ -70,41 +70,40 @@ impl Values {
 
 /// Takes the options of a table from an element. Those whose value corosync would refuse are recorded as
 /// losses.
-fn checked<'a>(source: &Source<'_>, table: &[(&'a str, Values)]) -> Pairs<'a> {
-    let option = |(name, values): &(&'a str, Values)| {
+fn take_valid_options<'a>(source: &SourceElement<'_>, table: &[(&'a str, ValueSyntax)]) -> OptionPairs<'a> {
+    let option = |(name, values): &(&'a str, ValueSyntax)| {
         let value = values.spell(source.take(name)?);
         if value.is_none() {
-            source.loses(format!("{name}, whose value corosync does not take"));
+            source.record_loss(format!("{name}, whose value corosync does not take"));
         }
         Some((*name, value?))
     };
     table.iter().filter_map(option).collect()
 }
 
-fn section(indent: &str, name: &str, options: &Pairs<'_>) -> Result<String> {
+fn section(indent: &str, name: &str, options: &OptionPairs<'_>) -> Result<String> {
     let mut text = format!("{indent}{name} {{\n");
     for (name, value) in options {
         if value.contains(|c: char| c.is_control() || "{}".contains(c)) {
-            return Err(
-                Kind::Invalid.because(format!("corosync allows no brace or control character in {name}"))
-            );
+            return Err(CibErrorKind::Invalid
+                .because(format!("corosync allows no brace or control character in {name}")));
         }
         text += &format!("{indent}    {name}: {value}\n");
     }
     Ok(text + indent + "}\n")
 }
 
-fn with_defaults<'a>(defaults: &[(&'a str, &str)], given: Pairs<'a>) -> Pairs<'a> {
+fn with_defaults<'a>(defaults: &[(&'a str, &str)], given: OptionPairs<'a>) -> OptionPairs<'a> {
     let missing = defaults.iter().filter(|default| given.iter().all(|option| option.0 != default.0));
-    let missing: Pairs<'a> = missing.map(|(name, value)| (*name, (*value).to_owned())).collect();
+    let missing: OptionPairs<'a> = missing.map(|(name, value)| (*name, (*value).to_owned())).collect();
     [missing, given].concat()
 }
 
-fn totem<'a>(cluster: &Source<'a>) -> Pairs<'a> {
-    let mut given = Pairs::new();
-    for totem in cluster.below("totem") {
-        totem.becomes("the section totem of corosync.conf");
-        let mut options = checked(totem, &TOTEM);
+fn totem<'a>(cluster: &SourceElement<'a>) -> OptionPairs<'a> {
+    let mut given = OptionPairs::new();
+    for totem in cluster.find_all("totem") {
+        totem.record_result("the section totem of corosync.conf");
+        let mut options = take_valid_options(totem, &TOTEM);
         let number = |name, default| {
             options.iter().find(|it| it.0 == name).and_then(|it| it.1.parse().ok()).unwrap_or(default)
         };
@@ -113,22 +112,22 @@ fn totem<'a>(cluster: &Source<'a>) -> Pairs<'a> {
             number("token", 10_000.0) / (number("token_retransmits_before_loss_const", 4.0) + 0.2);
         if retransmit * 0.8 - 10.0 < f64::from(TIME_MIN) {
             options.retain(|(name, _)| !name.starts_with("token"));
-            totem.loses("the timing of the token, which is too short for corosync");
+            totem.record_loss("the timing of the token, which is too short for corosync");
         }
         given.extend(options);
     }
-    given.extend(cluster.renamed("name:cluster_name"));
-    given.extend(checked(cluster, &[("config_version", Values::Number(0))]));
-    cluster.becomes("cluster_name and config_version of corosync.conf");
+    given.extend(cluster.take_renamed("name:cluster_name"));
+    given.extend(take_valid_options(cluster, &[("config_version", ValueSyntax::Number(0))]));
+    cluster.record_result("cluster_name and config_version of corosync.conf");
     // cman encrypted by default, and had a longer token timeout than corosync has.
     with_defaults(&[("version", "2"), ("transport", "knet"), ("secauth", "on"), ("token", "10000")], given)
 }
 
-fn logging<'a>(cluster: &Source<'a>) -> Pairs<'a> {
-    let mut given = Pairs::new();
-    for logging in cluster.below("logging") {
-        logging.becomes("the section logging of corosync.conf");
-        let mut options = checked(logging, &LOGGING);
+fn logging<'a>(cluster: &SourceElement<'a>) -> OptionPairs<'a> {
+    let mut given = OptionPairs::new();
+    for logging in cluster.find_all("logging") {
+        logging.record_result("the section logging of corosync.conf");
+        let mut options = take_valid_options(logging, &LOGGING);
         let has = |name, value: Option<&str>| {
             options.iter().any(|it| it.0 == name && value.is_none_or(|value| it.1 == value))
         };
@@ -137,21 +136,21 @@ fn logging<'a>(cluster: &Source<'a>) -> Pairs<'a> {
             options.retain(|(name, _)| *name != "logfile");
         } else if has("to_logfile", None) && !has("logfile", None) {
             options.retain(|(name, _)| *name != "to_logfile");
-            logging.loses("to_logfile (set logfile to a file in a folder that exists)");
+            logging.record_loss("to_logfile (set logfile to a file in a folder that exists)");
         }
         given.extend(options);
     }
     with_defaults(&[("to_syslog", "yes")], given)
 }
 
-fn quorum<'a>(cluster: &Source<'a>) -> Pairs<'a> {
-    let mut given = Pairs::new();
-    for cman in cluster.below("cman") {
-        cman.becomes("the section quorum of corosync.conf");
-        given.extend(checked(cman, &[("two_node", Values::Switch(["0", "1"]))]));
-        let expected = checked(cman, &[("expected_votes", COUNT)]);
-        if !cluster.below("quorumd").is_empty() && !expected.is_empty() {
-            cman.loses("expected_votes, which count the quorum disk");
+fn quorum<'a>(cluster: &SourceElement<'a>) -> OptionPairs<'a> {
+    let mut given = OptionPairs::new();
+    for cman in cluster.find_all("cman") {
+        cman.record_result("the section quorum of corosync.conf");
+        given.extend(take_valid_options(cman, &[("two_node", ValueSyntax::Switch(["0", "1"]))]));
+        let expected = take_valid_options(cman, &[("expected_votes", COUNT)]);
+        if !cluster.find_all("quorumd").is_empty() && !expected.is_empty() {
+            cman.record_loss("expected_votes, which count the quorum disk");
         } else if !cman.is("two_node") {
             given.extend(expected);
         }
@@ -160,13 +159,13 @@ fn quorum<'a>(cluster: &Source<'a>) -> Pairs<'a> {
 }
 
 /// Returns the section `nodelist`, and adds the nodes to the CIB.
-fn node_list(cluster: &Source<'_>, output: &mut Output) -> Result<String> {
-    let nodes = cluster.below("clusternodes/clusternode");
+fn node_list(cluster: &SourceElement<'_>, output: &mut CibBuilder) -> Result<String> {
+    let nodes = cluster.find_all("clusternodes/clusternode");
     if nodes.is_empty() {
         return Err(cluster.error("there is no <clusternode> in <clusternodes>"));
     }
     let has_second_link =
-        nodes.iter().all(|node| node.below("altname").iter().any(|it| !it.element.get("name").is_empty()));
+        nodes.iter().all(|node| node.find_all("altname").iter().any(|it| !it.element.get("name").is_empty()));
     let mut text = String::new();
     let mut ids = HashSet::new();
     let mut names = HashSet::new();
@@ -177,26 +176,31 @@ fn node_list(cluster: &Source<'_>, output: &mut Output) -> Result<String> {
         let id = id.ok_or_else(|| {
             node.error("the node needs a name of its own, and a nodeid of its own from 1 to 65535")
         })?;
-        let mut options = [vec![("nodeid", id.to_string())], node.renamed("name name:ring0_addr")].concat();
+        let mut options =
+            [vec![("nodeid", id.to_string())], node.take_renamed("name name:ring0_addr")].concat();
         options.extend(
-            checked(node, &[("votes", Values::Number(0))]).pop().map(|(_, votes)| ("quorum_votes", votes)),
+            take_valid_options(node, &[("votes", ValueSyntax::Number(0))])
+                .pop()
+                .map(|(_, votes)| ("quorum_votes", votes)),
         );
-        match node.below("altname").first() {
+        match node.find_all("altname").first() {
             Some(second) if has_second_link => {
-                options.extend(second.renamed("name:ring1_addr"));
-                second.becomes("ring1_addr of the node");
+                options.extend(second.take_renamed("name:ring1_addr"));
+                second.record_result("ring1_addr of the node");
             }
-            Some(second) => second.loses("the second link, since corosync needs it on all nodes or on none"),
+            Some(second) => {
+                second.record_loss("the second link, since corosync needs it on all nodes or on none")
+            }
             None => {}
         }
         text += &section("    ", "node", &options)?;
         output.add("nodes", Element::new("node").with("id", id).with("uname", name));
-        node.becomes(format!("node {id} of corosync.conf and of the CIB"));
+        node.record_result(format!("node {id} of corosync.conf and of the CIB"));
     }
     Ok(format!("nodelist {{\n{text}}}\n"))
 }
 
-pub(super) fn convert(cluster: &Source<'_>, output: &mut Output) -> Result<String> {
+pub(super) fn convert(cluster: &SourceElement<'_>, output: &mut CibBuilder) -> Result<String> {
     Ok([
         section("", "totem", &totem(cluster))?,
         section("", "quorum", &quorum(cluster))?,

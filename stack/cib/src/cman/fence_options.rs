@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Source;
+use super::SourceElement;
 use crate::agent::AgentMetadata;
 
 /// The names that options had in cman's time, and their current names. An option is renamed only if the agent
@@ -32,18 +32,18 @@ pub(super) struct FenceOptions<'a> {
 
 impl<'a> FenceOptions<'a> {
     /// Merges the options of the device and of its use. Without metadata, all options are copied.
-    pub(super) fn new(sources: [&Source<'a>; 2], metadata: Option<&AgentMetadata>) -> Self {
+    pub(super) fn new(sources: [&SourceElement<'a>; 2], metadata: Option<&AgentMetadata>) -> Self {
         let mut options = Self::default();
         for source in sources {
             let names = source.element.attributes.iter().map(|(name, _)| name.as_str());
             for old in names.filter(|name| !STRUCTURAL.contains(name)) {
                 let Some(value) = source.take(old) else { continue };
                 let Some(name) = metadata.map_or(Some(old), |metadata| fitting_name(old, metadata)) else {
-                    source.loses(format!("{old}, which the agent does not have"));
+                    source.record_loss(format!("{old}, which the agent does not have"));
                     continue;
                 };
                 if name != old {
-                    source.becomes(format!("{name} in place of {old}"));
+                    source.record_result(format!("{name} in place of {old}"));
                 }
                 let meaning = metadata.map_or(name, |metadata| metadata.current_name(name));
                 options.by_meaning.insert(meaning.replace("plug", "port"), (name, value));

@@ -3,10 +3,10 @@
 use std::collections::HashMap;
 
 use super::fence_options::FenceOptions;
-use super::{Definitions, MetadataSource, Output, Source, monitor};
+use super::{CibBuilder, DefinitionIndex, MetadataSource, SourceElement, monitor};
 use crate::Result;
 use crate::agent::AgentMetadata;
-use crate::hardware::Hardware;
+use crate::hardware::HardwareKind;
 
 /// Pacemaker has no higher level.
 const LEVELS_MAX: usize = 9;
@@ -25,7 +25,7 @@ const TAKE_NODE_NAMES: [&str; 4] = ["fence_sbd", "fence_scsi", "fence_virt", "fe
 
 /// The action that a `<device>` element asks for.
 #[derive(Clone, Copy, Eq, PartialEq)]
-enum Action {
+enum DeviceAction {
     On,
     Off,
     Reboot,
@@ -35,10 +35,10 @@ enum Action {
 
 /// One use of a device by a node.
 struct DeviceUse<'a> {
-    source: &'a Source<'a>,
-    device: &'a Source<'a>,
+    source: &'a SourceElement<'a>,
+    device: &'a SourceElement<'a>,
     agent: &'a str,
-    action: Action,
+    action: DeviceAction,
     options: FenceOptions<'a>,
 }
 
@@ -59,14 +59,14 @@ impl DeviceUse<'_> {
             None => !TAKE_NODE_NAMES.contains(&self.agent),
         };
         if needs_plug && lacks_plug {
-            self.source.loses(format!("fencing, until you set plug, which {} needs", self.agent));
+            self.source.record_loss(format!("fencing, until you set plug, which {} needs", self.agent));
         }
-        for name in metadata.missing(self.options.pairs()) {
-            self.device.loses(format!("fencing, until you set {name}, which {} needs", self.agent));
+        for name in metadata.missing_parameters(self.options.pairs()) {
+            self.device.record_loss(format!("fencing, until you set {name}, which {} needs", self.agent));
         }
         for (name, value) in self.options.pairs() {
             if let Some(expected) = metadata.expectation(name, value) {
-                self.source.loses(format!("fencing, until {name} is {expected}"));
+                self.source.record_loss(format!("fencing, until {name} is {expected}"));
             }
         }
     }
@@ -75,33 +75,33 @@ impl DeviceUse<'_> {
     fn can_fence(&self) -> bool {
         let no_device = NO_DEVICES.iter().find(|(agent, _)| *agent == self.agent);
         if let Some((_, loss)) = no_device {
-            [self.source, self.device].iter().for_each(|source| source.loses(loss));
-        } else if self.action == Action::Other {
-            self.source.loses("its action, which is not on, off or reboot");
+            [self.source, self.device].iter().for_each(|source| source.record_loss(loss));
+        } else if self.action == DeviceAction::Other {
+            self.source.record_loss("its action, which is not on, off or reboot");
         }
-        no_device.is_none() && self.action != Action::Other
+        no_device.is_none() && self.action != DeviceAction::Other
     }
 }
 
 /// The state of the conversion of all nodes' fence methods.
 struct FenceConverter<'a, 'o> {
-    definitions: &'o Definitions<'a>,
+    definitions: &'o DefinitionIndex<'a>,
     source_of_metadata: MetadataSource<'o>,
     /// The metadata by agent. Asking an agent starts a process, so each is asked only once.
     metadata: HashMap<&'a str, Option<AgentMetadata>>,
-    output: &'o mut Output,
+    output: &'o mut CibBuilder,
 }
 
 /// Adds the devices and levels of all nodes, and returns whether any node can be fenced.
 pub(super) fn convert<'a>(
-    cluster: &'a Source<'a>,
-    definitions: &Definitions<'a>,
+    cluster: &'a SourceElement<'a>,
+    definitions: &DefinitionIndex<'a>,
     metadata: MetadataSource<'_>,
-    output: &mut Output,
+    output: &mut CibBuilder,
 ) -> Result<bool> {
     let mut converter =
         FenceConverter { definitions, source_of_metadata: metadata, metadata: HashMap::new(), output };
-    let nodes = cluster.below("clusternodes/clusternode");
+    let nodes = cluster.find_all("clusternodes/clusternode");
     let mut unfenced = Vec::new();
     let has_delay = ["device", "fencedevice"]
         .iter()
@@ -116,14 +116,14 @@ pub(super) fn convert<'a>(
     let fences = unfenced.len() < nodes.len();
     let consequence = if fences { "a failure of it blocks the cluster" } else { "stonith-enabled is false" };
     for node in unfenced {
-        node.loses(format!("fencing: the node has no automatic method, so {consequence}"));
+        node.record_loss(format!("fencing: the node has no automatic method, so {consequence}"));
     }
     Ok(fences)
 }
 
 impl<'a> FenceConverter<'a, '_> {
-    fn uses(&mut self, sources: Vec<&'a Source<'a>>) -> Result<Vec<DeviceUse<'a>>> {
-        let read = |source: &'a Source<'a>| {
+    fn uses(&mut self, sources: Vec<&'a SourceElement<'a>>) -> Result<Vec<DeviceUse<'a>>> {
+        let read = |source: &'a SourceElement<'a>| {
             let device =
                 self.definitions.lookup("fencedevices/fencedevice", source.require("name")?, source)?;
             let agent = device.require("agent")?.rsplit('/').next().unwrap_or_default();
@@ -131,10 +131,10 @@ impl<'a> FenceConverter<'a, '_> {
             let actions = [source, device].map(|it| ["action", "option"].map(|name| it.take(name)));
             let action =
                 match actions.into_iter().flatten().flatten().next().map(str::to_lowercase).as_deref() {
-                    Some("on" | "enable") => Action::On,
-                    Some("off" | "disable") => Action::Off,
-                    Some("reboot") | None => Action::Reboot,
-                    Some(_) => Action::Other,
+                    Some("on" | "enable") => DeviceAction::On,
+                    Some("off" | "disable") => DeviceAction::Off,
+                    Some("reboot") | None => DeviceAction::Reboot,
+                    Some(_) => DeviceAction::Other,
                 };
             let options = FenceOptions::new([device, source], metadata.as_ref());
             Ok(DeviceUse { source, device, agent, action, options })
@@ -143,26 +143,28 @@ impl<'a> FenceConverter<'a, '_> {
     }
 
     /// Adds a level for each usable method of a node, and returns their number.
-    fn add_levels(&mut self, node: &'a Source<'a>, needs_delay: bool) -> Result<usize> {
+    fn add_levels(&mut self, node: &'a SourceElement<'a>, needs_delay: bool) -> Result<usize> {
         let name = node.require("name")?;
-        let unfencing = self.uses(node.below("unfence/device"))?;
+        let unfencing = self.uses(node.find_all("unfence/device"))?;
         let mut index = 0;
         let mut converted = Vec::new();
         let mut needs_crash = true;
-        for method in node.below("fence/method") {
+        for method in node.find_all("fence/method") {
             method.take("name");
-            let (on, off): (Vec<_>, Vec<_>) =
-                self.uses(method.below("device"))?.into_iter().partition(|it| it.action == Action::On);
+            let (on, off): (Vec<_>, Vec<_>) = self
+                .uses(method.find_all("device"))?
+                .into_iter()
+                .partition(|it| it.action == DeviceAction::On);
             note_unpaired(&on, &off);
             // A level without one of its devices would report success too early.
             if off.iter().filter(|it| !it.can_fence()).count() > 0 || off.is_empty() || index == LEVELS_MAX {
-                method.loses(
+                method.record_loss(
                     "the method, which is empty, has a device that cannot fence, or is beyond the ninth",
                 );
                 continue;
             }
-            if off.iter().all(|it| Hardware::of_agent(it.agent) == Hardware::Nothing) {
-                method.loses("fencing, because the method reports success without switching anything");
+            if off.iter().all(|it| HardwareKind::from_agent(it.agent) == HardwareKind::Nothing) {
+                method.record_loss("fencing, because the method reports success without switching anything");
             }
             index += 1;
             let ids = off.iter().enumerate().map(|(at, it)| {
@@ -175,12 +177,13 @@ impl<'a> FenceConverter<'a, '_> {
                 "fencing-topology",
                 level.with("target", name).with("index", index).with("devices", ids),
             );
-            method.becomes(format!("fencing level {index} of {name}"));
-            needs_crash &= off.iter().any(|it| Hardware::of_agent(it.agent) == Hardware::CrashWatcher);
+            method.record_result(format!("fencing level {index} of {name}"));
+            needs_crash &=
+                off.iter().any(|it| HardwareKind::from_agent(it.agent) == HardwareKind::CrashWatcher);
             converted.extend(off);
         }
         if index > 0 && needs_crash {
-            node.loses(
+            node.record_loss(
                 "fencing, until you add a method without fence_kdump, which succeeds only after a crash",
             );
         }
@@ -200,7 +203,7 @@ impl<'a> FenceConverter<'a, '_> {
         let mut parameters: Vec<_> = it.options.pairs().chain([("pcmk_host_list", node)]).collect();
         match self.metadata.get(it.agent).and_then(Option::as_ref) {
             Some(metadata) => it.check_options(metadata),
-            None => it.device.loses(format!(
+            None => it.device.record_loss(format!(
                 "fencing, unless you install {}, which is no known agent (its options are copied unchecked)",
                 it.agent
             )),
@@ -209,7 +212,7 @@ impl<'a> FenceConverter<'a, '_> {
             // Otherwise Pacemaker would also pass the name of the node as the plug.
             parameters.push(("pcmk_host_argument", "none"));
         }
-        if it.action == Action::Off && on.is_none() {
+        if it.action == DeviceAction::Off && on.is_none() {
             parameters.push(("pcmk_reboot_action", "off"));
         }
         parameters.extend(needs_delay.then_some(("pcmk_delay_base", RACE_DELAY)));
@@ -222,13 +225,16 @@ impl<'a> FenceConverter<'a, '_> {
         );
         let id = resource.get("id").to_owned();
         self.output.add("resources", resource);
-        [it.source, it.device].iter().for_each(|source| source.becomes(format!("the fence device {id}")));
+        [it.source, it.device]
+            .iter()
+            .for_each(|source| source.record_result(format!("the fence device {id}")));
         if needs_delay {
-            it.source
-                .becomes(format!("a delay of {RACE_DELAY}, so that the two nodes do not fence each other"));
+            it.source.record_result(format!(
+                "a delay of {RACE_DELAY}, so that the two nodes do not fence each other"
+            ));
         }
-        on.iter().for_each(|on| on.source.becomes(format!("part of a reboot by {id}")));
-        unfence.iter().for_each(|on| on.source.becomes(format!("unfencing by {id}")));
+        on.iter().for_each(|on| on.source.record_result(format!("part of a reboot by {id}")));
+        unfence.iter().for_each(|on| on.source.record_result(format!("unfencing by {id}")));
         id
     }
 }
@@ -236,5 +242,5 @@ impl<'a> FenceConverter<'a, '_> {
 /// Records a loss for each use that switches on a plug which no other use switches off.
 fn note_unpaired<'a>(on: &[DeviceUse<'a>], off: &[DeviceUse<'a>]) {
     let unpaired = on.iter().filter(|on| off.iter().all(|off| !off.is_undone_by(on)));
-    unpaired.for_each(|on| on.source.loses("switching on what no method switches off"));
+    unpaired.for_each(|on| on.source.record_loss("switching on what no method switches off"));
 }

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::agents::{START_ORDER, translate};
-use super::{Definitions, Output, Pairs, Source, monitor};
+use super::{CibBuilder, DefinitionIndex, OptionPairs, SourceElement, monitor};
 use crate::{Element, Result, is_true};
 
 /// The difference in score between two priorities. It outweighs the stickiness of a group, which is 1 for
@@ -11,12 +11,12 @@ use crate::{Element, Result, is_true};
 const STEP: usize = 1000;
 
 /// A resource group under construction, for one service.
-struct Group<'a, 'o> {
-    cluster: &'a Source<'a>,
-    definitions: &'o Definitions<'a>,
+struct GroupBuilder<'a, 'o> {
+    cluster: &'a SourceElement<'a>,
+    definitions: &'o DefinitionIndex<'a>,
     /// The id of the first resource with each combination of agent and parameters.
-    instances: &'o mut HashMap<(String, Pairs<'a>), String>,
-    output: &'o mut Output,
+    instances: &'o mut HashMap<(String, OptionPairs<'a>), String>,
+    output: &'o mut CibBuilder,
     with_dummies: bool,
     on_fail: &'a str,
     element: Element,
@@ -24,16 +24,16 @@ struct Group<'a, 'o> {
 
 /// Adds a group for each service and virtual machine, and the constraints between the groups.
 pub(super) fn convert<'a>(
-    cluster: &'a Source<'a>,
-    definitions: &Definitions<'a>,
-    output: &mut Output,
+    cluster: &'a SourceElement<'a>,
+    definitions: &DefinitionIndex<'a>,
+    output: &mut CibBuilder,
     with_dummies: bool,
 ) -> Result<()> {
     let mut groups = Vec::new();
     let mut instances = HashMap::new();
-    for service in [cluster.below("rm/service"), cluster.below("rm/vm")].concat() {
+    for service in [cluster.find_all("rm/service"), cluster.find_all("rm/vm")].concat() {
         let on_fail = if service.take("recovery") == Some("disable") { "stop" } else { "" };
-        let mut group = Group {
+        let mut group = GroupBuilder {
             cluster,
             definitions,
             instances: &mut instances,
@@ -50,7 +50,7 @@ pub(super) fn convert<'a>(
         let element = group.element.clone();
         let id = group.element.get("id").to_owned();
         if element.children.is_empty() {
-            service.loses("the service, because none of its resources is converted");
+            service.record_loss("the service, because none of its resources is converted");
             continue;
         }
         let mut meta = recovery(service);
@@ -65,8 +65,8 @@ pub(super) fn convert<'a>(
             meta.push(("target-role", "Stopped".to_owned()));
         }
         let meta = output.pairs("meta_attributes", &format!("{id}-meta"), meta);
-        output.add("resources", element.holding(meta));
-        service.becomes(format!("the group {id}"));
+        output.add("resources", element.with_children(meta));
+        service.record_result(format!("the group {id}"));
         groups.push((service, id));
     }
     let mut by_name = HashMap::new();
@@ -100,7 +100,7 @@ pub(super) fn convert<'a>(
 }
 
 /// Returns the meta attributes that stand for a service's recovery policy.
-fn recovery<'a>(service: &Source<'a>) -> Pairs<'a> {
+fn recovery<'a>(service: &SourceElement<'a>) -> OptionPairs<'a> {
     let mut restarts = service
         .take("max_restarts")
         .and_then(|number| number.parse::<u16>().ok())
@@ -108,7 +108,7 @@ fn recovery<'a>(service: &Source<'a>) -> Pairs<'a> {
     match service.take("recovery") {
         Some("relocate") => restarts = Some(0),
         Some("restart" | "disable") | None => {}
-        Some(_) => service.loses("recovery (the service is restarted, and then moved)"),
+        Some(_) => service.record_loss("recovery (the service is restarted, and then moved)"),
     }
     let threshold = restarts.map(|number| ("migration-threshold", (u32::from(number) + 1).to_string()));
     threshold
@@ -117,9 +117,13 @@ fn recovery<'a>(service: &Source<'a>) -> Pairs<'a> {
         .collect()
 }
 
-impl<'a> Group<'a, '_> {
+impl<'a> GroupBuilder<'a, '_> {
     /// Adds the resources inside an element, in the order in which rgmanager starts them.
-    fn add_children(&mut self, parent: &'a Source<'a>, parents: &[&'a Source<'a>]) -> Result<()> {
+    fn add_children(
+        &mut self,
+        parent: &'a SourceElement<'a>,
+        parents: &[&'a SourceElement<'a>],
+    ) -> Result<()> {
         let mut children: Vec<_> = parent
             .children
             .iter()
@@ -139,7 +143,7 @@ impl<'a> Group<'a, '_> {
     }
 
     /// Adds one resource, and then those inside it.
-    fn add(&mut self, source: &'a Source<'a>, parents: &[&'a Source<'a>]) -> Result<()> {
+    fn add(&mut self, source: &'a SourceElement<'a>, parents: &[&'a SourceElement<'a>]) -> Result<()> {
         let tag = source.tag();
         let resource = source.take("ref").map_or(Ok(source), |name| {
             self.definitions.lookup(&format!("rm/resources/{tag}"), name, source)
@@ -153,7 +157,8 @@ impl<'a> Group<'a, '_> {
             }
             let meta = (tag == "vm")
                 .then(|| ("allow-migrate", (resource.take("migrate") != Some("pause")).to_string()));
-            let operations = self.operations([resource.below("action"), source.below("action")].concat());
+            let operations =
+                self.operations([resource.find_all("action"), source.find_all("action")].concat());
             let primitive = self.output.primitive(
                 &format!("{tag}-{name}"),
                 &agent,
@@ -161,25 +166,28 @@ impl<'a> Group<'a, '_> {
                 meta.into_iter().collect(),
                 operations,
             );
-            both.iter().for_each(|it| it.becomes(format!("the resource {} ({agent})", primitive.get("id"))));
+            both.iter()
+                .for_each(|it| it.record_result(format!("the resource {} ({agent})", primitive.get("id"))));
             let id = primitive.get("id").to_owned();
             let first = self.instances.entry(instance).or_insert_with(|| id.clone());
             self.element.children.push(primitive);
             if tag == "clusterfs" {
-                source
-                    .loses("sharing between services (make it a clone, after one of ocf:pacemaker:controld)");
+                source.record_loss(
+                    "sharing between services (make it a clone, after one of ocf:pacemaker:controld)",
+                );
             } else if *first != id {
-                source.loses(format!("a second instance, which Pacemaker cannot distinguish from {first} (replace both by one clone)"));
+                source.record_loss(format!("a second instance, which Pacemaker cannot distinguish from {first} (replace both by one clone)"));
             }
         } else if tag == "nfsexport" {
-            both.iter().for_each(|it| it.becomes("part of the exports to its clients"));
+            both.iter().for_each(|it| it.record_result("part of the exports to its clients"));
         } else {
-            both.iter().for_each(|it| it.loses("the resource, because no counterpart of its agent is known"));
+            both.iter()
+                .for_each(|it| it.record_loss("the resource, because no counterpart of its agent is known"));
         }
         self.add_children(source, &[parents, &[resource]].concat())
     }
 
-    fn operations(&self, actions: Vec<&Source<'_>>) -> Vec<Element> {
+    fn operations(&self, actions: Vec<&SourceElement<'_>>) -> Vec<Element> {
         // rgmanager has no time limits by default, and Pacemaker fences after a stop that takes 20 s.
         let [start, stop] =
             ["start", "stop"].map(|name| Element::new("op").with("name", name).with("interval", 0));
@@ -194,29 +202,29 @@ impl<'a> Group<'a, '_> {
                 for (key, time) in keys.iter().filter_map(|key| Some((key, action.time(key)?))) {
                     operation.set(key, time);
                 }
-                action.becomes(format!("the operation {name}"));
+                action.record_result(format!("the operation {name}"));
             }
         }
         operations.into()
     }
 
     /// Adds the constraints of a failover domain, and returns whether the group stays where it is when a better node returns.
-    fn place(&mut self, domain: &Source<'_>) -> Result<bool> {
+    fn place(&mut self, domain: &SourceElement<'_>) -> Result<bool> {
         let id = self.element.get("id");
-        let members = domain.below("failoverdomainnode");
+        let members = domain.find_all("failoverdomainnode");
         let is_ordered = domain.is("ordered");
         let is_restricted = domain.is("restricted");
-        let priority = |member: &Source<'_>| {
+        let priority = |member: &SourceElement<'_>| {
             member.take("priority").and_then(|it| it.parse::<u32>().ok()).filter(|_| is_ordered)
         };
-        for node in self.cluster.below("clusternodes/clusternode") {
+        for node in self.cluster.find_all("clusternodes/clusternode") {
             let name = node.require("name")?;
             let score = match members.iter().find(|member| member.element.get("name") == name) {
                 Some(member) => {
                     let score = STEP
                         * (1 + members.iter().filter(|other| priority(other) > priority(member)).count());
                     member.take("name");
-                    member.becomes(format!("the score {score} for {id}"));
+                    member.record_result(format!("the score {score} for {id}"));
                     score.to_string()
                 }
                 None if is_restricted => "-INFINITY".to_owned(),
@@ -225,7 +233,7 @@ impl<'a> Group<'a, '_> {
             let location = self.output.element("rsc_location", &format!("{id}-on-{name}"));
             self.output.add("constraints", location.with("rsc", id).with("node", name).with("score", score));
         }
-        domain.becomes(format!("the location constraints of {id}"));
+        domain.record_result(format!("the location constraints of {id}"));
         Ok(domain.is("nofailback"))
     }
 }

@@ -4,8 +4,8 @@
 use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
 
-use super::Pairs;
-use crate::{Element, Error, Kind, Result};
+use super::OptionPairs;
+use crate::{CibErrorKind, Element, Error, Result};
 
 /// Advice for the elements and attributes that have no counterpart.
 const ADVICE: [(&str, &str); 9] = [
@@ -22,7 +22,7 @@ const ADVICE: [(&str, &str); 9] = [
 
 /// The report on one element of `cluster.conf`: what it became, and what was lost.
 #[derive(Debug)]
-pub struct Fate {
+pub struct ElementReport {
     /// The line on which it starts.
     pub line: usize,
     /// Its name.
@@ -34,15 +34,15 @@ pub struct Fate {
 }
 
 /// An element of `cluster.conf`, with the record of its conversion so far.
-pub(super) struct Source<'a> {
+pub(super) struct SourceElement<'a> {
     pub(super) element: &'a Element,
-    pub(super) children: Vec<Source<'a>>,
+    pub(super) children: Vec<SourceElement<'a>>,
     unused: RefCell<Vec<&'a str>>,
     results: RefCell<Vec<String>>,
     losses: RefCell<Vec<String>>,
 }
 
-impl<'a> Source<'a> {
+impl<'a> SourceElement<'a> {
     pub(super) fn new(element: &'a Element) -> Self {
         let unused = RefCell::new(
             element
@@ -66,7 +66,7 @@ impl<'a> Source<'a> {
     }
 
     /// Returns the elements at a path such as `fence/method`.
-    pub(super) fn below(&self, path: &str) -> Vec<&Self> {
+    pub(super) fn find_all(&self, path: &str) -> Vec<&Self> {
         path.split('/').fold(vec![self], |found, tag| {
             found.into_iter().flat_map(|it| &it.children).filter(|it| it.tag() == tag).collect()
         })
@@ -74,7 +74,7 @@ impl<'a> Source<'a> {
 
     /// Returns an error in this element.
     pub(super) fn error(&self, reason: &str) -> Error {
-        Kind::Invalid.because(format!("line {}: {reason}", self.element.line))
+        CibErrorKind::Invalid.because(format!("line {}: {reason}", self.element.line))
     }
 
     /// Returns an attribute unless it is empty, and marks it as used.
@@ -91,7 +91,7 @@ impl<'a> Source<'a> {
     pub(super) fn time(&self, name: &str) -> Option<String> {
         let seconds = seconds(self.take(name)?);
         if seconds.is_none() {
-            self.loses(format!("{name}, which is no time"));
+            self.record_loss(format!("{name}, which is no time"));
         }
         Some(format!("{}s", seconds?))
     }
@@ -101,24 +101,24 @@ impl<'a> Source<'a> {
     }
 
     /// Takes the attributes of a list such as `device mountpoint:directory`, under their new names.
-    pub(super) fn renamed(&self, names: &'a str) -> Pairs<'a> {
+    pub(super) fn take_renamed(&self, names: &'a str) -> OptionPairs<'a> {
         let names = names.split_whitespace().map(|name| name.split_once(':').unwrap_or((name, name)));
         names.filter_map(|(old, new)| Some((new, self.take(old)?.to_owned()))).collect()
     }
 
     /// Records what the element has become.
-    pub(super) fn becomes(&self, what: impl ToString) {
+    pub(super) fn record_result(&self, what: impl ToString) {
         self.results.borrow_mut().push(what.to_string());
     }
 
     /// Records something of the element that is not converted.
-    pub(super) fn loses(&self, what: impl ToString) {
+    pub(super) fn record_loss(&self, what: impl ToString) {
         self.losses.borrow_mut().push(what.to_string());
     }
 
     /// Returns the reports on this element and all below it. Attributes that were never taken count as
     /// losses.
-    pub(super) fn fates(&self) -> Vec<Fate> {
+    pub(super) fn reports(&self) -> Vec<ElementReport> {
         let advised = |name: &str, what: &str| {
             ADVICE
                 .iter()
@@ -128,7 +128,7 @@ impl<'a> Source<'a> {
         let mut results = distinct(self.results.take());
         let mut losses = distinct(self.losses.take());
         let unused = self.unused.take();
-        let below: Vec<_> = self.children.iter().flat_map(Self::fates).collect();
+        let below: Vec<_> = self.children.iter().flat_map(Self::reports).collect();
         if self.element.is_comment() {
             results.push("nothing, because it is a comment".to_owned());
         } else if !results.is_empty()
@@ -139,9 +139,14 @@ impl<'a> Source<'a> {
         } else if losses.is_empty() {
             losses.push(advised(self.tag(), "the whole element"));
         }
-        std::iter::once(Fate { line: self.element.line, element: self.tag().to_owned(), results, losses })
-            .chain(below)
-            .collect()
+        std::iter::once(ElementReport {
+            line: self.element.line,
+            element: self.tag().to_owned(),
+            results,
+            losses,
+        })
+        .chain(below)
+        .collect()
     }
 }
 
@@ -161,16 +166,16 @@ fn seconds(text: &str) -> Option<u32> {
 }
 
 /// An index of the fence devices, failover domains and resources that other elements refer to.
-pub(super) struct Definitions<'a> {
+pub(super) struct DefinitionIndex<'a> {
     /// The element and the attribute that holds its name, by path and name.
-    by_name: HashMap<(String, &'a str), (&'a Source<'a>, &'static str)>,
+    by_name: HashMap<(String, &'a str), (&'a SourceElement<'a>, &'static str)>,
 }
 
-impl<'a> Definitions<'a> {
-    pub(super) fn new(cluster: &'a Source<'a>) -> Self {
+impl<'a> DefinitionIndex<'a> {
+    pub(super) fn new(cluster: &'a SourceElement<'a>) -> Self {
         let mut by_name = HashMap::new();
         for path in ["fencedevices", "rm/failoverdomains", "rm/resources"] {
-            for source in cluster.below(path).into_iter().flat_map(|parent| &parent.children) {
+            for source in cluster.find_all(path).into_iter().flat_map(|parent| &parent.children) {
                 for key in ["name", "address"] {
                     let name = (format!("{path}/{}", source.tag()), source.element.get(key));
                     by_name.entry(name).or_insert((source, key));
@@ -181,7 +186,12 @@ impl<'a> Definitions<'a> {
     }
 
     /// Returns the element at a path that `user` refers to by name.
-    pub(super) fn lookup(&self, path: &str, name: &'a str, user: &Source<'_>) -> Result<&'a Source<'a>> {
+    pub(super) fn lookup(
+        &self,
+        path: &str,
+        name: &'a str,
+        user: &SourceElement<'_>,
+    ) -> Result<&'a SourceElement<'a>> {
         let found = self.by_name.get(&(path.to_owned(), name));
         let (source, key) = found.ok_or_else(|| user.error(&format!("there is no {path} named {name:?}")))?;
         source.take(key);

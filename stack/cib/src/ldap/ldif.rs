@@ -4,13 +4,13 @@ use std::fmt;
 
 use data_encoding::BASE64;
 
-use crate::{Kind, Result};
+use crate::{CibErrorKind, Result};
 
 /// An LDAP entry, as a list of attributes and values. The first attribute is `dn`.
 #[derive(Default)]
-pub(super) struct Entry(pub(super) Vec<(String, String)>);
+pub(super) struct LdifEntry(pub(super) Vec<(String, String)>);
 
-impl Entry {
+impl LdifEntry {
     pub(super) fn add(&mut self, name: &str, value: impl ToString) {
         self.0.push((name.to_owned(), value.to_string()));
     }
@@ -31,7 +31,7 @@ impl Entry {
     }
 }
 
-impl fmt::Display for Entry {
+impl fmt::Display for LdifEntry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (name, value) in &self.0 {
             if value.bytes().all(|byte| matches!(byte, b' '..=b'~'))
@@ -47,11 +47,11 @@ impl fmt::Display for Entry {
     }
 }
 
-pub(super) fn parse(text: &str) -> Result<Vec<Entry>> {
-    let mut entries = Vec::<Entry>::new();
+pub(super) fn parse(text: &str) -> Result<Vec<LdifEntry>> {
+    let mut entries = Vec::<LdifEntry>::new();
     let mut lines = (1..).zip(text.lines()).peekable();
     while let Some((number, first)) = lines.next() {
-        let wrong = |reason: &str| Kind::Invalid.because(format!("line {number}: {reason}"));
+        let wrong = |reason: &str| CibErrorKind::Invalid.because(format!("line {number}: {reason}"));
         let mut line = first.to_owned();
         while let Some((_, folded)) = lines.next_if(|(_, next)| next.starts_with(' ')) {
             line += &folded[1..];
@@ -72,7 +72,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<Entry>> {
             return Err(wrong(&format!("the search has failed with {value}")));
         }
         if name.eq_ignore_ascii_case("dn") {
-            entries.push(Entry::default());
+            entries.push(LdifEntry::default());
         }
         entries.last_mut().into_iter().for_each(|entry| entry.add(name, &value));
     }

@@ -5,18 +5,18 @@
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
-use crate::{Element, Error, Kind, Place, Result};
+use crate::{CibErrorKind, Element, ElementPosition, Error, Result};
 
 /// The operation of a `<change>` element.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Operation {
+pub(super) enum PatchOperation {
     Create,
     Delete,
     Modify,
     Move,
 }
 
-impl Operation {
+impl PatchOperation {
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Create => "create",
@@ -40,22 +40,22 @@ enum ChildState {
 }
 
 /// A child that the patch inserts at a position.
-enum Arrival<'a> {
+enum InsertedChild<'a> {
     Created(&'a Element),
     /// The child that was at this position.
     Moved(usize),
 }
 
 /// The pending changes to the children of one parent.
-struct Siblings<'a> {
+struct PendingChildren<'a> {
     /// The children that each step of a path can mean, in order.
     by_step: HashMap<String, VecDeque<usize>>,
     states: Vec<ChildState>,
     /// The children to insert, each with its position in the result.
-    arrivals: Vec<(usize, Arrival<'a>)>,
+    arrivals: Vec<(usize, InsertedChild<'a>)>,
 }
 
-impl Siblings<'_> {
+impl PendingChildren<'_> {
     fn new(parent: &Element) -> Self {
         let mut by_step = HashMap::<_, VecDeque<_>>::new();
         for (at, child) in parent.children.iter().enumerate() {
@@ -88,8 +88,10 @@ impl Siblings<'_> {
         self.arrivals.sort_by_key(|(position, _)| *position);
         for (position, arrival) in self.arrivals {
             let child = match arrival {
-                Arrival::Created(child) => child.clone(),
-                Arrival::Moved(at) => old[at].take().filter(|_| self.states[at] == ChildState::Moved)?,
+                InsertedChild::Created(child) => child.clone(),
+                InsertedChild::Moved(at) => {
+                    old[at].take().filter(|_| self.states[at] == ChildState::Moved)?
+                }
             };
             let before = (position - parent.children.len()).min(rest.len());
             parent.children.extend(rest.drain(..before));
@@ -104,18 +106,18 @@ impl Siblings<'_> {
 const SLASHES_MAX: usize = 64;
 
 /// The state of applying one patch: the document, and the pending changes of each parent.
-struct Patcher<'a> {
+struct PatchApplier<'a> {
     outer: &'a mut Element,
-    parents: BTreeMap<Place, Siblings<'a>>,
+    parents: BTreeMap<ElementPosition, PendingChildren<'a>>,
 }
 
-impl<'a> Patcher<'a> {
-    fn children(&mut self, parent: &[usize]) -> &mut Siblings<'a> {
-        self.parents.entry(parent.to_vec()).or_insert_with(|| Siblings::new(self.outer.at(parent)))
+impl<'a> PatchApplier<'a> {
+    fn children(&mut self, parent: &[usize]) -> &mut PendingChildren<'a> {
+        self.parents.entry(parent.to_vec()).or_insert_with(|| PendingChildren::new(self.outer.at(parent)))
     }
 
-    fn locate(&mut self, path: &str) -> Option<Place> {
-        let mut place = Place::new();
+    fn locate(&mut self, path: &str) -> Option<ElementPosition> {
+        let mut place = ElementPosition::new();
         let mut rest = path;
         while !rest.is_empty() {
             let (at, tail) = self.children(&place).follow(rest)?;
@@ -127,7 +129,7 @@ impl<'a> Patcher<'a> {
 
     /// Marks a child as deleted. A comment has no id, so a position says which one is meant. Deleting
     /// something that does not exist is no error.
-    fn delete(&mut self, mut place: Place, position: Option<usize>) -> Option<()> {
+    fn delete(&mut self, mut place: ElementPosition, position: Option<usize>) -> Option<()> {
         let is_comment = self.outer.at(&place).is_comment();
         let mut at = place.pop()?;
         if let Some(position) = position.filter(|_| is_comment) {
@@ -139,30 +141,30 @@ impl<'a> Patcher<'a> {
         Some(())
     }
 
-    fn read(&mut self, change: &'a Element) -> Result<()> {
+    fn handle_change(&mut self, change: &'a Element) -> Result<()> {
         let incomplete = || failure(change, "the change is unknown or incomplete");
-        let operation = Operation::parse(change.get("operation")).ok_or_else(incomplete)?;
+        let operation = PatchOperation::parse(change.get("operation")).ok_or_else(incomplete)?;
         let position = change.attribute("position").map(str::parse).transpose().map_err(|_| incomplete())?;
         let path = change.get("path");
         let Some(mut place) = self.locate(path) else {
             let missing = failure(change, &format!("the patch changes {path}, which does not exist"));
-            return if operation == Operation::Delete { Ok(()) } else { Err(missing) };
+            return if operation == PatchOperation::Delete { Ok(()) } else { Err(missing) };
         };
         match operation {
-            Operation::Delete => _ = self.delete(place, position),
-            Operation::Modify => {
+            PatchOperation::Delete => _ = self.delete(place, position),
+            PatchOperation::Modify => {
                 let result = change.named("change-result").find_map(|result| result.children.first());
                 self.outer.at_mut(&place).attributes.clone_from(&result.ok_or_else(incomplete)?.attributes);
             }
-            Operation::Create => {
+            PatchOperation::Create => {
                 let child = change.children.first().ok_or_else(incomplete)?;
-                self.children(&place).arrivals.push((position.unwrap_or(0), Arrival::Created(child)));
+                self.children(&place).arrivals.push((position.unwrap_or(0), InsertedChild::Created(child)));
             }
-            Operation::Move => {
+            PatchOperation::Move => {
                 let at = place.pop().ok_or_else(incomplete)?;
                 let siblings = self.children(&place);
                 siblings.states[at] = ChildState::Moved;
-                siblings.arrivals.push((position.unwrap_or(0), Arrival::Moved(at)));
+                siblings.arrivals.push((position.unwrap_or(0), InsertedChild::Moved(at)));
             }
         }
         Ok(())
@@ -170,17 +172,18 @@ impl<'a> Patcher<'a> {
 }
 
 fn failure(change: &Element, reason: &str) -> Error {
-    Kind::Failed.because(format!("line {}: {reason}", change.line))
+    CibErrorKind::Failed.because(format!("line {}: {reason}", change.line))
 }
 
 /// Changes the document that is the only child of `outer`.
 pub(super) fn apply(outer: &mut Element, patch: &Element) -> Result<()> {
-    let mut patcher = Patcher { outer, parents: BTreeMap::new() };
-    patch.named("change").try_for_each(|change| patcher.read(change))?;
+    let mut patcher = PatchApplier { outer, parents: BTreeMap::new() };
+    patch.named("change").try_for_each(|change| patcher.handle_change(change))?;
     // In this order a parent comes after all that is below it, so the places stay valid.
     for (place, siblings) in patcher.parents.into_iter().rev() {
         siblings.rearrange(patcher.outer.at_mut(&place)).ok_or_else(|| {
-            Kind::Failed.because("the patch moves an element twice, or moves and deletes it; make it again")
+            CibErrorKind::Failed
+                .because("the patch moves an element twice, or moves and deletes it; make it again")
         })?;
     }
     Ok(())
@@ -196,9 +199,9 @@ mod tests {
         let changes = changes.split(", ").map(|change| {
             let words = ["operation", "path", "position"].into_iter().zip(change.split(' '));
             let change = words.fold(Element::new("change"), |change, (name, word)| change.with(name, word));
-            change.holding([Element::new("a").with("id", "new")])
+            change.with_children([Element::new("a").with("id", "new")])
         });
-        let patch = Element::new("diff").with("format", 2).holding(changes);
+        let patch = Element::new("diff").with("format", 2).with_children(changes);
         let result = crate::patch::apply(&Element::parse_document(document).unwrap(), &patch).ok()?;
         Some(result.children.iter().filter_map(|child| child.key().1).collect::<Vec<_>>().join(" "))
     }

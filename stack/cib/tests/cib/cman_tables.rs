@@ -8,7 +8,8 @@ use crate::common::xml;
 /// Returns the values that an XPath finds as `name=value`, and all losses.
 fn converted(body: &str, path: &str) -> (String, String) {
     let source = xml(&format!("<cluster name='a'>{body}</cluster>"));
-    let cman::Converted { cib, fates, .. } = cman::convert(&source, false, &AgentMetadata::known).unwrap();
+    let cman::ConvertedCluster { cib, fates, .. } =
+        cman::convert(&source, false, &AgentMetadata::known).unwrap();
     let pairs = xpath::select(&cib, path).unwrap().into_iter().map(|place| cib.at(&place));
     let pairs: Vec<_> = pairs.map(|pair| format!("{}={}", pair.get("name"), pair.get("value"))).collect();
     (pairs.join(" "), fates.into_iter().flat_map(|fate| fate.losses).collect::<Vec<_>>().join("; "))

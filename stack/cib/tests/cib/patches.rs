@@ -21,7 +21,7 @@ proptest! {
     fn any_text_is_safe(text in r#"(//?|\[|\]|\(|\)|@|\*|\.|'|é|=|<|>|\||1|node|not\(|dn: cn=cluster\n|\n |,){0,14}"#) {
         let _ = (xpath::select(&example(), &text), Element::parse_document(&text), ldap::import(&text));
         let change = Element::new("change").with("operation", "move").with("path", &text);
-        let _ = patch::apply(&example(), &Element::new("diff").with("format", 2).holding([change]));
+        let _ = patch::apply(&example(), &Element::new("diff").with("format", 2).with_children([change]));
     }
 }
 

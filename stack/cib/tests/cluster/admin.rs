@@ -24,7 +24,7 @@ fn both_agree(schema: &str, calls: &str) {
         let [ours, mut theirs] = files.each_ref().map(|file| xml(&fs::read_to_string(file).unwrap()));
         // Pacemaker does not always count this as a change of the configuration.
         if call.starts_with("-Mc") {
-            theirs = theirs.copying(&ours, &["epoch", "num_updates"]);
+            theirs = theirs.with_attributes_from(&ours, &["epoch", "num_updates"]);
             fs::write(&files[1], theirs.to_string()).unwrap();
         }
         assert_eq!(ours.to_string(), theirs.with("cib-last-written", "").to_string(), "{call}");

@@ -57,7 +57,10 @@ fn the_table_of_agents_agrees_with_the_installed_ones() {
         let installed =
             load::installed_agent(load::AGENT_FOLDER.as_ref(), name).unwrap().expect("install fence-agents");
         let known = AgentMetadata::known(name).unwrap();
-        assert_eq!((&known.actions, known.missing([])), (&installed.actions, installed.missing([])));
+        assert_eq!(
+            (&known.actions, known.missing_parameters([])),
+            (&installed.actions, installed.missing_parameters([]))
+        );
         assert!(known.parameters.keys().eq(installed.parameters.keys()), "{name}");
         assert_eq!(known.parameters["power_timeout"], installed.parameters["power_timeout"]);
     }

@@ -149,7 +149,7 @@ impl PeerMessage {
             }
             Self::History { records, is_answer } => history(
                 CallOptions::SYNCHRONISE,
-                Element::new("history").with(ANSWER, is_answer).holding([Record::write_all(records)]),
+                Element::new("history").with(ANSWER, is_answer).with_children([Record::write_all(records)]),
             ),
         }
     }

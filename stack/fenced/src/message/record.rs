@@ -110,6 +110,6 @@ impl Record {
     }
 
     pub(super) fn write_all(records: &[Self]) -> Element {
-        Element::new("st_history").holding(records.iter().map(Self::write))
+        Element::new("st_history").with_children(records.iter().map(Self::write))
     }
 }

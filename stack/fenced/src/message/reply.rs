@@ -138,7 +138,7 @@ impl DeviceOffer {
         let phase = |(action, terms): &(Action, Terms)| {
             terms.write(Element::new("st_device_action").with("id", action))
         };
-        self.terms.write(offer).holding(self.phases.iter().map(phase))
+        self.terms.write(offer).with_children(self.phases.iter().map(phase))
     }
 }
 
@@ -170,7 +170,7 @@ impl Reply {
             ReplyBody::Empty => reply,
             ReplyBody::Offers(offers) => {
                 let list = Element::new("devices").with("st-available-devices", offers.len());
-                reply.with_data(list.holding(offers.iter().map(DeviceOffer::write)))
+                reply.with_data(list.with_children(offers.iter().map(DeviceOffer::write)))
             }
             ReplyBody::History(records) => reply.with_data(Record::write_all(records)),
             ReplyBody::Run { device, target } => {

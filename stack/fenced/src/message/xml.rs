@@ -58,7 +58,7 @@ impl Attributes for Element {
     }
 
     fn with_data(self, data: Self) -> Self {
-        self.holding([Self::new("st_calldata").holding([data])])
+        self.with_children([Self::new("st_calldata").with_children([data])])
     }
 
     fn with_some(self, name: &str, value: Option<impl ToString>) -> Self {

@@ -5,9 +5,9 @@ use std::fs::File;
 use std::path::PathBuf;
 
 use anyhow::{Context, bail};
-use fencelab_cib::acl::{Access, Acl};
-use fencelab_cib::edit::{self, Change, Scope};
-use fencelab_cib::{Element, Kind, xpath};
+use fencelab_cib::acl::{AccessLevel, UserAcl};
+use fencelab_cib::edit::{self, EditOperation, EditScope};
+use fencelab_cib::{CibErrorKind, Element, xpath};
 use nix::unistd::{Group, geteuid};
 
 use crate::{files, schema};
@@ -15,7 +15,7 @@ use crate::{files, schema};
 // The flags of which exactly one selects the action. (clap would show a doc comment as help.)
 #[derive(clap::Args)]
 #[group(required = true, multiple = false)]
-struct Action {
+struct AdminAction {
     /// Print the CIB, or a part of it.
     #[arg(short = 'Q', long)]
     query: bool,
@@ -60,9 +60,9 @@ struct Action {
 // The options of `admin`, which are those of cibadmin.
 #[derive(clap::Args)]
 #[command(disable_version_flag = true)]
-pub(crate) struct Options {
+pub(crate) struct AdminArgs {
     #[command(flatten)]
-    action: Action,
+    action: AdminAction,
     /// The input.
     #[arg(short = 'X', long, value_name = "XML")]
     xml_text: Option<String>,
@@ -116,13 +116,14 @@ fn cib_file() -> anyhow::Result<PathBuf> {
         }
         (None, Some(file)) => file.into(),
         (None, None) => bail!(
-            Kind::Usage
+            CibErrorKind::Usage
                 .because("set CIB_file or CIB_shadow; for a running cluster, use Pacemaker's cibadmin")
         ),
     };
     if path.as_os_str() != "-" && !path.exists() {
         bail!(
-            Kind::Missing.because(format!("there is no file {}; --empty prints a new CIB", path.display()))
+            CibErrorKind::Missing
+                .because(format!("there is no file {}; --empty prints a new CIB", path.display()))
         );
     }
     Ok(path)
@@ -130,13 +131,13 @@ fn cib_file() -> anyhow::Result<PathBuf> {
 
 /// Repairs two mistakes that libxml2 tolerates and that scripts rely on: a backslash before `/>`, and a
 /// single tag without its `/`.
-fn repaired(text: &str) -> String {
+fn repair_xml(text: &str) -> String {
     let single =
         text.trim().strip_suffix('>').filter(|tag| tag.matches('<').count() == 1 && !tag.ends_with('/'));
     single.map_or_else(|| text.replace("\"\\/>", "\"/>"), |tag| format!("{tag}/>"))
 }
 
-impl Options {
+impl AdminArgs {
     /// Carries out the request, and returns the text to print.
     pub(crate) fn run(&self) -> anyhow::Result<String> {
         let action = &self.action;
@@ -144,16 +145,17 @@ impl Options {
             return Ok(format!("{:#}", edit::empty(&name.clone().map_or_else(schema::latest, Ok)?)));
         }
         if (action.erase || action.upgrade || action.delete_all) && !self.force {
-            bail!(Kind::Unsafe.because("this can destroy the configuration, so it needs --force"));
+            bail!(CibErrorKind::Unsafe.because("this can destroy the configuration, so it needs --force"));
         }
         let input = match (&self.xml_file, &self.xml_text) {
             (Some(path), _) => Some(files::read(path)?),
-            (None, Some(text)) => Some(Element::parse_document(&repaired(text)).context("--xml-text")?),
+            (None, Some(text)) => Some(Element::parse_document(&repair_xml(text)).context("--xml-text")?),
             (None, None) => self.xml_pipe.then(|| files::read("-".as_ref())).transpose()?,
         };
         if action.md5_sum || action.md5_sum_versioned {
-            let input = input
-                .ok_or_else(|| Kind::Usage.because("a digest needs --xml-text, --xml-file or --xml-pipe"))?;
+            let input = input.ok_or_else(|| {
+                CibErrorKind::Usage.because("a digest needs --xml-text, --xml-file or --xml-pipe")
+            })?;
             return Ok(if action.md5_sum { input.file_digest() } else { input.digest() } + "\n");
         }
         let path = cib_file()?;
@@ -165,20 +167,20 @@ impl Options {
             .ok()
             .filter(|folder| !action.query && folder.lock().is_ok());
         let mut old = files::read(&path)?;
-        edit::complete(&mut old);
+        edit::ensure_status_section(&mut old);
         schema::validate(&mut old).with_context(|| path.display().to_string())?;
         let user = self.user.clone().unwrap_or_default();
-        let acl = Acl::of(
+        let acl = UserAcl::for_user(
             &old,
             &user,
             |group| matches!(Group::from_name(group), Ok(Some(group)) if group.mem.contains(&user)),
         );
         let mut section = self.scope.as_deref().filter(|name| *name != "all").unwrap_or("cib");
-        if let Err(error) = edit::parent_of(section) {
+        if let Err(error) = edit::parent_path(section) {
             eprintln!("fencelab-cib: {error}. The whole CIB is used, as cibadmin does.");
             section = "cib";
         }
-        let scope = self.xpath.as_deref().map_or(Scope::Section(section), Scope::Matches);
+        let scope = self.xpath.as_deref().map_or(EditScope::Section(section), EditScope::Matches);
         let mut new = match self.change() {
             Some(change) => change.apply(&old, scope, input.as_ref())?,
             None if action.upgrade => schema::upgrade(&old)?,
@@ -186,31 +188,34 @@ impl Options {
             None => return self.query(&acl.map(|acl| acl.readable(&old)).unwrap_or(Ok(old))?, scope),
         };
         acl.map_or(Ok(()), |acl| acl.check(&old, &new))?;
-        edit::count(&old, &mut new)?;
+        edit::update_version(&old, &mut new)?;
         schema::validate(&mut new).context("the result was not saved")?;
         // An unchanged CIB is not written, because that would displace a useful backup.
         if new != old {
-            files::write(&path, &new).map_err(|error| Kind::Failed.because(error))?;
+            files::write(&path, &new).map_err(|error| CibErrorKind::Failed.because(error))?;
         }
         Ok(String::new())
     }
 
-    fn change(&self) -> Option<Change> {
+    fn change(&self) -> Option<EditOperation> {
         let action = &self.action;
         let changes = [
-            (action.create, Change::Create),
-            (action.modify, if self.allow_create { Change::ModifyOrCreate } else { Change::Modify }),
-            (action.replace, Change::Replace),
-            (action.delete, Change::Delete),
-            (action.delete_all, Change::DeleteAll),
-            (action.patch, Change::Patch),
-            (action.bump, Change::Bump),
-            (action.erase, Change::Erase),
+            (action.create, EditOperation::Create),
+            (
+                action.modify,
+                if self.allow_create { EditOperation::ModifyOrCreate } else { EditOperation::Modify },
+            ),
+            (action.replace, EditOperation::Replace),
+            (action.delete, EditOperation::Delete),
+            (action.delete_all, EditOperation::DeleteAll),
+            (action.patch, EditOperation::Patch),
+            (action.bump, EditOperation::Bump),
+            (action.erase, EditOperation::Erase),
         ];
         changes.into_iter().find_map(|(is_given, change)| is_given.then_some(change))
     }
 
-    fn query(&self, cib: &Element, scope: Scope<'_>) -> anyhow::Result<String> {
+    fn query(&self, cib: &Element, scope: EditScope<'_>) -> anyhow::Result<String> {
         let places = scope.places(cib)?;
         if self.node_path {
             return Ok(places.iter().map(|place| cib.path(place) + "\n").collect());
@@ -218,15 +223,16 @@ impl Options {
         let found = places
             .iter()
             .map(|place| if self.no_children { cib.at(place).shallow() } else { cib.at(place).clone() });
-        let all = Element::new("xpath-query").holding(found);
+        let all = Element::new("xpath-query").with_children(found);
         Ok(format!("{:#}", if let [only] = &all.children[..] { only } else { &all }))
     }
 }
 
-fn show_access(cib: &Element, acl: Option<&Acl>) -> anyhow::Result<String> {
+fn show_access(cib: &Element, acl: Option<&UserAcl>) -> anyhow::Result<String> {
     let marked = acl.map(|acl| acl.mark(cib)).transpose()?;
     let access = |place| {
-        format!("{:?}", marked.as_ref().map_or(Access::Write, |marked| marked.access(place))).to_lowercase()
+        format!("{:?}", marked.as_ref().map_or(AccessLevel::Write, |marked| marked.access(place)))
+            .to_lowercase()
     };
     let places = xpath::select(cib, "//*")?;
     Ok(places.iter().map(|place| format!("{:5} {}\n", access(place), cib.path(place))).collect())

@@ -8,7 +8,7 @@ use anyhow::{Context, ensure};
 use fencelab_cib::{Element, decode_xml, load};
 use fencelab_host::{file, terminal};
 
-use crate::transaction::Transaction;
+use crate::transaction::FileTransaction;
 
 /// The number of backups, which is the same as Pacemaker's.
 const BACKUPS: u32 = 100;
@@ -36,7 +36,7 @@ pub(crate) fn write(path: &Path, cib: &Element) -> anyhow::Result<()> {
         path != "-" && path.extension().is_none_or(|extension| extension != "bz2"),
         "only a plain file can be changed; save the output of --query first"
     );
-    let mut transaction = Transaction::default();
+    let mut transaction = FileTransaction::default();
     let signature = path.with_added_extension("sig");
     if path.ends_with("cib.xml") {
         back_up(path, &mut transaction)?;
@@ -50,7 +50,7 @@ pub(crate) fn write(path: &Path, cib: &Element) -> anyhow::Result<()> {
 }
 
 /// Keeps a CIB as `cib-N.raw`, as Pacemaker does. `cib.last` holds the next number.
-fn back_up(path: &Path, transaction: &mut Transaction) -> anyhow::Result<()> {
+fn back_up(path: &Path, transaction: &mut FileTransaction) -> anyhow::Result<()> {
     let counter = path.with_file_name("cib.last");
     let owner = fs::metadata(path)?;
     let backup = |number: u32| path.with_file_name(format!("cib-{number}.raw"));

@@ -12,11 +12,11 @@ use std::process::ExitCode;
 use anyhow::{Context, bail, ensure};
 use clap::Parser;
 use fencelab_cib::agent::AgentMetadata;
-use fencelab_cib::{COUNTERS, Error, Kind, cman, ldap, load, patch};
+use fencelab_cib::{COUNTERS, CibErrorKind, Error, cman, ldap, load, patch};
 use fencelab_host::terminal::{harmless, harmless_lines};
 
 use files::{print, read};
-use transaction::Transaction;
+use transaction::FileTransaction;
 
 /// Query, change and convert files of Pacemaker's configuration. `-` is standard input. A link named cibadmin runs `admin`.
 #[derive(Parser)]
@@ -27,12 +27,12 @@ use transaction::Transaction;
     args_override_self = true,
     infer_long_args = true
 )]
-enum Verb {
+enum CibCommand {
     /// Do what cibadmin does, to the file that CIB_file or CIB_shadow names.
     #[command(
         after_help = "Example:\n  CIB_file=cib.xml fencelab-cib admin --query --xpath \"//primitive[@type='IPaddr2']\""
     )]
-    Admin(Box<admin::Options>),
+    Admin(Box<admin::AdminArgs>),
     /// Print the patch from one file to another. The exit code is 1 if they differ.
     Diff {
         /// The original.
@@ -85,28 +85,28 @@ fn main() -> ExitCode {
     if words.first().is_some_and(|program| Path::new(program).ends_with("cibadmin")) {
         words.insert(1, "admin".into());
     }
-    match Verb::try_parse_from(words).map(run) {
+    match CibCommand::try_parse_from(words).map(run) {
         Ok(Ok(differs)) => u8::from(differs).into(),
         Ok(Err(error)) => {
             eprintln!("fencelab-cib: {}", harmless_lines(&format!("{error:#}")));
-            (error.downcast_ref::<Error>().map_or(Kind::Invalid, |error| error.kind) as u8).into()
+            (error.downcast_ref::<Error>().map_or(CibErrorKind::Invalid, |error| error.kind) as u8).into()
         }
         Err(usage) => {
             let _ = usage.print();
-            if usage.use_stderr() { (Kind::Usage as u8).into() } else { ExitCode::SUCCESS }
+            if usage.use_stderr() { (CibErrorKind::Usage as u8).into() } else { ExitCode::SUCCESS }
         }
     }
 }
 
 /// Runs a verb, and returns whether it found a difference or a loss.
-fn run(verb: Verb) -> anyhow::Result<bool> {
+fn run(verb: CibCommand) -> anyhow::Result<bool> {
     match verb {
-        Verb::Admin(options) => print(options.run()?)?,
-        Verb::Diff { old, new, no_version } => {
+        CibCommand::Admin(options) => print(options.run()?)?,
+        CibCommand::Diff { old, new, no_version } => {
             let old = read(&old)?;
             let new = read(&new)?;
             ensure!(old.path(&[]) == new.path(&[]), "the two files have different roots");
-            let new = if no_version { new.copying(&old, &COUNTERS) } else { new };
+            let new = if no_version { new.with_attributes_from(&old, &COUNTERS) } else { new };
             let Some(mut patch) = patch::diff(&old, &new) else { return Ok(false) };
             if no_version {
                 patch = patch.with("digest", "");
@@ -114,10 +114,12 @@ fn run(verb: Verb) -> anyhow::Result<bool> {
             }
             return print(patch).map(|()| true);
         }
-        Verb::Patch { file, patch } => print(patch::apply(&read(&file)?, &read(&patch)?)?)?,
-        Verb::Convert { file, output, dummies, force } => return convert(&file, &output, dummies, force),
-        Verb::ToLdif { file, base } => print(ldap::export(&read(&file)?, &base))?,
-        Verb::FromLdif { file } => {
+        CibCommand::Patch { file, patch } => print(patch::apply(&read(&file)?, &read(&patch)?)?)?,
+        CibCommand::Convert { file, output, dummies, force } => {
+            return convert(&file, &output, dummies, force);
+        }
+        CibCommand::ToLdif { file, base } => print(ldap::export(&read(&file)?, &base))?,
+        CibCommand::FromLdif { file } => {
             print(ldap::import(&files::text(&file)?).with_context(|| file.display().to_string())?)?
         }
     }
@@ -136,10 +138,10 @@ fn convert(source: &Path, folder: &Path, with_dummies: bool, force: bool) -> any
         (folder.join("corosync.conf"), converted.corosync),
     ];
     if let Some((path, _)) = files.iter().find(|(path, _)| !force && path.exists()) {
-        bail!(Kind::Unsafe.because(format!("{} exists; --force overwrites it", path.display())));
+        bail!(CibErrorKind::Unsafe.because(format!("{} exists; --force overwrites it", path.display())));
     }
     std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
-    let mut transaction = Transaction::default();
+    let mut transaction = FileTransaction::default();
     files.iter().try_for_each(|(path, content)| transaction.write(path, content, None))?;
     transaction.commit()?;
     for fate in &converted.fates {

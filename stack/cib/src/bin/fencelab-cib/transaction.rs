@@ -9,7 +9,7 @@ use anyhow::{Context, ensure};
 use tempfile::{Builder, TempPath};
 
 /// One file to replace. Dropping it removes both temporary files.
-struct Replacement {
+struct FileReplacement {
     target: PathBuf,
     new: TempPath,
     old: Option<TempPath>,
@@ -18,9 +18,9 @@ struct Replacement {
 /// A set of files that are replaced together. Everything that needs disk space is written before the first
 /// file is replaced.
 #[derive(Default)]
-pub(crate) struct Transaction(Vec<Replacement>);
+pub(crate) struct FileTransaction(Vec<FileReplacement>);
 
-impl Transaction {
+impl FileTransaction {
     /// Prepares a file. It keeps its owner and mode. A new one gets those of `model`, or else is private.
     pub(crate) fn write(
         &mut self,
@@ -55,7 +55,7 @@ impl Transaction {
             let target = path.canonicalize().or_else(|_| std::path::absolute(path))?;
             ensure!(target.is_file() || !target.exists(), "it is not a regular file");
             let old = target.exists().then(|| duplicate(&target, &target)).transpose()?;
-            Ok(Replacement { new: make(&target)?, target, old })
+            Ok(FileReplacement { new: make(&target)?, target, old })
         };
         self.0.push(prepare().with_context(|| format!("cannot write {}", path.display()))?);
         Ok(())
@@ -64,7 +64,7 @@ impl Transaction {
     /// Replaces the files in the order in which they were prepared.
     pub(crate) fn commit(self) -> anyhow::Result<()> {
         let mut done: Vec<(PathBuf, Option<TempPath>)> = Vec::new();
-        for Replacement { target, new, old } in self.0 {
+        for FileReplacement { target, new, old } in self.0 {
             // If both names are links to one file, renaming does nothing, so `new` is still removed afterwards.
             if let Err(error) = fs::rename(&new, &target) {
                 for (target, old) in done {

@@ -83,7 +83,7 @@ fn watch(has_parts: bool, mut take: impl FnMut(Element)) -> Result<()> {
             ask(command("cib_query").with("cib_callid", 1).with("cib_callopt", SYNCHRONOUS_AND_LOCAL))?;
         let root = *answer.all("cib").first().context("the answer has no CIB")?;
         let configuration = root.named("configuration").next().context("the CIB has no configuration")?;
-        take(root.shallow().holding([configuration.clone()]));
+        take(root.shallow().with_children([configuration.clone()]));
         let is_relevant = |notice: Element| {
             !notice.all("configuration").is_empty()
                 || notice.all("change-attr").iter().any(|change| change.attribute("name") == Some("dc-uuid"))
