@@ -6,8 +6,8 @@ mod page;
 mod table;
 mod verdict;
 
-use fencelab_fabric::bench::{Case, Comparison, Load, Report, Tested};
-use fencelab_fabric::device::Device;
+use fencelab_fabric::bench::{FabricReport, FigureComparison, LoadKind, MeasuredCase, TransportResults};
+use fencelab_fabric::device::RdmaDevice;
 use serde::Serialize;
 
 use verdict::FabricVerdict;
@@ -16,26 +16,26 @@ pub(crate) use page::render as page;
 pub(crate) use table::{render as terminal, verdict};
 
 /// Returns the report as JSON, with its verdicts.
-pub(crate) fn json(report: &Report) -> serde_json::Result<String> {
+pub(crate) fn json(report: &FabricReport) -> serde_json::Result<String> {
     /// The JSON form of a report, with the verdicts added.
     #[derive(Serialize)]
     struct WithVerdicts<'a> {
         #[serde(flatten)]
-        report: &'a Report,
+        report: &'a FabricReport,
         verdicts: Vec<FabricVerdict>,
     }
     serde_json::to_string_pretty(&WithVerdicts { report, verdicts: FabricVerdict::all(report) })
 }
 
 /// Returns the name of a transport and of its way of waiting.
-fn name(tested: &Tested) -> String {
+fn name(tested: &TransportResults) -> String {
     format!("{} {}", tested.kind, tested.waiting.name())
 }
 
 /// Splits the transports into those on hardware and the emulated ones, the latter with the reason. The two
 /// never share a table.
-fn groups(report: &Report) -> Vec<(Option<String>, Vec<&Tested>)> {
-    let mut groups: Vec<(Option<String>, Vec<&Tested>)> = Vec::new();
+fn groups(report: &FabricReport) -> Vec<(Option<String>, Vec<&TransportResults>)> {
+    let mut groups: Vec<(Option<String>, Vec<&TransportResults>)> = Vec::new();
     for tested in report.transports.iter().filter(|tested| tested.unavailable.is_none()) {
         let emulated = report.emulated(tested.kind);
         let same = groups.iter_mut().find(|(why, _)| why.is_some() == emulated.is_some());
@@ -49,7 +49,7 @@ fn groups(report: &Report) -> Vec<(Option<String>, Vec<&Tested>)> {
 }
 
 /// Returns the transports that could not be measured, grouped by the reason.
-fn unavailable(report: &Report) -> Vec<(String, &str)> {
+fn unavailable(report: &FabricReport) -> Vec<(String, &str)> {
     let mut reasons: Vec<(Vec<&str>, &str)> = Vec::new();
     for tested in &report.transports {
         let (kind, Some(why)) = (tested.kind.name(), tested.unavailable.as_deref()) else { continue };
@@ -63,17 +63,17 @@ fn unavailable(report: &Report) -> Vec<(String, &str)> {
 }
 
 /// Describes the load of a case.
-fn describe_load(case: &Case) -> String {
+fn describe_load(case: &MeasuredCase) -> String {
     let bytes = match case.bytes {
         0 => String::new(),
         bytes => format!(" {}", format_size(bytes)),
     };
     match (case.load, &case.offer) {
-        (Load::PingPong, _) => format!("ping-pong{bytes}"),
-        (Load::Stream, _) => format!("stream{bytes}"),
-        (Load::Ring, Some(offer)) => format!("ring{bytes}, {offer}"),
-        (Load::Ring, None) => format!("ring{bytes}"),
-        (Load::Cpgbench, _) => format!("cpgbench{bytes}"),
+        (LoadKind::PingPong, _) => format!("ping-pong{bytes}"),
+        (LoadKind::Stream, _) => format!("stream{bytes}"),
+        (LoadKind::Ring, Some(offer)) => format!("ring{bytes}, {offer}"),
+        (LoadKind::Ring, None) => format!("ring{bytes}"),
+        (LoadKind::Cpgbench, _) => format!("cpgbench{bytes}"),
     }
 }
 
@@ -104,7 +104,7 @@ fn format_seconds(value: f64) -> String {
 }
 
 /// Describes the settings of the parts that have results, and of no others.
-fn method(report: &Report) -> String {
+fn method(report: &FabricReport) -> String {
     let settings = &report.settings;
     let cases = || report.transports.iter().flat_map(|tested| &tested.cases);
     let has = |load| cases().any(|case| case.load == load);
@@ -119,16 +119,16 @@ fn method(report: &Report) -> String {
         (Some(least), Some(most)) => parts.push(format!("medians of {least} to {most} runs")),
         _ => {}
     }
-    if has(Load::PingPong) {
+    if has(LoadKind::PingPong) {
         parts.push(format!(
             "ping-pong of {} round trips after {} to warm up",
             settings.iterations, settings.warm_up
         ));
     }
-    if has(Load::Stream) {
+    if has(LoadKind::Stream) {
         parts.push(format!("streams of {run}"));
     }
-    if has(Load::Ring) {
+    if has(LoadKind::Ring) {
         parts.push(format!("rings of {run} with a token timeout of {} ms", settings.token_ms));
     }
     if report.transports.iter().any(|tested| tested.timeout.is_some()) {
@@ -140,7 +140,7 @@ fn method(report: &Report) -> String {
 }
 
 /// Describes the machines, the method and the transports, in one line each.
-fn environment(report: &Report) -> Vec<String> {
+fn environment(report: &FabricReport) -> Vec<String> {
     let mut lines = Vec::new();
     let mut seen = std::collections::BTreeSet::new();
     for (node, machine) in report.environments.iter().enumerate() {
@@ -188,7 +188,7 @@ fn environment(report: &Report) -> Vec<String> {
 }
 
 /// Describes an RDMA device.
-fn device(device: &Device) -> String {
+fn device(device: &RdmaDevice) -> String {
     let driver = match (&device.driver, device.is_emulated) {
         (_, true) => "software",
         (Some(driver), false) => driver.as_str(),
@@ -213,14 +213,19 @@ fn link_type_name(kind: u32) -> String {
 }
 
 /// Describes the load of a comparison.
-fn compared_load(one: &Comparison) -> String {
-    describe_load(&Case { load: one.load, bytes: one.bytes, offer: one.offer.clone(), runs: Vec::new() })
+fn compared_load(one: &FigureComparison) -> String {
+    describe_load(&MeasuredCase {
+        load: one.load,
+        bytes: one.bytes,
+        offer: one.offer.clone(),
+        runs: Vec::new(),
+    })
 }
 
 /// Returns whether a figure is better or worse. Returns `None` if the change is within the noise, or if
 /// neither direction is better.
-fn direction(one: &Comparison) -> Option<(bool, &'static str)> {
-    let less_is_better = one.figure.less_is_better.filter(|_| one.ratio.is_sure())?;
+fn direction(one: &FigureComparison) -> Option<(bool, &'static str)> {
+    let less_is_better = one.figure.less_is_better.filter(|_| one.ratio.is_significant())?;
     let is_better = (one.ratio.ratio < 1.0) == less_is_better;
     Some((is_better, if is_better { "better" } else { "worse" }))
 }
@@ -230,7 +235,7 @@ mod tests {
     use super::*;
 
     /// Returns a stored report in version 1.4 of the format.
-    pub(super) fn stored_report() -> Report {
+    pub(super) fn stored_report() -> FabricReport {
         serde_json::from_str(include_str!("../../../stack/fabric/tests/data/report-1.4.json")).unwrap()
     }
 
@@ -256,7 +261,7 @@ mod tests {
     #[test]
     fn the_json_has_the_verdict_and_is_still_a_report() {
         let text = json(&stored_report()).unwrap();
-        assert_eq!(serde_json::from_str::<Report>(&text).unwrap().transports.len(), 2);
+        assert_eq!(serde_json::from_str::<FabricReport>(&text).unwrap().transports.len(), 2);
         let value: serde_json::Value = serde_json::from_str(&text).unwrap();
         let udp = &value["verdicts"][0]["transports"][0];
         assert_eq!(

@@ -6,17 +6,17 @@ use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Instant;
 
-use fencelab_fabric::bench::{Case, How, Load, Report, Tested};
-use fencelab_fabric::transport::Kind;
+use fencelab_fabric::bench::{FabricReport, LoadKind, MeasuredCase, NodeFailure, TransportResults};
+use fencelab_fabric::transport::TransportKind;
 use fencelab_peers::{HANG_LIMIT, is_campaign, run};
 
 use crate::{bench, measure};
 
-fn find_transport(report: &Report, kind: Kind) -> &Tested {
+fn find_transport(report: &FabricReport, kind: TransportKind) -> &TransportResults {
     report.transports.iter().find(|tested| tested.kind == kind).unwrap()
 }
 
-fn case<'a>(tested: &'a Tested, load: Load, offer: Option<&str>) -> &'a Case {
+fn case<'a>(tested: &'a TransportResults, load: LoadKind, offer: Option<&str>) -> &'a MeasuredCase {
     tested.cases.iter().find(|case| case.load == load && case.offer.as_deref() == offer).unwrap()
 }
 
@@ -31,14 +31,17 @@ fn cpgbench() -> PathBuf {
 /// counts something else.
 #[test]
 fn what_it_measures_is_what_cpgbench_measures() {
-    let kinds: &[Kind] =
-        if is_campaign() { &[Kind::CorosyncKnet, Kind::CorosyncUdpu] } else { &[Kind::CorosyncKnet] };
+    let kinds: &[TransportKind] = if is_campaign() {
+        &[TransportKind::CorosyncKnet, TransportKind::CorosyncUdpu]
+    } else {
+        &[TransportKind::CorosyncKnet]
+    };
     let options = "--parts rings --offer flood-one --sizes 64 --seconds 2 --repeat 3 --token 3000";
     for kind in kinds {
         let report = measure(&format!("--transport {kind} {options} --cpgbench {}", cpgbench().display()));
         let tested = find_transport(&report, *kind);
-        let own = case(tested, Load::Ring, Some("flood-one"));
-        let theirs = case(tested, Load::Cpgbench, None);
+        let own = case(tested, LoadKind::Ring, Some("flood-one"));
+        let theirs = case(tested, LoadKind::Cpgbench, None);
         assert_eq!((own.runs.len(), theirs.runs.len()), (3, 3));
         for figures in own.runs.iter().chain(&theirs.runs).map(|run| &run.figures) {
             assert_eq!(figures["bytes_per_write"], 64.0, "{kind}: {figures:?}");
@@ -73,24 +76,24 @@ fn the_rings_are_measured_beside_each_other() {
     );
     // Three nodes cannot have offered more, however the machine has delayed them.
     let offered = 3.0 * 50.0 * start.elapsed().as_secs_f64();
-    for kind in [Kind::Udp, Kind::CorosyncKnet] {
-        let rate = case(find_transport(&report, kind), Load::Ring, Some("50/s"));
+    for kind in [TransportKind::Udp, TransportKind::CorosyncKnet] {
+        let rate = case(find_transport(&report, kind), LoadKind::Ring, Some("50/s"));
         let received = rate.median("received").unwrap();
         assert!(0.0 < received && received <= offered, "{kind}: {received} of at most {offered}");
         assert_eq!(rate.median("bytes_per_write"), Some(300.0), "{kind}");
-        let idle = case(find_transport(&report, kind), Load::Ring, Some("idle"));
+        let idle = case(find_transport(&report, kind), LoadKind::Ring, Some("idle"));
         assert_eq!(idle.median("received"), Some(0.0), "{kind}");
     }
     let interface = report.environments[0].interface.as_ref().unwrap();
     assert_eq!((interface.name.as_str(), interface.driver.as_deref()), ("eth0", None));
-    assert!(report.emulated(Kind::CorosyncKnet).unwrap().contains("eth0"));
+    assert!(report.emulated(TransportKind::CorosyncKnet).unwrap().contains("eth0"));
 }
 
 #[test]
 fn corosync_notices_each_failure_after_the_token_timeout() {
     let report = measure("--transport corosync-udpu --parts detection --detection-token 1000 --repeat 1");
-    let detections = &find_transport(&report, Kind::CorosyncUdpu).detection;
-    assert_eq!(detections.len(), How::ALL.len());
+    let detections = &find_transport(&report, TransportKind::CorosyncUdpu).detection;
+    assert_eq!(detections.len(), NodeFailure::ALL.len());
     for detection in detections {
         let took = detection.median_ms().unwrap();
         // No node can detect the failure before the token is lost.

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use fencelab_fabric::bench::{Load, Report, Tested};
+use fencelab_fabric::bench::{FabricReport, LoadKind, TransportResults};
 use fencelab_guest::{Bench, Found, Lab, Options};
 use fencelab_peers::is_campaign;
 
@@ -44,13 +44,13 @@ fn stripped(folder: &Path) -> PathBuf {
     path
 }
 
-fn bench(lab: &Lab, options: &str) -> (Report, Found) {
+fn bench(lab: &Lab, options: &str) -> (FabricReport, Found) {
     let options: Vec<_> = options.split(' ').collect();
     let bench = Bench::start(lab, &options).unwrap_or_else(|error| panic!("{error}"));
     let found = bench.found(LONG).unwrap_or_else(|error| panic!("{error}"));
     eprint!("{}", String::from_utf8_lossy(&found.ran.stdout));
     assert!(found.ran.is_success(), "{}", found.nodes);
-    let report: Report = serde_json::from_slice(&found.report).unwrap();
+    let report: FabricReport = serde_json::from_slice(&found.report).unwrap();
     for tested in &report.transports {
         assert_eq!(tested.unavailable, None, "{}", tested.kind);
         let emulated = report.emulated(tested.kind);
@@ -59,15 +59,15 @@ fn bench(lab: &Lab, options: &str) -> (Report, Found) {
     (report, found)
 }
 
-fn sizes(tested: &Tested, load: Load) -> Vec<usize> {
+fn sizes(tested: &TransportResults, load: LoadKind) -> Vec<usize> {
     tested.cases.iter().filter(|case| case.load == load).map(|case| case.bytes).collect()
 }
 
 /// Asserts that no message was lost. One that arrives with another length counts as lost, as it would if the
 /// header of a datagram were left on it.
-fn none_lost(report: &Report) {
+fn none_lost(report: &FabricReport) {
     for tested in &report.transports {
-        for case in tested.cases.iter().filter(|case| case.load == Load::PingPong) {
+        for case in tested.cases.iter().filter(|case| case.load == LoadKind::PingPong) {
             assert_eq!(case.median("lost"), Some(0.0), "{}, {} bytes", tested.kind, case.bytes);
         }
     }
@@ -90,8 +90,8 @@ fn messages_come_whole(lab: &Lab) {
     for tested in &report.transports {
         // A datagram of verbs is no longer than the port's MTU.
         let expected: &[usize] = if tested.kind.name() == "ud" { &[1, 4096] } else { all_sizes };
-        assert_eq!(sizes(tested, Load::PingPong), expected, "{}", tested.kind);
-        assert_eq!(sizes(tested, Load::Stream), expected, "{}", tested.kind);
+        assert_eq!(sizes(tested, LoadKind::PingPong), expected, "{}", tested.kind);
+        assert_eq!(sizes(tested, LoadKind::Stream), expected, "{}", tested.kind);
     }
     let page = String::from_utf8(found.page).unwrap();
     assert!(page.contains("<svg") && page.contains("ipoib-rc") && page.contains("emulated"), "{page}");
@@ -148,7 +148,7 @@ fn lost_connections_are_made_anew(lab: &Lab) {
     let found = bench.found(LONG).unwrap_or_else(|error| panic!("{error}"));
     eprint!("{}", String::from_utf8_lossy(&found.ran.stdout));
     assert!(found.ran.is_success(), "{}", found.nodes);
-    let report: Report = serde_json::from_slice(&found.report).unwrap();
+    let report: FabricReport = serde_json::from_slice(&found.report).unwrap();
     for tested in &report.transports {
         let figure = |name| tested.cases[0].median(name).unwrap();
         eprintln!("{}: {} changes, {} reconnects", tested.kind, figure("changes"), figure("reconnects"));

@@ -8,7 +8,7 @@ mod namespaces;
 use std::path::Path;
 use std::process::Command;
 
-use fencelab_fabric::bench::Report;
+use fencelab_fabric::bench::FabricReport;
 
 fn bench() -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_fencelab"));
@@ -17,7 +17,7 @@ fn bench() -> Command {
 }
 
 /// Runs a bench to its end, and returns its report.
-fn measure(options: &str) -> Report {
+fn measure(options: &str) -> FabricReport {
     let folder = tempfile::tempdir().unwrap();
     let json = folder.path().join("report.json");
     let ran = fencelab_peers::run(bench().args(options.split_whitespace()).arg("--json").arg(&json));
@@ -26,8 +26,8 @@ fn measure(options: &str) -> Report {
 }
 
 /// Reads a report, in which every transport must have been available.
-fn read_report(path: &Path) -> Report {
-    let report: Report = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
+fn read_report(path: &Path) -> FabricReport {
+    let report: FabricReport = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
     for tested in &report.transports {
         assert_eq!(tested.unavailable, None, "{}", tested.kind);
     }

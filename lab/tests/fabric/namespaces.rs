@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use fencelab_fabric::bench::How;
+use fencelab_fabric::bench::NodeFailure;
 use fencelab_peers::{HANG_LIMIT, run};
 
 use crate::{measure, read_report};
@@ -45,7 +45,10 @@ fn failures_are_noticed_without_a_reaper(transport: &str) {
         &format!(r#""$FENCELAB" bench fabric --transport {transport} {options}"#),
     );
     let report = read_report(&folder.path().join("report.json"));
-    assert_eq!(report.transports[0].detection.iter().map(|found| found.how).collect::<Vec<_>>(), How::ALL);
+    assert_eq!(
+        report.transports[0].detection.iter().map(|found| found.how).collect::<Vec<_>>(),
+        NodeFailure::ALL
+    );
 }
 
 #[test]

@@ -11,16 +11,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use fencelab_fabric::bench::{Case, How, Load, Parts, Plan, Report, Settings, Watcher};
-use fencelab_fabric::load::Offer;
-use fencelab_fabric::transport::{Kind, Waiting};
-use fencelab_fabric::{Nodes, Stop};
+use fencelab_fabric::bench::{
+    BenchObserver, BenchParts, BenchPlan, BenchSettings, FabricReport, LoadKind, MeasuredCase, NodeFailure,
+};
+use fencelab_fabric::load::OfferedLoad;
+use fencelab_fabric::transport::{TransportKind, WaitMode};
+use fencelab_fabric::{BenchStop, NodePlacement};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::process::{ServingProgram, all_output, fencelab, run};
 
-fn bench(folder: &Path, more: &[&str]) -> (Output, Option<Report>) {
+fn bench(folder: &Path, more: &[&str]) -> (Output, Option<FabricReport>) {
     let json = folder.join("report.json");
     let mut command: Command = fencelab();
     command.args([
@@ -42,7 +44,7 @@ fn bench(folder: &Path, more: &[&str]) -> (Output, Option<Report>) {
 }
 
 /// Returns the number of samples of a distribution in the first run. It is 0 if the nodes got no processor time during the run.
-fn samples(case: &Case, name: &str) -> u64 {
+fn samples(case: &MeasuredCase, name: &str) -> u64 {
     case.runs[0].quantiles.get(name).map_or(0, |quantiles| quantiles.count)
 }
 
@@ -62,12 +64,12 @@ fn a_bench_measures_pairs_and_rings_over_every_transport_of_the_machine() {
     for kind in ["udp", "multicast", "tcp"] {
         let tested = measured(kind);
         assert_eq!(tested.unavailable, None);
-        let of = |load: Load| tested.cases.iter().filter(move |case| case.load == load);
-        assert_eq!(of(Load::PingPong).count(), 2);
-        assert_eq!(of(Load::Stream).count(), 2);
+        let of = |load: LoadKind| tested.cases.iter().filter(move |case| case.load == load);
+        assert_eq!(of(LoadKind::PingPong).count(), 2);
+        assert_eq!(of(LoadKind::Stream).count(), 2);
         // Idle once, a rate and a flood of both sizes.
-        assert_eq!(of(Load::Ring).count(), 5);
-        for case in of(Load::PingPong) {
+        assert_eq!(of(LoadKind::Ring).count(), 5);
+        for case in of(LoadKind::PingPong) {
             assert!(case.median("latency_p50_us").unwrap() > 0.5, "{kind}: {case:?}");
             // Each round trip is measured or lost. The 20 of the warm-up count only if they are lost.
             let answered = samples(case, "latency");
@@ -75,7 +77,7 @@ fn a_bench_measures_pairs_and_rings_over_every_transport_of_the_machine() {
             assert!(answered <= 200 && (200..=220).contains(&(answered + lost)), "{kind}: {case:?}");
             assert!(answered > lost, "{kind}: {case:?}");
         }
-        for case in of(Load::Ring) {
+        for case in of(LoadKind::Ring) {
             if let Some(rotation) = case.runs[0].quantiles.get("rotation") {
                 assert!(rotation.p50 <= rotation.p99 && rotation.p99 <= rotation.max, "{kind}: {case:?}");
                 assert!((0.0..1.0).contains(&case.median("wire_share").unwrap()), "{kind}: {case:?}");
@@ -84,9 +86,9 @@ fn a_bench_measures_pairs_and_rings_over_every_transport_of_the_machine() {
             let delivered = (case.median("received").unwrap() * 3.0).round() as u64;
             assert_eq!(samples(case, "rtt") + samples(case, "delivery"), delivered, "{kind}: {case:?}");
         }
-        assert!(of(Load::Ring).any(|case| samples(case, "rotation") > 0), "{kind}: {tested:?}");
+        assert!(of(LoadKind::Ring).any(|case| samples(case, "rotation") > 0), "{kind}: {tested:?}");
         for (offer, has_messages) in [("idle", false), ("100/s", true), ("flood", true)] {
-            let cases = of(Load::Ring).filter(|case| case.offer.as_deref() == Some(offer));
+            let cases = of(LoadKind::Ring).filter(|case| case.offer.as_deref() == Some(offer));
             let delivered: u64 = cases.map(|case| samples(case, "delivery")).sum();
             assert_eq!(delivered > 0, has_messages, "{kind}, {offer}: {tested:?}");
         }
@@ -146,7 +148,7 @@ fn a_recorded_cluster_is_replayed_over_the_transports_that_are_named() {
     let output =
         run(fencelab().arg("replay").arg(&tape).args(["--transport", "udp,tcp", "--json"]).arg(&json));
     assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
-    let report: Report = serde_json::from_slice(&std::fs::read(&json).unwrap()).unwrap();
+    let report: FabricReport = serde_json::from_slice(&std::fs::read(&json).unwrap()).unwrap();
     let kinds: Vec<&str> = report.transports.iter().map(|tested| tested.kind.name()).collect();
     assert_eq!(kinds, ["udp", "tcp"]);
     for tested in &report.transports {
@@ -186,7 +188,7 @@ fn failures_are_noticed_after_the_token_timeout_and_consensus() {
     let (output, report) = bench(folder.path(), &more);
     assert_eq!(output.status.code(), Some(0), "{}", all_output(&output));
     for tested in &report.unwrap().transports {
-        assert_eq!(tested.detection.iter().map(|found| found.how).collect::<Vec<_>>(), How::ALL);
+        assert_eq!(tested.detection.iter().map(|found| found.how).collect::<Vec<_>>(), NodeFailure::ALL);
         for found in &tested.detection {
             assert_eq!((found.token_ms, found.expected_ms.round()), (1000.0, 2250.0));
             let took = found.runs_ms[0];
@@ -238,7 +240,7 @@ fn start_failing_proxy(node: SocketAddr, fails: fn(usize) -> bool, is_gone_then:
 }
 
 /// Runs a benchmark of rings three times, over udp and tcp in turn, with a node that fails in some of them.
-fn rings_that_fail(fails: fn(usize) -> bool, is_gone_then: bool) -> (Output, Report, String) {
+fn rings_that_fail(fails: fn(usize) -> bool, is_gone_then: bool) -> (Output, FabricReport, String) {
     let folder = tempfile::tempdir().unwrap();
     let json = folder.path().join("report.json");
     let page = folder.path().join("report.html");
@@ -405,13 +407,13 @@ fn a_named_transport_that_is_missing_is_no_success() {
 /// A watcher that counts the steps of a benchmark.
 struct StepCounter(Arc<AtomicUsize>);
 
-impl Watcher for StepCounter {
-    fn doing(&mut self, _: &str, done: f64, _: Duration) {
+impl BenchObserver for StepCounter {
+    fn progress(&mut self, _: &str, done: f64, _: Duration) {
         assert!((0.0..=1.0).contains(&done));
         self.0.fetch_add(1, Ordering::Relaxed);
     }
 
-    fn first_answer(&mut self, _: &Report) {}
+    fn first_answer(&mut self, _: &FabricReport) {}
 }
 
 #[test]
@@ -419,12 +421,12 @@ fn an_interrupted_bench_keeps_what_was_measured() {
     let steps = Arc::new(AtomicUsize::new(0));
     let seen = Arc::clone(&steps);
     let command = vec![env!("CARGO_BIN_EXE_fencelab").into(), "bench".into(), "worker".into()];
-    let plan = Plan {
-        nodes: Nodes::Here { count: 2, command, ip: std::net::Ipv4Addr::LOCALHOST.into() },
-        kinds: vec![Kind::Udp],
-        waitings: vec![Waiting::Events],
+    let plan = BenchPlan {
+        nodes: NodePlacement::Here { count: 2, command, ip: std::net::Ipv4Addr::LOCALHOST.into() },
+        kinds: vec![TransportKind::Udp],
+        waitings: vec![WaitMode::Events],
         device: None,
-        settings: Settings {
+        settings: BenchSettings {
             nodes: 2,
             sizes: vec![64],
             repeat: 1000,
@@ -435,12 +437,12 @@ fn an_interrupted_bench_keeps_what_was_measured() {
             detection_token_ms: 250.0,
             packet: 1408,
         },
-        offers: vec![Offer::Nothing],
-        parts: Parts { pairs: false, rings: true, timeout: false, detection: false },
+        offers: vec![OfferedLoad::Nothing],
+        parts: BenchParts { pairs: false, rings: true, timeout: false, detection: false },
         cpgbench: None,
         quick: false,
         // The stop comes after the third run has begun.
-        stop: Stop::when(move || seen.load(Ordering::Relaxed) >= 3),
+        stop: BenchStop::when(move || seen.load(Ordering::Relaxed) >= 3),
     };
     let report = fencelab_fabric::bench::run(&plan, &mut StepCounter(steps)).unwrap();
     assert!(report.interrupted && report.is_incomplete());
@@ -463,7 +465,7 @@ fn a_signal_ends_a_bench_with_a_report() {
     let rest: Vec<String> = lines.map_while(Result::ok).collect();
     let output = bench.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(8), "{rest:?}");
-    let report: Report = serde_json::from_slice(&std::fs::read(&json).unwrap()).unwrap();
+    let report: FabricReport = serde_json::from_slice(&std::fs::read(&json).unwrap()).unwrap();
     assert!(report.interrupted);
     for shown in [String::from_utf8(output.stdout).unwrap(), std::fs::read_to_string(&page).unwrap()] {
         assert!(shown.contains("interrupted"), "{shown}");

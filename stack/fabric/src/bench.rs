@@ -15,48 +15,51 @@ mod verdict;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::load::Offer;
-use crate::node_group::Nodes;
-use crate::stop::Stop;
-use crate::transport::{Error, Kind, Waiting};
+use crate::load::OfferedLoad;
+use crate::node_group::NodePlacement;
+use crate::stop::BenchStop;
+use crate::transport::{Error, TransportKind, WaitMode};
 
-pub use compare::{Comparison, Interval, compare};
-pub use figures::{FIGURES, Figure, figure};
-pub use report::{Case, Detection, How, Load, Report, Run, SafeTimeout, Settings, Tested, median};
+pub use compare::{FigureComparison, RatioInterval, compare};
+pub use figures::{FIGURES, FigureDefinition, figure};
+pub use report::{
+    BenchSettings, DetectionTimes, FabricReport, LoadKind, MeasuredCase, NodeFailure, RunFigures,
+    SafeTimeout, TransportResults, median,
+};
 
-pub use verdict::{Difference, Estimate, Headline, headlines};
+pub use verdict::{EstimateDifference, IntervalEstimate, TransportSummary, summarize};
 
-use progress::{Stage, Steps};
-use session::Team;
+use progress::{BenchStage, ProgressTracker};
+use session::BenchSession;
 
 /// The plan of a benchmark: what to measure, where, and how.
 #[derive(Clone, Debug)]
-pub struct Plan {
+pub struct BenchPlan {
     /// Where the nodes run.
-    pub nodes: Nodes,
+    pub nodes: NodePlacement,
     /// The transports to measure.
-    pub kinds: Vec<Kind>,
+    pub kinds: Vec<TransportKind>,
     /// How messages are awaited.
-    pub waitings: Vec<Waiting>,
+    pub waitings: Vec<WaitMode>,
     /// The RDMA device.
     pub device: Option<String>,
     /// The sizes, durations and repetitions.
-    pub settings: Settings,
+    pub settings: BenchSettings,
     /// The loads to offer to the ring.
-    pub offers: Vec<Offer>,
+    pub offers: Vec<OfferedLoad>,
     /// The parts to run.
-    pub parts: Parts,
+    pub parts: BenchParts,
     /// corosync's cpgbench, which is run in turn with the rings of corosync.
     pub cpgbench: Option<PathBuf>,
     /// Whether to end after the first, quick result.
     pub quick: bool,
     /// The signal that ends it early. Everything measured by then is in the report.
-    pub stop: Stop,
+    pub stop: BenchStop,
 }
 
 /// The parts of the benchmark to run.
 #[derive(Clone, Copy, Debug)]
-pub struct Parts {
+pub struct BenchParts {
     /// Ping-pong and streams between two nodes.
     pub pairs: bool,
     /// The ring under each load.
@@ -68,14 +71,14 @@ pub struct Parts {
 }
 
 /// An observer of the progress of a benchmark.
-pub trait Watcher {
+pub trait BenchObserver {
     /// Reports the current step, the fraction of the time that is over (0 to 1), and the expected remaining
     /// time.
-    fn doing(&mut self, doing: &str, done: f64, left: Duration);
+    fn progress(&mut self, doing: &str, done: f64, left: Duration);
 
     /// Reports the first result, which is a token timeout for each transport. The rest of the benchmark
     /// refines it and adds the other parts.
-    fn first_answer(&mut self, report: &Report);
+    fn first_answer(&mut self, report: &FabricReport);
 }
 
 /// Runs a benchmark. The report also says which transports failed, and why the benchmark ended early if it
@@ -83,56 +86,60 @@ pub trait Watcher {
 ///
 /// # Errors
 /// Nothing was measured, because the plan is invalid or a node cannot be started or reached.
-pub fn run(plan: &Plan, watcher: &mut dyn Watcher) -> Result<Report, Error> {
+pub fn run(plan: &BenchPlan, watcher: &mut dyn BenchObserver) -> Result<FabricReport, Error> {
     plan.check()?;
-    let mut report = Report::new(plan.settings.clone());
-    match measure(plan, &mut report, &mut Steps::new(plan, watcher)) {
+    let mut report = FabricReport::new(plan.settings.clone());
+    match measure(plan, &mut report, &mut ProgressTracker::new(plan, watcher)) {
         Err(Error::Stopped) => report.interrupt(),
         Err(error) if report.has_figures() => report.broken_off = Some(error.to_string()),
         ended => ended?,
     }
-    report.label();
+    report.mark_emulated();
     Ok(report)
 }
 
-fn measure(plan: &Plan, report: &mut Report, steps: &mut Steps<'_>) -> Result<(), Error> {
+fn measure(
+    plan: &BenchPlan,
+    report: &mut FabricReport,
+    steps: &mut ProgressTracker<'_>,
+) -> Result<(), Error> {
     let parts = plan.parts;
     if parts.timeout {
-        steps.enter(Stage::First);
-        timeout::first(&mut Team::assemble(plan, plan.nodes.clone(), report, steps)?)?;
+        steps.enter(BenchStage::First);
+        timeout::first(&mut BenchSession::start(plan, plan.nodes.clone(), report, steps)?)?;
         if plan.is_quick() {
             return Ok(());
         }
-        report.label();
+        report.mark_emulated();
         steps.watcher.first_answer(report);
     }
     if parts.pairs && plan.kinds.iter().any(|kind| !kind.is_corosync()) {
-        steps.enter(Stage::Pairs);
-        let mut team = Team::assemble(plan, plan.nodes.first(2), report, steps)?;
+        steps.enter(BenchStage::Pairs);
+        let mut team = BenchSession::start(plan, plan.nodes.first(2), report, steps)?;
         pairs::measure(&mut team)?;
     }
     if !(parts.rings || parts.timeout || parts.detection) {
         return Ok(());
     }
-    let mut team = Team::assemble(plan, plan.nodes.clone(), report, steps)?;
+    let mut team = BenchSession::start(plan, plan.nodes.clone(), report, steps)?;
     if parts.rings {
-        team.steps.enter(Stage::Rings);
+        team.steps.enter(BenchStage::Rings);
         rings::measure(&mut team)?;
     }
     for (kind, waiting) in plan.transports() {
         if parts.timeout {
-            team.steps.enter(Stage::Timeout);
+            team.steps.enter(BenchStage::Timeout);
             timeout::measure(&mut team, kind, waiting)?;
         }
         if parts.detection {
-            team.steps.enter(Stage::Detection);
+            team.steps.enter(BenchStage::Detection);
             detection::measure(&mut team, kind, waiting)?;
         }
     }
     Ok(())
 }
 
-impl Plan {
+impl BenchPlan {
     /// # Errors
     /// A transport would refuse the plan in the middle of the benchmark.
     fn check(&self) -> Result<(), Error> {
@@ -160,12 +167,12 @@ impl Plan {
     }
 
     /// Returns each transport with each way of waiting.
-    fn transports(&self) -> impl Iterator<Item = (Kind, Waiting)> + '_ {
+    fn transports(&self) -> impl Iterator<Item = (TransportKind, WaitMode)> + '_ {
         self.kinds.iter().flat_map(|kind| self.waitings.iter().map(|waiting| (*kind, *waiting)))
     }
 }
 
-impl Nodes {
+impl NodePlacement {
     /// Returns the first `wanted` nodes.
     fn first(&self, wanted: usize) -> Self {
         match self {

@@ -12,30 +12,33 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::load::{RingEvent, RingLoad, Wishes};
+use crate::load::{LoadControl, RingEvent, RingLoad};
 use crate::namespaces::MARK;
-use crate::transport::{Error, Guarantees, Kind, Limits, NodeId, Place, Waiting};
+use crate::transport::{
+    DeliveryGuarantees, EndpointOptions, Error, NodeId, TransportKind, TransportLimits, WaitMode,
+};
 
-use config::Wire;
+use config::TotemTransport;
 
 /// The longest message in bytes, which is that of cpgbench. CPG fragments messages itself.
 const LONGEST: usize = 1_000_000;
 
 /// A node that can run corosync, before it knows the others.
 #[derive(Debug)]
-pub(crate) struct Site {
-    wire: Wire,
-    waiting: Waiting,
+pub(crate) struct UnlinkedCorosync {
+    wire: TotemTransport,
+    waiting: WaitMode,
     address: String,
 }
 
-impl Site {
+impl UnlinkedCorosync {
     /// Checks that corosync can run here.
     ///
     /// # Errors
     /// corosync is not installed, or the node has no namespaces of its own.
-    pub(crate) fn open(kind: Kind, place: &Place) -> Result<Self, Error> {
-        let wire = if kind == Kind::CorosyncKnet { Wire::Knet } else { Wire::Udpu };
+    pub(crate) fn open(kind: TransportKind, place: &EndpointOptions) -> Result<Self, Error> {
+        let wire =
+            if kind == TransportKind::CorosyncKnet { TotemTransport::Knet } else { TotemTransport::Udpu };
         // Outside the namespaces it would use the machine's configuration and sockets, which may belong to a
         // real cluster.
         if !Path::new(MARK).exists() {
@@ -54,44 +57,47 @@ impl Site {
     ///
     /// # Errors
     /// An address is invalid.
-    pub(crate) fn link(self, addresses: &[String]) -> Result<Ring, Error> {
+    pub(crate) fn link(self, addresses: &[String]) -> Result<CorosyncNode, Error> {
         let parse = |address: &String| {
             address.parse().map_err(|error| Error::Unfit(format!("`{address}` is no address: {error}")))
         };
         let addresses = addresses.iter().map(parse).collect::<Result<Vec<IpAddr>, Error>>()?;
-        Ok(Ring { wire: self.wire, waiting: self.waiting, addresses })
+        Ok(CorosyncNode { wire: self.wire, waiting: self.waiting, addresses })
     }
 }
 
 /// A node that can run corosync and knows the others.
 #[derive(Debug)]
-pub(crate) struct Ring {
-    wire: Wire,
-    waiting: Waiting,
+pub(crate) struct CorosyncNode {
+    wire: TotemTransport,
+    waiting: WaitMode,
     addresses: Vec<IpAddr>,
 }
 
-impl Ring {
+impl CorosyncNode {
     /// Returns the limits and the guarantees of its messages.
-    pub(crate) fn nature(&self) -> (Limits, Guarantees) {
-        let limits = Limits { message: LONGEST, piece: None, inline: 0 };
-        (limits, Guarantees { reliable: true, ordered: true, multicast: false })
+    pub(crate) fn capabilities(&self) -> (TransportLimits, DeliveryGuarantees) {
+        let limits = TransportLimits { message: LONGEST, piece: None, inline: 0 };
+        (limits, DeliveryGuarantees { reliable: true, ordered: true, multicast: false })
     }
 
     /// Starts corosync, joins the group, runs the load until it is stopped, and ends corosync.
     ///
     /// # Errors
     /// corosync does not start, or ends early.
-    pub(crate) fn turn(
+    pub(crate) fn run_load(
         &mut self,
         load: &RingLoad,
-        wishes: &Wishes,
+        wishes: &LoadControl,
         tell: &mut dyn FnMut(RingEvent),
     ) -> Result<(), Error> {
-        let config =
-            config::Config { wire: self.wire, token: load.config.timeouts.token, addresses: &self.addresses };
-        let daemon = daemon::Daemon::start(&config)?;
-        match load_run::Turning::join(load, self.waiting, daemon, wishes)? {
+        let config = config::CorosyncConfig {
+            wire: self.wire,
+            token: load.config.timeouts.token,
+            addresses: &self.addresses,
+        };
+        let daemon = daemon::CorosyncDaemon::start(&config)?;
+        match load_run::CorosyncLoadRun::join(load, self.waiting, daemon, wishes)? {
             Some(turning) => turning.run(wishes, tell),
             None => Ok(()),
         }

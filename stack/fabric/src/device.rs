@@ -19,7 +19,7 @@ pub enum LinkLayer {
 
 /// A port of an RDMA device.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Port {
+pub struct RdmaPort {
     /// Its number, from 1.
     pub number: u32,
     /// Its link layer.
@@ -35,7 +35,7 @@ pub struct Port {
 
 /// An RDMA device.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Device {
+pub struct RdmaDevice {
     /// Its name, like `mlx5_0`.
     pub name: String,
     /// The kernel's driver, or `None` for a software device.
@@ -47,10 +47,10 @@ pub struct Device {
     /// Whether it is soft-RoCE or soft-iWARP. Measurements with those say nothing about hardware.
     pub is_emulated: bool,
     /// Its ports.
-    pub ports: Vec<Port>,
+    pub ports: Vec<RdmaPort>,
 }
 
-impl Device {
+impl RdmaDevice {
     /// Returns the devices under a root folder, sorted by name. The root of this machine is `/`.
     #[must_use]
     pub fn all(root: &Path) -> Vec<Self> {
@@ -69,7 +69,7 @@ impl Device {
         let mut ports: Vec<_> = names(&folder.join("ports"))
             .iter()
             .filter_map(|port| port.parse().ok())
-            .map(|number| Port::read(root, &folder, number))
+            .map(|number| RdmaPort::read(root, &folder, number))
             .collect();
         ports.sort_by_key(|port| port.number);
         Self {
@@ -86,7 +86,7 @@ impl Device {
     }
 }
 
-impl Port {
+impl RdmaPort {
     fn read(root: &Path, device: &Path, number: u32) -> Self {
         let folder = device.join("ports").join(number.to_string());
         let value = |name: &str| text(&folder.join(name)).unwrap_or_default();
@@ -135,7 +135,7 @@ mod tests {
     #[test]
     fn without_devices_there_are_none() {
         let root = tempfile::tempdir().unwrap();
-        assert_eq!(Device::all(root.path()), []);
+        assert_eq!(RdmaDevice::all(root.path()), []);
     }
 
     #[test]
@@ -171,7 +171,7 @@ mod tests {
         )
         .unwrap();
 
-        let devices = Device::all(root);
+        let devices = RdmaDevice::all(root);
         let [mlx, rxe] = &devices[..] else { panic!("{devices:?}") };
         assert!(!mlx.is_emulated && rxe.is_emulated);
         assert_eq!((mlx.driver.as_deref(), rxe.driver.as_deref()), (Some("mlx5_core"), None));
@@ -182,6 +182,6 @@ mod tests {
         assert_eq!(rxe.ports[0].mtu, Some(4200));
         assert_eq!(rxe.ports[0].link_layer, LinkLayer::Ethernet);
         let json = serde_json::to_string(&devices).unwrap();
-        assert_eq!(serde_json::from_str::<Vec<Device>>(&json).unwrap(), devices);
+        assert_eq!(serde_json::from_str::<Vec<RdmaDevice>>(&json).unwrap(), devices);
     }
 }

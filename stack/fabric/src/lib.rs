@@ -24,8 +24,8 @@ mod supervisor;
 pub mod transport;
 mod worker;
 
-pub use namespaces::Namespaces;
-pub use node_group::{Crew, Linked, Nodes};
-pub use stop::Stop;
+pub use namespaces::NodeNamespaces;
+pub use node_group::{LinkedTransport, NodeGroup, NodePlacement};
+pub use stop::BenchStop;
 pub use supervisor::serve;
 pub use worker::work;

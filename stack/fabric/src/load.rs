@@ -8,26 +8,26 @@ mod stream;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-pub use pingpong::{PingPong, PingPongResult, Role};
-pub use ring::{Flaws, Offer, RingEvent, RingLoad, RingResult, Said};
-pub use status::Standing;
-pub use stream::{Stream, StreamResult};
+pub use pingpong::{PairRole, PingPongLoad, PingPongResult};
+pub use ring::{DefectCounts, OfferedLoad, RecordedMessage, RingEvent, RingLoad, RingResult};
+pub use status::RingNodeStatus;
+pub use stream::{StreamLoad, StreamResult};
 
-pub(crate) use {pingpong::ping_pong, ring::turn, stream::stream};
+pub(crate) use {pingpong::ping_pong, ring::run_ring, stream::stream};
 #[cfg(feature = "corosync")]
 pub(crate) use {
-    ring::{Source, seconds},
-    span::Span,
+    ring::{MessageSource, seconds},
+    span::MeasuredPeriod,
 };
 
 /// The flags with which another thread stops a running load, or cuts its node off.
 #[derive(Debug, Default)]
-pub struct Wishes {
+pub struct LoadControl {
     stop: AtomicBool,
     cut: AtomicBool,
 }
 
-impl Wishes {
+impl LoadControl {
     /// Stops the load.
     pub fn stop(&self) {
         self.stop.store(true, Ordering::Relaxed);

@@ -8,7 +8,7 @@ mod usage;
 
 pub use clock::now;
 pub(crate) use clock::prepare;
-pub use environment::{Environment, Interface, environment};
-pub use latency::{Latency, Quantiles};
-pub use load::Work;
-pub use usage::Usage;
+pub use environment::{MachineEnvironment, NetworkInterface, environment};
+pub use latency::{LatencyHistogram, LatencyQuantiles};
+pub use load::MachineCpuTime;
+pub use usage::ResourceUsage;

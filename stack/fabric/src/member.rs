@@ -2,27 +2,30 @@
 
 #[cfg(feature = "corosync")]
 use crate::corosync;
-use crate::load::{self, RingEvent, RingLoad, Standing, Wishes};
-use crate::transport::{Error, Guarantees, Kind, Limits, NodeId, Place, Transport, Unlinked};
+use crate::load::{self, LoadControl, RingEvent, RingLoad, RingNodeStatus};
+use crate::transport::{
+    DeliveryGuarantees, EndpointOptions, Error, NodeId, Transport, TransportKind, TransportLimits,
+    UnlinkedTransport,
+};
 
 /// A node's part in a ring, before the other nodes are known.
-pub(crate) enum Opened {
-    Ours(Box<dyn Unlinked>),
+pub(crate) enum UnlinkedMember {
+    Ours(Box<dyn UnlinkedTransport>),
     #[cfg(feature = "corosync")]
-    Corosync(corosync::Site),
+    Corosync(corosync::UnlinkedCorosync),
 }
 
-impl Opened {
+impl UnlinkedMember {
     /// Opens this node's part.
     ///
     /// # Errors
     /// Something that it needs is missing, or the system refused.
-    pub(crate) fn open(kind: Kind, place: &Place) -> Result<Self, Error> {
+    pub(crate) fn open(kind: TransportKind, place: &EndpointOptions) -> Result<Self, Error> {
         if !kind.is_corosync() {
             return kind.open(place).map(Self::Ours);
         }
         #[cfg(feature = "corosync")]
-        return corosync::Site::open(kind, place).map(Self::Corosync);
+        return corosync::UnlinkedCorosync::open(kind, place).map(Self::Corosync);
         #[cfg(not(feature = "corosync"))]
         Err(Error::NoDevice("this fencelab was built without the feature `corosync`".to_owned()))
     }
@@ -40,29 +43,29 @@ impl Opened {
     ///
     /// # Errors
     /// An address is invalid, or a node cannot be reached.
-    pub(crate) fn link(self, own: NodeId, addresses: &[String]) -> Result<Member, Error> {
+    pub(crate) fn link(self, own: NodeId, addresses: &[String]) -> Result<RingMember, Error> {
         match self {
-            Self::Ours(unlinked) => unlinked.link(own, addresses).map(Member::Ours),
+            Self::Ours(unlinked) => unlinked.link(own, addresses).map(RingMember::Ours),
             #[cfg(feature = "corosync")]
-            Self::Corosync(site) => site.link(addresses).map(Member::Corosync),
+            Self::Corosync(site) => site.link(addresses).map(RingMember::Corosync),
         }
     }
 }
 
 /// A node's part in a ring, linked with the other nodes.
-pub(crate) enum Member {
+pub(crate) enum RingMember {
     Ours(Box<dyn Transport>),
     #[cfg(feature = "corosync")]
-    Corosync(corosync::Ring),
+    Corosync(corosync::CorosyncNode),
 }
 
-impl Member {
+impl RingMember {
     /// Returns the limits and the guarantees of its messages.
-    pub(crate) fn nature(&self) -> (Limits, Guarantees) {
+    pub(crate) fn capabilities(&self) -> (TransportLimits, DeliveryGuarantees) {
         match self {
             Self::Ours(transport) => (transport.limits(), transport.guarantees()),
             #[cfg(feature = "corosync")]
-            Self::Corosync(ring) => ring.nature(),
+            Self::Corosync(ring) => ring.capabilities(),
         }
     }
 
@@ -85,16 +88,16 @@ impl Member {
     ///
     /// # Errors
     /// The transport or the engine failed.
-    pub(crate) fn turn(
+    pub(crate) fn run_ring(
         &mut self,
         load: &RingLoad,
-        wishes: &Wishes,
+        wishes: &LoadControl,
         tell: &mut dyn FnMut(RingEvent),
-    ) -> Result<Option<Standing>, Error> {
+    ) -> Result<Option<RingNodeStatus>, Error> {
         match self {
-            Self::Ours(transport) => load::turn(transport.as_mut(), load, wishes, tell).map(Some),
+            Self::Ours(transport) => load::run_ring(transport.as_mut(), load, wishes, tell).map(Some),
             #[cfg(feature = "corosync")]
-            Self::Corosync(ring) => ring.turn(load, wishes, tell).map(|()| None),
+            Self::Corosync(ring) => ring.run_load(load, wishes, tell).map(|()| None),
         }
     }
 }

@@ -20,10 +20,10 @@ use crate::transport::{Error, NodeId};
 #[cfg(feature = "corosync")]
 pub(crate) const MARK: &str = "/run/fencelab-node";
 /// The number of nodes for which there are addresses.
-const MOST: usize = 250;
+const NODES_MAX: usize = 250;
 
 /// A script that prints its process id as it is seen from outside, because `/proc` is still the outer one.
-const TELL: &str = "read -r pid rest < /proc/self/stat; echo \"$pid\"";
+const PRINT_PID: &str = "read -r pid rest < /proc/self/stat; echo \"$pid\"";
 
 /// The script that sets up the bridge.
 const HUB: &str = "ip link set lo up; ip link add br0 type bridge; ip link set br0 up";
@@ -38,14 +38,14 @@ const LINK: &str = "read -r address; ip addr add \"$address\" dev eth0; ip link 
     ip route add 224.0.0.0/4 dev eth0; echo up";
 
 /// The namespaces of all nodes, which end when this is dropped.
-pub struct Namespaces {
+pub struct NodeNamespaces {
     // The fields are dropped in this order.
-    nodes: Vec<Holder>,
-    hub: Holder,
+    nodes: Vec<NamespaceHolder>,
+    hub: NamespaceHolder,
     is_root: bool,
 }
 
-impl Namespaces {
+impl NodeNamespaces {
     /// Creates a set of namespaces for each node, and links them.
     ///
     /// From then on this process adopts the orphans among its descendants (`PR_SET_CHILD_SUBREAPER`), so that the namespaces end
@@ -53,9 +53,11 @@ impl Namespaces {
     ///
     /// # Errors
     /// There are too many nodes, a program is missing, or the system refuses.
-    pub fn raise(count: usize) -> Result<Self, Error> {
-        if count > MOST {
-            return Err(Error::Unfit(format!("{count} nodes: {MOST} at most have namespaces of their own")));
+    pub fn create(count: usize) -> Result<Self, Error> {
+        if count > NODES_MAX {
+            return Err(Error::Unfit(format!(
+                "{count} nodes: {NODES_MAX} at most have namespaces of their own"
+            )));
         }
         adopt_orphans().map_err(Error::system("adopting the processes of the nodes (prctl(2))"))?;
         let is_root = rustix::process::geteuid().is_root();
@@ -64,8 +66,8 @@ impl Namespaces {
             unshare.arg("--map-root-user");
         }
         unshare.args(["--net", "--mount", "--pid", "--fork", "--kill-child", "--", "sh", "-ec"]);
-        unshare.arg(format!("{HUB}; {TELL}; exec cat"));
-        let hub = Holder::start(unshare, "the bridge between the nodes")?;
+        unshare.arg(format!("{HUB}; {PRINT_PID}; exec cat"));
+        let hub = NamespaceHolder::start(unshare, "the bridge between the nodes")?;
         let mut all = Self { nodes: Vec::new(), hub, is_root };
         (0..count).try_for_each(|node| all.add(node))?;
         Ok(all)
@@ -95,11 +97,11 @@ impl Namespaces {
         words.extend(
             ["--net", "--mount", "--uts", "--ipc", "--pid", "--fork", "--kill-child"].map(OsString::from),
         );
-        let script = format!("{TELL}; {NODE}; {LINK}; exec cat");
+        let script = format!("{PRINT_PID}; {NODE}; {LINK}; exec cat");
         words.extend(["--", "sh", "-ec"].map(OsString::from));
         words.push(script.into());
         let what = format!("the namespaces of node {node}");
-        let mut holder = Holder::start(command(&words), &what)?;
+        let mut holder = NamespaceHolder::start(command(&words), &what)?;
         let mut veth = self.nsenter(&self.hub);
         let ends = format!("--net -- ip link add node{node} type veth peer name eth0 netns {}", holder.pid);
         veth.extend(ends.split(' ').map(OsString::from));
@@ -108,12 +110,12 @@ impl Namespaces {
         let joined = format!("--net -- ip link set node{node} master br0 up");
         port.extend(joined.split(' ').map(OsString::from));
         run(&port, &what)?;
-        holder.say(&format!("{}/24", Self::address(node)), &what)?;
+        holder.exchange(&format!("{}/24", Self::address(node)), &what)?;
         self.nodes.push(holder);
         Ok(())
     }
 
-    fn nsenter(&self, holder: &Holder) -> Vec<OsString> {
+    fn nsenter(&self, holder: &NamespaceHolder) -> Vec<OsString> {
         let mut words = vec!["nsenter".into(), format!("--target={}", holder.pid).into()];
         if !self.is_root {
             words.extend(["--user".into(), "--preserve-credentials".into()]);
@@ -123,7 +125,7 @@ impl Namespaces {
 }
 
 /// The processes that hold a set of namespaces. Dropping it kills them.
-struct Holder {
+struct NamespaceHolder {
     _processes: ProcessGroup,
     /// They also end when this is closed, as it is when this process is killed.
     input: ChildStdin,
@@ -133,7 +135,7 @@ struct Holder {
     pid: u32,
 }
 
-impl Holder {
+impl NamespaceHolder {
     fn start(command: Command, what: &str) -> Result<Self, Error> {
         let program = command.get_program().to_string_lossy().into_owned();
         let mut holder =
@@ -153,7 +155,7 @@ impl Holder {
     }
 
     /// Sends it a line, and waits for one.
-    fn say(&mut self, line: &str, what: &str) -> Result<(), Error> {
+    fn exchange(&mut self, line: &str, what: &str) -> Result<(), Error> {
         // If it has ended, the read reports why.
         let _ = writeln!(self.input, "{line}");
         self.read_line(what).map(drop)
@@ -219,12 +221,12 @@ fn run(words: &[OsString], what: &str) -> Result<(), Error> {
 
 #[cfg(test)]
 mod tests {
-    use super::Namespaces;
+    use super::NodeNamespaces;
 
     #[test]
     fn nodes_have_addresses_of_their_own() {
-        let all: std::collections::BTreeSet<_> = (0..250).map(Namespaces::address).collect();
+        let all: std::collections::BTreeSet<_> = (0..250).map(NodeNamespaces::address).collect();
         assert_eq!(all.len(), 250);
-        assert!(Namespaces::raise(251).is_err());
+        assert!(NodeNamespaces::create(251).is_err());
     }
 }

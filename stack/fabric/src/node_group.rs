@@ -9,12 +9,12 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
-use crate::measure::{self, Environment, Work};
-use crate::namespaces::{Namespaces, command};
-use crate::order::{Answer, Order};
-use crate::stop::Stop;
-use crate::supervisor::Keeper;
-use crate::transport::{Error, Guarantees, Kind, Limits, NodeId, Waiting};
+use crate::measure::{self, MachineCpuTime, MachineEnvironment};
+use crate::namespaces::{NodeNamespaces, command};
+use crate::order::{NodeAnswer, NodeOrder};
+use crate::stop::BenchStop;
+use crate::supervisor::NodeSupervisor;
+use crate::transport::{DeliveryGuarantees, Error, NodeId, TransportKind, TransportLimits, WaitMode};
 
 /// How long a node may take for a quick order.
 const QUICK: Duration = Duration::from_secs(30);
@@ -25,7 +25,7 @@ const CLOCKS: usize = 20;
 
 /// The place where the nodes of a benchmark run.
 #[derive(Clone, Debug)]
-pub enum Nodes {
+pub enum NodePlacement {
     /// Processes on this machine.
     Here {
         /// The number of nodes.
@@ -48,12 +48,12 @@ pub enum Nodes {
 }
 
 /// The channel for orders to one node, which is a local process or a remote server.
-enum Hand {
-    Here(Box<Keeper>),
+enum NodeHandle {
+    Here(Box<NodeSupervisor>),
     There(TcpStream),
 }
 
-impl Drop for Hand {
+impl Drop for NodeHandle {
     fn drop(&mut self) {
         if let Self::There(stream) = self {
             // The reading thread also holds the connection, and it has to end before the node can serve the
@@ -64,40 +64,40 @@ impl Drop for Hand {
 }
 
 /// The running nodes of a benchmark, which take orders and send answers.
-pub struct Crew {
+pub struct NodeGroup {
     // The nodes are dropped before their namespaces.
-    hands: Vec<Hand>,
-    namespaces: Option<Namespaces>,
+    hands: Vec<NodeHandle>,
+    namespaces: Option<NodeNamespaces>,
     answers: Receiver<(NodeId, String)>,
     /// The answers that arrived while another node's answer was awaited.
-    kept: VecDeque<(NodeId, Answer)>,
+    kept: VecDeque<(NodeId, NodeAnswer)>,
     ip: Option<IpAddr>,
     /// The offset from each node's clock to that of the first, and its possible error, in nanoseconds.
     clocks: Vec<(i64, u64)>,
     /// The offset from this machine's clock to that of the first node.
     here: i64,
     /// The machines, as the nodes described them when a transport was last opened.
-    pub environments: Vec<Environment>,
+    pub environments: Vec<MachineEnvironment>,
     /// The processor time of the machines at that moment.
-    pub(crate) work: Vec<Option<Work>>,
-    stop: Stop,
+    pub(crate) work: Vec<Option<MachineCpuTime>>,
+    stop: BenchStop,
 }
 
 /// The capabilities of a transport that all nodes have linked.
 #[derive(Clone, Copy, Debug)]
-pub struct Linked {
+pub struct LinkedTransport {
     /// The sizes that it can carry.
-    pub limits: Limits,
+    pub limits: TransportLimits,
     /// Its delivery guarantees.
-    pub guarantees: Guarantees,
+    pub guarantees: DeliveryGuarantees,
 }
 
-impl Crew {
+impl NodeGroup {
     /// Starts the nodes, or connects to them.
     ///
     /// # Errors
     /// A node cannot be started or reached.
-    pub fn assemble(nodes: &Nodes) -> Result<Self, Error> {
+    pub fn start(nodes: &NodePlacement) -> Result<Self, Error> {
         let (sender, answers) = channel();
         let mut hands = Vec::new();
         let mut namespaces = None;
@@ -105,27 +105,28 @@ impl Crew {
             let sender = sender.clone();
             // After the benchmark has ended, answers are dropped.
             let tell = Arc::new(move |line| drop(sender.send((node, line))));
-            let keeper = Keeper::start(command, tell).map_err(Error::system(format!("node {node}")))?;
-            Ok::<Hand, Error>(Hand::Here(Box::new(keeper)))
+            let keeper =
+                NodeSupervisor::start(command, tell).map_err(Error::system(format!("node {node}")))?;
+            Ok::<NodeHandle, Error>(NodeHandle::Here(Box::new(keeper)))
         };
         let ip = match nodes {
-            Nodes::Here { count, command, ip } => {
+            NodePlacement::Here { count, command, ip } => {
                 for node in 0..*count {
                     hands.push(keep(node, command)?);
                 }
                 Some(*ip)
             }
-            Nodes::Apart { count, command } => {
-                let raised = namespaces.insert(Namespaces::raise(*count)?);
+            NodePlacement::Apart { count, command } => {
+                let raised = namespaces.insert(NodeNamespaces::create(*count)?);
                 for node in 0..*count {
                     let mut words = raised.enter(node);
                     words.extend_from_slice(command);
-                    words.extend(["--ip".into(), Namespaces::address(node).to_string().into()]);
+                    words.extend(["--ip".into(), NodeNamespaces::address(node).to_string().into()]);
                     hands.push(keep(node, &words)?);
                 }
                 None
             }
-            Nodes::There(addresses) => {
+            NodePlacement::There(addresses) => {
                 for (node, address) in addresses.iter().enumerate() {
                     let connect = || -> std::io::Result<TcpStream> {
                         let stream = TcpStream::connect_timeout(address, QUICK)?;
@@ -144,7 +145,7 @@ impl Crew {
                     let stream = connect().map_err(Error::system(format!(
                         "node {node} at {address} (`fencelab bench node` serves one there)"
                     )))?;
-                    hands.push(Hand::There(stream));
+                    hands.push(NodeHandle::There(stream));
                 }
                 None
             }
@@ -160,9 +161,9 @@ impl Crew {
             here: 0,
             environments: Vec::new(),
             work: Vec::new(),
-            stop: Stop::default(),
+            stop: BenchStop::default(),
         };
-        if matches!(nodes, Nodes::There(_)) {
+        if matches!(nodes, NodePlacement::There(_)) {
             crew.compare_clocks()?;
         }
         Ok(crew)
@@ -170,13 +171,13 @@ impl Crew {
 
     /// Makes every wait for a node fail with [`Error::Stopped`] once a stop is requested.
     #[must_use]
-    pub fn until(mut self, stop: Stop) -> Self {
+    pub fn with_stop(mut self, stop: BenchStop) -> Self {
         self.stop = stop;
         self
     }
 
     /// Ends the nodes, or disconnects from them.
-    pub(crate) fn disband(&mut self) {
+    pub(crate) fn shut_down(&mut self) {
         self.hands.clear();
         self.namespaces = None;
     }
@@ -188,7 +189,7 @@ impl Crew {
     }
 
     /// Returns a command that runs where a node runs, or `None` if that is not on this machine.
-    pub(crate) fn beside(&self, node: NodeId, words: &[OsString]) -> Option<Command> {
+    pub(crate) fn command_on(&self, node: NodeId, words: &[OsString]) -> Option<Command> {
         let mut all = self.namespaces.as_ref()?.enter(node);
         all.extend_from_slice(words);
         Some(command(&all))
@@ -216,13 +217,13 @@ impl Crew {
     ///
     /// # Errors
     /// The node is gone.
-    pub fn order(&mut self, node: NodeId, order: &Order) -> Result<(), Error> {
+    pub fn order(&mut self, node: NodeId, order: &NodeOrder) -> Result<(), Error> {
         let Some(hand) = self.hands.get_mut(node) else {
             return Err(Error::Unfit(format!("there is no node {node}")));
         };
         let given = match hand {
-            Hand::Here(keeper) => keeper.take(order),
-            Hand::There(stream) => serde_json::to_string(order)
+            NodeHandle::Here(keeper) => keeper.handle_order(order),
+            NodeHandle::There(stream) => serde_json::to_string(order)
                 .map_err(Into::into)
                 .and_then(|line| stream.write_all(format!("{line}\n").as_bytes())),
         };
@@ -233,14 +234,14 @@ impl Crew {
     ///
     /// # Errors
     /// A node failed, or sent an invalid answer.
-    pub fn next(&mut self, patience: Duration) -> Result<Option<(NodeId, Answer)>, Error> {
+    pub fn next(&mut self, patience: Duration) -> Result<Option<(NodeId, NodeAnswer)>, Error> {
         match self.kept.pop_front() {
             Some(kept) => Ok(Some(kept)),
-            None => self.hear(patience),
+            None => self.receive(patience),
         }
     }
 
-    fn hear(&mut self, patience: Duration) -> Result<Option<(NodeId, Answer)>, Error> {
+    fn receive(&mut self, patience: Duration) -> Result<Option<(NodeId, NodeAnswer)>, Error> {
         let until = Instant::now() + patience;
         let heard = loop {
             if self.stop.is_asked() {
@@ -254,8 +255,8 @@ impl Crew {
         };
         match heard {
             Ok((node, line)) => match serde_json::from_str(&line) {
-                Ok(Answer::Failed(why)) => Err(Error::Unfit(format!("node {node}: {why}"))),
-                Ok(Answer::NoDevice(why)) => Err(Error::NoDevice(why)),
+                Ok(NodeAnswer::Failed(why)) => Err(Error::Unfit(format!("node {node}: {why}"))),
+                Ok(NodeAnswer::NoDevice(why)) => Err(Error::NoDevice(why)),
                 Ok(answer) => Ok(Some((node, answer))),
                 Err(error) => Err(Error::Unfit(format!("node {node} says `{line}`: {error}"))),
             },
@@ -273,7 +274,7 @@ impl Crew {
         &mut self,
         node: NodeId,
         patience: Duration,
-        mut wanted: impl FnMut(Answer) -> Option<T>,
+        mut wanted: impl FnMut(NodeAnswer) -> Option<T>,
     ) -> Result<T, Error> {
         let until = Instant::now() + patience;
         let mut kept = std::mem::take(&mut self.kept);
@@ -281,7 +282,7 @@ impl Crew {
             let left = until.saturating_duration_since(Instant::now());
             let heard = match kept.iter().position(|(from, _)| *from == node).and_then(|at| kept.remove(at)) {
                 Some(heard) => Some(heard),
-                None => self.hear(left)?,
+                None => self.receive(left)?,
             };
             match heard {
                 Some((from, answer)) if from == node => {
@@ -303,11 +304,11 @@ impl Crew {
     /// A node cannot open or link it.
     pub fn link(
         &mut self,
-        kind: Kind,
-        waiting: Waiting,
+        kind: TransportKind,
+        waiting: WaitMode,
         message: usize,
         device: Option<&str>,
-    ) -> Result<Linked, Error> {
+    ) -> Result<LinkedTransport, Error> {
         // Answers about the previous transport no longer matter.
         self.kept.clear();
         let nodes = self.count();
@@ -317,9 +318,9 @@ impl Crew {
         for node in 0..nodes {
             let ip = self.ip;
             let device = device.map(str::to_owned);
-            self.order(node, &Order::Open { kind, ip, nodes, message, waiting, device })?;
+            self.order(node, &NodeOrder::Open { kind, ip, nodes, message, waiting, device })?;
             let opened = self.answer(node, QUICK, |answer| match answer {
-                Answer::Opened { address, environment, work } => Some((address, *environment, work)),
+                NodeAnswer::Opened { address, environment, work } => Some((address, *environment, work)),
                 _ => None,
             })?;
             addresses.push(opened.0);
@@ -328,18 +329,18 @@ impl Crew {
         }
         if self.namespaces.is_some() {
             // A node in namespaces does not see the machine's processes.
-            work.fill(Work::read(std::process::id()));
+            work.fill(MachineCpuTime::read(std::process::id()));
         }
         (self.environments, self.work) = (environments, work);
         for own in 0..nodes {
-            self.order(own, &Order::Link { own, addresses: addresses.clone() })?;
+            self.order(own, &NodeOrder::Link { own, addresses: addresses.clone() })?;
         }
         let mut linked = None;
         let mut count = 0;
         while count < nodes {
             match self.next(QUICK)? {
-                Some((_, Answer::Linked { limits, guarantees })) => {
-                    linked = Some(Linked { limits, guarantees });
+                Some((_, NodeAnswer::Linked { limits, guarantees })) => {
+                    linked = Some(LinkedTransport { limits, guarantees });
                     count += 1;
                 }
                 Some(_) => {}
@@ -356,9 +357,9 @@ impl Crew {
             let mut best: Option<(u64, i64)> = None;
             for _ in 0..CLOCKS {
                 let asked = measure::now();
-                self.order(node, &Order::Clock)?;
+                self.order(node, &NodeOrder::Clock)?;
                 let told = self.answer(node, QUICK, |answer| match answer {
-                    Answer::Clock(time) => Some(time),
+                    NodeAnswer::Clock(time) => Some(time),
                     _ => None,
                 })?;
                 let took = measure::now() - asked;

@@ -4,18 +4,20 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::load::{PingPong, PingPongResult, RingEvent, RingLoad, Standing, Stream, StreamResult};
-use crate::measure::{Environment, Work};
-use crate::transport::{Guarantees, Kind, Limits, NodeId, Waiting};
+use crate::load::{
+    PingPongLoad, PingPongResult, RingEvent, RingLoad, RingNodeStatus, StreamLoad, StreamResult,
+};
+use crate::measure::{MachineCpuTime, MachineEnvironment};
+use crate::transport::{DeliveryGuarantees, NodeId, TransportKind, TransportLimits, WaitMode};
 
 /// An order to a node.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Order {
+pub enum NodeOrder {
     /// Open a transport, and close the previous one.
     Open {
         /// The transport.
-        kind: Kind,
+        kind: TransportKind,
         /// The address to open it at. The default is the node's own.
         ip: Option<IpAddr>,
         /// The number of nodes.
@@ -23,7 +25,7 @@ pub enum Order {
         /// The size of the longest message in bytes.
         message: usize,
         /// How messages are awaited.
-        waiting: Waiting,
+        waiting: WaitMode,
         /// The RDMA device.
         device: Option<String>,
     },
@@ -37,9 +39,9 @@ pub enum Order {
     /// Report the time.
     Clock,
     /// Run a ping-pong.
-    PingPong(PingPong),
+    PingPong(PingPongLoad),
     /// Run a stream.
-    Stream(Stream),
+    Stream(StreamLoad),
     /// Run the ring.
     Ring(Box<RingLoad>),
     /// Stop the running load.
@@ -57,23 +59,23 @@ pub enum Order {
 /// An answer of a node.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Answer {
+pub enum NodeAnswer {
     /// The transport is open.
     Opened {
         /// The address at which the others reach it.
         address: String,
         /// The machine.
-        environment: Box<Environment>,
+        environment: Box<MachineEnvironment>,
         /// The processor time of the machine so far, and the benchmark's part of it.
         #[serde(default)]
-        work: Option<Work>,
+        work: Option<MachineCpuTime>,
     },
     /// The transport is linked.
     Linked {
         /// The sizes that it can carry.
-        limits: Limits,
+        limits: TransportLimits,
         /// Its delivery guarantees.
-        guarantees: Guarantees,
+        guarantees: DeliveryGuarantees,
     },
     /// The time, in nanoseconds.
     Clock(u64),
@@ -84,7 +86,7 @@ pub enum Answer {
     /// Something happened in the ring.
     Ring(RingEvent),
     /// The ring was stopped. Our own ring reports the node's status.
-    Stopped(Option<Box<Standing>>),
+    Stopped(Option<Box<RingNodeStatus>>),
     /// The order was carried out, at this time in nanoseconds.
     Done(u64),
     /// This machine has no device for the transport.

@@ -22,14 +22,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::transport::{NodeId, To};
+use crate::transport::{Destination, NodeId};
 
-pub use node::Node;
-pub use wire::{Malformed, OVERHEAD, Packet};
+pub use node::RingNode;
+pub use wire::{MalformedPacket, OVERHEAD, RingPacket};
 
 /// The timeouts of the ring protocol.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Timeouts {
+pub struct RingTimeouts {
     /// The time without a token after which the ring counts as broken (corosync.conf(5), `token`).
     pub token: Duration,
     /// The time after which a token is sent again if no node was seen to receive it.
@@ -42,12 +42,12 @@ pub struct Timeouts {
     pub merge: Duration,
 }
 
-impl Timeouts {
+impl RingTimeouts {
     /// Derives all timeouts from the token timeout, in corosync's proportions (corosync.conf(5)): four
     /// retransmissions before a loss, and consensus after 1.2 times as long. Joins are at least as frequent
     /// as retransmissions, so that short timeouts stay short.
     #[must_use]
-    pub fn of_token(token: Duration) -> Self {
+    pub fn from_token_timeout(token: Duration) -> Self {
         let retransmit = token.mul_f64(1.0 / 4.2);
         Self {
             token,
@@ -61,9 +61,9 @@ impl Timeouts {
 
 /// The settings of a ring: timeouts, flow control and packet size.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Config {
+pub struct RingConfig {
     /// The timeouts.
-    pub timeouts: Timeouts,
+    pub timeouts: RingTimeouts,
     /// The most messages that a node sends while it has the token (corosync.conf(5), `max_messages`).
     pub max_messages: u32,
     /// The most messages that all nodes together send in one rotation (corosync.conf(5), `window_size`).
@@ -72,11 +72,11 @@ pub struct Config {
     pub packet: usize,
 }
 
-impl Config {
+impl RingConfig {
     /// Creates settings with corosync's flow control and this token timeout.
     #[must_use]
     pub fn new(token: Duration, packet: usize) -> Self {
-        Self { timeouts: Timeouts::of_token(token), max_messages: 17, window: 50, packet }
+        Self { timeouts: RingTimeouts::from_token_timeout(token), max_messages: 17, window: 50, packet }
     }
 }
 
@@ -91,11 +91,11 @@ pub struct RingId {
 
 /// An action or an event that a node hands to its caller.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Output {
+pub enum RingOutput {
     /// A packet to send. Packets must be sent in the order of the outputs.
-    Send(To, Vec<u8>),
+    Send(Destination, Vec<u8>),
     /// A message to deliver, in the same order on every node.
-    Deliver(Message),
+    Deliver(DeliveredMessage),
     /// Every member has received this node's messages up to and including this number.
     Stable(u64),
     /// The members of the ring have changed.
@@ -106,7 +106,7 @@ pub enum Output {
 
 /// A message that was delivered.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Message {
+pub struct DeliveredMessage {
     /// The sender.
     pub from: NodeId,
     /// Its due time, in nanoseconds of the sender's clock.
@@ -118,7 +118,7 @@ pub struct Message {
 /// The phase of the protocol that a node is in.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Doing {
+pub enum RingPhase {
     /// It looks for others.
     Gather,
     /// All nodes agree on the members, and wait for the new ring.
@@ -131,7 +131,7 @@ pub enum Doing {
 
 /// The statistics of a ring node.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Tally {
+pub struct RingStatistics {
     /// Tokens received.
     pub tokens: u64,
     /// Tokens that this node sent again.
@@ -152,7 +152,7 @@ pub struct Tally {
     pub lost: u64,
 }
 
-impl Tally {
+impl RingStatistics {
     /// Returns the counts since `start`.
     #[must_use]
     pub fn since(self, start: Self) -> Self {

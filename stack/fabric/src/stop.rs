@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 /// A signal that a benchmark should end early. The default never signals.
 #[derive(Clone, Default)]
-pub struct Stop(Option<Arc<dyn Fn() -> bool + Send + Sync>>);
+pub struct BenchStop(Option<Arc<dyn Fn() -> bool + Send + Sync>>);
 
-impl Stop {
+impl BenchStop {
     /// Creates a signal from a function, which is called several times a second.
     pub fn when(is_asked: impl Fn() -> bool + Send + Sync + 'static) -> Self {
         Self(Some(Arc::new(is_asked)))
@@ -20,7 +20,7 @@ impl Stop {
     }
 }
 
-impl fmt::Debug for Stop {
+impl fmt::Debug for BenchStop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Stop({})", self.is_asked())
     }

@@ -11,32 +11,32 @@ use nix::sys::signal::Signal;
 
 use crate::measure;
 use crate::namespaces::command;
-use crate::order::{Answer, Order};
+use crate::order::{NodeAnswer, NodeOrder};
 
 /// A callback that takes each output line of a node.
-type Tell = Arc<dyn Fn(String) + Send + Sync>;
+type LineCallback = Arc<dyn Fn(String) + Send + Sync>;
 
 /// The supervisor of one node's processes, which end when it is dropped.
-pub(crate) struct Keeper {
+pub(crate) struct NodeSupervisor {
     command: Vec<OsString>,
-    tell: Tell,
+    tell: LineCallback,
     processes: ProcessGroup,
     input: ChildStdin,
 }
 
-impl Keeper {
+impl NodeSupervisor {
     /// Starts the node's process.
-    pub(crate) fn start(command: &[OsString], tell: Tell) -> std::io::Result<Self> {
+    pub(crate) fn start(command: &[OsString], tell: LineCallback) -> std::io::Result<Self> {
         let (processes, input) = spawn(command, &tell)?;
         Ok(Self { command: command.to_vec(), tell, processes, input })
     }
 
     /// Carries out an order, or passes it to the node.
-    pub(crate) fn take(&mut self, order: &Order) -> std::io::Result<()> {
+    pub(crate) fn handle_order(&mut self, order: &NodeOrder) -> std::io::Result<()> {
         let signal = match order {
-            Order::Kill => Signal::SIGKILL,
-            Order::Freeze => Signal::SIGSTOP,
-            Order::Thaw => Signal::SIGCONT,
+            NodeOrder::Kill => Signal::SIGKILL,
+            NodeOrder::Freeze => Signal::SIGSTOP,
+            NodeOrder::Thaw => Signal::SIGCONT,
             order => {
                 let line = serde_json::to_string(order)?;
                 return writeln!(self.input, "{line}").and_then(|()| self.input.flush());
@@ -48,13 +48,13 @@ impl Keeper {
             self.processes.wait()?;
             (self.processes, self.input) = spawn(&self.command, &self.tell)?;
         }
-        (self.tell)(serde_json::to_string(&Answer::Done(at))?);
+        (self.tell)(serde_json::to_string(&NodeAnswer::Done(at))?);
         Ok(())
     }
 }
 
 /// Starts a node as a process group, so that a signal also reaches everything that it has started.
-fn spawn(words: &[OsString], tell: &Tell) -> std::io::Result<(ProcessGroup, ChildStdin)> {
+fn spawn(words: &[OsString], tell: &LineCallback) -> std::io::Result<(ProcessGroup, ChildStdin)> {
     let mut command = command(words);
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut processes = ProcessGroup::spawn(command)?;
@@ -75,14 +75,14 @@ pub fn serve(listener: &TcpListener, command: &[OsString]) -> std::io::Result<()
     loop {
         let (stream, peer) = listener.accept()?;
         tracing::info!(%peer, "a bench begins");
-        if let Err(error) = attend(stream, command) {
+        if let Err(error) = serve_connection(stream, command) {
             tracing::warn!(%peer, %error, "a bench ended badly");
         }
     }
 }
 
 /// Serves one benchmark until it closes the connection.
-fn attend(stream: TcpStream, command: &[OsString]) -> std::io::Result<()> {
+fn serve_connection(stream: TcpStream, command: &[OsString]) -> std::io::Result<()> {
     stream.set_nodelay(true)?;
     let output = Mutex::new(stream.try_clone()?);
     let tell = move |line: String| {
@@ -90,10 +90,10 @@ fn attend(stream: TcpStream, command: &[OsString]) -> std::io::Result<()> {
         // A closed connection needs no answer.
         let _ = output.write_all(format!("{line}\n").as_bytes());
     };
-    let mut keeper = Keeper::start(command, Arc::new(tell))?;
+    let mut keeper = NodeSupervisor::start(command, Arc::new(tell))?;
     for line in BufReader::new(stream).lines() {
         let order = serde_json::from_str(&line?)?;
-        keeper.take(&order)?;
+        keeper.handle_order(&order)?;
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! The transports, which carry messages between the nodes of a fabric.
 //!
-//! Each node opens its end ([`Kind::open`]) and gets an address. The caller distributes the addresses, and
-//! then each node links its end ([`Unlinked::link`]). Every transport preserves the boundaries of messages.
+//! Each node opens its end ([`TransportKind::open`]) and gets an address. The caller distributes the addresses, and
+//! then each node links its end ([`UnlinkedTransport::link`]). Every transport preserves the boundaries of messages.
 //!
 //! Nothing here waits for another node without a limit. What cannot be sent now is queued or dropped, as
 //! [`Guarantees`] say, and counted.
@@ -20,14 +20,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use kind::Kind;
+pub use kind::TransportKind;
 
 /// The number of a node, which is its index in the list of addresses.
 pub type NodeId = usize;
 
 /// The destination of a message.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum To {
+pub enum Destination {
     /// One other node.
     Node(NodeId),
     /// Every other node. Never the sender itself.
@@ -37,14 +37,14 @@ pub enum To {
 /// The way in which a node waits for a message.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Waiting {
+pub enum WaitMode {
     /// The node sleeps until the kernel wakes it, which leaves the processor free.
     Events,
     /// The node polls, which keeps a processor busy.
     Polled,
 }
 
-impl Waiting {
+impl WaitMode {
     /// Returns a short name for reports.
     #[must_use]
     pub fn name(self) -> &'static str {
@@ -57,7 +57,7 @@ impl Waiting {
 
 /// The parameters with which a node opens its end of a transport.
 #[derive(Clone, Debug)]
-pub struct Place {
+pub struct EndpointOptions {
     /// The interface's address.
     pub ip: IpAddr,
     /// The number of nodes.
@@ -65,14 +65,14 @@ pub struct Place {
     /// The longest message that will be sent, in bytes.
     pub message: usize,
     /// How messages are awaited.
-    pub waiting: Waiting,
+    pub waiting: WaitMode,
     /// The name of the RDMA device. The default is the first that reaches `ip`.
     pub device: Option<String>,
 }
 
 /// The message sizes that a transport can carry.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Limits {
+pub struct TransportLimits {
     /// The longest message, in bytes.
     pub message: usize,
     /// The longest message that travels in one packet, if the transport reports that. It fragments longer
@@ -84,7 +84,7 @@ pub struct Limits {
 
 /// The delivery guarantees of a transport.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Guarantees {
+pub struct DeliveryGuarantees {
     /// A message arrives unless the link is lost.
     pub reliable: bool,
     /// Messages of one node arrive in the order in which it sent them.
@@ -95,7 +95,7 @@ pub struct Guarantees {
 
 /// The counters of losses and retries since a transport was linked.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Counters {
+pub struct TransportCounters {
     /// Messages that arrived and found no buffer.
     pub dropped: u64,
     /// Messages that were not sent because a node did not accept them.
@@ -110,7 +110,7 @@ pub struct Counters {
 
 /// The sender and the length of a received message.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Received {
+pub struct ReceivedMessage {
     /// The sender.
     pub from: NodeId,
     /// Its length. The message is at the start of the buffer.
@@ -147,7 +147,7 @@ impl Error {
 }
 
 /// A node's end of a transport, before the other nodes are known.
-pub trait Unlinked {
+pub trait UnlinkedTransport {
     /// Returns the address at which the others reach it. It is one word, to be passed on unchanged.
     fn address(&self) -> &str;
 
@@ -164,7 +164,7 @@ pub trait Transport {
     ///
     /// # Errors
     /// The message is too long, or the system failed. An unreachable node is no error.
-    fn send(&mut self, to: To, message: &[u8]) -> Result<(), Error>;
+    fn send(&mut self, to: Destination, message: &[u8]) -> Result<(), Error>;
 
     /// Sends several messages to one node, with as few system calls as the transport allows. It waits for `patience` at most until
     /// they have left this process, because a stream must not get ahead of the fabric.
@@ -172,7 +172,7 @@ pub trait Transport {
     /// # Errors
     /// As [`send`](Self::send).
     fn send_burst(&mut self, to: NodeId, messages: &[&[u8]], _patience: Duration) -> Result<(), Error> {
-        messages.iter().try_for_each(|message| self.send(To::Node(to), message))
+        messages.iter().try_for_each(|message| self.send(Destination::Node(to), message))
     }
 
     /// Receives the next message into the buffer, and cuts it if it is longer. Returns `None` if none arrived
@@ -180,20 +180,20 @@ pub trait Transport {
     ///
     /// # Errors
     /// The system failed.
-    fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<Received>, Error>;
+    fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<ReceivedMessage>, Error>;
 
     /// Returns the sizes that it can carry.
-    fn limits(&self) -> Limits;
+    fn limits(&self) -> TransportLimits;
 
     /// Returns its delivery guarantees.
-    fn guarantees(&self) -> Guarantees;
+    fn guarantees(&self) -> DeliveryGuarantees;
 
     /// Returns its losses and retries so far.
-    fn counters(&self) -> Counters;
+    fn counters(&self) -> TransportCounters;
 }
 
 /// Checks the length of a message for [`Transport::send`].
-fn fits(message: &[u8], limit: usize) -> Result<(), Error> {
+fn check_length(message: &[u8], limit: usize) -> Result<(), Error> {
     let bytes = message.len();
     if bytes <= limit {
         return Ok(());

@@ -1,7 +1,7 @@
 //! Summarises the search for a token timeout, and derives the advice that follows from it.
 
-use fencelab_fabric::bench::{Estimate, SafeTimeout};
-use fencelab_fabric::transport::Kind;
+use fencelab_fabric::bench::{IntervalEstimate, SafeTimeout};
+use fencelab_fabric::transport::TransportKind;
 use serde::Serialize;
 
 /// The default of `token` in corosync.conf(5) of corosync 3.1.7.
@@ -13,7 +13,7 @@ pub(super) const LONG_ENOUGH_S: f64 = 600.0;
 
 /// The lowest token timeout that corosync accepts.
 pub(super) fn corosync_minimum_ms() -> f64 {
-    Kind::CorosyncKnet.least_token().as_secs_f64() * 1e3
+    TransportKind::CorosyncKnet.least_token().as_secs_f64() * 1e3
 }
 
 /// The summary of all runs with one token timeout.
@@ -84,10 +84,10 @@ fn is_same(a_ms: f64, b_ms: f64) -> bool {
 }
 
 /// Returns the range within which a difference between two searches counts as noise. Its ends need not have been tried.
-pub(super) fn noise(search: &SafeTimeout) -> Estimate {
+pub(super) fn noise(search: &SafeTimeout) -> IntervalEstimate {
     let (low, high) = search.interval();
     let high = high.max(TimeoutEvidence::from_search(search).highest_failed_ms().unwrap_or(0.0));
-    Estimate { value: search.milliseconds, low, high }
+    IntervalEstimate { value: search.milliseconds, low, high }
 }
 
 /// A reason why a measurement does not justify a timeout below corosync's default.
@@ -204,6 +204,6 @@ pub(super) mod tests {
     #[test]
     fn the_noise_covers_a_failure_above_the_result() {
         let search = search(16.0, 1.0, &[(28.0, 8, 1), (16.0, 10, 0), (8.0, 10, 4)]);
-        assert_eq!(noise(&search), Estimate { value: 16.0, low: 8.0, high: 28.0 });
+        assert_eq!(noise(&search), IntervalEstimate { value: 16.0, low: 8.0, high: 28.0 });
     }
 }

@@ -1,7 +1,9 @@
 //! Renders the HTML page of `bench fabric`: charts first, then the figures.
 
-use fencelab_fabric::bench::{Case, Comparison, FIGURES, Figure, Load, Report, Tested};
-use fencelab_fabric::transport::{Kind, Waiting};
+use fencelab_fabric::bench::{
+    FIGURES, FabricReport, FigureComparison, FigureDefinition, LoadKind, MeasuredCase, TransportResults,
+};
+use fencelab_fabric::transport::{TransportKind, WaitMode};
 use maud::{Markup, html};
 
 use super::chart::{self, ChartBar, ChartSeries, ChartStrip, SeriesStyle};
@@ -14,7 +16,7 @@ use crate::report::page;
 const RUNS: &str = "A bar is the median, and its whisker spans all runs.";
 
 /// Renders the whole page.
-pub(crate) fn render(report: &Report, comparison: Option<&[Comparison]>) -> String {
+pub(crate) fn render(report: &FabricReport, comparison: Option<&[FigureComparison]>) -> String {
     let groups = super::groups(report);
     let verdict = match groups.iter().any(|(why, _)| why.is_some()) {
         _ if report.interrupted => ("bad", "interrupted: incomplete"),
@@ -54,26 +56,26 @@ pub(crate) fn render(report: &Report, comparison: Option<&[Comparison]>) -> Stri
 }
 
 /// Returns the style of a transport, which is the same on all pages.
-fn look(tested: &Tested) -> SeriesStyle {
-    let place = Kind::ALL.iter().position(|kind| *kind == tested.kind).unwrap_or_default();
-    SeriesStyle { place, is_polled: tested.waiting == Waiting::Polled }
+fn look(tested: &TransportResults) -> SeriesStyle {
+    let place = TransportKind::ALL.iter().position(|kind| *kind == tested.kind).unwrap_or_default();
+    SeriesStyle { place, is_polled: tested.waiting == WaitMode::Polled }
 }
 
-fn charts(shown: &[&Tested]) -> Markup {
+fn charts(shown: &[&TransportResults]) -> Markup {
     html! {
         (timeouts(shown))
         (detections(shown))
         (rotations(shown))
         (shares(shown))
-        (by_size(shown, "Ordered delivery by size", Load::Ring, "delivery_p50_us", "us, median"))
-        (by_size(shown, "Messages delivered by size", Load::Ring, "messages_per_s", "1/s"))
-        (by_size(shown, "Latency between two nodes by size", Load::PingPong, "latency_p50_us", "us one way, median"))
-        (by_size(shown, "Streams between two nodes by size", Load::Stream, "megabytes_per_s", "MB/s"))
-        (by_size(shown, "Processor time a message, receiver of a stream", Load::Stream, "answers_cpu_us", "us"))
+        (by_size(shown, "Ordered delivery by size", LoadKind::Ring, "delivery_p50_us", "us, median"))
+        (by_size(shown, "Messages delivered by size", LoadKind::Ring, "messages_per_s", "1/s"))
+        (by_size(shown, "Latency between two nodes by size", LoadKind::PingPong, "latency_p50_us", "us one way, median"))
+        (by_size(shown, "Streams between two nodes by size", LoadKind::Stream, "megabytes_per_s", "MB/s"))
+        (by_size(shown, "Processor time a message, receiver of a stream", LoadKind::Stream, "answers_cpu_us", "us"))
     }
 }
 
-fn timeouts(shown: &[&Tested]) -> Markup {
+fn timeouts(shown: &[&TransportResults]) -> Markup {
     let rows: Vec<ChartBar> = shown
         .iter()
         .filter_map(|tested| {
@@ -90,7 +92,7 @@ fn timeouts(shown: &[&Tested]) -> Markup {
     } }
 }
 
-fn detections(shown: &[&Tested]) -> Markup {
+fn detections(shown: &[&TransportResults]) -> Markup {
     let mut rows = Vec::new();
     let mut expected = None;
     for tested in shown {
@@ -110,7 +112,7 @@ fn detections(shown: &[&Tested]) -> Markup {
     } }
 }
 
-fn rotations(shown: &[&Tested]) -> Markup {
+fn rotations(shown: &[&TransportResults]) -> Markup {
     let groups = offers(shown);
     html! { @if !groups.is_empty() {
         h2 { "Token rotation" }
@@ -123,9 +125,9 @@ fn rotations(shown: &[&Tested]) -> Markup {
 }
 
 /// Returns the distinct loads of the ring.
-fn offers(shown: &[&Tested]) -> Vec<String> {
+fn offers(shown: &[&TransportResults]) -> Vec<String> {
     let mut names: Vec<String> = Vec::new();
-    for case in shown.iter().flat_map(|tested| &tested.cases).filter(|case| case.load == Load::Ring) {
+    for case in shown.iter().flat_map(|tested| &tested.cases).filter(|case| case.load == LoadKind::Ring) {
         let name = describe_load(case);
         if !names.contains(&name) {
             names.push(name);
@@ -134,10 +136,10 @@ fn offers(shown: &[&Tested]) -> Vec<String> {
     names
 }
 
-fn strips(shown: &[&Tested], group: &str) -> Vec<ChartStrip> {
-    let of = |tested: &Tested| -> Option<Vec<(&'static str, f64)>> {
+fn strips(shown: &[&TransportResults], group: &str) -> Vec<ChartStrip> {
+    let of = |tested: &TransportResults| -> Option<Vec<(&'static str, f64)>> {
         let case =
-            tested.cases.iter().find(|case| case.load == Load::Ring && describe_load(case) == group)?;
+            tested.cases.iter().find(|case| case.load == LoadKind::Ring && describe_load(case) == group)?;
         let mark = |label, figure| case.median(figure).map(|value| (label, value));
         [
             ("p50", "rotation_p50_us"),
@@ -149,15 +151,16 @@ fn strips(shown: &[&Tested], group: &str) -> Vec<ChartStrip> {
         .map(|(label, figure)| mark(label, figure))
         .collect()
     };
-    let strip =
-        |tested: &&Tested| Some(ChartStrip { label: name(tested), look: look(tested), marks: of(tested)? });
+    let strip = |tested: &&TransportResults| {
+        Some(ChartStrip { label: name(tested), look: look(tested), marks: of(tested)? })
+    };
     shown.iter().filter_map(strip).collect()
 }
 
-fn shares(shown: &[&Tested]) -> Markup {
+fn shares(shown: &[&TransportResults]) -> Markup {
     let mut rows = Vec::new();
     for tested in shown {
-        for case in tested.cases.iter().filter(|case| case.load == Load::Ring) {
+        for case in tested.cases.iter().filter(|case| case.load == LoadKind::Ring) {
             let percent = case.values("wire_share").iter().map(|share| share * 100.0).collect();
             rows.extend(ChartBar::from_runs(
                 format!("{}, {}", name(tested), describe_load(case)),
@@ -175,14 +178,14 @@ fn shares(shown: &[&Tested]) -> Markup {
 
 /// Draws one figure of each transport over the message size. If there are several loads, it takes the
 /// heaviest.
-fn by_size(shown: &[&Tested], title: &str, of: Load, figure: &str, unit: &str) -> Markup {
+fn by_size(shown: &[&TransportResults], title: &str, of: LoadKind, figure: &str, unit: &str) -> Markup {
     let offer = shown
         .iter()
         .flat_map(|tested| &tested.cases)
         .filter(|case| case.load == of && case.bytes > 0)
         .filter_map(|case| case.offer.clone())
         .next_back();
-    let line = |tested: &&Tested| {
+    let line = |tested: &&TransportResults| {
         let cases =
             tested.cases.iter().filter(|case| case.load == of && case.bytes > 0 && case.offer == offer);
         #[expect(clippy::cast_precision_loss, reason = "bytes of a message")]
@@ -199,7 +202,7 @@ fn by_size(shown: &[&Tested], title: &str, of: Load, figure: &str, unit: &str) -
     } }
 }
 
-fn compared(comparison: &[Comparison]) -> Markup {
+fn compared(comparison: &[FigureComparison]) -> Markup {
     html! {
         h2 { "Compared with the baseline" }
         p.faint { "Ratios of medians, now by baseline; the interval holds 95 % of a bootstrap over the runs." }
@@ -222,34 +225,35 @@ fn compared(comparison: &[Comparison]) -> Markup {
 }
 
 /// Renders all figures: a table for each load and size, with the transports side by side.
-fn figures(shown: &[&Tested]) -> Markup {
-    let mut loads: Vec<(Load, usize, Option<String>)> = Vec::new();
+fn figures(shown: &[&TransportResults]) -> Markup {
+    let mut loads: Vec<(LoadKind, usize, Option<String>)> = Vec::new();
     for case in shown.iter().flat_map(|tested| &tested.cases) {
         let key = (case.load, case.bytes, case.offer.clone());
         if !loads.contains(&key) {
             loads.push(key);
         }
     }
-    let case = |tested: &'_ Tested, key: &(Load, usize, Option<String>)| -> Option<Case> {
-        tested
-            .cases
-            .iter()
-            .find(|case| (case.load, case.bytes, &case.offer) == (key.0, key.1, &key.2))
-            .cloned()
-    };
+    let case =
+        |tested: &'_ TransportResults, key: &(LoadKind, usize, Option<String>)| -> Option<MeasuredCase> {
+            tested
+                .cases
+                .iter()
+                .find(|case| (case.load, case.bytes, &case.offer) == (key.0, key.1, &key.2))
+                .cloned()
+        };
     html! {
         @if !loads.is_empty() { h2 { "All figures" } }
         @for key in &loads {
-            @let cases: Vec<(String, Case)> = shown
+            @let cases: Vec<(String, MeasuredCase)> = shown
                 .iter()
                 .filter_map(|tested| Some((name(tested), case(tested, key)?)))
                 .collect();
-            @let figures: Vec<&Figure> = FIGURES
+            @let figures: Vec<&FigureDefinition> = FIGURES
                 .iter()
                 .filter(|figure| cases.iter().any(|(_, case)| case.median(figure.name).is_some()))
                 .collect();
             @if let Some((_, first)) = cases.first() {
-                details open[key.0 == Load::Ring] {
+                details open[key.0 == LoadKind::Ring] {
                     summary { (describe_load(first)) @if key.1 > 0 { " " span.faint { "(" (format_size(key.1)) ")" } } }
                     div.scroll { table {
                         thead { tr { th { "" } @for (name, _) in &cases { th { (name) } } } }

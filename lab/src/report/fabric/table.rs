@@ -1,7 +1,7 @@
 //! Renders the tables of `bench fabric` for the terminal.
 
 use comfy_table::{Cell, CellAlignment, ColumnConstraint, Table};
-use fencelab_fabric::bench::{Case, Comparison, Load, Report, Tested};
+use fencelab_fabric::bench::{FabricReport, FigureComparison, LoadKind, MeasuredCase, TransportResults};
 
 use super::evidence::TimeoutEvidence;
 use super::verdict::FabricVerdict;
@@ -11,8 +11,8 @@ use crate::terminal::{self, TermPainter, TextRole, wrap_text};
 /// Renders the circumstances of the measurement, then the figures of hardware, and then separately the
 /// emulated ones. The verdict comes last, so that it stays on the screen.
 pub(crate) fn render(
-    report: &Report,
-    comparison: Option<&[Comparison]>,
+    report: &FabricReport,
+    comparison: Option<&[FigureComparison]>,
     pen: TermPainter,
     width: Option<u16>,
 ) -> String {
@@ -39,7 +39,7 @@ pub(crate) fn render(
 }
 
 /// Renders the verdict on the choice of an interconnect.
-pub(crate) fn verdict(report: &Report, pen: TermPainter, width: Option<u16>) -> String {
+pub(crate) fn verdict(report: &FabricReport, pen: TermPainter, width: Option<u16>) -> String {
     let mut text = String::new();
     for verdict in FabricVerdict::all(report) {
         let title = if verdict.emulated { "Verdict (EMULATED)" } else { "Verdict" };
@@ -51,7 +51,7 @@ pub(crate) fn verdict(report: &Report, pen: TermPainter, width: Option<u16>) -> 
     text
 }
 
-fn header(report: &Report, pen: TermPainter, width: Option<u16>) -> String {
+fn header(report: &FabricReport, pen: TermPainter, width: Option<u16>) -> String {
     let mut text = String::new();
     for line in super::environment(report) {
         text += &format!("{}\n", wrap_text(&line, 0, width));
@@ -129,15 +129,15 @@ fn right(text: String) -> Cell {
 }
 
 /// Returns the median of a figure, or a dash.
-fn median(case: &Case, figure: &str) -> String {
+fn median(case: &MeasuredCase, figure: &str) -> String {
     case.median(figure).map_or_else(|| String::from("-"), format_number)
 }
 
-fn cells(case: &Case, figures: &[&str]) -> Vec<Cell> {
+fn cells(case: &MeasuredCase, figures: &[&str]) -> Vec<Cell> {
     figures.iter().map(|figure| right(median(case, figure))).collect()
 }
 
-fn pairs(measured: &[&Tested]) -> Option<NarrowableTable> {
+fn pairs(measured: &[&TransportResults]) -> Option<NarrowableTable> {
     let mut shown = table(&[
         "transport",
         "message",
@@ -152,13 +152,13 @@ fn pairs(measured: &[&Tested]) -> Option<NarrowableTable> {
         "lost",
     ]);
     for tested in measured {
-        for ping in tested.cases.iter().filter(|case| case.load == Load::PingPong) {
+        for ping in tested.cases.iter().filter(|case| case.load == LoadKind::PingPong) {
             let mut row = vec![Cell::new(name(tested)), right(format_size(ping.bytes))];
             row.extend(cells(
                 ping,
                 &["latency_p50_us", "latency_p99_us", "latency_p999_us", "latency_max_us"],
             ));
-            let of_stream = |case: &&Case| case.load == Load::Stream && case.bytes == ping.bytes;
+            let of_stream = |case: &&MeasuredCase| case.load == LoadKind::Stream && case.bytes == ping.bytes;
             if let Some(stream) = tested.cases.iter().find(of_stream) {
                 row.extend(cells(
                     stream,
@@ -171,7 +171,7 @@ fn pairs(measured: &[&Tested]) -> Option<NarrowableTable> {
     NarrowableTable::from_table(shown, &[10, 4, 8, 9, 5, 7])
 }
 
-fn rings(measured: &[&Tested]) -> Option<NarrowableTable> {
+fn rings(measured: &[&TransportResults]) -> Option<NarrowableTable> {
     let mut shown = table(&[
         "transport",
         "load",
@@ -192,7 +192,7 @@ fn rings(measured: &[&Tested]) -> Option<NarrowableTable> {
         "changes",
     ]);
     for tested in measured {
-        for case in tested.cases.iter().filter(|case| case.load == Load::Ring) {
+        for case in tested.cases.iter().filter(|case| case.load == LoadKind::Ring) {
             let mut row = vec![
                 Cell::new(name(tested)),
                 Cell::new(describe_load(case).trim_start_matches("ring").trim_start_matches([',', ' '])),
@@ -232,7 +232,7 @@ fn rings(measured: &[&Tested]) -> Option<NarrowableTable> {
 }
 
 /// Returns the table with the columns of cpgbench (messages received to MB/s) and those of cpghum.
-fn groups(measured: &[&Tested]) -> Option<NarrowableTable> {
+fn groups(measured: &[&TransportResults]) -> Option<NarrowableTable> {
     let mut shown = table(&[
         "transport",
         "load",
@@ -275,7 +275,7 @@ fn groups(measured: &[&Tested]) -> Option<NarrowableTable> {
     NarrowableTable::from_table(shown, &[4, 3, 12, 11, 10, 7, 9])
 }
 
-fn timeouts(measured: &[&Tested]) -> Option<NarrowableTable> {
+fn timeouts(measured: &[&TransportResults]) -> Option<NarrowableTable> {
     let mut shown = table(&["transport", "result", "held in", "for", "highest that failed", "longest gap"]);
     for tested in measured {
         let Some(evidence) = tested.timeout.as_ref().map(TimeoutEvidence::from_search) else { continue };
@@ -295,7 +295,7 @@ fn timeouts(measured: &[&Tested]) -> Option<NarrowableTable> {
     NarrowableTable::from_table(shown, &[5, 3, 2])
 }
 
-fn detections(measured: &[&Tested]) -> Option<NarrowableTable> {
+fn detections(measured: &[&TransportResults]) -> Option<NarrowableTable> {
     let mut shown = table(&[
         "transport",
         "a node is",
@@ -322,7 +322,7 @@ fn detections(measured: &[&Tested]) -> Option<NarrowableTable> {
     NarrowableTable::from_table(shown, &[5, 2])
 }
 
-fn compared(comparison: &[Comparison], pen: TermPainter) -> Option<NarrowableTable> {
+fn compared(comparison: &[FigureComparison], pen: TermPainter) -> Option<NarrowableTable> {
     let mut shown = table(&["transport", "load", "figure", "baseline", "now", "ratio", "between", ""]);
     for one in comparison {
         shown.add_row(vec![

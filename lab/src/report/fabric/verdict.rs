@@ -1,7 +1,9 @@
 //! The verdict: which token timeouts held and failed, how the transports compare, and what to configure.
 
-use fencelab_fabric::bench::{Difference, Headline, Report, Tested, headlines};
-use fencelab_fabric::transport::{Kind, Waiting};
+use fencelab_fabric::bench::{
+    EstimateDifference, FabricReport, TransportResults, TransportSummary, summarize,
+};
+use fencelab_fabric::transport::{TransportKind, WaitMode};
 use serde::Serialize;
 
 use super::evidence::{
@@ -26,8 +28,8 @@ pub(super) struct FabricVerdict {
 /// The verdict on one transport in one way of waiting.
 #[derive(Serialize)]
 pub(super) struct TransportVerdict {
-    kind: Kind,
-    waiting: Waiting,
+    kind: TransportKind,
+    waiting: WaitMode,
     #[serde(flatten)]
     evidence: TimeoutEvidence,
     pub(super) text: String,
@@ -36,7 +38,7 @@ pub(super) struct TransportVerdict {
 
 impl FabricVerdict {
     /// Returns the verdict on hardware and that on emulated transports, each if a token timeout was measured there.
-    pub(super) fn all(report: &Report) -> Vec<Self> {
+    pub(super) fn all(report: &FabricReport) -> Vec<Self> {
         let groups = super::groups(report);
         groups
             .iter()
@@ -44,9 +46,13 @@ impl FabricVerdict {
             .collect()
     }
 
-    fn from_transports(report: &Report, emulated: bool, measured: &[&Tested]) -> Option<Self> {
-        let headlines = headlines(measured);
-        let plain_ip = Headline::of_plain_ip(&headlines).map(|headline| headline.tested);
+    fn from_transports(
+        report: &FabricReport,
+        emulated: bool,
+        measured: &[&TransportResults],
+    ) -> Option<Self> {
+        let headlines = summarize(measured);
+        let plain_ip = TransportSummary::find_plain_ip(&headlines).map(|headline| headline.tested);
         let mut transports = Vec::new();
         let mut advised: Vec<(Vec<String>, String)> = Vec::new();
         for tested in measured {
@@ -76,7 +82,7 @@ impl FabricVerdict {
                 .map(|(names, words)| format!("Advice for {}: {words}", names.join(", ")))
                 .collect(),
         };
-        let best: Vec<&Tested> = headlines.iter().map(|headline| headline.tested).collect();
+        let best: Vec<&TransportResults> = headlines.iter().map(|headline| headline.tested).collect();
         let overall = overall(report, &best, plain_ip);
         Some(Self { emulated, transports, overall, advice, notes: notes(report, emulated) })
     }
@@ -172,46 +178,47 @@ fn doubts(doubts: &[MeasurementDoubt]) -> String {
 }
 
 /// Compares the results of two searches.
-fn difference(one: &Tested, other: &Tested) -> Difference {
+fn difference(one: &TransportResults, other: &TransportResults) -> EstimateDifference {
     match (&one.timeout, &other.timeout) {
-        (Some(one), Some(other)) => evidence::noise(one).beside(evidence::noise(other)),
-        _ => Difference::Noise,
+        (Some(one), Some(other)) => evidence::noise(one).compare_with(evidence::noise(other)),
+        _ => EstimateDifference::Noise,
     }
 }
 
-fn compared(tested: &Tested, plain_ip: Option<&Tested>) -> String {
+fn compared(tested: &TransportResults, plain_ip: Option<&TransportResults>) -> String {
     let Some(plain_ip) = plain_ip.filter(|plain_ip| plain_ip.kind != tested.kind) else {
         return String::new();
     };
     let other = name(plain_ip);
     match difference(tested, plain_ip) {
-        Difference::Less(by) => {
+        EstimateDifference::Less(by) => {
             format!(" The result is {} ms lower than that of {other}.", format_number(by.value))
         }
-        Difference::More(by) => {
+        EstimateDifference::More(by) => {
             format!(" The result is {} ms higher than that of {other}.", format_number(by.value))
         }
-        Difference::Noise => format!(" The difference from {other} is below the noise."),
+        EstimateDifference::Noise => format!(" The difference from {other} is below the noise."),
     }
 }
 
 /// Returns the overall sentence. `best` has each transport once, in the way of waiting that served it best.
-fn overall(report: &Report, best: &[&Tested], plain_ip: Option<&Tested>) -> String {
+fn overall(report: &FabricReport, best: &[&TransportResults], plain_ip: Option<&TransportResults>) -> String {
     let Some(plain_ip) = plain_ip else {
         return String::from(
             "Overall: plain IP was not measured, so there is nothing to compare with; add `--transport ip`.",
         );
     };
     let ip = plain_ip.kind;
-    let is_rdma = |tested: &Tested| tested.kind.is_rdma() && !tested.kind.is_emulated();
-    let result =
-        |tested: &Tested| tested.timeout.as_ref().map_or(f64::INFINITY, |search| search.milliseconds);
+    let is_rdma = |tested: &TransportResults| tested.kind.is_rdma() && !tested.kind.is_emulated();
+    let result = |tested: &TransportResults| {
+        tested.timeout.as_ref().map_or(f64::INFINITY, |search| search.milliseconds)
+    };
     let rdma = best.iter().filter(|tested| is_rdma(tested)).min_by(|a, b| result(a).total_cmp(&result(b)));
     if let Some(rdma) = rdma {
         let how = match difference(rdma, plain_ip) {
-            Difference::Less(_) => "RDMA held a lower one, by more than the noise",
-            Difference::More(_) => "RDMA needed a higher one, by more than the noise",
-            Difference::Noise => "the difference is below the noise",
+            EstimateDifference::Less(_) => "RDMA held a lower one, by more than the noise",
+            EstimateDifference::More(_) => "RDMA needed a higher one, by more than the noise",
+            EstimateDifference::Noise => "the difference is below the noise",
         };
         return format!(
             "Overall: the search ended at a token timeout of {} ms with RDMA ({}) and of {} ms with plain IP ({ip}); {how}.",
@@ -222,7 +229,7 @@ fn overall(report: &Report, best: &[&Tested], plain_ip: Option<&Tested>) -> Stri
     }
     let lower: Vec<String> = best
         .iter()
-        .filter(|tested| matches!(difference(tested, plain_ip), Difference::Less(_)))
+        .filter(|tested| matches!(difference(tested, plain_ip), EstimateDifference::Less(_)))
         .map(|tested| tested.kind.to_string())
         .collect();
     let among = match &lower[..] {
@@ -237,7 +244,7 @@ fn overall(report: &Report, best: &[&Tested], plain_ip: Option<&Tested>) -> Stri
     }
 }
 
-fn notes(report: &Report, is_emulated: bool) -> Vec<String> {
+fn notes(report: &FabricReport, is_emulated: bool) -> Vec<String> {
     let mut notes = Vec::new();
     if is_emulated {
         notes.push(String::from(
@@ -272,11 +279,11 @@ mod tests {
     use crate::report::fabric::tests::stored_report;
 
     /// Returns the verdict on hardware with these searches.
-    fn verdict(searches: &[(Kind, SafeTimeout)]) -> FabricVerdict {
+    fn verdict(searches: &[(TransportKind, SafeTimeout)]) -> FabricVerdict {
         let report = stored_report();
-        let tested: Vec<Tested> = searches
+        let tested: Vec<TransportResults> = searches
             .iter()
-            .map(|(kind, search)| Tested {
+            .map(|(kind, search)| TransportResults {
                 kind: *kind,
                 timeout: Some(search.clone()),
                 ..report.transports[0].clone()
@@ -295,7 +302,7 @@ mod tests {
             interval_ms: Some((6.38, 28.7)),
             ..search(19.1, 1.0, &[(19.1, 3, 0), (9.56, 3, 2)])
         };
-        let verdict = verdict(&[(Kind::Udp, quick)]);
+        let verdict = verdict(&[(TransportKind::Udp, quick)]);
         assert_eq!(
             verdict.transports[0].text,
             "udp events: under load, a token timeout of 19.1 ms held in 3 runs (3 s in all); 9.56 ms failed in 2 of 3 runs."
@@ -328,7 +335,7 @@ mod tests {
     #[test]
     fn a_report_without_runs_claims_none() {
         assert_eq!(
-            verdict(&[(Kind::Udp, search(20.0, 1.0, &[]))]).transports[0].text,
+            verdict(&[(TransportKind::Udp, search(20.0, 1.0, &[]))]).transports[0].text,
             "udp events: the search ended at 20.0 ms; the report does not list its runs."
         );
     }
@@ -336,9 +343,9 @@ mod tests {
     #[test]
     fn transports_with_the_same_advice_share_a_line() {
         let searches = [
-            (Kind::Udp, halved(100.0, 30.0)),
-            (Kind::Tcp, halved(2000.0, 1.0)),
-            (Kind::Rc, halved(99.0, 30.0)),
+            (TransportKind::Udp, halved(100.0, 30.0)),
+            (TransportKind::Tcp, halved(2000.0, 1.0)),
+            (TransportKind::Rc, halved(99.0, 30.0)),
         ];
         let [low, high] = &verdict(&searches).advice[..] else { panic!("two lines were expected") };
         assert!(
@@ -352,7 +359,8 @@ mod tests {
 
     #[test]
     fn rdma_differs_from_plain_ip_only_beyond_the_noise() {
-        let overall = |rdma| verdict(&[(Kind::Udp, halved(40.0, 1.0)), (Kind::Rc, rdma)]).overall;
+        let overall =
+            |rdma| verdict(&[(TransportKind::Udp, halved(40.0, 1.0)), (TransportKind::Rc, rdma)]).overall;
         assert_eq!(
             overall(halved(10.0, 1.0)),
             "Overall: the search ended at a token timeout of 10.0 ms with RDMA (rc) and of 40.0 ms with plain IP (udp); RDMA held \

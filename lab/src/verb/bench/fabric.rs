@@ -6,10 +6,12 @@ use std::path::{Path, PathBuf};
 use anyhow::anyhow;
 use clap::{Args, Parser, ValueEnum};
 use fencelab_base::input::InputKind;
-use fencelab_fabric::bench::{self, Comparison, Parts, Plan, Report, Settings, Tested};
-use fencelab_fabric::load::Offer;
-use fencelab_fabric::transport::{Error, Kind, Waiting};
-use fencelab_fabric::{Nodes, Stop};
+use fencelab_fabric::bench::{
+    self, BenchParts, BenchPlan, BenchSettings, FabricReport, FigureComparison, TransportResults,
+};
+use fencelab_fabric::load::OfferedLoad;
+use fencelab_fabric::transport::{Error, TransportKind, WaitMode};
+use fencelab_fabric::{BenchStop, NodePlacement};
 
 use super::fabric_progress::FabricProgress;
 use super::node::{parse_address, worker_command};
@@ -141,14 +143,14 @@ pub(crate) struct ReplayLoadArgs {
 
 /// The transports that one name in `--transport` stands for.
 #[derive(Clone, Debug)]
-pub(crate) struct TransportGroup(Vec<Kind>);
+pub(crate) struct TransportGroup(Vec<TransportKind>);
 
 fn parse_transports(name: &str) -> Result<TransportGroup, String> {
-    Kind::named(name).map(TransportGroup).map_err(|error| error.to_string())
+    TransportKind::resolve_name(name).map(TransportGroup).map_err(|error| error.to_string())
 }
 
 /// Returns the named transports without duplicates.
-fn kinds(named: &[TransportGroup]) -> Vec<Kind> {
+fn kinds(named: &[TransportGroup]) -> Vec<TransportKind> {
     let mut kinds = Vec::new();
     for kind in named.iter().flat_map(|TransportGroup(kinds)| kinds) {
         if !kinds.contains(kind) {
@@ -167,11 +169,11 @@ enum WaitingName {
 
 impl std::fmt::Display for WaitingName {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(Waiting::from(*self).name())
+        f.write_str(WaitMode::from(*self).name())
     }
 }
 
-impl From<WaitingName> for Waiting {
+impl From<WaitingName> for WaitMode {
     fn from(name: WaitingName) -> Self {
         match name {
             WaitingName::Events => Self::Events,
@@ -234,13 +236,13 @@ fn check_offer(text: &str) -> Result<String, String> {
     parse_offer(text).map(|_| text.to_owned())
 }
 
-fn parse_offer(text: &str) -> Result<Offer, String> {
+fn parse_offer(text: &str) -> Result<OfferedLoad, String> {
     match text {
-        "idle" => Ok(Offer::Nothing),
-        "flood" => Ok(Offer::Flood),
-        "flood-one" => Ok(Offer::FloodOne),
+        "idle" => Ok(OfferedLoad::Nothing),
+        "flood" => Ok(OfferedLoad::Flood),
+        "flood-one" => Ok(OfferedLoad::FloodOne),
         rate => match rate.parse() {
-            Ok(rate) if (0.01..=1e7).contains(&rate) => Ok(Offer::Rate(rate)),
+            Ok(rate) if (0.01..=1e7).contains(&rate) => Ok(OfferedLoad::Rate(rate)),
             _ => Err(String::from(
                 "an offer is `idle`, `flood`, `flood-one`, or messages a second: 0.01 to 10000000",
             )),
@@ -304,8 +306,8 @@ impl ReportFiles {
     /// Adds the start time and the command line to the report, and writes all files.
     pub(super) fn write(
         &self,
-        report: &mut Report,
-        comparison: Option<&[Comparison]>,
+        report: &mut FabricReport,
+        comparison: Option<&[FigureComparison]>,
     ) -> Result<(), VerbError> {
         (report.started, report.command) = (self.started.clone(), command());
         if let Some(path) = &self.json {
@@ -324,7 +326,7 @@ fn measure(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<ExitKind
     let baseline = args.baseline.as_deref().map(load).transpose()?;
     let signals = fencelab_suites::Stop::default();
     let asked = signals.clone();
-    let plan = Plan { stop: Stop::when(move || asked.is_asked()), ..plan(args, recorded)? };
+    let plan = BenchPlan { stop: BenchStop::when(move || asked.is_asked()), ..plan(args, recorded)? };
     signals::ask_to_stop(signals)?;
     let pen = TermPainter::stdout(args.color);
     let mut watch = FabricProgress::begin(&plan, &files, pen);
@@ -358,28 +360,30 @@ fn measure(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<ExitKind
 }
 
 /// Returns the transports that were unavailable or have no result.
-fn not_measured(kinds: &[Kind], report: &Report) -> Vec<Kind> {
-    let has_result = |tested: &Tested| {
+fn not_measured(kinds: &[TransportKind], report: &FabricReport) -> Vec<TransportKind> {
+    let has_result = |tested: &TransportResults| {
         !tested.cases.is_empty() || tested.timeout.is_some() || !tested.detection.is_empty()
     };
-    let is_measured = |kind: Kind| {
+    let is_measured = |kind: TransportKind| {
         let entries = || report.transports.iter().filter(|tested| tested.kind == kind);
         entries().any(has_result) && entries().all(|tested| tested.unavailable.is_none())
     };
     kinds.iter().copied().filter(|kind| !is_measured(*kind)).collect()
 }
 
-fn plan(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<Plan, VerbError> {
+fn plan(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<BenchPlan, VerbError> {
     let nodes = match &args.node[..] {
-        [] if uses_namespaces(args) => Nodes::Apart { count: args.nodes.into(), command: worker_command()? },
-        [] => Nodes::Here { count: args.nodes.into(), command: worker_command()?, ip: args.ip },
+        [] if uses_namespaces(args) => {
+            NodePlacement::Apart { count: args.nodes.into(), command: worker_command()? }
+        }
+        [] => NodePlacement::Here { count: args.nodes.into(), command: worker_command()?, ip: args.ip },
         [_] => {
             return Err(VerbError::new(
                 ExitKind::Usage,
                 String::from("one --node is not enough: a ring needs two nodes or more"),
             ));
         }
-        many => Nodes::There(many.to_vec()),
+        many => NodePlacement::There(many.to_vec()),
     };
     let count = if args.node.is_empty() { args.nodes.into() } else { args.node.len() };
     let offers = match recorded {
@@ -387,12 +391,12 @@ fn plan(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<Plan, VerbE
         None => args.offer.iter().filter_map(|text| parse_offer(text).ok()).collect(),
     };
     let has = |part| args.parts.contains(&part);
-    Ok(Plan {
+    Ok(BenchPlan {
         nodes,
-        kinds: if args.transport.is_empty() { Kind::OURS.to_vec() } else { kinds(&args.transport) },
-        waitings: args.waiting.iter().copied().map(Waiting::from).collect(),
+        kinds: if args.transport.is_empty() { TransportKind::OURS.to_vec() } else { kinds(&args.transport) },
+        waitings: args.waiting.iter().copied().map(WaitMode::from).collect(),
         device: args.device.clone(),
-        settings: Settings {
+        settings: BenchSettings {
             nodes: count,
             sizes: args.sizes.clone(),
             repeat: args.repeat.into(),
@@ -404,7 +408,7 @@ fn plan(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<Plan, VerbE
             packet: args.packet,
         },
         offers,
-        parts: Parts {
+        parts: BenchParts {
             pairs: has(BenchPart::Pairs),
             rings: has(BenchPart::Rings),
             timeout: has(BenchPart::Timeout),
@@ -412,7 +416,7 @@ fn plan(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<Plan, VerbE
         },
         cpgbench: args.cpgbench.as_deref().map(program).transpose()?,
         quick: args.quick,
-        stop: Stop::default(),
+        stop: BenchStop::default(),
     })
 }
 
@@ -430,7 +434,7 @@ fn program(path: &Path) -> Result<PathBuf, VerbError> {
 }
 
 /// Reads an earlier report.
-fn load(path: &Path) -> Result<Report, VerbError> {
+fn load(path: &Path) -> Result<FabricReport, VerbError> {
     let bytes = output::read(path, InputKind::Report)?;
     serde_json::from_slice(&bytes).map_err(|error| {
         let words = format!(

@@ -3,7 +3,7 @@
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
-use fencelab_fabric::bench::{Plan, Report, Watcher};
+use fencelab_fabric::bench::{BenchObserver, BenchPlan, FabricReport};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::fabric::ReportFiles;
@@ -24,7 +24,7 @@ pub(super) struct FabricProgress<'a> {
 
 impl<'a> FabricProgress<'a> {
     /// Prints how long the benchmark will take, and starts the display.
-    pub(super) fn begin(plan: &Plan, files: &'a ReportFiles, pen: TermPainter) -> Self {
+    pub(super) fn begin(plan: &BenchPlan, files: &'a ReportFiles, pen: TermPainter) -> Self {
         let first = plan.expected_first().map_or(String::new(), |first| {
             format!(" The first answer comes after about {}.", duration(first))
         });
@@ -49,9 +49,9 @@ impl<'a> FabricProgress<'a> {
     }
 }
 
-impl Watcher for FabricProgress<'_> {
+impl BenchObserver for FabricProgress<'_> {
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a part of a thousand")]
-    fn doing(&mut self, doing: &str, done: f64, left: Duration) {
+    fn progress(&mut self, doing: &str, done: f64, left: Duration) {
         let words = format!("{} left: {doing}", duration(left));
         if let Some(bar) = &self.bar {
             bar.set_position((done * 1000.0) as u64);
@@ -62,7 +62,7 @@ impl Watcher for FabricProgress<'_> {
         }
     }
 
-    fn first_answer(&mut self, report: &Report) {
+    fn first_answer(&mut self, report: &FabricReport) {
         // The files are marked as unfinished, in case the program ends before it writes them again.
         let mut unfinished = report.clone();
         unfinished.broken_off =

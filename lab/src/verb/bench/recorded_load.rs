@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use fencelab_fabric::load::{Offer, Said};
+use fencelab_fabric::load::{OfferedLoad, RecordedMessage};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::input;
@@ -14,7 +14,7 @@ pub(super) struct RecordedLoad {
     /// The number of nodes that send messages.
     pub(super) nodes: usize,
     /// The messages. In the order of their ids, the senders become the first nodes of the benchmark.
-    said: Vec<Said>,
+    said: Vec<RecordedMessage>,
 }
 
 impl RecordedLoad {
@@ -26,7 +26,7 @@ impl RecordedLoad {
         let nodes: BTreeSet<u32> = messages.iter().map(|message| message.node).collect();
         let said = messages.iter().filter_map(|message| {
             let node = nodes.iter().position(|node| *node == message.node)?;
-            Some(Said { seconds: message.seconds, node, bytes: message.bytes })
+            Some(RecordedMessage { seconds: message.seconds, node, bytes: message.bytes })
         });
         let recorded = Self { path: path.to_owned(), nodes: nodes.len(), said: said.collect() };
         match recorded.nodes {
@@ -36,12 +36,12 @@ impl RecordedLoad {
     }
 
     /// Returns the messages as the load for a benchmark with `count` nodes.
-    pub(super) fn into_offer(self, count: usize) -> Result<Offer, VerbError> {
+    pub(super) fn into_offer(self, count: usize) -> Result<OfferedLoad, VerbError> {
         if self.nodes > count {
             let words = format!("{} nodes speak in it, and {count} are there", self.nodes);
             return Err(self.failure(&format!("{words}; give as many with --nodes, or --node for each")));
         }
-        Ok(Offer::Schedule(self.said))
+        Ok(OfferedLoad::Schedule(self.said))
     }
 
     fn failure(&self, words: &str) -> VerbError {

@@ -1,8 +1,8 @@
 //! Compares two reports by the ratios of their figures, with confidence intervals.
 
-use super::figures::{FIGURES, Figure};
-use super::report::{Case, Load, Report, median};
-use crate::transport::{Kind, Waiting};
+use super::figures::{FIGURES, FigureDefinition};
+use super::report::{FabricReport, LoadKind, MeasuredCase, median};
+use crate::transport::{TransportKind, WaitMode};
 
 /// The number of runs that a confidence interval needs.
 const LEAST_RUNS: usize = 5;
@@ -13,30 +13,30 @@ const CONFIDENCE: f64 = 0.95;
 
 /// The comparison of one figure of one case in two reports.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Comparison {
+pub struct FigureComparison {
     /// The transport.
-    pub kind: Kind,
+    pub kind: TransportKind,
     /// How messages are awaited.
-    pub waiting: Waiting,
+    pub waiting: WaitMode,
     /// The load.
-    pub load: Load,
+    pub load: LoadKind,
     /// The size of a message in bytes.
     pub bytes: usize,
     /// The load that is offered to a ring.
     pub offer: Option<String>,
     /// The figure that is compared.
-    pub figure: &'static Figure,
+    pub figure: &'static FigureDefinition,
     /// Its median in the earlier report.
     pub before: f64,
     /// Its median in the new report.
     pub now: f64,
     /// The new median divided by the earlier one.
-    pub ratio: Interval,
+    pub ratio: RatioInterval,
 }
 
 /// A ratio of medians with its 95 % confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Interval {
+pub struct RatioInterval {
     /// The ratio.
     pub ratio: f64,
     /// The lower bound.
@@ -45,10 +45,10 @@ pub struct Interval {
     pub high: f64,
 }
 
-impl Interval {
+impl RatioInterval {
     /// Returns whether the interval excludes 1.
     #[must_use]
-    pub fn is_sure(&self) -> bool {
+    pub fn is_significant(&self) -> bool {
         self.low > 1.0 || self.high < 1.0
     }
 }
@@ -57,7 +57,7 @@ impl Interval {
 ///
 /// # Errors
 /// The reports are not comparable, or one has too few runs.
-pub fn compare(before: &Report, now: &Report) -> Result<Vec<Comparison>, String> {
+pub fn compare(before: &FabricReport, now: &FabricReport) -> Result<Vec<FigureComparison>, String> {
     if before.fabric.split('.').next() != now.fabric.split('.').next() {
         return Err(format!("the reports are of versions {} and {}", before.fabric, now.fabric));
     }
@@ -66,11 +66,12 @@ pub fn compare(before: &Report, now: &Report) -> Result<Vec<Comparison>, String>
         let same =
             before.transports.iter().find(|old| old.kind == tested.kind && old.waiting == tested.waiting);
         if same.is_some_and(|old| !old.cases.is_empty() && !tested.cases.is_empty()) {
-            same_kind(tested.kind, before.emulated(tested.kind), now.emulated(tested.kind))?;
+            check_same_kind(tested.kind, before.emulated(tested.kind), now.emulated(tested.kind))?;
         }
         for case in &tested.cases {
-            let is_same =
-                |old: &&Case| old.load == case.load && old.bytes == case.bytes && old.offer == case.offer;
+            let is_same = |old: &&MeasuredCase| {
+                old.load == case.load && old.bytes == case.bytes && old.offer == case.offer
+            };
             let Some(old) = same.and_then(|old| old.cases.iter().find(is_same)) else { continue };
             let runs = old.runs.len().min(case.runs.len());
             if runs < LEAST_RUNS {
@@ -87,7 +88,7 @@ pub fn compare(before: &Report, now: &Report) -> Result<Vec<Comparison>, String>
                 if before == 0.0 {
                     continue;
                 }
-                all.push(Comparison {
+                all.push(FigureComparison {
                     kind: tested.kind,
                     waiting: tested.waiting,
                     load: case.load,
@@ -105,7 +106,7 @@ pub fn compare(before: &Report, now: &Report) -> Result<Vec<Comparison>, String>
 }
 
 /// Refuses to compare emulated results with those of hardware.
-fn same_kind(kind: Kind, before: Option<String>, now: Option<String>) -> Result<(), String> {
+fn check_same_kind(kind: TransportKind, before: Option<String>, now: Option<String>) -> Result<(), String> {
     match (before, now) {
         (None, None) | (Some(_), Some(_)) => Ok(()),
         (Some(why), None) => Err(format!(
@@ -119,30 +120,30 @@ fn same_kind(kind: Kind, before: Option<String>, now: Option<String>) -> Result<
 
 /// Returns the interval of the percentile bootstrap (B. Efron, Annals of Statistics 7(1), 1979), which
 /// resamples both sets of runs many times. The same runs always give the same interval.
-fn bootstrap(before: &[f64], now: &[f64]) -> Interval {
-    let mut random = Random(SEED);
+fn bootstrap(before: &[f64], now: &[f64]) -> RatioInterval {
+    let mut random = XorShift(SEED);
     let ratio = |before: Vec<f64>, now: Vec<f64>| match (median(before), median(now)) {
         (Some(before), Some(now)) if before != 0.0 => Some(now / before),
         _ => None,
     };
     let ratios = (0..SAMPLES).filter_map(|_| ratio(random.draw(before), random.draw(now))).collect();
-    Interval::around(ratio(before.to_vec(), now.to_vec()), ratios, CONFIDENCE)
+    RatioInterval::from_samples(ratio(before.to_vec(), now.to_vec()), ratios, CONFIDENCE)
 }
 
-impl Interval {
+impl RatioInterval {
     /// Returns the median of the ratios of paired runs, with its interval of 99 %. With few runs, an interval of 95 % misses the true
     /// ratio more often than once in twenty times.
     #[must_use]
-    pub fn of_pairs(ratios: &[f64]) -> Self {
-        let mut random = Random(SEED);
-        Self::around(
+    pub fn from_paired_ratios(ratios: &[f64]) -> Self {
+        let mut random = XorShift(SEED);
+        Self::from_samples(
             median(ratios.to_vec()),
             (0..SAMPLES).filter_map(|_| median(random.draw(ratios))).collect(),
             0.99,
         )
     }
 
-    fn around(ratio: Option<f64>, mut drawn: Vec<f64>, confidence: f64) -> Self {
+    fn from_samples(ratio: Option<f64>, mut drawn: Vec<f64>, confidence: f64) -> Self {
         drawn.sort_by(f64::total_cmp);
         #[expect(
             clippy::cast_possible_truncation,
@@ -164,9 +165,9 @@ impl Interval {
 const SEED: u64 = 0x2545_F491_4F6C_DD1D;
 
 /// The random number generator xorshift64* (S. Vigna, ACM Transactions on Mathematical Software 42(4), 2016).
-struct Random(u64);
+struct XorShift(u64);
 
-impl Random {
+impl XorShift {
     fn next(&mut self) -> u64 {
         self.0 ^= self.0 >> 12;
         self.0 ^= self.0 << 25;
@@ -193,13 +194,13 @@ mod tests {
         let interval = bootstrap(&before, &twice);
         assert!((interval.ratio - 2.0).abs() < 1e-9, "{interval:?}");
         assert!(interval.low > 1.9 && interval.high < 2.1, "{interval:?}");
-        assert!(interval.is_sure());
+        assert!(interval.is_significant());
     }
 
     #[test]
     fn noise_is_not_sure() {
         let interval = bootstrap(&[10.0, 14.0, 9.0, 12.0, 11.0], &[11.0, 9.5, 13.0, 12.0, 10.0]);
-        assert!(!interval.is_sure(), "{interval:?}");
+        assert!(!interval.is_significant(), "{interval:?}");
         assert!(interval.low < 1.0 && interval.high > 1.0);
     }
 }

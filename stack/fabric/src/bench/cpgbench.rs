@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 use fencelab_process::{ProcessGroup, explain_timeout, output_stream};
 
 use super::detection::{LONG, await_rings};
-use super::rings::{self, Ring};
-use super::{Plan, report::Run};
-use crate::load::Offer;
-use crate::node_group::Crew;
-use crate::transport::{Error, Kind, Waiting};
+use super::rings::{self, RingRun};
+use super::{BenchPlan, report::RunFigures};
+use crate::load::OfferedLoad;
+use crate::node_group::NodeGroup;
+use crate::transport::{Error, TransportKind, WaitMode};
 
 /// How long corosync may keep answering "try again".
 const READY: Duration = Duration::from_secs(10);
@@ -25,15 +25,15 @@ const TRY_AGAIN: &str = " failed with result 6";
 /// # Errors
 /// It cannot be started, or reports nothing.
 pub(super) fn measure(
-    plan: &Plan,
-    crew: &mut Crew,
-    kind: Kind,
+    plan: &BenchPlan,
+    crew: &mut NodeGroup,
+    kind: TransportKind,
     program: &Path,
-) -> Result<Vec<(usize, Run)>, Error> {
+) -> Result<Vec<(usize, RunFigures)>, Error> {
     // Idle nodes that poll would take the processors from it.
-    crew.link(kind, Waiting::Events, plan.settings.packet, None)?;
+    crew.link(kind, WaitMode::Events, plan.settings.packet, None)?;
     let token = Duration::from_secs_f64(plan.settings.token_ms / 1e3);
-    let ring = Ring { token, seconds: LONG, bytes: 0, offer: &Offer::Nothing };
+    let ring = RingRun { token, seconds: LONG, bytes: 0, offer: &OfferedLoad::Nothing };
     let nodes = crew.count();
     (0..nodes).try_for_each(|own| rings::start(crew, &plan.settings, &ring, own))?;
     let all: BTreeSet<usize> = (0..nodes).collect();
@@ -54,13 +54,13 @@ pub(super) fn measure(
 }
 
 /// The output of cpgbench: its figures for each message size, and its last line.
-type Told = (Vec<(usize, Run)>, String);
+type CpgbenchOutput = (Vec<(usize, RunFigures)>, String);
 
 /// Runs cpgbench until it has reported each wanted size, or has ended.
-fn run(crew: &Crew, program: &Path, wanted: &[usize]) -> Result<Told, Error> {
+fn run(crew: &NodeGroup, program: &Path, wanted: &[usize]) -> Result<CpgbenchOutput, Error> {
     let what = || program.display().to_string();
     let words = [Path::new("stdbuf"), Path::new("-oL"), program].map(Into::into);
-    let Some(mut command) = crew.beside(0, &words) else {
+    let Some(mut command) = crew.command_on(0, &words) else {
         return Err(Error::Unfit(format!("{}: runs on this machine only", what())));
     };
     let (output, stdout) = output_stream().map_err(Error::system(what()))?;
@@ -72,7 +72,7 @@ fn run(crew: &Crew, program: &Path, wanted: &[usize]) -> Result<Told, Error> {
     let mut last = String::new();
     for line in BufReader::new(output).lines() {
         let line = line.map_err(explain_timeout).map_err(Error::system(what()))?;
-        if let Some((bytes, run)) = read(&line) {
+        if let Some((bytes, run)) = parse_line(&line) {
             left.remove(&bytes);
             found.push((bytes, run));
         }
@@ -93,14 +93,14 @@ fn is_size(bytes: usize) -> bool {
 
 /// Parses a line such as `12 messages received    64 bytes per write  10.000 Seconds runtime     1.200 TP/s
 /// 0.000 MB/s.`
-fn read(line: &str) -> Option<(usize, Run)> {
+fn parse_line(line: &str) -> Option<(usize, RunFigures)> {
     let words: Vec<&str> = line.split_whitespace().collect();
     let before = |unit: &[&str]| -> Option<f64> {
         let at = words.windows(unit.len()).position(|words| words == unit)?;
         words.get(at.checked_sub(1)?)?.parse().ok().filter(|value: &f64| value.is_finite() && *value >= 0.0)
     };
     let bytes = before(&["bytes", "per", "write"])?;
-    let mut run = Run::default();
+    let mut run = RunFigures::default();
     run.put("received", before(&["messages", "received"])?);
     run.put("bytes_per_write", bytes);
     run.put("runtime_s", before(&["Seconds", "runtime"])?);
@@ -114,12 +114,12 @@ fn read(line: &str) -> Option<(usize, Run)> {
 mod tests {
     use proptest::prelude::*;
 
-    use super::{is_size, read};
+    use super::{is_size, parse_line};
 
     #[test]
     fn a_line_of_cpgbench_is_read() {
         let line = "103021 messages received    64 bytes per write  10.001 Seconds runtime 10301.143 TP/s   0.659 MB/s.";
-        let (bytes, run) = read(line).unwrap();
+        let (bytes, run) = parse_line(line).unwrap();
         assert_eq!(bytes, 64);
         let all: Vec<(&str, f64)> = run.figures.iter().map(|(name, value)| (name.as_str(), *value)).collect();
         let expected = [
@@ -141,13 +141,13 @@ mod tests {
     proptest! {
         #[test]
         fn any_line_may_come(line in ".{0,80}") {
-            let _ = read(&line);
+            let _ = parse_line(&line);
         }
 
         #[test]
         fn a_line_cut_short_is_none(end in 0_usize..96) {
             let line = "103021 messages received    64 bytes per write  10.001 Seconds runtime 10301.143 TP/s   0.659 MB/s.";
-            prop_assert!(read(&line[..end]).is_none());
+            prop_assert!(parse_line(&line[..end]).is_none());
         }
     }
 }

@@ -2,7 +2,7 @@
 
 /// The definition of a measured figure: its name, label, unit and better direction.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Figure {
+pub struct FigureDefinition {
     /// Its name in the JSON.
     pub name: &'static str,
     /// Its name for people.
@@ -13,20 +13,20 @@ pub struct Figure {
     pub less_is_better: Option<bool>,
 }
 
-const fn less(name: &'static str, label: &'static str, unit: &'static str) -> Figure {
-    Figure { name, label, unit, less_is_better: Some(true) }
+const fn less(name: &'static str, label: &'static str, unit: &'static str) -> FigureDefinition {
+    FigureDefinition { name, label, unit, less_is_better: Some(true) }
 }
 
-const fn more(name: &'static str, label: &'static str, unit: &'static str) -> Figure {
-    Figure { name, label, unit, less_is_better: Some(false) }
+const fn more(name: &'static str, label: &'static str, unit: &'static str) -> FigureDefinition {
+    FigureDefinition { name, label, unit, less_is_better: Some(false) }
 }
 
-const fn either(name: &'static str, label: &'static str, unit: &'static str) -> Figure {
-    Figure { name, label, unit, less_is_better: None }
+const fn either(name: &'static str, label: &'static str, unit: &'static str) -> FigureDefinition {
+    FigureDefinition { name, label, unit, less_is_better: None }
 }
 
 /// All figures, in the order in which they are shown.
-pub const FIGURES: &[Figure] = &[
+pub const FIGURES: &[FigureDefinition] = &[
     less("latency_p50_us", "latency p50, one way", "us"),
     less("latency_p99_us", "latency p99, one way", "us"),
     less("latency_p999_us", "latency p99.9, one way", "us"),
@@ -78,6 +78,6 @@ pub const FIGURES: &[Figure] = &[
 
 /// Returns the definition of the figure with this name.
 #[must_use]
-pub fn figure(name: &str) -> Option<&'static Figure> {
+pub fn figure(name: &str) -> Option<&'static FigureDefinition> {
     FIGURES.iter().find(|figure| figure.name == name)
 }

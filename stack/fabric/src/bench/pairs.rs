@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use super::Plan;
-use super::report::{Load, Run};
-use super::session::Team;
-use crate::load::{PingPong, PingPongResult, Role, Stream, StreamResult};
-use crate::node_group::Crew;
-use crate::order::{Answer, Order};
+use super::BenchPlan;
+use super::report::{LoadKind, RunFigures};
+use super::session::BenchSession;
+use crate::load::{PairRole, PingPongLoad, PingPongResult, StreamLoad, StreamResult};
+use crate::node_group::NodeGroup;
+use crate::order::{NodeAnswer, NodeOrder};
 use crate::transport::Error;
 
 /// A time limit that no run reaches.
@@ -16,7 +16,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 const SETTLING: Duration = Duration::from_millis(200);
 
 /// Does all runs. The transports take turns, so that changes on the machine affect all of them alike.
-pub(super) fn measure(team: &mut Team<'_, '_>) -> Result<(), Error> {
+pub(super) fn measure(team: &mut BenchSession<'_, '_>) -> Result<(), Error> {
     let plan = team.plan;
     for _ in 0..plan.settings.repeat {
         for (kind, waiting) in plan.transports().filter(|(kind, _)| !kind.is_corosync()) {
@@ -28,11 +28,11 @@ pub(super) fn measure(team: &mut Team<'_, '_>) -> Result<(), Error> {
                     fits.then(|| ping_pong(plan, &mut team.crew, bytes)).transpose()
                 })?;
                 let Some(Some(run)) = run else { continue };
-                team.report.tested(kind, waiting).add(Load::PingPong, bytes, None, run);
+                team.report.results_mut(kind, waiting).add(LoadKind::PingPong, bytes, None, run);
                 let doing = format!("stream of {bytes} bytes");
                 let run = team.attempt(kind, waiting, &doing, |team| stream(plan, &mut team.crew, bytes))?;
                 let Some(run) = run else { continue };
-                team.report.tested(kind, waiting).add(Load::Stream, bytes, None, run);
+                team.report.results_mut(kind, waiting).add(LoadKind::Stream, bytes, None, run);
             }
         }
     }
@@ -40,25 +40,25 @@ pub(super) fn measure(team: &mut Team<'_, '_>) -> Result<(), Error> {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "counts of a run are far below 2^52")]
-fn ping_pong(plan: &Plan, crew: &mut Crew, bytes: usize) -> Result<Run, Error> {
-    let load = PingPong {
-        role: Role::Answers,
+fn ping_pong(plan: &BenchPlan, crew: &mut NodeGroup, bytes: usize) -> Result<RunFigures, Error> {
+    let load = PingPongLoad {
+        role: PairRole::Answers,
         peer: 0,
         bytes,
         iterations: plan.settings.iterations,
         warm_up: plan.settings.warm_up,
     };
     let result = |answer| match answer {
-        Answer::PingPong(result) => Some(*result),
+        NodeAnswer::PingPong(result) => Some(*result),
         _ => None,
     };
-    crew.order(1, &Order::PingPong(load))?;
-    crew.order(0, &Order::PingPong(PingPong { role: Role::Asks, peer: 1, ..load }))?;
+    crew.order(1, &NodeOrder::PingPong(load))?;
+    crew.order(0, &NodeOrder::PingPong(PingPongLoad { role: PairRole::Asks, peer: 1, ..load }))?;
     let asks: PingPongResult = crew.answer(0, PATIENCE, result)?;
     // The last messages may be lost, and the responder would then wait forever.
-    crew.order(1, &Order::Stop)?;
+    crew.order(1, &NodeOrder::Stop)?;
     let answers = crew.answer(1, PATIENCE, result)?;
-    let mut run = Run::default();
+    let mut run = RunFigures::default();
     run.put_quantiles("latency", asks.latency.quantiles());
     let messages = load.iterations as f64 * 2.0;
     run.put("messages_per_s", messages / asks.seconds);
@@ -70,24 +70,24 @@ fn ping_pong(plan: &Plan, crew: &mut Crew, bytes: usize) -> Result<Run, Error> {
     Ok(run)
 }
 
-fn stream(plan: &Plan, crew: &mut Crew, bytes: usize) -> Result<Run, Error> {
-    let load = Stream { role: Role::Answers, peer: 0, bytes, seconds: plan.settings.seconds };
+fn stream(plan: &BenchPlan, crew: &mut NodeGroup, bytes: usize) -> Result<RunFigures, Error> {
+    let load = StreamLoad { role: PairRole::Answers, peer: 0, bytes, seconds: plan.settings.seconds };
     let result = |answer| match answer {
-        Answer::Stream(result) => Some(*result),
+        NodeAnswer::Stream(result) => Some(*result),
         _ => None,
     };
-    crew.order(1, &Order::Stream(load))?;
-    crew.order(0, &Order::Stream(Stream { role: Role::Asks, peer: 1, ..load }))?;
+    crew.order(1, &NodeOrder::Stream(load))?;
+    crew.order(0, &NodeOrder::Stream(StreamLoad { role: PairRole::Asks, peer: 1, ..load }))?;
     let asks: StreamResult = crew.answer(0, PATIENCE, result)?;
     // Messages in flight get a fixed time, because some of them may never arrive.
     let _ = crew.next(SETTLING)?;
-    crew.order(1, &Order::Stop)?;
+    crew.order(1, &NodeOrder::Stop)?;
     Ok(stream_figures(asks, crew.answer(1, PATIENCE, result)?))
 }
 
 #[expect(clippy::cast_precision_loss, reason = "counts of a run are far below 2^52")]
-fn stream_figures(asks: StreamResult, answers: StreamResult) -> Run {
-    let mut run = Run::default();
+fn stream_figures(asks: StreamResult, answers: StreamResult) -> RunFigures {
+    let mut run = RunFigures::default();
     // A receiver that was kept waiting finds many messages at once, so its own time can be shorter than the transfer was.
     let seconds = answers.seconds.max(asks.seconds);
     let gigabytes = |result: &StreamResult| result.bytes as f64 / 1e9;

@@ -3,19 +3,19 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::report::How;
-use super::{Plan, Watcher, rings, timeout};
-use crate::device::Device;
-use crate::load::Offer;
-use crate::node_group::Nodes;
-use crate::transport::{Kind, Waiting};
+use super::report::NodeFailure;
+use super::{BenchObserver, BenchPlan, rings, timeout};
+use crate::device::RdmaDevice;
+use crate::load::OfferedLoad;
+use crate::node_group::NodePlacement;
+use crate::transport::{TransportKind, WaitMode};
 
 /// The seconds that it takes to open and link a transport, and to form a ring.
 const LINKING: f64 = 0.4;
 
 /// A stage of measuring a transport. The stages run in this order.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Stage {
+pub(super) enum BenchStage {
     First,
     Pairs,
     Rings,
@@ -25,8 +25,8 @@ pub(super) enum Stage {
 
 /// The expected remaining time of one stage.
 #[derive(Debug)]
-struct Budget {
-    of: (Kind, Waiting, Stage),
+struct StageBudget {
+    of: (TransportKind, WaitMode, BenchStage),
     /// The remaining seconds.
     left: f64,
     /// The seconds of one step.
@@ -35,13 +35,13 @@ struct Budget {
 
 /// The expected remaining times of all stages.
 #[derive(Debug)]
-struct Budgets {
-    all: Vec<Budget>,
+struct TimeBudgets {
+    all: Vec<StageBudget>,
     total: f64,
 }
 
-impl Budgets {
-    fn of(plan: &Plan) -> Self {
+impl TimeBudgets {
+    fn from_plan(plan: &BenchPlan) -> Self {
         let settings = &plan.settings;
         let repeat = count(settings.repeat);
         let parts = plan.parts;
@@ -49,32 +49,36 @@ impl Budgets {
         let mut all = Vec::new();
         let mut add = |of, steps: f64, step: f64| {
             if steps > 0.0 {
-                all.push(Budget { of, left: steps * step, step });
+                all.push(StageBudget { of, left: steps * step, step });
             }
         };
         for (kind, waiting) in plan.transports().filter(|(kind, _)| plan.may_have(*kind)) {
             if parts.timeout && plan.waitings.first() == Some(&waiting) {
-                add((kind, waiting, Stage::First), count(timeout::FIRST.trials()), trial);
+                add((kind, waiting, BenchStage::First), count(timeout::FIRST.trials()), trial);
             }
             if plan.is_quick() {
                 continue;
             }
             if parts.pairs && !kind.is_corosync() {
                 let steps = repeat * count(settings.sizes.len()) * 2.0;
-                add((kind, waiting, Stage::Pairs), steps, LINKING + settings.seconds / 2.0);
+                add((kind, waiting, BenchStage::Pairs), steps, LINKING + settings.seconds / 2.0);
             }
             if parts.rings {
                 let cases = rings::sizes_and_offers(plan);
-                let spans: f64 = cases.iter().filter_map(|(_, offer)| Offer::span(offer)).sum();
+                let spans: f64 = cases.iter().filter_map(|(_, offer)| OfferedLoad::span(offer)).sum();
                 let cases = count(cases.len()).max(1.0);
-                add((kind, waiting, Stage::Rings), repeat * cases, trial + spans / cases);
+                add((kind, waiting, BenchStage::Rings), repeat * cases, trial + spans / cases);
             }
             if parts.timeout {
-                add((kind, waiting, Stage::Timeout), count(timeout::FULL.trials()), trial);
+                add((kind, waiting, BenchStage::Timeout), count(timeout::FULL.trials()), trial);
             }
             if parts.detection {
                 let token = settings.detection_token_ms / 1e3;
-                add((kind, waiting, Stage::Detection), repeat * count(How::ALL.len()), LINKING + 2.5 * token);
+                add(
+                    (kind, waiting, BenchStage::Detection),
+                    repeat * count(NodeFailure::ALL.len()),
+                    LINKING + 2.5 * token,
+                );
             }
         }
         let total = all.iter().map(|budget| budget.left).sum();
@@ -85,18 +89,18 @@ impl Budgets {
         self.all.iter().map(|budget| budget.left).sum()
     }
 
-    fn step(&mut self, of: (Kind, Waiting, Stage)) {
+    fn step(&mut self, of: (TransportKind, WaitMode, BenchStage)) {
         for budget in self.all.iter_mut().filter(|budget| budget.of == of) {
             budget.left = (budget.left - budget.step).max(0.0);
         }
     }
 
-    fn drop_all(&mut self, is_over: impl Fn((Kind, Waiting, Stage)) -> bool) {
+    fn drop_all(&mut self, is_over: impl Fn((TransportKind, WaitMode, BenchStage)) -> bool) {
         self.all.retain(|budget| !is_over(budget.of));
     }
 
     /// Estimates the remaining time from the pace so far.
-    fn rest(&self, elapsed: f64) -> Duration {
+    fn estimate_remaining(&self, elapsed: f64) -> Duration {
         /// The number of seconds that must have passed before the pace means anything.
         const ENOUGH: f64 = 5.0;
         let left = self.left();
@@ -111,66 +115,71 @@ fn count(steps: usize) -> f64 {
     steps as f64
 }
 
-impl Plan {
+impl BenchPlan {
     /// Returns how long the benchmark is likely to take on an idle machine.
     #[must_use]
     pub fn expected(&self) -> Duration {
-        Budgets::of(self).rest(0.0)
+        TimeBudgets::from_plan(self).estimate_remaining(0.0)
     }
 
     /// Returns how long the first result is likely to take, or `None` if there is none before the end.
     #[must_use]
     pub fn expected_first(&self) -> Option<Duration> {
-        let mut budgets = Budgets::of(self);
-        budgets.drop_all(|(_, _, stage)| stage != Stage::First);
-        (self.parts.timeout && !self.is_quick()).then(|| budgets.rest(0.0))
+        let mut budgets = TimeBudgets::from_plan(self);
+        budgets.drop_all(|(_, _, stage)| stage != BenchStage::First);
+        (self.parts.timeout && !self.is_quick()).then(|| budgets.estimate_remaining(0.0))
     }
 
     /// Returns whether the nodes may have what the transport needs. For other machines that is unknown, so it
     /// is assumed.
-    fn may_have(&self, kind: Kind) -> bool {
-        let is_here = !matches!(self.nodes, Nodes::There(_));
-        let is_missing = kind.is_rdma() && is_here && Device::all(Path::new("/")).is_empty()
+    fn may_have(&self, kind: TransportKind) -> bool {
+        let is_here = !matches!(self.nodes, NodePlacement::There(_));
+        let is_missing = kind.is_rdma() && is_here && RdmaDevice::all(Path::new("/")).is_empty()
             || kind.is_corosync() && cfg!(not(feature = "corosync"));
         !is_missing
     }
 }
 
 /// A tracker that reports each step of a benchmark to its observer.
-pub(super) struct Steps<'w> {
-    pub(super) watcher: &'w mut dyn Watcher,
-    budgets: Budgets,
-    stage: Stage,
+pub(super) struct ProgressTracker<'w> {
+    pub(super) watcher: &'w mut dyn BenchObserver,
+    budgets: TimeBudgets,
+    stage: BenchStage,
     started: Instant,
 }
 
-impl<'w> Steps<'w> {
-    pub(super) fn new(plan: &Plan, watcher: &'w mut dyn Watcher) -> Self {
-        Self { watcher, budgets: Budgets::of(plan), stage: Stage::First, started: Instant::now() }
+impl<'w> ProgressTracker<'w> {
+    pub(super) fn new(plan: &BenchPlan, watcher: &'w mut dyn BenchObserver) -> Self {
+        Self {
+            watcher,
+            budgets: TimeBudgets::from_plan(plan),
+            stage: BenchStage::First,
+            started: Instant::now(),
+        }
     }
 
     /// Starts a stage.
-    pub(super) fn enter(&mut self, stage: Stage) {
+    pub(super) fn enter(&mut self, stage: BenchStage) {
         self.stage = stage;
     }
 
     /// Starts the next step of a transport.
-    pub(super) fn begin(&mut self, kind: Kind, waiting: Waiting, doing: &str) {
+    pub(super) fn begin(&mut self, kind: TransportKind, waiting: WaitMode, doing: &str) {
         let elapsed = self.started.elapsed().as_secs_f64();
-        let rest = self.budgets.rest(elapsed);
+        let rest = self.budgets.estimate_remaining(elapsed);
         let done = elapsed / (elapsed + rest.as_secs_f64()).max(f64::MIN_POSITIVE);
-        self.watcher.doing(&format!("{kind} ({}): {doing}", waiting.name()), done.min(1.0), rest);
+        self.watcher.progress(&format!("{kind} ({}): {doing}", waiting.name()), done.min(1.0), rest);
         self.budgets.step((kind, waiting, self.stage));
     }
 
     /// Ends the stage of a transport, which may have taken fewer steps than expected.
-    pub(super) fn end_stage(&mut self, kind: Kind, waiting: Waiting) {
+    pub(super) fn end_stage(&mut self, kind: TransportKind, waiting: WaitMode) {
         let over = (kind, waiting, self.stage);
         self.budgets.drop_all(|of| of == over);
     }
 
     /// Drops all remaining stages of a transport.
-    pub(super) fn end_transport(&mut self, kind: Kind, waiting: Waiting) {
+    pub(super) fn end_transport(&mut self, kind: TransportKind, waiting: WaitMode) {
         self.budgets.drop_all(|of| (of.0, of.1) == (kind, waiting));
     }
 }
@@ -179,20 +188,22 @@ impl<'w> Steps<'w> {
 mod tests {
     use super::*;
 
-    const UDP: (Kind, Waiting, Stage) = (Kind::Udp, Waiting::Events, Stage::Rings);
-    const TCP: (Kind, Waiting, Stage) = (Kind::Tcp, Waiting::Events, Stage::Rings);
+    const UDP: (TransportKind, WaitMode, BenchStage) =
+        (TransportKind::Udp, WaitMode::Events, BenchStage::Rings);
+    const TCP: (TransportKind, WaitMode, BenchStage) =
+        (TransportKind::Tcp, WaitMode::Events, BenchStage::Rings);
 
     #[test]
     fn the_rest_follows_the_pace_so_far() {
-        let all = [UDP, TCP].map(|of| Budget { of, left: 60.0, step: 10.0 }).into();
-        let mut budgets = Budgets { all, total: 120.0 };
-        assert_eq!(budgets.rest(0.0), Duration::from_secs(120));
+        let all = [UDP, TCP].map(|of| StageBudget { of, left: 60.0, step: 10.0 }).into();
+        let mut budgets = TimeBudgets { all, total: 120.0 };
+        assert_eq!(budgets.estimate_remaining(0.0), Duration::from_secs(120));
         (0..3).for_each(|_| budgets.step(UDP));
         // Thirty seconds of work took a minute, so the rest also takes twice as long as expected.
-        assert_eq!(budgets.rest(60.0), Duration::from_secs(180));
+        assert_eq!(budgets.estimate_remaining(60.0), Duration::from_secs(180));
         budgets.drop_all(|of| of == TCP);
-        assert!(budgets.rest(60.0) < Duration::from_secs(60));
+        assert!(budgets.estimate_remaining(60.0) < Duration::from_secs(60));
         (0..9).for_each(|_| budgets.step(UDP));
-        assert_eq!(budgets.rest(99.0), Duration::ZERO);
+        assert_eq!(budgets.estimate_remaining(99.0), Duration::ZERO);
     }
 }

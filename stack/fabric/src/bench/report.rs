@@ -6,16 +6,16 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::timeout::STEP;
-use crate::measure::{Environment, Quantiles, Work};
-use crate::node_group::Crew;
-use crate::transport::{Counters, Guarantees, Kind, Limits, Waiting};
+use crate::measure::{LatencyQuantiles, MachineCpuTime, MachineEnvironment};
+use crate::node_group::NodeGroup;
+use crate::transport::{DeliveryGuarantees, TransportCounters, TransportKind, TransportLimits, WaitMode};
 
 /// The version of the report's format. Another major number is an incompatible format.
 const VERSION: &str = "1.6";
 
 /// The results of one benchmark, with its settings and machines.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
-pub struct Report {
+pub struct FabricReport {
     /// The version of the format.
     pub fabric: String,
     /// When it began (RFC 3339).
@@ -23,13 +23,13 @@ pub struct Report {
     /// The command line.
     pub command: String,
     /// How it was measured.
-    pub settings: Settings,
+    pub settings: BenchSettings,
     /// The nodes' machines, in their order.
-    pub environments: Vec<Environment>,
+    pub environments: Vec<MachineEnvironment>,
     /// The largest possible difference between the nodes' clocks, in microseconds.
     pub clock_error_us: f64,
     /// What was measured, for each transport and way of waiting.
-    pub transports: Vec<Tested>,
+    pub transports: Vec<TransportResults>,
     /// The reason why it ended before everything was measured.
     #[serde(default)]
     pub broken_off: Option<String>,
@@ -38,12 +38,12 @@ pub struct Report {
     pub interrupted: bool,
     /// The processor time of the nodes' machines when the benchmark began.
     #[serde(skip)]
-    before: Vec<Option<Work>>,
+    before: Vec<Option<MachineCpuTime>>,
 }
 
 /// The settings of a benchmark: sizes, durations, repetitions and timeouts.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
-pub struct Settings {
+pub struct BenchSettings {
     /// The number of nodes in the ring.
     pub nodes: usize,
     /// The message sizes in bytes.
@@ -66,15 +66,15 @@ pub struct Settings {
 
 /// The results of one transport with one way of waiting.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
-pub struct Tested {
+pub struct TransportResults {
     /// The transport.
-    pub kind: Kind,
+    pub kind: TransportKind,
     /// How messages are awaited.
-    pub waiting: Waiting,
+    pub waiting: WaitMode,
     /// Why it could not be measured.
     pub unavailable: Option<String>,
     /// Whether the results are emulated, and say nothing about hardware. It is `None` if nothing was
-    /// measured, or in a report of version 1.4 or earlier. [`Report::emulated`] also works for those.
+    /// measured, or in a report of version 1.4 or earlier. [`FabricReport::emulated`] also works for those.
     #[serde(default)]
     pub emulated: Option<bool>,
     /// The reason why they are emulated.
@@ -84,21 +84,21 @@ pub struct Tested {
     #[serde(default)]
     pub troubles: Vec<String>,
     /// The sizes that it can carry.
-    pub limits: Option<Limits>,
+    pub limits: Option<TransportLimits>,
     /// Its delivery guarantees.
-    pub guarantees: Option<Guarantees>,
+    pub guarantees: Option<DeliveryGuarantees>,
     /// The measured cases.
-    pub cases: Vec<Case>,
+    pub cases: Vec<MeasuredCase>,
     /// The lowest token timeout without a false failover.
     pub timeout: Option<SafeTimeout>,
     /// The times until failures were detected.
-    pub detection: Vec<Detection>,
+    pub detection: Vec<DetectionTimes>,
 }
 
 /// The kind of traffic that a case measures.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Load {
+pub enum LoadKind {
     /// One node sends a message, and the other sends it back.
     PingPong,
     /// One node sends, and the other counts.
@@ -111,24 +111,24 @@ pub enum Load {
 
 /// All runs of one load with one message size.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
-pub struct Case {
+pub struct MeasuredCase {
     /// The load.
-    pub load: Load,
+    pub load: LoadKind,
     /// The size of a message in bytes.
     pub bytes: usize,
     /// The load that each node offers, for a ring.
     pub offer: Option<String>,
     /// The runs.
-    pub runs: Vec<Run>,
+    pub runs: Vec<RunFigures>,
 }
 
 /// The figures of one run.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
-pub struct Run {
+pub struct RunFigures {
     /// Figures by their names, see [`FIGURES`](super::FIGURES).
     pub figures: BTreeMap<String, f64>,
     /// All quantiles of what was timed, in microseconds.
-    pub quantiles: BTreeMap<String, Quantiles>,
+    pub quantiles: BTreeMap<String, LatencyQuantiles>,
 }
 
 /// The result of a search for the lowest token timeout that holds.
@@ -163,7 +163,7 @@ pub struct SafeTimeout {
 /// The way in which a node is made to fail.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum How {
+pub enum NodeFailure {
     /// Its process is killed.
     Killed,
     /// Its process is stopped, and its sockets stay open.
@@ -172,7 +172,7 @@ pub enum How {
     CutOff,
 }
 
-impl How {
+impl NodeFailure {
     /// All kinds of failure.
     pub const ALL: [Self; 3] = [Self::Killed, Self::Frozen, Self::CutOff];
 
@@ -189,9 +189,9 @@ impl How {
 
 /// The measured times from the failure of a node until the others had a ring without it.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
-pub struct Detection {
+pub struct DetectionTimes {
     /// How the node failed.
-    pub how: How,
+    pub how: NodeFailure,
     /// The token timeout, in milliseconds.
     pub token_ms: f64,
     /// The protocol's upper bound, in milliseconds: the token timeout, the consensus, and forming the ring.
@@ -224,7 +224,7 @@ impl SafeTimeout {
     /// A timeout that held in only a few runs may fail in the next, and the same short search gives another
     /// result a minute later. So without further runs, the interval is one step of the search wider at both
     /// ends.
-    pub(super) fn after(self, earlier: Option<&Self>) -> Self {
+    pub(super) fn with_interval(self, earlier: Option<&Self>) -> Self {
         let (low, high) = self.bracket();
         let (earlier_low, earlier_high) = earlier.map_or((low, high), Self::bracket);
         let wider = if self.further_runs == 0 && self.half_failed.is_some() { STEP } else { 1.0 };
@@ -235,7 +235,7 @@ impl SafeTimeout {
     }
 }
 
-impl Detection {
+impl DetectionTimes {
     /// Returns the median of the runs, in milliseconds.
     #[must_use]
     pub fn median_ms(&self) -> Option<f64> {
@@ -243,8 +243,8 @@ impl Detection {
     }
 }
 
-impl Report {
-    pub(super) fn new(settings: Settings) -> Self {
+impl FabricReport {
+    pub(super) fn new(settings: BenchSettings) -> Self {
         Self {
             fabric: VERSION.to_owned(),
             started: String::new(),
@@ -266,7 +266,7 @@ impl Report {
     }
 
     /// Marks each transport whose results are emulated.
-    pub(super) fn label(&mut self) {
+    pub(super) fn mark_emulated(&mut self) {
         for place in 0..self.transports.len() {
             let Some(kind) =
                 self.transports.get(place).filter(|tested| tested.has_figures()).map(|tested| tested.kind)
@@ -282,7 +282,7 @@ impl Report {
 
     /// Returns whether anything was measured.
     pub(super) fn has_figures(&self) -> bool {
-        self.transports.iter().any(Tested::has_figures)
+        self.transports.iter().any(TransportResults::has_figures)
     }
 
     /// Returns whether a planned measurement is missing although its transport is available.
@@ -292,7 +292,7 @@ impl Report {
     }
 
     /// Records the machines of these nodes, and the error of their clocks.
-    pub(super) fn saw(&mut self, crew: &Crew) {
+    pub(super) fn record_machines(&mut self, crew: &NodeGroup) {
         self.clock_error_us = Duration::from_nanos(crew.clock_error()).as_secs_f64() * 1e6;
         self.environments.clone_from(&crew.environments);
         for (node, work) in crew.work.iter().enumerate() {
@@ -309,7 +309,7 @@ impl Report {
 
     /// Returns the reason why the results of a transport are emulated, or `None` if they come from hardware.
     #[must_use]
-    pub fn emulated(&self, kind: Kind) -> Option<String> {
+    pub fn emulated(&self, kind: TransportKind) -> Option<String> {
         if kind.is_emulated() {
             return Some("IPoIB of our own, in user space".to_owned());
         }
@@ -318,23 +318,23 @@ impl Report {
         if let Some(device) = device.filter(|_| kind.is_rdma()) {
             return Some(format!("the RDMA device {} is software", device.name));
         }
-        self.environments.iter().find_map(Environment::emulated)
+        self.environments.iter().find_map(MachineEnvironment::emulated)
     }
 
     /// Returns the results of a transport, and adds an empty entry if there is none.
-    pub(super) fn tested(&mut self, kind: Kind, waiting: Waiting) -> &mut Tested {
+    pub(super) fn results_mut(&mut self, kind: TransportKind, waiting: WaitMode) -> &mut TransportResults {
         let place =
             self.transports.iter().position(|tested| tested.kind == kind && tested.waiting == waiting);
         let place = place.unwrap_or_else(|| {
-            self.transports.push(Tested::new(kind, waiting));
+            self.transports.push(TransportResults::new(kind, waiting));
             self.transports.len() - 1
         });
         &mut self.transports[place]
     }
 }
 
-impl Tested {
-    pub(super) fn new(kind: Kind, waiting: Waiting) -> Self {
+impl TransportResults {
+    pub(super) fn new(kind: TransportKind, waiting: WaitMode) -> Self {
         Self {
             kind,
             waiting,
@@ -355,16 +355,16 @@ impl Tested {
     }
 
     /// Adds a run to its case.
-    pub(super) fn add(&mut self, load: Load, bytes: usize, offer: Option<String>, run: Run) {
-        let same = |case: &&mut Case| case.load == load && case.bytes == bytes && case.offer == offer;
+    pub(super) fn add(&mut self, load: LoadKind, bytes: usize, offer: Option<String>, run: RunFigures) {
+        let same = |case: &&mut MeasuredCase| case.load == load && case.bytes == bytes && case.offer == offer;
         match self.cases.iter_mut().find(same) {
             Some(case) => case.runs.push(run),
-            None => self.cases.push(Case { load, bytes, offer, runs: vec![run] }),
+            None => self.cases.push(MeasuredCase { load, bytes, offer, runs: vec![run] }),
         }
     }
 }
 
-impl Case {
+impl MeasuredCase {
     /// Returns the value of a figure in each run that has it.
     #[must_use]
     pub fn values(&self, figure: &str) -> Vec<f64> {
@@ -387,7 +387,7 @@ pub fn median(mut values: Vec<f64>) -> Option<f64> {
     Some(f64::midpoint(low, high))
 }
 
-impl Run {
+impl RunFigures {
     pub(super) fn put(&mut self, figure: &str, value: f64) {
         if value.is_finite() {
             self.figures.insert(figure.to_owned(), value);
@@ -395,7 +395,7 @@ impl Run {
     }
 
     /// Stores quantiles, and the figures among them that are compared.
-    pub(super) fn put_quantiles(&mut self, name: &str, quantiles: Option<Quantiles>) {
+    pub(super) fn put_quantiles(&mut self, name: &str, quantiles: Option<LatencyQuantiles>) {
         let Some(quantiles) = quantiles else { return };
         for (end, value) in
             [("p50", quantiles.p50), ("p99", quantiles.p99), ("p999", quantiles.p999), ("max", quantiles.max)]
@@ -409,8 +409,8 @@ impl Run {
     }
 
     #[expect(clippy::cast_precision_loss, reason = "counts of a run are far below 2^52")]
-    pub(super) fn put_counters(&mut self, counters: &[Counters]) {
-        let sum = |of: fn(&Counters) -> u64| counters.iter().map(of).sum::<u64>() as f64;
+    pub(super) fn put_counters(&mut self, counters: &[TransportCounters]) {
+        let sum = |of: fn(&TransportCounters) -> u64| counters.iter().map(of).sum::<u64>() as f64;
         self.put("dropped", sum(|counters| counters.dropped));
         self.put("refused", sum(|counters| counters.refused));
         self.put("rnr", sum(|counters| counters.rnr));
@@ -441,29 +441,29 @@ mod tests {
     #[test]
     fn a_stored_report_of_1_4_opens_whole_and_can_be_compared_with() {
         let text = include_str!("../../tests/data/report-1.4.json");
-        let mut report: Report = serde_json::from_str(text).unwrap();
+        let mut report: FabricReport = serde_json::from_str(text).unwrap();
         let old: Value = serde_json::from_str(text).unwrap();
         assert!(is_in(&old, &serde_json::to_value(&report).unwrap()));
         // The same runs, as this version writes them.
         let before = report.clone();
         report.fabric = VERSION.to_owned();
-        report.label();
+        report.mark_emulated();
         let compared = crate::bench::compare(&before, &report).unwrap();
-        assert!(!compared.is_empty() && compared.iter().all(|one| !one.ratio.is_sure()));
+        assert!(!compared.is_empty() && compared.iter().all(|one| !one.ratio.is_significant()));
     }
 
     #[test]
     fn each_result_says_whether_it_is_emulated() {
         let text = include_str!("../../tests/data/report-1.4.json");
-        let mut report: Report = serde_json::from_str(text).unwrap();
-        let told = |report: &mut Report| {
-            report.label();
+        let mut report: FabricReport = serde_json::from_str(text).unwrap();
+        let told = |report: &mut FabricReport| {
+            report.mark_emulated();
             let json = serde_json::to_value(report).unwrap();
             [0, 1].map(|place: usize| json["transports"][place]["emulated"].clone())
         };
         // The second transport had no device, and so no result.
         assert_eq!(told(&mut report), [Value::Bool(true), Value::Null]);
-        let interface = crate::measure::Interface {
+        let interface = crate::measure::NetworkInterface {
             name: String::from("eth0"),
             kind: 1,
             mtu: 9000,

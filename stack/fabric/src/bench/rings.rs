@@ -3,23 +3,23 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use super::report::{Load, Run, Settings};
-use super::session::Team;
-use super::{Plan, cpgbench};
-use crate::load::{Flaws, Offer, RingEvent, RingLoad, RingResult, Standing};
-use crate::measure::Latency;
-use crate::node_group::Crew;
-use crate::order::{Answer, Order};
-use crate::ring::Config;
+use super::report::{BenchSettings, LoadKind, RunFigures};
+use super::session::BenchSession;
+use super::{BenchPlan, cpgbench};
+use crate::load::{DefectCounts, OfferedLoad, RingEvent, RingLoad, RingNodeStatus, RingResult};
+use crate::measure::LatencyHistogram;
+use crate::node_group::NodeGroup;
+use crate::order::{NodeAnswer, NodeOrder};
+use crate::ring::RingConfig;
 use crate::transport::{Error, NodeId};
 
 /// How long the nodes may take to find each other, besides the measured time.
-const FINDING: Duration = Duration::from_secs(30);
+const DISCOVERY_LIMIT: Duration = Duration::from_secs(30);
 /// The seconds after the ring has formed that are not measured.
 pub(super) const WARM_UP: f64 = 0.2;
 
 /// Does all runs. The transports take turns.
-pub(super) fn measure(team: &mut Team<'_, '_>) -> Result<(), Error> {
+pub(super) fn measure(team: &mut BenchSession<'_, '_>) -> Result<(), Error> {
     let plan = team.plan;
     for _ in 0..plan.settings.repeat {
         for (kind, waiting) in plan.transports() {
@@ -27,22 +27,23 @@ pub(super) fn measure(team: &mut Team<'_, '_>) -> Result<(), Error> {
                 // A recorded load is played to its end, with some time for the messages that are then in
                 // flight.
                 let seconds = offer.span().map_or(plan.settings.seconds, |span| span + plan.settings.seconds);
-                let ring = Ring { token: plan.settings.token(), seconds, bytes, offer };
+                let ring = RingRun { token: plan.settings.token(), seconds, bytes, offer };
                 let doing = format!("ring, {bytes} bytes, {}", offer.name());
                 let results = team.attempt(kind, waiting, &doing, |team| {
                     team.link(kind, waiting, plan.settings.packet)?;
-                    turn(&mut team.crew, &plan.settings, &ring, FINDING)?.map_err(Unmade::into)
+                    run_ring(&mut team.crew, &plan.settings, &ring, DISCOVERY_LIMIT)?
+                        .map_err(RingNotFormed::into)
                 })?;
                 let Some(results) = results else { continue };
-                let run = run(&results, offer);
-                team.report.tested(kind, waiting).add(Load::Ring, bytes, Some(offer.name()), run);
+                let run = run_figures(&results, offer);
+                team.report.results_mut(kind, waiting).add(LoadKind::Ring, bytes, Some(offer.name()), run);
             }
             if let Some(program) = plan.cpgbench.as_deref().filter(|_| kind.is_corosync()) {
                 let runs = team.attempt(kind, waiting, "cpgbench", |team| {
                     cpgbench::measure(plan, &mut team.crew, kind, program)
                 })?;
                 for (bytes, run) in runs.into_iter().flatten() {
-                    team.report.tested(kind, waiting).add(Load::Cpgbench, bytes, None, run);
+                    team.report.results_mut(kind, waiting).add(LoadKind::Cpgbench, bytes, None, run);
                 }
             }
         }
@@ -51,12 +52,12 @@ pub(super) fn measure(team: &mut Team<'_, '_>) -> Result<(), Error> {
 }
 
 /// Returns each size with each load. An idle ring and a recorded load have no sizes.
-pub(super) fn sizes_and_offers(plan: &Plan) -> Vec<(usize, &Offer)> {
+pub(super) fn sizes_and_offers(plan: &BenchPlan) -> Vec<(usize, &OfferedLoad)> {
     let mut all = Vec::new();
     for offer in &plan.offers {
         match offer {
-            Offer::Nothing | Offer::Schedule(_) => all.push((0, offer)),
-            Offer::Rate(_) | Offer::Flood | Offer::FloodOne => {
+            OfferedLoad::Nothing | OfferedLoad::Schedule(_) => all.push((0, offer)),
+            OfferedLoad::Rate(_) | OfferedLoad::Flood | OfferedLoad::FloodOne => {
                 all.extend(plan.settings.sizes.iter().map(|bytes| (*bytes, offer)));
             }
         }
@@ -65,23 +66,23 @@ pub(super) fn sizes_and_offers(plan: &Plan) -> Vec<(usize, &Offer)> {
 }
 
 /// The parameters of one run of a ring.
-pub(super) struct Ring<'a> {
+pub(super) struct RingRun<'a> {
     pub(super) token: Duration,
     pub(super) seconds: f64,
     pub(super) bytes: usize,
-    pub(super) offer: &'a Offer,
+    pub(super) offer: &'a OfferedLoad,
 }
 
 /// The error for a ring that did not form in time, with the final status of each node.
 #[derive(Debug)]
-pub(super) struct Unmade {
+pub(super) struct RingNotFormed {
     after: Duration,
-    nodes: Vec<Option<Standing>>,
+    nodes: Vec<Option<RingNodeStatus>>,
 }
 
-impl From<Unmade> for Error {
-    fn from(Unmade { after, nodes }: Unmade) -> Self {
-        let node = |(node, standing): (usize, &Option<Standing>)| {
+impl From<RingNotFormed> for Error {
+    fn from(RingNotFormed { after, nodes }: RingNotFormed) -> Self {
+        let node = |(node, standing): (usize, &Option<RingNodeStatus>)| {
             let standing = standing.as_ref().map_or_else(|| "does not tell".to_owned(), ToString::to_string);
             format!("; node {node} {standing}")
         };
@@ -92,12 +93,12 @@ impl From<Unmade> for Error {
 
 /// Runs the ring on all nodes until each has measured, and then stops them. The inner error means that they
 /// did not find each other within `finding`.
-pub(super) fn turn(
-    crew: &mut Crew,
-    settings: &Settings,
-    ring: &Ring<'_>,
+pub(super) fn run_ring(
+    crew: &mut NodeGroup,
+    settings: &BenchSettings,
+    ring: &RingRun<'_>,
     finding: Duration,
-) -> Result<Result<Vec<RingResult>, Unmade>, Error> {
+) -> Result<Result<Vec<RingResult>, RingNotFormed>, Error> {
     let nodes = crew.count();
     for own in 0..nodes {
         start(crew, settings, ring, own)?;
@@ -106,7 +107,7 @@ pub(super) fn turn(
     let until = Instant::now() + finding + Duration::from_secs_f64(ring.seconds + WARM_UP);
     while results.iter().any(Option::is_none) {
         match crew.next(until.saturating_duration_since(Instant::now()))? {
-            Some((node, Answer::Ring(RingEvent::Measured(result)))) => {
+            Some((node, NodeAnswer::Ring(RingEvent::Measured(result)))) => {
                 if let Some(slot) = results.get_mut(node) {
                     *slot = Some(*result);
                 }
@@ -116,15 +117,20 @@ pub(super) fn turn(
         }
     }
     let nodes = stop(crew)?;
-    Ok(results.into_iter().collect::<Option<_>>().ok_or(Unmade { after: finding, nodes }))
+    Ok(results.into_iter().collect::<Option<_>>().ok_or(RingNotFormed { after: finding, nodes }))
 }
 
 /// Starts the ring on one node.
-pub(super) fn start(crew: &mut Crew, settings: &Settings, ring: &Ring<'_>, own: NodeId) -> Result<(), Error> {
+pub(super) fn start(
+    crew: &mut NodeGroup,
+    settings: &BenchSettings,
+    ring: &RingRun<'_>,
+    own: NodeId,
+) -> Result<(), Error> {
     let load = RingLoad {
         own,
         nodes: crew.count(),
-        config: Config::new(ring.token, settings.packet),
+        config: RingConfig::new(ring.token, settings.packet),
         offer: ring.offer.clone(),
         bytes: ring.bytes,
         warm_up: WARM_UP,
@@ -132,7 +138,7 @@ pub(super) fn start(crew: &mut Crew, settings: &Settings, ring: &Ring<'_>, own: 
         clock: crew.clock(own),
         epoch: epoch(),
     };
-    crew.order(own, &Order::Ring(Box::new(load)))
+    crew.order(own, &NodeOrder::Ring(Box::new(load)))
 }
 
 /// Returns the wall clock in microseconds, which is higher than the number of any earlier ring.
@@ -142,14 +148,14 @@ fn epoch() -> u64 {
 }
 
 /// Stops all nodes, and returns the status of each.
-pub(super) fn stop(crew: &mut Crew) -> Result<Vec<Option<Standing>>, Error> {
+pub(super) fn stop(crew: &mut NodeGroup) -> Result<Vec<Option<RingNodeStatus>>, Error> {
     let nodes = crew.count();
-    (0..nodes).try_for_each(|node| crew.order(node, &Order::Stop))?;
+    (0..nodes).try_for_each(|node| crew.order(node, &NodeOrder::Stop))?;
     let mut standings = vec![None; nodes];
     let mut turning: BTreeSet<NodeId> = (0..nodes).collect();
     while !turning.is_empty() {
-        match crew.next(FINDING)? {
-            Some((node, Answer::Stopped(standing))) => {
+        match crew.next(DISCOVERY_LIMIT)? {
+            Some((node, NodeAnswer::Stopped(standing))) => {
                 turning.remove(&node);
                 if let Some(slot) = standings.get_mut(node) {
                     *slot = standing.map(|standing| *standing);
@@ -163,15 +169,15 @@ pub(super) fn stop(crew: &mut Crew) -> Result<Vec<Option<Standing>>, Error> {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "counts of a run are far below 2^52")]
-fn run(results: &[RingResult], offer: &Offer) -> Run {
-    let together = |of: fn(&RingResult) -> &Latency| {
-        let mut all = Latency::default();
+fn run_figures(results: &[RingResult], offer: &OfferedLoad) -> RunFigures {
+    let together = |of: fn(&RingResult) -> &LatencyHistogram| {
+        let mut all = LatencyHistogram::default();
         results.iter().for_each(|result| all.add(of(result)));
         all.quantiles()
     };
     let sum = |of: &dyn Fn(&RingResult) -> f64| results.iter().map(of).sum::<f64>();
     let count = results.len() as f64;
-    let mut run = Run::default();
+    let mut run = RunFigures::default();
     let rotation = together(|result| &result.rotation);
     let holding = together(|result| &result.holding);
     // In a rotation each node holds the token once. The rest of the time belongs to the wire, the kernels and
@@ -195,8 +201,8 @@ fn run(results: &[RingResult], offer: &Offer) -> Run {
     let delivered = sum(&|result| result.messages as f64);
     // If only the first node listens, only it is counted. A node that listens and receives nothing counts
     // like any other.
-    let flaws: Vec<Flaws> = results.iter().filter_map(|result| result.flaws).collect();
-    let hear = if *offer == Offer::FloodOne && !flaws.is_empty() { 1.0 } else { count };
+    let flaws: Vec<DefectCounts> = results.iter().filter_map(|result| result.flaws).collect();
+    let hear = if *offer == OfferedLoad::FloodOne && !flaws.is_empty() { 1.0 } else { count };
     run.put("received", delivered / hear);
     run.put("bytes_per_write", sum(&|result| result.bytes as f64) / delivered);
     run.put("runtime_s", sum(&|result| result.seconds) / count);
@@ -211,7 +217,7 @@ fn run(results: &[RingResult], offer: &Offer) -> Run {
         run.put("token_retransmits", sum(&|result| result.tally.token_retransmits as f64));
         run.put_counters(&results.iter().map(|result| result.counters).collect::<Vec<_>>());
     } else {
-        let sum = |of: fn(&Flaws) -> u64| flaws.iter().map(of).sum::<u64>() as f64;
+        let sum = |of: fn(&DefectCounts) -> u64| flaws.iter().map(of).sum::<u64>() as f64;
         run.put("sequence_errors", sum(|flaws| flaws.sequence));
         run.put("length_errors", sum(|flaws| flaws.length));
         run.put("crc_errors", sum(|flaws| flaws.crc));
@@ -221,7 +227,7 @@ fn run(results: &[RingResult], offer: &Offer) -> Run {
     run
 }
 
-impl Settings {
+impl BenchSettings {
     fn token(&self) -> Duration {
         Duration::from_secs_f64(self.token_ms / 1e3)
     }
@@ -239,7 +245,8 @@ mod tests {
             seconds,
             ..RingResult::default()
         };
-        let figures = run(&[node(150, 0.5), node(300, 1.0), node(600, 2.0)], &Offer::Rate(100.0)).figures;
+        let figures =
+            run_figures(&[node(150, 0.5), node(300, 1.0), node(600, 2.0)], &OfferedLoad::Rate(100.0)).figures;
         assert_eq!(
             [figures["messages_per_s"], figures["received"], figures["bytes_per_write"]],
             [300.0, 350.0, 64.0]

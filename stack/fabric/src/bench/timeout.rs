@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use super::report::SafeTimeout;
-use super::rings::{self, Ring};
-use super::session::Team;
-use crate::load::{Offer, RingResult};
-use crate::transport::{Error, Kind, Waiting};
+use super::rings::{self, RingRun};
+use super::session::BenchSession;
+use crate::load::{OfferedLoad, RingResult};
+use crate::transport::{Error, TransportKind, WaitMode};
 
 /// A timeout that no gap between tokens reaches.
-const NONE: Duration = Duration::from_secs(10);
+const UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The factor above the longest gap at which the search begins.
 const MARGIN: f64 = 1.25;
 /// The factor by which a timeout is raised when it does not hold.
@@ -17,7 +17,7 @@ pub(super) const STEP: f64 = 1.5;
 
 /// The numbers of runs that decide how thorough a search is.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Effort {
+pub(super) struct SearchEffort {
     /// The number of runs that measure the longest gap between tokens.
     looks: usize,
     /// The number of runs in which a timeout has to hold.
@@ -30,11 +30,13 @@ pub(super) struct Effort {
 }
 
 /// The effort for the first result.
-pub(super) const FIRST: Effort = Effort { looks: 1, runs: 3, again: false, finding: Duration::from_secs(5) };
+pub(super) const FIRST: SearchEffort =
+    SearchEffort { looks: 1, runs: 3, again: false, finding: Duration::from_secs(5) };
 /// The effort for the final result.
-pub(super) const FULL: Effort = Effort { looks: 3, runs: 10, again: true, finding: Duration::from_secs(15) };
+pub(super) const FULL: SearchEffort =
+    SearchEffort { looks: 3, runs: 10, again: true, finding: Duration::from_secs(15) };
 
-impl Effort {
+impl SearchEffort {
     /// Returns the usual number of runs of a search: one timeout that holds, half of it that does not, and
     /// one that is too low or too high.
     pub(super) fn trials(self) -> usize {
@@ -43,7 +45,7 @@ impl Effort {
 }
 
 /// Does a quick search for each transport, with the first way of waiting.
-pub(super) fn first(team: &mut Team<'_, '_>) -> Result<(), Error> {
+pub(super) fn first(team: &mut BenchSession<'_, '_>) -> Result<(), Error> {
     let Some(waiting) = team.plan.waitings.first().copied() else { return Ok(()) };
     for kind in &team.plan.kinds {
         find(team, *kind, waiting, FIRST)?;
@@ -52,11 +54,20 @@ pub(super) fn first(team: &mut Team<'_, '_>) -> Result<(), Error> {
 }
 
 /// Does the thorough search. The result of the quick one, some minutes earlier, widens its interval.
-pub(super) fn measure(team: &mut Team<'_, '_>, kind: Kind, waiting: Waiting) -> Result<(), Error> {
+pub(super) fn measure(
+    team: &mut BenchSession<'_, '_>,
+    kind: TransportKind,
+    waiting: WaitMode,
+) -> Result<(), Error> {
     find(team, kind, waiting, FULL)
 }
 
-fn find(team: &mut Team<'_, '_>, kind: Kind, waiting: Waiting, effort: Effort) -> Result<(), Error> {
+fn find(
+    team: &mut BenchSession<'_, '_>,
+    kind: TransportKind,
+    waiting: WaitMode,
+    effort: SearchEffort,
+) -> Result<(), Error> {
     let seconds = team.plan.settings.seconds;
     let mut found = None;
     let ended = team.attempt(kind, waiting, "the search for a token timeout", |team| {
@@ -64,7 +75,7 @@ fn find(team: &mut Team<'_, '_>, kind: Kind, waiting: Waiting, effort: Effort) -
             team.steps.begin(kind, waiting, doing);
             trial(team, kind, waiting, token, effort.finding)
         };
-        Search {
+        TimeoutSearch {
             effort,
             least: kind.least_token(),
             seconds,
@@ -74,10 +85,10 @@ fn find(team: &mut Team<'_, '_>, kind: Kind, waiting: Waiting, effort: Effort) -
         }
         .run()
     });
-    let tested = team.report.tested(kind, waiting);
+    let tested = team.report.results_mut(kind, waiting);
     // An interrupted search does not replace a complete one.
     if let Some(found) = found.filter(|found| !found.unfinished || tested.timeout.is_none()) {
-        tested.timeout = Some(found.after(tested.timeout.as_ref()));
+        tested.timeout = Some(found.with_interval(tested.timeout.as_ref()));
     }
     team.steps.end_stage(kind, waiting);
     ended.map(|_| ())
@@ -85,7 +96,7 @@ fn find(team: &mut Team<'_, '_>, kind: Kind, waiting: Waiting, effort: Effort) -
 
 /// The result of one run with some token timeout.
 #[derive(Clone, Copy, Debug)]
-struct Trial {
+struct TimeoutTrial {
     /// The longest time between two tokens.
     gap: Duration,
     /// Whether a node was declared failed.
@@ -95,47 +106,47 @@ struct Trial {
 /// Does one run under the heaviest load of the plan: a flood of messages of the middle size. Nodes that do
 /// not even find each other count as declared failed.
 fn trial(
-    team: &mut Team<'_, '_>,
-    kind: Kind,
-    waiting: Waiting,
+    team: &mut BenchSession<'_, '_>,
+    kind: TransportKind,
+    waiting: WaitMode,
     token: Duration,
     finding: Duration,
-) -> Result<Trial, Error> {
+) -> Result<TimeoutTrial, Error> {
     let settings = &team.plan.settings;
     team.link(kind, waiting, settings.packet)?;
     let mut sizes = settings.sizes.clone();
     sizes.sort_unstable();
     let bytes = sizes.get(sizes.len() / 2).copied().unwrap_or(1024);
-    let ring = Ring { token, seconds: settings.seconds, bytes, offer: &Offer::Flood };
-    let Ok(results) = rings::turn(&mut team.crew, settings, &ring, finding)? else {
-        return Ok(Trial { gap: token, failed: true });
+    let ring = RingRun { token, seconds: settings.seconds, bytes, offer: &OfferedLoad::Flood };
+    let Ok(results) = rings::run_ring(&mut team.crew, settings, &ring, finding)? else {
+        return Ok(TimeoutTrial { gap: token, failed: true });
     };
     let gap = |result: &RingResult| result.rotation.quantiles().map_or(0.0, |quantiles| quantiles.max);
     let gap = results.iter().map(gap).fold(0.0, f64::max);
-    Ok(Trial {
+    Ok(TimeoutTrial {
         gap: Duration::from_secs_f64(gap / 1e6),
         failed: results.iter().any(|result| result.changes > 0),
     })
 }
 
 /// The state of one search for the lowest safe timeout.
-struct Search<'a> {
-    effort: Effort,
+struct TimeoutSearch<'a> {
+    effort: SearchEffort,
     /// The shortest timeout that the transport accepts. The kernel's own timers are not finer than 1 ms.
     least: Duration,
     /// The duration of a run in seconds.
     seconds: f64,
-    run: &'a mut dyn FnMut(Duration, &str) -> Result<Trial, Error>,
+    run: &'a mut dyn FnMut(Duration, &str) -> Result<TimeoutTrial, Error>,
     tried: Vec<(f64, usize, usize)>,
     /// The lowest timeout that has held so far.
     found: &'a mut Option<SafeTimeout>,
 }
 
-impl Search<'_> {
+impl TimeoutSearch<'_> {
     fn run(mut self) -> Result<(), Error> {
         let mut longest = Duration::ZERO;
         for _ in 0..self.effort.looks {
-            longest = longest.max((self.run)(NONE, "how long the token stays away")?.gap);
+            longest = longest.max((self.run)(UNREACHABLE_TIMEOUT, "how long the token stays away")?.gap);
         }
         let mut timeout = longest.mul_f64(MARGIN).max(self.least);
         loop {
@@ -143,7 +154,7 @@ impl Search<'_> {
                 timeout = timeout.mul_f64(STEP);
                 continue;
             }
-            self.holds(timeout, longest, None, true);
+            self.record_result(timeout, longest, None, true);
             // A timeout is not the lowest if half of it also holds.
             let half = (timeout / 2).max(self.least);
             let half_failed =
@@ -153,7 +164,7 @@ impl Search<'_> {
                 continue;
             }
             if !self.effort.again || self.failures(timeout, 1)? == 0 {
-                self.holds(timeout, longest, half_failed, false);
+                self.record_result(timeout, longest, half_failed, false);
                 return Ok(());
             }
             timeout = timeout.mul_f64(STEP);
@@ -174,7 +185,13 @@ impl Search<'_> {
         Ok(failed)
     }
 
-    fn holds(&mut self, timeout: Duration, longest: Duration, half_failed: Option<usize>, unfinished: bool) {
+    fn record_result(
+        &mut self,
+        timeout: Duration,
+        longest: Duration,
+        half_failed: Option<usize>,
+        unfinished: bool,
+    ) {
         *self.found = Some(SafeTimeout {
             milliseconds: timeout.as_secs_f64() * 1e3,
             interval_ms: None,
@@ -197,7 +214,7 @@ mod tests {
 
     /// Searches on a simulated ring whose gaps between tokens repeat these times. It is interrupted after
     /// `runs` runs.
-    fn search(effort: Effort, gaps_ms: &[u64], runs: usize) -> Option<SafeTimeout> {
+    fn search(effort: SearchEffort, gaps_ms: &[u64], runs: usize) -> Option<SafeTimeout> {
         let mut found = None;
         let mut count = 0;
         let mut run = |token, _: &str| {
@@ -206,9 +223,9 @@ mod tests {
             }
             let gap = Duration::from_millis(gaps_ms[count % gaps_ms.len()]);
             count += 1;
-            Ok(Trial { gap, failed: gap >= token })
+            Ok(TimeoutTrial { gap, failed: gap >= token })
         };
-        let search = Search {
+        let search = TimeoutSearch {
             effort,
             least: LEAST,
             seconds: 1.0,
@@ -224,7 +241,7 @@ mod tests {
     #[test]
     fn the_lowest_that_holds_is_found_with_an_interval() {
         for effort in [FIRST, FULL] {
-            let found = search(effort, &[40, 30, 35], usize::MAX).unwrap().after(None);
+            let found = search(effort, &[40, 30, 35], usize::MAX).unwrap().with_interval(None);
             assert!((found.milliseconds - 50.0).abs() < 1e-9, "{found:?}");
             let (low, high) = found.interval();
             assert!(low <= 25.0 && high >= 50.0 && high / low < 5.0, "{found:?}");
@@ -253,8 +270,8 @@ mod tests {
 
     #[test]
     fn a_second_search_widens_the_interval() {
-        let first = search(FIRST, &[20], usize::MAX).unwrap().after(None);
-        let second = search(FULL, &[40], usize::MAX).unwrap().after(Some(&first));
+        let first = search(FIRST, &[20], usize::MAX).unwrap().with_interval(None);
+        let second = search(FULL, &[40], usize::MAX).unwrap().with_interval(Some(&first));
         assert!((second.milliseconds - 50.0).abs() < 1e-9);
         assert!(first.interval().0 < 12.5);
         assert_eq!(second.interval(), (12.5, 50.0));

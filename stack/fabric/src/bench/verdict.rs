@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use super::report::{SafeTimeout, Tested};
-use crate::ring::Timeouts;
-use crate::transport::Kind;
+use super::report::{SafeTimeout, TransportResults};
+use crate::ring::RingTimeouts;
+use crate::transport::TransportKind;
 
 /// A measured value with its interval.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Estimate {
+pub struct IntervalEstimate {
     /// The value.
     pub value: f64,
     /// The lower bound.
@@ -20,39 +20,39 @@ pub struct Estimate {
 
 /// The difference between two estimates.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Difference {
+pub enum EstimateDifference {
     /// The first is less by this amount.
-    Less(Estimate),
+    Less(IntervalEstimate),
     /// The first is greater by this amount.
-    More(Estimate),
+    More(IntervalEstimate),
     /// Their intervals overlap.
     Noise,
 }
 
 /// The summary of one transport: its safe token timeout, and the time that it needs to exclude a failed node.
 #[derive(Clone, Copy, Debug)]
-pub struct Headline<'a> {
+pub struct TransportSummary<'a> {
     /// The results of the transport, with its best way of waiting.
-    pub tested: &'a Tested,
+    pub tested: &'a TransportResults,
     /// The lowest token timeout that was safe, in milliseconds.
-    pub timeout_ms: Estimate,
+    pub timeout_ms: IntervalEstimate,
     /// The longest time until a failed node is out of the ring with that timeout, in milliseconds.
-    pub out_after_ms: Estimate,
+    pub out_after_ms: IntervalEstimate,
 }
 
-impl Estimate {
+impl IntervalEstimate {
     /// Returns how it differs from another estimate.
     #[must_use]
-    pub fn beside(self, other: Self) -> Difference {
+    pub fn compare_with(self, other: Self) -> EstimateDifference {
         let by = |more: Self, less: Self| Self {
             value: more.value - less.value,
             low: more.low - less.high,
             high: more.high - less.low,
         };
         match () {
-            () if self.high < other.low => Difference::Less(by(other, self)),
-            () if self.low > other.high => Difference::More(by(self, other)),
-            () => Difference::Noise,
+            () if self.high < other.low => EstimateDifference::Less(by(other, self)),
+            () if self.low > other.high => EstimateDifference::More(by(self, other)),
+            () => EstimateDifference::Noise,
         }
     }
 
@@ -62,24 +62,24 @@ impl Estimate {
 }
 
 impl SafeTimeout {
-    fn estimate(&self) -> Estimate {
+    fn estimate(&self) -> IntervalEstimate {
         let (low, high) = self.interval();
-        Estimate { value: self.milliseconds, low, high }
+        IntervalEstimate { value: self.milliseconds, low, high }
     }
 }
 
 /// Returns a summary for each transport that has a safe timeout, in their order. It uses the first way of
 /// waiting that was measured, unless another is better by more than the noise.
 #[must_use]
-pub fn headlines<'a>(measured: &[&'a Tested]) -> Vec<Headline<'a>> {
-    let mut all: Vec<Headline<'a>> = Vec::new();
+pub fn summarize<'a>(measured: &[&'a TransportResults]) -> Vec<TransportSummary<'a>> {
+    let mut all: Vec<TransportSummary<'a>> = Vec::new();
     for tested in measured {
         let Some(timeout) = &tested.timeout else { continue };
         let timeout_ms = timeout.estimate();
-        let headline = Headline { tested, timeout_ms, out_after_ms: timeout_ms.map(out_after) };
+        let headline = TransportSummary { tested, timeout_ms, out_after_ms: timeout_ms.map(out_after) };
         match all.iter_mut().find(|other| other.tested.kind == tested.kind) {
             Some(other) => {
-                if matches!(timeout_ms.beside(other.timeout_ms), Difference::Less(_)) {
+                if matches!(timeout_ms.compare_with(other.timeout_ms), EstimateDifference::Less(_)) {
                     *other = headline;
                 }
             }
@@ -90,28 +90,29 @@ pub fn headlines<'a>(measured: &[&'a Tested]) -> Vec<Headline<'a>> {
 }
 
 /// The transports that the others are compared with: plain IP, as clusters use it.
-pub(super) const PLAIN_IP: [Kind; 3] = [Kind::Udp, Kind::Multicast, Kind::Tcp];
+pub(super) const PLAIN_IP: [TransportKind; 3] =
+    [TransportKind::Udp, TransportKind::Multicast, TransportKind::Tcp];
 
-impl<'a> Headline<'a> {
+impl<'a> TransportSummary<'a> {
     /// Finds the summary of plain IP among these.
     #[must_use]
-    pub fn of_plain_ip(all: &[Self]) -> Option<Self> {
+    pub fn find_plain_ip(all: &[Self]) -> Option<Self> {
         PLAIN_IP.iter().find_map(|kind| all.iter().find(|headline| headline.tested.kind == *kind)).copied()
     }
 }
 
 /// Returns the token timeout plus the time for a consensus.
 fn out_after(timeout_ms: f64) -> f64 {
-    let timeouts = Timeouts::of_token(Duration::from_secs_f64(timeout_ms.max(0.0) / 1e3));
+    let timeouts = RingTimeouts::from_token_timeout(Duration::from_secs_f64(timeout_ms.max(0.0) / 1e3));
     (timeouts.token + timeouts.consensus).as_secs_f64() * 1e3
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::transport::Waiting;
+    use crate::transport::WaitMode;
 
-    fn tested(kind: Kind, waiting: Waiting, low: f64, high: f64) -> Tested {
+    fn tested(kind: TransportKind, waiting: WaitMode, low: f64, high: f64) -> TransportResults {
         let timeout = SafeTimeout {
             milliseconds: high,
             interval_ms: Some((low, high)),
@@ -123,26 +124,28 @@ mod tests {
             longest_gap_ms: low,
             tried: Vec::new(),
         };
-        Tested { timeout: Some(timeout), ..Tested::new(kind, waiting) }
+        TransportResults { timeout: Some(timeout), ..TransportResults::new(kind, waiting) }
     }
 
     #[test]
     fn only_what_lies_apart_is_a_difference() {
         let all = [
-            tested(Kind::Udp, Waiting::Events, 74.0, 148.0),
-            tested(Kind::Udp, Waiting::Polled, 46.0, 92.0),
-            tested(Kind::Rc, Waiting::Events, 20.0, 40.0),
-            tested(Kind::Rc, Waiting::Polled, 5.0, 10.0),
+            tested(TransportKind::Udp, WaitMode::Events, 74.0, 148.0),
+            tested(TransportKind::Udp, WaitMode::Polled, 46.0, 92.0),
+            tested(TransportKind::Rc, WaitMode::Events, 20.0, 40.0),
+            tested(TransportKind::Rc, WaitMode::Polled, 5.0, 10.0),
         ];
-        let headlines = headlines(&all.iter().collect::<Vec<_>>());
+        let headlines = summarize(&all.iter().collect::<Vec<_>>());
         let [udp, rc] = &headlines[..] else { panic!("{headlines:?}") };
         // The same command gave 148 ms and then 92 ms, which is noise.
-        assert_eq!((udp.tested.waiting, rc.tested.waiting), (Waiting::Events, Waiting::Polled));
-        assert_eq!(Headline::of_plain_ip(&headlines).unwrap().tested.kind, Kind::Udp);
+        assert_eq!((udp.tested.waiting, rc.tested.waiting), (WaitMode::Events, WaitMode::Polled));
+        assert_eq!(TransportSummary::find_plain_ip(&headlines).unwrap().tested.kind, TransportKind::Udp);
         assert!((rc.out_after_ms.value - 22.0).abs() < 1e-6, "{rc:?}");
-        let Difference::Less(by) = rc.out_after_ms.beside(udp.out_after_ms) else { panic!("{headlines:?}") };
+        let EstimateDifference::Less(by) = rc.out_after_ms.compare_with(udp.out_after_ms) else {
+            panic!("{headlines:?}")
+        };
         assert!((by.low - 2.2 * 64.0).abs() < 1e-6 && (by.high - 2.2 * 143.0).abs() < 1e-6, "{by:?}");
-        assert!(matches!(udp.timeout_ms.beside(rc.timeout_ms), Difference::More(_)));
-        assert_eq!(udp.timeout_ms.beside(udp.timeout_ms), Difference::Noise);
+        assert!(matches!(udp.timeout_ms.compare_with(rc.timeout_ms), EstimateDifference::More(_)));
+        assert_eq!(udp.timeout_ms.compare_with(udp.timeout_ms), EstimateDifference::Noise);
     }
 }

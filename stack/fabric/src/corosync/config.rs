@@ -10,7 +10,7 @@ use super::{milliseconds, nodeid};
 
 /// The transport of corosync's totem packets.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Wire {
+pub(super) enum TotemTransport {
     /// Kronosnet.
     Knet,
     /// UDP, a datagram to each node.
@@ -19,19 +19,19 @@ pub(super) enum Wire {
 
 /// A configuration of corosync, which is the same on all nodes.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Config<'a> {
-    pub(super) wire: Wire,
+pub(super) struct CorosyncConfig<'a> {
+    pub(super) wire: TotemTransport,
     /// The token timeout.
     pub(super) token: Duration,
     /// The nodes' addresses.
     pub(super) addresses: &'a [IpAddr],
 }
 
-impl Config<'_> {
+impl CorosyncConfig<'_> {
     /// # Errors
     /// corosync would refuse it. The error says what corosync accepts.
     pub(super) fn check(&self) -> Result<(), Error> {
-        let least = crate::transport::Kind::CorosyncKnet.least_token();
+        let least = crate::transport::TransportKind::CorosyncKnet.least_token();
         if self.token < least {
             return Err(Error::Unfit(format!(
                 "corosync takes token timeouts of {} ms and more, and not {:.1} ms: see --token and --detection-token",
@@ -46,13 +46,15 @@ impl Config<'_> {
     }
 }
 
-impl fmt::Display for Config<'_> {
+impl fmt::Display for CorosyncConfig<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "totem {{\n    version: 2\n    cluster_name: fencelab")?;
         match self.wire {
             // Our own ring encrypts nothing either.
-            Wire::Knet => writeln!(f, "    transport: knet\n    crypto_cipher: none\n    crypto_hash: none")?,
-            Wire::Udpu => writeln!(f, "    transport: udpu")?,
+            TotemTransport::Knet => {
+                writeln!(f, "    transport: knet\n    crypto_cipher: none\n    crypto_hash: none")?
+            }
+            TotemTransport::Udpu => writeln!(f, "    transport: udpu")?,
         }
         // With a coefficient, the timeout would grow with each node.
         writeln!(f, "    token: {}\n    token_coefficient: 0\n}}", milliseconds(self.token))?;
@@ -77,8 +79,8 @@ impl fmt::Display for Config<'_> {
 mod tests {
     use proptest::prelude::*;
 
-    use super::{Config, Wire};
-    use crate::Namespaces;
+    use super::{CorosyncConfig, TotemTransport};
+    use crate::NodeNamespaces;
     use std::time::Duration;
 
     /// Returns `section.key` and the value of each line.
@@ -102,9 +104,9 @@ mod tests {
     proptest! {
         #[test]
         fn every_node_and_the_token_stand_in_it(nodes in 2_usize..=64, token in 127_u64..600_000, is_knet: bool) {
-            let addresses: Vec<_> = (0..nodes).map(Namespaces::address).collect();
-            let wire = if is_knet { Wire::Knet } else { Wire::Udpu };
-            let config = Config { wire, token: Duration::from_millis(token), addresses: &addresses };
+            let addresses: Vec<_> = (0..nodes).map(NodeNamespaces::address).collect();
+            let wire = if is_knet { TotemTransport::Knet } else { TotemTransport::Udpu };
+            let config = CorosyncConfig { wire, token: Duration::from_millis(token), addresses: &addresses };
             config.check().unwrap();
             let lines = read(&config.to_string());
             let of = |key: &str| -> Vec<String> {
@@ -122,9 +124,9 @@ mod tests {
 
     #[test]
     fn what_corosync_would_not_take_is_refused() {
-        let addresses = [Namespaces::address(0), Namespaces::address(1)];
-        let of = |milliseconds, addresses| Config {
-            wire: Wire::Udpu,
+        let addresses = [NodeNamespaces::address(0), NodeNamespaces::address(1)];
+        let of = |milliseconds, addresses| CorosyncConfig {
+            wire: TotemTransport::Udpu,
             token: Duration::from_millis(milliseconds),
             addresses,
         };

@@ -6,11 +6,11 @@ use std::process::{Child, Command, Stdio};
 
 use rust_corosync::cmap::{self, Data, Map};
 
-use crate::measure::Usage;
-use crate::ring::Tally;
+use crate::measure::ResourceUsage;
+use crate::ring::RingStatistics;
 use crate::transport::Error;
 
-use super::config::Config;
+use super::config::CorosyncConfig;
 
 /// The only place where corosync looks for its configuration.
 const CONFIG: &str = "/etc/corosync/corosync.conf";
@@ -19,7 +19,7 @@ const LOG: &str = "/run/fencelab-corosync.log";
 /// The folder in which corosync shares memory with its clients.
 const SHARED: &str = "/dev/shm";
 /// The number of log lines that an error quotes.
-const TOLD: usize = 3;
+const QUOTED_LOG_LINES: usize = 3;
 
 /// Returns the path of the corosync program.
 ///
@@ -37,19 +37,19 @@ pub(super) fn program() -> Result<PathBuf, Error> {
 }
 
 /// A running corosync process, which is killed when this is dropped.
-pub(super) struct Daemon {
+pub(super) struct CorosyncDaemon {
     child: Child,
     stats: Option<cmap::Handle>,
 }
 
-impl Daemon {
+impl CorosyncDaemon {
     /// Starts corosync. It may not be ready yet when this returns.
     ///
     /// # Errors
     /// The configuration is invalid, or the system refuses.
-    pub(super) fn start(config: &Config<'_>) -> Result<Self, Error> {
+    pub(super) fn start(config: &CorosyncConfig<'_>) -> Result<Self, Error> {
         config.check()?;
-        forget_others()?;
+        remove_stale_memory()?;
         fs::write(CONFIG, config.to_string()).map_err(Error::system(CONFIG))?;
         let log = fs::File::create(LOG).map_err(Error::system(LOG))?;
         let program = program()?;
@@ -69,14 +69,14 @@ impl Daemon {
         let Some(status) = self.child.try_wait().map_err(Error::system("corosync"))? else { return Ok(()) };
         let log = fs::read_to_string(LOG).unwrap_or_default();
         let lines: Vec<&str> = log.lines().filter(|line| !line.trim().is_empty()).collect();
-        let last = lines.get(lines.len().saturating_sub(TOLD)..).unwrap_or_default().join("; ");
+        let last = lines.get(lines.len().saturating_sub(QUOTED_LOG_LINES)..).unwrap_or_default().join("; ");
         Err(Error::Unfit(format!("corosync has ended, {status}: {last}")))
     }
 
     /// Returns the processor time that its threads have used so far.
-    pub(super) fn usage(&self) -> Usage {
+    pub(super) fn usage(&self) -> ResourceUsage {
         let process = Path::new("/proc").join(self.child.id().to_string());
-        let mut usage = Usage::default();
+        let mut usage = ResourceUsage::default();
         let mut nanoseconds = 0_u64;
         // A thread may end while it is read. It has then used too little to matter.
         for thread in fs::read_dir(process.join("task")).into_iter().flatten().flatten() {
@@ -94,14 +94,14 @@ impl Daemon {
         }
         let share = kernel_share(&fs::read_to_string(process.join("stat")).unwrap_or_default());
         let used = crate::load::seconds(nanoseconds);
-        Usage { user: used * (1.0 - share), system: used * share, ..usage }
+        ResourceUsage { user: used * (1.0 - share), system: used * share, ..usage }
     }
 
     /// Returns the statistics of its ring (cmap_keys(7), stats.srp).
     ///
     /// # Errors
     /// corosync does not answer.
-    pub(super) fn tally(&mut self) -> Result<Tally, Error> {
+    pub(super) fn tally(&mut self) -> Result<RingStatistics, Error> {
         let failed = |error| Error::Unfit(format!("corosync's statistics (cmap): {error}"));
         let handle = match &self.stats {
             Some(handle) => handle,
@@ -114,7 +114,7 @@ impl Daemon {
         };
         let losses =
             ["operational_token_lost", "gather_token_lost", "commit_token_lost", "recovery_token_lost"];
-        Ok(Tally {
+        Ok(RingStatistics {
             tokens: of("orf_token_rx")?,
             // corosync does not count these.
             token_retransmits: 0,
@@ -129,7 +129,7 @@ impl Daemon {
     }
 }
 
-impl Drop for Daemon {
+impl Drop for CorosyncDaemon {
     fn drop(&mut self) {
         // The client must end before its server.
         self.stats = None;
@@ -149,7 +149,7 @@ fn kernel_share(stat: &str) -> f64 {
 }
 
 /// Removes the shared memory that a killed corosync has left behind, which nothing else would free.
-fn forget_others() -> Result<(), Error> {
+fn remove_stale_memory() -> Result<(), Error> {
     for entry in fs::read_dir(SHARED).map_err(Error::system(SHARED))?.flatten() {
         if entry.file_name().to_string_lossy().starts_with("qb-") {
             let path = entry.path();

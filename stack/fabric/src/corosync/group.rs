@@ -12,7 +12,7 @@ use rustix::process::{PidfdFlags, PidfdGetfdFlags, getpid, pidfd_getfd, pidfd_op
 use crate::measure;
 use crate::transport::Error;
 
-use super::message::{self, Flaw, Header};
+use super::message::{self, LoadHeader, MessageDefect};
 
 /// The name of the load's group.
 const NAME: &str = "fencelab";
@@ -21,13 +21,13 @@ const AT_ONCE: usize = 64;
 
 /// An event of the group: a message, or a change of its members.
 #[derive(Debug)]
-pub(super) enum Heard {
+pub(super) enum GroupEvent {
     Message {
         /// corosync's id of the sender.
         from: u32,
         at: u64,
         bytes: usize,
-        header: Result<Header, Flaw>,
+        header: Result<LoadHeader, MessageDefect>,
     },
     Members {
         at: u64,
@@ -40,28 +40,28 @@ pub(super) enum Heard {
 
 thread_local! {
     // The library's callbacks take no context. They run in the thread that dispatches.
-    static HEARD: RefCell<Vec<Heard>> = const { RefCell::new(Vec::new()) };
+    static HEARD: RefCell<Vec<GroupEvent>> = const { RefCell::new(Vec::new()) };
 }
 
 fn deliver(_: &Handle, _: String, from: NodeId, _: u32, message: &[u8], _: usize) {
     let header = message::read(message);
-    let heard = Heard::Message { from: from.into(), at: measure::now(), bytes: message.len(), header };
+    let heard = GroupEvent::Message { from: from.into(), at: measure::now(), bytes: message.len(), header };
     HEARD.with_borrow_mut(|all| all.push(heard));
 }
 
 fn change(_: &Handle, _: &str, members: Vec<Address>, left: Vec<Address>, joined: Vec<Address>) {
     let members = members.iter().map(|address| address.nodeid.into()).collect();
     let is_leave = joined.is_empty() && left.iter().all(|address| matches!(address.reason, Reason::Leave));
-    HEARD.with_borrow_mut(|all| all.push(Heard::Members { at: measure::now(), members, is_leave }));
+    HEARD.with_borrow_mut(|all| all.push(GroupEvent::Members { at: measure::now(), members, is_leave }));
 }
 
 /// This node's membership in the group.
-pub(super) struct Group {
+pub(super) struct CpgMember {
     handle: Handle,
     events: OwnedFd,
 }
 
-impl Group {
+impl CpgMember {
     /// Joins the group. Returns `None` if corosync is not ready yet.
     ///
     /// # Errors
@@ -106,7 +106,7 @@ impl Group {
     ///
     /// # Errors
     /// corosync failed.
-    pub(super) fn say(&self, message: &[u8]) -> Result<bool, Error> {
+    pub(super) fn send(&self, message: &[u8]) -> Result<bool, Error> {
         match cpg::mcast_joined(&self.handle, Guarantee::TypeAgreed, message) {
             Ok(()) => Ok(true),
             Err(CsError::CsErrTryAgain) => Ok(false),
@@ -118,7 +118,7 @@ impl Group {
     ///
     /// # Errors
     /// corosync failed.
-    pub(super) fn hear(&self) -> Result<Vec<Heard>, Error> {
+    pub(super) fn receive(&self) -> Result<Vec<GroupEvent>, Error> {
         for taken in 1..=AT_ONCE {
             match cpg::dispatch(&self.handle, DispatchFlags::OneNonblocking) {
                 Ok(()) => {}

@@ -4,16 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::load::{Flaws, Offer, RingEvent, RingLoad, RingResult, Span, Wishes, seconds};
-use crate::measure::{self, Usage};
+use crate::load::{
+    DefectCounts, LoadControl, MeasuredPeriod, OfferedLoad, RingEvent, RingLoad, RingResult, seconds,
+};
+use crate::measure::{self, ResourceUsage};
 use crate::namespaces;
-use crate::ring::Tally;
-use crate::transport::{Error, NodeId, Waiting};
+use crate::ring::RingStatistics;
+use crate::transport::{Error, NodeId, WaitMode};
 
-use super::daemon::Daemon;
-use super::group::{Group, Heard};
-use super::message::Flaw;
-use super::sender::Voice;
+use super::daemon::CorosyncDaemon;
+use super::group::{CpgMember, GroupEvent};
+use super::message::MessageDefect;
+use super::sender::LoadSender;
 
 /// How long corosync may take to start.
 const STARTING: Duration = Duration::from_secs(20);
@@ -25,16 +27,16 @@ const LONGEST: Duration = Duration::from_millis(50);
 const FULL: Duration = Duration::from_millis(1);
 
 /// The state of a load that runs on one node of a corosync ring.
-pub(super) struct Turning<'a> {
+pub(super) struct CorosyncLoadRun<'a> {
     load: &'a RingLoad,
     // The fields are dropped in this order: the sender, the client, and then its server.
-    voice: Voice,
+    voice: LoadSender,
     /// `None` after the node has left the group.
-    group: Option<Arc<Group>>,
-    daemon: Daemon,
-    span: Span<(Usage, Tally)>,
+    group: Option<Arc<CpgMember>>,
+    daemon: CorosyncDaemon,
+    span: MeasuredPeriod<(ResourceUsage, RingStatistics)>,
     result: RingResult,
-    flaws: Flaws,
+    flaws: DefectCounts,
     /// The next expected number of each sender.
     next: BTreeMap<u32, u64>,
     is_cut: bool,
@@ -42,18 +44,18 @@ pub(super) struct Turning<'a> {
     wants_out: bool,
 }
 
-impl<'a> Turning<'a> {
+impl<'a> CorosyncLoadRun<'a> {
     /// Joins the group as soon as corosync allows it. Returns `None` if the load was stopped before that.
     pub(super) fn join(
         load: &'a RingLoad,
-        waiting: Waiting,
-        mut daemon: Daemon,
-        wishes: &Wishes,
+        waiting: WaitMode,
+        mut daemon: CorosyncDaemon,
+        wishes: &LoadControl,
     ) -> Result<Option<Self>, Error> {
         let until = Instant::now() + STARTING;
         let group = loop {
             daemon.check()?;
-            if let Some(group) = Group::join()? {
+            if let Some(group) = CpgMember::join()? {
                 break group;
             }
             if wishes.is_stopped() {
@@ -66,12 +68,12 @@ impl<'a> Turning<'a> {
         };
         Ok(Some(Self {
             load,
-            voice: Voice::new(load, waiting),
+            voice: LoadSender::new(load, waiting),
             group: Some(Arc::new(group)),
             daemon,
-            span: Span::new(),
+            span: MeasuredPeriod::new(),
             result: RingResult::default(),
-            flaws: Flaws::default(),
+            flaws: DefectCounts::default(),
             next: BTreeMap::new(),
             is_cut: false,
             wants_out: false,
@@ -79,13 +81,13 @@ impl<'a> Turning<'a> {
     }
 
     /// Runs the load until it is stopped.
-    pub(super) fn run(mut self, wishes: &Wishes, tell: &mut dyn FnMut(RingEvent)) -> Result<(), Error> {
+    pub(super) fn run(mut self, wishes: &LoadControl, tell: &mut dyn FnMut(RingEvent)) -> Result<(), Error> {
         while !wishes.is_stopped() {
             self.cut(wishes.is_cut())?;
             self.mark_time(tell)?;
             let Some(group) = self.group.clone() else {
                 self.daemon.check()?;
-                std::thread::sleep(self.patience(true));
+                std::thread::sleep(self.sleep_time(true));
                 continue;
             };
             if self.wants_out && group.leave()? {
@@ -93,25 +95,25 @@ impl<'a> Turning<'a> {
                 self.group = None;
                 continue;
             }
-            let is_taken = self.voice.say(&group)?;
+            let is_taken = self.voice.send_due(&group)?;
             // A failure of corosync shows here first.
-            let heard = match group.hear() {
+            let heard = match group.receive() {
                 Ok(heard) => heard,
                 Err(error) => return Err(self.daemon.check().err().unwrap_or(error)),
             };
             let is_quiet = heard.is_empty();
             for heard in heard {
-                self.take(heard, &group, tell);
+                self.handle_event(heard, &group, tell);
             }
             if is_quiet {
-                group.wait(self.patience(is_taken))?;
+                group.wait(self.sleep_time(is_taken))?;
             }
         }
         self.cut(false)
     }
 
     /// Returns how long the node may sleep.
-    fn patience(&self, is_taken: bool) -> Duration {
+    fn sleep_time(&self, is_taken: bool) -> Duration {
         if !is_taken {
             return FULL;
         }
@@ -130,7 +132,7 @@ impl<'a> Turning<'a> {
     }
 
     /// Converts a time to the first node's clock.
-    fn common(&self, now: u64) -> u64 {
+    fn to_common_clock(&self, now: u64) -> u64 {
         now.saturating_add_signed(self.load.clock)
     }
 
@@ -155,19 +157,19 @@ impl<'a> Turning<'a> {
     }
 
     /// Returns the usage of this process and corosync together.
-    fn usage(&self) -> Usage {
-        Usage::now().with(self.daemon.usage())
+    fn usage(&self) -> ResourceUsage {
+        ResourceUsage::now().with(self.daemon.usage())
     }
 
-    fn take(&mut self, heard: Heard, group: &Arc<Group>, tell: &mut dyn FnMut(RingEvent)) {
+    fn handle_event(&mut self, heard: GroupEvent, group: &Arc<CpgMember>, tell: &mut dyn FnMut(RingEvent)) {
         match heard {
-            Heard::Members { at, members, is_leave } => {
+            GroupEvent::Members { at, members, is_leave } => {
                 if self.span.counts() && !is_leave {
                     self.result.changes += 1;
                 }
-                self.changed(at, &members, group, tell);
+                self.handle_members(at, &members, group, tell);
             }
-            Heard::Message { from, at, bytes, header } => {
+            GroupEvent::Message { from, at, bytes, header } => {
                 let counts = self.span.note_delivery();
                 if counts {
                     self.result.messages += 1;
@@ -179,27 +181,33 @@ impl<'a> Turning<'a> {
                             self.next.insert(from, header.number.wrapping_add(1)).unwrap_or(header.number);
                         self.flaws.sequence += u64::from(next != header.number);
                         if counts {
-                            let took = self.common(at).saturating_sub(header.born);
+                            let took = self.to_common_clock(at).saturating_sub(header.born);
                             let is_own = super::node(from) == Some(self.load.own);
                             let result = &mut self.result;
                             if is_own { &mut result.returned } else { &mut result.delivery }.record(took);
                         }
                     }
-                    Err(Flaw::Length) => self.flaws.length += 1,
-                    Err(Flaw::Crc) => self.flaws.crc += 1,
+                    Err(MessageDefect::Length) => self.flaws.length += 1,
+                    Err(MessageDefect::Crc) => self.flaws.crc += 1,
                 }
             }
         }
     }
 
-    fn changed(&mut self, at: u64, members: &[u32], group: &Arc<Group>, tell: &mut dyn FnMut(RingEvent)) {
+    fn handle_members(
+        &mut self,
+        at: u64,
+        members: &[u32],
+        group: &Arc<CpgMember>,
+        tell: &mut dyn FnMut(RingEvent),
+    ) {
         let members: BTreeSet<NodeId> = members.iter().filter_map(|nodeid| super::node(*nodeid)).collect();
         if members.len() == self.load.nodes && !self.span.is_set() {
             let from = self.load.begin(at, &mut self.span);
             self.voice.begin(from, group);
             // cpgbench is alone in its group, so its messages are delivered only to itself.
-            self.wants_out = self.load.offer == Offer::FloodOne && self.load.own != 0;
+            self.wants_out = self.load.offer == OfferedLoad::FloodOne && self.load.own != 0;
         }
-        tell(RingEvent::Members { at: self.common(at), members });
+        tell(RingEvent::Members { at: self.to_common_clock(at), members });
     }
 }

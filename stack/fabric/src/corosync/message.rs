@@ -8,7 +8,7 @@ const CRC: std::ops::Range<usize> = 20..24;
 
 /// The header of a message: its number and its due time.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) struct Header {
+pub(super) struct LoadHeader {
     /// The number of the message among those of its sender, from 0.
     pub(super) number: u64,
     /// When it was due, in nanoseconds.
@@ -17,13 +17,13 @@ pub(super) struct Header {
 
 /// A defect of a received message.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Flaw {
+pub(super) enum MessageDefect {
     Length,
     Crc,
 }
 
 /// Writes a message of this size, or just the header if that is longer.
-pub(super) fn write(buffer: &mut Vec<u8>, header: Header, bytes: usize) {
+pub(super) fn write(buffer: &mut Vec<u8>, header: LoadHeader, bytes: usize) {
     let bytes = bytes.max(HEADER);
     buffer.resize(bytes, 0x5A);
     let length = u32::try_from(bytes).unwrap_or(u32::MAX);
@@ -43,18 +43,18 @@ pub(super) fn write(buffer: &mut Vec<u8>, header: Header, bytes: usize) {
 ///
 /// # Errors
 /// Its length or its checksum is wrong.
-pub(super) fn read(message: &[u8]) -> Result<Header, Flaw> {
-    let (number, rest) = message.split_first_chunk().ok_or(Flaw::Length)?;
-    let (born, rest) = rest.split_first_chunk().ok_or(Flaw::Length)?;
-    let (length, rest) = rest.split_first_chunk().ok_or(Flaw::Length)?;
-    let (told, _) = rest.split_first_chunk().ok_or(Flaw::Length)?;
+pub(super) fn read(message: &[u8]) -> Result<LoadHeader, MessageDefect> {
+    let (number, rest) = message.split_first_chunk().ok_or(MessageDefect::Length)?;
+    let (born, rest) = rest.split_first_chunk().ok_or(MessageDefect::Length)?;
+    let (length, rest) = rest.split_first_chunk().ok_or(MessageDefect::Length)?;
+    let (told, _) = rest.split_first_chunk().ok_or(MessageDefect::Length)?;
     if usize::try_from(u32::from_le_bytes(*length)) != Ok(message.len()) {
-        return Err(Flaw::Length);
+        return Err(MessageDefect::Length);
     }
     if u32::from_le_bytes(*told) != crc(message) {
-        return Err(Flaw::Crc);
+        return Err(MessageDefect::Crc);
     }
-    Ok(Header { number: u64::from_le_bytes(*number), born: u64::from_le_bytes(*born) })
+    Ok(LoadHeader { number: u64::from_le_bytes(*number), born: u64::from_le_bytes(*born) })
 }
 
 /// Returns the checksum of everything except the checksum field.
@@ -69,24 +69,24 @@ fn crc(message: &[u8]) -> u32 {
 mod tests {
     use proptest::prelude::*;
 
-    use super::{Flaw, HEADER, Header, read, write};
+    use super::{HEADER, LoadHeader, MessageDefect, read, write};
 
     proptest! {
         #[test]
         fn what_is_written_is_read(number: u64, born: u64, bytes in 0_usize..70_000) {
             let mut buffer = vec![7; 5];
-            write(&mut buffer, Header { number, born }, bytes);
+            write(&mut buffer, LoadHeader { number, born }, bytes);
             prop_assert_eq!(buffer.len(), bytes.max(HEADER));
-            prop_assert_eq!(read(&buffer), Ok(Header { number, born }));
+            prop_assert_eq!(read(&buffer), Ok(LoadHeader { number, born }));
         }
 
         #[test]
         fn a_flipped_bit_is_seen(bytes in HEADER..2000, at: prop::sample::Index, bit in 0_u8..8) {
             let mut buffer = Vec::new();
-            write(&mut buffer, Header { number: 1, born: 2 }, bytes);
+            write(&mut buffer, LoadHeader { number: 1, born: 2 }, bytes);
             let at = at.index(bytes);
             buffer[at] ^= 1 << bit;
-            let expected = if (16..20).contains(&at) { Flaw::Length } else { Flaw::Crc };
+            let expected = if (16..20).contains(&at) { MessageDefect::Length } else { MessageDefect::Crc };
             prop_assert_eq!(read(&buffer), Err(expected));
         }
 
@@ -99,9 +99,9 @@ mod tests {
     #[test]
     fn what_is_cut_short_is_seen() {
         let mut buffer = Vec::new();
-        write(&mut buffer, Header { number: 1, born: 2 }, 64);
+        write(&mut buffer, LoadHeader { number: 1, born: 2 }, 64);
         for bytes in 0..64 {
-            assert_eq!(read(&buffer[..bytes]), Err(Flaw::Length), "{bytes} bytes");
+            assert_eq!(read(&buffer[..bytes]), Err(MessageDefect::Length), "{bytes} bytes");
         }
     }
 }

@@ -4,19 +4,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 
-use crate::load::{RingLoad, Source};
+use crate::load::{MessageSource, RingLoad};
 use crate::measure;
-use crate::transport::{Error, Waiting};
+use crate::transport::{Error, WaitMode};
 
-use super::group::Group;
-use super::message::{self, Header};
+use super::group::CpgMember;
+use super::message::{self, LoadHeader};
 
 /// The number of messages that are sent at once, so that the node also gets to receive.
 const AT_ONCE: usize = 64;
 
 /// The messages that a node has yet to send.
-struct Speaker {
-    source: Source,
+struct SendQueue {
+    source: MessageSource,
     /// The offset from this machine's clock to that of the first node, in nanoseconds.
     clock: i64,
     /// The number of messages sent so far.
@@ -25,9 +25,9 @@ struct Speaker {
     kept: Option<Vec<u8>>,
 }
 
-impl Speaker {
+impl SendQueue {
     /// Sends the messages that are due. Returns whether corosync accepted all of them.
-    fn say(&mut self, group: &Group) -> Result<bool, Error> {
+    fn send_due(&mut self, group: &CpgMember) -> Result<bool, Error> {
         for _ in 0..AT_ONCE {
             let message = match self.kept.take() {
                 Some(message) => message,
@@ -35,12 +35,12 @@ impl Speaker {
                     let Some((due, bytes)) = self.source.next(measure::now(), 0) else { return Ok(true) };
                     let mut message = Vec::with_capacity(bytes);
                     let born = due.saturating_add_signed(self.clock);
-                    message::write(&mut message, Header { number: self.said, born }, bytes);
+                    message::write(&mut message, LoadHeader { number: self.said, born }, bytes);
                     self.said += 1;
                     message
                 }
             };
-            if !group.say(&message)? {
+            if !group.send(&message)? {
                 self.kept = Some(message);
                 return Ok(false);
             }
@@ -50,42 +50,45 @@ impl Speaker {
 }
 
 /// The thread from which the messages are sent.
-enum Place {
+enum SendingThread {
     /// The main loop sends them between receives.
-    Here(Box<Speaker>),
+    Here(Box<SendQueue>),
     /// A thread of their own sends them in a busy loop, as cpgbench does, until it is stopped.
-    Apart(JoinHandle<Result<Box<Speaker>, Error>>),
+    Apart(JoinHandle<Result<Box<SendQueue>, Error>>),
     /// Sending has ended.
     Nowhere,
 }
 
 /// The sending side of a node's load.
-pub(super) struct Voice {
-    waiting: Waiting,
-    place: Place,
+pub(super) struct LoadSender {
+    waiting: WaitMode,
+    place: SendingThread,
     is_over: Arc<AtomicBool>,
 }
 
-impl Voice {
-    pub(super) fn new(load: &RingLoad, waiting: Waiting) -> Self {
-        let speaker = Speaker { source: Source::new(load), clock: load.clock, said: 0, kept: None };
-        Self { waiting, place: Place::Here(Box::new(speaker)), is_over: Arc::default() }
+impl LoadSender {
+    pub(super) fn new(load: &RingLoad, waiting: WaitMode) -> Self {
+        let speaker = SendQueue { source: MessageSource::new(load), clock: load.clock, said: 0, kept: None };
+        Self { waiting, place: SendingThread::Here(Box::new(speaker)), is_over: Arc::default() }
     }
 
     /// Starts the load at this time, in nanoseconds of this machine's clock.
-    pub(super) fn begin(&mut self, at: u64, group: &Arc<Group>) {
-        let Place::Here(speaker) = &mut self.place else { return };
+    pub(super) fn begin(&mut self, at: u64, group: &Arc<CpgMember>) {
+        let SendingThread::Here(speaker) = &mut self.place else { return };
         speaker.source.begin(at);
         // A node that sends nothing needs no thread.
-        if self.waiting == Waiting::Events || speaker.source.is_silent() {
+        if self.waiting == WaitMode::Events || speaker.source.is_silent() {
             return;
         }
-        let Place::Here(mut speaker) = std::mem::replace(&mut self.place, Place::Nowhere) else { return };
+        let SendingThread::Here(mut speaker) = std::mem::replace(&mut self.place, SendingThread::Nowhere)
+        else {
+            return;
+        };
         let group = Arc::clone(group);
         let is_over = Arc::clone(&self.is_over);
-        self.place = Place::Apart(std::thread::spawn(move || {
+        self.place = SendingThread::Apart(std::thread::spawn(move || {
             while !is_over.load(Ordering::Relaxed) {
-                speaker.say(&group)?;
+                speaker.send_due(&group)?;
             }
             Ok(speaker)
         }));
@@ -95,18 +98,18 @@ impl Voice {
     ///
     /// # Errors
     /// corosync failed.
-    pub(super) fn say(&mut self, group: &Group) -> Result<bool, Error> {
+    pub(super) fn send_due(&mut self, group: &CpgMember) -> Result<bool, Error> {
         match &mut self.place {
-            Place::Here(speaker) => speaker.say(group),
-            Place::Apart(_) | Place::Nowhere => Ok(true),
+            SendingThread::Here(speaker) => speaker.send_due(group),
+            SendingThread::Apart(_) | SendingThread::Nowhere => Ok(true),
         }
     }
 
     /// Returns when the next message is due, or `None` if that is unknown or a thread sends.
     pub(super) fn next_due(&self) -> Option<u64> {
         match &self.place {
-            Place::Here(speaker) => speaker.source.next_due(),
-            Place::Apart(_) | Place::Nowhere => None,
+            SendingThread::Here(speaker) => speaker.source.next_due(),
+            SendingThread::Apart(_) | SendingThread::Nowhere => None,
         }
     }
 
@@ -116,18 +119,18 @@ impl Voice {
     /// corosync failed.
     pub(super) fn end(&mut self) -> Result<u64, Error> {
         self.is_over.store(true, Ordering::Relaxed);
-        let speaker = match std::mem::replace(&mut self.place, Place::Nowhere) {
-            Place::Here(speaker) => speaker,
-            Place::Apart(thread) => {
+        let speaker = match std::mem::replace(&mut self.place, SendingThread::Nowhere) {
+            SendingThread::Here(speaker) => speaker,
+            SendingThread::Apart(thread) => {
                 thread.join().map_err(|_| Error::Unfit("the thread that speaks has failed".to_owned()))??
             }
-            Place::Nowhere => return Ok(0),
+            SendingThread::Nowhere => return Ok(0),
         };
-        Ok(speaker.source.behind(measure::now()) + u64::from(speaker.kept.is_some()))
+        Ok(speaker.source.backlog(measure::now()) + u64::from(speaker.kept.is_some()))
     }
 }
 
-impl Drop for Voice {
+impl Drop for LoadSender {
     fn drop(&mut self) {
         // An error no longer matters at this point.
         let _ = self.end();

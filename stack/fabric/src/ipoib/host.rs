@@ -15,7 +15,7 @@ const MLX5: &str = "mlx5_core";
 /// The mode of an IPoIB interface.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Mode {
+pub enum IpoibMode {
     /// Datagram mode. The MTU is that of InfiniBand minus four bytes.
     Datagram,
     /// Connected mode, with a connection to each other node. The MTU may be 65,520. Multicast still uses
@@ -26,7 +26,7 @@ pub enum Mode {
     Unknown(String),
 }
 
-impl fmt::Display for Mode {
+impl fmt::Display for IpoibMode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
             Self::Datagram => "datagram",
@@ -38,11 +38,11 @@ impl fmt::Display for Mode {
 
 /// An IPoIB interface.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Interface {
+pub struct IpoibInterface {
     /// Its name, like `ib0`.
     pub name: String,
     /// Its mode.
-    pub mode: Mode,
+    pub mode: IpoibMode,
     /// Its MTU in bytes.
     pub mtu: Option<u32>,
     /// Its state in the kernel's words, such as `up`.
@@ -53,7 +53,7 @@ pub struct Interface {
     pub is_enhanced: bool,
 }
 
-impl Interface {
+impl IpoibInterface {
     /// Returns the interfaces under a root folder, sorted by name. The root of this machine is `/`.
     #[must_use]
     pub fn all(root: &Path) -> Vec<Self> {
@@ -66,9 +66,9 @@ impl Interface {
     fn read(folder: &Path, name: String) -> Self {
         let folder = folder.join(&name);
         let mode = match text(&folder.join("mode")).unwrap_or_default().as_str() {
-            "datagram" => Mode::Datagram,
-            "connected" => Mode::Connected,
-            other => Mode::Unknown(other.to_owned()),
+            "datagram" => IpoibMode::Datagram,
+            "connected" => IpoibMode::Connected,
+            other => IpoibMode::Unknown(other.to_owned()),
         };
         let driver = std::fs::read_link(folder.join("device/driver")).ok();
         let is_mlx5 = driver.is_some_and(|driver| driver.ends_with(MLX5));
@@ -78,14 +78,14 @@ impl Interface {
             mtu: text(&folder.join("mtu")).and_then(|mtu| mtu.parse().ok()),
             state: text(&folder.join("operstate")).unwrap_or_default(),
             devices: names(&folder.join("device/infiniband")),
-            is_enhanced: is_mlx5 && queues > 1 && mode != Mode::Connected,
+            is_enhanced: is_mlx5 && queues > 1 && mode != IpoibMode::Connected,
             mode,
             name,
         }
     }
 }
 
-impl fmt::Display for Interface {
+impl fmt::Display for IpoibInterface {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { name, mode, mtu, state, devices, is_enhanced } = self;
         let enhanced = if *is_enhanced { ", enhanced" } else { "" };
@@ -127,7 +127,7 @@ mod tests {
         symlink("../../../bus/pci/drivers/mlx5_core", ib1.join("device/driver")).unwrap();
         interface(root, "ib2", &[("type", "32")]);
 
-        let told: Vec<_> = Interface::all(root).iter().map(ToString::to_string).collect();
+        let told: Vec<_> = IpoibInterface::all(root).iter().map(ToString::to_string).collect();
         assert_eq!(
             told,
             [
@@ -140,6 +140,6 @@ mod tests {
 
     #[test]
     fn without_interfaces_there_are_none() {
-        assert_eq!(Interface::all(Path::new("/no/such/root")), []);
+        assert_eq!(IpoibInterface::all(Path::new("/no/such/root")), []);
     }
 }

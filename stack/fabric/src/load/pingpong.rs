@@ -6,18 +6,18 @@ use std::time::Duration;
 use quanta::Instant;
 use serde::{Deserialize, Serialize};
 
-use super::Wishes;
-use crate::measure::{Latency, Usage};
-use crate::transport::{Counters, Error, NodeId, To, Transport};
+use super::LoadControl;
+use crate::measure::{LatencyHistogram, ResourceUsage};
+use crate::transport::{Destination, Error, NodeId, Transport, TransportCounters};
 
 /// The time after which an unanswered message counts as lost.
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The parameters of a ping-pong on one node.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct PingPong {
+pub struct PingPongLoad {
     /// The role of this node.
-    pub role: Role,
+    pub role: PairRole,
     /// The other node.
     pub peer: NodeId,
     /// The size of a message in bytes.
@@ -31,7 +31,7 @@ pub struct PingPong {
 /// The role of a node in a load between two nodes.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Role {
+pub enum PairRole {
     /// It sends, and waits for the reply.
     Asks,
     /// It sends back what it receives.
@@ -42,15 +42,15 @@ pub enum Role {
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
 pub struct PingPongResult {
     /// The one-way latencies, each half of a round trip. Only the initiator has them.
-    pub latency: Latency,
+    pub latency: LatencyHistogram,
     /// The number of messages that did not come back.
     pub lost: u64,
     /// The duration in seconds.
     pub seconds: f64,
     /// The processor time that this node used.
-    pub usage: Usage,
+    pub usage: ResourceUsage,
     /// The transport's error counters.
-    pub counters: Counters,
+    pub counters: TransportCounters,
 }
 
 /// Runs one side of a ping-pong.
@@ -59,34 +59,38 @@ pub struct PingPongResult {
 /// The transport failed.
 pub(crate) fn ping_pong(
     transport: &mut dyn Transport,
-    load: &PingPong,
-    wishes: &Wishes,
+    load: &PingPongLoad,
+    wishes: &LoadControl,
 ) -> Result<PingPongResult, Error> {
     let mut result = match load.role {
-        Role::Asks => ask(transport, load, wishes)?,
-        Role::Answers => answer(transport, load, wishes)?,
+        PairRole::Asks => ask(transport, load, wishes)?,
+        PairRole::Answers => answer(transport, load, wishes)?,
     };
     result.counters = transport.counters();
     Ok(result)
 }
 
-fn ask(transport: &mut dyn Transport, load: &PingPong, wishes: &Wishes) -> Result<PingPongResult, Error> {
+fn ask(
+    transport: &mut dyn Transport,
+    load: &PingPongLoad,
+    wishes: &LoadControl,
+) -> Result<PingPongResult, Error> {
     let mut result = PingPongResult::default();
     let mut message = vec![0; load.bytes];
     // The extra byte shows when a message is too long.
     let mut buffer = vec![0; load.bytes + 1];
     let mut start = Instant::now();
-    let mut usage = Usage::now();
+    let mut usage = ResourceUsage::now();
     for round in 0..load.warm_up + load.iterations {
         if wishes.is_stopped() {
             break;
         }
         if round == load.warm_up {
-            (start, usage) = (Instant::now(), Usage::now());
+            (start, usage) = (Instant::now(), ResourceUsage::now());
         }
         mark(&mut message, round);
         let sent = Instant::now();
-        transport.send(To::Node(load.peer), &message)?;
+        transport.send(Destination::Node(load.peer), &message)?;
         let came = await_mark(transport, &mut buffer, &message)?;
         let took = sent.elapsed();
         match came {
@@ -98,7 +102,7 @@ fn ask(transport: &mut dyn Transport, load: &PingPong, wishes: &Wishes) -> Resul
         }
     }
     result.seconds = start.elapsed().as_secs_f64();
-    result.usage = Usage::now().since(usage);
+    result.usage = ResourceUsage::now().since(usage);
     Ok(result)
 }
 
@@ -129,30 +133,34 @@ fn await_mark(transport: &mut dyn Transport, buffer: &mut [u8], message: &[u8]) 
 }
 
 /// Sends messages back until it is stopped. Those of an earlier load have another length, and do not count.
-fn answer(transport: &mut dyn Transport, load: &PingPong, wishes: &Wishes) -> Result<PingPongResult, Error> {
+fn answer(
+    transport: &mut dyn Transport,
+    load: &PingPongLoad,
+    wishes: &LoadControl,
+) -> Result<PingPongResult, Error> {
     let mut result = PingPongResult::default();
     let mut buffer = vec![0; load.bytes + 1];
-    let mut begun = (load.warm_up == 0).then(|| (Instant::now(), Usage::now()));
+    let mut begun = (load.warm_up == 0).then(|| (Instant::now(), ResourceUsage::now()));
     let mut count = 0;
     while !wishes.is_stopped() {
         let Some(received) = transport.receive(&mut buffer, Duration::from_millis(100))? else { continue };
         if received.bytes != load.bytes {
             continue;
         }
-        transport.send(To::Node(received.from), buffer.get(..received.bytes).unwrap_or_default())?;
+        transport.send(Destination::Node(received.from), buffer.get(..received.bytes).unwrap_or_default())?;
         count += 1;
         if count == load.warm_up {
-            begun = Some((Instant::now(), Usage::now()));
+            begun = Some((Instant::now(), ResourceUsage::now()));
         }
         if let Some((start, usage)) = begun.filter(|_| count == load.warm_up + load.iterations) {
             result.seconds = start.elapsed().as_secs_f64();
-            result.usage = Usage::now().since(usage);
+            result.usage = ResourceUsage::now().since(usage);
         }
     }
     if let Some((start, usage)) = begun.filter(|_| count < load.warm_up + load.iterations) {
         // Some messages were lost.
         result.seconds = start.elapsed().as_secs_f64();
-        result.usage = Usage::now().since(usage);
+        result.usage = ResourceUsage::now().since(usage);
     }
     Ok(result)
 }

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::span::Span;
-use super::{Standing, Wishes};
-use crate::measure::{self, Latency, Usage};
-use crate::ring::{Config, Node, Output, Tally};
-use crate::transport::{Counters, Error, Limits, NodeId, Transport};
+use super::span::MeasuredPeriod;
+use super::{LoadControl, RingNodeStatus};
+use crate::measure::{self, LatencyHistogram, ResourceUsage};
+use crate::ring::{RingConfig, RingNode, RingOutput, RingStatistics};
+use crate::transport::{Error, NodeId, Transport, TransportCounters, TransportLimits};
 
 /// The number of packets that a flood keeps in a node's queue.
 const FULL: usize = 64;
@@ -24,7 +24,7 @@ const LONGEST: Duration = Duration::from_millis(50);
 /// The messages that a node offers to the ring.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Offer {
+pub enum OfferedLoad {
     /// None, so only the token circulates.
     Nothing,
     /// This number of messages per second, at even intervals. Latency counts from when a message was due, so
@@ -37,12 +37,12 @@ pub enum Offer {
     #[serde(rename = "flood-one")]
     FloodOne,
     /// The messages of a recorded cluster, with their original times and sizes.
-    Schedule(Vec<Said>),
+    Schedule(Vec<RecordedMessage>),
 }
 
 /// A message of a recorded cluster.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Serialize)]
-pub struct Said {
+pub struct RecordedMessage {
     /// Its time in seconds from the start. A schedule is sorted by it.
     pub seconds: f64,
     /// The sender.
@@ -51,7 +51,7 @@ pub struct Said {
     pub bytes: usize,
 }
 
-impl Offer {
+impl OfferedLoad {
     /// Returns a short name for reports.
     #[must_use]
     pub fn name(&self) -> String {
@@ -82,9 +82,9 @@ pub struct RingLoad {
     /// The number of nodes.
     pub nodes: usize,
     /// The ring's settings. The packet size is reduced to what the transport carries.
-    pub config: Config,
+    pub config: RingConfig,
     /// The messages that the node offers.
-    pub offer: Offer,
+    pub offer: OfferedLoad,
     /// The size of a message in bytes. A schedule has its own sizes.
     pub bytes: usize,
     /// The seconds after all nodes have joined that are not measured.
@@ -100,10 +100,10 @@ pub struct RingLoad {
 impl RingLoad {
     /// Sets the measured period once all nodes have joined, and returns when the first message is due. Times
     /// are nanoseconds of this machine's clock.
-    pub(crate) fn begin<T: Copy>(&self, now: u64, span: &mut Span<T>) -> u64 {
+    pub(crate) fn begin<T: Copy>(&self, now: u64, span: &mut MeasuredPeriod<T>) -> u64 {
         let from = now.saturating_add(nanoseconds(self.warm_up));
         span.set(from, from.saturating_add(nanoseconds(self.seconds)));
-        let Offer::Schedule(messages) = &self.offer else { return now };
+        let OfferedLoad::Schedule(messages) = &self.offer else { return now };
         // Every message of a recording is measured, also on a node that is late. So none is sent during the warm-up.
         span.expect_messages(messages.len());
         from.saturating_add(LEAD)
@@ -129,20 +129,20 @@ pub enum RingEvent {
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
 pub struct RingResult {
     /// The times between two tokens.
-    pub rotation: Latency,
+    pub rotation: LatencyHistogram,
     /// The times from receiving a token to passing it on.
-    pub holding: Latency,
+    pub holding: LatencyHistogram,
     /// For the messages of other nodes, the times from when they were due to their delivery here.
-    pub delivery: Latency,
+    pub delivery: LatencyHistogram,
     /// For this node's messages, the times from when they were due until all nodes had them.
-    pub stable: Latency,
+    pub stable: LatencyHistogram,
     /// For this node's messages, the times from when they were due to their delivery here. This is the round
     /// trip of cpghum.
     #[serde(default)]
-    pub returned: Latency,
+    pub returned: LatencyHistogram,
     /// The defects of received messages, if every message is checked.
     #[serde(default)]
-    pub flaws: Option<Flaws>,
+    pub flaws: Option<DefectCounts>,
     /// The number of delivered messages, including this node's own.
     pub messages: u64,
     /// Their total size in bytes.
@@ -152,18 +152,18 @@ pub struct RingResult {
     /// The measured duration in seconds.
     pub seconds: f64,
     /// The processor time that the node used.
-    pub usage: Usage,
+    pub usage: ResourceUsage,
     /// The ring's statistics.
-    pub tally: Tally,
+    pub tally: RingStatistics,
     /// The transport's error counters.
-    pub counters: Counters,
+    pub counters: TransportCounters,
     /// The number of membership changes in the measured period.
     pub changes: u64,
 }
 
 /// The numbers of defective messages, in cpghum's terms.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Flaws {
+pub struct DefectCounts {
     /// Messages that were out of their sender's sequence.
     pub sequence: u64,
     /// Messages with a wrong length.
@@ -176,21 +176,21 @@ pub struct Flaws {
 ///
 /// # Errors
 /// The transport failed.
-pub(crate) fn turn(
+pub(crate) fn run_ring(
     transport: &mut dyn Transport,
     load: &RingLoad,
-    wishes: &Wishes,
+    wishes: &LoadControl,
     tell: &mut dyn FnMut(RingEvent),
-) -> Result<Standing, Error> {
-    Turning::new(load, transport.limits()).run(transport, wishes, tell)
+) -> Result<RingNodeStatus, Error> {
+    RingLoadRun::new(load, transport.limits()).run(transport, wishes, tell)
 }
 
 /// The state of a load that runs on one node of our own ring.
-struct Turning<'a> {
+struct RingLoadRun<'a> {
     load: &'a RingLoad,
-    node: Node,
-    source: Source,
-    span: Span<(Usage, Tally)>,
+    node: RingNode,
+    source: MessageSource,
+    span: MeasuredPeriod<(ResourceUsage, RingStatistics)>,
     result: RingResult,
     /// For each node, the number of its packets and when the last one arrived.
     heard: Vec<(u64, u64)>,
@@ -203,16 +203,16 @@ struct Turning<'a> {
     start: u64,
 }
 
-impl<'a> Turning<'a> {
-    fn new(load: &'a RingLoad, limits: Limits) -> Self {
-        let config = Config { packet: load.config.packet.min(limits.message), ..load.config };
+impl<'a> RingLoadRun<'a> {
+    fn new(load: &'a RingLoad, limits: TransportLimits) -> Self {
+        let config = RingConfig { packet: load.config.packet.min(limits.message), ..load.config };
         let all = (0..load.nodes).collect();
         let start = measure::now();
         Self {
             load,
-            node: Node::new(load.own, all, config, load.epoch, Duration::ZERO),
-            source: Source::new(load),
-            span: Span::new(),
+            node: RingNode::new(load.own, all, config, load.epoch, Duration::ZERO),
+            source: MessageSource::new(load),
+            span: MeasuredPeriod::new(),
             result: RingResult::default(),
             heard: vec![(0, 0); load.nodes],
             sent: 0,
@@ -226,9 +226,9 @@ impl<'a> Turning<'a> {
     fn run(
         mut self,
         transport: &mut dyn Transport,
-        wishes: &Wishes,
+        wishes: &LoadControl,
         tell: &mut dyn FnMut(RingEvent),
-    ) -> Result<Standing, Error> {
+    ) -> Result<RingNodeStatus, Error> {
         let mut buffer = vec![0; self.load.config.packet.max(1024)];
         while !wishes.is_stopped() {
             let now = measure::now();
@@ -240,7 +240,7 @@ impl<'a> Turning<'a> {
             if self.node.next_wake().is_some_and(|wake| wake <= since) {
                 self.node.wake(since);
             }
-            self.put_out(now, transport, wishes, tell)?;
+            self.handle_outputs(now, transport, wishes, tell)?;
             let wake = self.node.next_wake().map_or(LONGEST, |wake| wake.saturating_sub(since));
             let Some(received) = transport.receive(&mut buffer, wake.min(LONGEST))? else { continue };
             if wishes.is_cut() {
@@ -253,16 +253,16 @@ impl<'a> Turning<'a> {
             self.offer(came);
             let packet = buffer.get(..received.bytes).unwrap_or_default();
             self.node.handle(Duration::from_nanos(came - self.start), packet);
-            self.put_out(came, transport, wishes, tell)?;
+            self.handle_outputs(came, transport, wishes, tell)?;
         }
-        Ok(self.standing(transport))
+        Ok(self.status(transport))
     }
 
-    fn standing(&self, transport: &dyn Transport) -> Standing {
+    fn status(&self, transport: &dyn Transport) -> RingNodeStatus {
         let now = measure::now();
         let heard = |(count, last): &(u64, u64)| (*count, seconds(now.saturating_sub(*last)));
-        Standing {
-            doing: self.node.doing(),
+        RingNodeStatus {
+            doing: self.node.phase(),
             members: self.node.members().clone(),
             heard: self.heard.iter().map(heard).collect(),
             sent: self.sent,
@@ -273,20 +273,20 @@ impl<'a> Turning<'a> {
     }
 
     /// Converts a time to the first node's clock.
-    fn common(&self, now: u64) -> u64 {
+    fn to_common_clock(&self, now: u64) -> u64 {
         now.saturating_add_signed(self.load.clock)
     }
 
     /// Starts and ends the measured period.
     fn mark_time(&mut self, now: u64, transport: &mut dyn Transport, tell: &mut dyn FnMut(RingEvent)) {
-        let mark = || (Usage::now(), self.node.tally());
+        let mark = || (ResourceUsage::now(), self.node.tally());
         let Some((began, (usage, tally))) = self.span.step(now, mark) else { return };
         let mut result = std::mem::take(&mut self.result);
         result.seconds = seconds(now - began);
-        result.usage = Usage::now().since(usage);
+        result.usage = ResourceUsage::now().since(usage);
         result.tally = self.node.tally().since(tally);
         result.counters = transport.counters();
-        result.behind = self.source.behind(now) + u64::try_from(self.node.waiting()).unwrap_or_default();
+        result.behind = self.source.backlog(now) + u64::try_from(self.node.waiting()).unwrap_or_default();
         // Messages that are offered from now on are not measured.
         self.source.end();
         tell(RingEvent::Measured(Box::new(result)));
@@ -296,40 +296,40 @@ impl<'a> Turning<'a> {
         // A node that is alone delivers its messages at once, so its queue never fills.
         let mut offered = 0;
         while let Some((due, bytes)) = self.source.next(now, self.node.waiting().max(offered)) {
-            let born = self.common(due);
+            let born = self.to_common_clock(due);
             let number = self.node.offer(born, self.source.payload(bytes));
             self.own.push_back((number, due));
             offered += 1;
         }
     }
 
-    fn put_out(
+    fn handle_outputs(
         &mut self,
         came: u64,
         transport: &mut dyn Transport,
-        wishes: &Wishes,
+        wishes: &LoadControl,
         tell: &mut dyn FnMut(RingEvent),
     ) -> Result<(), Error> {
         let mut had_token = false;
         for output in self.node.outputs() {
             match output {
-                Output::Send(to, packet) => {
+                RingOutput::Send(to, packet) => {
                     if !wishes.is_cut() {
                         self.sent += 1;
                         transport.send(to, &packet)?;
                     }
                 }
-                Output::Deliver(message) => {
+                RingOutput::Deliver(message) => {
                     if self.span.note_delivery() {
                         self.result.messages += 1;
                         self.result.bytes += u64::try_from(message.payload.len()).unwrap_or_default();
-                        let took = self.common(measure::now()).saturating_sub(message.born);
+                        let took = self.to_common_clock(measure::now()).saturating_sub(message.born);
                         let is_own = message.from == self.load.own;
                         let result = &mut self.result;
                         if is_own { &mut result.returned } else { &mut result.delivery }.record(took);
                     }
                 }
-                Output::Stable(number) => {
+                RingOutput::Stable(number) => {
                     let now = measure::now();
                     while let Some((_, due)) = self.own.pop_front_if(|(own, _)| *own <= number) {
                         if self.span.counts() {
@@ -337,13 +337,13 @@ impl<'a> Turning<'a> {
                         }
                     }
                 }
-                Output::Token(since) => {
+                RingOutput::Token(since) => {
                     had_token = true;
                     if let Some(since) = since.filter(|_| self.span.counts()) {
                         self.result.rotation.record(u64::try_from(since.as_nanos()).unwrap_or(u64::MAX));
                     }
                 }
-                Output::Members(_, members) => self.changed(came, members, tell),
+                RingOutput::Members(_, members) => self.handle_members(came, members, tell),
             }
         }
         if had_token && self.span.counts() {
@@ -352,14 +352,14 @@ impl<'a> Turning<'a> {
         Ok(())
     }
 
-    fn changed(&mut self, came: u64, members: BTreeSet<NodeId>, tell: &mut dyn FnMut(RingEvent)) {
+    fn handle_members(&mut self, came: u64, members: BTreeSet<NodeId>, tell: &mut dyn FnMut(RingEvent)) {
         if self.span.counts() {
             self.result.changes += 1;
         }
         if members.len() == self.load.nodes && !self.span.is_set() {
             self.source.begin(self.load.begin(came, &mut self.span));
         }
-        tell(RingEvent::Members { at: self.common(came), members });
+        tell(RingEvent::Members { at: self.to_common_clock(came), members });
     }
 }
 
@@ -372,8 +372,8 @@ fn nanoseconds(seconds: f64) -> u64 {
 }
 
 /// A generator of the messages that a node offers.
-pub(crate) struct Source {
-    offer: Offer,
+pub(crate) struct MessageSource {
+    offer: OfferedLoad,
     bytes: usize,
     payload: Vec<u8>,
     /// When the load began.
@@ -382,14 +382,14 @@ pub(crate) struct Source {
     given: usize,
 }
 
-impl Source {
+impl MessageSource {
     pub(crate) fn new(load: &RingLoad) -> Self {
         let mut offer = load.offer.clone();
         let mut longest = load.bytes;
-        if offer == Offer::FloodOne {
-            offer = if load.own == 0 { Offer::Flood } else { Offer::Nothing };
+        if offer == OfferedLoad::FloodOne {
+            offer = if load.own == 0 { OfferedLoad::Flood } else { OfferedLoad::Nothing };
         }
-        if let Offer::Schedule(messages) = &mut offer {
+        if let OfferedLoad::Schedule(messages) = &mut offer {
             messages.retain(|said| said.node == load.own);
             longest = messages.iter().map(|said| said.bytes).max().unwrap_or_default();
         }
@@ -402,7 +402,7 @@ impl Source {
     }
 
     pub(crate) fn end(&mut self) {
-        self.offer = Offer::Nothing;
+        self.offer = OfferedLoad::Nothing;
     }
 
     fn payload(&self, bytes: usize) -> &[u8] {
@@ -413,14 +413,14 @@ impl Source {
     #[expect(clippy::cast_precision_loss, reason = "a count of messages")]
     fn upcoming(&self, start: u64, given: usize) -> Option<(u64, usize)> {
         match &self.offer {
-            Offer::Rate(rate) if *rate > 0.0 => {
+            OfferedLoad::Rate(rate) if *rate > 0.0 => {
                 Some((start.saturating_add(nanoseconds((given as f64 + 1.0) / rate)), self.bytes))
             }
-            Offer::Schedule(messages) => {
+            OfferedLoad::Schedule(messages) => {
                 let said = messages.get(given)?;
                 Some((start.saturating_add(nanoseconds(said.seconds)), said.bytes))
             }
-            Offer::Nothing | Offer::Rate(_) | Offer::Flood | Offer::FloodOne => None,
+            OfferedLoad::Nothing | OfferedLoad::Rate(_) | OfferedLoad::Flood | OfferedLoad::FloodOne => None,
         }
     }
 
@@ -428,7 +428,7 @@ impl Source {
     pub(crate) fn next(&mut self, now: u64, waiting: usize) -> Option<(u64, usize)> {
         let start = self.start?;
         let next = match self.offer {
-            Offer::Flood => (waiting < FULL).then_some((now, self.bytes)),
+            OfferedLoad::Flood => (waiting < FULL).then_some((now, self.bytes)),
             _ => self.upcoming(start, self.given).filter(|(due, _)| *due <= now && waiting < BEHIND),
         };
         self.given += usize::from(next.is_some());
@@ -438,7 +438,8 @@ impl Source {
     /// Returns whether it never has a message.
     #[cfg(feature = "corosync")]
     pub(crate) fn is_silent(&self) -> bool {
-        matches!(&self.offer, Offer::Nothing) || matches!(&self.offer, Offer::Schedule(all) if all.is_empty())
+        matches!(&self.offer, OfferedLoad::Nothing)
+            || matches!(&self.offer, OfferedLoad::Schedule(all) if all.is_empty())
     }
 
     /// Returns when the next message is due, or `None` if there is none or the load is a flood.
@@ -448,7 +449,7 @@ impl Source {
     }
 
     /// Returns the number of messages that are due but have not been taken.
-    pub(crate) fn behind(&self, now: u64) -> u64 {
+    pub(crate) fn backlog(&self, now: u64) -> u64 {
         let Some(start) = self.start else { return 0 };
         let due =
             (self.given..).map_while(|given| self.upcoming(start, given)).take_while(|(due, _)| *due <= now);
@@ -461,44 +462,48 @@ mod tests {
     use std::cell::Cell;
 
     use super::*;
-    use crate::ring::Doing;
-    use crate::transport::{Guarantees, Received, To};
+    use crate::ring::RingPhase;
+    use crate::transport::{DeliveryGuarantees, Destination, ReceivedMessage};
 
     /// A transport on which nothing arrives. It calls its function at each read.
-    struct Silence<F>(F);
+    struct SilentTransport<F>(F);
 
-    impl<F: FnMut()> Transport for Silence<F> {
-        fn send(&mut self, _to: To, _message: &[u8]) -> Result<(), Error> {
+    impl<F: FnMut()> Transport for SilentTransport<F> {
+        fn send(&mut self, _to: Destination, _message: &[u8]) -> Result<(), Error> {
             Ok(())
         }
 
-        fn receive(&mut self, _buffer: &mut [u8], _patience: Duration) -> Result<Option<Received>, Error> {
+        fn receive(
+            &mut self,
+            _buffer: &mut [u8],
+            _patience: Duration,
+        ) -> Result<Option<ReceivedMessage>, Error> {
             (self.0)();
             std::thread::yield_now();
             Ok(None)
         }
 
-        fn limits(&self) -> Limits {
-            Limits { message: 1500, piece: None, inline: 0 }
+        fn limits(&self) -> TransportLimits {
+            TransportLimits { message: 1500, piece: None, inline: 0 }
         }
 
-        fn guarantees(&self) -> Guarantees {
-            Guarantees { reliable: false, ordered: false, multicast: false }
+        fn guarantees(&self) -> DeliveryGuarantees {
+            DeliveryGuarantees { reliable: false, ordered: false, multicast: false }
         }
 
-        fn counters(&self) -> Counters {
-            Counters::default()
+        fn counters(&self) -> TransportCounters {
+            TransportCounters::default()
         }
     }
 
-    fn load(offer: Offer, seconds: f64) -> RingLoad {
-        let config = Config::new(Duration::from_millis(10), 1500);
+    fn load(offer: OfferedLoad, seconds: f64) -> RingLoad {
+        let config = RingConfig::new(Duration::from_millis(10), 1500);
         RingLoad { own: 0, nodes: 1, config, offer, bytes: 64, warm_up: 0.0, seconds, clock: 0, epoch: 1 }
     }
 
     #[test]
     fn the_measurement_of_a_single_node_under_a_flood_ends() {
-        let wishes = Wishes::default();
+        let wishes = LoadControl::default();
         let mut is_measured = false;
         let mut stop_when_measured = |event| {
             if matches!(event, RingEvent::Measured(_)) {
@@ -506,38 +511,40 @@ mod tests {
                 wishes.stop();
             }
         };
-        let mut transport = Silence(|| ());
+        let mut transport = SilentTransport(|| ());
         let standing =
-            turn(&mut transport, &load(Offer::Flood, 0.05), &wishes, &mut stop_when_measured).unwrap();
+            run_ring(&mut transport, &load(OfferedLoad::Flood, 0.05), &wishes, &mut stop_when_measured)
+                .unwrap();
         assert!(is_measured);
-        assert_eq!((standing.doing, standing.members), (Doing::Operate, BTreeSet::from([0])));
+        assert_eq!((standing.doing, standing.members), (RingPhase::Operate, BTreeSet::from([0])));
     }
 
     #[test]
     fn a_single_node_under_a_flood_delivers_and_still_reads_its_transport() {
-        let wishes = Wishes::default();
+        let wishes = LoadControl::default();
         let has_ring = Cell::new(false);
         let mut reads = 0;
-        let mut transport = Silence(|| {
+        let mut transport = SilentTransport(|| {
             reads += usize::from(has_ring.get());
             if reads == 10 {
                 wishes.stop();
             }
         });
         let standing =
-            turn(&mut transport, &load(Offer::Flood, 3600.0), &wishes, &mut |_| has_ring.set(true)).unwrap();
+            run_ring(&mut transport, &load(OfferedLoad::Flood, 3600.0), &wishes, &mut |_| has_ring.set(true))
+                .unwrap();
         assert!(standing.tally.delivered > 100, "{:?}", standing.tally);
     }
 
     #[test]
     fn a_rate_is_kept_however_late_the_messages_are_taken() {
         const SECOND: u64 = 1_000_000_000;
-        let mut source = Source::new(&load(Offer::Rate(100.0), 1.0));
+        let mut source = MessageSource::new(&load(OfferedLoad::Rate(100.0), 1.0));
         source.begin(SECOND);
         assert_eq!(source.next(SECOND, 0), None);
-        assert_eq!(source.behind(3 * SECOND), 200);
+        assert_eq!(source.backlog(3 * SECOND), 200);
         let due: Vec<u64> = std::iter::from_fn(|| source.next(3 * SECOND, 0)).map(|(due, _)| due).collect();
         assert_eq!(due, (1..=200).map(|number| SECOND + number * SECOND / 100).collect::<Vec<_>>());
-        assert_eq!(source.behind(3 * SECOND), 0);
+        assert_eq!(source.backlog(3 * SECOND), 0);
     }
 }

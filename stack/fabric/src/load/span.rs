@@ -5,7 +5,7 @@ const OVERTIME: u64 = 10_000_000_000;
 
 /// The start and end of the measured period, and a snapshot `T` that is taken at its start.
 #[derive(Debug)]
-pub(crate) struct Span<T> {
+pub(crate) struct MeasuredPeriod<T> {
     bounds: Option<(u64, u64)>,
     begun: Option<(u64, T)>,
     is_over: bool,
@@ -13,7 +13,7 @@ pub(crate) struct Span<T> {
     missing: usize,
 }
 
-impl<T: Copy> Span<T> {
+impl<T: Copy> MeasuredPeriod<T> {
     pub(crate) fn new() -> Self {
         Self { bounds: None, begun: None, is_over: false, missing: 0 }
     }
@@ -73,11 +73,11 @@ impl<T: Copy> Span<T> {
 
 #[cfg(test)]
 mod tests {
-    use super::{OVERTIME, Span};
+    use super::{MeasuredPeriod, OVERTIME};
 
     #[test]
     fn expected_messages_count_even_if_they_are_early_or_late() {
-        let mut span = Span::new();
+        let mut span = MeasuredPeriod::new();
         span.set(10, 20);
         assert!(!span.note_delivery());
         span.expect_messages(2);
@@ -91,7 +91,7 @@ mod tests {
 
     #[test]
     fn the_wait_for_a_lost_message_ends() {
-        let mut span = Span::new();
+        let mut span = MeasuredPeriod::new();
         span.set(10, 20);
         span.expect_messages(1);
         assert_eq!(span.step(10, || ()), None);
@@ -101,7 +101,7 @@ mod tests {
 
     #[test]
     fn it_begins_and_ends_once() {
-        let mut span = Span::new();
+        let mut span = MeasuredPeriod::new();
         assert_eq!(span.step(5, || 1), None);
         span.set(10, 20);
         assert_eq!(span.step(9, || 2), None);

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::ring::{Doing, Tally};
-use crate::transport::{Counters, NodeId};
+use crate::ring::{RingPhase, RingStatistics};
+use crate::transport::{NodeId, TransportCounters};
 
 /// The status of a node when it was stopped.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
-pub struct Standing {
+pub struct RingNodeStatus {
     /// Its phase of the protocol.
-    pub doing: Doing,
+    pub doing: RingPhase,
     /// The members of its current or last ring.
     pub members: BTreeSet<NodeId>,
     /// For each node, the number of packets received from it, and the age of the last one in seconds.
@@ -23,19 +23,19 @@ pub struct Standing {
     /// The longest time between two readings of its clock, in seconds. For that long it did nothing.
     pub longest_pause: f64,
     /// Its ring's statistics.
-    pub tally: Tally,
+    pub tally: RingStatistics,
     /// Its transport's error counters.
-    pub counters: Counters,
+    pub counters: TransportCounters,
 }
 
-impl fmt::Display for Standing {
+impl fmt::Display for RingNodeStatus {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { doing, members, heard, sent, longest_pause, tally, counters } = self;
         let words = match doing {
-            Doing::Gather => "looked for others, last in a ring of",
-            Doing::Commit => "awaited a ring, last in one of",
-            Doing::Recover => "was entering a ring, last in one of",
-            Doing::Operate => "was in a ring of",
+            RingPhase::Gather => "looked for others, last in a ring of",
+            RingPhase::Commit => "awaited a ring, last in one of",
+            RingPhase::Recover => "was entering a ring, last in one of",
+            RingPhase::Operate => "was in a ring of",
         };
         write!(f, "{words} {members:?}; it sent {sent} packets and heard ")?;
         let mut lead = "";
@@ -49,7 +49,7 @@ impl fmt::Display for Standing {
         }
         let pause = Duration::try_from_secs_f64(*longest_pause).unwrap_or_default();
         write!(f, "; it lost the token {} times, stood still for {pause:.1?} at most", tally.token_losses)?;
-        let Counters { dropped, refused, rnr, retransmits, reconnects } = counters;
+        let TransportCounters { dropped, refused, rnr, retransmits, reconnects } = counters;
         for (count, words) in [
             (dropped, "dropped"),
             (refused, "refused by the device"),
@@ -71,14 +71,14 @@ mod tests {
 
     #[test]
     fn a_node_tells_whom_it_heard_and_what_it_lost() {
-        let mut standing = Standing {
-            doing: Doing::Gather,
+        let mut standing = RingNodeStatus {
+            doing: RingPhase::Gather,
             members: BTreeSet::from([0, 2]),
             heard: vec![(7, 29.25), (0, 31.0), (3, 0.012)],
             sent: 41,
             longest_pause: 0.051,
-            tally: Tally { token_losses: 2, ..Tally::default() },
-            counters: Counters { refused: 9, ..Counters::default() },
+            tally: RingStatistics { token_losses: 2, ..RingStatistics::default() },
+            counters: TransportCounters { refused: 9, ..TransportCounters::default() },
         };
         assert_eq!(
             standing.to_string(),

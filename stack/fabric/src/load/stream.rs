@@ -5,9 +5,9 @@ use std::time::Duration;
 use quanta::Instant;
 use serde::{Deserialize, Serialize};
 
-use super::{Role, Wishes};
-use crate::measure::Usage;
-use crate::transport::{Counters, Error, NodeId, Transport};
+use super::{LoadControl, PairRole};
+use crate::measure::ResourceUsage;
+use crate::transport::{Error, NodeId, Transport, TransportCounters};
 
 /// The interval at which a receiver checks whether it should stop.
 const LOOK: Duration = Duration::from_millis(100);
@@ -24,9 +24,9 @@ const TIMED_BYTES: u64 = 16 << 10;
 
 /// The parameters of a stream on one node.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Serialize)]
-pub struct Stream {
+pub struct StreamLoad {
     /// The role of this node. The one that asks is the sender.
-    pub role: Role,
+    pub role: PairRole,
     /// The other node.
     pub peer: NodeId,
     /// The size of a message in bytes.
@@ -45,9 +45,9 @@ pub struct StreamResult {
     /// The seconds from the first message to the last.
     pub seconds: f64,
     /// The processor time that this node used.
-    pub usage: Usage,
+    pub usage: ResourceUsage,
     /// The transport's error counters.
-    pub counters: Counters,
+    pub counters: TransportCounters,
 }
 
 /// Runs one side of a stream.
@@ -56,22 +56,26 @@ pub struct StreamResult {
 /// The transport failed.
 pub(crate) fn stream(
     transport: &mut dyn Transport,
-    load: &Stream,
-    wishes: &Wishes,
+    load: &StreamLoad,
+    wishes: &LoadControl,
 ) -> Result<StreamResult, Error> {
     let mut result = match load.role {
-        Role::Asks => send(transport, load, wishes)?,
-        Role::Answers => receive(transport, load, wishes)?,
+        PairRole::Asks => send(transport, load, wishes)?,
+        PairRole::Answers => receive(transport, load, wishes)?,
     };
     result.counters = transport.counters();
     Ok(result)
 }
 
-fn send(transport: &mut dyn Transport, load: &Stream, wishes: &Wishes) -> Result<StreamResult, Error> {
+fn send(
+    transport: &mut dyn Transport,
+    load: &StreamLoad,
+    wishes: &LoadControl,
+) -> Result<StreamResult, Error> {
     let message = vec![0x5A; load.bytes];
     let burst = vec![message.as_slice(); (BURST_BYTES / load.bytes.max(1)).clamp(1, BURST)];
     let start = Instant::now();
-    let usage = Usage::now();
+    let usage = ResourceUsage::now();
     let mut result = StreamResult::default();
     let end = Duration::try_from_secs_f64(load.seconds).unwrap_or_default();
     while start.elapsed() < end && !wishes.is_stopped() {
@@ -80,15 +84,19 @@ fn send(transport: &mut dyn Transport, load: &Stream, wishes: &Wishes) -> Result
     }
     result.bytes = result.messages.saturating_mul(u64::try_from(load.bytes).unwrap_or_default());
     result.seconds = start.elapsed().as_secs_f64();
-    result.usage = Usage::now().since(usage);
+    result.usage = ResourceUsage::now().since(usage);
     Ok(result)
 }
 
-fn receive(transport: &mut dyn Transport, load: &Stream, wishes: &Wishes) -> Result<StreamResult, Error> {
+fn receive(
+    transport: &mut dyn Transport,
+    load: &StreamLoad,
+    wishes: &LoadControl,
+) -> Result<StreamResult, Error> {
     // The extra byte shows when a message is too long.
     let mut buffer = vec![0; load.bytes + 1];
     let mut result = StreamResult::default();
-    let mut first: Option<(Instant, Usage)> = None;
+    let mut first: Option<(Instant, ResourceUsage)> = None;
     let mut last = Instant::now();
     let mut timed = (0, 0);
     while !wishes.is_stopped() {
@@ -100,7 +108,7 @@ fn receive(transport: &mut dyn Transport, load: &Stream, wishes: &Wishes) -> Res
         // The first message starts the time, and is not counted in it.
         if first.is_none() {
             last = Instant::now();
-            first = Some((last, Usage::now()));
+            first = Some((last, ResourceUsage::now()));
             continue;
         }
         result.messages += 1;
@@ -112,7 +120,7 @@ fn receive(transport: &mut dyn Transport, load: &Stream, wishes: &Wishes) -> Res
     }
     if let Some((start, usage)) = first {
         result.seconds = last.saturating_duration_since(start).as_secs_f64();
-        result.usage = Usage::now().since(usage);
+        result.usage = ResourceUsage::now().since(usage);
     }
     Ok(result)
 }

@@ -6,11 +6,11 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::device::Device;
+use crate::device::RdmaDevice;
 
 /// The properties of a machine that affect its measurements.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
-pub struct Environment {
+pub struct MachineEnvironment {
     /// Its name.
     pub host: String,
     /// The kernel's release.
@@ -26,9 +26,9 @@ pub struct Environment {
     /// Whether the machine is a virtual one.
     pub is_virtual: bool,
     /// The network interface that has the node's address.
-    pub interface: Option<Interface>,
+    pub interface: Option<NetworkInterface>,
     /// The machine's RDMA devices.
-    pub devices: Vec<Device>,
+    pub devices: Vec<RdmaDevice>,
     /// How many processors other programs kept busy during the benchmark, if that is known.
     #[serde(default)]
     pub others_busy: Option<f64>,
@@ -36,7 +36,7 @@ pub struct Environment {
 
 /// A network interface.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Interface {
+pub struct NetworkInterface {
     /// Its name.
     pub name: String,
     /// Its ARP hardware type (linux/if_arp.h): 1 Ethernet, 32 InfiniBand, 772 loopback.
@@ -49,7 +49,7 @@ pub struct Interface {
     pub mode: Option<String>,
 }
 
-impl Environment {
+impl MachineEnvironment {
     /// Returns the reason why measurements here are emulated, or `None` if they use real hardware.
     #[must_use]
     pub fn emulated(&self) -> Option<String> {
@@ -64,7 +64,7 @@ impl Environment {
     }
 
     /// Returns whether an interface has no physical card that this machine has to itself.
-    fn is_virtual_card(&self, interface: &Interface) -> bool {
+    fn is_virtual_card(&self, interface: &NetworkInterface) -> bool {
         let Some(driver) = &interface.driver else { return true };
         let is_of = |drivers: &[&str]| drivers.iter().any(|begin| driver.starts_with(begin));
         is_of(&PARAVIRTUAL) || self.is_virtual && is_of(&OFTEN_EMULATED)
@@ -82,7 +82,7 @@ const LOOPBACK: u32 = 772;
 
 /// Describes this machine, with the interface that has `ip`.
 #[must_use]
-pub fn environment(ip: IpAddr) -> Environment {
+pub fn environment(ip: IpAddr) -> MachineEnvironment {
     let status = read("/proc/self/status");
     let info = read("/proc/cpuinfo");
     let of = |text: &str, name: &str| {
@@ -90,7 +90,7 @@ pub fn environment(ip: IpAddr) -> Environment {
         Some(line.split_once(':')?.1.trim().to_owned())
     };
     let online = read("/sys/devices/system/cpu/online");
-    Environment {
+    MachineEnvironment {
         host: read("/proc/sys/kernel/hostname"),
         kernel: read("/proc/sys/kernel/osrelease"),
         processor: of(&info, "model name").unwrap_or_else(|| std::env::consts::ARCH.to_owned()),
@@ -99,12 +99,12 @@ pub fn environment(ip: IpAddr) -> Environment {
         governor: some(read("/sys/devices/system/cpu/cpu0/cpufreq/scaling_governor")),
         is_virtual: of(&info, "flags").is_some_and(|flags| flags.split(' ').any(|flag| flag == "hypervisor")),
         interface: interface(ip),
-        devices: Device::all(Path::new("/")),
+        devices: RdmaDevice::all(Path::new("/")),
         others_busy: None,
     }
 }
 
-fn interface(ip: IpAddr) -> Option<Interface> {
+fn interface(ip: IpAddr) -> Option<NetworkInterface> {
     let addresses = nix::ifaddrs::getifaddrs().ok()?;
     let has = |address: &nix::ifaddrs::InterfaceAddress| {
         let storage = address.address?;
@@ -116,7 +116,7 @@ fn interface(ip: IpAddr) -> Option<Interface> {
     let folder = Path::new("/sys/class/net").join(&name);
     let of = |file: &str| read(folder.join(file));
     let driver = fs::read_link(folder.join("device/driver")).ok();
-    Some(Interface {
+    Some(NetworkInterface {
         kind: of("type").parse().unwrap_or_default(),
         mtu: of("mtu").parse().unwrap_or_default(),
         driver: driver.and_then(|link| Some(link.file_name()?.to_string_lossy().into_owned())),
@@ -141,8 +141,11 @@ mod tests {
     /// Returns whether an Ethernet interface with this driver counts as emulated.
     fn emulated(driver: Option<&str>, is_virtual: bool) -> bool {
         let driver = driver.map(str::to_owned);
-        let interface = Interface { name: String::from("eth0"), kind: 1, mtu: 1500, driver, mode: None };
-        Environment { is_virtual, interface: Some(interface), ..Environment::default() }.emulated().is_some()
+        let interface =
+            NetworkInterface { name: String::from("eth0"), kind: 1, mtu: 1500, driver, mode: None };
+        MachineEnvironment { is_virtual, interface: Some(interface), ..MachineEnvironment::default() }
+            .emulated()
+            .is_some()
     }
 
     #[test]

@@ -9,16 +9,16 @@ const LONGEST: u64 = 3_600_000_000_000;
 /// A histogram of latencies in nanoseconds, with three significant digits.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
 #[serde(from = "Vec<(u64, u64)>", into = "Vec<(u64, u64)>")]
-pub struct Latency(Histogram<u64>);
+pub struct LatencyHistogram(Histogram<u64>);
 
-impl Default for Latency {
+impl Default for LatencyHistogram {
     fn default() -> Self {
         // Only invalid bounds could make this fail.
         Self(Histogram::new_with_bounds(1, LONGEST, 3).unwrap_or_else(|error| unreachable!("{error}")))
     }
 }
 
-impl Latency {
+impl LatencyHistogram {
     /// Records one latency in nanoseconds.
     pub fn record(&mut self, nanoseconds: u64) {
         self.0.saturating_record(nanoseconds.max(1));
@@ -39,9 +39,9 @@ impl Latency {
 
     /// Returns the quantiles, or `None` if the histogram is empty.
     #[must_use]
-    pub fn quantiles(&self) -> Option<Quantiles> {
+    pub fn quantiles(&self) -> Option<LatencyQuantiles> {
         let at = |quantile| micros(self.0.value_at_quantile(quantile));
-        (!self.0.is_empty()).then(|| Quantiles {
+        (!self.0.is_empty()).then(|| LatencyQuantiles {
             count: self.0.len(),
             min: micros(self.0.min()),
             mean: self.0.mean() / 1000.0,
@@ -62,7 +62,7 @@ fn pairs(histogram: &Histogram<u64>) -> impl Iterator<Item = (u64, u64)> + '_ {
     histogram.iter_recorded().map(|item| (item.value_iterated_to(), item.count_at_value()))
 }
 
-impl From<Vec<(u64, u64)>> for Latency {
+impl From<Vec<(u64, u64)>> for LatencyHistogram {
     fn from(pairs: Vec<(u64, u64)>) -> Self {
         let mut latency = Self::default();
         for (value, count) in pairs {
@@ -72,15 +72,15 @@ impl From<Vec<(u64, u64)>> for Latency {
     }
 }
 
-impl From<Latency> for Vec<(u64, u64)> {
-    fn from(latency: Latency) -> Self {
+impl From<LatencyHistogram> for Vec<(u64, u64)> {
+    fn from(latency: LatencyHistogram) -> Self {
         pairs(&latency.0).collect()
     }
 }
 
 /// The quantiles of a histogram that reports show, in microseconds.
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Serialize)]
-pub struct Quantiles {
+pub struct LatencyQuantiles {
     /// The number of latencies.
     pub count: u64,
     /// The shortest.

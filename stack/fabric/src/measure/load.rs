@@ -12,7 +12,7 @@ const TICKS: f64 = 100.0;
 
 /// The processor time that a machine has used since it booted, and this program's part of it.
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Serialize)]
-pub struct Work {
+pub struct MachineCpuTime {
     /// When it was read, in seconds.
     pub at: f64,
     /// The seconds of all processes, plus those that a hypervisor gave to other machines.
@@ -21,25 +21,25 @@ pub struct Work {
     pub own: f64,
 }
 
-impl Work {
+impl MachineCpuTime {
     /// Reads it from this machine's `/proc`. `root` is the first process of the program.
     pub(crate) fn read(root: u32) -> Option<Self> {
-        Self::of(Path::new("/proc"), root, super::now())
+        Self::read_from(Path::new("/proc"), root, super::now())
     }
 
-    fn of(proc: &Path, root: u32, now: u64) -> Option<Self> {
+    fn read_from(proc: &Path, root: u32, now: u64) -> Option<Self> {
         let text = std::fs::read_to_string(proc.join("stat")).ok()?;
         // The columns are user, nice, system, idle, iowait, irq, softirq and steal. Interrupts are left out,
         // because the benchmark's own packets cause them.
         let ticks: Vec<f64> =
             text.lines().next()?.split_whitespace().skip(1).map_while(|field| field.parse().ok()).collect();
         let all: f64 = [0, 1, 2, 7].into_iter().filter_map(|field| ticks.get(field)).sum();
-        let processes: BTreeMap<u32, Process> = std::fs::read_dir(proc)
+        let processes: BTreeMap<u32, ProcessTicks> = std::fs::read_dir(proc)
             .ok()?
             .filter_map(|entry| {
                 let number = entry.ok()?.file_name().to_str()?.parse().ok()?;
                 let text = std::fs::read_to_string(proc.join(format!("{number}/stat"))).ok()?;
-                Some((number, Process::parse(&text)?))
+                Some((number, ProcessTicks::parse(&text)?))
             })
             .collect();
         processes.get(&root)?;
@@ -62,13 +62,13 @@ impl Work {
 }
 
 /// The parent and the processor time of one process.
-struct Process {
+struct ProcessTicks {
     parent: u32,
     /// Its own ticks, and those of its children that have ended.
     ticks: f64,
 }
 
-impl Process {
+impl ProcessTicks {
     /// Reads `/proc/PID/stat`. The second field is a name in parentheses, which may hold anything.
     fn parse(text: &str) -> Option<Self> {
         let fields: Vec<&str> = text.rsplit_once(')')?.1.split_whitespace().collect();
@@ -78,7 +78,7 @@ impl Process {
     }
 }
 
-fn descends(processes: &BTreeMap<u32, Process>, mut number: u32, root: u32) -> bool {
+fn descends(processes: &BTreeMap<u32, ProcessTicks>, mut number: u32, root: u32) -> bool {
     // Process ids may be reused while they are read, so the loop is bounded.
     for _ in 0..processes.len() {
         if number == root {
@@ -114,15 +114,15 @@ mod tests {
         process(10, "fencelab", 1, [50, 50, 0, 0]);
         process(11, "a) S 1 (b", 10, [100, 100, 0, 0]);
         process(12, "other", 1, [500, 0, 0, 0]);
-        let before = Work::of(proc, 10, 1_000_000_000).unwrap();
-        assert_eq!(before, Work { at: 1.0, all: 16.0, own: 3.0 });
+        let before = MachineCpuTime::read_from(proc, 10, 1_000_000_000).unwrap();
+        assert_eq!(before, MachineCpuTime { at: 1.0, all: 16.0, own: 3.0 });
 
         // In ten seconds the program's nodes use 8 seconds of processors, and others 12.
         write("stat", String::from("cpu  2500 0 1000 9000 0 70 80 100 0 0\n"));
         process(11, "worker", 10, [500, 500, 0, 0]);
-        let now = Work::of(proc, 10, 11_000_000_000).unwrap();
+        let now = MachineCpuTime::read_from(proc, 10, 11_000_000_000).unwrap();
         assert!((now.others_since(&before).unwrap() - 1.2).abs() < 1e-9, "{now:?}");
         assert_eq!(before.others_since(&before), None);
-        assert_eq!(Work::of(proc, 99, 0), None);
+        assert_eq!(MachineCpuTime::read_from(proc, 99, 0), None);
     }
 }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// The processor time and the context switches of a process (getrusage(2)).
 #[derive(Clone, Copy, Debug, Default, Deserialize, PartialEq, Serialize)]
-pub struct Usage {
+pub struct ResourceUsage {
     /// Seconds in user mode.
     pub user: f64,
     /// Seconds in the kernel for this process. Network processing outside its context is not included.
@@ -19,7 +19,7 @@ pub struct Usage {
     pub preemptions: i64,
 }
 
-impl Usage {
+impl ResourceUsage {
     /// Returns the usage of this process so far.
     #[must_use]
     pub fn now() -> Self {

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::wire::{Data, Entry, HELD, SPAN};
+use super::wire::{CommitEntry, DataPacket, HELD, SPAN};
 use super::{NodeId, RingId};
 
 /// The packets of one ring that a node holds, by sequence number.
 #[derive(Clone, Debug, Default)]
-pub(super) struct History {
+pub(super) struct PacketHistory {
     pub(super) ring: RingId,
     /// The node has received all packets up to this number ("all received up to").
     pub(super) aru: u64,
@@ -15,7 +15,7 @@ pub(super) struct History {
     pub(super) delivered: u64,
     /// No member needs the packets up to this number any more.
     pub(super) safe: u64,
-    held: BTreeMap<u64, Data>,
+    held: BTreeMap<u64, DataPacket>,
     /// For each missing packet, the number of tokens that have shown it to be missing.
     told: BTreeMap<u64, u32>,
 }
@@ -24,13 +24,13 @@ pub(super) struct History {
 /// `miss_count_const`). Until then it may only be late.
 const LATE: u32 = 5;
 
-impl History {
+impl PacketHistory {
     pub(super) fn new(ring: RingId) -> Self {
         Self { ring, ..Self::default() }
     }
 
     /// Stores a packet. Returns whether it is new and within reach.
-    pub(super) fn take(&mut self, data: Data) -> bool {
+    pub(super) fn insert(&mut self, data: DataPacket) -> bool {
         let seq = data.seq;
         if seq <= self.aru || seq > self.reach() || self.held.contains_key(&seq) {
             return false;
@@ -47,7 +47,7 @@ impl History {
         self.safe + SPAN
     }
 
-    pub(super) fn get(&self, seq: u64) -> Option<&Data> {
+    pub(super) fn get(&self, seq: u64) -> Option<&DataPacket> {
         self.held.get(&seq)
     }
 
@@ -65,7 +65,7 @@ impl History {
     }
 
     /// Returns the next packet to deliver, and counts it as delivered.
-    pub(super) fn next(&mut self) -> Option<&Data> {
+    pub(super) fn next(&mut self) -> Option<&DataPacket> {
         let data = self.held.get(&(self.delivered + 1))?;
         self.delivered += 1;
         Some(data)
@@ -78,7 +78,7 @@ impl History {
     }
 
     /// Returns the summary of this history for a commit token.
-    pub(super) fn entry(&self, node: NodeId) -> Entry {
+    pub(super) fn entry(&self, node: NodeId) -> CommitEntry {
         let mut held = [0; HELD];
         for seq in self.held.range(self.aru + 1..).map(|(seq, _)| *seq) {
             let offset = seq - self.aru - 1;
@@ -87,11 +87,11 @@ impl History {
                 *word |= 1 << (offset % 64);
             }
         }
-        Entry { node, ring: self.ring, aru: self.aru, held }
+        CommitEntry { node, ring: self.ring, aru: self.aru, held }
     }
 }
 
-impl Entry {
+impl CommitEntry {
     /// Returns whether the member has this packet.
     pub(super) fn has(&self, seq: u64) -> bool {
         let Some(offset) = seq.checked_sub(self.aru.saturating_add(1)) else { return true };

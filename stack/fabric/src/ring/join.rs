@@ -3,19 +3,19 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::history::History;
-use super::node::{Node, State};
-use super::recover::Recover;
-use super::wire::{Commit, Entry, HELD, Join, Packet};
-use super::{Output, RingId};
-use crate::transport::{NodeId, To};
+use super::history::PacketHistory;
+use super::node::{PhaseState, RingNode};
+use super::recover::RecoveryState;
+use super::wire::{CommitEntry, CommitToken, HELD, JoinPacket, RingPacket};
+use super::{RingId, RingOutput};
+use crate::transport::{Destination, NodeId};
 
 /// The shortest pause between two joins is the join interval divided by this.
 const PAUSES: u32 = 16;
 
 /// The state of a node that looks for others.
 #[derive(Debug)]
-pub(super) struct Gather {
+pub(super) struct GatherState {
     known: BTreeSet<NodeId>,
     failed: BTreeSet<NodeId>,
     /// The nodes whose joins match this node's sets.
@@ -27,7 +27,7 @@ pub(super) struct Gather {
     until: Option<Duration>,
 }
 
-impl Gather {
+impl GatherState {
     pub(super) fn next_wake(&self) -> Duration {
         self.until.map_or(self.say_at, |until| until.min(self.say_at))
     }
@@ -37,13 +37,13 @@ impl Gather {
     }
 }
 
-impl Node {
+impl RingNode {
     /// Starts looking for a new ring with the known nodes.
     pub(super) fn gather(&mut self, now: Duration, mut known: BTreeSet<NodeId>) {
         known.insert(self.own);
         self.token_due = None;
         self.resend = None;
-        self.state = State::Gather(Gather {
+        self.state = PhaseState::Gather(GatherState {
             known,
             failed: BTreeSet::new(),
             agreed: BTreeSet::from([self.own]),
@@ -54,7 +54,7 @@ impl Node {
     }
 
     pub(super) fn wake_gather(&mut self, now: Duration) {
-        let State::Gather(gather) = &mut self.state else { return };
+        let PhaseState::Gather(gather) = &mut self.state else { return };
         if gather.until.is_some_and(|until| until <= now) {
             let silent: Vec<NodeId> = gather.live().difference(&gather.agreed).copied().collect();
             gather.failed.extend(silent);
@@ -69,18 +69,18 @@ impl Node {
         if gather.say_at <= now {
             self.said = Some(now);
             gather.say_at = now + self.config.timeouts.join;
-            let join = Join {
+            let join = JoinPacket {
                 from: self.own,
                 seq: self.highest,
                 known: gather.known.iter().copied().collect(),
                 failed: gather.failed.iter().copied().collect(),
             };
-            self.out.push(Output::Send(To::Others, Packet::Join(join).emit()));
+            self.out.push(RingOutput::Send(Destination::Others, RingPacket::Join(join).emit()));
         }
-        self.agree(now);
+        self.check_consensus(now);
     }
 
-    pub(super) fn on_join(&mut self, now: Duration, join: &Join) {
+    pub(super) fn on_join(&mut self, now: Duration, join: &JoinPacket) {
         // A join from outside that lists a member as failed is ignored, because answering it would split the
         // ring again and again. Once that node has a ring of its own, it announces it.
         let is_news_to = |members: &[NodeId], ring: RingId| {
@@ -88,20 +88,22 @@ impl Node {
             if members.contains(&join.from) { join.seq >= ring.seq } else { !refuses() }
         };
         let is_news = match &self.state {
-            State::Gather(_) => false,
-            State::Operate => {
+            PhaseState::Gather(_) => false,
+            PhaseState::Operate => {
                 let members: Vec<NodeId> = self.members.iter().copied().collect();
                 is_news_to(&members, self.history.ring)
             }
-            State::Commit(ring, members) => is_news_to(members, *ring),
-            State::Recover(recover) => is_news_to(&recover.members().collect::<Vec<_>>(), recover.next.ring),
+            PhaseState::Commit(ring, members) => is_news_to(members, *ring),
+            PhaseState::Recover(recover) => {
+                is_news_to(&recover.members().collect::<Vec<_>>(), recover.next.ring)
+            }
         };
         if is_news {
             let known = self.members.iter().copied().chain([join.from]).collect();
             self.gather(now, known);
         }
         self.highest = self.highest.max(join.seq);
-        let State::Gather(gather) = &mut self.state else { return };
+        let PhaseState::Gather(gather) = &mut self.state else { return };
         let known: BTreeSet<NodeId> = join.known.iter().copied().chain([join.from]).collect();
         let failed: BTreeSet<NodeId> = join.failed.iter().copied().collect();
         if gather.failed.contains(&join.from) {
@@ -130,8 +132,8 @@ impl Node {
     }
 
     /// Checks for consensus. If all agree, the first of them forms the ring and the others wait for it.
-    fn agree(&mut self, now: Duration) {
-        let State::Gather(gather) = &mut self.state else { return };
+    fn check_consensus(&mut self, now: Duration) {
+        let PhaseState::Gather(gather) = &mut self.state else { return };
         let live = gather.live();
         if gather.until.is_none() || !live.is_subset(&gather.agreed) {
             return;
@@ -146,45 +148,45 @@ impl Node {
         let members: Vec<NodeId> = live.into_iter().collect();
         if members.len() == 1 {
             let own = self.history.entry(self.own);
-            self.begin(now, Recover::new(History::new(ring), vec![own]));
+            self.begin(now, RecoveryState::new(PacketHistory::new(ring), vec![own]));
             return;
         }
-        let empty = |node| Entry { node, ring: RingId::default(), aru: 0, held: [0; HELD] };
-        let mut commit = Commit { ring, pass: 1, members: members.iter().copied().map(empty).collect() };
+        let empty = |node| CommitEntry { node, ring: RingId::default(), aru: 0, held: [0; HELD] };
+        let mut commit = CommitToken { ring, pass: 1, members: members.iter().copied().map(empty).collect() };
         self.fill(&mut commit);
-        self.state = State::Commit(ring, members.clone());
-        let next = self.behind(members.into_iter());
-        self.pass(now, next, &Packet::Commit(commit), 0);
+        self.state = PhaseState::Commit(ring, members.clone());
+        let next = self.successor(members.into_iter());
+        self.pass(now, next, &RingPacket::Commit(commit), 0);
     }
 
-    fn fill(&self, commit: &mut Commit) {
+    fn fill(&self, commit: &mut CommitToken) {
         for entry in commit.members.iter_mut().filter(|entry| entry.node == self.own) {
             *entry = self.history.entry(self.own);
         }
     }
 
-    pub(super) fn on_commit(&mut self, now: Duration, mut commit: Commit) {
+    pub(super) fn on_commit(&mut self, now: Duration, mut commit: CommitToken) {
         let members: Vec<NodeId> = commit.members.iter().map(|entry| entry.node).collect();
         if !members.contains(&self.own) {
             return;
         }
-        let next = self.behind(members.iter().copied());
+        let next = self.successor(members.iter().copied());
         let is_first = commit.ring.by == self.own;
         match (&mut self.state, commit.pass) {
-            (State::Gather(gather), 1) if gather.live().iter().eq(&members) && !is_first => {
+            (PhaseState::Gather(gather), 1) if gather.live().iter().eq(&members) && !is_first => {
                 self.highest = self.highest.max(commit.ring.seq);
                 self.fill(&mut commit);
-                self.state = State::Commit(commit.ring, members);
-                self.pass(now, next, &Packet::Commit(commit), 0);
+                self.state = PhaseState::Commit(commit.ring, members);
+                self.pass(now, next, &RingPacket::Commit(commit), 0);
             }
-            (State::Commit(ring, _), pass) if *ring == commit.ring && (is_first == (pass == 1)) => {
+            (PhaseState::Commit(ring, _), pass) if *ring == commit.ring && (is_first == (pass == 1)) => {
                 commit.pass = 2;
-                let recover = Recover::new(History::new(commit.ring), commit.members.clone());
-                self.state = State::Recover(Box::new(recover));
+                let recover = RecoveryState::new(PacketHistory::new(commit.ring), commit.members.clone());
+                self.state = PhaseState::Recover(Box::new(recover));
                 self.hop = 0;
-                self.pass(now, next, &Packet::Commit(commit), 0);
+                self.pass(now, next, &RingPacket::Commit(commit), 0);
             }
-            (State::Recover(recover), 2) if recover.next.ring == commit.ring && is_first => {
+            (PhaseState::Recover(recover), 2) if recover.next.ring == commit.ring && is_first => {
                 self.first_token(now);
             }
             _ => {}

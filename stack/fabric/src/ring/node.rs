@@ -3,32 +3,32 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use super::history::History;
-use super::join::Gather;
-use super::reassembly::Parts;
-use super::recover::Recover;
-use super::wire::{Data, OVERHEAD, Packet};
-use super::{Config, Doing, Output, RingId, Tally};
-use crate::transport::{NodeId, To};
+use super::history::PacketHistory;
+use super::join::GatherState;
+use super::reassembly::MessageAssembler;
+use super::recover::RecoveryState;
+use super::wire::{DataPacket, OVERHEAD, RingPacket};
+use super::{RingConfig, RingId, RingOutput, RingPhase, RingStatistics};
+use crate::transport::{Destination, NodeId};
 
 /// The most packets that may be sent in one rotation. More could exceed what members keep for each other.
 const WIDEST: u32 = 128;
 
 /// The state machine of one ring node. Its time may start at any instant, but must never go back.
 #[derive(Debug)]
-pub struct Node {
+pub struct RingNode {
     pub(super) own: NodeId,
-    pub(super) config: Config,
-    pub(super) state: State,
+    pub(super) config: RingConfig,
+    pub(super) state: PhaseState,
     /// The highest ring number that any node is known to have seen.
     pub(super) highest: u64,
     /// The members of the ring of `history`.
     pub(super) members: BTreeSet<NodeId>,
     /// The packets of the current or last operational ring.
-    pub(super) history: History,
-    pub(super) parts: Parts,
+    pub(super) history: PacketHistory,
+    pub(super) parts: MessageAssembler,
     /// The fragments of this node's messages that have no sequence number yet.
-    pub(super) queue: VecDeque<Data>,
+    pub(super) queue: VecDeque<DataPacket>,
     /// The number of messages that this node has offered.
     number: u64,
     /// For each of this node's messages that is not stable yet, the sequence number of its last fragment and
@@ -46,29 +46,29 @@ pub struct Node {
     pub(super) hop: u64,
     /// The ring is broken if no token arrives by this time.
     pub(super) token_due: Option<Duration>,
-    pub(super) resend: Option<Resend>,
+    pub(super) resend: Option<PendingToken>,
     /// When this ring next announces itself to others.
     pub(super) merge_at: Duration,
-    pub(super) tally: Tally,
-    pub(super) out: Vec<Output>,
+    pub(super) tally: RingStatistics,
+    pub(super) out: Vec<RingOutput>,
 }
 
 /// The phase of a node, with the data of that phase.
 #[derive(Debug)]
-pub(super) enum State {
+pub(super) enum PhaseState {
     /// It looks for others.
-    Gather(Gather),
+    Gather(GatherState),
     /// A ring with these members is being formed.
     Commit(RingId, Vec<NodeId>),
     /// The new ring exists, and its members exchange the remaining messages of the previous one.
-    Recover(Box<Recover>),
+    Recover(Box<RecoveryState>),
     /// The ring is in normal operation.
     Operate,
 }
 
 /// A token that was passed on, and is kept for retransmission until it is seen to have arrived.
 #[derive(Debug)]
-pub(super) struct Resend {
+pub(super) struct PendingToken {
     pub(super) at: Duration,
     to: NodeId,
     packet: Vec<u8>,
@@ -76,19 +76,19 @@ pub(super) struct Resend {
     seq: u64,
 }
 
-impl Node {
+impl RingNode {
     /// Creates a node that first looks for the `known` nodes. `epoch` must be higher than when this node last
     /// ran.
     #[must_use]
-    pub fn new(own: NodeId, known: BTreeSet<NodeId>, config: Config, epoch: u64, now: Duration) -> Self {
+    pub fn new(own: NodeId, known: BTreeSet<NodeId>, config: RingConfig, epoch: u64, now: Duration) -> Self {
         let mut node = Self {
             own,
-            config: Config { window: config.window.min(WIDEST), ..config },
-            state: State::Operate,
+            config: RingConfig { window: config.window.min(WIDEST), ..config },
+            state: PhaseState::Operate,
             highest: epoch,
             members: BTreeSet::from([own]),
-            history: History::default(),
-            parts: Parts::default(),
+            history: PacketHistory::default(),
+            parts: MessageAssembler::default(),
             queue: VecDeque::new(),
             number: 0,
             unstable: VecDeque::new(),
@@ -100,7 +100,7 @@ impl Node {
             token_due: None,
             resend: None,
             merge_at: now,
-            tally: Tally::default(),
+            tally: RingStatistics::default(),
             out: Vec::new(),
         };
         node.gather(now, known);
@@ -110,17 +110,17 @@ impl Node {
     /// Returns whether the ring is operational, so that offered messages will be sent.
     #[must_use]
     pub fn is_operational(&self) -> bool {
-        matches!(self.state, State::Operate)
+        matches!(self.state, PhaseState::Operate)
     }
 
     /// Returns the current phase.
     #[must_use]
-    pub fn doing(&self) -> Doing {
+    pub fn phase(&self) -> RingPhase {
         match self.state {
-            State::Gather(_) => Doing::Gather,
-            State::Commit(..) => Doing::Commit,
-            State::Recover(_) => Doing::Recover,
-            State::Operate => Doing::Operate,
+            PhaseState::Gather(_) => RingPhase::Gather,
+            PhaseState::Commit(..) => RingPhase::Commit,
+            PhaseState::Recover(_) => RingPhase::Recover,
+            PhaseState::Operate => RingPhase::Operate,
         }
     }
 
@@ -132,7 +132,7 @@ impl Node {
 
     /// Returns the statistics so far.
     #[must_use]
-    pub fn tally(&self) -> Tally {
+    pub fn tally(&self) -> RingStatistics {
         self.tally
     }
 
@@ -151,7 +151,7 @@ impl Node {
         let count = payload.len().div_ceil(room).max(1);
         let mut chunks = payload.chunks(room);
         for part in 0..count {
-            self.queue.push_back(Data {
+            self.queue.push_back(DataPacket {
                 ring: RingId::default(),
                 seq: 0,
                 from: self.own,
@@ -168,12 +168,12 @@ impl Node {
 
     /// Handles a received packet.
     pub fn handle(&mut self, now: Duration, packet: &[u8]) {
-        match Packet::parse(packet) {
-            Ok(Packet::Data(data)) => self.on_data(now, data),
-            Ok(Packet::Token(token)) => self.on_token(now, token),
-            Ok(Packet::Join(join)) => self.on_join(now, &join),
-            Ok(Packet::Commit(commit)) => self.on_commit(now, commit),
-            Ok(Packet::Merge { ring, from }) => self.on_foreign(now, ring, from),
+        match RingPacket::parse(packet) {
+            Ok(RingPacket::Data(data)) => self.on_data(now, data),
+            Ok(RingPacket::Token(token)) => self.on_token(now, token),
+            Ok(RingPacket::Join(join)) => self.on_join(now, &join),
+            Ok(RingPacket::Commit(commit)) => self.on_commit(now, commit),
+            Ok(RingPacket::Merge { ring, from }) => self.on_foreign(now, ring, from),
             Err(error) => {
                 tracing::debug!(%error, "a packet of something else");
                 self.tally.malformed += 1;
@@ -186,9 +186,9 @@ impl Node {
     #[must_use]
     pub fn next_wake(&self) -> Option<Duration> {
         let of_state = match &self.state {
-            State::Gather(gather) => Some(gather.next_wake()),
-            State::Operate => Some(self.merge_at),
-            State::Commit(..) | State::Recover(_) => None,
+            PhaseState::Gather(gather) => Some(gather.next_wake()),
+            PhaseState::Operate => Some(self.merge_at),
+            PhaseState::Commit(..) | PhaseState::Recover(_) => None,
         };
         [of_state, self.token_due, self.resend.as_ref().map(|resend| resend.at)].into_iter().flatten().min()
     }
@@ -202,48 +202,48 @@ impl Node {
         }
         if let Some(resend) = self.resend.as_mut().filter(|resend| resend.at <= now) {
             resend.at = now + self.config.timeouts.retransmit;
-            self.out.push(Output::Send(To::Node(resend.to), resend.packet.clone()));
+            self.out.push(RingOutput::Send(Destination::Node(resend.to), resend.packet.clone()));
             self.tally.token_retransmits += 1;
         }
         self.wake_gather(now);
         if self.is_operational() && self.merge_at <= now {
             self.merge_at = now + self.config.timeouts.merge;
             if self.members.first() == Some(&self.own) {
-                let merge = Packet::Merge { ring: self.history.ring, from: self.own };
-                self.out.push(Output::Send(To::Others, merge.emit()));
+                let merge = RingPacket::Merge { ring: self.history.ring, from: self.own };
+                self.out.push(RingOutput::Send(Destination::Others, merge.emit()));
             }
         }
         self.send_alone();
     }
 
     /// Takes the outputs since the last call.
-    pub fn outputs(&mut self) -> Vec<Output> {
+    pub fn outputs(&mut self) -> Vec<RingOutput> {
         std::mem::take(&mut self.out)
     }
 
     /// Returns the nodes with which it would form a new ring.
     fn candidates(&self) -> BTreeSet<NodeId> {
         let more: Vec<NodeId> = match &self.state {
-            State::Commit(_, members) => members.clone(),
-            State::Recover(recover) => recover.members().collect(),
-            State::Gather(_) | State::Operate => Vec::new(),
+            PhaseState::Commit(_, members) => members.clone(),
+            PhaseState::Recover(recover) => recover.members().collect(),
+            PhaseState::Gather(_) | PhaseState::Operate => Vec::new(),
         };
         self.members.iter().copied().chain(more).collect()
     }
 
-    fn on_data(&mut self, now: Duration, data: Data) {
+    fn on_data(&mut self, now: Duration, data: DataPacket) {
         if self.resend.as_ref().is_some_and(|resend| data.seq > resend.seq) {
             self.resend = None;
         }
         if data.ring == self.history.ring {
-            if self.history.take(data) {
+            if self.history.insert(data) {
                 self.deliver();
             }
             return;
         }
         match &mut self.state {
-            State::Recover(recover) if recover.next.ring == data.ring => {
-                recover.next.take(data);
+            PhaseState::Recover(recover) if recover.next.ring == data.ring => {
+                recover.next.insert(data);
             }
             _ => self.on_foreign(now, data.ring, data.from),
         }
@@ -262,21 +262,21 @@ impl Node {
         while let Some(data) = self.history.next() {
             if let Some(message) = self.parts.add(data) {
                 self.tally.delivered += 1;
-                self.out.push(Output::Deliver(message));
+                self.out.push(RingOutput::Deliver(message));
             }
         }
     }
 
     /// Passes a token on, and keeps it for retransmission.
-    pub(super) fn pass(&mut self, now: Duration, to: NodeId, packet: &Packet, seq: u64) {
+    pub(super) fn pass(&mut self, now: Duration, to: NodeId, packet: &RingPacket, seq: u64) {
         let packet = packet.emit();
-        self.out.push(Output::Send(To::Node(to), packet.clone()));
+        self.out.push(RingOutput::Send(Destination::Node(to), packet.clone()));
         self.token_due = Some(now + self.config.timeouts.token);
-        self.resend = Some(Resend { at: now + self.config.timeouts.retransmit, to, packet, seq });
+        self.resend = Some(PendingToken { at: now + self.config.timeouts.retransmit, to, packet, seq });
     }
 
     /// Returns the successor of this node among these members.
-    pub(super) fn behind(&self, members: impl Iterator<Item = NodeId> + Clone) -> NodeId {
+    pub(super) fn successor(&self, members: impl Iterator<Item = NodeId> + Clone) -> NodeId {
         let after = members.clone().find(|node| *node > self.own);
         after.or_else(|| members.min()).unwrap_or(self.own)
     }

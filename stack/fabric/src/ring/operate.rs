@@ -2,26 +2,26 @@
 
 use std::time::Duration;
 
-use super::Output;
-use super::node::Node;
-use super::wire::{Data, Packet, SPAN, Token, Wanted};
-use crate::transport::To;
+use super::RingOutput;
+use super::node::RingNode;
+use super::wire::{DataPacket, RetransmitRequest, RingPacket, RingToken, SPAN};
+use crate::transport::Destination;
 
 /// The most missing packets that a token lists, so that it stays small.
 pub(super) const WANTED: usize = 30;
 
-impl Node {
+impl RingNode {
     /// Handles the token in the operational phase.
-    pub(super) fn operate(&mut self, now: Duration, mut token: Token) {
+    pub(super) fn operate(&mut self, now: Duration, mut token: RingToken) {
         self.hop = token.hop;
         self.tally.tokens += 1;
         let since = self.last_token.replace(now).map(|last| now.saturating_sub(last));
-        self.out.push(Output::Token(since));
+        self.out.push(RingOutput::Token(since));
 
         // As in corosync, what this node sent last time still counts against the window.
         let most = self.config.max_messages.min(self.config.window.saturating_sub(token.sent));
         let others = token.sent.saturating_sub(self.last_sent);
-        let again = self.serve(&mut token, most);
+        let again = self.retransmit(&mut token, most);
         let mut sent = 0;
         while again + sent < most && token.seq < token.aru.saturating_add(SPAN / 2) {
             let Some(data) = self.queue.pop_front() else { break };
@@ -38,7 +38,7 @@ impl Node {
         }
         let ring = self.history.ring;
         for seq in self.history.lost(token.seq).into_iter().take(WANTED) {
-            let wanted = Wanted { ring, seq };
+            let wanted = RetransmitRequest { ring, seq };
             if token.wanted.len() < WANTED && !token.wanted.contains(&wanted) {
                 token.wanted.push(wanted);
             }
@@ -48,19 +48,19 @@ impl Node {
         self.last_sent = again + sent;
         token.sent = others.saturating_add(self.last_sent);
         token.hop = token.hop.saturating_add(1);
-        let next = self.behind(self.members.iter().copied());
+        let next = self.successor(self.members.iter().copied());
         let seq = token.seq;
-        self.pass(now, next, &Packet::Token(token), seq);
+        self.pass(now, next, &RingPacket::Token(token), seq);
     }
 
     /// Retransmits up to `most` packets that others are missing, and returns their number.
-    fn serve(&mut self, token: &mut Token, most: u32) -> u32 {
+    fn retransmit(&mut self, token: &mut RingToken, most: u32) -> u32 {
         let mut again = 0;
         let history = &self.history;
         let out = &mut self.out;
         token.wanted.retain(|wanted| match history.get(wanted.seq).filter(|_| again < most) {
             Some(data) => {
-                out.push(Output::Send(To::Others, Packet::Data(data.clone()).emit()));
+                out.push(RingOutput::Send(Destination::Others, RingPacket::Data(data.clone()).emit()));
                 again += 1;
                 false
             }
@@ -72,16 +72,16 @@ impl Node {
     }
 
     /// Gives a packet of this node its sequence number, and sends it.
-    fn order(&mut self, data: Data, seq: u64) {
-        let data = Data { ring: self.history.ring, seq, ..data };
+    fn order(&mut self, data: DataPacket, seq: u64) {
+        let data = DataPacket { ring: self.history.ring, seq, ..data };
         if data.is_last {
             self.unstable.push_back((seq, data.number));
         }
         self.tally.sent += 1;
         if self.members.len() > 1 {
-            self.out.push(Output::Send(To::Others, Packet::Data(data.clone()).emit()));
+            self.out.push(RingOutput::Send(Destination::Others, RingPacket::Data(data.clone()).emit()));
         }
-        self.history.take(data);
+        self.history.insert(data);
     }
 
     /// Notes that every member has the packets up to `safe`.
@@ -91,7 +91,7 @@ impl Node {
         while let Some((_, number)) = self.unstable.pop_front_if(|(seq, _)| *seq <= safe) {
             stable = Some(number);
         }
-        self.out.extend(stable.map(Output::Stable));
+        self.out.extend(stable.map(RingOutput::Stable));
     }
 
     /// Sends the queue of a node that is alone, and so needs no token.

@@ -4,23 +4,23 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::history::History;
-use super::node::{Node, State};
-use super::wire::{Entry, Packet, Token, Wanted};
-use super::{Output, RingId};
-use crate::transport::{NodeId, To};
+use super::history::PacketHistory;
+use super::node::{PhaseState, RingNode};
+use super::wire::{CommitEntry, RetransmitRequest, RingPacket, RingToken};
+use super::{RingId, RingOutput};
+use crate::transport::{Destination, NodeId};
 
 /// The state of a new ring that is not operational yet.
 #[derive(Debug)]
-pub(super) struct Recover {
-    pub(super) next: History,
-    entries: Vec<Entry>,
+pub(super) struct RecoveryState {
+    pub(super) next: PacketHistory,
+    entries: Vec<CommitEntry>,
     /// Whether the first token was sent.
     has_begun: bool,
 }
 
-impl Recover {
-    pub(super) fn new(next: History, entries: Vec<Entry>) -> Self {
+impl RecoveryState {
+    pub(super) fn new(next: PacketHistory, entries: Vec<CommitEntry>) -> Self {
         Self { next, entries, has_begun: false }
     }
 
@@ -29,47 +29,50 @@ impl Recover {
     }
 
     /// Returns the members that were in this earlier ring.
-    fn of(&self, ring: RingId) -> impl Iterator<Item = &Entry> + Clone {
+    fn entries_from(&self, ring: RingId) -> impl Iterator<Item = &CommitEntry> + Clone {
         self.entries.iter().filter(move |entry| entry.ring == ring)
     }
 
     /// Returns the highest sequence number of this earlier ring that any member has.
     fn last(&self, ring: RingId) -> u64 {
-        self.of(ring).map(Entry::last).max().unwrap_or_default()
+        self.entries_from(ring).map(CommitEntry::last).max().unwrap_or_default()
     }
 
     /// Returns the packets of the earlier ring that this node lacks and another member has.
-    fn missing(&self, history: &History) -> Vec<Wanted> {
-        let of = self.of(history.ring);
+    fn missing(&self, history: &PacketHistory) -> Vec<RetransmitRequest> {
+        let of = self.entries_from(history.ring);
         let missing = history.missing(self.last(history.ring));
         let is_held = |seq: &u64| of.clone().any(|entry| entry.has(*seq));
-        missing.filter(is_held).map(|seq| Wanted { ring: history.ring, seq }).collect()
+        missing.filter(is_held).map(|seq| RetransmitRequest { ring: history.ring, seq }).collect()
     }
 }
 
-impl Node {
+impl RingNode {
     /// Sends the first token, once all members know of the new ring.
     pub(super) fn first_token(&mut self, now: Duration) {
-        let State::Recover(recover) = &mut self.state else { return };
+        let PhaseState::Recover(recover) = &mut self.state else { return };
         if !std::mem::replace(&mut recover.has_begun, true) {
-            let token = Token { ring: recover.next.ring, hop: 1, complete: Some(0), ..Token::default() };
+            let token =
+                RingToken { ring: recover.next.ring, hop: 1, complete: Some(0), ..RingToken::default() };
             self.on_token(now, token);
         }
     }
 
-    pub(super) fn on_token(&mut self, now: Duration, token: Token) {
+    pub(super) fn on_token(&mut self, now: Duration, token: RingToken) {
         if token.hop <= self.hop {
             return;
         }
         match &self.state {
-            State::Recover(recover) if recover.next.ring == token.ring => self.on_recovery_token(now, token),
-            State::Operate if self.history.ring == token.ring => self.operate(now, token),
+            PhaseState::Recover(recover) if recover.next.ring == token.ring => {
+                self.on_recovery_token(now, token)
+            }
+            PhaseState::Operate if self.history.ring == token.ring => self.operate(now, token),
             _ => {}
         }
     }
 
-    fn on_recovery_token(&mut self, now: Duration, mut token: Token) {
-        let State::Recover(recover) = &self.state else { return };
+    fn on_recovery_token(&mut self, now: Duration, mut token: RingToken) {
+        let PhaseState::Recover(recover) = &self.state else { return };
         let mut served = Vec::new();
         token.wanted.retain(|wanted| {
             let data = Some(wanted).filter(|wanted| wanted.ring == self.history.ring);
@@ -82,29 +85,29 @@ impl Node {
         let members: Vec<NodeId> = recover.members().collect();
         let complete =
             token.complete.map(|complete| if missing.is_empty() { complete.saturating_add(1) } else { 0 });
-        let wanted: BTreeSet<Wanted> = token.wanted.iter().copied().chain(missing).collect();
+        let wanted: BTreeSet<RetransmitRequest> = token.wanted.iter().copied().chain(missing).collect();
         token.wanted = wanted.into_iter().take(super::operate::WANTED).collect();
         self.tally.retransmits += u64::try_from(served.len()).unwrap_or_default();
         for data in served {
-            self.out.push(Output::Send(To::Others, Packet::Data(data).emit()));
+            self.out.push(RingOutput::Send(Destination::Others, RingPacket::Data(data).emit()));
         }
         token.complete = complete.filter(|complete| usize::try_from(*complete).unwrap_or(usize::MAX) < count);
         if token.complete.is_some() {
             self.hop = token.hop;
             token.hop = token.hop.saturating_add(1);
-            let next = self.behind(members.into_iter());
-            self.pass(now, next, &Packet::Token(token), 0);
+            let next = self.successor(members.into_iter());
+            self.pass(now, next, &RingPacket::Token(token), 0);
             return;
         }
-        let state = std::mem::replace(&mut self.state, State::Operate);
-        if let State::Recover(recover) = state {
+        let state = std::mem::replace(&mut self.state, PhaseState::Operate);
+        if let PhaseState::Recover(recover) = state {
             self.begin(now, *recover);
-            self.operate(now, Token { wanted: Vec::new(), ..token });
+            self.operate(now, RingToken { wanted: Vec::new(), ..token });
         }
     }
 
     /// Ends the old ring, at the same packet for all who were in it, and makes the new one operational.
-    pub(super) fn begin(&mut self, now: Duration, recover: Recover) {
+    pub(super) fn begin(&mut self, now: Duration, recover: RecoveryState) {
         let old = self.history.ring;
         let last = recover.last(old).min(self.history.reach());
         while self.history.delivered < last {
@@ -114,14 +117,14 @@ impl Node {
                 self.tally.lost += 1;
             }
         }
-        let stays: BTreeSet<NodeId> = recover.of(old).map(|entry| entry.node).collect();
+        let stays: BTreeSet<NodeId> = recover.entries_from(old).map(|entry| entry.node).collect();
         self.parts.keep(|node| stays.contains(&node));
         if let Some((_, number)) = self.unstable.drain(..).next_back() {
-            self.out.push(Output::Stable(number));
+            self.out.push(RingOutput::Stable(number));
         }
         self.members = recover.members().collect();
         self.history = recover.next;
-        self.state = State::Operate;
+        self.state = PhaseState::Operate;
         self.last_sent = 0;
         self.last_aru = 0;
         self.last_token = None;
@@ -129,7 +132,7 @@ impl Node {
         self.resend = None;
         self.merge_at = now;
         self.tally.rings += 1;
-        self.out.push(Output::Members(self.history.ring, self.members.clone()));
+        self.out.push(RingOutput::Members(self.history.ring, self.members.clone()));
         self.deliver();
     }
 }

@@ -15,7 +15,7 @@ const NOBODY: u16 = u16::MAX;
 /// The error for a packet that cannot be parsed.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("no packet of the ring: it ends or goes wrong at byte {at} of {of}")]
-pub struct Malformed {
+pub struct MalformedPacket {
     /// The offset of the error.
     pub at: usize,
     /// The length of the packet.
@@ -24,15 +24,15 @@ pub struct Malformed {
 
 /// A packet of the ring protocol.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Packet {
+pub enum RingPacket {
     /// A fragment of a message.
-    Data(Data),
+    Data(DataPacket),
     /// The right to send.
-    Token(Token),
+    Token(RingToken),
     /// A node looks for a ring.
-    Join(Join),
+    Join(JoinPacket),
     /// A new ring is being formed.
-    Commit(Commit),
+    Commit(CommitToken),
     /// A ring announces itself.
     Merge {
         /// The ring.
@@ -44,7 +44,7 @@ pub enum Packet {
 
 /// A packet with one fragment of a message.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Data {
+pub struct DataPacket {
     /// The ring that orders it.
     pub ring: RingId,
     /// Its sequence number in the ring, from 1.
@@ -65,7 +65,7 @@ pub struct Data {
 
 /// The token, which gives its holder the right to send.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Token {
+pub struct RingToken {
     /// The ring that it belongs to.
     pub ring: RingId,
     /// The number of times that it was passed on.
@@ -82,12 +82,12 @@ pub struct Token {
     /// operational.
     pub complete: Option<u32>,
     /// The packets that some member is missing. In recovery they are those of the previous ring.
-    pub wanted: Vec<Wanted>,
+    pub wanted: Vec<RetransmitRequest>,
 }
 
 /// A request to retransmit a packet.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub struct Wanted {
+pub struct RetransmitRequest {
     /// The ring of the packet.
     pub ring: RingId,
     /// Its sequence number.
@@ -96,7 +96,7 @@ pub struct Wanted {
 
 /// The packet with which a node looks for a ring.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Join {
+pub struct JoinPacket {
     /// The sender.
     pub from: NodeId,
     /// The highest ring number that it has seen.
@@ -110,18 +110,18 @@ pub struct Join {
 /// The commit token, which forms a new ring. It goes round twice: first each member fills it in, and then
 /// each reads it.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Commit {
+pub struct CommitToken {
     /// The identifier of the new ring.
     pub ring: RingId,
     /// The number of the rotation, 1 or 2.
     pub pass: u8,
     /// The members, in the order of the ring.
-    pub members: Vec<Entry>,
+    pub members: Vec<CommitEntry>,
 }
 
 /// A member's entry in a commit token: which packets of its previous ring it has.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Entry {
+pub struct CommitEntry {
     /// The member.
     pub node: NodeId,
     /// Its previous ring.
@@ -132,17 +132,17 @@ pub struct Entry {
     pub held: [u64; HELD],
 }
 
-/// The number of words in [`Entry::held`].
+/// The number of words in [`CommitEntry::held`].
 pub(super) const HELD: usize = 8;
-/// The number of bits in [`Entry::held`]. At most this many sequence numbers are assigned beyond those that
+/// The number of bits in [`CommitEntry::held`]. At most this many sequence numbers are assigned beyond those that
 /// all members have.
 pub(super) const SPAN: u64 = 64 * HELD as u64;
 
-impl Packet {
+impl RingPacket {
     /// Returns the bytes of the packet.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
-        let mut out = Writer(Vec::with_capacity(128));
+        let mut out = PacketWriter(Vec::with_capacity(128));
         match self {
             Self::Data(data) => {
                 out.0.reserve(data.payload.len());
@@ -182,10 +182,10 @@ impl Packet {
     ///
     /// # Errors
     /// It is invalid, too short or too long.
-    pub fn parse(bytes: &[u8]) -> Result<Self, Malformed> {
-        let mut reader = Reader { bytes, at: 0 };
+    pub fn parse(bytes: &[u8]) -> Result<Self, MalformedPacket> {
+        let mut reader = PacketReader { bytes, at: 0 };
         let packet = match reader.byte()? {
-            1 => Self::Data(Data {
+            1 => Self::Data(DataPacket {
                 ring: reader.ring()?,
                 seq: reader.long()?,
                 from: reader.node()?,
@@ -205,20 +205,20 @@ impl Packet {
                 let is_recovery = reader.flag()?;
                 let complete = reader.word()?;
                 let complete = is_recovery.then_some(complete);
-                let wanted =
-                    reader.list(|reader| Ok(Wanted { ring: reader.ring()?, seq: reader.long()? }))?;
-                Self::Token(Token { ring, hop, seq, aru, aru_by, sent, complete, wanted })
+                let wanted = reader
+                    .list(|reader| Ok(RetransmitRequest { ring: reader.ring()?, seq: reader.long()? }))?;
+                Self::Token(RingToken { ring, hop, seq, aru, aru_by, sent, complete, wanted })
             }
-            3 => Self::Join(Join {
+            3 => Self::Join(JoinPacket {
                 from: reader.node()?,
                 seq: reader.long()?,
-                known: reader.list(Reader::node)?,
-                failed: reader.list(Reader::node)?,
+                known: reader.list(PacketReader::node)?,
+                failed: reader.list(PacketReader::node)?,
             }),
-            4 => Self::Commit(Commit {
+            4 => Self::Commit(CommitToken {
                 ring: reader.ring()?,
                 pass: reader.byte()?,
-                members: reader.list(Reader::entry)?,
+                members: reader.list(PacketReader::entry)?,
             }),
             5 => Self::Merge { ring: reader.ring()?, from: reader.node()? },
             _ => return Err(reader.malformed(0)),
@@ -233,9 +233,9 @@ fn short(node: NodeId) -> u16 {
 }
 
 /// A builder of the bytes of a packet.
-struct Writer(Vec<u8>);
+struct PacketWriter(Vec<u8>);
 
-impl Writer {
+impl PacketWriter {
     fn byte(&mut self, value: u8) -> &mut Self {
         self.0.push(value);
         self
@@ -278,28 +278,28 @@ impl Writer {
 }
 
 /// A cursor that reads the fields of a packet.
-struct Reader<'a> {
+struct PacketReader<'a> {
     bytes: &'a [u8],
     at: usize,
 }
 
-impl Reader<'_> {
-    fn malformed(&self, at: usize) -> Malformed {
-        Malformed { at, of: self.bytes.len() }
+impl PacketReader<'_> {
+    fn malformed(&self, at: usize) -> MalformedPacket {
+        MalformedPacket { at, of: self.bytes.len() }
     }
 
-    fn take<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
+    fn take<const N: usize>(&mut self) -> Result<[u8; N], MalformedPacket> {
         let rest = self.bytes.get(self.at..).unwrap_or_default();
         let (taken, _) = rest.split_first_chunk::<N>().ok_or_else(|| self.malformed(self.bytes.len()))?;
         self.at += N;
         Ok(*taken)
     }
 
-    fn byte(&mut self) -> Result<u8, Malformed> {
+    fn byte(&mut self) -> Result<u8, MalformedPacket> {
         self.take::<1>().map(|[byte]| byte)
     }
 
-    fn flag(&mut self) -> Result<bool, Malformed> {
+    fn flag(&mut self) -> Result<bool, MalformedPacket> {
         match self.byte()? {
             0 => Ok(false),
             1 => Ok(true),
@@ -307,27 +307,27 @@ impl Reader<'_> {
         }
     }
 
-    fn short(&mut self) -> Result<u16, Malformed> {
+    fn short(&mut self) -> Result<u16, MalformedPacket> {
         self.take().map(u16::from_le_bytes)
     }
 
-    fn word(&mut self) -> Result<u32, Malformed> {
+    fn word(&mut self) -> Result<u32, MalformedPacket> {
         self.take().map(u32::from_le_bytes)
     }
 
-    fn long(&mut self) -> Result<u64, Malformed> {
+    fn long(&mut self) -> Result<u64, MalformedPacket> {
         self.take().map(u64::from_le_bytes)
     }
 
-    fn node(&mut self) -> Result<NodeId, Malformed> {
+    fn node(&mut self) -> Result<NodeId, MalformedPacket> {
         self.short().map(NodeId::from)
     }
 
-    fn ring(&mut self) -> Result<RingId, Malformed> {
+    fn ring(&mut self) -> Result<RingId, MalformedPacket> {
         Ok(RingId { seq: self.long()?, by: self.node()? })
     }
 
-    fn entry(&mut self) -> Result<Entry, Malformed> {
+    fn entry(&mut self) -> Result<CommitEntry, MalformedPacket> {
         let node = self.node()?;
         let ring = self.ring()?;
         let aru = self.long()?;
@@ -335,10 +335,13 @@ impl Reader<'_> {
         for word in &mut held {
             *word = self.long()?;
         }
-        Ok(Entry { node, ring, aru, held })
+        Ok(CommitEntry { node, ring, aru, held })
     }
 
-    fn list<T>(&mut self, item: impl Fn(&mut Self) -> Result<T, Malformed>) -> Result<Vec<T>, Malformed> {
+    fn list<T>(
+        &mut self,
+        item: impl Fn(&mut Self) -> Result<T, MalformedPacket>,
+    ) -> Result<Vec<T>, MalformedPacket> {
         let count = self.short()?;
         (0..count).map(|_| item(self)).collect()
     }

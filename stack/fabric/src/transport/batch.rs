@@ -19,7 +19,7 @@ const LEAST: usize = 1024;
 const STREAK: u32 = 2;
 
 /// The buffers for a batch of received datagrams.
-pub(super) struct Together {
+pub(super) struct ReceiveBatch {
     slot: usize,
     bytes: Vec<u8>,
     headers: MultiHeaders<SockaddrStorage>,
@@ -29,10 +29,10 @@ pub(super) struct Together {
     streak: u32,
 }
 
-impl Together {
+impl ReceiveBatch {
     /// Creates buffers for messages of at most `longest` bytes. Returns `None` if those are better received
     /// one by one.
-    pub(super) fn of(longest: usize) -> Option<Self> {
+    pub(super) fn for_message_size(longest: usize) -> Option<Self> {
         (longest <= SHORT).then(|| {
             let slot = longest.max(LEAST);
             Self {
@@ -46,12 +46,12 @@ impl Together {
     }
 
     /// Notes that a datagram was received, alone or in a batch.
-    pub(super) fn received(&mut self) {
+    pub(super) fn note_received(&mut self) {
         self.streak = self.streak.saturating_add(1);
     }
 
     /// Notes that a datagram was sent.
-    pub(super) fn sent(&mut self) {
+    pub(super) fn note_sent(&mut self) {
         self.streak = 0;
     }
 

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Error, Place, Unlinked, ipoib, multicast, tcp, udp, verbs};
+use super::{EndpointOptions, Error, UnlinkedTransport, ipoib, multicast, tcp, udp, verbs};
 
 /// A transport that can be measured.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Kind {
+pub enum TransportKind {
     /// UDP, a datagram to each node.
     Udp,
     /// UDP, with multicast for messages to all nodes.
@@ -32,7 +32,7 @@ pub enum Kind {
     CorosyncUdpu,
 }
 
-impl Kind {
+impl TransportKind {
     /// All transports, in the order in which they are shown.
     pub const ALL: [Self; 9] = [
         Self::Udp,
@@ -96,7 +96,7 @@ impl Kind {
     }
 
     /// Returns whether it emulates another transport, so that its figures must be labelled on any device. The
-    /// device itself may also be emulated: see [`Device::is_emulated`](crate::device::Device::is_emulated).
+    /// device itself may also be emulated: see [`RdmaDevice::is_emulated`](crate::device::RdmaDevice::is_emulated).
     #[must_use]
     pub fn is_emulated(self) -> bool {
         matches!(self, Self::IpoibUd | Self::IpoibRc)
@@ -106,7 +106,7 @@ impl Kind {
     ///
     /// # Errors
     /// There is none. The error lists all names.
-    pub fn named(name: &str) -> Result<Vec<Self>, Error> {
+    pub fn resolve_name(name: &str) -> Result<Vec<Self>, Error> {
         let name = name.trim().to_lowercase();
         if let Some((_, kinds)) = Self::GROUPS.iter().find(|(group, _)| *group == name) {
             return Ok(kinds.to_vec());
@@ -146,15 +146,15 @@ impl Kind {
     ///
     /// # Errors
     /// There is no device for it, or the system refused.
-    pub fn open(self, place: &Place) -> Result<Box<dyn Unlinked>, Error> {
+    pub fn open(self, place: &EndpointOptions) -> Result<Box<dyn UnlinkedTransport>, Error> {
         match self {
             Self::Udp => udp::open(place),
             Self::Multicast => multicast::open(place),
             Self::Tcp => tcp::open(place),
-            Self::Rc => verbs::open(verbs::Service::Connected, place),
-            Self::Ud => verbs::open(verbs::Service::Datagram, place),
-            Self::IpoibUd => ipoib::udp::open(ipoib::stand_in::Carrier::Datagram, place),
-            Self::IpoibRc => ipoib::udp::open(ipoib::stand_in::Carrier::Connected, place),
+            Self::Rc => verbs::open(verbs::QueuePairService::Connected, place),
+            Self::Ud => verbs::open(verbs::QueuePairService::Datagram, place),
+            Self::IpoibUd => ipoib::udp::open(ipoib::stand_in::IpoibCarrier::Datagram, place),
+            Self::IpoibRc => ipoib::udp::open(ipoib::stand_in::IpoibCarrier::Connected, place),
             Self::CorosyncKnet | Self::CorosyncUdpu => {
                 Err(Error::Unfit(format!("{self} is a ring of its own: it carries nothing else")))
             }
@@ -162,17 +162,17 @@ impl Kind {
     }
 }
 
-impl fmt::Display for Kind {
+impl fmt::Display for TransportKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())
     }
 }
 
-impl FromStr for Kind {
+impl FromStr for TransportKind {
     type Err = Error;
 
     fn from_str(name: &str) -> Result<Self, Error> {
-        match Self::named(name)?[..] {
+        match Self::resolve_name(name)?[..] {
             [kind] => Ok(kind),
             _ => Err(Error::Unfit(format!("`{name}` is more than one transport"))),
         }
@@ -185,16 +185,22 @@ mod tests {
 
     #[test]
     fn a_name_is_a_transport_or_a_group() {
-        for kind in Kind::ALL {
-            assert_eq!(Kind::named(kind.name()).unwrap(), [kind]);
-            assert_eq!(kind.name().parse::<Kind>().unwrap(), kind);
+        for kind in TransportKind::ALL {
+            assert_eq!(TransportKind::resolve_name(kind.name()).unwrap(), [kind]);
+            assert_eq!(kind.name().parse::<TransportKind>().unwrap(), kind);
         }
-        assert_eq!(Kind::named("RDMA").unwrap(), [Kind::Rc, Kind::Ud]);
-        let ours: Vec<Kind> =
-            ["ip", "rdma", "ipoib"].into_iter().flat_map(|name| Kind::named(name).unwrap()).collect();
-        assert_eq!(ours, Kind::OURS);
-        let error = Kind::named("infiniband").unwrap_err().to_string();
-        for name in Kind::ALL.map(Kind::name).into_iter().chain(Kind::GROUPS.map(|(group, _)| group)) {
+        assert_eq!(TransportKind::resolve_name("RDMA").unwrap(), [TransportKind::Rc, TransportKind::Ud]);
+        let ours: Vec<TransportKind> = ["ip", "rdma", "ipoib"]
+            .into_iter()
+            .flat_map(|name| TransportKind::resolve_name(name).unwrap())
+            .collect();
+        assert_eq!(ours, TransportKind::OURS);
+        let error = TransportKind::resolve_name("infiniband").unwrap_err().to_string();
+        for name in TransportKind::ALL
+            .map(TransportKind::name)
+            .into_iter()
+            .chain(TransportKind::GROUPS.map(|(group, _)| group))
+        {
             assert!(error.contains(&format!("\n  {name} ")), "{error}");
         }
     }

@@ -12,10 +12,13 @@ use quanta::Instant;
 use rustix::event::{PollFd, PollFlags};
 use rustix::net::RecvFlags;
 
-use super::{Counters, Error, Guarantees, Limits, NodeId, Place, Received, To, Transport, Unlinked, Waiting};
-use super::{fits, wait};
-use connector::Joining;
-use link::Link;
+use super::{
+    DeliveryGuarantees, Destination, EndpointOptions, Error, NodeId, ReceivedMessage, Transport,
+    TransportCounters, TransportLimits, UnlinkedTransport, WaitMode,
+};
+use super::{check_length, wait};
+use connector::TcpConnector;
+use link::FramedConnection;
 
 /// The longest message. A greater length means that the connection has lost its framing.
 const LONGEST: usize = 16 << 20;
@@ -25,34 +28,34 @@ const LINKING: Duration = Duration::from_secs(20);
 const NAP: Duration = Duration::from_millis(50);
 
 /// A node's end before the others are known.
-struct Open {
+struct UnlinkedTcp {
     listener: TcpListener,
-    waiting: Waiting,
+    waiting: WaitMode,
     address: String,
 }
 
-pub(super) fn open(place: &Place) -> Result<Box<dyn Unlinked>, Error> {
+pub(super) fn open(place: &EndpointOptions) -> Result<Box<dyn UnlinkedTransport>, Error> {
     let listener = TcpListener::bind((place.ip, 0)).map_err(Error::system(format!("TCP at {}", place.ip)))?;
     let address = listener.local_addr().map_err(Error::system("an address"))?.to_string();
-    Ok(Box::new(Open { listener, waiting: place.waiting, address }))
+    Ok(Box::new(UnlinkedTcp { listener, waiting: place.waiting, address }))
 }
 
-impl Unlinked for Open {
+impl UnlinkedTransport for UnlinkedTcp {
     fn address(&self) -> &str {
         &self.address
     }
 
     fn link(self: Box<Self>, own: NodeId, addresses: &[String]) -> Result<Box<dyn Transport>, Error> {
-        Ok(Box::new(Tcp::link(self.listener, self.waiting, own, addresses)?))
+        Ok(Box::new(TcpTransport::link(self.listener, self.waiting, own, addresses)?))
     }
 }
 
 /// A node's linked end, with a connection to each other node.
-struct Tcp {
-    links: Vec<Option<Link>>,
-    joining: Joining,
+struct TcpTransport {
+    links: Vec<Option<FramedConnection>>,
+    joining: TcpConnector,
     reconnects: u64,
-    waiting: Waiting,
+    waiting: WaitMode,
     /// The node that is read first. It is the one after the last sender, so that none starves.
     next: usize,
     refused: u64,
@@ -62,7 +65,7 @@ struct Tcp {
 
 /// Returns the number of retransmitted segments: `RetransSegs` of RFC 4022, from /proc/net/snmp. It covers
 /// all connections of the network namespace.
-fn sent_again() -> u64 {
+fn retransmitted_segments() -> u64 {
     let table = std::fs::read_to_string("/proc/net/snmp").unwrap_or_default();
     let mut lines = table.lines().filter_map(|line| line.strip_prefix("Tcp: "));
     let names = lines.next().unwrap_or_default();
@@ -72,21 +75,21 @@ fn sent_again() -> u64 {
     value.and_then(|value| value.parse().ok()).unwrap_or_default()
 }
 
-impl Tcp {
+impl TcpTransport {
     fn link(
         listener: TcpListener,
-        waiting: Waiting,
+        waiting: WaitMode,
         own: NodeId,
         addresses: &[String],
     ) -> Result<Self, Error> {
-        let mut joining = Joining::new(listener, own, super::udp::parse(addresses)?)?;
+        let mut joining = TcpConnector::new(listener, own, super::udp::parse(addresses)?)?;
         let links = joining.first(LINKING)?;
-        let sent_again = sent_again();
+        let sent_again = retransmitted_segments();
         Ok(Self { links, joining, reconnects: 0, waiting, next: 0, refused: 0, sent_again })
     }
 
     /// Reconnects the lost connections.
-    fn tend(&mut self) -> Result<(), Error> {
+    fn reconnect(&mut self) -> Result<(), Error> {
         if self.joining.is_due() {
             self.reconnects += self.joining.step(&mut self.links)?;
         }
@@ -94,20 +97,20 @@ impl Tcp {
     }
 
     /// Returns the next message among the bytes that have already been read.
-    fn read_before(&mut self, buffer: &mut [u8]) -> Result<Option<Received>, Error> {
+    fn take_buffered(&mut self, buffer: &mut [u8]) -> Result<Option<ReceivedMessage>, Error> {
         let count = self.links.len();
         for from in (0..count).map(|step| (self.next + step) % count) {
             let Some(Some(link)) = self.links.get_mut(from) else { continue };
             if let Some(bytes) = link.message(buffer)? {
                 self.next = from + 1;
-                return Ok(Some(Received { from, bytes }));
+                return Ok(Some(ReceivedMessage { from, bytes }));
             }
         }
         Ok(None)
     }
 
     /// Polls each link until one has a message, and sends what is queued.
-    fn look(&mut self, buffer: &mut [u8]) -> Result<Option<Received>, Error> {
+    fn try_receive(&mut self, buffer: &mut [u8]) -> Result<Option<ReceivedMessage>, Error> {
         let count = self.links.len();
         for from in (0..count).map(|step| (self.next + step) % count) {
             let Some(Some(link)) = self.links.get_mut(from) else { continue };
@@ -117,7 +120,7 @@ impl Tcp {
             link.flush()?;
             if let Some(bytes) = link.receive(buffer, RecvFlags::DONTWAIT)? {
                 self.next = from + 1;
-                return Ok(Some(Received { from, bytes }));
+                return Ok(Some(ReceivedMessage { from, bytes }));
             }
         }
         Ok(None)
@@ -125,7 +128,7 @@ impl Tcp {
 
     /// Sleeps until something can be read or sent, or a missing connection needs work.
     fn sleep(&mut self, patience: Duration) -> Result<(), Error> {
-        let lacks = self.joining.lacks(&self.links);
+        let lacks = self.joining.has_missing(&self.links);
         let open = self.links.iter().flatten().filter(|link| link.is_open);
         let mut sockets: Vec<_> = open
             .map(|link| {
@@ -136,18 +139,20 @@ impl Tcp {
         if !lacks {
             return wait::for_any(&mut sockets, patience).map(|_| ());
         }
-        sockets.extend(self.joining.awaited());
+        sockets.extend(self.joining.poll_fds());
         wait::for_any(&mut sockets, patience.min(NAP))?;
         self.reconnects += self.joining.step(&mut self.links)?;
         Ok(())
     }
 }
 
-impl Transport for Tcp {
-    fn send(&mut self, to: To, message: &[u8]) -> Result<(), Error> {
-        fits(message, LONGEST)?;
+impl Transport for TcpTransport {
+    fn send(&mut self, to: Destination, message: &[u8]) -> Result<(), Error> {
+        check_length(message, LONGEST)?;
         for (node, link) in self.links.iter_mut().enumerate() {
-            let Some(link) = link.as_mut().filter(|_| to == To::Others || to == To::Node(node)) else {
+            let Some(link) =
+                link.as_mut().filter(|_| to == Destination::Others || to == Destination::Node(node))
+            else {
                 continue;
             };
             self.refused += u64::from(!link.send(message)?);
@@ -156,26 +161,26 @@ impl Transport for Tcp {
     }
 
     fn send_burst(&mut self, to: NodeId, messages: &[&[u8]], patience: Duration) -> Result<(), Error> {
-        messages.iter().try_for_each(|message| fits(message, LONGEST))?;
+        messages.iter().try_for_each(|message| check_length(message, LONGEST))?;
         if let Some(Some(link)) = self.links.get_mut(to) {
             self.refused += link.send_burst(messages, patience)?;
         }
         Ok(())
     }
 
-    fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<Received>, Error> {
-        if let Some(received) = self.read_before(buffer)? {
+    fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<ReceivedMessage>, Error> {
+        if let Some(received) = self.take_buffered(buffer)? {
             return Ok(Some(received));
         }
-        if self.waiting == Waiting::Polled {
+        if self.waiting == WaitMode::Polled {
             return wait::polled(patience, wait::LOOKS_AT_SOCKETS, wait::YIELDS, || {
-                self.tend()?;
-                self.look(buffer)
+                self.reconnect()?;
+                self.try_receive(buffer)
             });
         }
         let until = Instant::now() + patience;
         loop {
-            self.tend()?;
+            self.reconnect()?;
             let left = until.saturating_duration_since(Instant::now());
             let mut links =
                 self.links.iter_mut().enumerate().filter_map(|(node, link)| Some((node, link.as_mut()?)));
@@ -184,11 +189,11 @@ impl Transport for Tcp {
                 (Some((from, link)), None) if link.is_quiet() && left >= wait::SHORT => {
                     link.reading.set(link.stream.as_fd(), wait::rounded(left))?;
                     let bytes = link.receive(buffer, RecvFlags::empty())?;
-                    bytes.map(|bytes| Received { from, bytes })
+                    bytes.map(|bytes| ReceivedMessage { from, bytes })
                 }
                 _ => {
                     self.sleep(left)?;
-                    self.look(buffer)?
+                    self.try_receive(buffer)?
                 }
             };
             if received.is_some() {
@@ -200,19 +205,19 @@ impl Transport for Tcp {
         }
     }
 
-    fn limits(&self) -> Limits {
-        Limits { message: LONGEST, piece: None, inline: 0 }
+    fn limits(&self) -> TransportLimits {
+        TransportLimits { message: LONGEST, piece: None, inline: 0 }
     }
 
-    fn guarantees(&self) -> Guarantees {
-        Guarantees { reliable: true, ordered: true, multicast: false }
+    fn guarantees(&self) -> DeliveryGuarantees {
+        DeliveryGuarantees { reliable: true, ordered: true, multicast: false }
     }
 
-    fn counters(&self) -> Counters {
-        let retransmits = sent_again().saturating_sub(self.sent_again);
+    fn counters(&self) -> TransportCounters {
+        let retransmits = retransmitted_segments().saturating_sub(self.sent_again);
         let refused = self.refused;
         let reconnects = self.reconnects;
-        Counters { refused, retransmits, reconnects, ..Counters::default() }
+        TransportCounters { refused, retransmits, reconnects, ..TransportCounters::default() }
     }
 }
 
@@ -226,23 +231,23 @@ mod tests {
 
     /// Returns two linked nodes for use in one thread. Linking waits for the other node, so it gets a second
     /// thread.
-    fn two(waiting: Waiting) -> [Tcp; 2] {
+    fn two(waiting: WaitMode) -> [TcpTransport; 2] {
         let listeners = [0, 1].map(|_| TcpListener::bind(("127.0.0.1", 0)).unwrap());
         let addresses = listeners.each_ref().map(|listener| listener.local_addr().unwrap().to_string());
         let [first, second] = listeners;
         let theirs = addresses.clone();
-        let other = thread::spawn(move || Tcp::link(second, waiting, 1, &theirs).unwrap());
-        [Tcp::link(first, waiting, 0, &addresses).unwrap(), other.join().unwrap()]
+        let other = thread::spawn(move || TcpTransport::link(second, waiting, 1, &theirs).unwrap());
+        [TcpTransport::link(first, waiting, 0, &addresses).unwrap(), other.join().unwrap()]
     }
 
     /// Sends from one node to the other until a message arrives, and returns it.
-    fn first_to_come(nodes: &mut [Tcp; 2], from: NodeId) -> Vec<u8> {
+    fn first_to_come(nodes: &mut [TcpTransport; 2], from: NodeId) -> Vec<u8> {
         let [first, second] = nodes;
         let (sender, receiver) = if from == 0 { (first, second) } else { (second, first) };
         let until = Instant::now() + HANG_LIMIT;
         for number in 0u64.. {
             assert!(Instant::now() < until, "nothing has come");
-            sender.send(To::Others, &number.to_le_bytes()).unwrap();
+            sender.send(Destination::Others, &number.to_le_bytes()).unwrap();
             // A node makes progress only while it is asked for messages.
             assert_eq!(sender.receive(&mut [0; 64], Duration::from_millis(1)).unwrap(), None);
             let mut buffer = [0; 64];
@@ -256,7 +261,7 @@ mod tests {
 
     #[test]
     fn a_connection_that_is_lost_is_made_anew_whoever_loses_it() {
-        for waiting in [Waiting::Events, Waiting::Polled] {
+        for waiting in [WaitMode::Events, WaitMode::Polled] {
             for loser in 0..2 {
                 let mut nodes = two(waiting);
                 assert_eq!(first_to_come(&mut nodes, 0), 0u64.to_le_bytes());
@@ -272,7 +277,7 @@ mod tests {
 
     #[test]
     fn half_a_message_does_not_put_the_next_connection_out_of_step() {
-        let mut nodes = two(Waiting::Events);
+        let mut nodes = two(WaitMode::Events);
         let link = nodes[0].links[1].as_mut().unwrap();
         rustix::net::send(&link.stream, &[200, 0, 0, 0, 1, 2, 3], rustix::net::SendFlags::empty()).unwrap();
         link.close();
@@ -281,7 +286,7 @@ mod tests {
 
     #[test]
     fn who_calls_as_another_is_not_taken() {
-        let mut nodes = two(Waiting::Events);
+        let mut nodes = two(WaitMode::Events);
         // The local address of an accepted connection is that of the listener.
         let address = nodes[0].links[1].as_ref().unwrap().stream.local_addr().unwrap();
         for number in [0u32, 7, u32::MAX] {
@@ -295,7 +300,7 @@ mod tests {
                 nodes[0].receive(&mut [0; 64], Duration::from_millis(1)).unwrap();
             }
         }
-        nodes[1].send(To::Others, b"here").unwrap();
+        nodes[1].send(Destination::Others, b"here").unwrap();
         assert_eq!(first_to_come(&mut nodes, 1), b"here");
         assert_eq!(nodes[0].counters().reconnects, 0);
     }

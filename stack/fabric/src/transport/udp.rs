@@ -10,10 +10,11 @@ use rustix::io::Errno;
 use rustix::net::addr::SocketAddrArg;
 use rustix::net::{MMsgHdr, RecvFlags, SendAncillaryBuffer, SendFlags};
 
-use super::batch::Together;
-use super::wait::{self, Patience};
+use super::batch::ReceiveBatch;
+use super::wait::{self, SocketTimeout};
 use super::{
-    Counters, Error, Guarantees, Limits, NodeId, Place, Received, To, Transport, Unlinked, Waiting, fits,
+    DeliveryGuarantees, Destination, EndpointOptions, Error, NodeId, ReceivedMessage, Transport,
+    TransportCounters, TransportLimits, UnlinkedTransport, WaitMode, check_length,
 };
 
 /// The longest payload of a datagram over IPv4 (RFC 768; RFC 791, total length 65,535).
@@ -22,26 +23,26 @@ pub(super) const LONGEST: usize = 65_507;
 const BUFFER: usize = 4 << 20;
 
 /// A node's end before the others are known.
-struct Open {
+struct UnlinkedUdp {
     socket: UdpSocket,
-    waiting: Waiting,
+    waiting: WaitMode,
     message: usize,
     address: String,
 }
 
-pub(super) fn open(place: &Place) -> Result<Box<dyn Unlinked>, Error> {
+pub(super) fn open(place: &EndpointOptions) -> Result<Box<dyn UnlinkedTransport>, Error> {
     open_at(SocketAddr::new(place.ip, 0), place.waiting, place.message)
 }
 
 /// Opens this node's end at a given address, for messages of a given size.
 pub(crate) fn open_at(
     address: SocketAddr,
-    waiting: Waiting,
+    waiting: WaitMode,
     message: usize,
-) -> Result<Box<dyn Unlinked>, Error> {
+) -> Result<Box<dyn UnlinkedTransport>, Error> {
     let socket = bind(address)?;
     let address = socket.local_addr().map_err(Error::system("an address"))?.to_string();
-    Ok(Box::new(Open { socket, waiting, message, address }))
+    Ok(Box::new(UnlinkedUdp { socket, waiting, message, address }))
 }
 
 /// Binds a socket with buffers for bursts.
@@ -57,7 +58,7 @@ pub(super) fn make_room(socket: &UdpSocket) {
     let _ = rustix::net::sockopt::set_socket_send_buffer_size(socket, BUFFER);
 }
 
-impl Unlinked for Open {
+impl UnlinkedTransport for UnlinkedUdp {
     fn address(&self) -> &str {
         &self.address
     }
@@ -68,8 +69,8 @@ impl Unlinked for Open {
         // datagram.
         let other = nodes.iter().enumerate().find(|(node, _)| *node != own).map(|(_, other)| *other);
         let peer = other.filter(|other| nodes.len() == 2 && self.socket.connect(*other).is_ok());
-        let socket = Socket { peer, ..Socket::new(self.socket, self.message) };
-        Ok(Box::new(Udp { socket, waiting: self.waiting, own, nodes }))
+        let socket = DatagramSocket { peer, ..DatagramSocket::new(self.socket, self.message) };
+        Ok(Box::new(UdpTransport { socket, waiting: self.waiting, own, nodes }))
     }
 }
 
@@ -83,22 +84,27 @@ pub(super) fn parse(addresses: &[String]) -> Result<Vec<SocketAddr>, Error> {
 }
 
 /// A UDP socket that waits with its own timeout, and receives short datagrams in batches.
-pub(super) struct Socket {
+pub(super) struct DatagramSocket {
     pub(super) socket: UdpSocket,
-    pub(super) patience: Patience,
+    pub(super) patience: SocketTimeout,
     /// The address that it is connected to, if any.
     pub(super) peer: Option<SocketAddr>,
-    together: Option<Together>,
+    together: Option<ReceiveBatch>,
 }
 
-impl Socket {
+impl DatagramSocket {
     /// Wraps a socket for messages of at most `message` bytes.
     pub(super) fn new(socket: UdpSocket, message: usize) -> Self {
-        Self { socket, patience: Patience::receiving(), peer: None, together: Together::of(message) }
+        Self {
+            socket,
+            patience: SocketTimeout::receiving(),
+            peer: None,
+            together: ReceiveBatch::for_message_size(message),
+        }
     }
 
     /// Receives a datagram without waiting.
-    pub(super) fn look(&mut self, buffer: &mut [u8]) -> Result<Option<(usize, SocketAddr)>, Error> {
+    pub(super) fn try_receive(&mut self, buffer: &mut [u8]) -> Result<Option<(usize, SocketAddr)>, Error> {
         self.receive(buffer, RecvFlags::DONTWAIT)
     }
 
@@ -109,8 +115,10 @@ impl Socket {
         patience: Duration,
     ) -> Result<Option<(usize, SocketAddr)>, Error> {
         if patience < wait::SHORT {
-            return match self.look(buffer)? {
-                None if wait::for_any(&mut [wait::readable(&self.socket)], patience)? => self.look(buffer),
+            return match self.try_receive(buffer)? {
+                None if wait::for_any(&mut [wait::readable(&self.socket)], patience)? => {
+                    self.try_receive(buffer)
+                }
                 came => Ok(came),
             };
         }
@@ -121,7 +129,7 @@ impl Socket {
     fn receive(&mut self, buffer: &mut [u8], flags: RecvFlags) -> Result<Option<(usize, SocketAddr)>, Error> {
         let came = self.receive_any(buffer, flags)?;
         if came.is_some() {
-            self.together.iter_mut().for_each(Together::received);
+            self.together.iter_mut().for_each(ReceiveBatch::note_received);
         }
         Ok(came)
     }
@@ -158,7 +166,7 @@ impl Socket {
     }
 
     pub(super) fn send(&mut self, message: &[u8], to: SocketAddr) -> Result<(), Error> {
-        self.together.iter_mut().for_each(Together::sent);
+        self.together.iter_mut().for_each(ReceiveBatch::note_sent);
         let sent = match self.peer {
             Some(_) => rustix::net::send(&self.socket, message, SendFlags::empty()),
             None => rustix::net::sendto(&self.socket, message, SendFlags::empty(), &to),
@@ -168,7 +176,7 @@ impl Socket {
 
     /// Sends datagrams with one system call, unless one of them fails.
     pub(super) fn send_burst(&mut self, messages: &[&[u8]], to: SocketAddr) -> Result<(), Error> {
-        self.together.iter_mut().for_each(Together::sent);
+        self.together.iter_mut().for_each(ReceiveBatch::note_sent);
         let address = self.peer.is_none().then(|| to.as_any());
         let mut parts: Vec<_> = messages
             .iter()
@@ -238,29 +246,29 @@ fn drops_in(table: &str, inode: u64) -> Option<u64> {
 }
 
 /// A node's linked end: its socket, and the addresses of all nodes.
-struct Udp {
-    socket: Socket,
-    waiting: Waiting,
+struct UdpTransport {
+    socket: DatagramSocket,
+    waiting: WaitMode,
     own: NodeId,
     nodes: Vec<SocketAddr>,
 }
 
 /// Returns the address of a node.
-pub(super) fn address_of(nodes: &[SocketAddr], node: NodeId) -> Result<SocketAddr, Error> {
+pub(super) fn node_address(nodes: &[SocketAddr], node: NodeId) -> Result<SocketAddr, Error> {
     nodes.get(node).copied().ok_or_else(|| Error::Unfit(format!("there is no node {node}")))
 }
 
 /// Finds the node that has sent a datagram. Returns `None` for any other sender.
-pub(super) fn sender(nodes: &[SocketAddr], (bytes, from): (usize, SocketAddr)) -> Option<Received> {
-    nodes.iter().position(|node| *node == from).map(|from| Received { from, bytes })
+pub(super) fn sender(nodes: &[SocketAddr], (bytes, from): (usize, SocketAddr)) -> Option<ReceivedMessage> {
+    nodes.iter().position(|node| *node == from).map(|from| ReceivedMessage { from, bytes })
 }
 
-impl Transport for Udp {
-    fn send(&mut self, to: To, message: &[u8]) -> Result<(), Error> {
-        fits(message, LONGEST)?;
+impl Transport for UdpTransport {
+    fn send(&mut self, to: Destination, message: &[u8]) -> Result<(), Error> {
+        check_length(message, LONGEST)?;
         match to {
-            To::Node(node) => self.socket.send(message, address_of(&self.nodes, node)?),
-            To::Others => self
+            Destination::Node(node) => self.socket.send(message, node_address(&self.nodes, node)?),
+            Destination::Others => self
                 .nodes
                 .iter()
                 .enumerate()
@@ -270,32 +278,32 @@ impl Transport for Udp {
     }
 
     fn send_burst(&mut self, to: NodeId, messages: &[&[u8]], _patience: Duration) -> Result<(), Error> {
-        messages.iter().try_for_each(|message| fits(message, LONGEST))?;
-        self.socket.send_burst(messages, address_of(&self.nodes, to)?)
+        messages.iter().try_for_each(|message| check_length(message, LONGEST))?;
+        self.socket.send_burst(messages, node_address(&self.nodes, to)?)
     }
 
-    fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<Received>, Error> {
+    fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<ReceivedMessage>, Error> {
         let nodes = &self.nodes;
         match self.waiting {
-            Waiting::Events => {
+            WaitMode::Events => {
                 let came = self.socket.await_next(buffer, patience)?;
                 Ok(came.and_then(|came| sender(nodes, came)))
             }
-            Waiting::Polled => wait::polled(patience, wait::LOOKS_AT_SOCKETS, wait::YIELDS, || {
-                Ok(self.socket.look(buffer)?.and_then(|came| sender(nodes, came)))
+            WaitMode::Polled => wait::polled(patience, wait::LOOKS_AT_SOCKETS, wait::YIELDS, || {
+                Ok(self.socket.try_receive(buffer)?.and_then(|came| sender(nodes, came)))
             }),
         }
     }
 
-    fn limits(&self) -> Limits {
-        Limits { message: LONGEST, piece: None, inline: 0 }
+    fn limits(&self) -> TransportLimits {
+        TransportLimits { message: LONGEST, piece: None, inline: 0 }
     }
 
-    fn guarantees(&self) -> Guarantees {
-        Guarantees { reliable: false, ordered: false, multicast: false }
+    fn guarantees(&self) -> DeliveryGuarantees {
+        DeliveryGuarantees { reliable: false, ordered: false, multicast: false }
     }
 
-    fn counters(&self) -> Counters {
-        Counters { dropped: self.socket.dropped(), ..Counters::default() }
+    fn counters(&self) -> TransportCounters {
+        TransportCounters { dropped: self.socket.dropped(), ..TransportCounters::default() }
     }
 }

@@ -36,12 +36,12 @@ use serde::{Deserialize, Serialize};
 use super::Error;
 
 pub(super) use linking::open;
-pub(crate) use linking::{Opened, open_end};
-pub(crate) use node::Verbs;
+pub(crate) use linking::{UnlinkedVerbs, open_end};
+pub(crate) use node::VerbsTransport;
 
 /// The service type of a queue pair.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) enum Service {
+pub(crate) enum QueuePairService {
     /// A reliable connection to one other node.
     #[serde(rename = "rc")]
     Connected,

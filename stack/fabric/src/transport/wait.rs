@@ -12,7 +12,7 @@ use super::Error;
 
 /// The cached timeout of a socket. It is set only when it changes, so a wait takes one system call.
 #[derive(Debug)]
-pub(super) struct Patience {
+pub(super) struct SocketTimeout {
     of: Timeout,
     set: Option<Duration>,
 }
@@ -28,7 +28,7 @@ pub(super) fn rounded(patience: Duration) -> Duration {
     Duration::from_millis(1 << millis.ilog2().min(10))
 }
 
-impl Patience {
+impl SocketTimeout {
     /// Creates the timeout for `recv`.
     pub(super) fn receiving() -> Self {
         Self { of: Timeout::Recv, set: None }

@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashSet, VecDeque};
 use std::time::Duration;
 
-use fencelab_fabric::ring::{Config, Message, Node, Output, RingId};
-use fencelab_fabric::transport::{NodeId, To};
+use fencelab_fabric::ring::{DeliveredMessage, RingConfig, RingId, RingNode, RingOutput};
+use fencelab_fabric::transport::{Destination, NodeId};
 use proptest::prelude::*;
 
 const MS: Duration = Duration::from_millis(1);
@@ -16,7 +16,7 @@ const BUFFER: usize = 2000;
 
 /// The rates at which the simulated network loses, duplicates and delays packets.
 #[derive(Clone, Copy, Debug, Default)]
-struct Weather {
+struct NetworkConditions {
     /// The number of lost packets per thousand.
     lost: u64,
     /// The number of duplicated packets per thousand.
@@ -27,23 +27,23 @@ struct Weather {
 
 /// The messages and the rings that one node has seen.
 #[derive(Debug, Default)]
-struct Seen {
-    messages: Vec<(RingId, Message)>,
+struct NodeHistory {
+    messages: Vec<(RingId, DeliveredMessage)>,
     rings: Vec<(Duration, RingId, BTreeSet<NodeId>)>,
     stable: u64,
 }
 
 /// A packet in flight. The one that arrives first is the greatest, for a max-heap.
-type Arrival = Reverse<(Duration, u64, NodeId, NodeId, Vec<u8>)>;
+type PacketInFlight = Reverse<(Duration, u64, NodeId, NodeId, Vec<u8>)>;
 
 /// The nodes of a ring on a simulated network.
-struct Net {
+struct SimulatedNetwork {
     now: Duration,
-    nodes: BTreeMap<NodeId, Node>,
-    seen: BTreeMap<NodeId, Seen>,
-    under_way: BinaryHeap<Arrival>,
+    nodes: BTreeMap<NodeId, RingNode>,
+    seen: BTreeMap<NodeId, NodeHistory>,
+    under_way: BinaryHeap<PacketInFlight>,
     sent: u64,
-    weather: Weather,
+    weather: NetworkConditions,
     random: u64,
     /// The nodes on one side of a partition.
     apart: BTreeSet<NodeId>,
@@ -59,13 +59,13 @@ struct Net {
     packets: Vec<Vec<u8>>,
 }
 
-impl Net {
-    fn new(count: usize, seed: u64, weather: Weather, packet: usize) -> Self {
+impl SimulatedNetwork {
+    fn new(count: usize, seed: u64, weather: NetworkConditions, packet: usize) -> Self {
         let all: BTreeSet<NodeId> = (0..count).collect();
         let mut net = Self {
             now: Duration::ZERO,
             nodes: BTreeMap::new(),
-            seen: all.iter().map(|node| (*node, Seen::default())).collect(),
+            seen: all.iter().map(|node| (*node, NodeHistory::default())).collect(),
             under_way: BinaryHeap::new(),
             sent: 0,
             weather,
@@ -78,8 +78,8 @@ impl Net {
             packets: Vec::new(),
         };
         for node in &all {
-            let config = Config::new(TOKEN, packet);
-            net.nodes.insert(*node, Node::new(*node, all.clone(), config, 0, Duration::ZERO));
+            let config = RingConfig::new(TOKEN, packet);
+            net.nodes.insert(*node, RingNode::new(*node, all.clone(), config, 0, Duration::ZERO));
             net.collect(*node);
         }
         net
@@ -98,21 +98,21 @@ impl Net {
         for output in outputs {
             let seen = self.seen.get_mut(&node).unwrap();
             match output {
-                Output::Send(To::Node(to), packet) => self.send(node, to, packet),
-                Output::Send(To::Others, packet) => {
+                RingOutput::Send(Destination::Node(to), packet) => self.send(node, to, packet),
+                RingOutput::Send(Destination::Others, packet) => {
                     let others: Vec<NodeId> = self.seen.keys().copied().filter(|to| *to != node).collect();
                     others.into_iter().for_each(|to| self.send(node, to, packet.clone()));
                 }
-                Output::Deliver(message) => {
+                RingOutput::Deliver(message) => {
                     let ring = seen.rings.last().map(|ring| ring.1).unwrap_or_default();
                     seen.messages.push((ring, message));
                 }
-                Output::Stable(number) => {
+                RingOutput::Stable(number) => {
                     assert!(number >= seen.stable, "what was stable is not any more");
                     seen.stable = number;
                 }
-                Output::Members(ring, members) => seen.rings.push((self.now, ring, members)),
-                Output::Token(_) => {}
+                RingOutput::Members(ring, members) => seen.rings.push((self.now, ring, members)),
+                RingOutput::Token(_) => {}
             }
         }
     }
@@ -169,7 +169,7 @@ impl Net {
     }
 
     /// Resumes the paused nodes, and gives them their buffered packets.
-    fn move_on(&mut self) {
+    fn resume_paused(&mut self) {
         for id in std::mem::take(&mut self.still) {
             for packet in self.buffers.remove(&id).unwrap_or_default() {
                 // As in a real load, the timeouts are handled before each packet.
@@ -185,7 +185,7 @@ impl Net {
     }
 
     /// Heals the partition. The packets that were kept arrive before all others.
-    fn mend(&mut self) {
+    fn heal(&mut self) {
         self.apart.clear();
         for (from, to, packet) in self.kept.take().unwrap_or_default() {
             self.send(from, to, packet);
@@ -209,7 +209,7 @@ impl Net {
 
 #[test]
 fn three_nodes_find_each_other_and_agree_on_the_order() {
-    let mut net = Net::new(3, 1, Weather::default(), 1500);
+    let mut net = SimulatedNetwork::new(3, 1, NetworkConditions::default(), 1500);
     net.run(20 * MS);
     for node in 0..3 {
         assert_eq!(net.members(node), [0, 1, 2]);
@@ -233,7 +233,7 @@ fn three_nodes_find_each_other_and_agree_on_the_order() {
 
 #[test]
 fn a_message_longer_than_a_packet_comes_whole() {
-    let mut net = Net::new(3, 2, Weather { lost: 50, doubled: 20, jitter: 500 }, 300);
+    let mut net = SimulatedNetwork::new(3, 2, NetworkConditions { lost: 50, doubled: 20, jitter: 500 }, 300);
     net.run(300 * MS);
     let long: Vec<u8> = (0..10_000_u32).map(|index| u8::try_from(index % 251).unwrap()).collect();
     net.offer(1, &long);
@@ -248,7 +248,7 @@ fn a_message_longer_than_a_packet_comes_whole() {
 
 #[test]
 fn a_dead_node_is_out_after_the_token_timeout_and_consensus() {
-    let mut net = Net::new(3, 3, Weather::default(), 1500);
+    let mut net = SimulatedNetwork::new(3, 3, NetworkConditions::default(), 1500);
     net.run(50 * MS);
     net.nodes.remove(&1);
     let died = net.now;
@@ -264,7 +264,7 @@ fn a_dead_node_is_out_after_the_token_timeout_and_consensus() {
 
 #[test]
 fn a_node_that_was_cut_off_comes_back() {
-    let mut net = Net::new(4, 4, Weather::default(), 1500);
+    let mut net = SimulatedNetwork::new(4, 4, NetworkConditions::default(), 1500);
     net.run(50 * MS);
     net.apart.insert(3);
     net.run(1000 * MS);
@@ -286,7 +286,7 @@ fn a_node_that_was_cut_off_comes_back() {
 
 #[test]
 fn a_node_that_was_frozen_comes_back() {
-    let mut net = Net::new(3, 5, Weather::default(), 1500);
+    let mut net = SimulatedNetwork::new(3, 5, NetworkConditions::default(), 1500);
     net.run(50 * MS);
     let frozen = net.nodes.remove(&2).unwrap();
     net.run(1000 * MS);
@@ -301,20 +301,20 @@ fn a_node_that_was_frozen_comes_back() {
 /// Checks that two nodes delivered their common messages of a ring in the same order, and the same messages
 /// if they went on to the same ring. Nodes that were separated when a ring ended may each have messages that
 /// the other never got.
-fn assert_same_order(net: &Net) {
+fn assert_same_order(net: &SimulatedNetwork) {
     for (one, seen) in &net.seen {
         for (other, theirs) in &net.seen {
             for (at, (_, ring, _)) in seen.rings.iter().enumerate() {
                 let Some(place) = theirs.rings.iter().position(|(_, theirs, _)| theirs == ring) else {
                     continue;
                 };
-                let of = |seen: &'_ Seen| -> Vec<Vec<u8>> {
+                let of = |seen: &'_ NodeHistory| -> Vec<Vec<u8>> {
                     let here = seen.messages.iter().filter(|(at, _)| at == ring);
                     here.map(|(_, message)| message.payload.clone()).collect()
                 };
                 let mut mine = of(seen);
                 let mut others = of(theirs);
-                let next = |seen: &Seen, at: usize| seen.rings.get(at + 1).map(|ring| ring.1);
+                let next = |seen: &NodeHistory, at: usize| seen.rings.get(at + 1).map(|ring| ring.1);
                 let go_on_together = next(seen, at).is_some() && next(seen, at) == next(theirs, place);
                 if !go_on_together {
                     let my_set: HashSet<_> = mine.iter().cloned().collect();
@@ -335,7 +335,7 @@ fn assert_same_order(net: &Net) {
 
 /// A disturbance of one node, or of all.
 #[derive(Clone, Copy, Debug)]
-enum Happens {
+enum Disturbance {
     Mute,
     Still,
     Apart,
@@ -344,13 +344,13 @@ enum Happens {
 }
 
 /// Generates a disturbance, its node, and its duration in milliseconds.
-fn happens() -> impl Strategy<Value = (Happens, NodeId, u64)> {
+fn disturbance() -> impl Strategy<Value = (Disturbance, NodeId, u64)> {
     let what = prop_oneof![
-        Just(Happens::Mute),
-        Just(Happens::Still),
-        Just(Happens::Apart),
-        (0_u64..1000, 0_u64..3000).prop_map(|(lost, jitter)| Happens::Storm(lost, jitter)),
-        Just(Happens::Calm),
+        Just(Disturbance::Mute),
+        Just(Disturbance::Still),
+        Just(Disturbance::Apart),
+        (0_u64..1000, 0_u64..3000).prop_map(|(lost, jitter)| Disturbance::Storm(lost, jitter)),
+        Just(Disturbance::Calm),
     ];
     (what, 0_usize..5, 1_u64..600)
 }
@@ -370,7 +370,7 @@ proptest! {
         dies_at in 1_u64..200,
         packet in 120_usize..1500,
     ) {
-        let mut net = Net::new(count, seed, Weather { lost, doubled, jitter }, packet);
+        let mut net = SimulatedNetwork::new(count, seed, NetworkConditions { lost, doubled, jitter }, packet);
         let victim = usize::try_from(seed % 7).unwrap();
         let mut said: BTreeMap<NodeId, Vec<Vec<u8>>> = BTreeMap::new();
         for round in 0..200_u64 {
@@ -387,7 +387,7 @@ proptest! {
                 said.entry(node).or_default().push(text);
             }
         }
-        net.weather = Weather::default();
+        net.weather = NetworkConditions::default();
         net.run(Duration::from_secs(5));
         assert_same_order(&net);
         let alive: Vec<NodeId> = net.nodes.keys().copied().collect();
@@ -419,14 +419,14 @@ proptest! {
         is_kept in any::<bool>(),
         jitter in prop_oneof![Just(0_u64), 0_u64..2000],
     ) {
-        let mut net = Net::new(count, seed, Weather { jitter, ..Weather::default() }, 1500);
+        let mut net = SimulatedNetwork::new(count, seed, NetworkConditions { jitter, ..NetworkConditions::default() }, 1500);
         net.run(50 * MS);
         net.apart = apart;
         net.kept = is_kept.then(Vec::new);
         net.run(Duration::from_millis(cut));
-        let rings = |net: &Net| -> Vec<usize> { (0..count).map(|node| net.seen[&node].rings.len()).collect() };
+        let rings = |net: &SimulatedNetwork| -> Vec<usize> { (0..count).map(|node| net.seen[&node].rings.len()).collect() };
         let before = rings(&net);
-        net.mend();
+        net.heal();
         net.run(Duration::from_secs(2));
         let all: Vec<NodeId> = (0..count).collect();
         for (node, (before, after)) in before.into_iter().zip(rings(&net)).enumerate() {
@@ -440,13 +440,13 @@ proptest! {
     fn after_all_that_may_happen_they_come_together(
         seed in any::<u64>(),
         count in 2_usize..6,
-        happens in prop::collection::vec(happens(), 1..6),
+        happens in prop::collection::vec(disturbance(), 1..6),
         floods in any::<bool>(),
     ) {
-        let mut net = Net::new(count, seed, Weather::default(), 1500);
+        let mut net = SimulatedNetwork::new(count, seed, NetworkConditions::default(), 1500);
         net.run(20 * MS);
         let mut said = 0;
-        let mut flood = |net: &mut Net, time: u64| for _ in 0..time {
+        let mut flood = |net: &mut SimulatedNetwork, time: u64| for _ in 0..time {
             net.run(MS);
             for id in 0..count {
                 if floods && !net.still.contains(&id) && net.nodes[&id].waiting() < 64 {
@@ -457,25 +457,25 @@ proptest! {
         };
         for (what, who, time) in happens {
             match what {
-                Happens::Mute => net.mute = BTreeSet::from([who % count]),
-                Happens::Still => net.still = BTreeSet::from([who % count]),
-                Happens::Apart => net.apart = BTreeSet::from([who % count]),
-                Happens::Storm(lost, jitter) => net.weather = Weather { lost, doubled: 50, jitter },
-                Happens::Calm => {}
+                Disturbance::Mute => net.mute = BTreeSet::from([who % count]),
+                Disturbance::Still => net.still = BTreeSet::from([who % count]),
+                Disturbance::Apart => net.apart = BTreeSet::from([who % count]),
+                Disturbance::Storm(lost, jitter) => net.weather = NetworkConditions { lost, doubled: 50, jitter },
+                Disturbance::Calm => {}
             }
             flood(&mut net, time);
-            net.move_on();
+            net.resume_paused();
             net.mute.clear();
             net.apart.clear();
-            net.weather = Weather::default();
+            net.weather = NetworkConditions::default();
         }
-        let rings = |net: &Net| -> Vec<usize> { (0..count).map(|node| net.seen[&node].rings.len()).collect() };
+        let rings = |net: &SimulatedNetwork| -> Vec<usize> { (0..count).map(|node| net.seen[&node].rings.len()).collect() };
         let before = rings(&net);
         flood(&mut net, 3000);
         net.run(100 * MS);
         let all: Vec<NodeId> = (0..count).collect();
         for (node, (before, after)) in before.into_iter().zip(rings(&net)).enumerate() {
-            prop_assert_eq!(&net.members(node), &all, "node {} is at {:?}", node, net.nodes[&node].doing());
+            prop_assert_eq!(&net.members(node), &all, "node {} is at {:?}", node, net.nodes[&node].phase());
             prop_assert!(after - before <= 50, "node {} was in {} rings", node, after - before);
         }
         assert_same_order(&net);
@@ -484,7 +484,7 @@ proptest! {
     /// No bytes cause a panic, not even real packets with some bytes changed.
     #[test]
     fn any_bytes_are_no_panic(changes in prop::collection::vec((any::<prop::sample::Index>(), any::<prop::sample::Index>(), any::<u64>(), 0_usize..9), 1..60)) {
-        let mut net = Net::new(3, 9, Weather { lost: 30, doubled: 0, jitter: 300 }, 200);
+        let mut net = SimulatedNetwork::new(3, 9, NetworkConditions { lost: 30, doubled: 0, jitter: 300 }, 200);
         for round in 0..40_u8 {
             net.run(2 * MS);
             net.offer(usize::from(round % 3), &[round; 300]);

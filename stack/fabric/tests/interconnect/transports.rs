@@ -6,28 +6,28 @@ use std::sync::{Arc, Barrier};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use fencelab_fabric::transport::{Error, Kind, Place, To, Transport, Waiting};
+use fencelab_fabric::transport::{Destination, EndpointOptions, Error, Transport, TransportKind, WaitMode};
 
 const HERE: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 const HANG_LIMIT: Duration = Duration::from_secs(120);
-const KINDS: [Kind; 3] = [Kind::Udp, Kind::Multicast, Kind::Tcp];
+const KINDS: [TransportKind; 3] = [TransportKind::Udp, TransportKind::Multicast, TransportKind::Tcp];
 
 /// The longest message, unless a test says otherwise.
 const LONG: usize = 65_536;
 
-fn place(nodes: usize, waiting: Waiting) -> Place {
-    Place { ip: HERE, nodes, message: LONG, waiting, device: None }
+fn place(nodes: usize, waiting: WaitMode) -> EndpointOptions {
+    EndpointOptions { ip: HERE, nodes, message: LONG, waiting, device: None }
 }
 
 /// The function that a node runs, given its number and its transport.
-type Act = fn(usize, &mut dyn Transport);
+type NodeScript = fn(usize, &mut dyn Transport);
 
 /// Runs this number of linked nodes, each in its own thread.
-fn nodes(kind: Kind, waiting: Waiting, count: usize, act: Act) {
+fn nodes(kind: TransportKind, waiting: WaitMode, count: usize, act: NodeScript) {
     nodes_for(LONG, kind, waiting, count, act);
 }
 
-fn nodes_for(message: usize, kind: Kind, waiting: Waiting, count: usize, act: Act) {
+fn nodes_for(message: usize, kind: TransportKind, waiting: WaitMode, count: usize, act: NodeScript) {
     let (opened, addresses) = channel::<(usize, String)>();
     // A node does not receive multicast from before it joined the group.
     let all_linked = Arc::new(Barrier::new(count));
@@ -39,7 +39,7 @@ fn nodes_for(message: usize, kind: Kind, waiting: Waiting, count: usize, act: Ac
         let opened = opened.clone();
         let all_linked = Arc::clone(&all_linked);
         threads.push(thread::spawn(move || {
-            let unlinked = kind.open(&Place { message, ..place(count, waiting) }).unwrap();
+            let unlinked = kind.open(&EndpointOptions { message, ..place(count, waiting) }).unwrap();
             opened.send((own, unlinked.address().to_owned())).unwrap();
             let mut transport = unlinked.link(own, &hear.recv().unwrap()).unwrap();
             all_linked.wait();
@@ -68,9 +68,9 @@ fn next(transport: &mut dyn Transport) -> (usize, Vec<u8>) {
 /// Each node sends one message to each other node and one to all, so it receives two from each other node.
 fn everyone_speaks(own: usize, transport: &mut dyn Transport) {
     for to in (0..4).filter(|to| *to != own) {
-        transport.send(To::Node(to), format!("{own} to {to}").as_bytes()).unwrap();
+        transport.send(Destination::Node(to), format!("{own} to {to}").as_bytes()).unwrap();
     }
-    transport.send(To::Others, format!("{own} to all").as_bytes()).unwrap();
+    transport.send(Destination::Others, format!("{own} to all").as_bytes()).unwrap();
     let mut heard: Vec<(usize, Vec<u8>)> = (0..6).map(|_| next(transport)).collect();
     heard.sort();
     let others = (0..4).filter(|from| *from != own);
@@ -89,7 +89,7 @@ fn everyone_speaks(own: usize, transport: &mut dyn Transport) {
 #[test]
 fn everyone_hears_what_is_said_to_it_and_to_all() {
     for kind in KINDS {
-        for waiting in [Waiting::Events, Waiting::Polled] {
+        for waiting in [WaitMode::Events, WaitMode::Polled] {
             nodes(kind, waiting, 4, everyone_speaks);
         }
     }
@@ -103,22 +103,22 @@ fn lengths(own: usize, transport: &mut dyn Transport) {
     {
         let message: Vec<u8> = (0..bytes).map(|index| u8::try_from(index % 251).unwrap()).collect();
         if own == 0 {
-            transport.send(To::Node(1), &message).unwrap();
+            transport.send(Destination::Node(1), &message).unwrap();
             assert_eq!(next(transport), (1, message));
         } else {
             let (from, came) = next(transport);
             assert!(came == message, "{bytes} bytes");
-            transport.send(To::Node(from), &came).unwrap();
+            transport.send(Destination::Node(from), &came).unwrap();
         }
     }
     let long = vec![0; limit + 1];
-    assert!(matches!(transport.send(To::Others, &long), Err(Error::Unfit(_))));
+    assert!(matches!(transport.send(Destination::Others, &long), Err(Error::Unfit(_))));
 }
 
 #[test]
 fn a_message_keeps_its_bounds_at_every_length() {
     for kind in KINDS {
-        for waiting in [Waiting::Events, Waiting::Polled] {
+        for waiting in [WaitMode::Events, WaitMode::Polled] {
             nodes(kind, waiting, 2, lengths);
         }
     }
@@ -133,10 +133,10 @@ fn one_reads_nothing(own: usize, transport: &mut dyn Transport) {
     match own {
         0 => {
             for _ in 0..1000 {
-                transport.send(To::Node(2), &[1; 65_000]).unwrap();
+                transport.send(Destination::Node(2), &[1; 65_000]).unwrap();
             }
             assert!(transport.counters().refused > 0);
-            transport.send(To::Others, b"go").unwrap();
+            transport.send(Destination::Others, b"go").unwrap();
             SAID.wait();
         }
         1 => assert_eq!(next(transport), (0, b"go".to_vec())),
@@ -148,13 +148,13 @@ fn one_reads_nothing(own: usize, transport: &mut dyn Transport) {
 
 #[test]
 fn who_does_not_read_stops_nobody() {
-    nodes(Kind::Tcp, Waiting::Events, 3, one_reads_nothing);
+    nodes(TransportKind::Tcp, WaitMode::Events, 3, one_reads_nothing);
 }
 
 #[test]
 fn patience_ends() {
     for kind in KINDS {
-        for waiting in [Waiting::Events, Waiting::Polled] {
+        for waiting in [WaitMode::Events, WaitMode::Polled] {
             nodes(kind, waiting, 2, |own, transport| {
                 if own == 0 {
                     let start = Instant::now();
@@ -168,7 +168,8 @@ fn patience_ends() {
 
 #[test]
 fn strangers_are_not_heard() {
-    let opened: Vec<_> = (0..2).map(|_| Kind::Udp.open(&place(2, Waiting::Events)).unwrap()).collect();
+    let opened: Vec<_> =
+        (0..2).map(|_| TransportKind::Udp.open(&place(2, WaitMode::Events)).unwrap()).collect();
     let addresses: Vec<String> = opened.iter().map(|unlinked| unlinked.address().to_owned()).collect();
     let mut linked: Vec<_> = opened
         .into_iter()
@@ -178,14 +179,14 @@ fn strangers_are_not_heard() {
     let stranger = UdpSocket::bind((HERE, 0)).unwrap();
     stranger.send_to(b"hello", &addresses[1]).unwrap();
     assert_eq!(linked[1].receive(&mut [0; 64], Duration::from_millis(20)).unwrap(), None);
-    linked[0].send(To::Node(1), b"hello").unwrap();
+    linked[0].send(Destination::Node(1), b"hello").unwrap();
     assert_eq!(next(linked[1].as_mut()), (0, b"hello".to_vec()));
 }
 
 #[test]
 fn what_has_no_device_says_so() {
-    for kind in [Kind::Rc, Kind::Ud] {
-        let Err(error) = kind.open(&place(2, Waiting::Events)) else { continue };
+    for kind in [TransportKind::Rc, TransportKind::Ud] {
+        let Err(error) = kind.open(&place(2, WaitMode::Events)) else { continue };
         assert!(matches!(error, Error::NoDevice(_)), "{error}");
         assert!(error.to_string().starts_with("no RDMA device: "), "{error}");
     }
@@ -203,7 +204,7 @@ fn short_ones_come_in_bursts(own: usize, transport: &mut dyn Transport) {
     for _ in 0..3 {
         if own > 0 {
             for number in 0..BURST {
-                transport.send(To::Node(0), &numbered(own, number)).unwrap();
+                transport.send(Destination::Node(0), &numbered(own, number)).unwrap();
             }
             assert_eq!(next(transport), (0, b"more".to_vec()));
         } else {
@@ -214,14 +215,14 @@ fn short_ones_come_in_bursts(own: usize, transport: &mut dyn Transport) {
                 heard[from] += 1;
             }
             assert_eq!(heard, [0, BURST, BURST]);
-            transport.send(To::Others, b"more").unwrap();
+            transport.send(Destination::Others, b"more").unwrap();
         }
     }
 }
 
 #[test]
 fn short_messages_that_come_together_are_told_apart() {
-    for waiting in [Waiting::Events, Waiting::Polled] {
+    for waiting in [WaitMode::Events, WaitMode::Polled] {
         for kind in KINDS {
             nodes_for(1001, kind, waiting, 3, short_ones_come_in_bursts);
         }
@@ -246,7 +247,7 @@ fn the_messages_of_a_burst_arrive_whole_and_in_order() {
     for kind in KINDS {
         // A UDP socket is connected only if there are two nodes.
         for count in [2, 3] {
-            nodes(kind, Waiting::Events, count, bursts);
+            nodes(kind, WaitMode::Events, count, bursts);
         }
     }
 }
@@ -254,7 +255,7 @@ fn the_messages_of_a_burst_arrive_whole_and_in_order() {
 #[test]
 fn a_burst_of_datagrams_to_a_node_that_is_gone_is_no_error() {
     let gone = UdpSocket::bind((HERE, 0)).unwrap().local_addr().unwrap();
-    let unlinked = Kind::Udp.open(&place(2, Waiting::Events)).unwrap();
+    let unlinked = TransportKind::Udp.open(&place(2, WaitMode::Events)).unwrap();
     let addresses = [unlinked.address().to_owned(), gone.to_string()];
     unlinked.link(0, &addresses).unwrap().send_burst(1, &[&b"lost"[..]; 9], HANG_LIMIT).unwrap();
 }

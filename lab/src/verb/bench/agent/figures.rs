@@ -1,6 +1,6 @@
 //! The figures that `bench agent` measures, and the rules for when they are worse than before.
 
-use fencelab_fabric::bench::{Interval, median};
+use fencelab_fabric::bench::{RatioInterval, median};
 use fencelab_suites::stopwatch::Lap;
 use serde::{Deserialize, Serialize};
 
@@ -103,10 +103,11 @@ impl RunSeries {
 
 impl BenchRow {
     /// Returns the median of the ratios of all rounds, with its interval.
-    pub(super) fn ratio(&self, figure: &BenchFigure) -> Option<Interval> {
+    pub(super) fn ratio(&self, figure: &BenchFigure) -> Option<RatioInterval> {
         let pairs = self.series.values(figure).zip(self.against.as_ref()?.values(figure));
         let ratios: Vec<f64> = pairs.filter(|(_, old)| *old > 0.0).map(|(new, old)| new / old).collect();
-        (figure.kind != FigureKind::Count && ratios.len() >= ROUNDS_MIN).then(|| Interval::of_pairs(&ratios))
+        (figure.kind != FigureKind::Count && ratios.len() >= ROUNDS_MIN)
+            .then(|| RatioInterval::from_paired_ratios(&ratios))
     }
 
     /// Returns what is worse than in the runs that the row is compared with.

@@ -13,7 +13,7 @@ mod field {
 
 /// The protocol of the packet that follows the header.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Protocol {
+pub enum PayloadProtocol {
     /// IPv4.
     V4,
     /// IPv6.
@@ -22,7 +22,7 @@ pub enum Protocol {
     Unknown(u16),
 }
 
-impl Protocol {
+impl PayloadProtocol {
     /// Returns its EtherType.
     #[must_use]
     pub fn number(self) -> u16 {
@@ -35,7 +35,7 @@ impl Protocol {
 
     /// Returns the protocol with this EtherType.
     #[must_use]
-    pub fn of_number(number: u16) -> Self {
+    pub fn from_number(number: u16) -> Self {
         match number {
             0x0800 => Self::V4,
             0x86dd => Self::V6,
@@ -45,7 +45,7 @@ impl Protocol {
 
     /// Returns the protocol of an IP packet, which has its version in the first four bits.
     #[must_use]
-    pub fn of_packet(packet: &[u8]) -> Option<Self> {
+    pub fn from_packet(packet: &[u8]) -> Option<Self> {
         match packet.first()? >> 4 {
             4 => Some(Self::V4),
             6 => Some(Self::V6),
@@ -56,7 +56,7 @@ impl Protocol {
 
 /// Returns the header for a protocol.
 #[must_use]
-pub fn emit(protocol: Protocol) -> [u8; LENGTH] {
+pub fn emit(protocol: PayloadProtocol) -> [u8; LENGTH] {
     let [high, low] = protocol.number().to_be_bytes();
     // The reserved bytes are sent as zero, and ignored on receipt.
     [high, low, 0, 0]
@@ -64,10 +64,10 @@ pub fn emit(protocol: Protocol) -> [u8; LENGTH] {
 
 /// Splits a message into its protocol and its packet. Returns `None` if it is too short.
 #[must_use]
-pub fn parse(message: &[u8]) -> Option<(Protocol, &[u8])> {
+pub fn parse(message: &[u8]) -> Option<(PayloadProtocol, &[u8])> {
     let number = message.get(field::TYPE)?.try_into().ok()?;
     message.get(field::RESERVED)?;
-    Some((Protocol::of_number(u16::from_be_bytes(number)), message.get(LENGTH..)?))
+    Some((PayloadProtocol::from_number(u16::from_be_bytes(number)), message.get(LENGTH..)?))
 }
 
 #[cfg(test)]
@@ -78,17 +78,17 @@ mod tests {
 
     #[test]
     fn as_in_the_rfc() {
-        assert_eq!(emit(Protocol::V4), [0x08, 0x00, 0, 0]);
-        assert_eq!(emit(Protocol::V6), [0x86, 0xdd, 0, 0]);
-        assert_eq!(parse(&[0x08, 0x06, 0xa5, 0xa5, 1]), Some((Protocol::Unknown(0x0806), &[1][..])));
-        assert_eq!(parse(&[0x08, 0x00, 0, 0]), Some((Protocol::V4, &[][..])));
+        assert_eq!(emit(PayloadProtocol::V4), [0x08, 0x00, 0, 0]);
+        assert_eq!(emit(PayloadProtocol::V6), [0x86, 0xdd, 0, 0]);
+        assert_eq!(parse(&[0x08, 0x06, 0xa5, 0xa5, 1]), Some((PayloadProtocol::Unknown(0x0806), &[1][..])));
+        assert_eq!(parse(&[0x08, 0x00, 0, 0]), Some((PayloadProtocol::V4, &[][..])));
         assert_eq!(parse(&[0x08, 0x00, 0]), None);
     }
 
     proptest! {
         #[test]
         fn there_and_back(number: u16, packet: Vec<u8>) {
-            let protocol = Protocol::of_number(number);
+            let protocol = PayloadProtocol::from_number(number);
             let message = [&emit(protocol), &packet[..]].concat();
             prop_assert_eq!(parse(&message), Some((protocol, &packet[..])));
         }

@@ -12,10 +12,10 @@ use std::time::Duration;
 
 use rustix::pipe::PipeFlags;
 
-use super::header::{self, LENGTH, Protocol};
-use super::tun::Tun;
-use crate::transport::verbs::{Opened, Service, Verbs, open_end};
-use crate::transport::{Error, NodeId, Place, To, Transport, Unlinked, Waiting};
+use super::header::{self, LENGTH, PayloadProtocol};
+use super::tun::TunInterface;
+use crate::transport::verbs::{QueuePairService, UnlinkedVerbs, VerbsTransport, open_end};
+use crate::transport::{Destination, EndpointOptions, Error, NodeId, Transport, UnlinkedTransport, WaitMode};
 
 /// The network of all stand-ins. The last byte of an address is the node's number, counted from one.
 const NETWORK: [u8; 3] = [10, 78, 0];
@@ -33,7 +33,7 @@ const NAP: Duration = Duration::from_millis(500);
 
 /// The service of verbs that carries the packets.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Carrier {
+pub enum IpoibCarrier {
     /// Datagrams (UD), with an MTU of 2044 or what the port carries.
     Datagram,
     /// A connection to each other node (RC), with an MTU of 65,520.
@@ -41,8 +41,8 @@ pub enum Carrier {
 }
 
 /// A node's stand-in before the others are known.
-pub struct Prepared {
-    opened: Opened,
+pub struct UnlinkedStandIn {
+    opened: UnlinkedVerbs,
     mtu: usize,
 }
 
@@ -50,20 +50,20 @@ pub struct Prepared {
 ///
 /// # Errors
 /// There is no RDMA device, or it lacks resources.
-pub fn prepare(carrier: Carrier, place: &Place) -> Result<Prepared, Error> {
+pub fn prepare(carrier: IpoibCarrier, place: &EndpointOptions) -> Result<UnlinkedStandIn, Error> {
     let (service, mtu) = match carrier {
-        Carrier::Datagram => (Service::Datagram, MTU_DATAGRAM),
-        Carrier::Connected => (Service::Connected, MTU_CONNECTED),
+        IpoibCarrier::Datagram => (QueuePairService::Datagram, MTU_DATAGRAM),
+        IpoibCarrier::Connected => (QueuePairService::Connected, MTU_CONNECTED),
     };
     if !(1..255).contains(&place.nodes) {
         return Err(Error::Unfit(format!("{} nodes: the emulated IPoIB has 254 addresses", place.nodes)));
     }
     // The forwarder never polls, because that would take a processor away from the measurement.
-    let place = Place { message: mtu + LENGTH, waiting: Waiting::Events, ..place.clone() };
-    Ok(Prepared { opened: open_end(service, &place, PACKETS)?, mtu })
+    let place = EndpointOptions { message: mtu + LENGTH, waiting: WaitMode::Events, ..place.clone() };
+    Ok(UnlinkedStandIn { opened: open_end(service, &place, PACKETS)?, mtu })
 }
 
-impl Prepared {
+impl UnlinkedStandIn {
     /// Returns the address at which the others reach it. It is one word, to be passed on unchanged.
     #[must_use]
     pub fn address(&self) -> &str {
@@ -75,19 +75,24 @@ impl Prepared {
     /// # Errors
     /// An address does not belong to a stand-in, or the interface cannot be created, which needs
     /// `CAP_NET_ADMIN`.
-    pub fn start(self, own: NodeId, addresses: &[String]) -> Result<StandIn, Error> {
-        let verbs = self.opened.linked(own, addresses)?;
+    pub fn start(self, own: NodeId, addresses: &[String]) -> Result<EmulatedIpoib, Error> {
+        let verbs = self.opened.into_transport(own, addresses)?;
         let mtu = self.mtu.min(verbs.limits().message.saturating_sub(LENGTH));
-        let ip = ip_of(own).ok_or_else(|| Error::Unfit(format!("node {own} has no address of IPoIB")))?;
-        let tun = Tun::open(ip, MASK, mtu)?;
+        let ip = node_ip(own).ok_or_else(|| Error::Unfit(format!("node {own} has no address of IPoIB")))?;
+        let tun = TunInterface::open(ip, MASK, mtu)?;
         let name = tun.name.clone();
         let (stopped, stop) = rustix::pipe::pipe_with(PipeFlags::CLOEXEC | PipeFlags::NONBLOCK)
             .map_err(Error::system("a pipe"))?;
         let undelivered = Arc::new(AtomicU64::new(0));
         let failure = Arc::new(OnceLock::new());
         let failed = Arc::clone(&failure);
-        let carried =
-            Carried { verbs, tun, stopped, nodes: addresses.len(), undelivered: Arc::clone(&undelivered) };
+        let carried = PacketForwarder {
+            verbs,
+            tun,
+            stopped,
+            nodes: addresses.len(),
+            undelivered: Arc::clone(&undelivered),
+        };
         let thread = std::thread::Builder::new()
             .name(name.clone())
             .spawn(move || {
@@ -97,13 +102,13 @@ impl Prepared {
                 }
             })
             .map_err(Error::system("a thread"))?;
-        Ok(StandIn { ip, name, mtu, undelivered, failure, stop: Some(stop), thread: Some(thread) })
+        Ok(EmulatedIpoib { ip, name, mtu, undelivered, failure, stop: Some(stop), thread: Some(thread) })
     }
 }
 
 /// Returns the address of a node's interface.
 #[must_use]
-pub fn ip_of(node: NodeId) -> Option<Ipv4Addr> {
+pub fn node_ip(node: NodeId) -> Option<Ipv4Addr> {
     let [a, b, c] = NETWORK;
     let last = u8::try_from(node).ok()?.checked_add(1).filter(|last| *last < 255)?;
     Some(Ipv4Addr::new(a, b, c, last))
@@ -111,7 +116,7 @@ pub fn ip_of(node: NodeId) -> Option<Ipv4Addr> {
 
 /// An emulated IPoIB interface, which is removed when this is dropped.
 #[derive(Debug)]
-pub struct StandIn {
+pub struct EmulatedIpoib {
     /// Its address.
     pub ip: Ipv4Addr,
     /// Its name.
@@ -124,7 +129,7 @@ pub struct StandIn {
     thread: Option<JoinHandle<()>>,
 }
 
-impl StandIn {
+impl EmulatedIpoib {
     /// Returns the number of dropped packets: those for no node, of an unknown protocol, or refused by the
     /// kernel.
     #[must_use]
@@ -144,7 +149,7 @@ impl StandIn {
     }
 }
 
-impl Drop for StandIn {
+impl Drop for EmulatedIpoib {
     fn drop(&mut self) {
         drop(self.stop.take());
         if self.thread.take().is_some_and(|thread| thread.join().is_err()) {
@@ -154,15 +159,15 @@ impl Drop for StandIn {
 }
 
 /// The state of the thread that forwards packets between the interface and verbs.
-struct Carried {
-    verbs: Verbs,
-    tun: Tun,
+struct PacketForwarder {
+    verbs: VerbsTransport,
+    tun: TunInterface,
     stopped: OwnedFd,
     nodes: usize,
     undelivered: Arc<AtomicU64>,
 }
 
-impl Carried {
+impl PacketForwarder {
     fn carry(mut self, mtu: usize) -> Result<(), Error> {
         let mut buffer = vec![0; LENGTH + mtu];
         loop {
@@ -198,10 +203,10 @@ impl Carried {
     /// Forwards packets from the other nodes to the interface. Returns whether there were any.
     fn inward(&mut self, buffer: &mut [u8]) -> Result<bool, Error> {
         for turn in 0..TURN {
-            let Some(received) = self.verbs.look(buffer)? else { return Ok(turn > 0) };
+            let Some(received) = self.verbs.try_receive(buffer)? else { return Ok(turn > 0) };
             let message = buffer.get(..received.bytes).unwrap_or_default();
             let taken = match header::parse(message) {
-                Some((Protocol::V4 | Protocol::V6, packet)) => self.tun.write(packet),
+                Some((PayloadProtocol::V4 | PayloadProtocol::V6, packet)) => self.tun.write(packet),
                 _ => false,
             };
             if !taken {
@@ -213,16 +218,16 @@ impl Carried {
 }
 
 /// Returns the destination and the protocol of a packet, or `None` if it is for no node.
-fn route(packet: &[u8], nodes: usize) -> Option<(To, Protocol)> {
-    let protocol @ Protocol::V4 = Protocol::of_packet(packet)? else { return None };
+fn route(packet: &[u8], nodes: usize) -> Option<(Destination, PayloadProtocol)> {
+    let protocol @ PayloadProtocol::V4 = PayloadProtocol::from_packet(packet)? else { return None };
     // RFC 791, section 3.1.
     let destination: [u8; 4] = packet.get(16..20)?.try_into().ok()?;
     let ip = Ipv4Addr::from(destination);
     let [network @ .., last] = destination;
     let to = match usize::from(last) {
-        _ if ip.is_multicast() || ip.is_broadcast() => To::Others,
-        255 if network == NETWORK => To::Others,
-        number if network == NETWORK && (1..=nodes).contains(&number) => To::Node(number - 1),
+        _ if ip.is_multicast() || ip.is_broadcast() => Destination::Others,
+        255 if network == NETWORK => Destination::Others,
+        number if network == NETWORK && (1..=nodes).contains(&number) => Destination::Node(number - 1),
         _ => return None,
     };
     Some((to, protocol))
@@ -244,29 +249,29 @@ mod tests {
     #[test]
     fn packets_find_their_nodes() {
         let to = |ip| route(&packet(ip), 3).map(|(to, _)| to);
-        assert_eq!(to([10, 78, 0, 1]), Some(To::Node(0)));
-        assert_eq!(to([10, 78, 0, 3]), Some(To::Node(2)));
+        assert_eq!(to([10, 78, 0, 1]), Some(Destination::Node(0)));
+        assert_eq!(to([10, 78, 0, 3]), Some(Destination::Node(2)));
         assert_eq!(to([10, 78, 0, 4]), None);
         assert_eq!(to([10, 78, 0, 0]), None);
-        assert_eq!(to([10, 78, 0, 255]), Some(To::Others));
-        assert_eq!(to([255, 255, 255, 255]), Some(To::Others));
-        assert_eq!(to([239, 192, 77, 5]), Some(To::Others));
+        assert_eq!(to([10, 78, 0, 255]), Some(Destination::Others));
+        assert_eq!(to([255, 255, 255, 255]), Some(Destination::Others));
+        assert_eq!(to([239, 192, 77, 5]), Some(Destination::Others));
         assert_eq!(to([10, 79, 0, 1]), None);
         assert_eq!(route(&[0x60; 40], 3), None);
     }
 
     #[test]
     fn every_node_has_an_address() {
-        assert_eq!(ip_of(0), Some(Ipv4Addr::new(10, 78, 0, 1)));
-        assert_eq!(ip_of(253), Some(Ipv4Addr::new(10, 78, 0, 254)));
-        assert_eq!(ip_of(254), None);
-        assert_eq!(ip_of(usize::MAX), None);
+        assert_eq!(node_ip(0), Some(Ipv4Addr::new(10, 78, 0, 1)));
+        assert_eq!(node_ip(253), Some(Ipv4Addr::new(10, 78, 0, 254)));
+        assert_eq!(node_ip(254), None);
+        assert_eq!(node_ip(usize::MAX), None);
     }
 
     proptest! {
         #[test]
         fn any_bytes_go_somewhere_or_nowhere(packet: Vec<u8>, nodes in 1usize..254) {
-            if let Some((To::Node(node), _)) = route(&packet, nodes) {
+            if let Some((Destination::Node(node), _)) = route(&packet, nodes) {
                 prop_assert!(node < nodes);
             }
         }

@@ -17,12 +17,12 @@ use crate::transport::Error;
 const NAME: &str = "ipoibtun%d";
 
 /// A TUN interface. The kernel removes it when this is dropped.
-pub(super) struct Tun {
+pub(super) struct TunInterface {
     device: File,
     pub(super) name: String,
 }
 
-impl Tun {
+impl TunInterface {
     /// Creates an interface and brings it up.
     pub(super) fn open(ip: Ipv4Addr, mask: Ipv4Addr, mtu: usize) -> Result<Self, Error> {
         Self::create(ip, mask, mtu).map_err(Error::system(

@@ -3,28 +3,32 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::stand_in::{Carrier, Prepared, StandIn, ip_of, prepare};
+use super::stand_in::{EmulatedIpoib, IpoibCarrier, UnlinkedStandIn, node_ip, prepare};
 use crate::transport::{
-    Counters, Error, Guarantees, Limits, NodeId, Place, Received, To, Transport, Unlinked, Waiting, udp,
+    DeliveryGuarantees, Destination, EndpointOptions, Error, NodeId, ReceivedMessage, Transport,
+    TransportCounters, TransportLimits, UnlinkedTransport, WaitMode, udp,
 };
 
 /// The port on each node's interface, where nothing else uses it.
 const PORT: u16 = 5405;
 
 /// A node's end before the others are known.
-struct Open {
-    prepared: Prepared,
-    waiting: Waiting,
+struct UnlinkedIpoib {
+    prepared: UnlinkedStandIn,
+    waiting: WaitMode,
     message: usize,
 }
 
 /// Opens this node's end. The interface is created when the others are known.
-pub(crate) fn open(carrier: Carrier, place: &Place) -> Result<Box<dyn Unlinked>, Error> {
-    let Place { waiting, message, .. } = *place;
-    Ok(Box::new(Open { prepared: prepare(carrier, place)?, waiting, message }))
+pub(crate) fn open(
+    carrier: IpoibCarrier,
+    place: &EndpointOptions,
+) -> Result<Box<dyn UnlinkedTransport>, Error> {
+    let EndpointOptions { waiting, message, .. } = *place;
+    Ok(Box::new(UnlinkedIpoib { prepared: prepare(carrier, place)?, waiting, message }))
 }
 
-impl Unlinked for Open {
+impl UnlinkedTransport for UnlinkedIpoib {
     fn address(&self) -> &str {
         self.prepared.address()
     }
@@ -33,25 +37,25 @@ impl Unlinked for Open {
         let interface = self.prepared.start(own, addresses)?;
         let socket = udp::open_at(SocketAddr::new(interface.ip.into(), PORT), self.waiting, self.message)?;
         let sockets: Vec<_> = (0..addresses.len())
-            .filter_map(ip_of)
+            .filter_map(node_ip)
             .map(|ip| SocketAddr::new(ip.into(), PORT).to_string())
             .collect();
-        Ok(Box::new(OverIpoib { udp: socket.link(own, &sockets)?, interface }))
+        Ok(Box::new(IpoibTransport { udp: socket.link(own, &sockets)?, interface }))
     }
 }
 
 /// The UDP transport, with the emulated interface that it uses.
-struct OverIpoib {
+struct IpoibTransport {
     udp: Box<dyn Transport>,
-    interface: StandIn,
+    interface: EmulatedIpoib,
 }
 
-impl Transport for OverIpoib {
-    fn send(&mut self, to: To, message: &[u8]) -> Result<(), Error> {
+impl Transport for IpoibTransport {
+    fn send(&mut self, to: Destination, message: &[u8]) -> Result<(), Error> {
         self.udp.send(to, message)
     }
 
-    fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<Received>, Error> {
+    fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<ReceivedMessage>, Error> {
         let received = self.udp.receive(buffer, patience)?;
         // A failure of the interface shows as silence, so it is checked only then.
         if received.is_none() {
@@ -60,15 +64,15 @@ impl Transport for OverIpoib {
         Ok(received)
     }
 
-    fn limits(&self) -> Limits {
-        Limits { piece: Some(self.interface.mtu), ..self.udp.limits() }
+    fn limits(&self) -> TransportLimits {
+        TransportLimits { piece: Some(self.interface.mtu), ..self.udp.limits() }
     }
 
-    fn guarantees(&self) -> Guarantees {
+    fn guarantees(&self) -> DeliveryGuarantees {
         self.udp.guarantees()
     }
 
-    fn counters(&self) -> Counters {
+    fn counters(&self) -> TransportCounters {
         self.udp.counters()
     }
 }

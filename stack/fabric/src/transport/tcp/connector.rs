@@ -10,7 +10,7 @@ use rustix::event::{PollFd, PollFlags};
 use rustix::io::Errno;
 use rustix::net::{AddressFamily, SocketFlags, SocketType};
 
-use super::link::Link;
+use super::link::FramedConnection;
 use crate::transport::{Error, NodeId, wait};
 
 /// The delay before a failed attempt to connect is repeated.
@@ -22,19 +22,19 @@ const UNANSWERED: Duration = Duration::from_secs(1);
 const LOOK: Duration = Duration::from_millis(10);
 
 /// The listener and the pending connections of a node.
-pub(super) struct Joining {
+pub(super) struct TcpConnector {
     listener: TcpListener,
     own: NodeId,
     nodes: Vec<SocketAddr>,
     /// The outgoing attempt for each node.
-    calls: Vec<Call>,
+    calls: Vec<ConnectAttempt>,
     /// The accepted connections that have not sent their number yet.
     callers: Vec<TcpStream>,
     looked: Instant,
 }
 
 /// The attempt to connect to one node.
-struct Call {
+struct ConnectAttempt {
     /// The connection that is being established.
     stream: Option<TcpStream>,
     since: Option<Instant>,
@@ -42,18 +42,19 @@ struct Call {
     failed: Option<std::io::Error>,
 }
 
-impl Joining {
+impl TcpConnector {
     pub(super) fn new(listener: TcpListener, own: NodeId, nodes: Vec<SocketAddr>) -> Result<Self, Error> {
         listener.set_nonblocking(true).map_err(Error::system("a listener"))?;
-        let calls = nodes.iter().map(|_| Call { stream: None, since: None, failed: None }).collect();
+        let calls =
+            nodes.iter().map(|_| ConnectAttempt { stream: None, since: None, failed: None }).collect();
         Ok(Self { listener, own, nodes, calls, callers: Vec::new(), looked: Instant::now() })
     }
 
     /// Makes all connections for the first time.
-    pub(super) fn first(&mut self, patience: Duration) -> Result<Vec<Option<Link>>, Error> {
+    pub(super) fn first(&mut self, patience: Duration) -> Result<Vec<Option<FramedConnection>>, Error> {
         let mut links: Vec<_> = self.nodes.iter().map(|_| None).collect();
         let until = Instant::now() + patience;
-        while self.lacks(&links) {
+        while self.has_missing(&links) {
             self.step(&mut links)?;
             for (call, address) in self.calls.iter_mut().zip(&self.nodes) {
                 // All nodes listen before any connects, so one that is absent now will not come.
@@ -66,20 +67,20 @@ impl Joining {
                 let missing: Vec<_> = self.missing(&links).map(|node| node.to_string()).collect();
                 return Err(Error::Unfit(format!("no TCP connection with nodes {}", missing.join(", "))));
             }
-            if self.lacks(&links) {
-                wait::for_any(&mut self.awaited(), left.min(AGAIN))?;
+            if self.has_missing(&links) {
+                wait::for_any(&mut self.poll_fds(), left.min(AGAIN))?;
             }
         }
         Ok(links)
     }
 
     /// Returns whether a connection is missing.
-    pub(super) fn lacks(&self, links: &[Option<Link>]) -> bool {
+    pub(super) fn has_missing(&self, links: &[Option<FramedConnection>]) -> bool {
         self.missing(links).next().is_some()
     }
 
-    fn missing(&self, links: &[Option<Link>]) -> impl Iterator<Item = NodeId> {
-        let is_missing = |link: &Option<Link>| link.as_ref().is_none_or(|link| !link.is_open);
+    fn missing(&self, links: &[Option<FramedConnection>]) -> impl Iterator<Item = NodeId> {
+        let is_missing = |link: &Option<FramedConnection>| link.as_ref().is_none_or(|link| !link.is_open);
         let missing = links.iter().enumerate().filter(move |(_, link)| is_missing(link));
         missing.map(|(node, _)| node).filter(|node| *node != self.own)
     }
@@ -90,7 +91,7 @@ impl Joining {
     }
 
     /// Returns the descriptors to poll for progress.
-    pub(super) fn awaited(&self) -> Vec<PollFd<'_>> {
+    pub(super) fn poll_fds(&self) -> Vec<PollFd<'_>> {
         let calls = self.calls.iter().filter_map(|call| call.stream.as_ref());
         std::iter::once(wait::readable(&self.listener))
             .chain(self.callers.iter().map(wait::readable))
@@ -99,14 +100,14 @@ impl Joining {
     }
 
     /// Does what can be done without waiting, and returns the number of new connections.
-    pub(super) fn step(&mut self, links: &mut [Option<Link>]) -> Result<u64, Error> {
+    pub(super) fn step(&mut self, links: &mut [Option<FramedConnection>]) -> Result<u64, Error> {
         self.looked = Instant::now();
-        let made = self.call(links)? + self.answer(links)?;
+        let made = self.connect_missing(links)? + self.accept_pending(links)?;
         Ok(made)
     }
 
     /// Connects to the missing nodes that have lower numbers.
-    fn call(&mut self, links: &mut [Option<Link>]) -> Result<u64, Error> {
+    fn connect_missing(&mut self, links: &mut [Option<FramedConnection>]) -> Result<u64, Error> {
         let missing: Vec<_> = self.missing(links).filter(|node| *node < self.own).collect();
         let own_ip = self.nodes.get(self.own).map(SocketAddr::ip);
         let mut made = 0;
@@ -141,7 +142,7 @@ impl Joining {
     }
 
     /// Accepts the connections of nodes that have higher numbers.
-    fn answer(&mut self, links: &mut [Option<Link>]) -> Result<u64, Error> {
+    fn accept_pending(&mut self, links: &mut [Option<FramedConnection>]) -> Result<u64, Error> {
         loop {
             match self.listener.accept() {
                 Ok((stream, _)) if stream.set_nonblocking(true).is_ok() => self.callers.push(stream),
@@ -174,7 +175,7 @@ impl Joining {
                 tracing::warn!(from, own = self.own, "a call that is not expected");
                 continue;
             }
-            let link = settled(stream).map_err(Error::system("a connection"))?;
+            let link = into_link(stream).map_err(Error::system("a connection"))?;
             made += u64::from(put(links, from, link));
         }
         Ok(made)
@@ -182,7 +183,7 @@ impl Joining {
 }
 
 /// Stores the link of a node, and returns whether there is such a node.
-fn put(links: &mut [Option<Link>], node: NodeId, link: Link) -> bool {
+fn put(links: &mut [Option<FramedConnection>], node: NodeId, link: FramedConnection) -> bool {
     links.get_mut(node).map(|slot| *slot = Some(link)).is_some()
 }
 
@@ -199,18 +200,18 @@ fn begin(from: SocketAddr, to: SocketAddr) -> std::io::Result<TcpStream> {
 }
 
 /// Finishes an attempt that has succeeded or failed, and sends this node's number.
-fn complete(mut stream: TcpStream, own: NodeId) -> std::io::Result<Link> {
+fn complete(mut stream: TcpStream, own: NodeId) -> std::io::Result<FramedConnection> {
     if let Some(error) = stream.take_error()? {
         return Err(error);
     }
     let number = u32::try_from(own).map_err(std::io::Error::other)?;
     // Nothing was sent before, so the buffer has room.
     stream.write_all(&number.to_le_bytes())?;
-    settled(stream)
+    into_link(stream)
 }
 
 /// Makes a link of a connection, which from now on blocks unless a call's flags say otherwise.
-fn settled(stream: TcpStream) -> std::io::Result<Link> {
+fn into_link(stream: TcpStream) -> std::io::Result<FramedConnection> {
     stream.set_nonblocking(false)?;
-    Link::new(stream)
+    FramedConnection::new(stream)
 }

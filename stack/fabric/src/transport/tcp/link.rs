@@ -12,7 +12,7 @@ use rustix::net::{RecvAncillaryBuffer, RecvFlags, SendAncillaryBuffer, SendFlags
 
 use super::LONGEST;
 use crate::transport::Error;
-use crate::transport::wait::{self, Patience};
+use crate::transport::wait::{self, SocketTimeout};
 
 /// The most bytes that are queued for a node that does not read. Further messages are dropped, because a
 /// stopped node must not stop the others.
@@ -32,10 +32,10 @@ const AGAIN: usize = 256 << 10;
 const LENGTH: usize = 4;
 
 /// A connection to one node, with its buffers.
-pub(super) struct Link {
+pub(super) struct FramedConnection {
     pub(super) stream: TcpStream,
-    pub(super) reading: Patience,
-    writing: Patience,
+    pub(super) reading: SocketTimeout,
+    writing: SocketTimeout,
     /// The bytes that were read. Those from `start` on have not been returned as a message yet.
     inbox: Vec<u8>,
     start: usize,
@@ -46,13 +46,13 @@ pub(super) struct Link {
     pub(super) is_open: bool,
 }
 
-impl Link {
+impl FramedConnection {
     pub(super) fn new(stream: TcpStream) -> std::io::Result<Self> {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(None)?;
         rustix::net::sockopt::set_socket_send_buffer_size(&stream, SEND_BUFFER)?;
-        let reading = Patience::receiving();
-        let writing = Patience::sending();
+        let reading = SocketTimeout::receiving();
+        let writing = SocketTimeout::sending();
         let inbox = Vec::with_capacity(PIECE);
         let piece = vec![0; PIECE];
         let outbox = Vec::new();
@@ -63,7 +63,7 @@ impl Link {
     pub(super) fn message(&mut self, buffer: &mut [u8]) -> Result<Option<usize>, Error> {
         let read = self.inbox.get(self.start..).unwrap_or_default();
         let Some((length, rest)) = read.split_first_chunk::<LENGTH>() else { return Ok(None) };
-        let length = length_of(*length)?;
+        let length = parse_length(*length)?;
         let Some(message) = rest.get(..length) else { return Ok(None) };
         let bytes = length.min(buffer.len());
         for (slot, part) in buffer.get_mut(..bytes).into_iter().zip(message.get(..bytes)) {
@@ -91,7 +91,7 @@ impl Link {
             known += 1;
         }
         let had = self.inbox.len() - known;
-        let end = if known == LENGTH { length_of(head)? } else { buffer.len() };
+        let end = if known == LENGTH { parse_length(head)? } else { buffer.len() };
         if buffer.len() < LONG || end > buffer.len() || had > AGAIN {
             return self.receive_more(buffer, flags);
         }
@@ -109,7 +109,7 @@ impl Link {
             self.inbox.extend_from_slice(head.get(known..known + of_head).unwrap_or_default());
             return Ok(None);
         }
-        let length = length_of(head)?;
+        let length = parse_length(head)?;
         let mut body = had + came - of_head;
         if came > 0 && body < length && length <= buffer.len() {
             // If the rest has not arrived yet, the caller's flags decide whether to wait for it.
@@ -161,7 +161,7 @@ impl Link {
         self.flush()?;
         let mut taken = 0;
         if self.is_quiet() && message.len() >= LONG {
-            let head = head_of(message);
+            let head = length_prefix(message);
             taken = self.send_parts(&[IoSlice::new(&head), IoSlice::new(message)], SendFlags::DONTWAIT)?;
         }
         let has_place = self.keep(message, taken);
@@ -178,7 +178,7 @@ impl Link {
         let mut taken = 0;
         let mut refused = 0;
         if self.is_quiet() && patience >= wait::SHORT && messages.iter().any(|it| it.len() >= LONG) {
-            let heads: Vec<_> = messages.iter().map(|message| head_of(message)).collect();
+            let heads: Vec<_> = messages.iter().map(|message| length_prefix(message)).collect();
             let parts = heads.iter().zip(messages).flat_map(|(head, message)| [head, *message]);
             let parts: Vec<_> = parts.map(IoSlice::new).take(PARTS).collect();
             self.writing.set(self.stream.as_fd(), wait::rounded(patience))?;
@@ -208,7 +208,7 @@ impl Link {
         if taken == 0 && (!self.is_open || self.outbox.len() + message.len() > KEPT.max(message.len())) {
             return false;
         }
-        self.outbox.extend_from_slice(head_of(message).get(taken..).unwrap_or_default());
+        self.outbox.extend_from_slice(length_prefix(message).get(taken..).unwrap_or_default());
         self.outbox.extend_from_slice(message.get(taken.saturating_sub(LENGTH)..).unwrap_or_default());
         true
     }
@@ -258,12 +258,12 @@ impl Link {
 }
 
 /// Returns the bytes that stand before a message.
-fn head_of(message: &[u8]) -> [u8; LENGTH] {
+fn length_prefix(message: &[u8]) -> [u8; LENGTH] {
     u32::try_from(message.len()).unwrap_or(u32::MAX).to_le_bytes()
 }
 
 /// Parses the length prefix of a message.
-fn length_of(head: [u8; LENGTH]) -> Result<usize, Error> {
+fn parse_length(head: [u8; LENGTH]) -> Result<usize, Error> {
     match usize::try_from(u32::from_le_bytes(head)) {
         Ok(length @ ..=LONGEST) => Ok(length),
         length => Err(Error::Unfit(format!(
@@ -292,11 +292,11 @@ mod tests {
 
     const HANG_LIMIT: Duration = Duration::from_secs(120);
 
-    fn linked() -> (TcpStream, Link) {
+    fn linked() -> (TcpStream, FramedConnection) {
         let listener = TcpListener::bind((std::net::Ipv4Addr::LOCALHOST, 0)).unwrap();
         let sender = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
         sender.set_nodelay(true).unwrap();
-        let mut link = Link::new(listener.accept().unwrap().0).unwrap();
+        let mut link = FramedConnection::new(listener.accept().unwrap().0).unwrap();
         link.reading.set(link.stream.as_fd(), HANG_LIMIT).unwrap();
         (sender, link)
     }
@@ -304,7 +304,7 @@ mod tests {
     #[test]
     fn a_burst_that_does_not_fit_loses_only_whole_messages() {
         let (stream, mut receiver) = linked();
-        let mut sender = Link::new(stream).unwrap();
+        let mut sender = FramedConnection::new(stream).unwrap();
         let messages: Vec<Vec<u8>> = (0..40).map(|number| vec![number; 1_000_003]).collect();
         let burst: Vec<&[u8]> = messages.iter().map(Vec::as_slice).collect();
         let refused = usize::try_from(sender.send_burst(&burst, wait::SHORT).unwrap()).unwrap();

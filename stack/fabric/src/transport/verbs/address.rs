@@ -6,8 +6,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use super::Service;
-use super::relink::Half;
+use super::QueuePairService;
+use super::relink::QueuePairIdentity;
 use crate::transport::Error;
 
 /// Numbers of queue pairs and of packets have 24 bits (InfiniBand Architecture Specification 1, section 9.2).
@@ -21,7 +21,7 @@ pub(super) struct Gid(pub(super) [u8; 16]);
 impl Gid {
     /// Returns whether the GID stands for this address. In RoCE, a port's GIDs are the addresses of its
     /// interface, with IPv4 mapped to IPv6 (Annex A17).
-    pub(super) fn is_of(self, ip: IpAddr) -> bool {
+    pub(super) fn matches_ip(self, ip: IpAddr) -> bool {
         let mapped = match ip {
             IpAddr::V4(ip) => ip.to_ipv6_mapped(),
             IpAddr::V6(ip) => ip,
@@ -47,9 +47,9 @@ impl TryFrom<String> for Gid {
 /// Everything that another node needs to reach this node's queue pairs.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Address {
+pub(super) struct VerbsAddress {
     /// The service type of its queue pairs.
-    pub(super) service: Service,
+    pub(super) service: QueuePairService,
     /// The GID of its port.
     pub(super) gid: Gid,
     /// The local identifier of its port, which is 0 on Ethernet.
@@ -68,20 +68,20 @@ pub(super) struct Address {
     pub(super) calls: Option<SocketAddr>,
 }
 
-impl Address {
+impl VerbsAddress {
     /// Returns its initial queue pair with this index.
-    pub(super) fn half(&self, place: usize) -> Option<Half> {
-        self.queues.get(place).map(|queue| Half { queue: *queue, packet: self.packet, made: 0 })
+    pub(super) fn half(&self, place: usize) -> Option<QueuePairIdentity> {
+        self.queues.get(place).map(|queue| QueuePairIdentity { queue: *queue, packet: self.packet, made: 0 })
     }
 }
 
-impl fmt::Display for Address {
+impl fmt::Display for VerbsAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&serde_json::to_string(self).map_err(|_| fmt::Error)?)
     }
 }
 
-impl FromStr for Address {
+impl FromStr for VerbsAddress {
     type Err = Error;
 
     fn from_str(text: &str) -> Result<Self, Error> {
@@ -104,7 +104,7 @@ impl FromStr for Address {
 }
 
 /// Returns the index of the queue pair for `peer` among those of `own`, which has none for itself.
-pub(super) fn place_of(peer: usize, own: usize) -> usize {
+pub(super) fn queue_pair_index(peer: usize, own: usize) -> usize {
     if peer < own { peer } else { peer.saturating_sub(1) }
 }
 
@@ -114,9 +114,9 @@ mod tests {
 
     use super::*;
 
-    fn sample() -> Address {
-        Address {
-            service: Service::Connected,
+    fn sample() -> VerbsAddress {
+        VerbsAddress {
+            service: QueuePairService::Connected,
             gid: Gid([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 10, 77, 0, 1]),
             lid: 0,
             mtu: 4096,
@@ -132,50 +132,51 @@ mod tests {
     fn one_word_there_and_back() {
         let text = sample().to_string();
         assert!(!text.contains(char::is_whitespace), "{text}");
-        assert_eq!(text.parse::<Address>().unwrap(), sample());
+        assert_eq!(text.parse::<VerbsAddress>().unwrap(), sample());
         assert!(text.contains("::ffff:10.77.0.1"), "{text}");
     }
 
     #[test]
     fn what_the_device_would_not_take_is_refused() {
         let broken = [
-            Address { mtu: 1500, ..sample() },
-            Address { queues: vec![BITS_24 + 1], ..sample() },
-            Address { packet: BITS_24 + 1, ..sample() },
-            Address { key: 1 << 31, ..sample() },
-            Address { message: 0, ..sample() },
+            VerbsAddress { mtu: 1500, ..sample() },
+            VerbsAddress { queues: vec![BITS_24 + 1], ..sample() },
+            VerbsAddress { packet: BITS_24 + 1, ..sample() },
+            VerbsAddress { key: 1 << 31, ..sample() },
+            VerbsAddress { message: 0, ..sample() },
         ];
         for address in broken {
-            address.to_string().parse::<Address>().unwrap_err();
+            address.to_string().parse::<VerbsAddress>().unwrap_err();
         }
     }
 
     #[test]
     fn each_node_has_a_place_at_every_other() {
         for own in 0..5 {
-            let places: Vec<_> = (0..5).filter(|peer| *peer != own).map(|peer| place_of(peer, own)).collect();
+            let places: Vec<_> =
+                (0..5).filter(|peer| *peer != own).map(|peer| queue_pair_index(peer, own)).collect();
             assert_eq!(places, [0, 1, 2, 3]);
         }
     }
 
     #[test]
     fn a_port_is_found_by_the_address_of_its_interface() {
-        let Address { gid, .. } = sample();
-        assert!(gid.is_of("10.77.0.1".parse().unwrap()));
-        assert!(!gid.is_of("10.77.0.2".parse().unwrap()));
-        assert!(!gid.is_of("::1".parse().unwrap()));
+        let VerbsAddress { gid, .. } = sample();
+        assert!(gid.matches_ip("10.77.0.1".parse().unwrap()));
+        assert!(!gid.matches_ip("10.77.0.2".parse().unwrap()));
+        assert!(!gid.matches_ip("::1".parse().unwrap()));
     }
 
     proptest! {
         #[test]
         fn any_text_is_read_or_refused(text: String) {
-            let _ = text.parse::<Address>();
+            let _ = text.parse::<VerbsAddress>();
         }
 
         #[test]
         fn any_numbers_are_read_or_refused(mtu: u32, packet: u32, key: u32, queues: Vec<u32>) {
-            let address = Address { mtu, packet, key, queues, ..sample() };
-            if let Ok(read) = address.to_string().parse::<Address>() {
+            let address = VerbsAddress { mtu, packet, key, queues, ..sample() };
+            if let Ok(read) = address.to_string().parse::<VerbsAddress>() {
                 prop_assert_eq!(read, address);
             }
         }

@@ -4,7 +4,7 @@ use std::alloc::Layout;
 use std::ptr::NonNull;
 use std::sync::Arc;
 
-use super::device::Domain;
+use super::device::ProtectionDomain;
 use super::ffi;
 use crate::transport::Error;
 
@@ -17,19 +17,19 @@ const PAGE: usize = 4096;
 ///
 /// The device accesses it too. So no reference into it outlives a call here, and the caller must touch a slot
 /// only while no work request names it.
-pub(super) struct Memory {
+pub(super) struct RegisteredMemory {
     base: NonNull<u8>,
     layout: Layout,
     region: NonNull<ffi::ibv_mr>,
     step: usize,
-    _domain: Arc<Domain>,
+    _domain: Arc<ProtectionDomain>,
 }
 
 // SAFETY: the memory is this value's alone, and libibverbs may be called from any thread.
-unsafe impl Send for Memory {}
+unsafe impl Send for RegisteredMemory {}
 
-impl Memory {
-    pub(super) fn new(domain: &Arc<Domain>, slots: usize, bytes: usize) -> Result<Self, Error> {
+impl RegisteredMemory {
+    pub(super) fn new(domain: &Arc<ProtectionDomain>, slots: usize, bytes: usize) -> Result<Self, Error> {
         let step = bytes.max(1).next_multiple_of(LINE);
         let layout = step
             .checked_mul(slots.max(1))
@@ -92,7 +92,7 @@ impl Memory {
     }
 }
 
-impl Drop for Memory {
+impl Drop for RegisteredMemory {
     fn drop(&mut self) {
         // SAFETY: it was registered once, and is deregistered once. Work requests that still name the region
         // fail from now on.

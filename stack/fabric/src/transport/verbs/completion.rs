@@ -9,7 +9,7 @@ use std::time::Duration;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 
-use super::device::Context;
+use super::device::DeviceContext;
 use super::{failed, ffi, nonblocking};
 use crate::transport::Error;
 
@@ -19,18 +19,18 @@ const BATCH: usize = 8;
 const ACKNOWLEDGED_AT_ONCE: u32 = 64;
 
 /// A completion channel, which wakes a thread that waits for completion queues.
-pub(super) struct Channel {
+pub(super) struct CompletionChannel {
     channel: NonNull<ffi::ibv_comp_channel>,
-    context: Arc<Context>,
+    context: Arc<DeviceContext>,
 }
 
 // SAFETY: libibverbs locks what it shares: every call may be made from any thread.
-unsafe impl Send for Channel {}
+unsafe impl Send for CompletionChannel {}
 // SAFETY: as above; nothing here is changed after it was made.
-unsafe impl Sync for Channel {}
+unsafe impl Sync for CompletionChannel {}
 
-impl Channel {
-    pub(super) fn new(context: &Arc<Context>) -> Result<Arc<Self>, Error> {
+impl CompletionChannel {
+    pub(super) fn new(context: &Arc<DeviceContext>) -> Result<Arc<Self>, Error> {
         // SAFETY: the device is open, and held by what is made here.
         let channel = NonNull::new(unsafe { ffi::ibv_create_comp_channel(context.as_ptr()) })
             .ok_or_else(|| failed("a completion channel"))?;
@@ -68,13 +68,13 @@ impl Channel {
             return Err(Error::NoDevice(format!("{} was taken away", self.context.name)));
         }
         if awaited.get(1).is_some_and(|device| device.revents().contains(PollFlags::IN)) {
-            self.look_at_device()?;
+            self.check_device()?;
         }
         Ok(true)
     }
 
     /// Reads the asynchronous events of the device.
-    pub(super) fn look_at_device(&self) -> Result<(), Error> {
+    pub(super) fn check_device(&self) -> Result<(), Error> {
         while let Some(event) = self.context.take_event() {
             tracing::warn!(device = self.context.name, event, "the device tells of an event");
             if event == ffi::IBV_EVENT_DEVICE_FATAL {
@@ -95,7 +95,7 @@ impl Channel {
 
     /// Takes all events, and passes each to its queue. A queue that is not armed has none, which saves a
     /// system call.
-    pub(super) fn take_all(&self, queues: [&Completions; 2]) {
+    pub(super) fn take_all(&self, queues: [&CompletionQueue; 2]) {
         while queues.iter().any(|queue| queue.is_armed.load(Ordering::Relaxed)) {
             let Some(of) = self.take() else { return };
             for queue in queues.iter().filter(|queue| queue.queue.as_ptr() == of) {
@@ -105,7 +105,7 @@ impl Channel {
     }
 }
 
-impl Drop for Channel {
+impl Drop for CompletionChannel {
     fn drop(&mut self) {
         // SAFETY: it was made, and its queues hold an `Arc` of it: none is left.
         unsafe { ffi::ibv_destroy_comp_channel(self.channel.as_ptr()) };
@@ -114,7 +114,7 @@ impl Drop for Channel {
 
 /// A completed work request.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Done {
+pub(super) struct WorkCompletion {
     /// The identifier of the work request.
     pub(super) ticket: u64,
     /// One of `ibv_wc_status`; 0 is success.
@@ -128,21 +128,21 @@ pub(super) struct Done {
 }
 
 /// A completion queue.
-pub(super) struct Completions {
+pub(super) struct CompletionQueue {
     queue: NonNull<ffi::ibv_cq>,
     /// Events that were taken and not acknowledged.
     unacknowledged: AtomicU32,
     is_armed: std::sync::atomic::AtomicBool,
-    _channel: Arc<Channel>,
+    _channel: Arc<CompletionChannel>,
 }
 
 // SAFETY: libibverbs locks what it shares: every call may be made from any thread.
-unsafe impl Send for Completions {}
+unsafe impl Send for CompletionQueue {}
 // SAFETY: as above; what is changed here is atomic.
-unsafe impl Sync for Completions {}
+unsafe impl Sync for CompletionQueue {}
 
-impl Completions {
-    pub(super) fn new(channel: &Arc<Channel>, entries: usize) -> Result<Arc<Self>, Error> {
+impl CompletionQueue {
+    pub(super) fn new(channel: &Arc<CompletionChannel>, entries: usize) -> Result<Arc<Self>, Error> {
         let entries_most =
             i32::try_from(entries).map_err(|_| Error::Unfit(format!("{entries} completions")))?;
         // SAFETY: device and channel are open, and held by what is made here; no pointer of ours goes with it.
@@ -165,7 +165,7 @@ impl Completions {
     }
 
     /// Passes up to one batch of completions to `take`, and returns their number.
-    pub(super) fn poll(&self, mut take: impl FnMut(Done)) -> Result<usize, Error> {
+    pub(super) fn poll(&self, mut take: impl FnMut(WorkCompletion)) -> Result<usize, Error> {
         // SAFETY: all zeros are valid for integers.
         let mut entries: [ffi::ibv_wc; BATCH] = unsafe { std::mem::zeroed() };
         // SAFETY: the array has as many entries as are asked for.
@@ -175,7 +175,7 @@ impl Completions {
         for entry in entries.iter().take(count) {
             let with_immediate = entry.wc_flags & ffi::IBV_WC_WITH_IMM != 0;
             let immediate = u32::from_be(entry.imm_data);
-            take(Done {
+            take(WorkCompletion {
                 ticket: entry.wr_id,
                 status: entry.status,
                 bytes: usize::try_from(entry.byte_len).unwrap_or(0),
@@ -217,7 +217,7 @@ impl Completions {
     }
 }
 
-impl Drop for Completions {
+impl Drop for CompletionQueue {
     /// Acknowledges all events first, because destroying the queue waits for that.
     fn drop(&mut self) {
         self.acknowledge();

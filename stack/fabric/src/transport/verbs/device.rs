@@ -8,18 +8,18 @@ use std::sync::Arc;
 
 use super::address::Gid;
 use super::{ffi, nonblocking};
-use crate::transport::{Error, Place};
+use crate::transport::{EndpointOptions, Error};
 
 /// How to install what is missing.
 const INSTALL: &str =
     "install the package ibverbs-providers (Debian, Ubuntu) or libibverbs (Fedora, RHEL, SUSE)";
 
 /// Returns the error that says why there is no device, and what to do.
-fn without(library: Result<(), String>) -> Error {
+fn no_device_error(library: Result<(), String>) -> Error {
     if let Err(why) = library {
         return Error::NoDevice(format!("libibverbs is not installed ({why}); {INSTALL}"));
     }
-    let known = crate::device::Device::all(std::path::Path::new("/"));
+    let known = crate::device::RdmaDevice::all(std::path::Path::new("/"));
     Error::NoDevice(match known.first() {
         Some(device) => format!("libibverbs has no provider for {}; {INSTALL}", device.name),
         None => "this machine has no RDMA adapter, or its driver is not loaded. soft-RoCE shows whether a program works, \
@@ -30,7 +30,7 @@ fn without(library: Result<(), String>) -> Error {
 
 /// The port of the device that a transport uses.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Port {
+pub(super) struct SelectedPort {
     pub(super) number: u8,
     pub(super) gid: Gid,
     pub(super) gid_index: u8,
@@ -41,17 +41,17 @@ pub(super) struct Port {
 }
 
 /// An open RDMA device.
-pub(super) struct Context {
+pub(super) struct DeviceContext {
     context: NonNull<ffi::ibv_context>,
     pub(super) name: String,
 }
 
 // SAFETY: libibverbs locks what it shares: every call may be made from any thread.
-unsafe impl Send for Context {}
+unsafe impl Send for DeviceContext {}
 // SAFETY: as above; nothing here is changed after it was opened.
-unsafe impl Sync for Context {}
+unsafe impl Sync for DeviceContext {}
 
-impl Drop for Context {
+impl Drop for DeviceContext {
     fn drop(&mut self) {
         // SAFETY: it was opened, and whatever was made of it holds an `Arc` of it: nothing is left.
         unsafe { ffi::ibv_close_device(self.context.as_ptr()) };
@@ -59,12 +59,12 @@ impl Drop for Context {
 }
 
 /// The list of RDMA devices from libibverbs, which is freed when this is dropped.
-struct List {
+struct DeviceList {
     devices: NonNull<*mut ffi::ibv_device>,
     count: usize,
 }
 
-impl List {
+impl DeviceList {
     fn read() -> Option<Self> {
         let mut count = 0;
         // SAFETY: the count is ours to be written.
@@ -72,7 +72,7 @@ impl List {
         Some(Self { devices, count: usize::try_from(count).unwrap_or(0) })
     }
 
-    fn open(&self, index: usize) -> Option<Context> {
+    fn open(&self, index: usize) -> Option<DeviceContext> {
         debug_assert!(index < self.count);
         // SAFETY: the list has `count` devices.
         let device = unsafe { *self.devices.as_ptr().add(index) };
@@ -80,11 +80,11 @@ impl List {
         let name = unsafe { CStr::from_ptr(ffi::ibv_get_device_name(device)) }.to_string_lossy().into_owned();
         // SAFETY: as above. An open device outlives the list (ibv_get_device_list(3)).
         let context = NonNull::new(unsafe { ffi::ibv_open_device(device) })?;
-        Some(Context { context, name })
+        Some(DeviceContext { context, name })
     }
 }
 
-impl Drop for List {
+impl Drop for DeviceList {
     fn drop(&mut self) {
         // SAFETY: the library has returned it, and it is freed once.
         unsafe { ffi::ibv_free_device_list(self.devices.as_ptr()) };
@@ -93,9 +93,9 @@ impl Drop for List {
 
 /// Opens the named device, or else the first whose port has the node's address. InfiniBand ports have no IP
 /// addresses, so there it is the first port that is up.
-pub(super) fn open(place: &Place) -> Result<(Arc<Context>, Port), Error> {
-    ffi::open().map_err(|why| without(Err(why)))?;
-    let list = List::read().filter(|list| list.count > 0).ok_or_else(|| without(Ok(())))?;
+pub(super) fn open(place: &EndpointOptions) -> Result<(Arc<DeviceContext>, SelectedPort), Error> {
+    ffi::open().map_err(|why| no_device_error(Err(why)))?;
+    let list = DeviceList::read().filter(|list| list.count > 0).ok_or_else(|| no_device_error(Ok(())))?;
     let mut seen = Vec::new();
     for context in (0..list.count).filter_map(|index| list.open(index)) {
         if place.device.as_ref().is_none_or(|name| *name == context.name) {
@@ -114,7 +114,7 @@ pub(super) fn open(place: &Place) -> Result<(Arc<Context>, Port), Error> {
     Err(Error::NoDevice(format!("{wanted}does not reach {}: {}", place.ip, seen.join("; "))))
 }
 
-impl Context {
+impl DeviceContext {
     pub(super) fn as_ptr(&self) -> *mut ffi::ibv_context {
         self.context.as_ptr()
     }
@@ -140,7 +140,7 @@ impl Context {
     }
 
     /// Returns the first port that has the address or, on InfiniBand, the first that is up.
-    fn port(&self, ip: IpAddr) -> Result<Port, String> {
+    fn port(&self, ip: IpAddr) -> Result<SelectedPort, String> {
         let ports = self.attributes().map_or(1, |attributes| attributes.phys_port_cnt);
         let mut why = "no port is up".to_owned();
         for number in 1..=ports {
@@ -150,7 +150,7 @@ impl Context {
             }
             let is_ethernet = attributes.link_layer == ffi::IBV_LINK_LAYER_ETHERNET;
             let found = if is_ethernet {
-                self.gid_of(number, attributes.gid_tbl_len, ip)
+                self.find_gid(number, attributes.gid_tbl_len, ip)
             } else {
                 self.gid(number, 0)
             };
@@ -159,7 +159,7 @@ impl Context {
                 continue;
             };
             let mtu = 128 << attributes.active_mtu.clamp(1, 5);
-            return Ok(Port { number, gid, gid_index, lid: attributes.lid, mtu, is_ethernet });
+            return Ok(SelectedPort { number, gid, gid_index, lid: attributes.lid, mtu, is_ethernet });
         }
         Err(why)
     }
@@ -182,11 +182,11 @@ impl Context {
         }
     }
 
-    fn gid_of(&self, port: u8, count: i32, ip: IpAddr) -> Option<(u8, Gid)> {
+    fn find_gid(&self, port: u8, count: i32, ip: IpAddr) -> Option<(u8, Gid)> {
         let count = u8::try_from(count).unwrap_or(u8::MAX);
         (0..count).filter_map(|index| self.entry(port, index)).find_map(|entry| {
             let (index, gid, kind) = entry;
-            (gid.is_of(ip) && kind == ffi::IBV_GID_TYPE_ROCE_V2).then_some((index, gid))
+            (gid.matches_ip(ip) && kind == ffi::IBV_GID_TYPE_ROCE_V2).then_some((index, gid))
         })
     }
 
@@ -214,18 +214,18 @@ impl Context {
 }
 
 /// A protection domain, whose objects may be used together.
-pub(super) struct Domain {
+pub(super) struct ProtectionDomain {
     domain: NonNull<ffi::ibv_pd>,
-    pub(super) context: Arc<Context>,
+    pub(super) context: Arc<DeviceContext>,
 }
 
 // SAFETY: libibverbs locks what it shares: every call may be made from any thread.
-unsafe impl Send for Domain {}
+unsafe impl Send for ProtectionDomain {}
 // SAFETY: as above; nothing here is changed after it was made.
-unsafe impl Sync for Domain {}
+unsafe impl Sync for ProtectionDomain {}
 
-impl Domain {
-    pub(super) fn new(context: &Arc<Context>) -> Result<Arc<Self>, Error> {
+impl ProtectionDomain {
+    pub(super) fn new(context: &Arc<DeviceContext>) -> Result<Arc<Self>, Error> {
         // SAFETY: the device is open, and held by what is made here.
         let domain = NonNull::new(unsafe { ffi::ibv_alloc_pd(context.as_ptr()) })
             .ok_or_else(|| super::failed("a protection domain"))?;
@@ -237,7 +237,7 @@ impl Domain {
     }
 }
 
-impl Drop for Domain {
+impl Drop for ProtectionDomain {
     fn drop(&mut self) {
         // SAFETY: it was made, and what was made in it holds an `Arc` of it: nothing is left.
         unsafe { ffi::ibv_dealloc_pd(self.domain.as_ptr()) };

@@ -326,14 +326,14 @@ pub(super) const IBV_WC_RNR_RETRY_EXC_ERR: u32 = 13;
 macro_rules! exported {
     ($($symbol:literal $name:ident($($argument:ident: $of:ty),*) $(-> $out:ty)?;)*) => {
         /// The functions of the loaded library.
-        struct Functions {
+        struct VerbsFunctions {
             $($name: unsafe extern "C" fn($($of),*) $(-> $out)?,)*
             /// The library that the pointers belong to. It is never closed.
             _library: Library,
         }
 
-        impl Functions {
-            fn of(library: Library) -> Result<Self, libloading::Error> {
+        impl VerbsFunctions {
+            fn load(library: Library) -> Result<Self, libloading::Error> {
                 Ok(Self {
                     $(
                         // SAFETY: the function has this signature in the C header.
@@ -383,7 +383,7 @@ exported! {
     "ibv_destroy_ah" ibv_destroy_ah(handle: *mut ibv_ah) -> c_int;
 }
 
-static OPENED: OnceLock<Result<Functions, String>> = OnceLock::new();
+static OPENED: OnceLock<Result<VerbsFunctions, String>> = OnceLock::new();
 
 /// Opens the library, if that was not done before. Everything else here needs it.
 ///
@@ -393,12 +393,12 @@ pub(super) fn open() -> Result<(), String> {
     let opened = OPENED.get_or_init(|| {
         // SAFETY: libibverbs has no constructors that ask anything of the program.
         let library = unsafe { Library::new("libibverbs.so.1") };
-        library.and_then(Functions::of).map_err(|error| error.to_string())
+        library.and_then(VerbsFunctions::load).map_err(|error| error.to_string())
     });
     opened.as_ref().map(|_| ()).map_err(Clone::clone)
 }
 
-fn functions() -> &'static Functions {
+fn functions() -> &'static VerbsFunctions {
     match OPENED.get() {
         Some(Ok(functions)) => functions,
         _ => unreachable!("nothing can be asked of a device before the library was opened"),

@@ -6,7 +6,7 @@
 pub(super) const GRH: usize = 40;
 
 /// Returns the length of the message without the header, or `None` if the count is too short for a datagram.
-pub(super) fn stripped(counted: usize) -> Option<usize> {
+pub(super) fn message_length(counted: usize) -> Option<usize> {
     counted.checked_sub(GRH)
 }
 
@@ -16,9 +16,9 @@ mod tests {
 
     #[test]
     fn the_header_is_no_part_of_the_message() {
-        assert_eq!(stripped(GRH + 64), Some(64));
-        assert_eq!(stripped(GRH), Some(0));
-        assert_eq!(stripped(GRH - 1), None);
+        assert_eq!(message_length(GRH + 64), Some(64));
+        assert_eq!(message_length(GRH), Some(0));
+        assert_eq!(message_length(GRH - 1), None);
     }
 
     /// corosync 1.x did not remove the header, so a forwarded message grew at each hop until it was too long
@@ -28,7 +28,7 @@ mod tests {
         let mut message = 2048;
         for _ in 0..100 {
             let counted = message + GRH;
-            message = stripped(counted).unwrap();
+            message = message_length(counted).unwrap();
         }
         assert_eq!(message, 2048);
     }

@@ -13,7 +13,7 @@ const NO_BUFFER: [&str; 1] = ["out_of_buffer"];
 
 /// The values of the counters at one time.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub(super) struct Counted {
+pub(super) struct CounterValues {
     pub(super) not_ready: u64,
     pub(super) again: u64,
     pub(super) no_buffer: u64,
@@ -23,32 +23,36 @@ pub(super) struct Counted {
 #[derive(Debug)]
 pub(super) struct HardwareCounters {
     folder: PathBuf,
-    before: Counted,
+    before: CounterValues,
 }
 
 impl HardwareCounters {
-    pub(super) fn of(device: &str, port: u8) -> Self {
+    pub(super) fn new(device: &str, port: u8) -> Self {
         Self::in_folder(format!("/sys/class/infiniband/{device}/ports/{port}/hw_counters").into())
     }
 
     fn in_folder(folder: PathBuf) -> Self {
-        let mut counters = Self { folder, before: Counted::default() };
+        let mut counters = Self { folder, before: CounterValues::default() };
         counters.before = counters.read();
         counters
     }
 
     /// Returns the counts since the first reading.
-    pub(super) fn since(&self) -> Counted {
+    pub(super) fn since(&self) -> CounterValues {
         let now = self.read();
-        Counted {
+        CounterValues {
             not_ready: now.not_ready.saturating_sub(self.before.not_ready),
             again: now.again.saturating_sub(self.before.again),
             no_buffer: now.no_buffer.saturating_sub(self.before.no_buffer),
         }
     }
 
-    fn read(&self) -> Counted {
-        Counted { not_ready: self.sum(&NOT_READY), again: self.sum(&AGAIN), no_buffer: self.sum(&NO_BUFFER) }
+    fn read(&self) -> CounterValues {
+        CounterValues {
+            not_ready: self.sum(&NOT_READY),
+            again: self.sum(&AGAIN),
+            no_buffer: self.sum(&NO_BUFFER),
+        }
     }
 
     fn sum(&self, names: &[&str]) -> u64 {
@@ -69,9 +73,9 @@ mod tests {
         write("rcvd_rnr_err", "5\n");
         write("out_of_buffer", "no number\n");
         let counters = HardwareCounters::in_folder(folder.path().to_owned());
-        assert_eq!(counters.since(), Counted::default());
+        assert_eq!(counters.since(), CounterValues::default());
         write("rcvd_rnr_err", "7\n");
         write("completer_retry_err", "1\n");
-        assert_eq!(counters.since(), Counted { not_ready: 2, again: 1, no_buffer: 0 });
+        assert_eq!(counters.since(), CounterValues { not_ready: 2, again: 1, no_buffer: 0 });
     }
 }

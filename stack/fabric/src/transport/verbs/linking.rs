@@ -4,19 +4,19 @@ use std::hash::{BuildHasher, Hasher};
 use std::net::UdpSocket;
 use std::sync::Arc;
 
-use super::Service;
-use super::address::{Address, BITS_24, place_of};
-use super::buffers::Memory;
-use super::completion::{Channel, Completions};
-use super::device::{self, Domain, Port};
+use super::QueuePairService;
+use super::address::{BITS_24, VerbsAddress, queue_pair_index};
+use super::buffers::RegisteredMemory;
+use super::completion::{CompletionChannel, CompletionQueue};
+use super::device::{self, ProtectionDomain, SelectedPort};
 use super::grh::GRH;
 use super::hardware_counters::HardwareCounters;
-use super::node::{End, Parts, Route, Verbs};
-use super::queue_pair::{Depths, QueuePair, Way};
-use super::relink::Relink;
-use super::side_channel::{self, Calls};
-use super::slots::{Orders, depth};
-use crate::transport::{Error, NodeId, Place, Transport, Unlinked, Waiting};
+use super::node::{NodeRoute, QueuePairEnd, VerbsResources, VerbsTransport};
+use super::queue_pair::{AddressHandle, QueueDepths, QueuePair};
+use super::relink::RelinkHandshake;
+use super::side_channel::{self, SideChannel};
+use super::slots::{PendingRequests, depth};
+use crate::transport::{EndpointOptions, Error, NodeId, Transport, UnlinkedTransport, WaitMode};
 
 /// The longest message. It is limited because each node keeps several buffers of this size for each other
 /// node.
@@ -34,46 +34,55 @@ const LEAST: usize = 8;
 const NODES_AT_ONCE: usize = 8;
 
 /// A node's end of a transport over verbs, before the others are known.
-pub(crate) struct Opened {
+pub(crate) struct UnlinkedVerbs {
     address: String,
-    service: Service,
-    waiting: Waiting,
-    own: Address,
-    port: Port,
+    service: QueuePairService,
+    waiting: WaitMode,
+    own: VerbsAddress,
+    port: SelectedPort,
     pairs: Vec<QueuePair>,
-    depths: Depths,
-    sent: Arc<Completions>,
-    received: Arc<Completions>,
-    channel: Arc<Channel>,
-    domain: Arc<Domain>,
+    depths: QueueDepths,
+    sent: Arc<CompletionQueue>,
+    received: Arc<CompletionQueue>,
+    channel: Arc<CompletionChannel>,
+    domain: Arc<ProtectionDomain>,
     calls: Option<UdpSocket>,
 }
 
-pub(in crate::transport) fn open(service: Service, place: &Place) -> Result<Box<dyn Unlinked>, Error> {
+pub(in crate::transport) fn open(
+    service: QueuePairService,
+    place: &EndpointOptions,
+) -> Result<Box<dyn UnlinkedTransport>, Error> {
     Ok(Box::new(open_end(service, place, LEAST)?))
 }
 
 /// Opens this node's end, with buffers for `least` messages or more from each other node, however long they may be.
-pub(crate) fn open_end(service: Service, place: &Place, least: usize) -> Result<Opened, Error> {
+pub(crate) fn open_end(
+    service: QueuePairService,
+    place: &EndpointOptions,
+    least: usize,
+) -> Result<UnlinkedVerbs, Error> {
     let (context, port) = device::open(place)?;
-    let domain = Domain::new(&context)?;
-    let channel = Channel::new(&context)?;
+    let domain = ProtectionDomain::new(&context)?;
+    let channel = CompletionChannel::new(&context)?;
     let others = place.nodes.saturating_sub(1).max(1);
     let (pairs, message) = match service {
-        Service::Connected => (others, place.message.clamp(1, LONGEST)),
-        Service::Datagram => (1, place.message.clamp(1, usize::try_from(port.mtu).unwrap_or(LONGEST))),
+        QueuePairService::Connected => (others, place.message.clamp(1, LONGEST)),
+        QueuePairService::Datagram => {
+            (1, place.message.clamp(1, usize::try_from(port.mtu).unwrap_or(LONGEST)))
+        }
     };
     let depths = depths(&context, message, least, others, pairs);
-    let sent = Completions::new(&channel, depths.send * pairs + 1)?;
-    let received = Completions::new(&channel, depths.receive * pairs + 1)?;
+    let sent = CompletionQueue::new(&channel, depths.send * pairs + 1)?;
+    let received = CompletionQueue::new(&channel, depths.receive * pairs + 1)?;
     let pairs: Vec<_> = (0..pairs)
         .map(|_| QueuePair::new(&domain, service, [&sent, &received], depths))
         .collect::<Result<_, _>>()?;
     let calls = match service {
-        Service::Connected => Some(side_channel::open(place.ip)?),
-        Service::Datagram => None,
+        QueuePairService::Connected => Some(side_channel::open(place.ip)?),
+        QueuePairService::Datagram => None,
     };
-    let own = Address {
+    let own = VerbsAddress {
         service,
         gid: port.gid,
         lid: port.lid,
@@ -87,17 +96,36 @@ pub(crate) fn open_end(service: Service, place: &Place, least: usize) -> Result<
     let address = own.to_string();
     let waiting = place.waiting;
     let calls = calls.map(|(socket, _)| socket);
-    Ok(Opened { address, service, waiting, own, port, pairs, depths, sent, received, channel, domain, calls })
+    Ok(UnlinkedVerbs {
+        address,
+        service,
+        waiting,
+        own,
+        port,
+        pairs,
+        depths,
+        sent,
+        received,
+        channel,
+        domain,
+        calls,
+    })
 }
 
 /// Returns as many work requests and buffers as the memory and the device allow.
-fn depths(context: &device::Context, message: usize, least: usize, others: usize, pairs: usize) -> Depths {
+fn depths(
+    context: &device::DeviceContext,
+    message: usize,
+    least: usize,
+    others: usize,
+    pairs: usize,
+) -> QueueDepths {
     let most = context.attributes().map_or(128, |attributes| {
         let per_pair = usize::try_from(attributes.max_cqe).unwrap_or(0) / pairs;
         per_pair.saturating_sub(1).min(usize::try_from(attributes.max_qp_wr).unwrap_or(0)).max(1)
     });
     let senders = if pairs == 1 { others.min(NODES_AT_ONCE) } else { 1 };
-    Depths {
+    QueueDepths {
         send: depth(message, SENDING, least / 2, 128).min(most),
         receive: (depth(message, RECEIVING, least, 256) * senders).min(most),
     }
@@ -109,45 +137,60 @@ pub(super) fn random() -> u32 {
     u32::try_from(bits >> 32).unwrap_or(0)
 }
 
-impl Opened {
+impl UnlinkedVerbs {
     /// Connects the queue pairs. The caller must not send before all nodes have done so, or a datagram would
     /// be lost.
-    pub(crate) fn linked(self, own: NodeId, addresses: &[String]) -> Result<Verbs, Error> {
-        let nodes: Vec<Address> = addresses.iter().map(|text| text.parse()).collect::<Result<_, _>>()?;
+    pub(crate) fn into_transport(self, own: NodeId, addresses: &[String]) -> Result<VerbsTransport, Error> {
+        let nodes: Vec<VerbsAddress> = addresses.iter().map(|text| text.parse()).collect::<Result<_, _>>()?;
         self.check(own, &nodes)?;
         let key = nodes.first().map_or(0, |first| first.key);
         // These limits must suit every node.
         let limit = nodes.iter().map(|node| node.message).min().unwrap_or(0);
         let piece = nodes.iter().map(|node| node.mtu).min().unwrap_or(0);
-        let header = if self.service == Service::Datagram { GRH } else { 0 };
-        let incoming =
-            Memory::new(&self.domain, self.depths.receive * self.pairs.len(), self.own.message + header)?;
+        let header = if self.service == QueuePairService::Datagram { GRH } else { 0 };
+        let incoming = RegisteredMemory::new(
+            &self.domain,
+            self.depths.receive * self.pairs.len(),
+            self.own.message + header,
+        )?;
         // There is one slot more than work requests, so a slot is free whenever a queue pair has room.
-        let outgoing = Memory::new(&self.domain, self.depths.send * self.pairs.len() + 1, self.own.message)?;
+        let outgoing =
+            RegisteredMemory::new(&self.domain, self.depths.send * self.pairs.len() + 1, self.own.message)?;
         let mut routes = Vec::new();
         for (number, node) in nodes.iter().enumerate() {
             let route = match self.service {
                 _ if number == own => None,
-                Service::Connected => Some(Route { end: place_of(number, own), way: None }),
-                Service::Datagram => {
+                QueuePairService::Connected => {
+                    Some(NodeRoute { end: queue_pair_index(number, own), way: None })
+                }
+                QueuePairService::Datagram => {
                     let queue = node.queues.first().copied().unwrap_or(0);
-                    Some(Route { end: 0, way: Some(Way::new(&self.domain, &self.port, node, queue)?) })
+                    Some(NodeRoute {
+                        end: 0,
+                        way: Some(AddressHandle::new(&self.domain, &self.port, node, queue)?),
+                    })
                 }
             };
             routes.push(route);
         }
-        let counters = HardwareCounters::of(&self.domain.context.name, self.port.number);
+        let counters = HardwareCounters::new(&self.domain.context.name, self.port.number);
         let mut ends = Vec::new();
         for (place, pair) in self.pairs.into_iter().enumerate() {
             let node = if place < own { place } else { place + 1 };
-            let theirs = nodes.get(node).and_then(|peer| peer.half(place_of(own, node)));
-            let halves = self.own.half(place).zip(theirs).filter(|_| self.service == Service::Connected);
-            let relink = halves.map(|(ours, theirs)| Relink::connected(ours, theirs));
-            ends.push(End::new(pair, node, relink, Orders::new(self.depths.send, self.own.message)));
+            let theirs = nodes.get(node).and_then(|peer| peer.half(queue_pair_index(own, node)));
+            let halves =
+                self.own.half(place).zip(theirs).filter(|_| self.service == QueuePairService::Connected);
+            let relink = halves.map(|(ours, theirs)| RelinkHandshake::connected(ours, theirs));
+            ends.push(QueuePairEnd::new(
+                pair,
+                node,
+                relink,
+                PendingRequests::new(self.depths.send, self.own.message),
+            ));
         }
         let heard_at = nodes.iter().map(|node| node.calls).collect::<Option<Vec<_>>>();
-        let calls = self.calls.zip(heard_at).map(|(socket, nodes)| Calls::new(socket, nodes));
-        let mut verbs = Verbs::new(Parts {
+        let calls = self.calls.zip(heard_at).map(|(socket, nodes)| SideChannel::new(socket, nodes));
+        let mut verbs = VerbsTransport::new(VerbsResources {
             service: self.service,
             waiting: self.waiting,
             own,
@@ -174,7 +217,7 @@ impl Opened {
     }
 
     /// Checks that the addresses of the nodes fit each other and this node.
-    fn check(&self, own: NodeId, nodes: &[Address]) -> Result<(), Error> {
+    fn check(&self, own: NodeId, nodes: &[VerbsAddress]) -> Result<(), Error> {
         if nodes.get(own) != Some(&self.own) {
             return Err(Error::Unfit(format!(
                 "the address of node {own} is not the one that was given out here"
@@ -182,27 +225,27 @@ impl Opened {
         }
         for (number, node) in nodes.iter().enumerate() {
             let queues = match self.service {
-                Service::Connected => nodes.len() - 1,
-                Service::Datagram => 1,
+                QueuePairService::Connected => nodes.len() - 1,
+                QueuePairService::Datagram => 1,
             };
-            let hears = self.service == Service::Datagram || node.calls.is_some();
+            let hears = self.service == QueuePairService::Datagram || node.calls.is_some();
             if node.service != self.service || node.queues.len() < queues || !hears {
                 return Err(Error::Unfit(format!("node {number} was opened for something else: {node}")));
             }
         }
-        if self.service == Service::Connected && self.pairs.len() + 1 < nodes.len() {
+        if self.service == QueuePairService::Connected && self.pairs.len() + 1 < nodes.len() {
             return Err(Error::Unfit(format!("{} nodes: this one was opened for fewer", nodes.len())));
         }
         Ok(())
     }
 }
 
-impl Unlinked for Opened {
+impl UnlinkedTransport for UnlinkedVerbs {
     fn address(&self) -> &str {
         &self.address
     }
 
     fn link(self: Box<Self>, own: NodeId, addresses: &[String]) -> Result<Box<dyn Transport>, Error> {
-        Ok(Box::new(self.linked(own, addresses)?))
+        Ok(Box::new(self.into_transport(own, addresses)?))
     }
 }

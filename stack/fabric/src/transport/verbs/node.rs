@@ -8,20 +8,23 @@ use std::os::fd::BorrowedFd;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use sending::{Gathered, TOGETHER};
+use sending::{PendingSend, TOGETHER};
 
-use super::Service;
-use super::address::Address;
-use super::buffers::Memory;
-use super::completion::{Channel, Completions, Done, meaning};
-use super::device::{Domain, Port};
-use super::grh::{GRH, stripped};
+use super::QueuePairService;
+use super::address::VerbsAddress;
+use super::buffers::RegisteredMemory;
+use super::completion::{CompletionChannel, CompletionQueue, WorkCompletion, meaning};
+use super::device::{ProtectionDomain, SelectedPort};
+use super::grh::{GRH, message_length};
 use super::hardware_counters::HardwareCounters;
-use super::queue_pair::{Depths, QueuePair, Way};
-use super::relink::Relink;
-use super::side_channel::Calls;
-use super::slots::{Orders, Pool, of_ticket, ticket};
-use crate::transport::{Counters, Error, Guarantees, Limits, NodeId, Received, To, Transport, Waiting, wait};
+use super::queue_pair::{AddressHandle, QueueDepths, QueuePair};
+use super::relink::RelinkHandshake;
+use super::side_channel::SideChannel;
+use super::slots::{PendingRequests, SlotPool, split_ticket, ticket};
+use crate::transport::{
+    DeliveryGuarantees, Destination, Error, NodeId, ReceivedMessage, Transport, TransportCounters,
+    TransportLimits, WaitMode, wait,
+};
 
 /// The pause before a failed queue pair for datagrams is tried again.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -36,46 +39,53 @@ const PACKET: usize = 4096;
 const KEPT: usize = 8 << 20;
 
 /// A queue pair with its pending work requests.
-pub(super) struct End {
+pub(super) struct QueuePairEnd {
     /// `None` while the node is lost.
     pair: Option<QueuePair>,
     /// The node at the other end, if it is a connection.
     node: NodeId,
     /// The state of the connection.
-    relink: Option<Relink>,
-    orders: Orders,
+    relink: Option<RelinkHandshake>,
+    orders: PendingRequests,
     /// Whether its queue was full for [`STALL`], and nothing has completed since.
     is_stalled: bool,
     /// For datagrams, when it failed.
     failed: Option<Instant>,
 }
 
-impl End {
-    pub(super) fn new(pair: QueuePair, node: NodeId, relink: Option<Relink>, orders: Orders) -> Self {
+impl QueuePairEnd {
+    pub(super) fn new(
+        pair: QueuePair,
+        node: NodeId,
+        relink: Option<RelinkHandshake>,
+        orders: PendingRequests,
+    ) -> Self {
         Self { pair: Some(pair), node, relink, orders, is_stalled: false, failed: None }
     }
 
     /// Returns whether messages can be sent.
     fn is_up(&self) -> bool {
-        self.pair.is_some() && self.failed.is_none() && self.relink.as_ref().is_none_or(Relink::is_up)
+        self.pair.is_some()
+            && self.failed.is_none()
+            && self.relink.as_ref().is_none_or(RelinkHandshake::is_up)
     }
 }
 
 /// The queue pair, and for datagrams the address handle, by which a node is reached.
-pub(super) struct Route {
+pub(super) struct NodeRoute {
     pub(super) end: usize,
-    pub(super) way: Option<Way>,
+    pub(super) way: Option<AddressHandle>,
 }
 
 /// A message that has arrived and has not been read yet.
-struct Arrived {
+struct ArrivedMessage {
     from: NodeId,
     bytes: usize,
-    at: At,
+    at: MessageStorage,
 }
 
 /// The place that holds the bytes of an arrived message.
-enum At {
+enum MessageStorage {
     /// A receive buffer of this queue pair.
     Buffer {
         end: usize,
@@ -85,39 +95,39 @@ enum At {
 }
 
 /// The settings and the objects of libibverbs that the transport consists of.
-pub(super) struct Parts {
-    pub(super) service: Service,
-    pub(super) waiting: Waiting,
+pub(super) struct VerbsResources {
+    pub(super) service: QueuePairService,
+    pub(super) waiting: WaitMode,
     pub(super) own: NodeId,
-    pub(super) port: Port,
+    pub(super) port: SelectedPort,
     pub(super) key: u32,
     pub(super) packet: u32,
     pub(super) limit: usize,
     pub(super) piece: usize,
-    pub(super) depths: Depths,
+    pub(super) depths: QueueDepths,
     // The remaining fields are dropped in this order: the work requests first, and then what they name.
-    pub(super) ends: Vec<End>,
-    pub(super) routes: Vec<Option<Route>>,
-    pub(super) outgoing: Memory,
-    pub(super) incoming: Memory,
-    pub(super) sent: Arc<Completions>,
-    pub(super) received: Arc<Completions>,
-    pub(super) channel: Arc<Channel>,
+    pub(super) ends: Vec<QueuePairEnd>,
+    pub(super) routes: Vec<Option<NodeRoute>>,
+    pub(super) outgoing: RegisteredMemory,
+    pub(super) incoming: RegisteredMemory,
+    pub(super) sent: Arc<CompletionQueue>,
+    pub(super) received: Arc<CompletionQueue>,
+    pub(super) channel: Arc<CompletionChannel>,
     pub(super) counters: HardwareCounters,
-    pub(super) nodes: Vec<Address>,
-    pub(super) calls: Option<Calls>,
-    pub(super) domain: Arc<Domain>,
+    pub(super) nodes: Vec<VerbsAddress>,
+    pub(super) calls: Option<SideChannel>,
+    pub(super) domain: Arc<ProtectionDomain>,
 }
 
 /// A node's linked end of a transport over verbs.
-pub(crate) struct Verbs {
-    parts: Parts,
-    pool: Pool,
+pub(crate) struct VerbsTransport {
+    parts: VerbsResources,
+    pool: SlotPool,
     /// The work requests that are not posted yet, all for one queue pair.
-    gathered: Vec<Gathered>,
+    gathered: Vec<PendingSend>,
     /// Whether there may be events to take.
     is_woken: bool,
-    ready: VecDeque<Arrived>,
+    ready: VecDeque<ArrivedMessage>,
     kept_bytes: usize,
     received_calls: u32,
     /// Whether polling yields the processor at once, because the next message will take long and its sender
@@ -129,12 +139,12 @@ pub(crate) struct Verbs {
     revived: u64,
 }
 
-impl Verbs {
-    pub(super) fn new(parts: Parts) -> Self {
+impl VerbsTransport {
+    pub(super) fn new(parts: VerbsResources) -> Self {
         let slots = parts.depths.send * parts.ends.len() + 1;
         Self {
             parts,
-            pool: Pool::new(slots),
+            pool: SlotPool::new(slots),
             gathered: Vec::new(),
             is_woken: false,
             ready: VecDeque::new(),
@@ -151,8 +161,8 @@ impl Verbs {
     pub(super) fn start(&mut self) -> Result<(), Error> {
         for place in 0..self.parts.ends.len() {
             match self.parts.service {
-                Service::Datagram => self.start_datagrams(place)?,
-                Service::Connected => self.start_connection(place)?,
+                QueuePairService::Datagram => self.start_datagrams(place)?,
+                QueuePairService::Connected => self.start_connection(place)?,
             }
         }
         Ok(())
@@ -160,7 +170,7 @@ impl Verbs {
 
     /// Makes a queue pair for datagrams ready to send and receive.
     fn start_datagrams(&self, place: usize) -> Result<(), Error> {
-        let Some(End { pair: Some(pair), .. }) = self.parts.ends.get(place) else { return Ok(()) };
+        let Some(QueuePairEnd { pair: Some(pair), .. }) = self.parts.ends.get(place) else { return Ok(()) };
         pair.initialise(&self.parts.port, self.parts.key)?;
         self.post_buffers(place)?;
         pair.receive_from(&self.parts.port, None)?;
@@ -173,8 +183,8 @@ impl Verbs {
             .ready
             .iter()
             .filter_map(|arrived| match arrived.at {
-                At::Buffer { slot, .. } => Some(slot),
-                At::Kept(_) => None,
+                MessageStorage::Buffer { slot, .. } => Some(slot),
+                MessageStorage::Kept(_) => None,
             })
             .collect();
         let depth = self.parts.depths.receive;
@@ -184,10 +194,10 @@ impl Verbs {
     }
 
     fn post_buffer(&self, end: usize, slot: usize) -> Result<(), Error> {
-        let Some(End { pair: Some(pair), failed: None, .. }) = self.parts.ends.get(end) else {
+        let Some(QueuePairEnd { pair: Some(pair), failed: None, .. }) = self.parts.ends.get(end) else {
             return Ok(());
         };
-        let header = if self.parts.service == Service::Datagram { GRH } else { 0 };
+        let header = if self.parts.service == QueuePairService::Datagram { GRH } else { 0 };
         let element = self.parts.incoming.element(slot, self.parts.limit + header);
         pair.post_buffer(ticket(end, slot as u64), element)
     }
@@ -199,12 +209,12 @@ impl Verbs {
         let parts = &self.parts;
         let ready = &mut self.ready;
         let count = parts.received.poll(|done| {
-            let (end, slot) = of_ticket(done.ticket);
+            let (end, slot) = split_ticket(done.ticket);
             let slot = usize::try_from(slot).unwrap_or(usize::MAX);
             if done.status != 0 {
                 lost.push((end, done.status));
             } else if let Some((from, bytes)) = parts.sender(end, &done) {
-                ready.push_back(Arrived { from, bytes, at: At::Buffer { end, slot } });
+                ready.push_back(ArrivedMessage { from, bytes, at: MessageStorage::Buffer { end, slot } });
             } else {
                 strangers.push((end, slot));
             }
@@ -213,7 +223,7 @@ impl Verbs {
             self.strangers += 1;
             self.post_buffer(end, slot)?;
         }
-        lost.into_iter().try_for_each(|(end, status)| self.lose(end, status))?;
+        lost.into_iter().try_for_each(|(end, status)| self.handle_failure(end, status))?;
         Ok(count)
     }
 
@@ -224,7 +234,7 @@ impl Verbs {
             let ends = &mut self.parts.ends;
             let pool = &mut self.pool;
             let count = self.parts.sent.poll(|done| {
-                let (place, number) = of_ticket(done.ticket);
+                let (place, number) = split_ticket(done.ticket);
                 let Some(end) = ends.get_mut(place) else { return };
                 end.orders.done(number, pool);
                 end.is_stalled = false;
@@ -236,27 +246,27 @@ impl Verbs {
                 break;
             }
         }
-        lost.into_iter().try_for_each(|(end, status)| self.lose(end, status))
+        lost.into_iter().try_for_each(|(end, status)| self.handle_failure(end, status))
     }
 
     /// Handles a queue pair that is in error. A connection is made again, and datagrams are tried again after
     /// a pause.
-    fn lose(&mut self, place: usize, status: u32) -> Result<(), Error> {
+    fn handle_failure(&mut self, place: usize, status: u32) -> Result<(), Error> {
         let Some(end) = self.parts.ends.get_mut(place) else { return Ok(()) };
         match self.parts.service {
-            Service::Connected => {
+            QueuePairService::Connected => {
                 if end.pair.is_none() {
                     return Ok(());
                 }
                 tracing::warn!(node = end.node, status, "a node is lost: {}", meaning(status));
-                end.relink.iter_mut().for_each(Relink::lost);
+                end.relink.iter_mut().for_each(RelinkHandshake::note_failure);
                 self.give_up(place)?;
             }
-            Service::Datagram if end.failed.is_none() => {
+            QueuePairService::Datagram if end.failed.is_none() => {
                 tracing::warn!(status, "datagrams cannot be sent or received: {}", meaning(status));
                 end.failed = Some(Instant::now());
             }
-            Service::Datagram => {}
+            QueuePairService::Datagram => {}
         }
         Ok(())
     }
@@ -273,19 +283,19 @@ impl Verbs {
 
     /// Restarts a queue pair for datagrams that failed a while ago.
     fn revive(&mut self) -> Result<(), Error> {
-        let due = |end: &End| end.failed.is_some_and(|failed| failed.elapsed() >= PAUSE);
+        let due = |end: &QueuePairEnd| end.failed.is_some_and(|failed| failed.elapsed() >= PAUSE);
         let Some(place) = self.parts.ends.iter().position(due) else { return Ok(()) };
-        let Some(End { pair: Some(pair), .. }) = self.parts.ends.get(place) else { return Ok(()) };
+        let Some(QueuePairEnd { pair: Some(pair), .. }) = self.parts.ends.get(place) else { return Ok(()) };
         pair.reset()?;
         // Old completions must be drained, or they would be mistaken for those of new work requests.
         while self.parts.sent.poll(|_| {})? > 0 {}
         let parts = &self.parts;
         let ready = &mut self.ready;
-        let take = |done: Done| {
-            let (end, slot) = of_ticket(done.ticket);
+        let take = |done: WorkCompletion| {
+            let (end, slot) = split_ticket(done.ticket);
             if let Some((from, bytes)) = parts.sender(end, &done).filter(|_| done.status == 0) {
                 let slot = usize::try_from(slot).unwrap_or(usize::MAX);
-                ready.push_back(Arrived { from, bytes, at: At::Buffer { end, slot } });
+                ready.push_back(ArrivedMessage { from, bytes, at: MessageStorage::Buffer { end, slot } });
             }
         };
         let mut take = take;
@@ -302,14 +312,14 @@ impl Verbs {
     fn keep(&mut self) -> Result<(), Error> {
         let mut free = Vec::new();
         for arrived in &mut self.ready {
-            let At::Buffer { end, slot } = arrived.at else { continue };
+            let MessageStorage::Buffer { end, slot } = arrived.at else { continue };
             if self.kept_bytes + arrived.bytes > KEPT {
                 break;
             }
             let mut kept = vec![0; arrived.bytes];
             self.parts.incoming.read(slot, self.parts.header(), arrived.bytes, &mut kept);
             self.kept_bytes += arrived.bytes;
-            arrived.at = At::Kept(kept);
+            arrived.at = MessageStorage::Kept(kept);
             free.push((end, slot));
         }
         free.into_iter().try_for_each(|(end, slot)| self.post_buffer(end, slot))
@@ -331,15 +341,15 @@ impl Verbs {
     }
 
     /// Takes the next message that has already arrived.
-    fn take(&mut self, buffer: &mut [u8]) -> Result<Option<Received>, Error> {
-        let Some(Arrived { from, bytes, at }) = self.ready.pop_front() else { return Ok(None) };
+    fn take(&mut self, buffer: &mut [u8]) -> Result<Option<ReceivedMessage>, Error> {
+        let Some(ArrivedMessage { from, bytes, at }) = self.ready.pop_front() else { return Ok(None) };
         let bytes = match at {
-            At::Buffer { end, slot } => {
+            MessageStorage::Buffer { end, slot } => {
                 let bytes = self.parts.incoming.read(slot, self.parts.header(), bytes, buffer);
                 self.post_buffer(end, slot)?;
                 bytes
             }
-            At::Kept(message) => {
+            MessageStorage::Kept(message) => {
                 self.kept_bytes = self.kept_bytes.saturating_sub(message.len());
                 let bytes = message.len().min(buffer.len());
                 for (into, from) in buffer.iter_mut().zip(&message) {
@@ -348,11 +358,11 @@ impl Verbs {
                 bytes
             }
         };
-        Ok(Some(Received { from, bytes }))
+        Ok(Some(ReceivedMessage { from, bytes }))
     }
 
     /// Receives a message without waiting.
-    pub(crate) fn look(&mut self, buffer: &mut [u8]) -> Result<Option<Received>, Error> {
+    pub(crate) fn try_receive(&mut self, buffer: &mut [u8]) -> Result<Option<ReceivedMessage>, Error> {
         if self.ready.is_empty() {
             self.collect()?;
         }
@@ -366,7 +376,7 @@ impl Verbs {
         others: &[BorrowedFd<'_>],
         patience: Duration,
     ) -> Result<bool, Error> {
-        self.tend()?;
+        self.maintain()?;
         self.take_events();
         if self.parts.received.arm()? {
             // Completions from before the arming cause no event.
@@ -376,22 +386,26 @@ impl Verbs {
     }
 
     /// Does the periodic work: notices lost nodes, and retries failed queue pairs.
-    fn tend(&mut self) -> Result<(), Error> {
+    fn maintain(&mut self) -> Result<(), Error> {
         self.reap()?;
         self.revive()?;
         self.relink()
     }
 
     /// Waits for the next message.
-    fn await_next(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<Received>, Error> {
-        if self.parts.waiting == Waiting::Events {
+    fn await_next(
+        &mut self,
+        buffer: &mut [u8],
+        patience: Duration,
+    ) -> Result<Option<ReceivedMessage>, Error> {
+        if self.parts.waiting == WaitMode::Events {
             return self.receive_by_events(buffer, patience);
         }
         let yields = if self.yields_at_once { Duration::ZERO } else { wait::YIELDS };
-        let received = wait::polled(patience, LOOKS, yields, || self.look(buffer))?;
+        let received = wait::polled(patience, LOOKS, yields, || self.try_receive(buffer))?;
         if received.is_none() {
-            self.tend()?;
-            self.parts.channel.look_at_device()?;
+            self.maintain()?;
+            self.parts.channel.check_device()?;
         }
         Ok(received)
     }
@@ -400,14 +414,14 @@ impl Verbs {
         &mut self,
         buffer: &mut [u8],
         patience: Duration,
-    ) -> Result<Option<Received>, Error> {
+    ) -> Result<Option<ReceivedMessage>, Error> {
         // Reading the clock takes a system call on some machines, so it is read only after a wake-up without
         // a message.
         let mut left = patience;
         let mut until = None;
         loop {
             let may_have_come = self.sleep_with(&[], left)?;
-            if let Some(received) = self.look(buffer)? {
+            if let Some(received) = self.try_receive(buffer)? {
                 return Ok(Some(received));
             }
             let now = Instant::now();
@@ -420,27 +434,27 @@ impl Verbs {
     }
 }
 
-impl Parts {
+impl VerbsResources {
     fn header(&self) -> usize {
-        if self.service == Service::Datagram { GRH } else { 0 }
+        if self.service == QueuePairService::Datagram { GRH } else { 0 }
     }
 
     /// Returns the sender and the length of a received message, or `None` if it is from none of our nodes.
-    fn sender(&self, end: usize, done: &Done) -> Option<(NodeId, usize)> {
+    fn sender(&self, end: usize, done: &WorkCompletion) -> Option<(NodeId, usize)> {
         match self.service {
-            Service::Connected => self.ends.get(end).map(|end| (end.node, done.bytes)),
-            Service::Datagram => {
+            QueuePairService::Connected => self.ends.get(end).map(|end| (end.node, done.bytes)),
+            QueuePairService::Datagram => {
                 let from = usize::try_from(done.immediate?).ok()?;
                 let way = self.routes.get(from)?.as_ref()?.way.as_ref()?;
                 (way.queue == done.sender).then_some(())?;
-                Some((from, stripped(done.bytes)?))
+                Some((from, message_length(done.bytes)?))
             }
         }
     }
 }
 
-impl Transport for Verbs {
-    fn send(&mut self, to: To, message: &[u8]) -> Result<(), Error> {
+impl Transport for VerbsTransport {
+    fn send(&mut self, to: Destination, message: &[u8]) -> Result<(), Error> {
         let result = self.order_all(to, message);
         self.post();
         result
@@ -450,7 +464,7 @@ impl Transport for Verbs {
         /// A longer message is posted before the next one is copied.
         const LONG: usize = 4096;
         let result = messages.iter().try_for_each(|message| {
-            self.order_all(To::Node(to), message)?;
+            self.order_all(Destination::Node(to), message)?;
             if self.gathered.len() >= TOGETHER || message.len() > LONG {
                 self.post();
             }
@@ -460,12 +474,12 @@ impl Transport for Verbs {
         result
     }
 
-    fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<Received>, Error> {
+    fn receive(&mut self, buffer: &mut [u8], patience: Duration) -> Result<Option<ReceivedMessage>, Error> {
         self.received_calls = self.received_calls.wrapping_add(1);
         if self.received_calls.is_multiple_of(LOOK_AT_SENT_EVERY) {
-            self.tend()?;
+            self.maintain()?;
         }
-        let received = match self.look(buffer)? {
+        let received = match self.try_receive(buffer)? {
             Some(received) => Some(received),
             None => self.await_next(buffer, patience)?,
         };
@@ -473,19 +487,23 @@ impl Transport for Verbs {
         Ok(received)
     }
 
-    fn limits(&self) -> Limits {
+    fn limits(&self) -> TransportLimits {
         let inline = self.parts.ends.iter().filter_map(|end| Some(end.pair.as_ref()?.inline)).min();
-        Limits { message: self.parts.limit, piece: Some(self.parts.piece), inline: inline.unwrap_or(0) }
+        TransportLimits {
+            message: self.parts.limit,
+            piece: Some(self.parts.piece),
+            inline: inline.unwrap_or(0),
+        }
     }
 
-    fn guarantees(&self) -> Guarantees {
-        let connected = self.parts.service == Service::Connected;
-        Guarantees { reliable: connected, ordered: connected, multicast: false }
+    fn guarantees(&self) -> DeliveryGuarantees {
+        let connected = self.parts.service == QueuePairService::Connected;
+        DeliveryGuarantees { reliable: connected, ordered: connected, multicast: false }
     }
 
-    fn counters(&self) -> Counters {
+    fn counters(&self) -> TransportCounters {
         let hardware = self.parts.counters.since();
-        Counters {
+        TransportCounters {
             dropped: hardware.no_buffer,
             refused: self.refused,
             rnr: hardware.not_ready,

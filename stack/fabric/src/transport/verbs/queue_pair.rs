@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use rustix::io::Errno;
 
-use super::address::Address;
-use super::completion::Completions;
-use super::device::{Domain, Port};
-use super::relink::Half;
-use super::{Service, failed, ffi, refused};
+use super::address::VerbsAddress;
+use super::completion::CompletionQueue;
+use super::device::{ProtectionDomain, SelectedPort};
+use super::relink::QueuePairIdentity;
+use super::{QueuePairService, failed, ffi, refused};
 use crate::transport::Error;
 
 /// How long the device waits for an acknowledgement before it sends again: 4.096 µs · 2^14 = 67 ms (InfiniBand Architecture
@@ -30,7 +30,7 @@ const INLINE: u32 = 256;
 
 /// The numbers of send and receive work requests that a queue pair holds.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Depths {
+pub(super) struct QueueDepths {
     pub(super) send: usize,
     pub(super) receive: usize,
 }
@@ -40,9 +40,9 @@ pub(super) struct QueuePair {
     pair: NonNull<ffi::ibv_qp>,
     /// The longest message that is sent inline.
     pub(super) inline: usize,
-    service: Service,
-    _domain: Arc<Domain>,
-    _completions: [Arc<Completions>; 2],
+    service: QueuePairService,
+    _domain: Arc<ProtectionDomain>,
+    _completions: [Arc<CompletionQueue>; 2],
 }
 
 // SAFETY: libibverbs locks what it shares: every call may be made from any thread.
@@ -57,10 +57,10 @@ impl Drop for QueuePair {
 
 impl QueuePair {
     pub(super) fn new(
-        domain: &Arc<Domain>,
-        service: Service,
-        [sent, received]: [&Arc<Completions>; 2],
-        depths: Depths,
+        domain: &Arc<ProtectionDomain>,
+        service: QueuePairService,
+        [sent, received]: [&Arc<CompletionQueue>; 2],
+        depths: QueueDepths,
     ) -> Result<Self, Error> {
         let entries = |depth: usize| u32::try_from(depth).unwrap_or(u32::MAX);
         for inline in [INLINE, INLINE / 2, INLINE / 4, 0] {
@@ -69,8 +69,8 @@ impl QueuePair {
             asked.send_cq = sent.as_ptr();
             asked.recv_cq = received.as_ptr();
             asked.qp_type = match service {
-                Service::Connected => ffi::IBV_QPT_RC,
-                Service::Datagram => ffi::IBV_QPT_UD,
+                QueuePairService::Connected => ffi::IBV_QPT_RC,
+                QueuePairService::Datagram => ffi::IBV_QPT_UD,
             };
             asked.cap.max_send_wr = entries(depths.send);
             asked.cap.max_recv_wr = entries(depths.receive);
@@ -106,10 +106,10 @@ impl QueuePair {
     }
 
     /// Moves to the state INIT, in which buffers may be posted.
-    pub(super) fn initialise(&self, port: &Port, key: u32) -> Result<(), Error> {
+    pub(super) fn initialise(&self, port: &SelectedPort, key: u32) -> Result<(), Error> {
         let own = match self.service {
-            Service::Connected => ffi::IBV_QP_ACCESS_FLAGS,
-            Service::Datagram => ffi::IBV_QP_QKEY,
+            QueuePairService::Connected => ffi::IBV_QP_ACCESS_FLAGS,
+            QueuePairService::Datagram => ffi::IBV_QP_QKEY,
         };
         self.modify(ffi::IBV_QPS_INIT, &[ffi::IBV_QP_PKEY_INDEX, ffi::IBV_QP_PORT, own], |attributes| {
             attributes.port_num = port.number;
@@ -119,7 +119,11 @@ impl QueuePair {
 
     /// Moves to the state RTR, which receives from one queue pair of the peer, or from any node that has the
     /// key.
-    pub(super) fn receive_from(&self, port: &Port, peer: Option<(&Address, Half)>) -> Result<(), Error> {
+    pub(super) fn receive_from(
+        &self,
+        port: &SelectedPort,
+        peer: Option<(&VerbsAddress, QueuePairIdentity)>,
+    ) -> Result<(), Error> {
         let Some((peer, half)) = peer else {
             return self.modify(ffi::IBV_QPS_RTR, &[], |_| {});
         };
@@ -134,7 +138,7 @@ impl QueuePair {
                 ffi::IBV_QP_MIN_RNR_TIMER,
             ],
             |attributes| {
-                attributes.ah_attr = way(port, peer);
+                attributes.ah_attr = address_attributes(port, peer);
                 attributes.path_mtu = mtu_code(port.mtu.min(peer.mtu));
                 attributes.dest_qp_num = half.queue;
                 attributes.rq_psn = half.packet;
@@ -154,8 +158,8 @@ impl QueuePair {
             ffi::IBV_QP_MAX_QP_RD_ATOMIC,
         ];
         let mask = match self.service {
-            Service::Connected => &connected[..],
-            Service::Datagram => &connected[..1],
+            QueuePairService::Connected => &connected[..],
+            QueuePairService::Datagram => &connected[..1],
         };
         self.modify(ffi::IBV_QPS_RTS, mask, |attributes| {
             attributes.sq_psn = packet;
@@ -186,7 +190,7 @@ impl QueuePair {
     /// Posts messages with one call. Returns how many the device accepted, and the error for the rest.
     pub(super) fn post_messages<'a>(
         &self,
-        messages: impl Iterator<Item = Message<'a>>,
+        messages: impl Iterator<Item = SendRequest<'a>>,
     ) -> (usize, Result<(), Errno>) {
         let mut orders: Vec<_> = messages.map(|message| (message.element, message.order())).collect();
         let mut next = std::ptr::null_mut();
@@ -218,7 +222,7 @@ impl QueuePair {
 }
 
 /// A request to send a message from registered memory.
-pub(super) struct Message<'a> {
+pub(super) struct SendRequest<'a> {
     /// The identifier that its completion carries.
     pub(super) ticket: u64,
     pub(super) element: ffi::ibv_sge,
@@ -226,10 +230,10 @@ pub(super) struct Message<'a> {
     pub(super) inline: bool,
     /// Whether the device reports its completion.
     pub(super) reports: bool,
-    pub(super) datagram: Option<Datagram<'a>>,
+    pub(super) datagram: Option<DatagramTarget<'a>>,
 }
 
-impl Message<'_> {
+impl SendRequest<'_> {
     /// Returns the work request without its pointers.
     fn order(&self) -> ffi::ibv_send_wr {
         // Some devices take a length of 0 for 2^31, so an empty message gets no element.
@@ -256,26 +260,31 @@ impl Message<'_> {
 
 /// The destination of a datagram.
 #[derive(Clone, Copy)]
-pub(super) struct Datagram<'a> {
-    pub(super) way: &'a Way,
+pub(super) struct DatagramTarget<'a> {
+    pub(super) way: &'a AddressHandle,
     pub(super) key: u32,
     /// The immediate data, which is the number of the sending node.
     pub(super) sender: u32,
 }
 
 /// The address handle of a peer's queue pair for datagrams.
-pub(super) struct Way {
+pub(super) struct AddressHandle {
     handle: NonNull<ffi::ibv_ah>,
     pub(super) queue: u32,
-    _domain: Arc<Domain>,
+    _domain: Arc<ProtectionDomain>,
 }
 
 // SAFETY: libibverbs locks what it shares: every call may be made from any thread.
-unsafe impl Send for Way {}
+unsafe impl Send for AddressHandle {}
 
-impl Way {
-    pub(super) fn new(domain: &Arc<Domain>, port: &Port, peer: &Address, queue: u32) -> Result<Self, Error> {
-        let mut attributes = way(port, peer);
+impl AddressHandle {
+    pub(super) fn new(
+        domain: &Arc<ProtectionDomain>,
+        port: &SelectedPort,
+        peer: &VerbsAddress,
+        queue: u32,
+    ) -> Result<Self, Error> {
+        let mut attributes = address_attributes(port, peer);
         // SAFETY: the domain is open, and held by what is made here; the attributes live as long as the call.
         let handle = NonNull::new(unsafe { ffi::ibv_create_ah(domain.as_ptr(), &raw mut attributes) })
             .ok_or_else(|| failed(format!("a way to {}", String::from(peer.gid))))?;
@@ -283,7 +292,7 @@ impl Way {
     }
 }
 
-impl Drop for Way {
+impl Drop for AddressHandle {
     fn drop(&mut self) {
         // SAFETY: it was created, and is destroyed once. The queue pair whose work requests name it is
         // destroyed first.
@@ -292,7 +301,7 @@ impl Drop for Way {
 }
 
 /// Returns the address of a peer: its GID on Ethernet, and its LID within one subnet on InfiniBand.
-fn way(port: &Port, peer: &Address) -> ffi::ibv_ah_attr {
+fn address_attributes(port: &SelectedPort, peer: &VerbsAddress) -> ffi::ibv_ah_attr {
     // SAFETY: all zeros are valid for integers.
     let mut way: ffi::ibv_ah_attr = unsafe { std::mem::zeroed() };
     way.port_num = port.number;

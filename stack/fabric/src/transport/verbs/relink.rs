@@ -18,7 +18,7 @@ const AGAIN: Duration = Duration::from_millis(100);
 /// The identity of the queue pair at one end of a connection.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Half {
+pub(super) struct QueuePairIdentity {
     /// Its number.
     pub(super) queue: u32,
     /// The sequence number of its first packet.
@@ -30,122 +30,126 @@ pub(super) struct Half {
 /// A message of the handshake.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Call {
+pub(super) struct HandshakeMessage {
     /// The sender's queue pair.
-    own: Half,
+    own: QueuePairIdentity,
     /// The queue pair that it is connected to.
-    to: Option<Half>,
+    to: Option<QueuePairIdentity>,
     /// Whether the sender knows that the other end is connected to it, and so needs no answer.
     is_sure: bool,
 }
 
 /// The state of the queue pair at this end.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum State {
+enum QueuePairState {
     /// The queue pair has failed, or the other end has replaced its own.
     Broken,
     /// It is new, and not connected.
     Fresh,
     Connected {
-        to: Half,
+        to: QueuePairIdentity,
         is_sure: bool,
     },
 }
 
 /// The state machine of the handshake at one end of a connection.
 #[derive(Debug)]
-pub(super) struct Relink {
-    own: Half,
-    state: State,
+pub(super) struct RelinkHandshake {
+    own: QueuePairIdentity,
+    state: QueuePairState,
     /// The highest generation of the other end's queue pairs that was seen.
     newest: u64,
     /// When to send the next message, or `None` if there is nothing to send.
     due: Option<Instant>,
 }
 
-impl Relink {
+impl RelinkHandshake {
     /// Creates an end that is connected, because both ends know each other from linking.
-    pub(super) fn connected(own: Half, to: Half) -> Self {
-        Self { own, state: State::Connected { to, is_sure: true }, newest: to.made, due: None }
+    pub(super) fn connected(own: QueuePairIdentity, to: QueuePairIdentity) -> Self {
+        Self { own, state: QueuePairState::Connected { to, is_sure: true }, newest: to.made, due: None }
     }
 
     /// Returns this end's queue pair.
-    pub(super) fn own(&self) -> Half {
+    pub(super) fn own(&self) -> QueuePairIdentity {
         self.own
     }
 
     /// Returns the other end's queue pair that this one is connected to.
-    pub(super) fn to(&self) -> Option<Half> {
+    pub(super) fn peer(&self) -> Option<QueuePairIdentity> {
         match self.state {
-            State::Connected { to, .. } => Some(to),
-            State::Broken | State::Fresh => None,
+            QueuePairState::Connected { to, .. } => Some(to),
+            QueuePairState::Broken | QueuePairState::Fresh => None,
         }
     }
 
     /// Returns whether it carries messages.
     pub(super) fn is_up(&self) -> bool {
-        matches!(self.state, State::Connected { is_sure: true, .. })
+        matches!(self.state, QueuePairState::Connected { is_sure: true, .. })
     }
 
     /// Notes that the queue pair has failed.
-    pub(super) fn lost(&mut self) {
-        self.state = State::Broken;
+    pub(super) fn note_failure(&mut self) {
+        self.state = QueuePairState::Broken;
     }
 
     /// Returns whether the queue pair must be replaced.
     pub(super) fn wants_another(&self) -> bool {
-        self.state == State::Broken
+        self.state == QueuePairState::Broken
     }
 
     /// Notes that the queue pair has been replaced.
     pub(super) fn renew(&mut self, queue: u32, packet: u32, now: Instant) {
-        self.own = Half { queue, packet, made: self.own.made + 1 };
-        self.state = State::Fresh;
+        self.own = QueuePairIdentity { queue, packet, made: self.own.made + 1 };
+        self.state = QueuePairState::Fresh;
         self.due = Some(now);
     }
 
     /// Handles a message of the other end. Returns the queue pair to connect to now, if any.
-    pub(super) fn hear(&mut self, call: Call, now: Instant) -> Option<Half> {
+    pub(super) fn handle_message(
+        &mut self,
+        call: HandshakeMessage,
+        now: Instant,
+    ) -> Option<QueuePairIdentity> {
         if call.own.made < self.newest {
             return None;
         }
         self.newest = call.own.made;
         match &mut self.state {
-            State::Broken => None,
-            State::Fresh if call.to.is_none_or(|to| to == self.own) => {
-                self.state = State::Connected { to: call.own, is_sure: call.to.is_some() };
+            QueuePairState::Broken => None,
+            QueuePairState::Fresh if call.to.is_none_or(|to| to == self.own) => {
+                self.state = QueuePairState::Connected { to: call.own, is_sure: call.to.is_some() };
                 self.due = Some(now);
                 Some(call.own)
             }
             // The other end is still connected to one of our old queue pairs, and must be told of the new
             // one.
-            State::Fresh => {
+            QueuePairState::Fresh => {
                 self.due = Some(now);
                 None
             }
-            State::Connected { to, is_sure } if *to == call.own => {
+            QueuePairState::Connected { to, is_sure } if *to == call.own => {
                 *is_sure |= call.to == Some(self.own);
                 self.due = (!call.is_sure || !*is_sure).then_some(now);
                 None
             }
-            State::Connected { .. } => {
-                self.state = State::Broken;
+            QueuePairState::Connected { .. } => {
+                self.state = QueuePairState::Broken;
                 None
             }
         }
     }
 
     /// Returns the message to send now, if any.
-    pub(super) fn say(&mut self, now: Instant) -> Option<Call> {
+    pub(super) fn poll_message(&mut self, now: Instant) -> Option<HandshakeMessage> {
         self.due.filter(|due| *due <= now)?;
         let (to, is_sure) = match self.state {
-            State::Broken => return None,
-            State::Fresh => (None, false),
-            State::Connected { to, is_sure } => (Some(to), is_sure),
+            QueuePairState::Broken => return None,
+            QueuePairState::Fresh => (None, false),
+            QueuePairState::Connected { to, is_sure } => (Some(to), is_sure),
         };
         // An end that is sure sends only once. The other end asks again if that message is lost.
         self.due = (!is_sure).then(|| now + AGAIN);
-        Some(Call { own: self.own, to, is_sure })
+        Some(HandshakeMessage { own: self.own, to, is_sure })
     }
 }
 
@@ -155,25 +159,25 @@ mod tests {
 
     use super::*;
 
-    fn half(queue: u32, made: u64) -> Half {
-        Half { queue, packet: queue * 7, made }
+    fn half(queue: u32, made: u64) -> QueuePairIdentity {
+        QueuePairIdentity { queue, packet: queue * 7, made }
     }
 
     /// Two simulated ends, the messages in flight to each, and what each queue pair was connected to.
-    struct Pair {
-        ends: [Relink; 2],
-        under_way: [Vec<Call>; 2],
-        connected: Vec<(Half, Half)>,
+    struct SimulatedEnds {
+        ends: [RelinkHandshake; 2],
+        under_way: [Vec<HandshakeMessage>; 2],
+        connected: Vec<(QueuePairIdentity, QueuePairIdentity)>,
         queues: u32,
         now: Instant,
     }
 
-    impl Pair {
+    impl SimulatedEnds {
         fn new() -> Self {
             let first = half(1, 0);
             let second = half(2, 0);
             Self {
-                ends: [Relink::connected(first, second), Relink::connected(second, first)],
+                ends: [RelinkHandshake::connected(first, second), RelinkHandshake::connected(second, first)],
                 under_way: [Vec::new(), Vec::new()],
                 connected: vec![(first, second), (second, first)],
                 queues: 2,
@@ -189,12 +193,12 @@ mod tests {
                     self.queues += 1;
                     self.ends[end].renew(self.queues, self.queues * 7, self.now);
                 }
-                self.under_way[1 - end].extend(self.ends[end].say(self.now));
+                self.under_way[1 - end].extend(self.ends[end].poll_message(self.now));
             }
         }
 
-        fn deliver(&mut self, end: usize, call: Call) {
-            if let Some(to) = self.ends[end].hear(call, self.now) {
+        fn deliver(&mut self, end: usize, call: HandshakeMessage) {
+            if let Some(to) = self.ends[end].handle_message(call, self.now) {
                 self.connected.push((self.ends[end].own, to));
             }
         }
@@ -204,7 +208,7 @@ mod tests {
         fn check(&self) {
             let [first, second] = &self.ends;
             for end in [first, second] {
-                if let State::Connected { to, is_sure: true } = end.state {
+                if let QueuePairState::Connected { to, is_sure: true } = end.state {
                     assert!(self.connected.contains(&(to, end.own)), "{:?}", self.ends);
                 }
             }
@@ -224,14 +228,14 @@ mod tests {
                 }
                 self.check();
             }
-            assert!(self.ends.iter().all(Relink::is_up), "{:?}", self.ends);
+            assert!(self.ends.iter().all(RelinkHandshake::is_up), "{:?}", self.ends);
             assert!(self.ends.iter().all(|end| end.due.is_none()), "they go on talking: {:?}", self.ends);
         }
     }
 
     /// A step of a random test.
     #[derive(Clone, Debug)]
-    enum Event {
+    enum TestStep {
         Lose(usize),
         Step,
         /// A message in flight to this end, at this index, arrives. It stays in flight if it is duplicated.
@@ -239,12 +243,12 @@ mod tests {
         Drop(usize, usize),
     }
 
-    fn event() -> impl Strategy<Value = Event> {
+    fn event() -> impl Strategy<Value = TestStep> {
         prop_oneof![
-            1 => (0usize..2).prop_map(Event::Lose),
-            3 => Just(Event::Step),
-            4 => (0usize..2, 0usize..8, any::<bool>()).prop_map(|(end, place, twice)| Event::Come(end, place, twice)),
-            1 => (0usize..2, 0usize..8).prop_map(|(end, place)| Event::Drop(end, place)),
+            1 => (0usize..2).prop_map(TestStep::Lose),
+            3 => Just(TestStep::Step),
+            4 => (0usize..2, 0usize..8, any::<bool>()).prop_map(|(end, place, twice)| TestStep::Come(end, place, twice)),
+            1 => (0usize..2, 0usize..8).prop_map(|(end, place)| TestStep::Drop(end, place)),
         ]
     }
 
@@ -254,19 +258,19 @@ mod tests {
         /// Whatever is lost, late or duplicated, the ends reconnect once messages get through.
         #[test]
         fn they_come_together(events in prop::collection::vec(event(), 0..60)) {
-            let mut pair = Pair::new();
+            let mut pair = SimulatedEnds::new();
             for event in events {
                 match event {
-                    Event::Lose(end) => pair.ends[end].lost(),
-                    Event::Step => pair.step(),
-                    Event::Come(end, place, twice) => {
+                    TestStep::Lose(end) => pair.ends[end].note_failure(),
+                    TestStep::Step => pair.step(),
+                    TestStep::Come(end, place, twice) => {
                         let Some(call) = pair.under_way[end].get(place).copied() else { continue };
                         if !twice {
                             pair.under_way[end].remove(place);
                         }
                         pair.deliver(end, call);
                     }
-                    Event::Drop(end, place) => {
+                    TestStep::Drop(end, place) => {
                         if place < pair.under_way[end].len() {
                             pair.under_way[end].remove(place);
                         }
@@ -280,8 +284,8 @@ mod tests {
 
     #[test]
     fn one_end_that_loses_it_takes_the_other_along() {
-        let mut pair = Pair::new();
-        pair.ends[0].lost();
+        let mut pair = SimulatedEnds::new();
+        pair.ends[0].note_failure();
         assert!(!pair.ends[0].is_up() && pair.ends[1].is_up());
         pair.settle();
         assert_eq!(pair.ends.each_ref().map(|end| end.own.made), [1, 1]);
@@ -289,7 +293,7 @@ mod tests {
 
     #[test]
     fn a_pair_that_is_well_says_nothing() {
-        let mut pair = Pair::new();
+        let mut pair = SimulatedEnds::new();
         pair.step();
         assert!(pair.under_way.iter().all(Vec::is_empty));
     }

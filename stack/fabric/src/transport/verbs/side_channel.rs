@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quanta::Instant;
 
-use super::relink::Call;
+use super::relink::HandshakeMessage;
 use crate::transport::{Error, NodeId};
 
 /// The interval at which the socket is read.
@@ -14,7 +14,7 @@ const LOOK: Duration = Duration::from_millis(10);
 const LONGEST: usize = 1024;
 
 /// The socket of the side channel, with the addresses of all nodes.
-pub(super) struct Calls {
+pub(super) struct SideChannel {
     socket: UdpSocket,
     nodes: Vec<SocketAddr>,
     looked: Instant,
@@ -31,7 +31,7 @@ pub(super) fn open(ip: IpAddr) -> Result<(UdpSocket, SocketAddr), Error> {
     open().map_err(Error::system::<std::io::Error>(format!("UDP at {ip}")))
 }
 
-impl Calls {
+impl SideChannel {
     pub(super) fn new(socket: UdpSocket, nodes: Vec<SocketAddr>) -> Self {
         Self { socket, nodes, looked: Instant::now() }
     }
@@ -46,7 +46,7 @@ impl Calls {
     }
 
     /// Returns the next message of another node, and skips anything else.
-    pub(super) fn hear(&self) -> Option<(NodeId, Call)> {
+    pub(super) fn receive(&self) -> Option<(NodeId, HandshakeMessage)> {
         let mut buffer = [0; LONGEST];
         loop {
             match self.socket.recv_from(&mut buffer) {
@@ -66,7 +66,7 @@ impl Calls {
     }
 
     /// Sends a message to a node. It may be lost, but important ones are repeated.
-    pub(super) fn say(&self, node: NodeId, call: &Call) {
+    pub(super) fn send(&self, node: NodeId, call: &HandshakeMessage) {
         if let (Some(address), Ok(text)) = (self.nodes.get(node), serde_json::to_vec(call)) {
             let _ = self.socket.send_to(&text, address);
         }
@@ -79,7 +79,7 @@ mod tests {
 
     use quanta::Instant;
 
-    use super::super::relink::{Half, Relink};
+    use super::super::relink::{QueuePairIdentity, RelinkHandshake};
     use super::*;
 
     #[test]
@@ -88,19 +88,19 @@ mod tests {
         let (first, first_at) = open(ip).unwrap();
         let (second, second_at) = open(ip).unwrap();
         let (stranger, _) = open(ip).unwrap();
-        let half = |queue| Half { queue, packet: 9, made: 0 };
-        let mut end = Relink::connected(half(1), half(2));
-        end.lost();
+        let half = |queue| QueuePairIdentity { queue, packet: 9, made: 0 };
+        let mut end = RelinkHandshake::connected(half(1), half(2));
+        end.note_failure();
         end.renew(3, 4, Instant::now());
-        let call = end.say(Instant::now()).unwrap();
+        let call = end.poll_message(Instant::now()).unwrap();
         let text = serde_json::to_vec(&call).unwrap();
         stranger.send_to(&text, second_at).unwrap();
         first.send_to(b"hello", second_at).unwrap();
         first.send_to(&[], second_at).unwrap();
         let nodes = vec![first_at, second_at];
-        Calls::new(first, nodes.clone()).say(1, &call);
-        let calls = Calls::new(second, nodes);
-        assert_eq!(calls.hear(), Some((0, call)));
-        assert_eq!(calls.hear(), None);
+        SideChannel::new(first, nodes.clone()).send(1, &call);
+        let calls = SideChannel::new(second, nodes);
+        assert_eq!(calls.receive(), Some((0, call)));
+        assert_eq!(calls.receive(), None);
     }
 }

@@ -5,12 +5,12 @@ use std::collections::VecDeque;
 
 /// A pool of reference-counted send slots. One slot may be in flight to several nodes.
 #[derive(Debug)]
-pub(super) struct Pool {
+pub(super) struct SlotPool {
     free: Vec<usize>,
     uses: Vec<u32>,
 }
 
-impl Pool {
+impl SlotPool {
     pub(super) fn new(slots: usize) -> Self {
         Self { free: (0..slots).rev().collect(), uses: vec![0; slots] }
     }
@@ -51,7 +51,7 @@ const REPORTED: usize = 256 << 10;
 /// Only some of them ask for a completion. It also covers those before it, because a queue pair keeps their
 /// order.
 #[derive(Debug)]
-pub(super) struct Orders {
+pub(super) struct PendingRequests {
     /// The slots that they send from.
     pending: VecDeque<usize>,
     /// The number of the oldest.
@@ -61,7 +61,7 @@ pub(super) struct Orders {
     silent: usize,
 }
 
-impl Orders {
+impl PendingRequests {
     /// Creates an empty queue. It asks for at least four completions per full queue, and for one per
     /// [`REPORTED`] bytes of the longest messages.
     pub(super) fn new(depth: usize, message: usize) -> Self {
@@ -82,7 +82,7 @@ impl Orders {
         (self.first + self.pending.len() as u64, self.silent + 1 >= self.report_every)
     }
 
-    /// Adds the request that [`Orders::next`] has described.
+    /// Adds the request that [`PendingRequests::next`] has described.
     pub(super) fn push(&mut self, slot: usize) {
         let (_, reports) = self.next();
         self.pending.push_back(slot);
@@ -90,7 +90,7 @@ impl Orders {
     }
 
     /// Completes the request with this number and those before it, and releases their slots.
-    pub(super) fn done(&mut self, number: u64, pool: &mut Pool) {
+    pub(super) fn done(&mut self, number: u64, pool: &mut SlotPool) {
         while self.first <= number {
             let Some(slot) = self.pending.pop_front() else { return };
             self.first += 1;
@@ -99,7 +99,7 @@ impl Orders {
     }
 
     /// Releases all slots, because the queue pair is destroyed.
-    pub(super) fn abandon(&mut self, pool: &mut Pool) {
+    pub(super) fn abandon(&mut self, pool: &mut SlotPool) {
         self.done(u64::MAX, pool);
     }
 }
@@ -110,7 +110,7 @@ pub(super) fn ticket(place: usize, number: u64) -> u64 {
 }
 
 /// Unpacks the result of [`ticket`].
-pub(super) fn of_ticket(ticket: u64) -> (usize, u64) {
+pub(super) fn split_ticket(ticket: u64) -> (usize, u64) {
     (usize::try_from(ticket >> NUMBER_BITS).unwrap_or(usize::MAX), ticket & NUMBER)
 }
 
@@ -131,7 +131,7 @@ mod tests {
 
     #[test]
     fn a_piece_is_free_when_the_last_has_given_it_back() {
-        let mut pool = Pool::new(1);
+        let mut pool = SlotPool::new(1);
         let slot = pool.take().unwrap();
         pool.hold(slot);
         assert_eq!(pool.take(), None);
@@ -143,8 +143,8 @@ mod tests {
 
     #[test]
     fn one_report_tells_of_those_before_it() {
-        let mut pool = Pool::new(8);
-        let mut orders = Orders::new(8, 64);
+        let mut pool = SlotPool::new(8);
+        let mut orders = PendingRequests::new(8, 64);
         let mut reports = Vec::new();
         while orders.has_room() {
             let (number, reporting) = orders.next();
@@ -166,7 +166,7 @@ mod tests {
     #[test]
     fn a_ticket_holds_both() {
         for (place, number) in [(0, 0), (7, 1), (65_535, NUMBER)] {
-            assert_eq!(of_ticket(ticket(place, number)), (place, number));
+            assert_eq!(split_ticket(ticket(place, number)), (place, number));
         }
     }
 
@@ -182,8 +182,8 @@ mod tests {
         /// lost.
         #[test]
         fn there_is_an_end_to_waiting(depth in 1usize..40, message: usize, steps in proptest::collection::vec(any::<bool>(), 0..400)) {
-            let mut pool = Pool::new(depth + 1);
-            let mut orders = Orders::new(depth, message);
+            let mut pool = SlotPool::new(depth + 1);
+            let mut orders = PendingRequests::new(depth, message);
             let mut reporting: VecDeque<u64> = VecDeque::new();
             for sends in steps {
                 if sends && orders.has_room() {

@@ -7,7 +7,7 @@ use std::process::Command;
 use super::*;
 
 /// C expressions, each with the value that our declarations give it.
-type Expected = Vec<(String, u64)>;
+type ExpectedValues = Vec<(String, u64)>;
 
 macro_rules! offsets {
     ($all:ident: $($of:ident { $($field:ident),* })*) => {
@@ -30,8 +30,8 @@ macro_rules! values {
     };
 }
 
-fn expected() -> Expected {
-    let mut all = Expected::new();
+fn expected() -> ExpectedValues {
+    let mut all = ExpectedValues::new();
     offsets! { all:
         ibv_context { ops, cmd_fd, async_fd }
         ibv_context_ops { poll_cq, req_notify_cq, post_send, post_recv }

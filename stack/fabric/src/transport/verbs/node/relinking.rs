@@ -2,34 +2,38 @@
 
 use quanta::Instant;
 
-use super::super::Service;
-use super::super::address::{BITS_24, place_of};
+use super::super::QueuePairService;
+use super::super::address::{BITS_24, queue_pair_index};
 use super::super::linking::random;
 use super::super::queue_pair::QueuePair;
-use super::super::relink::{Half, Relink};
-use super::{End, Verbs};
+use super::super::relink::{QueuePairIdentity, RelinkHandshake};
+use super::{QueuePairEnd, VerbsTransport};
 use crate::transport::{Error, NodeId};
 
-impl Verbs {
+impl VerbsTransport {
     /// Makes the first queue pair of a connection ready.
     pub(super) fn start_connection(&mut self, place: usize) -> Result<(), Error> {
         // The end was opened for more nodes than there are.
-        let Some(End { relink: Some(relink), .. }) = self.parts.ends.get(place) else { return Ok(()) };
+        let Some(QueuePairEnd { relink: Some(relink), .. }) = self.parts.ends.get(place) else {
+            return Ok(());
+        };
         let own = relink.own();
-        let to = relink.to();
+        let to = relink.peer();
         self.prepare(place)?;
         to.map_or(Ok(()), |to| self.connect(place, own, to))
     }
 
     /// Posts the receive buffers before the other node can send.
     fn prepare(&self, place: usize) -> Result<(), Error> {
-        let Some(End { pair: Some(pair), .. }) = self.parts.ends.get(place) else { return Ok(()) };
+        let Some(QueuePairEnd { pair: Some(pair), .. }) = self.parts.ends.get(place) else { return Ok(()) };
         pair.initialise(&self.parts.port, self.parts.key)?;
         self.post_buffers(place)
     }
 
-    fn connect(&self, place: usize, own: Half, to: Half) -> Result<(), Error> {
-        let Some(End { pair: Some(pair), node, .. }) = self.parts.ends.get(place) else { return Ok(()) };
+    fn connect(&self, place: usize, own: QueuePairIdentity, to: QueuePairIdentity) -> Result<(), Error> {
+        let Some(QueuePairEnd { pair: Some(pair), node, .. }) = self.parts.ends.get(place) else {
+            return Ok(());
+        };
         pair.receive_from(&self.parts.port, self.parts.nodes.get(*node).map(|peer| (peer, to)))?;
         pair.send_from(own.packet)
     }
@@ -52,13 +56,14 @@ impl Verbs {
         while self.collect()? > 0 {}
         self.reap()?;
         let queues = [&self.parts.sent, &self.parts.received];
-        let pair = QueuePair::new(&self.parts.domain, Service::Connected, queues, self.parts.depths)?;
+        let pair =
+            QueuePair::new(&self.parts.domain, QueuePairService::Connected, queues, self.parts.depths)?;
         let number = pair.number();
         if let Some(end) = self.parts.ends.get_mut(place) {
             (end.pair, end.is_stalled) = (Some(pair), false);
         }
         self.prepare(place)?;
-        if let Some(End { relink: Some(relink), .. }) = self.parts.ends.get_mut(place) {
+        if let Some(QueuePairEnd { relink: Some(relink), .. }) = self.parts.ends.get_mut(place) {
             relink.renew(number, random() & BITS_24, Instant::now());
         }
         Ok(())
@@ -69,31 +74,39 @@ impl Verbs {
         if !self.parts.calls.as_mut().is_some_and(|calls| calls.is_due()) {
             return Ok(());
         }
-        while let Some((node, call)) = self.parts.calls.as_ref().and_then(|calls| calls.hear()) {
-            self.hear(node, |relink| relink.hear(call, Instant::now()))?;
+        while let Some((node, call)) = self.parts.calls.as_ref().and_then(|calls| calls.receive()) {
+            self.update_connection(node, |relink| relink.handle_message(call, Instant::now()))?;
         }
         for place in 0..self.parts.ends.len() {
-            let Some(End { relink: Some(relink), .. }) = self.parts.ends.get(place) else { continue };
+            let Some(QueuePairEnd { relink: Some(relink), .. }) = self.parts.ends.get(place) else {
+                continue;
+            };
             if relink.wants_another()
                 && let Err(error) = self.renew(place)
             {
                 tracing::debug!(place, %error, "no other queue pair yet");
                 self.give_up(place)?;
             }
-            let Some(End { relink: Some(relink), node, .. }) = self.parts.ends.get_mut(place) else {
+            let Some(QueuePairEnd { relink: Some(relink), node, .. }) = self.parts.ends.get_mut(place) else {
                 continue;
             };
-            if let (Some(call), Some(calls)) = (relink.say(Instant::now()), &self.parts.calls) {
-                calls.say(*node, &call);
+            if let (Some(call), Some(calls)) = (relink.poll_message(Instant::now()), &self.parts.calls) {
+                calls.send(*node, &call);
             }
         }
         Ok(())
     }
 
     /// Updates the state of a connection, and connects its queue pair if the update asks for that.
-    fn hear(&mut self, node: NodeId, hear: impl FnOnce(&mut Relink) -> Option<Half>) -> Result<(), Error> {
-        let place = place_of(node, self.parts.own);
-        let Some(End { relink: Some(relink), .. }) = self.parts.ends.get_mut(place) else { return Ok(()) };
+    fn update_connection(
+        &mut self,
+        node: NodeId,
+        hear: impl FnOnce(&mut RelinkHandshake) -> Option<QueuePairIdentity>,
+    ) -> Result<(), Error> {
+        let place = queue_pair_index(node, self.parts.own);
+        let Some(QueuePairEnd { relink: Some(relink), .. }) = self.parts.ends.get_mut(place) else {
+            return Ok(());
+        };
         let was_up = relink.is_up();
         let to = hear(relink);
         let own = relink.own();
@@ -112,7 +125,7 @@ impl Verbs {
                 .skip(place)
                 .take(1)
                 .filter_map(|end| end.relink.as_mut())
-                .for_each(Relink::lost);
+                .for_each(RelinkHandshake::note_failure);
             self.give_up(place)?;
         }
         Ok(())

@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use super::super::Service;
-use super::super::queue_pair::{Datagram, Message};
+use super::super::QueuePairService;
+use super::super::queue_pair::{DatagramTarget, SendRequest};
 use super::super::slots::ticket;
-use super::{End, PACKET, Route, Verbs};
-use crate::transport::{Error, NodeId, To, Waiting, fits};
+use super::{NodeRoute, PACKET, QueuePairEnd, VerbsTransport};
+use crate::transport::{Destination, Error, NodeId, WaitMode, check_length};
 
 /// How long to wait for a full queue in which nothing completes. After that, messages to that node are
 /// dropped until it accepts some again, because a stopped node must not stop the others.
@@ -15,7 +15,7 @@ const STALL: Duration = Duration::from_millis(500);
 pub(super) const TOGETHER: usize = 16;
 
 /// A work request that has not been posted yet.
-pub(super) struct Gathered {
+pub(super) struct PendingSend {
     pub(super) end: usize,
     node: NodeId,
     number: u64,
@@ -24,7 +24,7 @@ pub(super) struct Gathered {
     bytes: usize,
 }
 
-impl Verbs {
+impl VerbsTransport {
     /// Waits until a queue pair has room for a work request. Returns whether it has.
     fn make_room(&mut self, place: usize) -> Result<bool, Error> {
         let state = |verbs: &Self| match verbs.parts.ends.get(place) {
@@ -43,7 +43,7 @@ impl Verbs {
         let until = Instant::now() + STALL;
         loop {
             // The queue is armed first and polled afterwards, so a completion in between causes an event.
-            if self.parts.waiting == Waiting::Events {
+            if self.parts.waiting == WaitMode::Events {
                 self.take_events();
                 self.parts.sent.arm()?;
                 self.parts.received.arm()?;
@@ -63,16 +63,16 @@ impl Verbs {
                 return Ok(false);
             }
             match self.parts.waiting {
-                Waiting::Events => drop(self.sleep(&[], left)?),
+                WaitMode::Events => drop(self.sleep(&[], left)?),
                 // With a software device the kernel does the sending, and may need this processor.
-                Waiting::Polled => std::thread::yield_now(),
+                WaitMode::Polled => std::thread::yield_now(),
             }
         }
     }
 
     /// Makes a work request of a message. [`post`](Self::post) posts it with others for the same queue pair.
     fn order(&mut self, node: NodeId, message: &[u8], slot: &mut Option<usize>) -> Result<(), Error> {
-        let Some(Some(Route { end: place, .. })) = self.parts.routes.get(node) else {
+        let Some(Some(NodeRoute { end: place, .. })) = self.parts.routes.get(node) else {
             return Err(Error::Unfit(format!("there is no other node {node}")));
         };
         let place = *place;
@@ -94,7 +94,7 @@ impl Verbs {
         let (number, reports) = end.orders.next();
         self.pool.hold(slot);
         end.orders.push(slot);
-        self.gathered.push(Gathered { end: place, node, number, reports, slot, bytes: message.len() });
+        self.gathered.push(PendingSend { end: place, node, number, reports, slot, bytes: message.len() });
         Ok(())
     }
 
@@ -103,20 +103,20 @@ impl Verbs {
     pub(super) fn post(&mut self) {
         let Some(place) = self.gathered.first().map(|first| first.end) else { return };
         let parts = &self.parts;
-        let Some(End { pair: Some(pair), .. }) = parts.ends.get(place) else {
+        let Some(QueuePairEnd { pair: Some(pair), .. }) = parts.ends.get(place) else {
             self.refused += self.gathered.drain(..).count() as u64;
             return;
         };
         let sender = u32::try_from(parts.own).unwrap_or(u32::MAX);
         let messages = self.gathered.iter().map(|gathered| {
-            let Gathered { node, number, reports, slot, bytes, .. } = *gathered;
+            let PendingSend { node, number, reports, slot, bytes, .. } = *gathered;
             let way = parts.routes.get(node).and_then(|route| route.as_ref()?.way.as_ref());
-            Message {
+            SendRequest {
                 ticket: ticket(place, number),
                 element: parts.outgoing.element(slot, bytes),
                 inline: bytes <= pair.inline,
                 reports,
-                datagram: way.map(|way| Datagram { way, key: parts.key, sender }),
+                datagram: way.map(|way| DatagramTarget { way, key: parts.key, sender }),
             }
         });
         let (taken, result) = pair.post_messages(messages);
@@ -126,7 +126,7 @@ impl Verbs {
         if let Err(error) = result {
             tracing::warn!(untaken, %error, "messages were not taken");
             if let Some(end) = self.parts.ends.get_mut(place)
-                && self.parts.service == Service::Datagram
+                && self.parts.service == QueuePairService::Datagram
             {
                 end.failed.get_or_insert_with(Instant::now);
             }
@@ -134,19 +134,19 @@ impl Verbs {
     }
 
     /// Makes a work request for each receiver of a message.
-    pub(super) fn order_all(&mut self, to: To, message: &[u8]) -> Result<(), Error> {
-        fits(message, self.parts.limit)?;
+    pub(super) fn order_all(&mut self, to: Destination, message: &[u8]) -> Result<(), Error> {
+        check_length(message, self.parts.limit)?;
         self.yields_at_once = message.len() > PACKET;
-        if self.parts.service == Service::Datagram {
+        if self.parts.service == QueuePairService::Datagram {
             self.revive()?;
         }
         let mut slot = None;
         let nodes = match to {
-            To::Node(node) => node..node.saturating_add(1),
-            To::Others => 0..self.parts.routes.len(),
+            Destination::Node(node) => node..node.saturating_add(1),
+            Destination::Others => 0..self.parts.routes.len(),
         };
         let own = self.parts.own;
-        let is_meant = |node: &NodeId| to != To::Others || *node != own;
+        let is_meant = |node: &NodeId| to != Destination::Others || *node != own;
         let result = nodes.filter(is_meant).try_for_each(|node| self.order(node, message, &mut slot));
         slot.into_iter().for_each(|slot| self.pool.release(slot));
         result
