@@ -73,7 +73,7 @@ impl<'a> AgentOptions<'a> {
         let value = self.get(name).filter(|_| self.metadata.is_none() || self.takes(name));
         let value =
             value.filter(|value| self.metadata.is_none_or(|it| it.expectation(name, value).is_none()));
-        value.and_then(fencelab_fenced::device::seconds).unwrap_or(0)
+        value.and_then(fencelab_fenced::device::parse_seconds).unwrap_or(0)
     }
 
     /// Returns the time that an action takes if the device answers at once.

@@ -2,7 +2,7 @@
 
 use fencelab_cib::Element;
 use fencelab_fenced::ConfigError;
-use fencelab_fenced::cib::{Cib, NodeKind};
+use fencelab_fenced::cib::{FencingCib, NodeKind};
 use fencelab_quorum::conf::Section;
 use fencelab_quorum::rules::Rules;
 use jiff::Zoned;
@@ -62,7 +62,7 @@ pub fn check(
     if members.filter(|node| node.get("type") != "remote").count() > MEMBERS_MAX {
         return Err(CheckError::TooLarge);
     }
-    let mut cib = Cib::read(&root, now)?;
+    let mut cib = FencingCib::read(&root, now)?;
     mark_bundles(&root, &mut cib);
     if cib.nodes.len() > NODES_MAX || cib.devices.len() > DEVICES_MAX {
         return Err(CheckError::TooLarge);
@@ -98,7 +98,7 @@ pub fn check(
 }
 
 /// Marks the containers of bundles as guests. The CIB lists them as remote nodes.
-fn mark_bundles(root: &Element, cib: &mut Cib) {
+fn mark_bundles(root: &Element, cib: &mut FencingCib) {
     let bundles = root.all("bundle");
     for node in cib.nodes.iter_mut().filter(|node| node.kind == NodeKind::Remote) {
         let replica = node.name.rsplit_once('-').filter(|(_, number)| number.parse::<u32>().is_ok());

@@ -1,7 +1,7 @@
 //! The plan for fencing one node: its devices, its routes, and the simulated results.
 
-use fencelab_fenced::Action;
-use fencelab_fenced::topology::{Level, Target};
+use fencelab_fenced::FenceAction;
+use fencelab_fenced::topology::{FencingLevel, LevelTarget};
 
 use crate::agents::HardwareKind;
 use crate::fix::ConfigChange;
@@ -14,7 +14,7 @@ const LEVEL_MAX: u8 = 9;
 pub(crate) struct PlugOrder {
     pub(crate) device: String,
     pub(crate) runner: String,
-    pub(crate) action: Action,
+    pub(crate) action: FenceAction,
     /// The action as the agent gets it.
     pub(crate) command: String,
     pub(crate) start: u64,
@@ -32,7 +32,7 @@ pub(crate) struct FencingTrace {
 pub(crate) struct NodePlan<'a> {
     pub(crate) name: &'a str,
     pub(crate) candidates: Vec<DeviceCandidate<'a>>,
-    pub(crate) levels: Vec<Level>,
+    pub(crate) levels: Vec<FencingLevel>,
     /// The ids of the devices of each level. Without levels, each candidate is a route.
     pub(crate) routes: Vec<Vec<String>>,
     pub(crate) fenceable: NodeFenceability,
@@ -63,10 +63,10 @@ impl<'a> NodePlan<'a> {
     /// Returns the changes that give the node these levels. Levels for its name override those for a pattern or an attribute.
     pub(crate) fn set_levels(&self, routes: Vec<Vec<String>>) -> Vec<ConfigChange> {
         let mut obsolete: Vec<_> =
-            self.levels.iter().filter(|level| matches!(level.key.target, Target::Name(_))).collect();
+            self.levels.iter().filter(|level| matches!(level.key.target, LevelTarget::Name(_))).collect();
         // Levels under another spelling of the name would not join those that are kept.
         let target = match self.levels.first().map(|level| &level.key.target) {
-            Some(Target::Name(name)) => name.clone(),
+            Some(LevelTarget::Name(name)) => name.clone(),
             _ => self.name.to_owned(),
         };
         let mut index = 0;

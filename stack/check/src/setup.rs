@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::net::Ipv6Addr;
 
-use fencelab_fenced::Action;
-use fencelab_fenced::cib::{Cib, FenceResource, NodeKind, Placement};
-use fencelab_fenced::device::{AgentMetadata, Device, HostCheck};
+use fencelab_fenced::FenceAction;
+use fencelab_fenced::cib::{DevicePlacement, FenceResource, FencingCib, NodeKind};
+use fencelab_fenced::device::{AgentCapabilities, Device, HostCheck};
 
 use crate::agents::{AgentOptions, DescribedAgent, HardwareKind};
 
@@ -36,7 +36,7 @@ const SELECTORS: [&str; 17] = [
 
 /// The fencing configuration of a cluster, with the metadata of the agents that it uses.
 pub(crate) struct ClusterSetup {
-    pub(crate) cib: Cib,
+    pub(crate) cib: FencingCib,
     /// The agents that have metadata, with that metadata as the daemon reads it.
     agents: BTreeMap<String, (DescribedAgent, String)>,
 }
@@ -79,7 +79,7 @@ pub(crate) struct HardwareUnit<'a> {
 }
 
 impl ClusterSetup {
-    pub(crate) fn new(cib: Cib, find_agent: &dyn Fn(&str) -> Option<DescribedAgent>) -> Self {
+    pub(crate) fn new(cib: FencingCib, find_agent: &dyn Fn(&str) -> Option<DescribedAgent>) -> Self {
         let mut agents = BTreeMap::new();
         for name in cib.devices.iter().filter_map(|resource| resource.agent.as_deref()) {
             agents.entry(name.to_owned()).or_insert_with(|| find_agent(name));
@@ -135,13 +135,13 @@ impl ClusterSetup {
         };
         let may_fence = |device: &&Device| !is_static(device) || device.names(node);
         let placed = resource.placements.iter().filter_map(|(runner, placement)| match placement {
-            Placement::Allowed(device) if may_fence(&&**device) => Some((runner.as_str(), &**device)),
+            DevicePlacement::Allowed(device) if may_fence(&&**device) => Some((runner.as_str(), &**device)),
             _ => None,
         });
         let (own, others): (Vec<_>, Vec<_>) = placed.partition(|(runner, _)| *runner == node);
         let device = others.iter().chain(&own).map(|(_, device)| *device).next();
         let device = device.or(resource.device.as_ref().ok().filter(may_fence))?;
-        let metadata = AgentMetadata::read(self.metadata_text(&device.agent));
+        let metadata = AgentCapabilities::parse(self.metadata_text(&device.agent));
         let options = self.options(device);
         let passed = device.plug_parameter(metadata.as_ref()).map(|name| (name, device.plug(node)));
         let value = |names: &[&str]| {
@@ -245,7 +245,7 @@ impl<'a> DeviceCandidate<'a> {
     /// Returns the action that the agent gets for `off`, which is also the first half of a reboot by several
     /// devices.
     pub(crate) fn off_command(&self) -> String {
-        self.device.command(Action::Off).to_lowercase()
+        self.device.command(FenceAction::Off).to_lowercase()
     }
 
     /// Returns the plugs of one call.

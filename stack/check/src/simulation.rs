@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fencelab_fenced::cib::{Node, NodeKind, Placement};
-use fencelab_fenced::dry_run::{self, AgentModel, Behaviour, RandomDelay, Request};
-use fencelab_fenced::{Action, Configuration, Outcome, Run};
+use fencelab_fenced::cib::{CibNode, DevicePlacement, NodeKind};
+use fencelab_fenced::dry_run::{self, AgentBehaviour, AgentModel, DryRunRequest, RandomDelay};
+use fencelab_fenced::{ActionOutcome, AgentRun, FenceAction, FencerConfig};
 
 use crate::agents::HardwareKind;
 use crate::plan::{FencingTrace, NodePlan, PlugOrder};
@@ -27,8 +27,8 @@ pub(crate) enum FailureScenario<'a> {
 /// The configuration of each member's daemon, ready to simulate requests.
 pub(crate) struct FencingSimulator<'a> {
     setup: &'a ClusterSetup,
-    members: BTreeMap<&'a str, Configuration>,
-    pub(crate) action: Action,
+    members: BTreeMap<&'a str, FencerConfig>,
+    pub(crate) action: FenceAction,
     pub(crate) timeout: u32,
 }
 
@@ -39,13 +39,13 @@ impl<'a> FencingSimulator<'a> {
         Self {
             setup,
             members: setup.members().map(|name| (name, setup.cib.configuration(name))).collect(),
-            action: setup.cib.options.fencing_action().unwrap_or(Action::Reboot),
+            action: setup.cib.options.fencing_action().unwrap_or(FenceAction::Reboot),
             timeout: setup.cib.options.fencing_timeout().unwrap_or(60),
         }
     }
 
     /// Finds the devices and routes of a node, and plays its fencing at best and at worst.
-    pub(crate) fn plan(&self, node: &'a Node) -> NodePlan<'a> {
+    pub(crate) fn plan(&self, node: &'a CibNode) -> NodePlan<'a> {
         let setup = self.setup;
         let name = node.name.as_str();
         let mut plan = NodePlan {
@@ -62,8 +62,7 @@ impl<'a> FencingSimulator<'a> {
         }
         let levels = setup.cib.topology.levels(name);
         let has_no_levels = levels.as_ref().is_ok_and(Vec::is_empty);
-        let is_unreadable =
-            |it: &Placement| matches!(it, Placement::Unreadable(device) if device.may_fence(name));
+        let is_unreadable = |it: &DevicePlacement| matches!(it, DevicePlacement::Unreadable(device) if device.may_fence(name));
         let is_in_doubt = levels.is_err()
             || setup.cib.devices.iter().flat_map(|it| it.placements.values()).any(is_unreadable);
         (plan.candidates, plan.levels) = (setup.candidates(name), levels.unwrap_or_default());
@@ -110,7 +109,7 @@ impl<'a> FencingSimulator<'a> {
         let members: BTreeMap<_, _> =
             members.map(|(name, all)| ((*name).to_owned(), relevant_part(all, plan))).collect();
         let Some(asked) = members.keys().next() else { return FencingTrace::default() };
-        let request = Request {
+        let request = DryRunRequest {
             timeout: self.timeout,
             may_fence_itself: is_alone,
             random_delay: if matches!(scenario, FailureScenario::Slowest) {
@@ -118,7 +117,7 @@ impl<'a> FencingSimulator<'a> {
             } else {
                 RandomDelay::Shortest
             },
-            ..Request::new(asked, self.action, plan.name)
+            ..DryRunRequest::new(asked, self.action, plan.name)
         };
         let played =
             dry_run::play(&members, &request, &mut ModelledAgents { setup: self.setup, plan, scenario });
@@ -139,17 +138,17 @@ impl<'a> FencingSimulator<'a> {
 }
 
 /// Returns a configuration without the devices of other nodes, which would only cost time.
-fn relevant_part(all: &Configuration, plan: &NodePlan<'_>) -> Configuration {
+fn relevant_part(all: &FencerConfig, plan: &NodePlan<'_>) -> FencerConfig {
     let devices =
         plan.candidates.iter().filter_map(|it| Some((it.id().to_owned(), all.devices.get(it.id())?.clone())));
-    Configuration {
+    FencerConfig {
         devices: devices.collect(),
         unreadable: all.unreadable.clone(),
         topology: all.topology.clone(),
     }
 }
 
-fn command(run: &Run) -> &str {
+fn command(run: &AgentRun) -> &str {
     run.input.get("action").map_or(run.action.name(), String::as_str)
 }
 
@@ -165,12 +164,12 @@ impl AgentModel for ModelledAgents<'_> {
         Some(self.setup.metadata_text(agent).to_owned())
     }
 
-    fn run(&mut self, _node: &str, run: &Run) -> Behaviour {
-        let ends = |seconds: u32, code, output: &str| Behaviour {
+    fn run(&mut self, _node: &str, run: &AgentRun) -> AgentBehaviour {
+        let ends = |seconds: u32, code, output: &str| AgentBehaviour {
             takes: Duration::from_secs(seconds.into()),
-            outcome: Outcome::exited(code, output.to_owned()),
+            outcome: ActionOutcome::exited(code, output.to_owned()),
         };
-        let hangs = Behaviour { takes: Duration::MAX, ..ends(0, 1, "") };
+        let hangs = AgentBehaviour { takes: Duration::MAX, ..ends(0, 1, "") };
         let Some(candidate) = run.device.as_ref().and_then(|id| self.plan.candidate(id)) else {
             return hangs;
         };
@@ -183,7 +182,7 @@ impl AgentModel for ModelledAgents<'_> {
             FailureScenario::Slowest if run.action.is_fencing() => {
                 let is_last = self.plan.levels.is_empty()
                     || self.plan.routes.iter().any(|ids| ids.last().is_some_and(|it| it == id));
-                if is_last { hangs } else { Behaviour { takes: run.timeout, ..ends(0, 0, "") } }
+                if is_last { hangs } else { AgentBehaviour { takes: run.timeout, ..ends(0, 0, "") } }
             }
             _ => ends(options.shortest_time(command(run)), 0, ""),
         }

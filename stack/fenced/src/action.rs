@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 /// An action that the daemon can ask a fence agent to perform.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub enum Action {
+pub enum FenceAction {
     /// Switches a node off and on again.
     Reboot,
     /// Switches a node off.
@@ -27,7 +27,7 @@ pub enum Action {
 #[error("the action {0:?} is not known")]
 pub struct UnknownAction(String);
 
-impl Action {
+impl FenceAction {
     /// The actions that have the options `pcmk_ACTION_action`, `_timeout` and `_retries`.
     pub const CONFIGURABLE: [Self; 6] =
         [Self::Reboot, Self::Off, Self::On, Self::List, Self::Monitor, Self::Status];
@@ -59,7 +59,7 @@ impl Action {
     }
 }
 
-impl FromStr for Action {
+impl FromStr for FenceAction {
     type Err = UnknownAction;
 
     fn from_str(name: &str) -> Result<Self, UnknownAction> {
@@ -68,7 +68,7 @@ impl FromStr for Action {
     }
 }
 
-impl fmt::Display for Action {
+impl fmt::Display for FenceAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())
     }

@@ -16,7 +16,7 @@ mod score;
 mod tests;
 mod values;
 
-pub use model::{Cib, FenceResource, Placement};
-pub use nodes::{Node, NodeKind};
+pub use model::{DevicePlacement, FenceResource, FencingCib};
+pub use nodes::{CibNode, NodeKind};
 pub use options::ClusterOptions;
-pub use values::Values;
+pub use values::AttributeValues;

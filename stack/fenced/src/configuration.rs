@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 
 use crate::ConfigError;
 use crate::device::Device;
-use crate::topology::Topology;
+use crate::topology::FencingTopology;
 
 /// The devices and levels of one node, from the CIB or from a file.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Configuration {
+pub struct FencerConfig {
     /// The devices that this node may use.
     pub devices: BTreeMap<String, Device>,
     /// The devices whose options or constraints could not be evaluated.
     pub unreadable: BTreeMap<String, UnreadableDevice>,
     /// The levels.
-    pub topology: Topology,
+    pub topology: FencingTopology,
 }
 
 /// A device that could not be evaluated. A request fails if it might have used the device.

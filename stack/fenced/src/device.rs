@@ -6,9 +6,9 @@ mod hosts;
 mod settings;
 mod time;
 
-pub use agent::AgentMetadata;
+pub use agent::AgentCapabilities;
 pub use description::metadata;
 pub use hosts::{HostCheck, HostMap};
 pub(crate) use hosts::{listed_plugs, possible_targets};
 pub use settings::{ActionSettings, DelayBase, Device, DeviceError, HostArgument};
-pub use time::seconds;
+pub use time::parse_seconds;

@@ -8,8 +8,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use crate::device::DelayBase;
-use crate::message::{CallOptions, ClientEvent, ClientMessage, Delay, Header, Job};
-use crate::{Action, Configuration, Fencer, Input, Outcome, Output, Run, Status};
+use crate::message::{CallOptions, ClientEvent, ClientMessage, FenceJob, Header, RequestDelay};
+use crate::{
+    ActionOutcome, AgentRun, ExecutionStatus, FenceAction, FencerConfig, FencerCore, FencerInput,
+    FencerOutput,
+};
 
 /// The number of runs of agents after which a request is given up. Only an absurd number of retries reaches it.
 const CALLS_MAX: usize = 10_000;
@@ -20,16 +23,16 @@ pub trait AgentModel {
     fn metadata(&mut self, agent: &str) -> Option<String>;
 
     /// Returns what an agent does when a node runs it.
-    fn run(&mut self, node: &str, run: &Run) -> Behaviour;
+    fn run(&mut self, node: &str, run: &AgentRun) -> AgentBehaviour;
 }
 
 /// The duration and the outcome of one modelled run of an agent.
 #[derive(Clone, Debug)]
-pub struct Behaviour {
+pub struct AgentBehaviour {
     /// How long it takes. If that is more than the run allows, it is killed at that limit.
     pub takes: Duration,
     /// How it ends unless it is killed. For `list`, the output has the plugs.
-    pub outcome: Outcome,
+    pub outcome: ActionOutcome,
 }
 
 /// The value that each random delay takes in a dry run.
@@ -43,33 +46,33 @@ pub enum RandomDelay {
 
 /// A request to fence or unfence a node, as the controller or `stonith_admin` sends it.
 #[derive(Clone, Debug)]
-pub struct Request {
+pub struct DryRunRequest {
     /// The member that is asked.
     pub asked: String,
     /// The node to fence.
     pub target: String,
     /// `reboot`, `off` or `on`.
-    pub action: Action,
+    pub action: FenceAction,
     /// The seconds that one device may take.
     pub timeout: u32,
     /// The delay of the request itself, such as `priority-fencing-delay`.
-    pub delay: Delay,
+    pub delay: RequestDelay,
     /// Whether the target may run the devices if no other member can. `stonith_admin` allows that.
     pub may_fence_itself: bool,
     /// Which value the random delays take.
     pub random_delay: RandomDelay,
 }
 
-impl Request {
+impl DryRunRequest {
     /// Returns a request with a timeout of 60 s and the shortest delays, which the target may not serve itself.
     #[must_use]
-    pub fn new(asked: &str, action: Action, target: &str) -> Self {
+    pub fn new(asked: &str, action: FenceAction, target: &str) -> Self {
         Self {
             asked: asked.to_owned(),
             target: target.to_owned(),
             action,
             timeout: 60,
-            delay: Delay::Added(0),
+            delay: RequestDelay::Added(0),
             may_fence_itself: false,
             random_delay: RandomDelay::Shortest,
         }
@@ -78,68 +81,68 @@ impl Request {
 
 /// One run of an agent on a device.
 #[derive(Clone)]
-pub struct AgentCall {
+pub struct DryRunCall {
     /// The member that ran it.
     pub node: String,
     /// The id of the device.
     pub device: String,
     /// The action, the target and the input of the agent. The input may hold secrets.
-    pub run: Run,
+    pub run: AgentRun,
     /// When it started, counted from the request.
     pub start: Duration,
     /// When it ended.
     pub end: Duration,
     /// How it ended.
-    pub outcome: Outcome,
+    pub outcome: ActionOutcome,
 }
 
 /// The result of a dry run of one request.
 #[derive(Clone)]
-pub struct Played {
+pub struct DryRunResult {
     /// The runs that started before the answer, in that order, including `list` and `status`.
-    pub calls: Vec<AgentCall>,
+    pub calls: Vec<DryRunCall>,
     /// The answer to the client.
-    pub outcome: Outcome,
+    pub outcome: ActionOutcome,
     /// The time until the answer.
     pub duration: Duration,
 }
 
 /// Plays one request on daemons that have just started. `members` has the nodes that are up, so a dead target is left out.
 pub fn play(
-    members: &BTreeMap<String, Configuration>,
-    request: &Request,
+    members: &BTreeMap<String, FencerConfig>,
+    request: &DryRunRequest,
     agents: &mut impl AgentModel,
-) -> Played {
-    Cluster::new(members.clone()).play(request, agents)
+) -> DryRunResult {
+    DryRunCluster::new(members.clone()).play(request, agents)
 }
 
 /// A cluster of daemons in virtual time. They keep what they learn from one request to the next, such as that
 /// the `list` of a device fails.
-pub struct Cluster {
-    members: BTreeMap<String, Configuration>,
-    fencers: BTreeMap<String, Fencer>,
+pub struct DryRunCluster {
+    members: BTreeMap<String, FencerConfig>,
+    fencers: BTreeMap<String, FencerCore>,
     now: Duration,
     /// The inputs that are due now.
-    ready: VecDeque<(String, Input)>,
+    ready: VecDeque<(String, FencerInput)>,
     /// The ends of the agents that run, by their times and ids.
-    running: BTreeMap<(Duration, u64), (String, Outcome)>,
+    running: BTreeMap<(Duration, u64), (String, ActionOutcome)>,
     /// The number of the client that waits for its answer.
     client: u64,
 }
 
-impl Cluster {
+impl DryRunCluster {
     /// Starts a daemon for each member.
     #[must_use]
-    pub fn new(members: BTreeMap<String, Configuration>) -> Self {
+    pub fn new(members: BTreeMap<String, FencerConfig>) -> Self {
         let fencers =
-            members.keys().zip(0..).map(|(name, seed)| (name.clone(), Fencer::new(name, seed))).collect();
-        let joined = |name: &String| (name.clone(), Input::Members(members.keys().cloned().collect()));
+            members.keys().zip(0..).map(|(name, seed)| (name.clone(), FencerCore::new(name, seed))).collect();
+        let joined = |name: &String| (name.clone(), FencerInput::Members(members.keys().cloned().collect()));
         let ready = members.keys().map(joined).collect();
         Self { members, fencers, now: Duration::ZERO, ready, running: BTreeMap::new(), client: 0 }
     }
 
     /// Plays a request until its client has the answer.
-    pub fn play(&mut self, request: &Request, agents: &mut impl AgentModel) -> Played {
+    pub fn play(&mut self, request: &DryRunRequest, agents: &mut impl AgentModel) -> DryRunResult {
         let begun = self.now;
         let mut calls = Vec::new();
         self.submit(request);
@@ -151,46 +154,52 @@ impl Cluster {
             let Some(fencer) = self.fencers.get_mut(&node) else { continue };
             for output in fencer.handle(self.now, self.now, input) {
                 match output {
-                    Output::Client(client, _, ClientEvent::Reply(reply)) if client == self.client => {
+                    FencerOutput::Client(client, _, ClientEvent::Reply(reply)) if client == self.client => {
                         answer = Some(reply.outcome);
                     }
-                    Output::Client(..) => {}
-                    Output::Peer(to, message) => {
+                    FencerOutput::Client(..) => {}
+                    FencerOutput::Peer(to, message) => {
                         let receivers =
                             self.members.keys().filter(|name| to.as_ref().is_none_or(|to| to == *name));
                         let delivery =
-                            |name: &String| (name.clone(), Input::Peer(node.clone(), message.clone()));
+                            |name: &String| (name.clone(), FencerInput::Peer(node.clone(), message.clone()));
                         self.ready.extend(receivers.map(delivery));
                     }
-                    Output::Run(run) => calls.extend(self.start(&node, run, begun, agents)),
+                    FencerOutput::Run(run) => calls.extend(self.start(&node, run, begun, agents)),
                 }
             }
         }
         let outcome = answer.unwrap_or_else(|| {
-            Outcome::failed(Status::Error, format!("{} is no member, or has not answered", request.asked))
+            ActionOutcome::failed(
+                ExecutionStatus::Error,
+                format!("{} is no member, or has not answered", request.asked),
+            )
         });
-        Played { calls, outcome, duration: self.now - begun }
+        DryRunResult { calls, outcome, duration: self.now - begun }
     }
 
     /// Configures each daemon with fixed delays in place of the random ones, and queues the request of a new
     /// client.
-    fn submit(&mut self, request: &Request) {
+    fn submit(&mut self, request: &DryRunRequest) {
         for (name, configuration) in &self.members {
             let mut configuration = configuration.clone();
             for device in configuration.devices.values_mut().filter(|device| device.delay_max.is_some()) {
-                let (shortest, longest) = device.delays(Action::Off, &request.target);
+                let (shortest, longest) = device.delays(FenceAction::Off, &request.target);
                 let delay = if request.random_delay == RandomDelay::Longest { longest } else { shortest };
                 (device.delay_base, device.delay_max) = (DelayBase::Fixed(delay), None);
             }
-            self.ready.push_back((name.clone(), Input::Configured(configuration)));
+            self.ready.push_back((name.clone(), FencerInput::Configured(configuration)));
         }
         self.client += 1;
         let options =
             if request.may_fence_itself { CallOptions::MAY_FENCE_ITSELF } else { CallOptions::default() };
-        let job = Job { delay: request.delay, ..Job::new(request.action, &request.target, request.timeout) };
+        let job = FenceJob {
+            delay: request.delay,
+            ..FenceJob::new(request.action, &request.target, request.timeout)
+        };
         let inputs = [
-            Input::Connected { client: self.client, process: 0, is_privileged: false },
-            Input::Request(
+            FencerInput::Connected { client: self.client, process: 0, is_privileged: false },
+            FencerInput::Request(
                 self.client,
                 Some(1),
                 ClientMessage::fence(Header { options, ..Header::default() }, job),
@@ -200,7 +209,7 @@ impl Cluster {
     }
 
     /// Returns the next input, and moves the clock to its time.
-    fn next_input(&mut self) -> Option<(String, Input)> {
+    fn next_input(&mut self) -> Option<(String, FencerInput)> {
         if let Some(ready) = self.ready.pop_front() {
             return Some(ready);
         }
@@ -210,37 +219,39 @@ impl Cluster {
         {
             let ((at, id), (node, outcome)) = entry.remove_entry();
             self.now = at;
-            return Some((node, Input::Ended(id, outcome)));
+            return Some((node, FencerInput::Ended(id, outcome)));
         }
         let (at, node) = tick?;
         self.now = at;
-        Some((node.clone(), Input::Tick))
+        Some((node.clone(), FencerInput::Tick))
     }
 
     /// Starts a modelled agent. Returns the call, unless it is only for metadata.
     fn start(
         &mut self,
         node: &str,
-        run: Run,
+        run: AgentRun,
         begun: Duration,
         agents: &mut impl AgentModel,
-    ) -> Option<AgentCall> {
+    ) -> Option<DryRunCall> {
         let Some(device) = run.device.clone() else {
-            let missing = || Outcome::failed(Status::NotInstalled, "the agent has no metadata");
-            let outcome = agents.metadata(&run.agent).map_or_else(missing, |text| Outcome::exited(0, text));
-            self.ready.push_back((node.to_owned(), Input::Ended(run.id, outcome)));
+            let missing =
+                || ActionOutcome::failed(ExecutionStatus::NotInstalled, "the agent has no metadata");
+            let outcome =
+                agents.metadata(&run.agent).map_or_else(missing, |text| ActionOutcome::exited(0, text));
+            self.ready.push_back((node.to_owned(), FencerInput::Ended(run.id, outcome)));
             return None;
         };
-        let Behaviour { takes, mut outcome } = agents.run(node, &run);
+        let AgentBehaviour { takes, mut outcome } = agents.run(node, &run);
         if takes > run.timeout {
-            outcome = Outcome::failed(
-                Status::Timeout,
+            outcome = ActionOutcome::failed(
+                ExecutionStatus::Timeout,
                 format!("{} was killed after {:.0?}", run.agent, run.timeout),
             );
         }
         let end = self.now + takes.min(run.timeout);
         self.running.insert((end, run.id), (node.to_owned(), outcome.clone()));
-        Some(AgentCall {
+        Some(DryRunCall {
             node: node.to_owned(),
             device,
             run,

@@ -14,12 +14,12 @@ pub struct ConfigError {
     /// Its id.
     pub id: String,
     /// What is wrong with it.
-    pub problem: Problem,
+    pub problem: ConfigProblem,
 }
 
 /// The cause of a [`ConfigError`]. No variant holds the value of an agent's option.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-pub enum Problem {
+pub enum ConfigProblem {
     /// A required attribute or child is missing.
     #[error("it needs {0}")]
     Missing(&'static str),
@@ -45,19 +45,22 @@ pub enum Problem {
     Device(#[from] DeviceError),
 }
 
-impl Problem {
+impl ConfigProblem {
     pub(crate) fn invalid(name: &str, expected: &'static str) -> Self {
         Self::Invalid { name: name.to_owned(), expected }
     }
 
     /// Returns this problem as the error of an element.
-    pub(crate) fn at(self, element: &Element) -> ConfigError {
+    pub(crate) fn in_element(self, element: &Element) -> ConfigError {
         let id = element.attribute("id").or(element.attribute("id-ref")).unwrap_or("without an id");
         ConfigError { element: element.name.clone(), id: id.to_owned(), problem: self }
     }
 }
 
 /// Returns an attribute that an element must have.
-pub(crate) fn required<'a>(element: &'a Element, name: &'static str) -> Result<&'a str, ConfigError> {
-    element.attribute(name).ok_or_else(|| Problem::Missing(name).at(element))
+pub(crate) fn required_attribute<'a>(
+    element: &'a Element,
+    name: &'static str,
+) -> Result<&'a str, ConfigError> {
+    element.attribute(name).ok_or_else(|| ConfigProblem::Missing(name).in_element(element))
 }

@@ -13,4 +13,4 @@ mod task;
 #[cfg(test)]
 mod tests;
 
-pub use state::{Fencer, Input, Output};
+pub use state::{FencerCore, FencerInput, FencerOutput};

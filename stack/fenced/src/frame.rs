@@ -16,13 +16,13 @@ const WANTS_RESPONSE: u32 = 0x200;
 const PART: u32 = 1 << 19;
 const LAST_PART: u32 = 1 << 20;
 
-fn word(bytes: &[u8], at: usize) -> Option<u32> {
+fn read_word(bytes: &[u8], at: usize) -> Option<u32> {
     Some(u32::from_ne_bytes(*bytes.get(at..)?.first_chunk()?))
 }
 
 /// Returns a header of `size` bytes, followed by the body. The header has the `words` at their offsets, and
 /// the total size.
-fn framed(size: usize, words: &[(usize, u32)], body: &[u8]) -> Vec<u8> {
+fn build_frame(size: usize, words: &[(usize, u32)], body: &[u8]) -> Vec<u8> {
     let mut bytes = [&vec![0; size], body].concat();
     for (at, word) in words.iter().chain(&[(8, bytes.len() as u32)]) {
         bytes[*at..at + 4].copy_from_slice(&word.to_ne_bytes());
@@ -45,24 +45,24 @@ fn unpack(body: &[u8], is_compressed: bool) -> Option<Element> {
 
 /// The codec for one end of an IPC connection.
 #[derive(Default)]
-pub struct Ipc {
+pub struct IpcCodec {
     /// Whether the other end is Pacemaker 3.0.1 or later, which has another header and splits long messages
     /// instead of compressing them.
     pub has_parts: bool,
     parts: Vec<u8>,
 }
 
-impl Ipc {
+impl IpcCodec {
     /// Decodes a frame. Returns the message once it is complete, with its id if the sender waits for a
     /// response.
-    pub fn read(&mut self, frame: &[u8]) -> Option<(Option<u32>, Element)> {
+    pub fn decode(&mut self, frame: &[u8]) -> Option<(Option<u32>, Element)> {
         let (header, body) = frame.split_at_checked(IPC_HEADER)?;
         // The older header has its version where the newer one has padding.
         self.has_parts = header[36] == 0;
-        let flags = word(header, if self.has_parts { 28 } else { 32 })?;
-        let id = word(header, 0).filter(|_| flags & WANTS_RESPONSE != 0);
+        let flags = read_word(header, if self.has_parts { 28 } else { 32 })?;
+        let id = read_word(header, 0).filter(|_| flags & WANTS_RESPONSE != 0);
         if !self.has_parts {
-            return Some((id, unpack(body, word(header, 28)? != 0)?));
+            return Some((id, unpack(body, read_word(header, 28)? != 0)?));
         }
         if header[34..36] == [0, 0] || self.parts.len() > MESSAGE_MAX {
             self.parts.clear();
@@ -74,7 +74,7 @@ impl Ipc {
 
     /// Returns the frames of a message, in the form that the other end uses.
     #[must_use]
-    pub fn write(&self, id: u32, wants_response: bool, message: &Element) -> Vec<Vec<u8>> {
+    pub fn encode(&self, id: u32, wants_response: bool, message: &Element) -> Vec<Vec<u8>> {
         let text = message.to_string();
         let flags = if wants_response { WANTS_RESPONSE } else { 0 };
         let room = BUFFER - IPC_HEADER - 1;
@@ -84,7 +84,7 @@ impl Ipc {
                 let parted =
                     if count == 1 { 0 } else { PART | if number + 1 == count { LAST_PART } else { 0 } };
                 let [low, high] = (number as u16).to_ne_bytes();
-                framed(
+                build_frame(
                     IPC_HEADER,
                     &[
                         (0, id),
@@ -104,7 +104,7 @@ impl Ipc {
                 .read_to_end(&mut packed)
                 .is_ok();
         let (flags, body) = if is_packed { (flags | COMPRESSED, &packed) } else { (flags, &plain) };
-        vec![framed(
+        vec![build_frame(
             IPC_HEADER,
             &[
                 (0, id),
@@ -121,7 +121,7 @@ impl Ipc {
 /// A message in the process group, with its sender and receiver. corosync delivers it to every member,
 /// whatever the receiver.
 #[derive(Debug, Eq, PartialEq)]
-pub struct Letter {
+pub struct PeerEnvelope {
     /// The name of the sender.
     pub from: String,
     /// The name and node id of the receiver. Either may be missing, and without both the message is for all.
@@ -130,22 +130,22 @@ pub struct Letter {
     pub message: Element,
 }
 
-impl Letter {
+impl PeerEnvelope {
     /// Decodes the header and the XML.
     #[must_use]
-    pub fn read(bytes: &[u8]) -> Option<Self> {
+    pub fn parse(bytes: &[u8]) -> Option<Self> {
         let (header, body) = bytes.split_at_checked(PEER_HEADER)?;
         let name = |at: usize| String::from_utf8_lossy(until_nul(&header[at..at + 256])).into_owned();
         Some(Self {
             from: name(328),
-            to: (name(52), word(header, 32)?),
-            message: unpack(body, word(header, 28)? != 0)?,
+            to: (name(52), read_word(header, 32)?),
+            message: unpack(body, read_word(header, 28)? != 0)?,
         })
     }
 
     /// Encodes the message for the sending process `process`.
     #[must_use]
-    pub fn write(&self, process: u32) -> Vec<u8> {
+    pub fn encode(&self, process: u32) -> Vec<u8> {
         const FENCER: u32 = 9;
         let [to, from] = [&self.to.0, &self.from].map(|name| &name.as_bytes()[..name.len().min(255)]);
         let text = format!("{}\0", self.message);
@@ -159,7 +159,7 @@ impl Letter {
             (324, from.len() as u32),
             (584, text.len() as u32),
         ];
-        let mut bytes = framed(PEER_HEADER, &words, text.as_bytes());
+        let mut bytes = build_frame(PEER_HEADER, &words, text.as_bytes());
         bytes[52..][..to.len()].copy_from_slice(to);
         bytes[328..][..from.len()].copy_from_slice(from);
         bytes
@@ -174,11 +174,11 @@ mod tests {
     fn both_headers_are_recognised_and_carry_long_messages() {
         for (has_parts, repeats) in [(false, 1), (false, 20_000), (true, 1), (true, 20_000)] {
             let message = Element::new("a").with("b", "ä\"<\n".repeat(repeats));
-            let frames = Ipc { has_parts, parts: Vec::new() }.write(7, true, &message);
-            let mut other = Ipc::default();
+            let frames = IpcCodec { has_parts, parts: Vec::new() }.encode(7, true, &message);
+            let mut other = IpcCodec::default();
             assert!(frames.iter().all(|frame| frame.len() <= BUFFER));
             assert_eq!(
-                frames.iter().filter_map(|frame| other.read(frame)).collect::<Vec<_>>(),
+                frames.iter().filter_map(|frame| other.decode(frame)).collect::<Vec<_>>(),
                 [(Some(7), message)]
             );
             assert_eq!(other.has_parts, has_parts);
@@ -187,14 +187,12 @@ mod tests {
 
     #[test]
     fn what_is_cut_short_or_too_deep_is_no_message() {
-        let letter = Letter { from: "n1".to_owned(), to: ("n2".to_owned(), 2), message: Element::new("a") };
-        let bytes = letter.write(1);
-        assert_eq!(Letter::read(&bytes), Some(letter));
-        assert!(
-            (0..bytes.len() - 1)
-                .all(|end| Letter::read(&bytes[..end]).is_none()
-                    && Ipc::default().read(&bytes[..end]).is_none())
-        );
+        let letter =
+            PeerEnvelope { from: "n1".to_owned(), to: ("n2".to_owned(), 2), message: Element::new("a") };
+        let bytes = letter.encode(1);
+        assert_eq!(PeerEnvelope::parse(&bytes), Some(letter));
+        assert!((0..bytes.len() - 1).all(|end| PeerEnvelope::parse(&bytes[..end]).is_none()
+            && IpcCodec::default().decode(&bytes[..end]).is_none()));
         assert_eq!(Element::parse(&("<a>".repeat(100_000) + &"</a>".repeat(100_000))).ok(), None);
     }
 }

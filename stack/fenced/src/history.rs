@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::Action;
-use crate::message::Record;
+use crate::FenceAction;
+use crate::message::HistoryRecord;
 
 const RECORDS_MAX: usize = 500;
 
@@ -13,7 +13,7 @@ const RECORDS_MAX: usize = 500;
 /// If two versions of a record differ, the one with the later variant is right, because a peer reports a success only if it
 /// has seen one.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub enum Progress {
+pub enum OperationProgress {
     /// It has not ended.
     Pending,
     /// It has failed.
@@ -22,14 +22,14 @@ pub enum Progress {
     Done,
 }
 
-impl Record {
+impl HistoryRecord {
     /// Returns how far the operation has come.
     #[must_use]
-    pub fn progress(&self) -> Progress {
+    pub fn progress(&self) -> OperationProgress {
         match &self.completion {
-            None => Progress::Pending,
-            Some(completion) if completion.outcome.is_ok() => Progress::Done,
-            Some(_) => Progress::Failed,
+            None => OperationProgress::Pending,
+            Some(completion) if completion.outcome.is_ok() => OperationProgress::Done,
+            Some(_) => OperationProgress::Failed,
         }
     }
 
@@ -44,11 +44,11 @@ impl Record {
 
 /// The records of recent operations, by their ids.
 #[derive(Default)]
-pub(crate) struct History(BTreeMap<String, Record>);
+pub(crate) struct FencingHistory(BTreeMap<String, HistoryRecord>);
 
-impl History {
+impl FencingHistory {
     /// Stores a record unless the known version is at least as advanced, and returns whether it did.
-    pub(crate) fn merge(&mut self, record: Record) -> bool {
+    pub(crate) fn merge(&mut self, record: HistoryRecord) -> bool {
         if self.get(&record.subject.id).is_some_and(|known| known.progress() >= record.progress()) {
             return false;
         }
@@ -61,12 +61,12 @@ impl History {
         true
     }
 
-    pub(crate) fn get(&self, id: &str) -> Option<&Record> {
+    pub(crate) fn get(&self, id: &str) -> Option<&HistoryRecord> {
         self.0.get(id)
     }
 
     /// Returns the records about one node, or all.
-    pub(crate) fn list(&self, target: Option<&str>) -> Vec<Record> {
+    pub(crate) fn list(&self, target: Option<&str>) -> Vec<HistoryRecord> {
         self.0.values().filter(|record| record.is_about(target)).cloned().collect()
     }
 
@@ -76,8 +76,11 @@ impl History {
     }
 
     /// Returns whether the last success for a node was this action, at `since` or later.
-    pub(crate) fn has_done(&self, target: &str, action: Action, since: Duration) -> bool {
-        let done = self.0.values().filter(|it| it.is_about(Some(target)) && it.progress() == Progress::Done);
+    pub(crate) fn has_done(&self, target: &str, action: FenceAction, since: Duration) -> bool {
+        let done = self
+            .0
+            .values()
+            .filter(|it| it.is_about(Some(target)) && it.progress() == OperationProgress::Done);
         done.max_by_key(|record| record.date())
             .is_some_and(|last| last.subject.action == action && last.date() >= Some(since))
     }
@@ -86,35 +89,38 @@ impl History {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Outcome;
-    use crate::message::{Completion, Subject};
+    use crate::ActionOutcome;
+    use crate::message::{OperationEnd, OperationInfo};
 
-    fn record(id: u64, action: Action, code: Option<i32>) -> Record {
+    fn record(id: u64, action: FenceAction, code: Option<i32>) -> HistoryRecord {
         let target = "n2".to_owned();
         let origin = "n1".to_owned();
         let subject =
-            Subject { id: id.to_string(), target, action, origin, client_id: None, client_name: None };
+            OperationInfo { id: id.to_string(), target, action, origin, client_id: None, client_name: None };
         let date = Duration::from_secs(id);
-        let ended = |code| Completion { delegate: None, outcome: Outcome::exited(code, String::new()), date };
-        Record { subject, completion: code.map(ended) }
+        let ended =
+            |code| OperationEnd { delegate: None, outcome: ActionOutcome::exited(code, String::new()), date };
+        HistoryRecord { subject, completion: code.map(ended) }
     }
 
     #[test]
     fn a_record_only_moves_from_pending_over_failed_to_done() {
-        let mut history = History::default();
+        let mut history = FencingHistory::default();
         let news = [None, None, Some(1), None, Some(0), Some(1)]
-            .map(|code| history.merge(record(1, Action::Off, code)));
+            .map(|code| history.merge(record(1, FenceAction::Off, code)));
         assert_eq!(news, [true, false, true, false, true, false]);
     }
 
     #[test]
     fn only_the_last_success_counts_for_the_tolerance() {
-        let mut history = History::default();
-        for (id, action, code) in [(10, Action::Off, 0), (20, Action::On, 0), (30, Action::Off, 1)] {
+        let mut history = FencingHistory::default();
+        for (id, action, code) in
+            [(10, FenceAction::Off, 0), (20, FenceAction::On, 0), (30, FenceAction::Off, 1)]
+        {
             history.merge(record(id, action, Some(code)));
         }
         for (action, since, expected) in
-            [(Action::Off, 0, false), (Action::On, 20, true), (Action::On, 21, false)]
+            [(FenceAction::Off, 0, false), (FenceAction::On, 20, true), (FenceAction::On, 21, false)]
         {
             assert_eq!(history.has_done("n2", action, Duration::from_secs(since)), expected);
         }
@@ -122,12 +128,12 @@ mod tests {
 
     #[test]
     fn pending_records_outlast_the_limit_and_clearing() {
-        let mut history = History::default();
+        let mut history = FencingHistory::default();
         for id in 0..=RECORDS_MAX as u64 {
-            history.merge(record(id, Action::Off, (id > 0).then_some(0)));
+            history.merge(record(id, FenceAction::Off, (id > 0).then_some(0)));
         }
         assert_eq!(["0", "1", "2"].map(|id| history.get(id).is_some()), [true, false, true]);
         history.clear(None);
-        assert_eq!(history.list(None), [record(0, Action::Off, None)]);
+        assert_eq!(history.list(None), [record(0, FenceAction::Off, None)]);
     }
 }

@@ -20,11 +20,11 @@ pub mod pattern;
 mod runner;
 pub mod topology;
 
-pub use action::{Action, UnknownAction};
-pub use configuration::{Configuration, UnreadableDevice};
-pub use error::{ConfigError, Problem};
+pub use action::{FenceAction, UnknownAction};
+pub use configuration::{FencerConfig, UnreadableDevice};
+pub use error::{ConfigError, ConfigProblem};
 pub use fencelab_cib::Element;
-pub use fencer::{Fencer, Input, Output};
-pub use history::Progress;
-pub use outcome::{Outcome, Status};
-pub use runner::Run;
+pub use fencer::{FencerCore, FencerInput, FencerOutput};
+pub use history::OperationProgress;
+pub use outcome::{ActionOutcome, ExecutionStatus};
+pub use runner::AgentRun;

@@ -1,4 +1,4 @@
-//! The messages of clients and peers. Only this module and [`Outcome`](crate::Outcome) know their XML.
+//! The messages of clients and peers. Only this module and [`Outcome`](crate::ActionOutcome) know their XML.
 
 mod client;
 mod header;
@@ -10,10 +10,10 @@ mod reply;
 mod tests;
 mod xml;
 
-pub use client::{Change, ClientEvent, ClientMessage, ClientRequest, Notice, Topic};
-pub use header::{CallOptions, Header, Verb};
-pub use job::{Delay, Job};
-pub use peer::{Announcement, PeerMessage};
-pub use record::{Completion, Record, Subject};
-pub use reply::{DeviceOffer, Reply, ReplyBody, Terms};
+pub use client::{ClientEvent, ClientMessage, ClientNotice, ClientRequest, InventoryChange, NoticeTopic};
+pub use header::{CallOptions, Header, MessageVerb};
+pub use job::{FenceJob, RequestDelay};
+pub use peer::{PeerMessage, ResultAnnouncement};
+pub use record::{HistoryRecord, OperationEnd, OperationInfo};
+pub use reply::{ActionTerms, DeviceOffer, FencerReply, ReplyBody};
 pub use xml::MessageError;

@@ -6,7 +6,7 @@ use crate::Element;
 
 /// The execution status of an action: whether the agent ran to its end, or why not.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Status {
+pub enum ExecutionStatus {
     /// The agent ran to its end, and its exit code counts.
     Done,
     /// The action timed out.
@@ -25,7 +25,7 @@ pub enum Status {
     Other(i32),
 }
 
-impl Status {
+impl ExecutionStatus {
     const KNOWN: [Self; 7] = [
         Self::Done,
         Self::Timeout,
@@ -53,33 +53,34 @@ impl Status {
 
 /// The result of an agent, or of a request.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Outcome {
-    status: Status,
+pub struct ActionOutcome {
+    status: ExecutionStatus,
     code: i32,
     reason: Option<String>,
     output: String,
 }
 
-impl Outcome {
+impl ActionOutcome {
     /// The outcome of a successful request.
-    pub const SUCCESS: Self = Self { status: Status::Done, code: 0, reason: None, output: String::new() };
+    pub const SUCCESS: Self =
+        Self { status: ExecutionStatus::Done, code: 0, reason: None, output: String::new() };
 
     /// Returns the outcome of an agent that exited with this code and standard output.
     #[must_use]
     pub fn exited(code: i32, output: String) -> Self {
-        Self { status: Status::Done, code, reason: None, output }
+        Self { status: ExecutionStatus::Done, code, reason: None, output }
     }
 
     /// Returns the outcome of an action that failed without an exit code.
     #[must_use]
-    pub fn failed(status: Status, reason: impl ToString) -> Self {
-        let code = if status == Status::Invalid { 2 } else { 1 };
+    pub fn failed(status: ExecutionStatus, reason: impl ToString) -> Self {
+        let code = if status == ExecutionStatus::Invalid { 2 } else { 1 };
         Self { status, code, reason: Some(reason.to_string()), output: String::new() }
     }
 
     /// Returns the outcome of a request for which the client lacks the privilege.
     pub(crate) fn denied() -> Self {
-        Self { code: 4, ..Self::failed(Status::Invalid, "only root and hacluster may do this") }
+        Self { code: 4, ..Self::failed(ExecutionStatus::Invalid, "only root and hacluster may do this") }
     }
 
     /// Returns whether this is a success.
@@ -90,14 +91,14 @@ impl Outcome {
 
     /// Returns whether the agent has run to its end, or why not.
     #[must_use]
-    pub fn status(&self) -> Status {
+    pub fn status(&self) -> ExecutionStatus {
         self.status
     }
 
     /// Returns the exit code, if the agent has run to its end.
     #[must_use]
     pub fn exit_code(&self) -> Option<i32> {
-        (self.status == Status::Done).then_some(self.code)
+        (self.status == ExecutionStatus::Done).then_some(self.code)
     }
 
     /// Returns the reason for a failure, if more is known than an exit code.
@@ -115,16 +116,16 @@ impl Outcome {
     }
 
     /// Reads the attributes of a result. Without them it is a failure.
-    pub(crate) fn read(element: &Element) -> Self {
+    pub(crate) fn from_xml(element: &Element) -> Self {
         let number = |name| element.attribute(name)?.parse::<i32>().ok();
         let (status, code) = match (number("op-status"), number("rc-code")) {
             (Some(status), Some(code)) => {
-                let known = Status::KNOWN.into_iter().find(|known| known.numbers().0 == status);
-                (known.unwrap_or(Status::Other(status)), code)
+                let known = ExecutionStatus::KNOWN.into_iter().find(|known| known.numbers().0 == status);
+                (known.unwrap_or(ExecutionStatus::Other(status)), code)
             }
             // Pacemaker before 2.1.3 sends only this.
-            (None, None) if number("st_rc") == Some(0) => (Status::Done, 0),
-            _ => (Status::Error, 1),
+            (None, None) if number("st_rc") == Some(0) => (ExecutionStatus::Done, 0),
+            _ => (ExecutionStatus::Error, 1),
         };
         let reason = element.attribute("exit-reason").map(str::to_owned);
         Self { status, code, reason, output: element.get("st_output").to_owned() }
@@ -141,7 +142,7 @@ impl Outcome {
     }
 }
 
-impl fmt::Display for Outcome {
+impl fmt::Display for ActionOutcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.reason {
             Some(reason) => write!(f, "{} ({reason})", self.code),
@@ -167,7 +168,7 @@ mod tests {
             ("op-status='0' rc-code='1' st_rc='0'", false),
         ] {
             let element = Element::parse(&format!("<a {attributes}/>")).unwrap();
-            assert_eq!(Outcome::read(&element).is_ok(), is_ok, "{attributes}");
+            assert_eq!(ActionOutcome::from_xml(&element).is_ok(), is_ok, "{attributes}");
         }
     }
 }

@@ -22,12 +22,12 @@ pub struct PatternError {
 
 /// A regular expression with the meaning that glibc's `regcomp` gives it.
 #[derive(Clone, Debug)]
-pub struct Pattern {
+pub struct PosixPattern {
     source: String,
     regex: Regex,
 }
 
-impl Pattern {
+impl PosixPattern {
     /// Reads a pattern.
     ///
     /// # Errors
@@ -58,21 +58,21 @@ impl Pattern {
     }
 }
 
-impl PartialEq for Pattern {
+impl PartialEq for PosixPattern {
     fn eq(&self, other: &Self) -> bool {
         self.source == other.source
     }
 }
 
-impl Eq for Pattern {}
+impl Eq for PosixPattern {}
 
-impl PartialOrd for Pattern {
+impl PartialOrd for PosixPattern {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for Pattern {
+impl Ord for PosixPattern {
     fn cmp(&self, other: &Self) -> Ordering {
         self.source.cmp(&other.source)
     }
@@ -194,7 +194,7 @@ mod tests {
             (r"\<n\w\>", "a-n2", "an2"),
             (r"n\.x}", "n.x}", "n-x}"),
         ] {
-            let read = Pattern::new(pattern).unwrap();
+            let read = PosixPattern::new(pattern).unwrap();
             assert!(read.is_match(matching) && !read.is_match(other), "{pattern}");
         }
     }
@@ -216,7 +216,7 @@ mod tests {
             "[z-a]",
             "\\",
         ] {
-            assert!(Pattern::new(pattern).is_err(), "{pattern}");
+            assert!(PosixPattern::new(pattern).is_err(), "{pattern}");
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::{Action, Outcome, Status};
+use crate::{ActionOutcome, ExecutionStatus, FenceAction};
 
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// The exit code by which `status` reports that a plug is off.
@@ -11,7 +11,7 @@ pub(crate) const STATUS_OFF: i32 = 2;
 
 /// An order to run one agent process. The shell must kill it after `timeout`, and report its end in any case.
 #[derive(Clone)]
-pub struct Run {
+pub struct AgentRun {
     /// The number under which its end is reported.
     pub id: u64,
     /// The device, unless the run is for metadata.
@@ -20,7 +20,7 @@ pub struct Run {
     pub agent: String,
     /// The action that the daemon wants. `pcmk_ACTION_action` can give the agent another `action` in its
     /// input.
-    pub action: Action,
+    pub action: FenceAction,
     /// The node that it is about.
     pub target: Option<String>,
     /// Its options, which may be secrets.
@@ -30,8 +30,8 @@ pub struct Run {
 }
 
 /// A queued or running action of an agent, over all its attempts.
-pub(crate) struct Call {
-    run: Run,
+pub(crate) struct QueuedCall {
+    run: AgentRun,
     not_before: Duration,
     /// The time by which it must end. Time in the queue counts, so that no order starts after its sender has
     /// given it up.
@@ -43,8 +43,8 @@ pub(crate) struct Call {
     is_running: bool,
 }
 
-impl Call {
-    pub(crate) fn new(run: Run, not_before: Duration, limit: Option<usize>, attempts_max: u32) -> Self {
+impl QueuedCall {
+    pub(crate) fn new(run: AgentRun, not_before: Duration, limit: Option<usize>, attempts_max: u32) -> Self {
         let deadline = not_before + run.timeout;
         Self { run, not_before, deadline, limit, attempts_max, attempts: 0, is_running: false }
     }
@@ -52,25 +52,25 @@ impl Call {
 
 /// The calls that wait or run, and the results of those that have ended.
 #[derive(Default)]
-pub(crate) struct Runner {
-    calls: Vec<Call>,
+pub(crate) struct CallQueue {
+    calls: Vec<QueuedCall>,
     /// The results that have not been fetched yet, by the ids of their calls.
-    pub(crate) ended: BTreeMap<u64, Outcome>,
+    pub(crate) ended: BTreeMap<u64, ActionOutcome>,
 }
 
-impl Runner {
-    pub(crate) fn add(&mut self, call: Call) {
+impl CallQueue {
+    pub(crate) fn add(&mut self, call: QueuedCall) {
         self.calls.push(call);
         // Fencing does not wait behind monitors that have not started.
         self.calls.sort_by_key(|call| !call.run.action.is_order());
     }
 
     /// Ends the calls whose time is over, and returns those that start now.
-    pub(crate) fn advance(&mut self, now: Duration) -> Vec<Run> {
+    pub(crate) fn advance(&mut self, now: Duration) -> Vec<AgentRun> {
         for call in self.calls.extract_if(.., |call| !call.is_running && call.deadline <= now) {
             self.ended.insert(
                 call.run.id,
-                Outcome::failed(Status::Timeout, "the device was busy with other actions"),
+                ActionOutcome::failed(ExecutionStatus::Timeout, "the device was busy with other actions"),
             );
         }
         let mut runs = Vec::new();
@@ -90,17 +90,17 @@ impl Runner {
                     call.run.action
                 );
             }
-            runs.push(Run { timeout: call.deadline - now, ..call.run.clone() });
+            runs.push(AgentRun { timeout: call.deadline - now, ..call.run.clone() });
         }
         runs
     }
 
     /// Returns whether a call may start: its device is below its limit, and no other call switches the same
     /// node.
-    fn has_room(&self, call: &Call) -> bool {
+    fn has_room(&self, call: &QueuedCall) -> bool {
         let running = || self.calls.iter().filter(|other| other.is_running).map(|other| &other.run);
         let switched =
-            |run: &Run| run.target.as_deref().filter(|_| run.action.is_order()).map(str::to_lowercase);
+            |run: &AgentRun| run.target.as_deref().filter(|_| run.action.is_order()).map(str::to_lowercase);
         let target = switched(&call.run);
         call.limit
             .is_none_or(|limit| running().filter(|other| other.device == call.run.device).count() < limit)
@@ -108,25 +108,25 @@ impl Runner {
     }
 
     /// Handles the end of an agent process: queues another attempt, or stores the result.
-    pub(crate) fn end(&mut self, now: Duration, id: u64, outcome: Outcome) {
+    pub(crate) fn end(&mut self, now: Duration, id: u64, outcome: ActionOutcome) {
         let Some(call) = self.calls.extract_if(.., |call| call.run.id == id).next() else { return };
-        let Run { agent, action, timeout, .. } = &call.run;
+        let AgentRun { agent, action, timeout, .. } = &call.run;
         let may_pass = match outcome.exit_code() {
-            Some(code) => code != 0 && (*action, code) != (Action::Status, STATUS_OFF),
-            None => outcome.status() == Status::Error,
+            Some(code) => code != 0 && (*action, code) != (FenceAction::Status, STATUS_OFF),
+            None => outcome.status() == ExecutionStatus::Error,
         };
         // Pacemaker tries again only within the first 70% of the time.
         let has_time = now + *timeout * 3 / 10 < call.deadline && now + RETRY_PAUSE < call.deadline;
         if may_pass && call.attempts >= call.attempts_max {
             tracing::info!("Attempted to execute agent {agent} ({action}) the maximum number of times");
         } else if may_pass && has_time {
-            return self.add(Call { is_running: false, not_before: now + RETRY_PAUSE, ..call });
+            return self.add(QueuedCall { is_running: false, not_before: now + RETRY_PAUSE, ..call });
         }
         self.ended.insert(id, outcome);
     }
 
     /// Returns the times at which a waiting call starts or times out.
-    pub(crate) fn times(&self) -> impl Iterator<Item = Duration> {
+    pub(crate) fn tick_times(&self) -> impl Iterator<Item = Duration> {
         self.calls.iter().filter(|call| !call.is_running).flat_map(|call| [call.not_before, call.deadline])
     }
 }
@@ -135,28 +135,29 @@ impl Runner {
 mod tests {
     use super::*;
 
-    fn call(id: u64, device: &str, action: Action, target: &str, limit: Option<usize>) -> Call {
+    fn call(id: u64, device: &str, action: FenceAction, target: &str, limit: Option<usize>) -> QueuedCall {
         let device = Some(device.to_owned());
         let target = Some(target.to_owned());
         let timeout = Duration::from_secs(10);
-        let run = Run { id, device, agent: "fence_x".to_owned(), action, target, input: [].into(), timeout };
-        Call::new(run, Duration::ZERO, limit, 2)
+        let run =
+            AgentRun { id, device, agent: "fence_x".to_owned(), action, target, input: [].into(), timeout };
+        QueuedCall::new(run, Duration::ZERO, limit, 2)
     }
 
     #[test]
     fn only_an_early_failure_is_tried_again() {
-        let exited = |code| Outcome::exited(code, String::new());
+        let exited = |code| ActionOutcome::exited(code, String::new());
         for (action, outcome, seconds, is_retried) in [
-            (Action::Off, exited(0), 1, false),
-            (Action::Off, exited(1), 6, true),
-            (Action::Off, exited(1), 7, false),
-            (Action::Off, exited(2), 1, true),
-            (Action::Status, exited(2), 1, false),
-            (Action::Off, Outcome::failed(Status::Error, "killed"), 1, true),
-            (Action::Off, Outcome::failed(Status::Timeout, "killed"), 1, false),
-            (Action::Off, Outcome::failed(Status::NoSecrets, "missing"), 1, false),
+            (FenceAction::Off, exited(0), 1, false),
+            (FenceAction::Off, exited(1), 6, true),
+            (FenceAction::Off, exited(1), 7, false),
+            (FenceAction::Off, exited(2), 1, true),
+            (FenceAction::Status, exited(2), 1, false),
+            (FenceAction::Off, ActionOutcome::failed(ExecutionStatus::Error, "killed"), 1, true),
+            (FenceAction::Off, ActionOutcome::failed(ExecutionStatus::Timeout, "killed"), 1, false),
+            (FenceAction::Off, ActionOutcome::failed(ExecutionStatus::NoSecrets, "missing"), 1, false),
         ] {
-            let mut runner = Runner::default();
+            let mut runner = CallQueue::default();
             runner.add(call(1, "a", action, "n1", None));
             runner.advance(Duration::ZERO);
             runner.end(Duration::from_secs(seconds), 1, outcome.clone());
@@ -167,13 +168,13 @@ mod tests {
     #[test]
     fn calls_wait_for_their_device_and_for_other_orders_to_their_node() {
         for (second, started) in [
-            (call(2, "a", Action::Off, "n2", Some(1)), 1),
-            (call(2, "a", Action::Off, "n2", Some(2)), 2),
-            (call(2, "b", Action::On, "N1", None), 1),
-            (call(2, "b", Action::Status, "n1", Some(1)), 2),
+            (call(2, "a", FenceAction::Off, "n2", Some(1)), 1),
+            (call(2, "a", FenceAction::Off, "n2", Some(2)), 2),
+            (call(2, "b", FenceAction::On, "N1", None), 1),
+            (call(2, "b", FenceAction::Status, "n1", Some(1)), 2),
         ] {
-            let mut runner = Runner::default();
-            runner.add(call(1, "a", Action::Off, "n1", None));
+            let mut runner = CallQueue::default();
+            runner.add(call(1, "a", FenceAction::Off, "n1", None));
             runner.add(second);
             assert_eq!(runner.advance(Duration::ZERO).len(), started);
             assert!(runner.advance(Duration::from_secs(10)).is_empty());

@@ -2,31 +2,31 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::error::required;
-use crate::pattern::Pattern;
-use crate::{ConfigError, Element, Problem};
+use crate::error::required_attribute;
+use crate::pattern::PosixPattern;
+use crate::{ConfigError, ConfigProblem, Element};
 
 /// The nodes that a level applies to. If several targets match a node, the first in this order counts.
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub enum Target {
+pub enum LevelTarget {
     /// The node of this name, in any case. As in Pacemaker, each spelling has its own levels.
     Name(String),
     /// The nodes whose names match.
-    Pattern(Pattern),
+    Pattern(PosixPattern),
     /// The nodes that have a permanent attribute of this name and value.
     Attribute(String, String),
 }
 
-impl Target {
+impl LevelTarget {
     fn read(level: &Element) -> Result<Self, ConfigError> {
         match ["target", "target-pattern", "target-attribute"].map(|name| level.attribute(name)) {
-            [Some(""), ..] | [None, None, None] => Err(Problem::Missing("a target").at(level)),
+            [Some(""), ..] | [None, None, None] => Err(ConfigProblem::Missing("a target").in_element(level)),
             [Some(name), ..] => Ok(Self::Name(name.to_owned())),
-            [None, Some(pattern), _] => {
-                Pattern::new(pattern).map(Self::Pattern).map_err(|error| Problem::from(error).at(level))
-            }
+            [None, Some(pattern), _] => PosixPattern::new(pattern)
+                .map(Self::Pattern)
+                .map_err(|error| ConfigProblem::from(error).in_element(level)),
             [None, None, Some(name)] => {
-                Ok(Self::Attribute(name.to_owned(), required(level, "target-value")?.to_owned()))
+                Ok(Self::Attribute(name.to_owned(), required_attribute(level, "target-value")?.to_owned()))
             }
         }
     }
@@ -36,56 +36,57 @@ impl Target {
 #[derive(Clone, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub struct LevelKey {
     /// The nodes that it is for.
-    pub target: Target,
+    pub target: LevelTarget,
     /// Its place in the order, from 1 to 9.
     pub index: u8,
 }
 
 impl LevelKey {
-    pub(crate) fn read(level: &Element) -> Result<Self, ConfigError> {
-        let index = required(level, "index")?.trim().parse().ok().filter(|index| (1..=9).contains(index));
-        let index = index.ok_or_else(|| Problem::invalid("index", "from 1 to 9").at(level))?;
-        Ok(Self { target: Target::read(level)?, index })
+    pub(crate) fn from_xml(level: &Element) -> Result<Self, ConfigError> {
+        let index =
+            required_attribute(level, "index")?.trim().parse().ok().filter(|index| (1..=9).contains(index));
+        let index = index.ok_or_else(|| ConfigProblem::invalid("index", "from 1 to 9").in_element(level))?;
+        Ok(Self { target: LevelTarget::read(level)?, index })
     }
 }
 
 /// A fencing level: a list of devices that must all succeed.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Level {
+pub struct FencingLevel {
     /// Its target and index.
     pub key: LevelKey,
     /// The ids of the devices, in their order.
     pub devices: Vec<String>,
 }
 
-impl Level {
+impl FencingLevel {
     /// Reads a `fencing-level` element.
     ///
     /// # Errors
     /// Its target, index or devices are missing or not understood.
-    pub fn read(level: &Element) -> Result<Self, ConfigError> {
-        let names = required(level, "devices")?.split([',', ' ']).filter(|name| !name.is_empty());
+    pub fn from_xml(level: &Element) -> Result<Self, ConfigError> {
+        let names = required_attribute(level, "devices")?.split([',', ' ']).filter(|name| !name.is_empty());
         let devices: Vec<String> = names.map(str::to_owned).collect();
         if devices.is_empty() {
-            return Err(Problem::Missing("a device").at(level));
+            return Err(ConfigProblem::Missing("a device").in_element(level));
         }
-        Ok(Self { key: LevelKey::read(level)?, devices })
+        Ok(Self { key: LevelKey::from_xml(level)?, devices })
     }
 }
 
 /// All fencing levels of a cluster, including those that could not be read.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Topology {
+pub struct FencingTopology {
     levels: BTreeMap<LevelKey, Vec<String>>,
     /// The errors of the unreadable levels, each with its target if that could be read.
-    unreadable: Vec<(Option<Target>, ConfigError)>,
+    unreadable: Vec<(Option<LevelTarget>, ConfigError)>,
     /// The node, name and value of each permanent attribute. Pacemaker's levels ignore the rules on them.
     attributes: BTreeSet<[String; 3]>,
 }
 
-impl Topology {
+impl FencingTopology {
     /// Adds the devices of a level to those that it has already.
-    pub fn add(&mut self, level: Level) {
+    pub fn add(&mut self, level: FencingLevel) {
         let devices = self.levels.entry(level.key).or_default();
         for device in level.devices {
             if !devices.contains(&device) {
@@ -96,9 +97,9 @@ impl Topology {
 
     /// Adds a `fencing-level` element. If it cannot be read, the nodes that it may be for get an error instead of levels.
     pub(crate) fn add_element(&mut self, element: &Element) {
-        match Level::read(element) {
+        match FencingLevel::from_xml(element) {
             Ok(level) => self.add(level),
-            Err(error) => self.unreadable.push((Target::read(element).ok(), error)),
+            Err(error) => self.unreadable.push((LevelTarget::read(element).ok(), error)),
         }
     }
 
@@ -115,8 +116,8 @@ impl Topology {
     }
 
     /// Returns all levels that could be read.
-    pub fn all(&self) -> impl Iterator<Item = Level> {
-        self.levels.iter().map(|(key, devices)| Level { key: key.clone(), devices: devices.clone() })
+    pub fn all(&self) -> impl Iterator<Item = FencingLevel> {
+        self.levels.iter().map(|(key, devices)| FencingLevel { key: key.clone(), devices: devices.clone() })
     }
 
     /// Returns why the other levels could not be read.
@@ -126,11 +127,11 @@ impl Topology {
 
     /// Returns whether a target includes a node.
     #[must_use]
-    pub fn matches(&self, target: &Target, node: &str) -> bool {
+    pub fn matches(&self, target: &LevelTarget, node: &str) -> bool {
         match target {
-            Target::Name(name) => name.to_lowercase() == node.to_lowercase(),
-            Target::Pattern(pattern) => pattern.is_match(node),
-            Target::Attribute(name, value) => {
+            LevelTarget::Name(name) => name.to_lowercase() == node.to_lowercase(),
+            LevelTarget::Pattern(pattern) => pattern.is_match(node),
+            LevelTarget::Attribute(name, value) => {
                 self.attributes.contains(&[node.to_lowercase(), name.clone(), value.clone()])
             }
         }
@@ -140,21 +141,23 @@ impl Topology {
     ///
     /// # Errors
     /// A level that may be for the node could not be read, or its name has several spellings and none is exact.
-    pub fn levels(&self, node: &str) -> Result<Vec<Level>, ConfigError> {
+    pub fn levels(&self, node: &str) -> Result<Vec<FencingLevel>, ConfigError> {
         let targets = self.levels.keys().map(|key| &key.target);
         let mut matching: Vec<_> = targets.filter(|target| self.matches(target, node)).collect();
         matching.dedup();
-        let exact = matching.iter().find(|target| matches!(target, Target::Name(name) if name == node));
-        if exact.is_none() && matching.iter().filter(|target| matches!(target, Target::Name(_))).count() > 1 {
-            let problem = Problem::invalid("target", "spelled in the same way in all levels of a node");
+        let exact = matching.iter().find(|target| matches!(target, LevelTarget::Name(name) if name == node));
+        if exact.is_none()
+            && matching.iter().filter(|target| matches!(target, LevelTarget::Name(_))).count() > 1
+        {
+            let problem = ConfigProblem::invalid("target", "spelled in the same way in all levels of a node");
             return Err(ConfigError { element: "fencing-level".to_owned(), id: node.to_owned(), problem });
         }
         let chosen = exact.or(matching.first()).copied();
-        let is_chosen_by_name = matches!(chosen, Some(Target::Name(_)));
+        let is_chosen_by_name = matches!(chosen, Some(LevelTarget::Name(_)));
         // Levels for a name override all others, so an unreadable pattern or attribute matters only without
         // them.
-        let may_count = |target: &Option<Target>| match target {
-            Some(target @ Target::Name(_)) => self.matches(target, node),
+        let may_count = |target: &Option<LevelTarget>| match target {
+            Some(target @ LevelTarget::Name(_)) => self.matches(target, node),
             Some(target) => !is_chosen_by_name && self.matches(target, node),
             None => !is_chosen_by_name,
         };
@@ -193,12 +196,12 @@ mod tests {
             (&["target='n2' index='0' devices='c'"], Some("")),
             (&["target-attribute='rack' index='1' devices='c'"], None),
         ] {
-            let mut topology = Topology::default();
+            let mut topology = FencingTopology::default();
             topology.add_attribute("n1", "rack", "7");
             for level in levels {
                 topology.add_element(&Element::parse(&format!("<fencing-level {level}/>")).unwrap());
             }
-            let text = |levels: Vec<Level>| {
+            let text = |levels: Vec<FencingLevel>| {
                 levels.iter().map(|level| level.devices.join(",")).collect::<Vec<_>>().join(" ")
             };
             assert_eq!(topology.levels("n1").ok().map(text).as_deref(), expected, "{levels:?}");
@@ -207,10 +210,10 @@ mod tests {
 
     #[test]
     fn several_spellings_are_refused_unless_one_is_exact() {
-        let mut topology = Topology::default();
+        let mut topology = FencingTopology::default();
         for name in ["Db", "DB"] {
-            let key = LevelKey { target: Target::Name(name.to_owned()), index: 1 };
-            topology.add(Level { key, devices: vec![name.to_owned()] });
+            let key = LevelKey { target: LevelTarget::Name(name.to_owned()), index: 1 };
+            topology.add(FencingLevel { key, devices: vec![name.to_owned()] });
         }
         assert_eq!(topology.levels("Db").unwrap()[0].devices, ["Db"]);
         assert!(topology.levels("db").is_err());

@@ -4,10 +4,13 @@
 use std::time::Duration;
 
 use fencelab_fenced::device::Device;
-use fencelab_fenced::message::{ClientEvent, ClientMessage, Delay, Header, Job, PeerMessage};
-use fencelab_fenced::pattern::Pattern;
-use fencelab_fenced::topology::{Level, LevelKey, Target};
-use fencelab_fenced::{Configuration, Fencer, Input, Outcome, Output, Progress, Run, Status};
+use fencelab_fenced::message::{ClientEvent, ClientMessage, FenceJob, Header, PeerMessage, RequestDelay};
+use fencelab_fenced::pattern::PosixPattern;
+use fencelab_fenced::topology::{FencingLevel, LevelKey, LevelTarget};
+use fencelab_fenced::{
+    ActionOutcome, AgentRun, ExecutionStatus, FencerConfig, FencerCore, FencerInput, FencerOutput,
+    OperationProgress,
+};
 use fencelab_simulation::{EventQueue, SeededDice};
 
 use crate::scenario::{DEVICES, Event, Request, Scenario, TIMEOUT};
@@ -33,7 +36,7 @@ pub(crate) struct Asked {
 pub(crate) struct Order {
     pub(crate) peer: usize,
     pub(crate) device: String,
-    pub(crate) run: Run,
+    pub(crate) run: AgentRun,
     pub(crate) from: Duration,
     pub(crate) until: Duration,
     pub(crate) is_ok: bool,
@@ -46,7 +49,7 @@ pub(crate) struct Observed {
     pub(crate) asked: Vec<Asked>,
     pub(crate) orders: Vec<Order>,
     /// The progress of each record at each peer, at the end.
-    pub(crate) histories: Vec<Vec<(String, Progress)>>,
+    pub(crate) histories: Vec<Vec<(String, OperationProgress)>>,
 }
 
 /// The simulated daemons and their network, in virtual time.
@@ -55,9 +58,9 @@ struct Cluster<'a> {
     tampering: Tampering,
     dice: SeededDice<u64>,
     now: Duration,
-    fencers: Vec<Fencer>,
+    fencers: Vec<FencerCore>,
     /// The inputs that are on their way, each with the number of its receiver.
-    due: EventQueue<(usize, Input)>,
+    due: EventQueue<(usize, FencerInput)>,
     /// The arrival time of the last message. No later message overtakes it, as in corosync.
     wire: Duration,
     split: u64,
@@ -72,7 +75,7 @@ pub(crate) fn name(node: usize) -> String {
 /// Plays a scenario until all requests must have ended.
 pub(crate) fn run(scenario: &Scenario, tampering: Tampering) -> Observed {
     let now = Duration::ZERO;
-    let fencers = (0..scenario.peers).map(|peer| Fencer::new(&name(peer), 0)).collect();
+    let fencers = (0..scenario.peers).map(|peer| FencerCore::new(&name(peer), 0)).collect();
     let mut cluster = Cluster {
         scenario,
         tampering,
@@ -98,28 +101,31 @@ pub(crate) fn run(scenario: &Scenario, tampering: Tampering) -> Observed {
         [Event::Lose(0), Event::Split(1), Event::Split(0)].into_iter().for_each(|event| cluster.apply(event));
         cluster.run_until(cluster.now + Duration::from_secs(5));
     }
-    let history =
-        |fencer: &Fencer| fencer.records().iter().map(|it| (it.subject.id.clone(), it.progress())).collect();
+    let history = |fencer: &FencerCore| {
+        fencer.records().iter().map(|it| (it.subject.id.clone(), it.progress())).collect()
+    };
     Observed { histories: cluster.fencers.iter().map(history).collect(), ..cluster.seen }
 }
 
 impl Cluster<'_> {
     /// Starts or restarts the daemon of a peer.
     fn boot(&mut self, peer: usize) {
-        let mut configuration = Configuration::default();
+        let mut configuration = FencerConfig::default();
         // Each device is banned from one peer.
         for (_, id) in DEVICES.into_iter().enumerate().filter(|(at, _)| *at != peer) {
             let options = [("pcmk_delay_base".to_owned(), self.scenario.delay.to_string())].into();
             let device = Device::new("fence_virtual", &options, false).expect("the options are valid");
             configuration.devices.insert(id.to_owned(), device);
         }
-        let target = Target::Pattern(Pattern::new("n").expect("the pattern is valid"));
+        let target = LevelTarget::Pattern(PosixPattern::new("n").expect("the pattern is valid"));
         for (index, devices) in (1..).zip(self.scenario.levels) {
             let devices = devices.split(',').map(str::to_owned).collect();
-            configuration.topology.add(Level { key: LevelKey { target: target.clone(), index }, devices });
+            configuration
+                .topology
+                .add(FencingLevel { key: LevelKey { target: target.clone(), index }, devices });
         }
-        self.fencers[peer] = Fencer::new(&name(peer), self.dice.below(u64::MAX));
-        self.feed(peer, Input::Configured(configuration));
+        self.fencers[peer] = FencerCore::new(&name(peer), self.dice.below(u64::MAX));
+        self.feed(peer, FencerInput::Configured(configuration));
     }
 
     /// Returns the peers on the same side of the current split as this one.
@@ -134,7 +140,7 @@ impl Cluster<'_> {
             self.schedule(
                 self.wire.max(self.now),
                 peer,
-                Input::Members(self.side(peer).into_iter().map(name).collect()),
+                FencerInput::Members(self.side(peer).into_iter().map(name).collect()),
             );
         }
     }
@@ -144,11 +150,14 @@ impl Cluster<'_> {
             Event::Ask(request @ Request { peer, action, target, delay }) => {
                 let client = self.seen.asked.len() as u64;
                 self.seen.asked.push(Asked { request, at: self.now, answers: Vec::new(), is_orphan: false });
-                let job = Job { delay: Delay::Added(delay), ..Job::new(action, &name(target), TIMEOUT) };
-                self.feed(peer, Input::Connected { client, process: 0, is_privileged: false });
+                let job = FenceJob {
+                    delay: RequestDelay::Added(delay),
+                    ..FenceJob::new(action, &name(target), TIMEOUT)
+                };
+                self.feed(peer, FencerInput::Connected { client, process: 0, is_privileged: false });
                 self.feed(
                     peer,
-                    Input::Request(client, Some(1), ClientMessage::fence(Header::default(), job)),
+                    FencerInput::Request(client, Some(1), ClientMessage::fence(Header::default(), job)),
                 );
             }
             Event::Split(split) => self.regroup(split),
@@ -171,7 +180,7 @@ impl Cluster<'_> {
         }
     }
 
-    fn schedule(&mut self, at: Duration, peer: usize, input: Input) {
+    fn schedule(&mut self, at: Duration, peer: usize, input: FencerInput) {
         self.due.schedule(at, (peer, input));
     }
 
@@ -188,7 +197,7 @@ impl Cluster<'_> {
             // At the same time, an input goes before a tick.
             let (at, (peer, input)) = match (self.due.pop_due(tick.map_or(end, |(at, _)| at)), tick) {
                 (Some(due), _) => due,
-                (None, Some((at, peer))) => (at, (peer, Input::Tick)),
+                (None, Some((at, peer))) => (at, (peer, FencerInput::Tick)),
                 _ => break,
             };
             self.now = at;
@@ -198,22 +207,22 @@ impl Cluster<'_> {
     }
 
     /// Passes an input to a daemon, and carries out its outputs.
-    fn feed(&mut self, peer: usize, input: Input) {
+    fn feed(&mut self, peer: usize, input: FencerInput) {
         for output in self.fencers[peer].handle(self.now, self.now, input) {
             match output {
-                Output::Client(client, _, ClientEvent::Reply(reply)) => {
+                FencerOutput::Client(client, _, ClientEvent::Reply(reply)) => {
                     self.seen.asked[client as usize].answers.push((self.now, reply.outcome.is_ok()));
                 }
-                Output::Client(..) => {}
-                Output::Run(run) => self.start(peer, run),
-                Output::Peer(to, mut message) => {
+                FencerOutput::Client(..) => {}
+                FencerOutput::Run(run) => self.start(peer, run),
+                FencerOutput::Peer(to, mut message) => {
                     (self.tampering)(&mut message);
                     self.wire = self.wire.max(self.now + Duration::from_millis(1 + self.dice.below(20)));
                     for other in self.side(peer) {
                         if to.as_ref().is_none_or(|to| *to == name(other))
                             && self.dice.below(100) >= self.loss
                         {
-                            self.schedule(self.wire, other, Input::Peer(name(peer), message.clone()));
+                            self.schedule(self.wire, other, FencerInput::Peer(name(peer), message.clone()));
                         }
                     }
                 }
@@ -222,12 +231,12 @@ impl Cluster<'_> {
     }
 
     /// Draws what an agent does, and schedules its end.
-    fn start(&mut self, peer: usize, run: Run) {
+    fn start(&mut self, peer: usize, run: AgentRun) {
         let Some(device) = run.device.clone() else {
             return self.schedule(
                 self.now,
                 peer,
-                Input::Ended(run.id, Outcome::exited(0, METADATA.to_owned())),
+                FencerInput::Ended(run.id, ActionOutcome::exited(0, METADATA.to_owned())),
             );
         };
         // Each has the longest time in ms, the exit code, and whether it lies: slow, hanging, two failures,
@@ -247,13 +256,13 @@ impl Cluster<'_> {
         let takes = Duration::from_millis(1 + self.dice.below(longest));
         // The agent always prints "Success", which the daemon must ignore.
         let outcome = if takes > run.timeout {
-            Outcome::failed(Status::Timeout, "killed")
+            ActionOutcome::failed(ExecutionStatus::Timeout, "killed")
         } else {
-            Outcome::exited(code, "Success".to_owned())
+            ActionOutcome::exited(code, "Success".to_owned())
         };
         let until = self.now + takes.min(run.timeout);
         let is_ok = takes <= run.timeout && code == 0;
-        self.schedule(until, peer, Input::Ended(run.id, outcome));
+        self.schedule(until, peer, FencerInput::Ended(run.id, outcome));
         self.seen.orders.push(Order { peer, device, run, from: self.now, until, is_ok, is_lie });
     }
 }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use fencelab_fenced::{Action, Progress};
+use fencelab_fenced::{FenceAction, OperationProgress};
 use fencelab_simulation::ScenarioFinding;
 
 use crate::cluster::{Asked, Observed, Order, name};
@@ -21,7 +21,7 @@ pub struct Tally {
 }
 
 impl Order {
-    fn action(&self) -> Action {
+    fn action(&self) -> FenceAction {
         self.run.action
     }
 
@@ -55,7 +55,7 @@ pub(crate) fn check(scenario: &Scenario, seen: &Observed, tally: &mut Tally) -> 
             usize::from(is_ok && !is_backed(scenario, seen, asked, |order| order.is_ok && !order.is_lie));
     }
     for (index, order) in seen.orders.iter().enumerate() {
-        let own = if order.action() == Action::On { 0 } else { scenario.delay };
+        let own = if order.action() == FenceAction::On { 0 } else { scenario.delay };
         let is_due = |asked: &Asked| {
             name(asked.request.target) == order.target()
                 && asked.at + Duration::from_secs((own + asked.request.delay).into()) <= order.from
@@ -72,7 +72,7 @@ pub(crate) fn check(scenario: &Scenario, seen: &Observed, tally: &mut Tally) -> 
     require(
         seen.histories.iter().all(|history| {
             *history == seen.histories[0]
-                && history.iter().all(|(_, progress)| *progress != Progress::Pending)
+                && history.iter().all(|(_, progress)| *progress != OperationProgress::Pending)
         }),
         "histories-agree",
         Duration::MAX,
@@ -101,7 +101,8 @@ fn is_backed(scenario: &Scenario, seen: &Observed, asked: &Asked, counts: impl F
         })
         .collect();
     if scenario.levels.is_empty() { &DEVICES } else { scenario.levels }.iter().any(|level| {
-        let needed = if action == Action::Reboot && level.contains(',') { Action::Off } else { action };
+        let needed =
+            if action == FenceAction::Reboot && level.contains(',') { FenceAction::Off } else { action };
         level
             .split(',')
             .all(|device| orders.iter().any(|order| order.device == device && order.action() == needed))

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use fencelab_fenced::Action;
+use fencelab_fenced::FenceAction;
 use fencelab_simulation::SeededDice;
 
 pub(crate) const DEVICES: [&str; 3] = ["bmc", "pdu-a", "pdu-b"];
@@ -16,7 +16,7 @@ pub(crate) const TIMEOUT: u32 = 20;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Request {
     pub(crate) peer: usize,
-    pub(crate) action: Action,
+    pub(crate) action: FenceAction,
     /// The number of a peer, or of a node that runs no daemon.
     pub(crate) target: usize,
     pub(crate) delay: u32,
@@ -60,7 +60,7 @@ impl Scenario {
             let event = match dice.below(kinds) {
                 0..4 => Event::Ask(Request {
                     peer,
-                    action: dice.pick(&[Action::Off, Action::Reboot, Action::On]),
+                    action: dice.pick(&[FenceAction::Off, FenceAction::Reboot, FenceAction::On]),
                     target: dice.pick(&[0, 1, 9, 9]),
                     delay: dice.pick(&[0, 0, 4]),
                 }),

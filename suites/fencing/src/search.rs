@@ -34,8 +34,8 @@ fn play_with(seed: u64, tally: &mut Tally, tampering: Tampering) -> Result<(), S
 
 #[cfg(test)]
 mod tests {
-    use fencelab_fenced::message::{Delay, PeerMessage};
-    use fencelab_fenced::{Action, Outcome};
+    use fencelab_fenced::message::{PeerMessage, RequestDelay};
+    use fencelab_fenced::{ActionOutcome, FenceAction};
 
     use super::*;
 
@@ -55,17 +55,17 @@ mod tests {
     fn misbehaving_daemons_are_found() {
         fn skip_delays(message: &mut PeerMessage) {
             if let PeerMessage::Order { job, .. } = message {
-                job.delay = Delay::Disabled;
+                job.delay = RequestDelay::Disabled;
             }
         }
         fn hide_failures(message: &mut PeerMessage) {
             if let PeerMessage::Reply(reply) = message {
-                reply.outcome = Outcome::SUCCESS;
+                reply.outcome = ActionOutcome::SUCCESS;
             }
         }
         fn only_switch_on(message: &mut PeerMessage) {
             if let PeerMessage::Order { job, .. } = message {
-                job.action = Action::On;
+                job.action = FenceAction::On;
             }
         }
         for (tampering, property) in [

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fencelab_base::spelling::EditMetric;
-use fencelab_fenced::cib::{FenceResource, Placement};
+use fencelab_fenced::cib::{DevicePlacement, FenceResource};
 
 use super::RuleContext;
 use crate::agents::HardwareKind;
@@ -115,11 +115,11 @@ pub(super) fn allow_elsewhere(
     let mut bans = BTreeSet::new();
     for (node, placement) in resource.placements.iter().filter(|(node, _)| Some(node.as_str()) != target) {
         match placement {
-            Placement::Disabled => return vec![ConfigChange::EnableDevice { device }],
-            Placement::NotOptedIn => {
+            DevicePlacement::Disabled => return vec![ConfigChange::EnableDevice { device }],
+            DevicePlacement::NotOptedIn => {
                 changes.push(ConfigChange::AllowDevice { device: device.clone(), node: node.clone() })
             }
-            Placement::Banned(ids) => bans.extend(ids),
+            DevicePlacement::Banned(ids) => bans.extend(ids),
             _ => {}
         }
     }
@@ -138,7 +138,9 @@ pub(super) fn misplaced_devices(subject: &RuleContext<'_>) -> Vec<CheckFinding> 
             let id = candidate.id();
             let node = plan.name;
             let placements = &candidate.resource.placements;
-            if placements.is_empty() || placements.values().any(|it| matches!(it, Placement::Unreadable(_))) {
+            if placements.is_empty()
+                || placements.values().any(|it| matches!(it, DevicePlacement::Unreadable(_)))
+            {
                 continue;
             }
             // Such a device is meant for the other nodes, and accepts this one only because it has no host
@@ -158,7 +160,7 @@ pub(super) fn misplaced_devices(subject: &RuleContext<'_>) -> Vec<CheckFinding> 
                     Some(node),
                 ))
             } else {
-                let is_stopped = placements.values().any(|it| *it == Placement::Disabled);
+                let is_stopped = placements.values().any(|it| *it == DevicePlacement::Disabled);
                 let cause =
                     if is_stopped { "it is disabled" } else { "the location constraints allow it nowhere" };
                 CheckFinding::new(

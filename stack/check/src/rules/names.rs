@@ -3,7 +3,7 @@
 use fencelab_base::spelling::EditMetric;
 use fencelab_fenced::cib::FenceResource;
 use fencelab_fenced::device::{DelayBase, Device};
-use fencelab_fenced::topology::Target;
+use fencelab_fenced::topology::LevelTarget;
 
 use super::RuleContext;
 use crate::finding::{CheckFinding, FindingKind, join_with_and};
@@ -142,20 +142,20 @@ pub(super) fn unknown_in_levels(subject: &RuleContext<'_>) -> Vec<CheckFinding> 
     for level in topology.all().filter(|_| !subject.plans.is_empty()) {
         let matching: Vec<_> =
             subject.plans.iter().filter(|plan| topology.matches(&level.key.target, plan.name)).collect();
-        let is_name = matches!(level.key.target, Target::Name(_));
+        let is_name = matches!(level.key.target, LevelTarget::Name(_));
         if matching.iter().any(|plan| !is_name || plan.levels.contains(&level) || plan.levels.is_empty()) {
             continue;
         }
         let index = level.key.index;
         let mut meant = None;
         let target = match &level.key.target {
-            Target::Name(name) => {
+            LevelTarget::Name(name) => {
                 let is_free = |plan: &&NodePlan<'_>| plan.levels.iter().all(|own| own.key.index != index);
                 meant = guess_intended_node(name, None, subject.plans.iter().filter(is_free));
                 name.clone()
             }
-            Target::Pattern(pattern) => format!("regexp%{}", pattern.as_str()),
-            Target::Attribute(name, value) => format!("attrib%{name}={value}"),
+            LevelTarget::Pattern(pattern) => format!("regexp%{}", pattern.as_str()),
+            LevelTarget::Attribute(name, value) => format!("attrib%{name}={value}"),
         };
         let cause = if matching.is_empty() {
             "no node of the cluster fits that target"

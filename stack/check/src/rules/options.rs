@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use fencelab_base::spelling::EditMetric;
 use fencelab_cib::Element;
 use fencelab_cib::agent::AgentMetadata;
-use fencelab_fenced::Action;
-use fencelab_fenced::cib::{FenceResource, Placement};
+use fencelab_fenced::FenceAction;
+use fencelab_fenced::cib::{DevicePlacement, FenceResource};
 use fencelab_fenced::device::{Device, HostArgument};
 
 use super::RuleContext;
@@ -70,8 +70,8 @@ pub(super) fn against_metadata(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     findings
 }
 
-fn allowed_device(placement: &Placement) -> Option<&Device> {
-    if let Placement::Allowed(device) = placement { Some(device) } else { None }
+fn allowed_device(placement: &DevicePlacement) -> Option<&Device> {
+    if let DevicePlacement::Allowed(device) = placement { Some(device) } else { None }
 }
 
 fn unknown_options(
@@ -144,7 +144,7 @@ fn invalid_values(resource: &FenceResource, device: &Device, metadata: &AgentMet
             found.push((reason, ConfigChange::option(id, name, "VALUE")));
         }
     }
-    for action in Action::CONFIGURABLE {
+    for action in FenceAction::CONFIGURABLE {
         let command = device.command(action);
         if command != action.name() && !metadata.has_action(command) {
             let reason = format!(
@@ -161,7 +161,7 @@ fn invalid_values(resource: &FenceResource, device: &Device, metadata: &AgentMet
 }
 
 /// Returns the change after which the agent gets an action under its own name.
-pub(super) fn default_command(resource: &FenceResource, action: Action) -> ConfigChange {
+pub(super) fn default_command(resource: &FenceResource, action: FenceAction) -> ConfigChange {
     let names =
         [format!("pcmk_{action}_action")].into_iter().chain(action.is_fencing().then(|| "action".to_owned()));
     let given = names.filter(|name| resource.options.names().any(|it| it == name));

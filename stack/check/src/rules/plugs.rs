@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_fenced::Action;
+use fencelab_fenced::FenceAction;
 
 use super::RuleContext;
 use super::coverage::sound_routes;
@@ -164,7 +164,7 @@ pub(super) fn cycled_feeds(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
             plan.name,
             join_with_and(&ids)
         );
-        let changes = cycling.iter().map(|it| default_command(it.resource, Action::Off));
+        let changes = cycling.iter().map(|it| default_command(it.resource, FenceAction::Off));
         Some(
             CheckFinding::new(FindingKind::SplitFeeds, reason)
                 .nodes([plan.name])

@@ -1,8 +1,8 @@
 //! Rules that report what the check cannot decide from the configuration.
 
-use fencelab_fenced::cib::Placement;
+use fencelab_fenced::cib::DevicePlacement;
 use fencelab_fenced::device::DeviceError;
-use fencelab_fenced::{ConfigError, Problem};
+use fencelab_fenced::{ConfigError, ConfigProblem};
 
 use super::RuleContext;
 use super::names::map_entry;
@@ -33,14 +33,14 @@ pub(super) fn unreadable_parts(subject: &RuleContext<'_>) -> Vec<CheckFinding> {
     findings.extend(of_levels.map(|error| not_evaluated(&error)));
     for resource in &cib.devices {
         let of_nodes = resource.placements.values().filter_map(|placement| match placement {
-            Placement::Unreadable(device) => Some(&device.error),
+            DevicePlacement::Unreadable(device) => Some(&device.error),
             _ => None,
         });
         for error in resource.device.as_ref().err().into_iter().chain(of_nodes) {
             let finding =
                 match &error.problem {
-                    Problem::Device(DeviceError::Watchdog) if options.uses_watchdog => continue,
-                    Problem::Device(DeviceError::Value { option, expected }) => {
+                    ConfigProblem::Device(DeviceError::Watchdog) if options.uses_watchdog => continue,
+                    ConfigProblem::Device(DeviceError::Value { option, expected }) => {
                         let value = match option.as_str() {
                             "pcmk_host_map" => subject
                                 .setup

@@ -3,15 +3,17 @@
 use jiff::civil::{Date, DateTime, ISOWeekDate, Time, Weekday};
 use jiff::{Span, Timestamp, Zoned};
 
-use crate::{ConfigError, Element, Problem};
+use crate::{ConfigError, ConfigProblem, Element};
 
 /// Returns whether a `date_expression` is true at the time `now`.
 pub(super) fn holds(expression: &Element, now: &Zoned) -> Result<bool, ConfigError> {
     let bound = |name| {
-        let invalid = || Problem::invalid(name, "a date such as 2030-12-31 23:59:00 +01:00").at(expression);
-        expression.attribute(name).map(|text| date(text, now).ok_or_else(invalid)).transpose()
+        let invalid = || {
+            ConfigProblem::invalid(name, "a date such as 2030-12-31 23:59:00 +01:00").in_element(expression)
+        };
+        expression.attribute(name).map(|text| parse_date(text, now).ok_or_else(invalid)).transpose()
     };
-    let missing = |what| Problem::Missing(what).at(expression);
+    let missing = |what| ConfigProblem::Missing(what).in_element(expression);
     let second = |time: &Zoned| time.timestamp().as_second();
     let start = bound("start")?;
     let end = bound("end")?;
@@ -21,21 +23,23 @@ pub(super) fn holds(expression: &Element, now: &Zoned) -> Result<bool, ConfigErr
         Some("in_range") | None => {
             let end = match (&start, end, expression.named("duration").next()) {
                 (None, None, _) => return Err(missing("start or end")),
-                (Some(start), None, Some(duration)) => Some(after(start, duration)?),
+                (Some(start), None, Some(duration)) => Some(add_duration(start, duration)?),
                 (_, end, _) => end,
             };
             Ok(start.is_none_or(|start| second(&start) <= second(now))
                 && end.is_none_or(|end| second(now) <= second(&end)))
         }
         Some("date_spec") => {
-            fits(expression.named("date_spec").next().ok_or_else(|| missing("date_spec"))?, now)
+            matches_date_spec(expression.named("date_spec").next().ok_or_else(|| missing("date_spec"))?, now)
         }
-        Some(_) => Err(Problem::invalid("operation", "gt, lt, in_range or date_spec").at(expression)),
+        Some(_) => {
+            Err(ConfigProblem::invalid("operation", "gt, lt, in_range or date_spec").in_element(expression))
+        }
     }
 }
 
 /// Reads a calendar, ordinal or week date of ISO 8601, with an optional time and offset. Without an offset it is local.
-fn date(text: &str, now: &Zoned) -> Option<Zoned> {
+fn parse_date(text: &str, now: &Zoned) -> Option<Zoned> {
     let (day, rest) = text.trim().split_once(['T', ' ']).unwrap_or((text.trim(), ""));
     let day = match day.split('-').collect::<Vec<_>>()[..] {
         [year, week, weekday] if week.starts_with('W') => {
@@ -66,7 +70,7 @@ fn fields(element: &Element) -> impl Iterator<Item = (&str, &str)> {
 }
 
 /// Returns `start` plus the time that a `duration` element gives.
-fn after(start: &Zoned, duration: &Element) -> Result<Zoned, ConfigError> {
+fn add_duration(start: &Zoned, duration: &Element) -> Result<Zoned, ConfigError> {
     let mut span = Span::new();
     for (name, value) in fields(duration) {
         let set: fn(Span, i64) -> Result<Span, jiff::Error> = match name {
@@ -77,16 +81,18 @@ fn after(start: &Zoned, duration: &Element) -> Result<Zoned, ConfigError> {
             "hours" => Span::try_hours,
             "minutes" => Span::try_minutes,
             "seconds" => Span::try_seconds,
-            _ => return Err(Problem::Unsupported(format!("{name:?}")).at(duration)),
+            _ => return Err(ConfigProblem::Unsupported(format!("{name:?}")).in_element(duration)),
         };
         let longer = value.parse::<u32>().ok().and_then(|count| set(span, count.into()).ok());
-        span = longer.ok_or_else(|| Problem::invalid(name, "a whole number").at(duration))?;
+        span = longer.ok_or_else(|| ConfigProblem::invalid(name, "a whole number").in_element(duration))?;
     }
-    start.checked_add(span).map_err(|_| Problem::invalid("its end", "before the year 10000").at(duration))
+    start
+        .checked_add(span)
+        .map_err(|_| ConfigProblem::invalid("its end", "before the year 10000").in_element(duration))
 }
 
 /// Returns whether `now` is within all ranges of a `date_spec` element.
-fn fits(specification: &Element, now: &Zoned) -> Result<bool, ConfigError> {
+fn matches_date_spec(specification: &Element, now: &Zoned) -> Result<bool, ConfigError> {
     let week = now.date().iso_week_date();
     let mut fits_all = true;
     for (name, range) in fields(specification) {
@@ -101,9 +107,10 @@ fn fits(specification: &Element, now: &Zoned) -> Result<bool, ConfigError> {
             "weekyears" => week.year(),
             "weeks" => week.week().into(),
             "weekdays" => week.weekday().to_monday_one_offset().into(),
-            _ => return Err(Problem::Unsupported(format!("{name:?}")).at(specification)),
+            _ => return Err(ConfigProblem::Unsupported(format!("{name:?}")).in_element(specification)),
         };
-        let invalid = || Problem::invalid(name, "a number or a range such as 1-5").at(specification);
+        let invalid =
+            || ConfigProblem::invalid(name, "a number or a range such as 1-5").in_element(specification);
         fits_all &= contains(range, actual.into()).ok_or_else(invalid)?;
     }
     Ok(fits_all)

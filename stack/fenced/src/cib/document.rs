@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 
 use jiff::Zoned;
 
-use crate::{ConfigError, Element, Problem};
+use crate::{ConfigError, ConfigProblem, Element};
 
 /// A `configuration` element, with the time at which its rules are evaluated.
-pub(super) struct Document<'a> {
+pub(super) struct CibDocument<'a> {
     configuration: &'a Element,
     /// The elements by their names and ids.
     index: BTreeMap<(&'a str, &'a str), &'a Element>,
@@ -16,7 +16,7 @@ pub(super) struct Document<'a> {
     has_read_time: Cell<bool>,
 }
 
-impl<'a> Document<'a> {
+impl<'a> CibDocument<'a> {
     pub(super) fn new(configuration: &'a Element, now: &'a Zoned) -> Self {
         let mut index = BTreeMap::new();
         let mut pending = vec![configuration];
@@ -45,7 +45,8 @@ impl<'a> Document<'a> {
     /// Returns the element that an `id-ref` stands for, or else the element itself.
     pub(super) fn resolve(&self, element: &'a Element) -> Result<&'a Element, ConfigError> {
         let Some(id) = element.attribute("id-ref") else { return Ok(element) };
-        self.find(&element.name, id).ok_or_else(|| Problem::BrokenReference(id.to_owned()).at(element))
+        self.find(&element.name, id)
+            .ok_or_else(|| ConfigProblem::BrokenReference(id.to_owned()).in_element(element))
     }
 
     /// Returns the time of the evaluation, and records that the result depends on it.

@@ -2,33 +2,33 @@
 
 use std::collections::BTreeMap;
 
-use super::document::Document;
-use super::nodes::Node;
+use super::document::CibDocument;
+use super::nodes::CibNode;
 use super::options::ClusterOptions;
-use super::resources::{KINDS, Resource, Role};
-use super::rules::{self, Groups, LocationScope, Scope};
+use super::resources::{CibResource, KINDS, ResourceRole};
+use super::rules::{self, LocationScope, PatternGroups, RuleScope};
 use super::score::Score;
-use crate::pattern::Pattern;
-use crate::{ConfigError, Element, Problem};
+use crate::pattern::PosixPattern;
+use crate::{ConfigError, ConfigProblem, Element};
 
 /// A location constraint as it applies to one resource.
 #[derive(Clone)]
-struct Constraint<'a> {
+struct LocationConstraint<'a> {
     /// Its position among all constraints.
     position: usize,
     element: &'a Element,
     /// The set that names the resource. Its score and role replace those of the constraint.
     set: Option<&'a Element>,
-    groups: Groups,
+    groups: PatternGroups,
     /// The error that leaves it uncertain whether the constraint applies to the resource.
     doubt: Option<ConfigError>,
 }
 
 /// The location constraints by the ids of their resources.
-pub(super) struct Locations<'a>(BTreeMap<&'a str, Vec<Constraint<'a>>>);
+pub(super) struct LocationIndex<'a>(BTreeMap<&'a str, Vec<LocationConstraint<'a>>>);
 
 /// The decision of the constraints on whether a node may use a device.
-pub(super) enum Permission {
+pub(super) enum LocationVerdict {
     Allowed,
     /// The ids of the constraints with negative scores.
     Banned(Vec<String>),
@@ -37,7 +37,7 @@ pub(super) enum Permission {
 
 /// The score that one constraint, or the health of the node, gives to a device or to a resource that contains
 /// it.
-struct Vote<'a> {
+struct LocationScore<'a> {
     position: usize,
     source: &'a str,
     /// The position of that resource in the device's lineage, where 0 is the outermost.
@@ -46,12 +46,12 @@ struct Vote<'a> {
     is_exclusive: bool,
 }
 
-impl<'a> Locations<'a> {
+impl<'a> LocationIndex<'a> {
     /// Reads all location constraints, and files each under the resources that it names directly or by a tag,
     /// template, set or pattern.
-    pub(super) fn read(document: &Document<'a>, primitives: &[Resource<'a>]) -> Self {
+    pub(super) fn from_document(document: &CibDocument<'a>, primitives: &[CibResource<'a>]) -> Self {
         let mut derived: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for Resource { element, .. } in primitives {
+        for CibResource { element, .. } in primitives {
             if let (Some(template), Some(id)) = (element.attribute("template"), element.attribute("id")) {
                 derived.entry(template).or_default().push(id);
             }
@@ -65,12 +65,17 @@ impl<'a> Locations<'a> {
         let mut locations = Self(BTreeMap::new());
         for (position, element) in document.entries("constraints", "rsc_location").into_iter().enumerate() {
             let lifetime = element.named("lifetime").next();
-            let is_alive = lifetime.map_or(Ok(true), |it| rules::apply(document, it, &Scope::default()));
+            let is_alive = lifetime.map_or(Ok(true), |it| rules::apply(document, it, &RuleScope::default()));
             if is_alive == Ok(false) {
                 continue;
             }
-            let plain =
-                Constraint { position, element, set: None, groups: Groups::Literal, doubt: is_alive.err() };
+            let plain = LocationConstraint {
+                position,
+                element,
+                set: None,
+                groups: PatternGroups::Literal,
+                doubt: is_alive.err(),
+            };
             let mut members: Vec<_> =
                 element.attribute("rsc").into_iter().flat_map(expand).map(|id| (id, None)).collect();
             for set in element.named("resource_set") {
@@ -87,9 +92,11 @@ impl<'a> Locations<'a> {
             let mut doubt = plain.doubt.clone();
             for (id, set) in members {
                 if KINDS.iter().all(|kind| document.find(kind, id).is_none()) {
-                    doubt.get_or_insert_with(|| Problem::BrokenReference(id.to_owned()).at(element));
+                    doubt.get_or_insert_with(|| {
+                        ConfigProblem::BrokenReference(id.to_owned()).in_element(element)
+                    });
                 }
-                locations.add(id, Constraint { set, doubt: doubt.clone(), ..plain.clone() });
+                locations.add(id, LocationConstraint { set, doubt: doubt.clone(), ..plain.clone() });
             }
             if let Some(pattern) = element.attribute("rsc-pattern") {
                 locations.add_pattern(outermost(), &plain, pattern);
@@ -98,42 +105,54 @@ impl<'a> Locations<'a> {
         locations
     }
 
-    fn add(&mut self, id: &'a str, constraint: Constraint<'a>) {
+    fn add(&mut self, id: &'a str, constraint: LocationConstraint<'a>) {
         self.0.entry(id).or_default().push(constraint);
     }
 
     /// Adds a constraint that could not be read to all resources that it might apply to.
-    fn add_doubt(&mut self, ids: impl Iterator<Item = &'a str>, plain: &Constraint<'a>, error: &ConfigError) {
-        ids.for_each(|id| self.add(id, Constraint { doubt: Some(error.clone()), ..plain.clone() }));
+    fn add_doubt(
+        &mut self,
+        ids: impl Iterator<Item = &'a str>,
+        plain: &LocationConstraint<'a>,
+        error: &ConfigError,
+    ) {
+        ids.for_each(|id| self.add(id, LocationConstraint { doubt: Some(error.clone()), ..plain.clone() }));
     }
 
-    fn add_pattern(&mut self, ids: impl Iterator<Item = &'a str>, plain: &Constraint<'a>, text: &str) {
+    fn add_pattern(
+        &mut self,
+        ids: impl Iterator<Item = &'a str>,
+        plain: &LocationConstraint<'a>,
+        text: &str,
+    ) {
         let negated = text.strip_prefix('!');
-        let pattern = match Pattern::new(negated.unwrap_or(text)) {
+        let pattern = match PosixPattern::new(negated.unwrap_or(text)) {
             Ok(pattern) => pattern,
-            Err(error) => return self.add_doubt(ids, plain, &Problem::from(error).at(plain.element)),
+            Err(error) => {
+                return self.add_doubt(ids, plain, &ConfigProblem::from(error).in_element(plain.element));
+            }
         };
         for id in ids.filter(|id| pattern.is_match(id) == negated.is_none()) {
             let groups = match negated {
-                Some(_) => Groups::Literal,
-                None => pattern.groups(id).map_or(Groups::Ambiguous, Groups::Matched),
+                Some(_) => PatternGroups::Literal,
+                None => pattern.groups(id).map_or(PatternGroups::Ambiguous, PatternGroups::Matched),
             };
-            self.add(id, Constraint { groups, ..plain.clone() });
+            self.add(id, LocationConstraint { groups, ..plain.clone() });
         }
     }
 
-    fn about(&self, resource: &Resource<'a>) -> &[Constraint<'a>] {
+    fn constraints_for(&self, resource: &CibResource<'a>) -> &[LocationConstraint<'a>] {
         resource.element.attribute("id").and_then(|id| self.0.get(id)).map_or(&[], Vec::as_slice)
     }
 
     /// Returns whether a node may use a device.
     pub(super) fn permission(
         &self,
-        document: &Document<'a>,
+        document: &CibDocument<'a>,
         options: &ClusterOptions,
-        device: &Resource<'a>,
-        node: &Node,
-    ) -> Result<Permission, ConfigError> {
+        device: &CibResource<'a>,
+        node: &CibNode,
+    ) -> Result<LocationVerdict, ConfigError> {
         let lineage = device.lineage();
         let votes = self.votes(document, options, &lineage, node)?;
         let start = if options.is_symmetric()? { Some(node.score.clone()?) } else { None };
@@ -148,47 +167,48 @@ impl<'a> Locations<'a> {
             Ok(total)
         };
         let depth = lineage.len() - 1;
-        let Some(own) = total(depth)? else { return Ok(Permission::NotOptedIn) };
+        let Some(own) = total(depth)? else { return Ok(LocationVerdict::NotOptedIn) };
         let group = depth.checked_sub(1).filter(|parent| lineage[*parent].element.name == "group");
         let of_group = group.map(total).transpose()?.flatten();
         if own < Score::ZERO || of_group.is_some_and(|score| score < Score::ZERO) {
             let negative = votes.iter().filter(|vote| vote.score < Score::ZERO);
-            return Ok(Permission::Banned(negative.map(|vote| vote.source.to_owned()).collect()));
+            return Ok(LocationVerdict::Banned(negative.map(|vote| vote.source.to_owned()).collect()));
         }
         // A resource that is probed only on some nodes runs only there.
-        let exclusive: Vec<_> = self.about(&lineage[0]).iter().filter(|it| it.is_exclusive()).collect();
+        let exclusive: Vec<_> =
+            self.constraints_for(&lineage[0]).iter().filter(|it| it.is_exclusive()).collect();
         if exclusive.is_empty() || votes.iter().any(|vote| vote.is_exclusive && vote.depth == 0) {
-            return Ok(Permission::Allowed);
+            return Ok(LocationVerdict::Allowed);
         }
         match exclusive.iter().find_map(|constraint| constraint.doubt.clone()) {
             Some(error) => Err(error),
-            None => Ok(Permission::Banned(exclusive.iter().map(|it| it.id().to_owned()).collect())),
+            None => Ok(LocationVerdict::Banned(exclusive.iter().map(|it| it.id().to_owned()).collect())),
         }
     }
 
     /// Returns the votes in the order in which Pacemaker adds them up, which matters once a sum is infinite.
     fn votes(
         &self,
-        document: &Document<'a>,
+        document: &CibDocument<'a>,
         options: &ClusterOptions,
-        lineage: &[Resource<'a>],
-        node: &Node,
-    ) -> Result<Vec<Vote<'a>>, ConfigError> {
+        lineage: &[CibResource<'a>],
+        node: &CibNode,
+    ) -> Result<Vec<LocationScore<'a>>, ConfigError> {
         let mut votes = Vec::new();
         let health = options.health(&node.name, &node.attributes)?;
         if health > Score::ZERO
             || health < Score::ZERO && !lineage[0].flag(document, "allow-unhealthy-nodes", false)?
         {
             let source = "node-health-strategy";
-            votes.push(Vote { position: 0, source, depth: 0, score: health, is_exclusive: false });
+            votes.push(LocationScore { position: 0, source, depth: 0, score: health, is_exclusive: false });
         }
         for (depth, resource) in lineage.iter().enumerate() {
-            for constraint in self.about(resource) {
+            for constraint in self.constraints_for(resource) {
                 let scores = constraint.scores(document, options, resource, node)?;
                 if let Some(error) = constraint.doubt.clone().filter(|_| !scores.is_empty()) {
                     return Err(error);
                 }
-                votes.extend(scores.into_iter().map(|score| Vote {
+                votes.extend(scores.into_iter().map(|score| LocationScore {
                     position: constraint.position + 1,
                     source: constraint.id(),
                     depth,
@@ -208,7 +228,7 @@ fn ids<'a>(elements: impl Iterator<Item = &'a Element>) -> impl Iterator<Item = 
 }
 
 /// Returns whether the scores of the first resource reach the last. A group gives them only to its first member.
-fn passes_scores<'a>(document: &Document<'a>, lineage: &[Resource<'a>]) -> Result<bool, ConfigError> {
+fn passes_scores<'a>(document: &CibDocument<'a>, lineage: &[CibResource<'a>]) -> Result<bool, ConfigError> {
     for (parent, child) in lineage.iter().zip(&lineage[1..]) {
         let is_first =
             parent.element.named("primitive").next().is_some_and(|it| std::ptr::eq(it, child.element));
@@ -219,17 +239,17 @@ fn passes_scores<'a>(document: &Document<'a>, lineage: &[Resource<'a>]) -> Resul
     Ok(true)
 }
 
-fn role(element: &Element) -> Result<Option<Role>, ConfigError> {
-    let invalid = || Problem::invalid("role", Role::EXPECTED).at(element);
-    element.attribute("role").map(|text| Role::parse(text).ok_or_else(invalid)).transpose()
+fn role(element: &Element) -> Result<Option<ResourceRole>, ConfigError> {
+    let invalid = || ConfigProblem::invalid("role", ResourceRole::EXPECTED).in_element(element);
+    element.attribute("role").map(|text| ResourceRole::parse(text).ok_or_else(invalid)).transpose()
 }
 
 fn fixed_score(element: &Element) -> Result<Option<Score>, ConfigError> {
-    let invalid = || Problem::invalid("score", Score::EXPECTED).at(element);
+    let invalid = || ConfigProblem::invalid("score", Score::EXPECTED).in_element(element);
     element.attribute("score").map(|text| Score::parse(text).ok_or_else(invalid)).transpose()
 }
 
-impl<'a> Constraint<'a> {
+impl<'a> LocationConstraint<'a> {
     fn id(&self) -> &'a str {
         self.element.attribute("id").unwrap_or("rsc_location")
     }
@@ -241,33 +261,36 @@ impl<'a> Constraint<'a> {
     /// Returns the scores for a node: at most one, or one for each rule that holds.
     fn scores(
         &self,
-        document: &Document<'a>,
+        document: &CibDocument<'a>,
         options: &ClusterOptions,
-        resource: &Resource<'a>,
-        node: &Node,
+        resource: &CibResource<'a>,
+        node: &CibNode,
     ) -> Result<Vec<Score>, ConfigError> {
         if let Some(name) = self.element.attribute("node") {
             if !name.eq_ignore_ascii_case(&node.name) {
                 return Ok(Vec::new());
             }
             let owner = |name| self.set.filter(|set| set.attribute(name).is_some()).unwrap_or(self.element);
-            let score =
-                fixed_score(owner("score"))?.ok_or_else(|| Problem::Missing("score").at(self.element))?;
-            let applies = matches!(role(owner("role"))?, None | Some(Role::Started | Role::Unpromoted));
+            let score = fixed_score(owner("score"))?
+                .ok_or_else(|| ConfigProblem::Missing("score").in_element(self.element))?;
+            let applies =
+                matches!(role(owner("role"))?, None | Some(ResourceRole::Started | ResourceRole::Unpromoted));
             return Ok(applies.then_some(score).into_iter().collect());
         }
         if self.element.named("rule").next().is_none() {
-            return Err(Problem::Missing("a node or a rule").at(self.element));
+            return Err(ConfigProblem::Missing("a node or a rule").in_element(self.element));
         }
         let parameters = &resource.parameters(document, Some(&node.attributes));
         let location =
             LocationScope { parameters, meta: &resource.meta(document, None), groups: &self.groups };
-        let scope = Scope { node: Some(&node.attributes), agent: None, location: Some(&location) };
+        let scope = RuleScope { node: Some(&node.attributes), agent: None, location: Some(&location) };
         let mut scores = Vec::new();
         for rule in self.element.named("rule") {
             let rule = document.resolve(rule)?;
             // Pacemaker 2.1.5 has assigned no role at this stage, so even a rule for the role Started does not count.
-            if matches!(role(rule)?, None | Some(Role::Unpromoted)) && rules::holds(document, rule, &scope)? {
+            if matches!(role(rule)?, None | Some(ResourceRole::Unpromoted))
+                && rules::holds(document, rule, &scope)?
+            {
                 scores.push(self.rule_score(options, rule, node)?);
             }
         }
@@ -278,16 +301,18 @@ impl<'a> Constraint<'a> {
         &self,
         options: &ClusterOptions,
         rule: &Element,
-        node: &Node,
+        node: &CibNode,
     ) -> Result<Score, ConfigError> {
         if let Some(score) = fixed_score(rule)? {
             return Ok(score);
         }
-        let name = rule.attribute("score-attribute").ok_or_else(|| Problem::Missing("score").at(rule))?;
-        let name = self.groups.expand(name).map_err(|problem| problem.at(rule))?;
+        let name = rule
+            .attribute("score-attribute")
+            .ok_or_else(|| ConfigProblem::Missing("score").in_element(rule))?;
+        let name = self.groups.expand(name).map_err(|problem| problem.in_element(rule))?;
         let Some(value) = node.attributes.get(&name)? else { return Ok(Score::BAN) };
         let invalid =
-            || Problem::invalid(&format!("the attribute {name:?} of {}", node.name), Score::EXPECTED);
-        options.score(value)?.ok_or_else(|| invalid().at(rule))
+            || ConfigProblem::invalid(&format!("the attribute {name:?} of {}", node.name), Score::EXPECTED);
+        options.score(value)?.ok_or_else(|| invalid().in_element(rule))
     }
 }

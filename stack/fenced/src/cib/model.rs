@@ -4,28 +4,28 @@ use std::collections::BTreeMap;
 
 use jiff::Zoned;
 
-use super::document::Document;
-use super::location::{Locations, Permission};
-use super::nodes::{Node, NodeKind};
+use super::document::CibDocument;
+use super::location::{LocationIndex, LocationVerdict};
+use super::nodes::{CibNode, NodeKind};
 use super::options::ClusterOptions;
-use super::resources::{self, Resource};
-use super::values::Values;
+use super::resources::{self, CibResource};
+use super::values::AttributeValues;
 use crate::device::{Device, possible_targets};
-use crate::error::required;
-use crate::topology::Topology;
-use crate::{ConfigError, Configuration, Element, Problem, UnreadableDevice};
+use crate::error::required_attribute;
+use crate::topology::FencingTopology;
+use crate::{ConfigError, ConfigProblem, Element, FencerConfig, UnreadableDevice};
 
 /// The fencing configuration of a CIB, evaluated at one point in time.
 #[derive(Clone, Debug)]
-pub struct Cib {
+pub struct FencingCib {
     /// The options of the cluster.
     pub options: ClusterOptions,
     /// The nodes, including remote nodes and guests that only a resource defines.
-    pub nodes: Vec<Node>,
+    pub nodes: Vec<CibNode>,
     /// The resources of the class `stonith`, in the order of the document.
     pub devices: Vec<FenceResource>,
     /// The levels.
-    pub topology: Topology,
+    pub topology: FencingTopology,
     /// Whether a rule about dates was evaluated, so that a later reading may differ.
     pub depends_on_time: bool,
 }
@@ -38,16 +38,16 @@ pub struct FenceResource {
     /// Its type as it is written, such as `fence_ipmilan` or `external/ssh`, unless its template is missing.
     pub agent: Option<String>,
     /// Its options as they are written, without those that depend on a node. They may be secrets.
-    pub options: Values,
+    pub options: AttributeValues,
     /// The device that these options describe, wherever it may run.
     pub device: Result<Device, ConfigError>,
     /// Its placement on each cluster node, by the name of the node.
-    pub placements: BTreeMap<String, Placement>,
+    pub placements: BTreeMap<String, DevicePlacement>,
 }
 
 /// The answer to whether a node may use a device.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Placement {
+pub enum DevicePlacement {
     /// The node may use it, with these options.
     Allowed(Box<Device>),
     /// The resource is stopped by its `target-role`.
@@ -62,7 +62,7 @@ pub enum Placement {
     Unreadable(UnreadableDevice),
 }
 
-impl Cib {
+impl FencingCib {
     /// Reads a `cib` or `configuration` element. `now` is the time and the time zone for rules about dates.
     ///
     /// # Errors
@@ -81,23 +81,24 @@ impl Cib {
 
     fn evaluate(root: &Element, now: &Zoned, only: Option<&str>) -> Result<Self, ConfigError> {
         let configuration = [root].into_iter().chain(&root.children).find(|it| it.name == "configuration");
-        let configuration = configuration.ok_or_else(|| Problem::Missing("a configuration").at(root))?;
-        let document = Document::new(configuration, now);
+        let configuration =
+            configuration.ok_or_else(|| ConfigProblem::Missing("a configuration").in_element(root))?;
+        let document = CibDocument::new(configuration, now);
         let options = ClusterOptions::read(&document);
         let primitives = resources::primitives(&document);
         let mut nodes = nodes(&document, &options, &primitives, root.attribute("dc-uuid"));
         if let Some(name) = only.filter(|name| !nodes.iter().any(|node| node.name.eq_ignore_ascii_case(name)))
         {
-            nodes.push(Node::unlisted(name, NodeKind::Cluster, &options));
+            nodes.push(CibNode::unlisted(name, NodeKind::Cluster, &options));
         }
-        let is_runner = |node: &&Node| match only {
+        let is_runner = |node: &&CibNode| match only {
             Some(name) => node.name.eq_ignore_ascii_case(name),
             None => node.kind == NodeKind::Cluster,
         };
         let reader = DeviceReader {
             document: &document,
             options: &options,
-            locations: Locations::read(&document, &primitives),
+            locations: LocationIndex::from_document(&document, &primitives),
             runners: nodes.iter().filter(is_runner).collect(),
         };
         let devices = primitives.iter().filter_map(|resource| reader.read(resource)).collect();
@@ -107,14 +108,14 @@ impl Cib {
 
     /// Returns the devices and levels of the daemon on a cluster node.
     #[must_use]
-    pub fn configuration(&self, node: &str) -> Configuration {
-        let mut configuration = Configuration { topology: self.topology.clone(), ..Configuration::default() };
+    pub fn configuration(&self, node: &str) -> FencerConfig {
+        let mut configuration = FencerConfig { topology: self.topology.clone(), ..FencerConfig::default() };
         for FenceResource { id, placements, .. } in &self.devices {
             match placements.iter().find(|(name, _)| name.eq_ignore_ascii_case(node)) {
-                Some((_, Placement::Allowed(device))) => {
+                Some((_, DevicePlacement::Allowed(device))) => {
                     configuration.devices.insert(id.clone(), (**device).clone());
                 }
-                Some((_, Placement::Unreadable(device))) => {
+                Some((_, DevicePlacement::Unreadable(device))) => {
                     configuration.unreadable.insert(id.clone(), device.clone());
                 }
                 _ => {}
@@ -126,13 +127,14 @@ impl Cib {
 
 /// Returns the listed nodes, and the remote nodes and guests that resources define.
 fn nodes<'a>(
-    document: &Document<'a>,
+    document: &CibDocument<'a>,
     options: &ClusterOptions,
-    primitives: &[Resource<'a>],
+    primitives: &[CibResource<'a>],
     coordinator: Option<&str>,
-) -> Vec<Node> {
+) -> Vec<CibNode> {
     let listed = document.entries("nodes", "node").into_iter();
-    let mut nodes: Vec<_> = listed.filter_map(|it| Node::read(document, it, options, coordinator)).collect();
+    let mut nodes: Vec<_> =
+        listed.filter_map(|it| CibNode::read(document, it, options, coordinator)).collect();
     for resource in primitives {
         let agent = resource.agent().map(|agent| ["class", "provider", "type"].map(|it| agent.attribute(it)));
         let defined = if agent == Ok(["ocf", "pacemaker", "remote"].map(Some)) {
@@ -147,14 +149,14 @@ fn nodes<'a>(
         match nodes.iter_mut().find(|node| node.name.eq_ignore_ascii_case(name)) {
             Some(node) if node.kind == NodeKind::Remote => node.kind = kind,
             Some(_) => {}
-            None => nodes.push(Node::unlisted(name, kind, options)),
+            None => nodes.push(CibNode::unlisted(name, kind, options)),
         }
     }
     nodes
 }
 
-fn topology(document: &Document<'_>) -> Topology {
-    let mut topology = Topology::default();
+fn topology(document: &CibDocument<'_>) -> FencingTopology {
+    let mut topology = FencingTopology::default();
     for level in document.entries("fencing-topology", "fencing-level") {
         topology.add_element(level);
     }
@@ -173,24 +175,24 @@ fn topology(document: &Document<'_>) -> Topology {
 
 /// The context that turns a resource into a [`FenceResource`].
 struct DeviceReader<'a, 'r> {
-    document: &'r Document<'a>,
+    document: &'r CibDocument<'a>,
     options: &'r ClusterOptions,
-    locations: Locations<'a>,
-    runners: Vec<&'r Node>,
+    locations: LocationIndex<'a>,
+    runners: Vec<&'r CibNode>,
 }
 
 impl<'a> DeviceReader<'a, '_> {
     /// Reads a resource. Returns `None` if it is certainly not a fence device.
-    fn read(&self, resource: &Resource<'a>) -> Option<FenceResource> {
+    fn read(&self, resource: &CibResource<'a>) -> Option<FenceResource> {
         let agent = resource.agent().ok();
         let is_device =
             |agent: &Element| agent.attribute("class").is_some_and(|it| it.eq_ignore_ascii_case("stonith"));
         if !agent.is_none_or(is_device) {
             return None;
         }
-        let placement = |node: &&Node| {
+        let placement = |node: &&CibNode| {
             let placement = self.placement(resource, node).unwrap_or_else(|error| {
-                Placement::Unreadable(UnreadableDevice { error, targets: self.targets(resource, node) })
+                DevicePlacement::Unreadable(UnreadableDevice { error, targets: self.targets(resource, node) })
             });
             (node.name.clone(), placement)
         };
@@ -203,26 +205,30 @@ impl<'a> DeviceReader<'a, '_> {
         })
     }
 
-    fn placement(&self, resource: &Resource<'a>, node: &Node) -> Result<Placement, ConfigError> {
+    fn placement(&self, resource: &CibResource<'a>, node: &CibNode) -> Result<DevicePlacement, ConfigError> {
         if resource.agent()?.attribute("type") == Some("fence_watchdog") {
-            return Ok(Placement::Watchdog);
+            return Ok(DevicePlacement::Watchdog);
         }
         let is_disabled = resource.is_disabled(self.document);
         if is_disabled == Ok(true) {
-            return Ok(Placement::Disabled);
+            return Ok(DevicePlacement::Disabled);
         }
         Ok(match self.locations.permission(self.document, self.options, resource, node)? {
-            Permission::Banned(constraints) => Placement::Banned(constraints),
-            Permission::NotOptedIn => Placement::NotOptedIn,
-            Permission::Allowed => {
+            LocationVerdict::Banned(constraints) => DevicePlacement::Banned(constraints),
+            LocationVerdict::NotOptedIn => DevicePlacement::NotOptedIn,
+            LocationVerdict::Allowed => {
                 is_disabled?;
-                Placement::Allowed(Box::new(self.device(resource, Some(&node.attributes))?))
+                DevicePlacement::Allowed(Box::new(self.device(resource, Some(&node.attributes))?))
             }
         })
     }
 
-    fn device(&self, resource: &Resource<'a>, node: Option<&Values>) -> Result<Device, ConfigError> {
-        let mut agent = required(resource.agent()?, "type")?;
+    fn device(
+        &self,
+        resource: &CibResource<'a>,
+        node: Option<&AttributeValues>,
+    ) -> Result<Device, ConfigError> {
+        let mut agent = required_attribute(resource.agent()?, "type")?;
         let mut options = resource.parameters(self.document, node).all()?;
         // The plugins of Linux-HA are run through a wrapper.
         if !agent.starts_with("fence_") {
@@ -232,11 +238,11 @@ impl<'a> DeviceReader<'a, '_> {
         let meta = resource.meta(self.document, node);
         let provides_unfencing = meta.get("provides")?.is_some_and(|it| it.eq_ignore_ascii_case("unfencing"));
         Device::new(agent, &options, provides_unfencing)
-            .map_err(|error| Problem::from(error).at(resource.element))
+            .map_err(|error| ConfigProblem::from(error).in_element(resource.element))
     }
 
     /// Returns the nodes that a device with unreadable options might be meant for, or `None` for any node.
-    fn targets(&self, resource: &Resource<'a>, node: &Node) -> Option<Vec<String>> {
+    fn targets(&self, resource: &CibResource<'a>, node: &CibNode) -> Option<Vec<String>> {
         resource.agent().ok()?;
         let options = resource.parameters(self.document, Some(&node.attributes));
         let [check, list, map] =

@@ -1,11 +1,11 @@
 //! Nodes and their attributes.
 
-use super::document::Document;
+use super::document::CibDocument;
 use super::options::ClusterOptions;
-use super::rules::Scope;
+use super::rules::RuleScope;
 use super::score::Score;
-use super::values::Values;
-use crate::{ConfigError, Element, Problem};
+use super::values::AttributeValues;
+use crate::{ConfigError, ConfigProblem, Element};
 
 /// The way in which a node takes part in the cluster.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -20,7 +20,7 @@ pub enum NodeKind {
 
 /// A node of the cluster as the CIB defines it.
 #[derive(Clone, Debug)]
-pub struct Node {
+pub struct CibNode {
     /// Its name.
     pub name: String,
     /// Its id, which for a cluster node is that of corosync.
@@ -28,15 +28,15 @@ pub struct Node {
     /// Its kind.
     pub kind: NodeKind,
     /// Its permanent and built-in attributes. Like Pacemaker's fencer, this leaves out those in the status section.
-    pub attributes: Values,
+    pub attributes: AttributeValues,
     /// The score that each resource starts with on this node.
     pub(super) score: Result<Score, ConfigError>,
 }
 
-impl Node {
+impl CibNode {
     /// Reads a `node` element. `coordinator` is the id of the designated controller.
     pub(super) fn read<'a>(
-        document: &Document<'a>,
+        document: &CibDocument<'a>,
         element: &'a Element,
         options: &ClusterOptions,
         coordinator: Option<&str>,
@@ -45,10 +45,10 @@ impl Node {
         let is_remote = element.attribute("type") == Some("remote");
         let kind = if is_remote { NodeKind::Remote } else { NodeKind::Cluster };
         let mut node = Self::new(name, element.attribute("id").unwrap_or(name), kind, options, coordinator);
-        node.attributes.add_sets(document, element.named("instance_attributes"), &Scope::default());
+        node.attributes.add_sets(document, element.named("instance_attributes"), &RuleScope::default());
         if let Some(score) = element.attribute("score") {
-            node.score =
-                Score::parse(score).ok_or_else(|| Problem::invalid("score", Score::EXPECTED).at(element));
+            node.score = Score::parse(score)
+                .ok_or_else(|| ConfigProblem::invalid("score", Score::EXPECTED).in_element(element));
         }
         Some(node.with_site())
     }
@@ -71,7 +71,7 @@ impl Node {
             NodeKind::Guest => "container",
         };
         let is_coordinator = if coordinator == Some(id) { "true" } else { "false" };
-        let mut attributes = Values::default();
+        let mut attributes = AttributeValues::default();
         for (name, value) in [("#uname", name), ("#id", id), ("#kind", kind_name), ("#is_dc", is_coordinator)]
         {
             attributes.fill(name, Ok(Some(value)));

@@ -1,33 +1,37 @@
 //! The options of the cluster that concern fencing.
 
-use super::document::Document;
-use super::rules::Scope;
+use super::document::CibDocument;
+use super::rules::RuleScope;
 use super::score::Score;
-use super::values::Values;
-use crate::device::seconds;
-use crate::{Action, ConfigError, Problem};
+use super::values::AttributeValues;
+use crate::device::parse_seconds;
+use crate::{ConfigError, ConfigProblem, FenceAction};
 
 /// The options in `crm_config`. Each method returns Pacemaker's default if its option is not set, and an error if the value is
 /// invalid or depends on a rule that cannot be evaluated.
 #[derive(Clone, Debug)]
 pub struct ClusterOptions {
     /// All options.
-    pub values: Values,
+    pub values: AttributeValues,
     /// Whether the cluster considers a node fenced once its watchdog has had time to reset it. The daemon
     /// refuses such a cluster.
     pub uses_watchdog: bool,
 }
 
 /// Parses a boolean in any of Pacemaker's spellings.
-pub(super) fn boolean(text: &str) -> Option<bool> {
+pub(super) fn parse_boolean(text: &str) -> Option<bool> {
     let is_false = ["false", "off", "no", "n", "0"].iter().any(|word| word.eq_ignore_ascii_case(text));
     if is_false { Some(false) } else { fencelab_cib::is_true(text).then_some(true) }
 }
 
 impl ClusterOptions {
-    pub(super) fn read(document: &Document<'_>) -> Self {
-        let mut values = Values::default();
-        values.add_sets(document, document.entries("crm_config", "cluster_property_set"), &Scope::default());
+    pub(super) fn read(document: &CibDocument<'_>) -> Self {
+        let mut values = AttributeValues::default();
+        values.add_sets(
+            document,
+            document.entries("crm_config", "cluster_property_set"),
+            &RuleScope::default(),
+        );
         // Pacemaker's fencer takes this option from any set, whatever its rule says.
         let pairs = document.section("crm_config").into_iter().flat_map(|section| section.all("nvpair"));
         let written = pairs.filter_map(|pair| pair.attribute("name").zip(pair.attribute("value")));
@@ -35,14 +39,14 @@ impl ClusterOptions {
         let uses_watchdog = written.chain(evaluated).any(|(name, value)| {
             matches!(name, "stonith-watchdog-timeout" | "fencing-watchdog-timeout")
                 && !value.is_empty()
-                && seconds(value) != Some(0)
+                && parse_seconds(value) != Some(0)
         });
         Self { values, uses_watchdog }
     }
 
     /// Returns the parsed value of an option, or `default` if it is not set. `expected` describes valid
     /// values for the error.
-    fn parsed<T>(
+    fn parse_option<T>(
         &self,
         name: &str,
         default: T,
@@ -52,42 +56,42 @@ impl ClusterOptions {
         self.values.get(name)?.map_or(Some(default), parse).ok_or_else(|| ConfigError {
             element: "cluster option".to_owned(),
             id: name.to_owned(),
-            problem: Problem::invalid("its value", expected),
+            problem: ConfigProblem::invalid("its value", expected),
         })
     }
 
     /// Returns `stonith-enabled`.
     pub fn is_fencing_enabled(&self) -> Result<bool, ConfigError> {
-        self.parsed("stonith-enabled", true, "true or false", boolean)
+        self.parse_option("stonith-enabled", true, "true or false", parse_boolean)
     }
 
     /// Returns `symmetric-cluster`: whether a node may use a device that no constraint allows there.
     pub fn is_symmetric(&self) -> Result<bool, ConfigError> {
-        self.parsed("symmetric-cluster", true, "true or false", boolean)
+        self.parse_option("symmetric-cluster", true, "true or false", parse_boolean)
     }
 
     /// Returns `stonith-action`.
-    pub fn fencing_action(&self) -> Result<Action, ConfigError> {
-        self.parsed("stonith-action", Action::Reboot, "reboot or off", |text| match text {
-            "reboot" => Some(Action::Reboot),
-            "off" | "poweroff" => Some(Action::Off),
+    pub fn fencing_action(&self) -> Result<FenceAction, ConfigError> {
+        self.parse_option("stonith-action", FenceAction::Reboot, "reboot or off", |text| match text {
+            "reboot" => Some(FenceAction::Reboot),
+            "off" | "poweroff" => Some(FenceAction::Off),
             _ => None,
         })
     }
 
     /// Returns `stonith-timeout` in seconds.
     pub fn fencing_timeout(&self) -> Result<u32, ConfigError> {
-        self.parsed("stonith-timeout", 60, "a time such as 60s", seconds)
+        self.parse_option("stonith-timeout", 60, "a time such as 60s", parse_seconds)
     }
 
     /// Returns `priority-fencing-delay` in seconds.
     pub fn priority_fencing_delay(&self) -> Result<u32, ConfigError> {
-        self.parsed("priority-fencing-delay", 0, "a time such as 15s", seconds)
+        self.parse_option("priority-fencing-delay", 0, "a time such as 15s", parse_seconds)
     }
 
     fn health_strategy(&self) -> Result<HealthStrategy, ConfigError> {
         let expected = "none, migrate-on-red, only-green, progressive or custom";
-        self.parsed("node-health-strategy", HealthStrategy::None, expected, |text| {
+        self.parse_option("node-health-strategy", HealthStrategy::None, expected, |text| {
             match text.to_lowercase().as_str() {
                 "none" => Some(HealthStrategy::None),
                 "migrate-on-red" => Some(HealthStrategy::MigrateOnRed),
@@ -108,7 +112,7 @@ impl ClusterOptions {
         Ok(Some(match (self.health_strategy()?, colour.as_str()) {
             (HealthStrategy::Progressive | HealthStrategy::Custom, _) => {
                 let default = if colour == "red" { Score::BAN } else { Score::ZERO };
-                self.parsed(&format!("node-health-{colour}"), default, Score::EXPECTED, Score::parse)?
+                self.parse_option(&format!("node-health-{colour}"), default, Score::EXPECTED, Score::parse)?
             }
             (HealthStrategy::MigrateOnRed, "red") | (HealthStrategy::OnlyGreen, "red" | "yellow") => {
                 Score::BAN
@@ -118,17 +122,17 @@ impl ClusterOptions {
     }
 
     /// Returns the score that the `#health` attributes of a node give each resource.
-    pub(super) fn health(&self, node: &str, attributes: &Values) -> Result<Score, ConfigError> {
+    pub(super) fn health(&self, node: &str, attributes: &AttributeValues) -> Result<Score, ConfigError> {
         let mut sum = match self.health_strategy()? {
             HealthStrategy::None => return Ok(Score::ZERO),
             HealthStrategy::Progressive => {
-                self.parsed("node-health-base", Score::ZERO, Score::EXPECTED, Score::parse)?
+                self.parse_option("node-health-base", Score::ZERO, Score::EXPECTED, Score::parse)?
             }
             _ => Score::ZERO,
         };
         for name in attributes.names().filter(|name| name.starts_with("#health")) {
             let Some(value) = attributes.get(name)? else { continue };
-            let problem = Problem::invalid(name, "a score, red, yellow or green");
+            let problem = ConfigProblem::invalid(name, "a score, red, yellow or green");
             let invalid = ConfigError { element: "node".to_owned(), id: node.to_owned(), problem };
             sum = sum + self.score(value)?.ok_or(invalid)?;
         }

@@ -1,16 +1,16 @@
 //! Primitives with their groups, clones, templates and defaults.
 
-use super::document::Document;
-use super::options::boolean;
-use super::rules::Scope;
-use super::values::Values;
-use crate::{ConfigError, Element, Problem};
+use super::document::CibDocument;
+use super::options::parse_boolean;
+use super::rules::RuleScope;
+use super::values::AttributeValues;
+use crate::{ConfigError, ConfigProblem, Element};
 
 pub(super) const KINDS: [&str; 5] = ["primitive", "group", "clone", "master", "bundle"];
 
 /// A resource with the resources that contain it.
 #[derive(Clone)]
-pub(super) struct Resource<'a> {
+pub(super) struct CibResource<'a> {
     pub(super) element: &'a Element,
     /// The resources that contain it, the outermost first.
     parents: Vec<&'a Element>,
@@ -18,30 +18,30 @@ pub(super) struct Resource<'a> {
 }
 
 /// Returns all primitives in the order of the document.
-pub(super) fn primitives<'a>(document: &Document<'a>) -> Vec<Resource<'a>> {
+pub(super) fn primitives<'a>(document: &CibDocument<'a>) -> Vec<CibResource<'a>> {
     fn collect<'a>(
-        document: &Document<'a>,
+        document: &CibDocument<'a>,
         owner: &'a Element,
         parents: &[&'a Element],
-    ) -> Vec<Resource<'a>> {
+    ) -> Vec<CibResource<'a>> {
         let members = owner.children.iter().filter(|child| KINDS.contains(&child.name.as_str()));
         let of_member = |element: &'a Element| {
             if element.name != "primitive" {
                 return collect(document, element, &[parents, &[element]].concat());
             }
             let template = element.attribute("template").and_then(|id| document.find("template", id));
-            vec![Resource { element, parents: parents.to_vec(), template }]
+            vec![CibResource { element, parents: parents.to_vec(), template }]
         };
         members.flat_map(of_member).collect()
     }
     document.section("resources").map_or_else(Vec::new, |section| collect(document, section, &[]))
 }
 
-impl<'a> Resource<'a> {
+impl<'a> CibResource<'a> {
     /// Returns the element that has the class and the type.
     pub(super) fn agent(&self) -> Result<&'a Element, ConfigError> {
         match (self.template, self.element.attribute("template")) {
-            (None, Some(id)) => Err(Problem::BrokenReference(id.to_owned()).at(self.element)),
+            (None, Some(id)) => Err(ConfigProblem::BrokenReference(id.to_owned()).in_element(self.element)),
             (template, _) => Ok(template.unwrap_or(self.element)),
         }
     }
@@ -57,7 +57,13 @@ impl<'a> Resource<'a> {
     }
 
     /// Adds the sets of this resource and its template, then those of its parents, and then the defaults.
-    fn inherit(&self, document: &Document<'a>, kind: &'static str, scope: &Scope<'_>, values: &mut Values) {
+    fn inherit(
+        &self,
+        document: &CibDocument<'a>,
+        kind: &'static str,
+        scope: &RuleScope<'_>,
+        values: &mut AttributeValues,
+    ) {
         let own = self.template.into_iter().chain([self.element]).flat_map(|owner| owner.named(kind));
         values.add_sets(document, own, scope);
         for owner in self.parents.iter().rev().copied().chain(document.section("rsc_defaults")) {
@@ -65,22 +71,31 @@ impl<'a> Resource<'a> {
         }
     }
 
-    pub(super) fn parameters(&self, document: &Document<'a>, node: Option<&Values>) -> Values {
-        let mut values = Values::default();
-        self.inherit(document, "instance_attributes", &Scope { node, ..Scope::default() }, &mut values);
+    pub(super) fn parameters(
+        &self,
+        document: &CibDocument<'a>,
+        node: Option<&AttributeValues>,
+    ) -> AttributeValues {
+        let mut values = AttributeValues::default();
+        self.inherit(
+            document,
+            "instance_attributes",
+            &RuleScope { node, ..RuleScope::default() },
+            &mut values,
+        );
         values
     }
 
     /// Returns the meta attributes. Pacemaker reads them without a node first, so rules about nodes can only add names.
-    pub(super) fn meta(&self, document: &Document<'a>, node: Option<&Values>) -> Values {
+    pub(super) fn meta(&self, document: &CibDocument<'a>, node: Option<&AttributeValues>) -> AttributeValues {
         let agent = self.template.unwrap_or(self.element);
-        let mut values = Values::default();
+        let mut values = AttributeValues::default();
         values.fill("id", Ok(self.element.attribute("id")));
         for (name, value) in &agent.attributes {
             values.fill(name, Ok(Some(value)));
         }
         for node in [None].into_iter().chain(node.map(Some)) {
-            let scope = Scope { node, agent: Some(agent), location: None };
+            let scope = RuleScope { node, agent: Some(agent), location: None };
             self.inherit(document, "meta_attributes", &scope, &mut values);
         }
         values
@@ -89,39 +104,41 @@ impl<'a> Resource<'a> {
     /// Returns a meta attribute that is true or false.
     pub(super) fn flag(
         &self,
-        document: &Document<'a>,
+        document: &CibDocument<'a>,
         name: &str,
         default: bool,
     ) -> Result<bool, ConfigError> {
-        let value = self.meta(document, None).get(name)?.map_or(Some(default), boolean);
-        value.ok_or_else(|| Problem::invalid(name, "true or false").at(self.element))
+        let value = self.meta(document, None).get(name)?.map_or(Some(default), parse_boolean);
+        value.ok_or_else(|| ConfigProblem::invalid(name, "true or false").in_element(self.element))
     }
 
     /// Returns whether the `target-role` keeps the resource from running.
-    pub(super) fn is_disabled(&self, document: &Document<'a>) -> Result<bool, ConfigError> {
-        match self.meta(document, None).get("target-role")?.map(Role::parse) {
-            None | Some(Some(Role::Started | Role::Promoted)) => Ok(false),
-            Some(Some(Role::Stopped)) => Ok(true),
-            Some(Some(Role::Unpromoted)) => {
+    pub(super) fn is_disabled(&self, document: &CibDocument<'a>) -> Result<bool, ConfigError> {
+        match self.meta(document, None).get("target-role")?.map(ResourceRole::parse) {
+            None | Some(Some(ResourceRole::Started | ResourceRole::Promoted)) => Ok(false),
+            Some(Some(ResourceRole::Stopped)) => Ok(true),
+            Some(Some(ResourceRole::Unpromoted)) => {
                 let top = &self.lineage()[0];
                 Ok(top.element.name == "master"
                     || top.element.name == "clone" && top.flag(document, "promotable", false)?)
             }
-            Some(None) => Err(Problem::invalid("target-role", Role::EXPECTED).at(self.element)),
+            Some(None) => {
+                Err(ConfigProblem::invalid("target-role", ResourceRole::EXPECTED).in_element(self.element))
+            }
         }
     }
 }
 
 /// The role of a resource.
 #[derive(Clone, Copy, Eq, PartialEq)]
-pub(super) enum Role {
+pub(super) enum ResourceRole {
     Stopped,
     Started,
     Unpromoted,
     Promoted,
 }
 
-impl Role {
+impl ResourceRole {
     pub(super) const EXPECTED: &str = "Started, Stopped, Promoted or Unpromoted";
 
     pub(super) fn parse(text: &str) -> Option<Self> {

@@ -5,24 +5,24 @@
 use std::cmp::Ordering;
 
 use super::dates;
-use super::document::Document;
-use super::values::Values;
-use crate::error::required;
-use crate::{ConfigError, Element, Problem};
+use super::document::CibDocument;
+use super::values::AttributeValues;
+use crate::error::required_attribute;
+use crate::{ConfigError, ConfigProblem, Element};
 
 /// The greatest number of parts that one rule may have. References can make a rule contain itself.
 const PARTS_MAX: usize = 1000;
 const DEPTH_MAX: usize = 64;
 
 /// Whether a rule holds, or why it cannot be evaluated.
-type Verdict = Result<bool, ConfigError>;
+type RuleResult = Result<bool, ConfigError>;
 
 /// The values that a rule can refer to. As in Pacemaker, an expression about something that is not in scope
 /// is false.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Scope<'a> {
+pub(super) struct RuleScope<'a> {
     /// The attributes of the node.
-    pub(super) node: Option<&'a Values>,
+    pub(super) node: Option<&'a AttributeValues>,
     /// The element that has the class and type of the resource.
     pub(super) agent: Option<&'a Element>,
     pub(super) location: Option<&'a LocationScope<'a>>,
@@ -30,23 +30,23 @@ pub(super) struct Scope<'a> {
 
 /// The additional values that the rules of a location constraint can refer to.
 pub(super) struct LocationScope<'a> {
-    pub(super) parameters: &'a Values,
-    pub(super) meta: &'a Values,
-    pub(super) groups: &'a Groups,
+    pub(super) parameters: &'a AttributeValues,
+    pub(super) meta: &'a AttributeValues,
+    pub(super) groups: &'a PatternGroups,
 }
 
 /// The submatches of a resource pattern, which replace `%0` to `%9` in the name of an attribute.
 #[derive(Clone)]
-pub(super) enum Groups {
+pub(super) enum PatternGroups {
     /// The constraint has no pattern, so they stand for themselves.
     Literal,
     Matched(Vec<String>),
     Ambiguous,
 }
 
-impl Groups {
+impl PatternGroups {
     /// Replaces `%0` to `%9` in a name.
-    pub(super) fn expand(&self, name: &str) -> Result<String, Problem> {
+    pub(super) fn expand(&self, name: &str) -> Result<String, ConfigProblem> {
         let mut parts = name.split('%');
         let mut expanded: String = parts.next().into_iter().collect();
         for part in parts {
@@ -57,7 +57,9 @@ impl Groups {
                     expanded += &part[1..];
                 }
                 (Some(_), Self::Ambiguous) => {
-                    return Err(Problem::Unsupported("a submatch of a pattern with alternatives".to_owned()));
+                    return Err(ConfigProblem::Unsupported(
+                        "a submatch of a pattern with alternatives".to_owned(),
+                    ));
                 }
             }
         }
@@ -66,7 +68,7 @@ impl Groups {
 }
 
 /// Returns `decisive` if a part has that value, and otherwise the first error or the opposite.
-fn combine(parts: impl Iterator<Item = Verdict>, decisive: bool) -> Verdict {
+fn combine(parts: impl Iterator<Item = RuleResult>, decisive: bool) -> RuleResult {
     let mut verdict = Ok(!decisive);
     for part in parts {
         if part == Ok(decisive) {
@@ -78,7 +80,7 @@ fn combine(parts: impl Iterator<Item = Verdict>, decisive: bool) -> Verdict {
 }
 
 /// Returns whether an element has no rule, or one that holds.
-pub(super) fn apply<'a>(document: &Document<'a>, owner: &'a Element, scope: &Scope<'_>) -> Verdict {
+pub(super) fn apply<'a>(document: &CibDocument<'a>, owner: &'a Element, scope: &RuleScope<'_>) -> RuleResult {
     if owner.named("rule").next().is_none() {
         return Ok(true);
     }
@@ -86,22 +88,22 @@ pub(super) fn apply<'a>(document: &Document<'a>, owner: &'a Element, scope: &Sco
 }
 
 /// Evaluates a `rule` element.
-pub(super) fn holds<'a>(document: &Document<'a>, rule: &'a Element, scope: &Scope<'_>) -> Verdict {
+pub(super) fn holds<'a>(document: &CibDocument<'a>, rule: &'a Element, scope: &RuleScope<'_>) -> RuleResult {
     evaluate(document, rule, scope, 0, &mut 0)
 }
 
 /// Evaluates a rule or an expression. `count` is the number of parts that have been evaluated so far.
 fn evaluate<'a>(
-    document: &Document<'a>,
+    document: &CibDocument<'a>,
     part: &'a Element,
-    scope: &Scope<'_>,
+    scope: &RuleScope<'_>,
     depth: usize,
     count: &mut usize,
-) -> Verdict {
+) -> RuleResult {
     *count += 1;
     if *count > PARTS_MAX || depth > DEPTH_MAX {
         let what = format!("a rule with more than {PARTS_MAX} parts or {DEPTH_MAX} layers");
-        return Err(Problem::Unsupported(what).at(part));
+        return Err(ConfigProblem::Unsupported(what).in_element(part));
     }
     match part.name.as_str() {
         "rule" => {
@@ -109,10 +111,10 @@ fn evaluate<'a>(
             let is_or = match rule.attribute("boolean-op") {
                 Some("or") => true,
                 Some("and") | None => false,
-                Some(_) => return Err(Problem::invalid("boolean-op", "and or or").at(rule)),
+                Some(_) => return Err(ConfigProblem::invalid("boolean-op", "and or or").in_element(rule)),
             };
             let mut parts = rule.children.iter().filter(|child| !child.is_comment()).peekable();
-            parts.peek().ok_or_else(|| Problem::Missing("an expression").at(rule))?;
+            parts.peek().ok_or_else(|| ConfigProblem::Missing("an expression").in_element(rule))?;
             combine(parts.map(|part| evaluate(document, part, scope, depth + 1, count)), is_or)
         }
         "expression" => attribute_holds(part, scope),
@@ -123,18 +125,18 @@ fn evaluate<'a>(
         })),
         // The fencer never evaluates a rule for an operation.
         "op_expression" => Ok(false),
-        _ => Err(Problem::Unsupported("this kind of expression".to_owned()).at(part)),
+        _ => Err(ConfigProblem::Unsupported("this kind of expression".to_owned()).in_element(part)),
     }
 }
 
 /// Evaluates an `expression` element, which tests an attribute of the node.
-fn attribute_holds(expression: &Element, scope: &Scope<'_>) -> Verdict {
-    let name = required(expression, "attribute")?;
-    let operation = required(expression, "operation")?;
+fn attribute_holds(expression: &Element, scope: &RuleScope<'_>) -> RuleResult {
+    let name = required_attribute(expression, "attribute")?;
+    let operation = required_attribute(expression, "operation")?;
     // The fencer knows no roles.
     let Some(node) = scope.node.filter(|_| name != "#role") else { return Ok(false) };
-    let groups = scope.location.map_or(&Groups::Literal, |location| location.groups);
-    let actual = node.get(&groups.expand(name).map_err(|problem| problem.at(expression))?)?;
+    let groups = scope.location.map_or(&PatternGroups::Literal, |location| location.groups);
+    let actual = node.get(&groups.expand(name).map_err(|problem| problem.in_element(expression))?)?;
     let accepts: fn(Ordering) -> bool = match operation {
         "defined" => return Ok(actual.is_some()),
         "not_defined" => return Ok(actual.is_none()),
@@ -146,7 +148,7 @@ fn attribute_holds(expression: &Element, scope: &Scope<'_>) -> Verdict {
         "gte" => Ordering::is_ge,
         _ => {
             let expected = "defined, not_defined, eq, ne, lt, lte, gt or gte";
-            return Err(Problem::invalid("operation", expected).at(expression));
+            return Err(ConfigProblem::invalid("operation", expected).in_element(expression));
         }
     };
     let is_equality = matches!(operation, "eq" | "ne");
@@ -160,11 +162,11 @@ fn attribute_holds(expression: &Element, scope: &Scope<'_>) -> Verdict {
         None if actual.contains('.') || wanted.contains('.') => "number",
         None => "integer",
     };
-    compare(kind, actual, wanted).map(accepts).map_err(|problem| problem.at(expression))
+    compare(kind, actual, wanted).map(accepts).map_err(|problem| problem.in_element(expression))
 }
 
 /// Returns the value with which an expression compares the attribute.
-fn wanted_value<'a>(expression: &'a Element, scope: &Scope<'a>) -> Result<Option<&'a str>, ConfigError> {
+fn wanted_value<'a>(expression: &'a Element, scope: &RuleScope<'a>) -> Result<Option<&'a str>, ConfigError> {
     let value = expression.attribute("value");
     let Some(location) = scope.location else { return Ok(value) };
     let Some(value) = value.filter(|value| !value.is_empty()) else { return Ok(None) };
@@ -172,38 +174,44 @@ fn wanted_value<'a>(expression: &'a Element, scope: &Scope<'a>) -> Result<Option
         Some("literal") | None => Ok(Some(value)),
         Some("param") => location.parameters.get(value),
         Some("meta") => location.meta.get(value),
-        Some(_) => Err(Problem::invalid("value-source", "literal, param or meta").at(expression)),
+        Some(_) => {
+            Err(ConfigProblem::invalid("value-source", "literal, param or meta").in_element(expression))
+        }
     }
 }
 
 /// Parses the longest prefix of a text that is a number, as C's `strtoll` and `strtod` do.
-fn leading<T: std::str::FromStr>(text: &str) -> Option<T> {
+fn parse_prefix<T: std::str::FromStr>(text: &str) -> Option<T> {
     let text = text.trim_start();
     (1..=text.len().min(64)).rev().find_map(|end| text.get(..end)?.parse().ok())
 }
 
-fn compare(kind: &str, left: &str, right: &str) -> Result<Ordering, Problem> {
+fn compare(kind: &str, left: &str, right: &str) -> Result<Ordering, ConfigProblem> {
     let as_numbers = match kind {
         "string" => None,
-        "integer" => leading::<i128>(left)
-            .zip(leading(right))
+        "integer" => parse_prefix::<i128>(left)
+            .zip(parse_prefix(right))
             .filter(|(left, right)| i64::try_from(*left).and(i64::try_from(*right)).is_ok())
             .map(|(left, right)| left.cmp(&right)),
-        "number" => leading::<f64>(left)
-            .zip(leading(right))
+        "number" => parse_prefix::<f64>(left)
+            .zip(parse_prefix(right))
             .map(|(left, right)| left.partial_cmp(&right).unwrap_or(Ordering::Equal)),
         "version" => {
-            let order = version(left).zip(version(right)).map(|(left, right)| left.cmp(&right));
-            Some(order.ok_or_else(|| Problem::invalid("each version", "numbers with dots between them"))?)
+            let order = parse_version(left).zip(parse_version(right)).map(|(left, right)| left.cmp(&right));
+            Some(
+                order.ok_or_else(|| {
+                    ConfigProblem::invalid("each version", "numbers with dots between them")
+                })?,
+            )
         }
-        _ => return Err(Problem::invalid("type", "string, integer, number or version")),
+        _ => return Err(ConfigProblem::invalid("type", "string, integer, number or version")),
     };
     // Pacemaker compares values as text if one is not a number.
     Ok(as_numbers.unwrap_or_else(|| left.to_ascii_lowercase().cmp(&right.to_ascii_lowercase())))
 }
 
 /// Parses a version, and drops zeros at its end, so that 1.0 equals 1.
-fn version(text: &str) -> Option<Vec<u32>> {
+fn parse_version(text: &str) -> Option<Vec<u32>> {
     let mut numbers: Vec<u32> = text.split('.').map(|part| part.parse().ok()).collect::<Option<_>>()?;
     while numbers.pop_if(|last| *last == 0).is_some() {}
     Some(numbers)

@@ -3,7 +3,7 @@
 use jiff::Zoned;
 use jiff::tz::{TimeZone, offset};
 
-use super::{Cib, NodeKind, Placement};
+use super::{DevicePlacement, FencingCib, NodeKind};
 use crate::Element;
 
 const DEVICE: &str = "<primitive id='d' class='stonith' type='fence_x'/>";
@@ -34,7 +34,7 @@ fn device(children: &str) -> String {
     format!("<primitive id='d' class='stonith' type='fence_x'>{children}</primitive>")
 }
 
-fn read(options: &str, resources: &str, other_sections: &str) -> Cib {
+fn read(options: &str, resources: &str, other_sections: &str) -> FencingCib {
     let text = format!(
         "<cib dc-uuid='1'><configuration><crm_config>{}</crm_config>
          <nodes><node id='1' uname='n1'>{}</node><node id='2' uname='n2'>{}</node></nodes>
@@ -43,22 +43,22 @@ fn read(options: &str, resources: &str, other_sections: &str) -> Cib {
         instance("rack=7 version=1.10 ban=-INFINITY fit-d=-5 word=abc #health-disk=red"),
         instance("site-name=west"),
     );
-    Cib::read(&Element::parse(&text).unwrap(), &now()).unwrap()
+    FencingCib::read(&Element::parse(&text).unwrap(), &now()).unwrap()
 }
 
-fn placement(cib: &Cib) -> &Placement {
+fn placement(cib: &FencingCib) -> &DevicePlacement {
     &cib.devices.iter().find(|device| device.id == "d").unwrap().placements["n1"]
 }
 
 /// Returns the option `ip` if n1 may use the device, and otherwise the reason why not.
-fn verdict(cib: &Cib) -> &str {
+fn verdict(cib: &FencingCib) -> &str {
     match placement(cib) {
-        Placement::Allowed(device) => device.parameters.get("ip").map_or("allowed", String::as_str),
-        Placement::Disabled => "disabled",
-        Placement::Banned(_) => "banned",
-        Placement::NotOptedIn => "not opted in",
-        Placement::Watchdog => "watchdog",
-        Placement::Unreadable(_) => "unreadable",
+        DevicePlacement::Allowed(device) => device.parameters.get("ip").map_or("allowed", String::as_str),
+        DevicePlacement::Disabled => "disabled",
+        DevicePlacement::Banned(_) => "banned",
+        DevicePlacement::NotOptedIn => "not opted in",
+        DevicePlacement::Watchdog => "watchdog",
+        DevicePlacement::Unreadable(_) => "unreadable",
     }
 }
 
@@ -345,6 +345,6 @@ fn a_level_matches_no_attribute_through_a_reference() {
         </nodes><fencing-topology>
         <fencing-level id='l' index='1' target-attribute='rack' target-value='1' devices='d'/>
         </fencing-topology></configuration>";
-    let cib = Cib::read(&Element::parse(text).unwrap(), &now()).unwrap();
+    let cib = FencingCib::read(&Element::parse(text).unwrap(), &now()).unwrap();
     assert_eq!(["n1", "n2", "n3"].map(|node| cib.topology.levels(node).unwrap().len()), [1, 0, 0]);
 }

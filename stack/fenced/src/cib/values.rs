@@ -3,27 +3,27 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::document::Document;
-use super::rules::{self, Scope};
+use super::document::CibDocument;
+use super::rules::{self, RuleScope};
 use super::score::Score;
-use crate::{ConfigError, Element, Problem};
+use crate::{ConfigError, ConfigProblem, Element};
 
 /// The names and values of several `nvpair` sets, merged. If the rule of a set cannot be evaluated, only the
 /// names in that set are unknown.
 #[derive(Clone, Default, Eq, PartialEq)]
-pub struct Values {
+pub struct AttributeValues {
     values: BTreeMap<String, Result<String, ConfigError>>,
     /// The error of a set that could not be read at all. It may affect any name.
     error: Option<ConfigError>,
 }
 
-impl std::fmt::Debug for Values {
+impl std::fmt::Debug for AttributeValues {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_set().entries(self.values.keys()).finish()
     }
 }
 
-impl Values {
+impl AttributeValues {
     /// Returns a value, or `None` if it is not set.
     ///
     /// # Errors
@@ -61,20 +61,20 @@ impl Values {
     /// Adds the values of the sets whose rules hold. Values that are there already stay.
     pub(super) fn add_sets<'a>(
         &mut self,
-        document: &Document<'a>,
+        document: &CibDocument<'a>,
         sets: impl IntoIterator<Item = &'a Element>,
-        scope: &Scope<'_>,
+        scope: &RuleScope<'_>,
     ) {
-        let added = ranked(document, sets)
+        let added = sort_by_precedence(document, sets)
             .and_then(|sets| sets.into_iter().try_for_each(|set| self.add_set(document, set, scope)));
         self.error = self.error.take().or(added.err());
     }
 
     fn add_set<'a>(
         &mut self,
-        document: &Document<'a>,
+        document: &CibDocument<'a>,
         set: &'a Element,
-        scope: &Scope<'_>,
+        scope: &RuleScope<'_>,
     ) -> Result<(), ConfigError> {
         let applies = rules::apply(document, set, scope);
         if applies == Ok(false) {
@@ -100,15 +100,15 @@ impl Values {
 
 /// Returns the sets in order of precedence: `cib-bootstrap-options`, then by score, and among equal scores
 /// the last one first.
-fn ranked<'a>(
-    document: &Document<'a>,
+fn sort_by_precedence<'a>(
+    document: &CibDocument<'a>,
     sets: impl IntoIterator<Item = &'a Element>,
 ) -> Result<Vec<&'a Element>, ConfigError> {
     let mut ranked = Vec::new();
     for (position, set) in sets.into_iter().enumerate() {
         let set = document.resolve(set)?;
         let score = set.attribute("score").map_or(Some(Score::ZERO), Score::parse);
-        let score = score.ok_or_else(|| Problem::invalid("score", Score::EXPECTED).at(set))?;
+        let score = score.ok_or_else(|| ConfigProblem::invalid("score", Score::EXPECTED).in_element(set))?;
         let is_first =
             set.name == "cluster_property_set" && set.attribute("id") == Some("cib-bootstrap-options");
         ranked.push(((is_first, score, position), set));

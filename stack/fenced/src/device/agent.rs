@@ -2,24 +2,24 @@
 
 use std::collections::BTreeSet;
 
-use crate::{Action, Element};
+use crate::{Element, FenceAction};
 
 /// The actions and parameters that a fence agent declares.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct AgentMetadata {
-    actions: BTreeSet<Action>,
-    on_target: BTreeSet<Action>,
+pub struct AgentCapabilities {
+    actions: BTreeSet<FenceAction>,
+    on_target: BTreeSet<FenceAction>,
     unfences_automatically: bool,
     parameters: BTreeSet<String>,
 }
 
-impl AgentMetadata {
+impl AgentCapabilities {
     /// Reads the output of the action `metadata`. Returns `None` unless it is XML with at least one action.
     #[must_use]
-    pub fn read(text: &str) -> Option<Self> {
+    pub fn parse(text: &str) -> Option<Self> {
         let root = Element::parse(text).ok()?;
         let listed = root.all("action");
-        let actions_where = |holds: fn(&Element) -> bool| -> BTreeSet<Action> {
+        let actions_where = |holds: fn(&Element) -> bool| -> BTreeSet<FenceAction> {
             listed.iter().filter(|it| holds(it)).filter_map(|it| it.attribute("name")?.parse().ok()).collect()
         };
         let parameters = root.all("parameter").into_iter().filter_map(|it| it.attribute("name"));
@@ -27,20 +27,20 @@ impl AgentMetadata {
             actions: actions_where(|_| true),
             on_target: actions_where(|it| it.is("on_target")),
             unfences_automatically: actions_where(|it| it.is("automatic") || it.is("required"))
-                .contains(&Action::On),
+                .contains(&FenceAction::On),
             parameters: parameters.map(str::to_owned).collect(),
         })
     }
 
     /// Returns whether the agent has an action.
     #[must_use]
-    pub fn supports(&self, action: Action) -> bool {
+    pub fn supports(&self, action: FenceAction) -> bool {
         self.actions.contains(&action)
     }
 
     /// Returns whether only the target itself can run an action.
     #[must_use]
-    pub fn runs_on_target(&self, action: Action) -> bool {
+    pub fn runs_on_target(&self, action: FenceAction) -> bool {
         self.on_target.contains(&action)
     }
 

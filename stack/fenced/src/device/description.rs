@@ -1,6 +1,6 @@
 //! The description of the `pcmk_*` options that `fencelab-fenced metadata` prints.
 
-use crate::Action;
+use crate::FenceAction;
 
 /// The options that belong to no action, with their types, defaults and meanings.
 const OPTIONS: [[&str; 4]; 7] = [
@@ -54,8 +54,8 @@ pub fn metadata() -> String {
         ])
     };
     let about = words("Options of all fence devices");
-    let parameters =
-        OPTIONS.map(parameter).concat() + &Action::CONFIGURABLE.map(Action::name).map(of_action).concat();
+    let parameters = OPTIONS.map(parameter).concat()
+        + &FenceAction::CONFIGURABLE.map(FenceAction::name).map(of_action).concat();
     format!(
         "<?xml version=\"1.0\"?>\n<resource-agent name=\"pacemaker-fenced\"><version>1.1</version>{about}\n<parameters>\n{parameters}</parameters></resource-agent>"
     )

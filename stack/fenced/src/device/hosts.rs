@@ -71,7 +71,7 @@ impl HostMap {
 }
 
 /// Splits a host list. Pacemaker also takes the two characters `\n` for a separator.
-pub(super) fn names(list: &str) -> impl Iterator<Item = String> {
+pub(super) fn split_host_list(list: &str) -> impl Iterator<Item = String> {
     list.split("\\n")
         .flat_map(|line| line.split(|it: char| it.is_whitespace() || it == ',' || it == ';'))
         .filter(|name| !name.is_empty())
@@ -82,7 +82,7 @@ pub(super) fn names(list: &str) -> impl Iterator<Item = String> {
 pub(crate) fn listed_plugs(output: &str) -> Vec<String> {
     let lines = output.lines().filter(|line| !line.contains("invalid") && !line.contains("variable"));
     let is_state = |word: &str| word.eq_ignore_ascii_case("on") || word.eq_ignore_ascii_case("off");
-    lines.flat_map(names).filter(|word| !is_state(word)).collect()
+    lines.flat_map(split_host_list).filter(|word| !is_state(word)).collect()
 }
 
 /// Returns all words that might name a target of a device with these options, even if they are malformed, or `None` for any node.
@@ -95,7 +95,7 @@ pub(crate) fn possible_targets(
         Some(check) => HostCheck::parse(check) == Some(HostCheck::StaticList),
         None => list.or(map).is_some(),
     };
-    let words = list.into_iter().chain(map).flat_map(|text| text.split([':', '='])).flat_map(names);
+    let words = list.into_iter().chain(map).flat_map(|text| text.split([':', '='])).flat_map(split_host_list);
     is_static.then(|| words.collect())
 }
 

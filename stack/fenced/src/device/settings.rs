@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::hosts::{self, HostCheck, HostMap};
-use super::{AgentMetadata, seconds};
-use crate::Action;
+use super::{AgentCapabilities, parse_seconds};
+use crate::FenceAction;
 
 /// An error in the options of a device. The text quotes no value, because values may be secrets.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
@@ -54,7 +54,7 @@ impl DelayBase {
             return Some(Self::Fixed(delay));
         }
         let map = HostMap::parse(text)?;
-        let delays = map.entries().iter().map(|(node, time)| Some((node.clone(), seconds(time)?)));
+        let delays = map.entries().iter().map(|(node, time)| Some((node.clone(), parse_seconds(time)?)));
         delays.collect::<Option<_>>().map(Self::PerNode)
     }
 }
@@ -95,7 +95,7 @@ pub struct Device {
     /// The number of agents that may use the device at once, or `None` for any number.
     pub action_limit: Option<usize>,
     /// The options of single actions.
-    pub actions: BTreeMap<Action, ActionSettings>,
+    pub actions: BTreeMap<FenceAction, ActionSettings>,
 }
 
 impl std::fmt::Debug for Device {
@@ -114,16 +114,16 @@ fn is_word(text: &str) -> bool {
 
 /// Parses a delay. An empty one is 0, as in Pacemaker.
 fn delay(text: &str) -> Option<u32> {
-    if text.is_empty() { Some(0) } else { seconds(text) }
+    if text.is_empty() { Some(0) } else { parse_seconds(text) }
 }
 
 /// Returns the parsed value of an option, or the error that names the option.
-fn understood<T>(option: &str, value: Option<T>, expected: &'static str) -> Result<T, DeviceError> {
+fn require_valid<T>(option: &str, value: Option<T>, expected: &'static str) -> Result<T, DeviceError> {
     value.ok_or_else(|| DeviceError::Value { option: option.to_owned(), expected })
 }
 
 fn command(option: &str, value: &str) -> Result<String, DeviceError> {
-    understood(option, is_word(value).then(|| value.to_owned()), "the name of an action")
+    require_valid(option, is_word(value).then(|| value.to_owned()), "the name of an action")
 }
 
 impl Device {
@@ -161,7 +161,7 @@ impl Device {
         // Old configurations have `action` where newer ones have `pcmk_reboot_action` and `pcmk_off_action`.
         if let Some(old) = options.get("action").filter(|old| !["", "reboot"].contains(&old.as_str())) {
             let old = command("action", old)?;
-            for action in [Action::Reboot, Action::Off] {
+            for action in [FenceAction::Reboot, FenceAction::Off] {
                 device.actions.entry(action).or_default().command.get_or_insert_with(|| old.clone());
             }
         }
@@ -172,14 +172,14 @@ impl Device {
     fn set(&mut self, name: &str, value: &str) -> Result<(), DeviceError> {
         const TIME: &str = "a time such as 20s";
         match name {
-            "pcmk_host_list" => self.host_list = Some(hosts::names(value).collect()),
+            "pcmk_host_list" => self.host_list = Some(hosts::split_host_list(value).collect()),
             "pcmk_host_map" => {
                 let expected = r"like node1:1;node2:2,3, with a \ before each space, : or = in a plug";
-                self.host_map = Some(understood(name, HostMap::parse(value), expected)?);
+                self.host_map = Some(require_valid(name, HostMap::parse(value), expected)?);
             }
             "pcmk_host_check" => {
                 let expected = "static-list, dynamic-list, status or none";
-                self.host_check = Some(understood(name, HostCheck::parse(value), expected)?);
+                self.host_check = Some(require_valid(name, HostCheck::parse(value), expected)?);
             }
             "pcmk_host_argument" if value.eq_ignore_ascii_case("none") => {
                 self.host_argument = HostArgument::None;
@@ -187,16 +187,17 @@ impl Device {
             "pcmk_host_argument" => {
                 let is_parameter = is_word(value) && !value.eq_ignore_ascii_case("action");
                 let named = is_parameter.then(|| HostArgument::Named(value.to_owned()));
-                self.host_argument = understood(name, named, "none or the name of a parameter")?;
+                self.host_argument = require_valid(name, named, "none or the name of a parameter")?;
             }
             "pcmk_delay_base" => {
-                self.delay_base = understood(name, DelayBase::parse(value), "like 5s or node1:5s;node2:0")?;
+                self.delay_base =
+                    require_valid(name, DelayBase::parse(value), "like 5s or node1:5s;node2:0")?;
             }
             "pcmk_delay_max" => {
-                self.delay_max = Some(understood(name, delay(value), TIME)?).filter(|max| *max > 0);
+                self.delay_max = Some(require_valid(name, delay(value), TIME)?).filter(|max| *max > 0);
             }
             "pcmk_action_limit" => {
-                let limit: i32 = understood(name, value.trim().parse().ok(), "a whole number")?;
+                let limit: i32 = require_valid(name, value.trim().parse().ok(), "a whole number")?;
                 self.action_limit = usize::try_from(limit).ok().map(|limit| limit.max(1));
             }
             // These are meant for Pacemaker's other daemons.
@@ -210,16 +211,17 @@ impl Device {
                     if setting == "action" {
                         settings.command = Some(command(name, value)?);
                     } else if setting == "timeout" {
-                        settings.timeout = Some(understood(name, seconds(value), TIME)?).filter(|it| *it > 0);
+                        settings.timeout =
+                            Some(require_valid(name, parse_seconds(value), TIME)?).filter(|it| *it > 0);
                     } else {
-                        let attempts: i32 = understood(name, value.trim().parse().ok(), "a whole number")?;
+                        let attempts: i32 = require_valid(name, value.trim().parse().ok(), "a whole number")?;
                         settings.attempts = Some(attempts.max(1).unsigned_abs());
                     }
                 }
                 _ if !is_word(name) => return Err(DeviceError::Name(name.to_owned())),
                 _ => {
                     let is_line = !value.contains(|it: char| it.is_control() && it != '\t');
-                    let value = understood(name, is_line.then_some(value), "one line of text")?;
+                    let value = require_valid(name, is_line.then_some(value), "one line of text")?;
                     self.parameters.insert(name.to_owned(), value.to_owned());
                 }
             },
@@ -229,25 +231,25 @@ impl Device {
 
     /// Returns the name that the agent gets for an action.
     #[must_use]
-    pub fn command(&self, action: Action) -> &str {
+    pub fn command(&self, action: FenceAction) -> &str {
         self.actions.get(&action).and_then(|it| it.command.as_deref()).unwrap_or(action.name())
     }
 
     /// Returns the seconds that an action may take, if the device overrides those of the request.
     #[must_use]
-    pub fn timeout(&self, action: Action) -> Option<u32> {
+    pub fn timeout(&self, action: FenceAction) -> Option<u32> {
         self.actions.get(&action)?.timeout
     }
 
     /// Returns the greatest number of attempts at an action.
     #[must_use]
-    pub fn attempts(&self, action: Action) -> u32 {
+    pub fn attempts(&self, action: FenceAction) -> u32 {
         self.actions.get(&action).and_then(|it| it.attempts).unwrap_or(2)
     }
 
     /// Returns the shortest and the longest delay before an action, in seconds.
     #[must_use]
-    pub fn delays(&self, action: Action, target: &str) -> (u32, u32) {
+    pub fn delays(&self, action: FenceAction, target: &str) -> (u32, u32) {
         if !action.is_fencing() {
             return (0, 0);
         }
@@ -277,21 +279,21 @@ impl Device {
 
     /// Returns how the targets are found, given the metadata of the agent if it has any.
     #[must_use]
-    pub fn check(&self, agent: Option<&AgentMetadata>) -> HostCheck {
+    pub fn check(&self, agent: Option<&AgentCapabilities>) -> HostCheck {
         match (self.host_check, agent) {
             (Some(check), _) => check,
             _ if self.host_list.is_some() || self.host_map.is_some() => HostCheck::StaticList,
             // A device whose agent has not described itself might switch any node.
             (None, None) => HostCheck::StaticList,
-            (None, Some(agent)) if agent.supports(Action::List) => HostCheck::DynamicList,
-            (None, Some(agent)) if agent.supports(Action::Status) => HostCheck::Status,
+            (None, Some(agent)) if agent.supports(FenceAction::List) => HostCheck::DynamicList,
+            (None, Some(agent)) if agent.supports(FenceAction::Status) => HostCheck::Status,
             (None, Some(_)) => HostCheck::None,
         }
     }
 
     /// Returns the name of the parameter that gets the plug of the target, unless the configuration fixes the plug.
     #[must_use]
-    pub fn plug_parameter(&self, agent: Option<&AgentMetadata>) -> Option<&str> {
+    pub fn plug_parameter(&self, agent: Option<&AgentCapabilities>) -> Option<&str> {
         let takes = |name| agent.is_some_and(|agent| agent.takes(name));
         let has = |name| self.parameters.contains_key(name);
         let name = match &self.host_argument {
@@ -309,9 +311,9 @@ impl Device {
     /// Returns the options for the agent's standard input.
     pub(crate) fn input(
         &self,
-        action: Action,
+        action: FenceAction,
         target: Option<&str>,
-        agent: Option<&AgentMetadata>,
+        agent: Option<&AgentCapabilities>,
     ) -> BTreeMap<String, String> {
         let mut input = self.parameters.clone();
         if let Some(target) = target {
@@ -334,11 +336,11 @@ mod tests {
         Device::new("fence_x", &options, false)
     }
 
-    fn agent(actions: &str, parameters: &str) -> Option<AgentMetadata> {
+    fn agent(actions: &str, parameters: &str) -> Option<AgentCapabilities> {
         let elements = |kind: &str, names: &str| -> String {
             names.split_whitespace().map(|name| format!("<{kind} name='{name}'/>")).collect()
         };
-        AgentMetadata::read(&format!(
+        AgentCapabilities::parse(&format!(
             "<a>{}{}</a>",
             elements("action", actions),
             elements("parameter", parameters)
@@ -400,7 +402,10 @@ mod tests {
             (&[("action", "poweroff"), ("pcmk_reboot_action", "cycle")], ["cycle", "poweroff", "on"]),
         ] {
             let device = read(options).unwrap();
-            assert_eq!([Action::Reboot, Action::Off, Action::On].map(|it| device.command(it)), expected);
+            assert_eq!(
+                [FenceAction::Reboot, FenceAction::Off, FenceAction::On].map(|it| device.command(it)),
+                expected
+            );
         }
     }
 
@@ -421,7 +426,7 @@ mod tests {
             ),
         ] {
             let input =
-                read(options).unwrap().input(Action::Off, Some("n1"), agent("off", parameters).as_ref());
+                read(options).unwrap().input(FenceAction::Off, Some("n1"), agent("off", parameters).as_ref());
             let lines: Vec<_> = input.iter().map(|(name, value)| format!("{name}={value}")).collect();
             assert_eq!(lines.join(" "), format!("action=off {expected}"));
         }
@@ -431,9 +436,9 @@ mod tests {
     fn the_longest_delay_limits_the_fixed_one() {
         let device = read(&[("pcmk_delay_base", "n1:5s;n2:20"), ("pcmk_delay_max", "10")]).unwrap();
         assert_eq!(
-            ["n1", "n2", "n10"].map(|it| device.delays(Action::Off, it)),
+            ["n1", "n2", "n10"].map(|it| device.delays(FenceAction::Off, it)),
             [(5, 10), (10, 10), (0, 10)]
         );
-        assert_eq!(device.delays(Action::On, "n1"), (0, 0));
+        assert_eq!(device.delays(FenceAction::On, "n1"), (0, 0));
     }
 }

@@ -2,7 +2,7 @@
 
 /// Parses a duration such as `20`, `1500ms` or `PT2M` into whole seconds, rounded up.
 #[must_use]
-pub fn seconds(text: &str) -> Option<u32> {
+pub fn parse_seconds(text: &str) -> Option<u32> {
     let text = text.trim().to_lowercase();
     let mut rest = text.strip_prefix("pt").unwrap_or(&text);
     let mut sum = None;
@@ -42,7 +42,7 @@ mod tests {
             ("inf", None),
             ("99999999999", None),
         ] {
-            assert_eq!(super::seconds(text), expected, "{text}");
+            assert_eq!(super::parse_seconds(text), expected, "{text}");
         }
     }
 }

@@ -2,27 +2,27 @@
 
 use std::collections::BTreeSet;
 
-use super::state::{Asker, Fencer, Output};
+use super::state::{FencerCore, FencerOutput, ReplyRecipient};
 use crate::message::{
-    CallOptions, Change, ClientEvent, ClientMessage, ClientRequest, Header, Job, Notice, PeerMessage, Record,
-    Reply, ReplyBody, Topic, Verb,
+    CallOptions, ClientEvent, ClientMessage, ClientNotice, ClientRequest, FenceJob, FencerReply, Header,
+    HistoryRecord, InventoryChange, MessageVerb, NoticeTopic, PeerMessage, ReplyBody,
 };
-use crate::{Outcome, Status};
+use crate::{ActionOutcome, ExecutionStatus};
 
 /// The core's state for one connected client.
-pub(super) struct Client {
+pub(super) struct ClientSession {
     id: String,
     /// The name in its first message, with the id of its process.
     name: Option<String>,
     process: u32,
     is_privileged: bool,
-    subscriptions: BTreeSet<Topic>,
+    subscriptions: BTreeSet<NoticeTopic>,
 }
 
-impl Fencer {
+impl FencerCore {
     pub(super) fn connect(&mut self, number: u64, process: u32, is_privileged: bool) {
         let client =
-            Client { id: self.new_id(), name: None, process, is_privileged, subscriptions: [].into() };
+            ClientSession { id: self.new_id(), name: None, process, is_privileged, subscriptions: [].into() };
         self.clients.insert(number, client);
     }
 
@@ -35,10 +35,10 @@ impl Fencer {
         tracing::trace!(client = name, ?verb);
         header.client_name = Some(name.clone());
         header.client_id = Some(client.id.clone());
-        let asker = Asker::Client(number, id);
+        let asker = ReplyRecipient::Client(number, id);
         let (outcome, body) = match request {
             Ok(ClientRequest::Register) => {
-                return self.outputs.push(Output::Client(
+                return self.outputs.push(FencerOutput::Client(
                     number,
                     id,
                     ClientEvent::Registered(client.id.clone()),
@@ -47,28 +47,32 @@ impl Fencer {
             Ok(ClientRequest::Subscribe { add, remove }) => {
                 client.subscriptions.extend(add);
                 client.subscriptions.retain(|topic| Some(*topic) != remove);
-                return self.outputs.push(Output::Client(number, id, ClientEvent::Subscribed));
+                return self.outputs.push(FencerOutput::Client(number, id, ClientEvent::Subscribed));
             }
-            Ok(ClientRequest::Query(job)) => return self.start_task(asker, Verb::Query, header, job),
-            Ok(ClientRequest::Execute(job)) => return self.start_task(asker, Verb::Execute, header, job),
+            Ok(ClientRequest::Query(job)) => return self.start_task(asker, MessageVerb::Query, header, job),
+            Ok(ClientRequest::Execute(job)) => {
+                return self.start_task(asker, MessageVerb::Execute, header, job);
+            }
             Ok(ClientRequest::Fence(job)) => return self.start_operation(Some(asker), header, job),
             Ok(ClientRequest::History(target)) => {
-                (Outcome::SUCCESS, ReplyBody::History(self.serve_history(&header, target)))
+                (ActionOutcome::SUCCESS, ReplyBody::History(self.serve_history(&header, target)))
             }
-            Ok(ClientRequest::Change(_)) if !client.is_privileged => (Outcome::denied(), ReplyBody::Empty),
+            Ok(ClientRequest::Change(_)) if !client.is_privileged => {
+                (ActionOutcome::denied(), ReplyBody::Empty)
+            }
             Ok(ClientRequest::Change(change)) => (self.change(change), ReplyBody::Empty),
             // crm_node tells all daemons to forget a node, and expects no answer.
             Err(_) if verb.is_none() && id.is_none() && header.call.is_none() => return,
             Err(error) => {
                 tracing::warn!("A request of {name} is refused: {error}");
-                (Outcome::failed(Status::Invalid, error), ReplyBody::Empty)
+                (ActionOutcome::failed(ExecutionStatus::Invalid, error), ReplyBody::Empty)
             }
         };
-        self.reply(&asker, Reply { verb, header, outcome, body });
+        self.reply(&asker, FencerReply { verb, header, outcome, body });
     }
 
     /// Returns the history, and asks the peers to clear or share theirs if the flags say so.
-    fn serve_history(&mut self, header: &Header, target: Option<String>) -> Vec<Record> {
+    fn serve_history(&mut self, header: &Header, target: Option<String>) -> Vec<HistoryRecord> {
         let target = self.node_name(header, target);
         if header.options.has(CallOptions::CLEAR) {
             self.broadcast(PeerMessage::ClearHistory(target.clone()));
@@ -79,20 +83,20 @@ impl Fencer {
     }
 
     /// Applies a client's change of devices or levels, and notifies the subscribers.
-    fn change(&mut self, change: Change) -> Outcome {
+    fn change(&mut self, change: InventoryChange) -> ActionOutcome {
         let (topic, name) = match &change {
-            Change::AddDevice(id, _) => (Topic::DeviceAdded, id.clone()),
-            Change::RemoveDevice(id) => (Topic::DeviceRemoved, id.clone()),
-            Change::AddLevel(level) => (Topic::LevelAdded, level.key.index.to_string()),
-            Change::RemoveLevel(key) => (Topic::LevelRemoved, key.index.to_string()),
+            InventoryChange::AddDevice(id, _) => (NoticeTopic::DeviceAdded, id.clone()),
+            InventoryChange::RemoveDevice(id) => (NoticeTopic::DeviceRemoved, id.clone()),
+            InventoryChange::AddLevel(level) => (NoticeTopic::LevelAdded, level.key.index.to_string()),
+            InventoryChange::RemoveLevel(key) => (NoticeTopic::LevelRemoved, key.index.to_string()),
         };
         if let Err(error) = self.inventory.change(change) {
-            return Outcome::failed(Status::Invalid, error);
+            return ActionOutcome::failed(ExecutionStatus::Invalid, error);
         }
         tracing::info!("A client has made a change: {topic:?} {name}");
         self.describe_agents();
-        self.notify(&Notice::Changed { topic, name, devices: self.inventory.devices().len() });
-        Outcome::SUCCESS
+        self.notify(&ClientNotice::Changed { topic, name, devices: self.inventory.devices().len() });
+        ActionOutcome::SUCCESS
     }
 
     /// Returns the name of the node that a request is about. dlm names nodes by their ids.
@@ -102,16 +106,16 @@ impl Fencer {
     }
 
     /// Returns the job with the target's name in place of its id.
-    pub(super) fn with_node_name(&self, header: &Header, job: Job) -> Job {
-        Job { target: self.node_name(header, job.target), ..job }
+    pub(super) fn with_node_name(&self, header: &Header, job: FenceJob) -> FenceJob {
+        FenceJob { target: self.node_name(header, job.target), ..job }
     }
 
     /// Sends a notice to the clients that have subscribed to its topic.
-    pub(super) fn notify(&mut self, notice: &Notice) {
+    pub(super) fn notify(&mut self, notice: &ClientNotice) {
         let subscribers =
             self.clients.iter().filter(|(_, client)| client.subscriptions.contains(&notice.topic()));
         let event =
-            |(number, _): (&u64, _)| Output::Client(*number, None, ClientEvent::Notice(notice.clone()));
+            |(number, _): (&u64, _)| FencerOutput::Client(*number, None, ClientEvent::Notice(notice.clone()));
         self.outputs.extend(subscribers.map(event));
     }
 }

@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::device::{AgentMetadata, Device, HostCheck, listed_plugs};
-use crate::message::Change;
-use crate::topology::Level;
-use crate::{Action, ConfigError, Configuration, Outcome};
+use crate::device::{AgentCapabilities, Device, HostCheck, listed_plugs};
+use crate::message::InventoryChange;
+use crate::topology::FencingLevel;
+use crate::{ActionOutcome, ConfigError, FenceAction, FencerConfig};
 
 /// The error for a client that tries to remove a level from the CIB or the file of devices.
 #[derive(Debug, thiserror::Error)]
 #[error("the level is in the CIB or in the file of devices; remove it there")]
-pub(super) struct ConfiguredLevel;
+pub(super) struct LevelNotRemovable;
 
 /// The last usable result of a device's action `list`.
-enum Listing {
+enum PlugListing {
     Plugs(Vec<String>),
     /// It has never succeeded.
     Failed,
@@ -22,20 +22,20 @@ enum Listing {
 /// The devices and levels from the configuration and from clients, with the metadata and plugs that are known
 /// for them.
 #[derive(Default)]
-pub(super) struct Inventory {
-    configured: Configuration,
+pub(super) struct DeviceInventory {
+    configured: FencerConfig,
     /// The devices and levels that clients have added.
-    registered: Configuration,
+    registered: FencerConfig,
     /// The devices that have answered this node.
     pub(super) verified: BTreeSet<String>,
-    listings: BTreeMap<String, Listing>,
+    listings: BTreeMap<String, PlugListing>,
     /// The metadata by the names of the agents.
-    pub(super) agents: BTreeMap<String, AgentMetadata>,
+    pub(super) agents: BTreeMap<String, AgentCapabilities>,
 }
 
-impl Inventory {
+impl DeviceInventory {
     /// Replaces the configured devices and levels, and forgets the plugs of each device that has changed.
-    pub(super) fn configure(&mut self, new: Configuration) {
+    pub(super) fn configure(&mut self, new: FencerConfig) {
         if new == self.configured {
             return;
         }
@@ -47,23 +47,23 @@ impl Inventory {
         self.configured = new;
     }
 
-    pub(super) fn change(&mut self, change: Change) -> Result<(), ConfiguredLevel> {
+    pub(super) fn change(&mut self, change: InventoryChange) -> Result<(), LevelNotRemovable> {
         match change {
-            Change::AddDevice(id, device) => {
+            InventoryChange::AddDevice(id, device) => {
                 if self.device(&id) != Some(&device) {
                     self.listings.remove(&id);
                 }
                 self.registered.devices.insert(id, *device);
             }
-            Change::RemoveDevice(id) => {
+            InventoryChange::RemoveDevice(id) => {
                 self.registered.devices.remove(&id);
                 self.verified.remove(&id);
                 self.listings.remove(&id);
             }
-            Change::AddLevel(level) => self.registered.topology.add(level),
-            Change::RemoveLevel(key) => {
+            InventoryChange::AddLevel(level) => self.registered.topology.add(level),
+            InventoryChange::RemoveLevel(key) => {
                 if self.configured.topology.contains(&key) && !self.registered.topology.contains(&key) {
-                    return Err(ConfiguredLevel);
+                    return Err(LevelNotRemovable);
                 }
                 self.registered.topology.remove(&key);
             }
@@ -80,7 +80,7 @@ impl Inventory {
     }
 
     /// Returns a device, with the metadata of its agent if that has any.
-    pub(super) fn described(&self, id: &str) -> Option<(&Device, Option<&AgentMetadata>)> {
+    pub(super) fn device_with_metadata(&self, id: &str) -> Option<(&Device, Option<&AgentCapabilities>)> {
         self.device(id).map(|device| (device, self.agents.get(&device.agent)))
     }
 
@@ -88,19 +88,20 @@ impl Inventory {
     pub(super) fn levels(&self, target: &str) -> Result<Vec<Vec<String>>, ConfigError> {
         let mut topology = self.configured.topology.clone();
         self.registered.topology.all().for_each(|level| topology.add(level));
-        Ok(topology.levels(target)?.into_iter().map(|Level { devices, .. }| devices).collect())
+        Ok(topology.levels(target)?.into_iter().map(|FencingLevel { devices, .. }| devices).collect())
     }
 
     /// Returns the error in the configuration of a device, if it has one.
-    pub(super) fn error_of(&self, id: &str) -> Option<&ConfigError> {
+    pub(super) fn device_error(&self, id: &str) -> Option<&ConfigError> {
         self.configured.unreadable.get(id).map(|device| &device.error)
     }
 
     /// Returns the error of an unreadable device that a request for this target might have used.
-    pub(super) fn error_for(&self, target: &str, action: Action) -> Option<&ConfigError> {
+    pub(super) fn target_error(&self, target: &str, action: FenceAction) -> Option<&ConfigError> {
         let in_levels = self.levels(target).ok().map(|levels| levels.concat()).filter(|ids| !ids.is_empty());
         // Unfencing also uses devices that are in no level.
-        let is_wanted = |id| action == Action::On || in_levels.as_ref().is_none_or(|ids| ids.contains(id));
+        let is_wanted =
+            |id| action == FenceAction::On || in_levels.as_ref().is_none_or(|ids| ids.contains(id));
         let mut unreadable = self.configured.unreadable.iter();
         unreadable
             .find(|(id, device)| is_wanted(*id) && device.may_fence(target))
@@ -109,9 +110,9 @@ impl Inventory {
 
     /// Returns how the targets of a device are found. Unless the administrator has chosen `list`, `status` replaces it once it fails.
     pub(super) fn host_check(&self, id: &str) -> Option<HostCheck> {
-        let (device, agent) = self.described(id)?;
+        let (device, agent) = self.device_with_metadata(id)?;
         Some(match (device.check(agent), self.listings.get(id)) {
-            (HostCheck::DynamicList, Some(Listing::Failed)) if device.host_check.is_none() => {
+            (HostCheck::DynamicList, Some(PlugListing::Failed)) if device.host_check.is_none() => {
                 HostCheck::Status
             }
             (check, _) => check,
@@ -120,14 +121,14 @@ impl Inventory {
 
     /// Stores the result of `list`, and returns whether the device has a plug for the target. After a
     /// failure, the last list is used.
-    pub(super) fn is_listed(&mut self, id: &str, target: &str, outcome: &Outcome) -> bool {
+    pub(super) fn is_listed(&mut self, id: &str, target: &str, outcome: &ActionOutcome) -> bool {
         if outcome.is_ok() {
-            self.listings.insert(id.to_owned(), Listing::Plugs(listed_plugs(outcome.output())));
-        } else if !matches!(self.listings.get(id), Some(Listing::Plugs(plugs)) if !plugs.is_empty()) {
+            self.listings.insert(id.to_owned(), PlugListing::Plugs(listed_plugs(outcome.output())));
+        } else if !matches!(self.listings.get(id), Some(PlugListing::Plugs(plugs)) if !plugs.is_empty()) {
             tracing::warn!("Assuming {id} cannot fence {target}, because list returned {outcome}");
-            self.listings.insert(id.to_owned(), Listing::Failed);
+            self.listings.insert(id.to_owned(), PlugListing::Failed);
         }
-        let (Some(device), Some(Listing::Plugs(plugs))) = (self.device(id), self.listings.get(id)) else {
+        let (Some(device), Some(PlugListing::Plugs(plugs))) = (self.device(id), self.listings.get(id)) else {
             return false;
         };
         plugs.iter().any(|plug| plug.eq_ignore_ascii_case(device.plug(target)))

@@ -7,48 +7,49 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::state::{Asker, Fencer, Output};
+use super::state::{FencerCore, FencerOutput, ReplyRecipient};
 use crate::message::{
-    Announcement, CallOptions, ClientEvent, Header, Job, PeerMessage, Reply, ReplyBody, Subject, Verb,
+    CallOptions, ClientEvent, FenceJob, FencerReply, Header, MessageVerb, OperationInfo, PeerMessage,
+    ReplyBody, ResultAnnouncement,
 };
-use crate::offer::{Attempt, Offers, Step};
-use crate::{Action, Outcome, Status};
+use crate::offer::{FenceAttempt, FenceStep, PeerOffers};
+use crate::{ActionOutcome, ExecutionStatus, FenceAction};
 
 /// The time to wait for a silent peer once the others have offered all that is needed. It is also the
 /// allowance for messages to travel.
 const GRACE: Duration = Duration::from_secs(2);
 
 /// The stage that an operation has reached.
-pub(super) enum Stage {
+pub(super) enum OperationStage {
     Querying,
     /// An earlier operation on the node has not ended.
     Queued,
-    Running(Step),
+    Running(FenceStep),
     /// This node is the target, so another node leads the operation.
     Relayed,
     /// The result is on its way to all peers. The client gets it after them.
-    Announced(Box<Announcement>),
+    Announced(Box<ResultAnnouncement>),
 }
 
 /// A request to fence or unfence a node that this daemon leads.
-pub(super) struct Operation {
+pub(super) struct FenceOperation {
     /// The client, unless a peer has relayed the request.
-    asker: Option<Asker>,
-    pub(super) subject: Subject,
+    asker: Option<ReplyRecipient>,
+    pub(super) subject: OperationInfo,
     pub(super) header: Header,
-    pub(super) job: Job,
-    stage: Stage,
+    pub(super) job: FenceJob,
+    stage: OperationStage,
     pub(super) begun: Duration,
     /// The time at which the current stage times out.
     deadline: Duration,
     /// Without levels, no further peer is tried after this time.
     pub(super) last_attempt: Duration,
     pub(super) levels: Vec<Vec<String>>,
-    pub(super) offers: Offers,
+    pub(super) offers: PeerOffers,
     /// The peers that cannot evaluate their configuration for this request, with the reasons.
-    refusals: Vec<(String, Outcome)>,
-    pub(super) attempts: VecDeque<Attempt>,
-    pub(super) steps: Attempt,
+    refusals: Vec<(String, ActionOutcome)>,
+    pub(super) attempts: VecDeque<FenceAttempt>,
+    pub(super) steps: FenceAttempt,
     /// The devices that a reboot has switched off one by one.
     pub(super) switched_off: Vec<String>,
     /// The number of the last step, so that a late reply is not taken for that of the next one.
@@ -56,22 +57,28 @@ pub(super) struct Operation {
     pub(super) delegate: Option<String>,
 }
 
-impl Operation {
-    fn new(asker: Option<Asker>, subject: Subject, header: Header, job: Job, now: Duration) -> Self {
+impl FenceOperation {
+    fn new(
+        asker: Option<ReplyRecipient>,
+        subject: OperationInfo,
+        header: Header,
+        job: FenceJob,
+        now: Duration,
+    ) -> Self {
         Self {
             asker,
             subject,
             header,
-            stage: Stage::Querying,
+            stage: OperationStage::Querying,
             begun: now,
             deadline: now,
             last_attempt: now,
             levels: Vec::new(),
-            offers: Offers::new(job.timeout),
+            offers: PeerOffers::new(job.timeout),
             job,
             refusals: Vec::new(),
             attempts: VecDeque::new(),
-            steps: Attempt::new(),
+            steps: FenceAttempt::new(),
             switched_off: Vec::new(),
             number: 0,
             delegate: None,
@@ -79,44 +86,46 @@ impl Operation {
     }
 
     /// Returns the times at which the operation needs a tick.
-    pub(super) fn times(&self) -> [Duration; 2] {
+    pub(super) fn tick_times(&self) -> [Duration; 2] {
         [self.begun + GRACE, self.deadline]
     }
 
     /// Returns Pacemaker's total timeout in seconds: that of all levels, or of all devices of one peer, and a fifth more.
-    fn total(&self) -> u64 {
+    fn total_timeout(&self) -> u64 {
         let steps = || self.attempts.iter().flatten();
-        let counts =
-            |step: &&Step| !self.levels.is_empty() || steps().next().is_some_and(|it| it.peer == step.peer);
+        let counts = |step: &&FenceStep| {
+            !self.levels.is_empty() || steps().next().is_some_and(|it| it.peer == step.peer)
+        };
         steps().filter(counts).map(|step| u64::from(step.timeout) + u64::from(step.delay)).sum::<u64>() * 6
             / 5
     }
 
     /// Returns the refusal that ends the operation. That of the target counts only if the request needs the target.
-    fn refusal(&self) -> Option<Outcome> {
-        let needs_target = self.attempts.is_empty() || self.subject.action == Action::On;
+    fn refusal(&self) -> Option<ActionOutcome> {
+        let needs_target = self.attempts.is_empty() || self.subject.action == FenceAction::On;
         let counts = |peer: &str| needs_target || !peer.eq_ignore_ascii_case(&self.subject.target);
         self.refusals.iter().find(|(peer, _)| counts(peer)).map(|(_, outcome)| outcome.clone())
     }
 }
 
-impl Fencer {
+impl FencerCore {
     pub(super) fn leads(&self, id: &str) -> bool {
         self.operations.iter().any(|operation| operation.subject.id == id)
     }
 
     /// Starts to lead the request of a client, or one that a peer has relayed.
-    pub(super) fn start_operation(&mut self, asker: Option<Asker>, header: Header, job: Job) {
-        let job = Job { device: None, ..self.with_node_name(&header, job) };
+    pub(super) fn start_operation(&mut self, asker: Option<ReplyRecipient>, header: Header, job: FenceJob) {
+        let job = FenceJob { device: None, ..self.with_node_name(&header, job) };
         let Some(target) = job.target.clone().filter(|_| job.action.is_order()) else {
-            let outcome = Outcome::failed(Status::Invalid, "name a node, and off, on or reboot");
+            let outcome =
+                ActionOutcome::failed(ExecutionStatus::Invalid, "name a node, and off, on or reboot");
             return self.answer(asker.as_ref(), &header, outcome, None);
         };
         let since = Duration::from_secs(self.date.as_secs().saturating_sub(job.tolerance.into()));
         if asker.is_some() && job.tolerance > 0 && self.history.has_done(&target, job.action, since) {
-            return self.answer(asker.as_ref(), &header, Outcome::SUCCESS, None);
+            return self.answer(asker.as_ref(), &header, ActionOutcome::SUCCESS, None);
         }
-        let subject = Subject {
+        let subject = OperationInfo {
             id: self.new_id(),
             target,
             action: job.action,
@@ -128,10 +137,11 @@ impl Fencer {
         let relayed = header.operation.clone();
         let options = header.options.without(CallOptions::TARGET_IS_ID);
         let header = Header { options, operation: Some(subject.id.clone()), ..header };
-        let mut operation = Operation::new(asker, subject, header, Job { tolerance: 0, ..job }, self.now);
+        let mut operation =
+            FenceOperation::new(asker, subject, header, FenceJob { tolerance: 0, ..job }, self.now);
         if options.has(CallOptions::CONFIRMED_BY_HAND) {
             operation.delegate = Some("a human".to_owned());
-            self.end(&mut operation, Outcome::SUCCESS);
+            self.end(&mut operation, ActionOutcome::SUCCESS);
         } else {
             self.query_or_relay(&mut operation, relayed);
         }
@@ -140,10 +150,10 @@ impl Fencer {
 
     /// Queries all peers for their devices. If this node is to be fenced itself, relays the request to
     /// another member instead.
-    fn query_or_relay(&mut self, operation: &mut Operation, relayed: Option<String>) {
+    fn query_or_relay(&mut self, operation: &mut FenceOperation, relayed: Option<String>) {
         match self.inventory.levels(&operation.subject.target) {
             Ok(levels) => operation.levels = levels,
-            Err(error) => return self.end(operation, Outcome::failed(Status::Invalid, error)),
+            Err(error) => return self.end(operation, ActionOutcome::failed(ExecutionStatus::Invalid, error)),
         }
         let header = operation.header.clone();
         let job = operation.job.clone();
@@ -152,53 +162,61 @@ impl Fencer {
             && operation.asker.is_some();
         if let Some(other) = self.members.iter().find(|member| is_own_end && **member != self.name).cloned() {
             let seconds = u64::from(job.timeout) * (2 + operation.levels.concat().len() as u64);
-            self.enter(operation, Stage::Relayed, seconds + job.delay.seconds());
+            self.enter(operation, OperationStage::Relayed, seconds + job.delay.seconds());
             self.send(&other, PeerMessage::Relay(header, job));
         } else {
-            self.enter(operation, Stage::Querying, job.timeout.into());
+            self.enter(operation, OperationStage::Querying, job.timeout.into());
             self.broadcast(PeerMessage::Query { header, job, origin: self.name.clone(), relayed });
         }
     }
 
-    fn answer(&mut self, asker: Option<&Asker>, header: &Header, outcome: Outcome, delegate: Option<&str>) {
+    fn answer(
+        &mut self,
+        asker: Option<&ReplyRecipient>,
+        header: &Header,
+        outcome: ActionOutcome,
+        delegate: Option<&str>,
+    ) {
         if let Some(asker) = asker {
             let body = delegate.map_or(ReplyBody::Empty, |peer| ReplyBody::Delegate(peer.to_owned()));
-            self.reply(asker, Reply::new(Verb::Fence, header, outcome, body));
+            self.reply(asker, FencerReply::new(MessageVerb::Fence, header, outcome, body));
         }
     }
 
     /// Enters a stage that may take `seconds`, and extends the timeout of a client that waits asynchronously.
-    pub(super) fn enter(&mut self, operation: &mut Operation, stage: Stage, seconds: u64) {
+    pub(super) fn enter(&mut self, operation: &mut FenceOperation, stage: OperationStage, seconds: u64) {
         let allowed = Duration::from_secs(seconds) * 6 / 5 + GRACE;
         operation.stage = stage;
         operation.deadline = self.now + allowed;
-        if let Some(Asker::Client(client, None)) = operation.asker {
+        if let Some(ReplyRecipient::Client(client, None)) = operation.asker {
             let update = ClientEvent::LongerTimeout(operation.header.call, allowed.as_secs() + 1);
-            self.outputs.push(Output::Client(client, None, update));
+            self.outputs.push(FencerOutput::Client(client, None, update));
         }
     }
 
     /// Ends an operation by announcing its result to all peers.
-    pub(super) fn end(&mut self, operation: &mut Operation, outcome: Outcome) {
+    pub(super) fn end(&mut self, operation: &mut FenceOperation, outcome: ActionOutcome) {
         let result = self.announce(&operation.subject, operation.delegate.clone(), outcome);
-        self.enter(operation, Stage::Announced(Box::new(result)), operation.job.timeout.into());
+        self.enter(operation, OperationStage::Announced(Box::new(result)), operation.job.timeout.into());
     }
 
     /// Returns the operations on the same node that must end before this one, or `None` if its own query has
     /// not come back yet.
-    fn ahead(&self, own: &Subject) -> Option<Vec<&Subject>> {
+    fn operations_before(&self, own: &OperationInfo) -> Option<Vec<&OperationInfo>> {
         let place = self.queue.iter().position(|(subject, _)| subject.id == own.id)?;
         // A node that is to be fenced cannot be relied on to lead its own fencing, so other nodes do not wait
         // for it.
-        let is_ahead = |other: &&Subject| {
+        let is_ahead = |other: &&OperationInfo| {
             other.target.eq_ignore_ascii_case(&own.target)
-                && (other.origin != own.target || other.origin == self.name || other.action == Action::On)
+                && (other.origin != own.target
+                    || other.origin == self.name
+                    || other.action == FenceAction::On)
         };
         Some(self.queue[..place].iter().map(|(subject, _)| subject).filter(is_ahead).collect())
     }
 
     /// Calls `act` for each operation, and keeps those for which it returns true.
-    fn each_operation(&mut self, mut act: impl FnMut(&mut Self, &mut Operation) -> bool) {
+    fn each_operation(&mut self, mut act: impl FnMut(&mut Self, &mut FenceOperation) -> bool) {
         let mut operations = std::mem::take(&mut self.operations);
         operations.retain_mut(|operation| act(self, operation));
         self.operations = operations;
@@ -207,11 +225,16 @@ impl Fencer {
     /// Answers the operation whose result was just announced, and merges equal ones that wait for it. A
     /// result from a shared history must not be passed here: it may be old, and must not answer a new
     /// request.
-    pub(super) fn settle_operations(&mut self, ended: &Subject, delegate: Option<&str>, outcome: &Outcome) {
+    pub(super) fn settle_operations(
+        &mut self,
+        ended: &OperationInfo,
+        delegate: Option<&str>,
+        outcome: &ActionOutcome,
+    ) {
         self.each_operation(|fencer, operation| {
             let own = &operation.subject;
             let is_own = match operation.stage {
-                Stage::Relayed => {
+                OperationStage::Relayed => {
                     (&own.client_id, &own.target, own.action)
                         == (&ended.client_id, &ended.target, ended.action)
                 }
@@ -219,7 +242,8 @@ impl Fencer {
             };
             if is_own {
                 fencer.answer(operation.asker.as_ref(), &operation.header, outcome.clone(), delegate);
-            } else if matches!(operation.stage, Stage::Querying | Stage::Queued) && fencer.follows(own, ended)
+            } else if matches!(operation.stage, OperationStage::Querying | OperationStage::Queued)
+                && fencer.can_share_result(own, ended)
             {
                 tracing::info!(
                     "Merging fencing action '{}' targeting {} originating from client {} with an equal one",
@@ -236,30 +260,30 @@ impl Fencer {
 
     /// Returns whether an operation waits for the one that has ended, and all operations before it have the
     /// same action.
-    fn follows(&self, own: &Subject, ended: &Subject) -> bool {
-        self.ahead(own).is_some_and(|ahead| {
+    fn can_share_result(&self, own: &OperationInfo, ended: &OperationInfo) -> bool {
+        self.operations_before(own).is_some_and(|ahead| {
             ahead.iter().any(|other| other.id == ended.id)
                 && ahead.iter().all(|other| other.action == own.action)
         })
     }
 
     /// Handles a peer's offers for a query, or its result of a step.
-    pub(super) fn receive_reply(&mut self, peer: &str, reply: &Reply) {
+    pub(super) fn receive_reply(&mut self, peer: &str, reply: &FencerReply) {
         self.each_operation(|fencer, operation| {
             match (&operation.stage, &reply.body) {
                 _ if reply.header.operation.as_ref() != Some(&operation.subject.id) => {}
                 (_, ReplyBody::Offers(offers)) => {
                     operation.offers.add(peer, offers, &operation.subject.target);
-                    if reply.outcome.status() == Status::Invalid {
+                    if reply.outcome.status() == ExecutionStatus::Invalid {
                         operation.refusals.push((peer.to_owned(), reply.outcome.clone()));
                     }
                 }
-                (Stage::Running(step), _)
-                    if reply.verb == Some(Verb::Fence)
+                (OperationStage::Running(step), _)
+                    if reply.verb == Some(MessageVerb::Fence)
                         && step.peer == peer
                         && reply.header.call == Some(operation.number) =>
                 {
-                    fencer.after_step(operation, step.clone(), reply.outcome.clone());
+                    fencer.handle_step_result(operation, step.clone(), reply.outcome.clone());
                 }
                 _ => {}
             }
@@ -273,22 +297,24 @@ impl Fencer {
         self.each_operation(|fencer, operation| {
             let is_late = fencer.now >= operation.deadline;
             match &operation.stage {
-                Stage::Querying if is_late || fencer.has_enough_offers(operation) => {
+                OperationStage::Querying if is_late || fencer.has_enough_offers(operation) => {
                     fencer.take_turn(operation)
                 }
-                Stage::Queued => fencer.take_turn(operation),
-                Stage::Running(step) if is_late || !fencer.members.contains(&step.peer) => {
-                    let outcome =
-                        Outcome::failed(Status::Timeout, format!("{} has not reported a result", step.peer));
-                    fencer.after_step(operation, step.clone(), outcome);
+                OperationStage::Queued => fencer.take_turn(operation),
+                OperationStage::Running(step) if is_late || !fencer.members.contains(&step.peer) => {
+                    let outcome = ActionOutcome::failed(
+                        ExecutionStatus::Timeout,
+                        format!("{} has not reported a result", step.peer),
+                    );
+                    fencer.handle_step_result(operation, step.clone(), outcome);
                 }
-                Stage::Relayed if is_late => {
+                OperationStage::Relayed if is_late => {
                     fencer.end(
                         operation,
-                        Outcome::failed(Status::Timeout, "no other node has fenced this one"),
+                        ActionOutcome::failed(ExecutionStatus::Timeout, "no other node has fenced this one"),
                     );
                 }
-                Stage::Announced(result) if is_late => undelivered.push((**result).clone()),
+                OperationStage::Announced(result) if is_late => undelivered.push((**result).clone()),
                 _ => {}
             }
             true
@@ -298,37 +324,43 @@ impl Fencer {
 
     /// Returns whether the query can end: all members have answered, or the grace period is over and other
     /// nodes cover all levels.
-    fn has_enough_offers(&self, operation: &Operation) -> bool {
-        let Operation { offers, levels, subject, .. } = operation;
-        let is_by_others = |attempt: &&Attempt| attempt.iter().all(|step| step.peer != subject.target);
+    fn has_enough_offers(&self, operation: &FenceOperation) -> bool {
+        let FenceOperation { offers, levels, subject, .. } = operation;
+        let is_by_others = |attempt: &&FenceAttempt| attempt.iter().all(|step| step.peer != subject.target);
         // Any peer may know a device that unfencing requires.
         self.members.iter().all(|member| offers.answered.contains(member))
             || (self.now >= operation.begun + GRACE
-                && subject.action != Action::On
+                && subject.action != FenceAction::On
                 && offers.attempts(levels, subject.action).iter().filter(is_by_others).count()
                     >= levels.len().max(1))
     }
 
     /// Starts the first attempt if no earlier operation on the node is open. Otherwise the operation waits
     /// until its deadline.
-    fn take_turn(&mut self, operation: &mut Operation) {
+    fn take_turn(&mut self, operation: &mut FenceOperation) {
         operation.attempts = operation.offers.attempts(&operation.levels, operation.subject.action);
-        let total = operation.total();
+        let total = operation.total_timeout();
         if let Some(refusal) = operation.refusal() {
             self.end(operation, refusal);
-        } else if self.ahead(&operation.subject).is_some_and(|ahead| ahead.is_empty()) {
+        } else if self.operations_before(&operation.subject).is_some_and(|ahead| ahead.is_empty()) {
             tracing::info!(
                 "Total timeout set to {total} for peer's fencing targeting {}",
                 operation.subject.target
             );
             operation.last_attempt = self.now + Duration::from_secs(total + operation.job.delay.seconds());
-            self.next_attempt(operation, Outcome::failed(Status::NoDevice, "no node has the devices for it"));
-        } else if matches!(operation.stage, Stage::Querying) {
-            self.enter(operation, Stage::Queued, total.max(operation.job.timeout.into()));
+            self.next_attempt(
+                operation,
+                ActionOutcome::failed(ExecutionStatus::NoDevice, "no node has the devices for it"),
+            );
+        } else if matches!(operation.stage, OperationStage::Querying) {
+            self.enter(operation, OperationStage::Queued, total.max(operation.job.timeout.into()));
         } else if self.now >= operation.deadline {
             self.end(
                 operation,
-                Outcome::failed(Status::Timeout, "an earlier request for the node has not ended"),
+                ActionOutcome::failed(
+                    ExecutionStatus::Timeout,
+                    "an earlier request for the node has not ended",
+                ),
             );
             // The result of the earlier operation may have been lost.
             self.share_history(false);

@@ -3,18 +3,19 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::state::{Asker, Fencer};
+use super::state::{FencerCore, ReplyRecipient};
 use crate::message::{
-    Announcement, Completion, Header, Job, Notice, PeerMessage, Record, Subject, Topic, Verb,
+    ClientNotice, FenceJob, Header, HistoryRecord, MessageVerb, NoticeTopic, OperationEnd, OperationInfo,
+    PeerMessage, ResultAnnouncement,
 };
-use crate::{Outcome, Status};
+use crate::{ActionOutcome, ExecutionStatus};
 
 /// An unfinished operation blocks later ones for at most this multiple of its timeout.
 const ABANDONED: u32 = 10;
 
 /// Returns the operation that a query or an order belongs to.
-pub(super) fn subject(header: &Header, job: &Job, origin: &str) -> Option<Subject> {
-    Some(Subject {
+pub(super) fn subject(header: &Header, job: &FenceJob, origin: &str) -> Option<OperationInfo> {
+    Some(OperationInfo {
         id: header.operation.clone()?,
         target: job.target.clone()?,
         action: job.action,
@@ -24,7 +25,7 @@ pub(super) fn subject(header: &Header, job: &Job, origin: &str) -> Option<Subjec
     })
 }
 
-impl Fencer {
+impl FencerCore {
     pub(super) fn set_members(&mut self, members: BTreeSet<String>) {
         tracing::info!("The members are {members:?}");
         self.broadcast(PeerMessage::Poke);
@@ -41,16 +42,16 @@ impl Fencer {
                 tracing::trace!(peer, id = header.operation, "query");
                 let job = self.with_node_name(&header, job);
                 if let Some(subject) = subject(&header, &job, &origin)
-                    && self.record(Record { subject: subject.clone(), completion: None })
+                    && self.record(HistoryRecord { subject: subject.clone(), completion: None })
                 {
                     self.queue
                         .push((subject, self.now + Duration::from_secs(job.timeout.into()) * ABANDONED));
                 }
-                self.start_task(Asker::Peer(peer), Verb::Query, header, job);
+                self.start_task(ReplyRecipient::Peer(peer), MessageVerb::Query, header, job);
             }
             PeerMessage::Order { header, job, .. } => {
                 tracing::trace!(peer, id = header.operation, "order");
-                self.start_task(Asker::Peer(peer), Verb::Fence, header, job);
+                self.start_task(ReplyRecipient::Peer(peer), MessageVerb::Fence, header, job);
             }
             PeerMessage::Relay(header, job) => self.start_operation(None, header, job),
             PeerMessage::Reply(reply) => {
@@ -60,18 +61,18 @@ impl Fencer {
             PeerMessage::Result(result) => self.receive_result(result),
             PeerMessage::ClearHistory(target) => {
                 self.history.clear(target.as_deref());
-                self.notify(&Notice::Plain(Topic::HistoryChanged));
+                self.notify(&ClientNotice::Plain(NoticeTopic::HistoryChanged));
             }
             PeerMessage::History { records, is_answer } => self.receive_history(&peer, &records, is_answer),
         }
     }
 
     /// Merges a record into the history, and returns whether that changed it.
-    fn record(&mut self, record: Record) -> bool {
+    fn record(&mut self, record: HistoryRecord) -> bool {
         self.queue.retain(|(subject, _)| record.completion.is_none() || subject.id != record.subject.id);
         let is_news = self.history.merge(record);
         if is_news {
-            self.notify(&Notice::Plain(Topic::HistoryChanged));
+            self.notify(&ClientNotice::Plain(NoticeTopic::HistoryChanged));
         }
         is_news
     }
@@ -79,25 +80,25 @@ impl Fencer {
     /// Sends the result of an operation to all peers, and returns the announcement.
     pub(super) fn announce(
         &mut self,
-        subject: &Subject,
+        subject: &OperationInfo,
         delegate: Option<String>,
-        outcome: Outcome,
-    ) -> Announcement {
+        outcome: ActionOutcome,
+    ) -> ResultAnnouncement {
         let result =
-            Announcement { id: subject.id.clone(), subject: Some(subject.clone()), delegate, outcome };
+            ResultAnnouncement { id: subject.id.clone(), subject: Some(subject.clone()), delegate, outcome };
         self.broadcast(PeerMessage::Result(result.clone()));
         result
     }
 
-    pub(super) fn receive_result(&mut self, result: Announcement) {
-        let Announcement { id, subject, delegate, outcome } = result;
+    pub(super) fn receive_result(&mut self, result: ResultAnnouncement) {
+        let ResultAnnouncement { id, subject, delegate, outcome } = result;
         let Some(subject) = self.history.get(&id).map(|known| known.subject.clone()).or(subject) else {
             return tracing::warn!("The unknown operation {id} has ended with {outcome}");
         };
         self.settle_operations(&subject, delegate.as_deref(), &outcome);
         let completion =
-            Completion { delegate: delegate.clone(), outcome: outcome.without_output(), date: self.date };
-        if self.record(Record { subject: subject.clone(), completion: Some(completion) }) {
+            OperationEnd { delegate: delegate.clone(), outcome: outcome.without_output(), date: self.date };
+        if self.record(HistoryRecord { subject: subject.clone(), completion: Some(completion) }) {
             tracing::info!(
                 "Operation '{}' targeting {} by {} for {} ended with {outcome}",
                 subject.action,
@@ -105,7 +106,7 @@ impl Fencer {
                 delegate.as_deref().unwrap_or("nobody"),
                 subject.client()
             );
-            self.notify(&Notice::Fenced(Box::new(subject), delegate, outcome));
+            self.notify(&ClientNotice::Fenced(Box::new(subject), delegate, outcome));
         }
     }
 
@@ -114,20 +115,21 @@ impl Fencer {
     }
 
     /// Merges a peer's history, and answers with this daemon's if the peer lacks a part of it.
-    fn receive_history(&mut self, peer: &str, records: &[Record], is_answer: bool) {
-        self.notify(&Notice::Plain(Topic::HistoryShared));
+    fn receive_history(&mut self, peer: &str, records: &[HistoryRecord], is_answer: bool) {
+        self.notify(&ClientNotice::Plain(NoticeTopic::HistoryShared));
         let foreign = if peer == self.name { &[] } else { records };
         for record in foreign {
             let is_news = !self.leads(&record.subject.id) && self.record(record.clone());
             // This daemon is named as the leader but does not know the operation, so it must have been
             // restarted.
             if is_news && record.completion.is_none() && record.subject.origin == self.name {
-                let outcome = Outcome::failed(Status::Error, "the daemon that led it was restarted");
+                let outcome =
+                    ActionOutcome::failed(ExecutionStatus::Error, "the daemon that led it was restarted");
                 let result = self.announce(&record.subject, None, outcome);
                 self.receive_result(result);
             }
         }
-        let is_shared = |own: &Record| {
+        let is_shared = |own: &HistoryRecord| {
             records
                 .iter()
                 .any(|record| record.subject.id == own.subject.id && record.progress() >= own.progress())

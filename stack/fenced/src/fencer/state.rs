@@ -6,17 +6,17 @@ use std::time::Duration;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
-use super::clients::Client;
-use super::inventory::Inventory;
-use super::operation::Operation;
-use super::task::Task;
-use crate::history::History;
-use crate::message::{ClientEvent, ClientMessage, PeerMessage, Record, Reply, Subject};
-use crate::runner::Runner;
-use crate::{Configuration, Outcome, Run};
+use super::clients::ClientSession;
+use super::inventory::DeviceInventory;
+use super::operation::FenceOperation;
+use super::task::DeviceTask;
+use crate::history::FencingHistory;
+use crate::message::{ClientEvent, ClientMessage, FencerReply, HistoryRecord, OperationInfo, PeerMessage};
+use crate::runner::CallQueue;
+use crate::{ActionOutcome, AgentRun, FencerConfig};
 
 /// An event that the shell passes to the core.
-pub enum Input {
+pub enum FencerInput {
     /// A client has connected.
     Connected {
         /// The number by which the shell knows it.
@@ -37,53 +37,53 @@ pub enum Input {
     /// These are corosync's ids of all nodes.
     NodeIds(BTreeMap<u32, String>),
     /// The configuration has changed.
-    Configured(Configuration),
+    Configured(FencerConfig),
     /// An agent has ended.
-    Ended(u64, Outcome),
+    Ended(u64, ActionOutcome),
     /// Time has passed.
     Tick,
 }
 
 /// A command that the core returns for the shell to carry out.
-pub enum Output {
+pub enum FencerOutput {
     /// Send a client the response with this id, or else an event.
     Client(u64, Option<u32>, ClientEvent),
     /// Send a message to one peer, or to all including this one.
     Peer(Option<String>, PeerMessage),
     /// Start an agent.
-    Run(Run),
+    Run(AgentRun),
 }
 
 /// The client or peer that gets the reply to a request.
 #[derive(Clone)]
-pub(super) enum Asker {
+pub(super) enum ReplyRecipient {
     Client(u64, Option<u32>),
     Peer(String),
 }
 
 /// The state machine of one fencing daemon. It takes an [`Input`] and a time, and returns [`Output`]s.
-pub struct Fencer {
+pub struct FencerCore {
     pub(super) name: String,
     pub(super) now: Duration,
     /// The time since 1970, which only the history uses.
     pub(super) date: Duration,
     pub(super) random: ChaCha8Rng,
-    pub(super) outputs: Vec<Output>,
-    pub(super) clients: BTreeMap<u64, Client>,
+    pub(super) outputs: Vec<FencerOutput>,
+    pub(super) clients: BTreeMap<u64, ClientSession>,
     pub(super) members: BTreeSet<String>,
     pub(super) node_ids: BTreeMap<u32, String>,
-    pub(super) inventory: Inventory,
+    pub(super) inventory: DeviceInventory,
     /// The agents that are being asked for their metadata, with the ids of those calls.
     pub(super) describing: BTreeMap<String, u64>,
-    pub(super) runner: Runner,
-    pub(super) tasks: Vec<Task>,
-    pub(super) operations: Vec<Operation>,
+    pub(super) runner: CallQueue,
+    pub(super) tasks: Vec<DeviceTask>,
+    pub(super) operations: Vec<FenceOperation>,
     /// All unfinished operations in the order on which the peers agree, and when each counts as abandoned.
-    pub(super) queue: Vec<(Subject, Duration)>,
-    pub(super) history: History,
+    pub(super) queue: Vec<(OperationInfo, Duration)>,
+    pub(super) history: FencingHistory,
 }
 
-impl Fencer {
+impl FencerCore {
     /// Returns a daemon that is the only member. The seed must differ between nodes and between starts.
     #[must_use]
     pub fn new(name: &str, seed: u64) -> Self {
@@ -96,34 +96,34 @@ impl Fencer {
             clients: BTreeMap::new(),
             members: [name.to_owned()].into(),
             node_ids: BTreeMap::new(),
-            inventory: Inventory::default(),
+            inventory: DeviceInventory::default(),
             describing: BTreeMap::new(),
-            runner: Runner::default(),
+            runner: CallQueue::default(),
             tasks: Vec::new(),
             operations: Vec::new(),
             queue: Vec::new(),
-            history: History::default(),
+            history: FencingHistory::default(),
         }
     }
 
     /// Handles an input. `now` is a monotonic time, and `date` the time since 1970.
-    pub fn handle(&mut self, now: Duration, date: Duration, input: Input) -> Vec<Output> {
+    pub fn handle(&mut self, now: Duration, date: Duration, input: FencerInput) -> Vec<FencerOutput> {
         (self.now, self.date) = (now, date);
         match input {
-            Input::Connected { client, process, is_privileged } => {
+            FencerInput::Connected { client, process, is_privileged } => {
                 self.connect(client, process, is_privileged)
             }
-            Input::Disconnected(client) => drop(self.clients.remove(&client)),
-            Input::Request(client, id, message) => self.receive_from_client(client, id, message),
-            Input::Peer(peer, message) => self.receive_from_peer(peer, message),
-            Input::Members(members) => self.set_members(members),
-            Input::NodeIds(ids) => self.node_ids = ids,
-            Input::Configured(configuration) => {
+            FencerInput::Disconnected(client) => drop(self.clients.remove(&client)),
+            FencerInput::Request(client, id, message) => self.receive_from_client(client, id, message),
+            FencerInput::Peer(peer, message) => self.receive_from_peer(peer, message),
+            FencerInput::Members(members) => self.set_members(members),
+            FencerInput::NodeIds(ids) => self.node_ids = ids,
+            FencerInput::Configured(configuration) => {
                 self.inventory.configure(configuration);
                 self.describe_agents();
             }
-            Input::Ended(id, outcome) => self.runner.end(now, id, outcome),
-            Input::Tick => {}
+            FencerInput::Ended(id, outcome) => self.runner.end(now, id, outcome),
+            FencerInput::Tick => {}
         }
         self.queue.retain(|(subject, until)| *until > now && self.members.contains(&subject.origin));
         self.advance_operations();
@@ -131,17 +131,17 @@ impl Fencer {
         std::mem::take(&mut self.outputs)
     }
 
-    /// Returns when the next [`Input::Tick`] is due.
+    /// Returns when the next [`FencerInput::Tick`] is due.
     #[must_use]
     pub fn next_tick(&self) -> Option<Duration> {
-        let operations = self.operations.iter().flat_map(Operation::times);
+        let operations = self.operations.iter().flat_map(FenceOperation::tick_times);
         let queue = self.queue.iter().map(|(_, until)| *until);
-        self.runner.times().chain(operations).chain(queue).filter(|at| *at > self.now).min()
+        self.runner.tick_times().chain(operations).chain(queue).filter(|at| *at > self.now).min()
     }
 
     /// Returns the history of fencing as this daemon knows it, sorted by id.
     #[must_use]
-    pub fn records(&self) -> Vec<Record> {
+    pub fn records(&self) -> Vec<HistoryRecord> {
         self.history.list(None)
     }
 
@@ -149,18 +149,18 @@ impl Fencer {
         format!("{:016x}{:016x}", self.random.next_u64(), self.random.next_u64())
     }
 
-    pub(super) fn reply(&mut self, asker: &Asker, reply: Reply) {
+    pub(super) fn reply(&mut self, asker: &ReplyRecipient, reply: FencerReply) {
         self.outputs.push(match asker.clone() {
-            Asker::Client(client, id) => Output::Client(client, id, ClientEvent::Reply(reply)),
-            Asker::Peer(peer) => Output::Peer(Some(peer), PeerMessage::Reply(reply)),
+            ReplyRecipient::Client(client, id) => FencerOutput::Client(client, id, ClientEvent::Reply(reply)),
+            ReplyRecipient::Peer(peer) => FencerOutput::Peer(Some(peer), PeerMessage::Reply(reply)),
         });
     }
 
     pub(super) fn send(&mut self, peer: &str, message: PeerMessage) {
-        self.outputs.push(Output::Peer(Some(peer.to_owned()), message));
+        self.outputs.push(FencerOutput::Peer(Some(peer.to_owned()), message));
     }
 
     pub(super) fn broadcast(&mut self, message: PeerMessage) {
-        self.outputs.push(Output::Peer(None, message));
+        self.outputs.push(FencerOutput::Peer(None, message));
     }
 }

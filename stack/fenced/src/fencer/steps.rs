@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use super::operation::{Operation, Stage};
-use super::state::Fencer;
-use crate::message::{Delay, Header, Job, PeerMessage};
-use crate::offer::Step;
-use crate::{Action, Outcome, Status};
+use super::operation::{FenceOperation, OperationStage};
+use super::state::FencerCore;
+use crate::message::{FenceJob, Header, PeerMessage, RequestDelay};
+use crate::offer::FenceStep;
+use crate::{ActionOutcome, ExecutionStatus, FenceAction};
 
-impl Fencer {
+impl FencerCore {
     /// Starts the next attempt, or ends the operation with the failure of the last one.
-    pub(super) fn next_attempt(&mut self, operation: &mut Operation, mut failure: Outcome) {
+    pub(super) fn next_attempt(&mut self, operation: &mut FenceOperation, mut failure: ActionOutcome) {
         if operation.levels.is_empty() && self.now >= operation.last_attempt {
             operation.attempts.clear();
         }
@@ -18,14 +18,14 @@ impl Fencer {
             // In a cluster, Pacemaker's clients see a failure that has outlasted their timeout as a timeout.
             let patience = Duration::from_secs(operation.job.timeout.into()) * 6 / 5;
             if !self.node_ids.is_empty()
-                && failure.status() == Status::Done
+                && failure.status() == ExecutionStatus::Done
                 && self.now > operation.begun + patience
             {
-                failure = Outcome::failed(Status::Timeout, "no device has succeeded in time");
+                failure = ActionOutcome::failed(ExecutionStatus::Timeout, "no device has succeeded in time");
             }
             return self.end(operation, failure);
         };
-        if operation.subject.action == Action::Reboot && attempt.len() > 1 {
+        if operation.subject.action == FenceAction::Reboot && attempt.len() > 1 {
             let target = &operation.subject.target;
             tracing::info!("Remapping multiple-device reboot targeting {target} to all off, then all on");
         }
@@ -35,16 +35,16 @@ impl Fencer {
     }
 
     /// Orders a peer to run the next step, or ends the operation with success if there is none.
-    fn next_step(&mut self, operation: &mut Operation) {
+    fn next_step(&mut self, operation: &mut FenceOperation) {
         let Some(mut step) = operation.steps.pop_front() else {
-            return self.end(operation, Outcome::SUCCESS);
+            return self.end(operation, ActionOutcome::SUCCESS);
         };
         if !self.members.contains(&step.peer) {
             operation.offers.devices.retain(|(peer, _)| self.members.contains(peer));
             step = operation.offers.step(&step.device, step.action).unwrap_or(step);
         }
         let target = &operation.subject.target;
-        let Step { peer, action, device, timeout, .. } = &step;
+        let FenceStep { peer, action, device, timeout, .. } = &step;
         tracing::info!("Asking {peer} to perform '{action}' action targeting {target} using {device}");
         operation.number += 1;
         // The client's delay applies only once, unless the step that had it returned before the delay was
@@ -52,36 +52,42 @@ impl Fencer {
         let has_waited =
             operation.number > 1 && (self.now - operation.begun).as_secs() >= operation.job.delay.seconds();
         let delay = match operation.job.delay {
-            Delay::Added(_) if has_waited => Delay::Added(0),
+            RequestDelay::Added(_) if has_waited => RequestDelay::Added(0),
             delay => delay,
         };
         let header = Header { call: Some(operation.number), ..operation.header.clone() };
-        let job = Job { device: Some(device.clone()), delay, ..Job::new(*action, target, *timeout) };
+        let job =
+            FenceJob { device: Some(device.clone()), delay, ..FenceJob::new(*action, target, *timeout) };
         self.send(peer, PeerMessage::Order { header, job, origin: self.name.clone() });
         // Pacemaker 2.1 reports its delays as 0, so this daemon's own delay for the device counts too.
         let own_delay = self.inventory.device(device).map_or(0, |device| device.delays(*action, target).1);
         let seconds = u64::from(*timeout) + u64::from(step.delay.max(own_delay)) + delay.seconds();
-        self.enter(operation, Stage::Running(step), seconds);
+        self.enter(operation, OperationStage::Running(step), seconds);
     }
 
     /// Handles the result of a step, and goes on with the next step or the next attempt.
-    pub(super) fn after_step(&mut self, operation: &mut Operation, step: Step, outcome: Outcome) {
+    pub(super) fn handle_step_result(
+        &mut self,
+        operation: &mut FenceOperation,
+        step: FenceStep,
+        outcome: ActionOutcome,
+    ) {
         let target = operation.subject.target.clone();
         // A reboot with several devices runs in two phases: all off, then all on.
         let is_phase = step.action != operation.subject.action;
         // A node that is not switched on again is still fenced.
-        let is_optional = is_phase && step.action == Action::On;
+        let is_optional = is_phase && step.action == FenceAction::On;
         let goes_on = outcome.is_ok() || is_optional;
         if !is_optional {
             operation.delegate = Some(step.peer);
         }
-        if outcome.is_ok() && is_phase && step.action == Action::Off {
+        if outcome.is_ok() && is_phase && step.action == FenceAction::Off {
             operation.switched_off.push(step.device);
             if operation.steps.is_empty() {
                 tracing::info!("Remapped 'off' targeting {target} complete, remapping to 'on'");
                 let switched_off = operation.switched_off.iter();
                 operation.steps =
-                    switched_off.filter_map(|device| self.step_back(operation, device)).collect();
+                    switched_off.filter_map(|device| self.switch_on_step(operation, device)).collect();
             }
         }
         if is_phase && (!goes_on || operation.steps.is_empty()) {
@@ -91,24 +97,24 @@ impl Fencer {
     }
 
     /// Returns the step that switches a device on again in a reboot, unless the node is to stay off.
-    fn step_back(&self, operation: &Operation, device: &str) -> Option<Step> {
+    fn switch_on_step(&self, operation: &FenceOperation, device: &str) -> Option<FenceStep> {
         let target = &operation.subject.target;
         let (_, offer) = operation.offers.devices.iter().find(|(_, offer)| offer.id == device)?;
-        if offer.terms(Action::On).is_required {
+        if offer.terms(FenceAction::On).is_required {
             tracing::debug!("{target} is unfenced with {device} when it joins again");
         } else if self
             .inventory
             .device(device)
-            .is_some_and(|it| it.command(Action::Reboot) == Action::Off.name())
+            .is_some_and(|it| it.command(FenceAction::Reboot) == FenceAction::Off.name())
         {
             tracing::info!(
                 "Not turning {target} back on using {device} because the device is configured to stay off"
             );
-        } else if offer.supported.as_ref().is_some_and(|actions| !actions.contains(&Action::On)) {
+        } else if offer.supported.as_ref().is_some_and(|actions| !actions.contains(&FenceAction::On)) {
             tracing::info!(
                 "Not turning {target} back on using {device} because the agent doesn't support 'on'"
             );
-        } else if let Some(step) = operation.offers.step(device, Action::On) {
+        } else if let Some(step) = operation.offers.step(device, FenceAction::On) {
             return Some(step);
         } else {
             tracing::warn!("Ignoring {device} 'on' failure (no capable peers) targeting {target}");

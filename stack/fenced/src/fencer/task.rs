@@ -6,45 +6,48 @@ use std::time::Duration;
 use rand_chacha::rand_core::Rng;
 
 use super::peers::subject;
-use super::state::{Asker, Fencer, Output};
-use crate::device::{AgentMetadata, HostCheck};
-use crate::message::{CallOptions, Delay, DeviceOffer, Header, Job, Reply, ReplyBody, Terms, Verb};
-use crate::runner::{Call, STATUS_OFF};
-use crate::{Action, ConfigError, Outcome, Run, Status};
+use super::state::{FencerCore, FencerOutput, ReplyRecipient};
+use crate::device::{AgentCapabilities, HostCheck};
+use crate::message::{
+    ActionTerms, CallOptions, DeviceOffer, FenceJob, FencerReply, Header, MessageVerb, ReplyBody,
+    RequestDelay,
+};
+use crate::runner::{QueuedCall, STATUS_OFF};
+use crate::{ActionOutcome, AgentRun, ConfigError, ExecutionStatus, FenceAction};
 
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A device that may serve a task.
-struct Candidate {
+struct CandidateDevice {
     device: String,
     /// The action and id of the pending call that shows whether the device can fence the target.
-    check: Option<(Action, u64)>,
+    check: Option<(FenceAction, u64)>,
 }
 
 /// A query or an order that this daemon serves with its own devices.
-pub(super) struct Task {
-    asker: Asker,
-    verb: Verb,
+pub(super) struct DeviceTask {
+    asker: ReplyRecipient,
+    verb: MessageVerb,
     header: Header,
-    job: Job,
+    job: FenceJob,
     /// The time from which the delay and the timeout of the next device count.
     since: Duration,
     /// The devices that are left, once the metadata of their agents is known.
-    candidates: Option<Vec<Candidate>>,
+    candidates: Option<Vec<CandidateDevice>>,
     /// The device that runs the action, and the id of that call.
     running: Option<(String, u64)>,
 }
 
 /// Returns the action that a device runs. An agent without `reboot` only switches off, with the options of `off`.
-fn supported(agent: Option<&AgentMetadata>, action: Action) -> Action {
-    if action == Action::Reboot && agent.is_some_and(|agent| !agent.supports(action)) {
-        Action::Off
+fn supported_action(agent: Option<&AgentCapabilities>, action: FenceAction) -> FenceAction {
+    if action == FenceAction::Reboot && agent.is_some_and(|agent| !agent.supports(action)) {
+        FenceAction::Off
     } else {
         action
     }
 }
 
-impl Fencer {
+impl FencerCore {
     /// Requests the metadata of each agent for which it is neither known nor pending.
     pub(super) fn describe_agents(&mut self) {
         for device in self.inventory.devices().into_values() {
@@ -52,17 +55,17 @@ impl Fencer {
             if self.inventory.agents.contains_key(agent) || self.describing.contains_key(agent) {
                 continue;
             }
-            let run = Run {
+            let run = AgentRun {
                 id: self.random.next_u64(),
                 device: None,
                 agent: agent.clone(),
-                action: Action::Metadata,
+                action: FenceAction::Metadata,
                 target: None,
-                input: [("action".to_owned(), Action::Metadata.to_string())].into(),
+                input: [("action".to_owned(), FenceAction::Metadata.to_string())].into(),
                 timeout: METADATA_TIMEOUT,
             };
             self.describing.insert(agent.clone(), run.id);
-            self.runner.add(Call::new(run, self.now, None, 1));
+            self.runner.add(QueuedCall::new(run, self.now, None, 1));
         }
     }
 
@@ -70,39 +73,48 @@ impl Fencer {
         for (agent, id) in self.describing.clone() {
             let Some(outcome) = self.runner.ended.remove(&id) else { continue };
             self.describing.remove(&agent);
-            let Some(metadata) = AgentMetadata::read(outcome.output()) else {
+            let Some(metadata) = AgentCapabilities::parse(outcome.output()) else {
                 tracing::warn!("The agent {agent} has no metadata, and ended with {outcome}");
                 continue;
             };
-            if metadata.runs_on_target(Action::On) {
+            if metadata.runs_on_target(FenceAction::On) {
                 tracing::info!("The agent {agent} needs an action (on) to be executed on target");
             }
             self.inventory.agents.insert(agent, metadata);
         }
     }
 
-    pub(super) fn start_task(&mut self, asker: Asker, verb: Verb, header: Header, job: Job) {
+    pub(super) fn start_task(
+        &mut self,
+        asker: ReplyRecipient,
+        verb: MessageVerb,
+        header: Header,
+        job: FenceJob,
+    ) {
         let job = self.with_node_name(&header, job);
-        let task = Task { asker, verb, header, job, since: self.now, candidates: None, running: None };
+        let task = DeviceTask { asker, verb, header, job, since: self.now, candidates: None, running: None };
         if let Some(error) = self.configuration_error(&task) {
-            let outcome = Outcome::failed(Status::Invalid, format!("{} cannot evaluate {error}", self.name));
+            let outcome = ActionOutcome::failed(
+                ExecutionStatus::Invalid,
+                format!("{} cannot evaluate {error}", self.name),
+            );
             return self.finish(&task, None, outcome);
         }
-        if verb == Verb::Fence && (task.job.target.is_none() || !task.job.action.is_order()) {
+        if verb == MessageVerb::Fence && (task.job.target.is_none() || !task.job.action.is_order()) {
             return self.finish(
                 &task,
                 None,
-                Outcome::failed(Status::Invalid, "name a node, and off, on or reboot"),
+                ActionOutcome::failed(ExecutionStatus::Invalid, "name a node, and off, on or reboot"),
             );
         }
         self.describe_agents();
         self.tasks.push(task);
     }
 
-    fn configuration_error(&self, task: &Task) -> Option<&ConfigError> {
+    fn configuration_error(&self, task: &DeviceTask) -> Option<&ConfigError> {
         match &task.job.device {
-            Some(device) => self.inventory.error_of(device),
-            None => self.inventory.error_for(task.job.target.as_ref()?, task.job.action),
+            Some(device) => self.inventory.device_error(device),
+            None => self.inventory.target_error(task.job.target.as_ref()?, task.job.action),
         }
     }
 
@@ -114,7 +126,7 @@ impl Fencer {
             let tasks = std::mem::take(&mut self.tasks);
             self.tasks = tasks.into_iter().filter_map(|task| self.advance_task(task)).collect();
             let waiting = self.runner.ended.len();
-            self.outputs.extend(self.runner.advance(self.now).into_iter().map(Output::Run));
+            self.outputs.extend(self.runner.advance(self.now).into_iter().map(FencerOutput::Run));
             if self.runner.ended.len() == waiting {
                 return;
             }
@@ -122,7 +134,7 @@ impl Fencer {
     }
 
     /// Advances a task as far as it can go. Returns it if it has to wait, and `None` if it is finished.
-    fn advance_task(&mut self, mut task: Task) -> Option<Task> {
+    fn advance_task(&mut self, mut task: DeviceTask) -> Option<DeviceTask> {
         let Some(mut candidates) = task.candidates.take().or_else(|| self.candidates(&task)) else {
             return Some(task);
         };
@@ -130,28 +142,32 @@ impl Fencer {
         if candidates.iter().any(|candidate| candidate.check.is_some())
             || task.running.as_ref().is_some_and(|(_, call)| !self.runner.ended.contains_key(call))
         {
-            return Some(Task { candidates: Some(candidates), ..task });
+            return Some(DeviceTask { candidates: Some(candidates), ..task });
         }
-        if task.verb == Verb::Query {
+        if task.verb == MessageVerb::Query {
             let offers =
                 candidates.iter().filter_map(|candidate| self.offer(&task, &candidate.device)).collect();
             self.reply(
                 &task.asker,
-                Reply::new(task.verb, &task.header, Outcome::SUCCESS, ReplyBody::Offers(offers)),
+                FencerReply::new(task.verb, &task.header, ActionOutcome::SUCCESS, ReplyBody::Offers(offers)),
             );
             return None;
         }
-        let mut last = (None, Outcome::failed(Status::NoDevice, "there is no such device"));
+        let mut last = (None, ActionOutcome::failed(ExecutionStatus::NoDevice, "there is no such device"));
         if let Some((device, call)) = task.running.take() {
             let outcome = self.runner.ended.remove(&call)?;
             task.since = self.now;
-            self.after_action(&task.job, &device, &outcome, &mut candidates);
+            self.handle_action_result(&task.job, &device, &outcome, &mut candidates);
             last = (Some(device), outcome);
         }
         while !candidates.is_empty() {
-            let Candidate { device, .. } = candidates.remove(0);
+            let CandidateDevice { device, .. } = candidates.remove(0);
             if let Some(call) = self.call(&task, &device, task.job.action) {
-                return Some(Task { candidates: Some(candidates), running: Some((device, call)), ..task });
+                return Some(DeviceTask {
+                    candidates: Some(candidates),
+                    running: Some((device, call)),
+                    ..task
+                });
             }
         }
         self.finish(&task, last.0, last.1);
@@ -160,19 +176,25 @@ impl Fencer {
 
     /// Handles the result of a candidate's check, if there is one yet, and returns whether the candidate
     /// remains.
-    fn is_still_candidate(&mut self, task: &mut Task, candidate: &mut Candidate) -> bool {
+    fn is_still_candidate(&mut self, task: &mut DeviceTask, candidate: &mut CandidateDevice) -> bool {
         let (Some((action, call)), Some(target)) = (candidate.check, &task.job.target) else { return true };
         let Some(outcome) = self.runner.ended.remove(&call) else { return true };
         candidate.check = None;
         task.since = self.now;
         match action {
-            Action::List => self.inventory.is_listed(&candidate.device, target, &outcome),
+            FenceAction::List => self.inventory.is_listed(&candidate.device, target, &outcome),
             _ => matches!(outcome.exit_code(), Some(0 | STATUS_OFF)),
         }
     }
 
     /// Records the result of a device, and keeps the candidates that are still needed.
-    fn after_action(&mut self, job: &Job, device: &str, outcome: &Outcome, candidates: &mut Vec<Candidate>) {
+    fn handle_action_result(
+        &mut self,
+        job: &FenceJob,
+        device: &str,
+        outcome: &ActionOutcome,
+        candidates: &mut Vec<CandidateDevice>,
+    ) {
         if job.action.is_order() || !outcome.is_ok() {
             let target = job.target.as_deref().unwrap_or("no node");
             tracing::info!(
@@ -192,12 +214,12 @@ impl Fencer {
     }
 
     /// Sends the result of a task to the client or peer that asked for it.
-    fn finish(&mut self, task: &Task, device: Option<String>, outcome: Outcome) {
-        let Task { asker, verb, header, job, .. } = task;
+    fn finish(&mut self, task: &DeviceTask, device: Option<String>, outcome: ActionOutcome) {
+        let DeviceTask { asker, verb, header, job, .. } = task;
         // A leader that is also the target cannot announce its own fencing, so this node does.
-        if let Asker::Peer(leader) = asker
+        if let ReplyRecipient::Peer(leader) = asker
             && let Some(subject) = subject(header, job, leader).filter(|subject| subject.target == *leader)
-            && *verb == Verb::Fence
+            && *verb == MessageVerb::Fence
             && job.action.is_fencing()
             && job.device.is_none()
         {
@@ -205,14 +227,14 @@ impl Fencer {
             return;
         }
         let body = match verb {
-            Verb::Query => ReplyBody::Offers(Vec::new()),
+            MessageVerb::Query => ReplyBody::Offers(Vec::new()),
             _ => ReplyBody::Run { device, target: job.target.clone() },
         };
-        self.reply(asker, Reply::new(*verb, header, outcome, body));
+        self.reply(asker, FencerReply::new(*verb, header, outcome, body));
     }
 
     /// Returns the devices that may serve a task, or `None` while metadata is missing.
-    fn candidates(&mut self, task: &Task) -> Option<Vec<Candidate>> {
+    fn candidates(&mut self, task: &DeviceTask) -> Option<Vec<CandidateDevice>> {
         let mut devices: Vec<_> = self.inventory.devices().into_iter().collect();
         devices.retain(|(id, _)| task.job.device.as_ref().is_none_or(|named| named == *id));
         if devices.iter().any(|(_, device)| self.describing.contains_key(&device.agent)) {
@@ -228,28 +250,28 @@ impl Fencer {
 
     /// Returns a device as a candidate unless it certainly cannot serve the task, and starts its `list` or
     /// `status` if one is needed.
-    fn candidate(&mut self, task: &Task, id: String) -> Option<Candidate> {
+    fn candidate(&mut self, task: &DeviceTask, id: String) -> Option<CandidateDevice> {
         let Some(target) = task.job.target.as_ref().filter(|_| task.job.device.is_none()) else {
-            return Some(Candidate { device: id, check: None });
+            return Some(CandidateDevice { device: id, check: None });
         };
-        let (device, agent) = self.inventory.described(&id)?;
+        let (device, agent) = self.inventory.device_with_metadata(&id)?;
         let check = match self.inventory.host_check(&id)? {
             _ if !self.may_run(task, agent, task.job.action) => return None,
             HostCheck::StaticList if !device.names(target) => return None,
             HostCheck::StaticList | HostCheck::None => None,
-            HostCheck::DynamicList => Some((Action::List, self.call(task, &id, Action::List)?)),
-            HostCheck::Status => Some((Action::Status, self.call(task, &id, Action::Status)?)),
+            HostCheck::DynamicList => Some((FenceAction::List, self.call(task, &id, FenceAction::List)?)),
+            HostCheck::Status => Some((FenceAction::Status, self.call(task, &id, FenceAction::Status)?)),
         };
-        Some(Candidate { device: id, check })
+        Some(CandidateDevice { device: id, check })
     }
 
     /// Returns whether this node may run the action of a task, or a phase of it.
-    fn may_run(&self, task: &Task, agent: Option<&AgentMetadata>, action: Action) -> bool {
+    fn may_run(&self, task: &DeviceTask, agent: Option<&AgentCapabilities>, action: FenceAction) -> bool {
         let is_target =
             task.job.target.as_ref().is_some_and(|target| target.eq_ignore_ascii_case(&self.name));
         // A node that has just been switched off cannot switch itself on.
-        let is_after_off = action == Action::On && task.job.action != Action::On;
-        if action == Action::On && !agent.is_some_and(|agent| agent.supports(action)) {
+        let is_after_off = action == FenceAction::On && task.job.action != FenceAction::On;
+        if action == FenceAction::On && !agent.is_some_and(|agent| agent.supports(action)) {
             false
         } else if agent.is_some_and(|agent| agent.runs_on_target(action)) {
             is_target
@@ -259,31 +281,33 @@ impl Fencer {
     }
 
     /// Returns whether an action is unfencing that cannot succeed without this device.
-    fn is_required(&self, id: &str, action: Action) -> bool {
-        action == Action::On
-            && self.inventory.described(id).is_some_and(|(device, agent)| {
-                device.provides_unfencing || agent.is_some_and(AgentMetadata::unfences_automatically)
+    fn is_required(&self, id: &str, action: FenceAction) -> bool {
+        action == FenceAction::On
+            && self.inventory.device_with_metadata(id).is_some_and(|(device, agent)| {
+                device.provides_unfencing || agent.is_some_and(AgentCapabilities::unfences_automatically)
             })
     }
 
     /// Returns the offer of a device for a query.
-    fn offer(&self, task: &Task, id: &str) -> Option<DeviceOffer> {
-        let (device, agent) = self.inventory.described(id)?;
+    fn offer(&self, task: &DeviceTask, id: &str) -> Option<DeviceOffer> {
+        let (device, agent) = self.inventory.device_with_metadata(id)?;
         // The leader may be banned from the device, and then does not know its options.
-        let stays_off =
-            task.job.action == Action::Reboot && device.command(Action::Reboot) == Action::Off.name();
+        let stays_off = task.job.action == FenceAction::Reboot
+            && device.command(FenceAction::Reboot) == FenceAction::Off.name();
         let terms = |action| {
             let (delay_base, delay_max) =
                 task.job.target.as_ref().map_or((0, 0), |it| device.delays(action, it));
-            Terms {
-                timeout: device.timeout(supported(agent, action)),
+            ActionTerms {
+                timeout: device.timeout(supported_action(agent, action)),
                 delay_base,
                 delay_max,
                 is_required: self.is_required(id, action),
-                is_disallowed: !self.may_run(task, agent, action) || (stays_off && action == Action::On),
+                is_disallowed: !self.may_run(task, agent, action) || (stays_off && action == FenceAction::On),
             }
         };
-        let phases = [Action::Off, Action::On].into_iter().filter(|_| task.job.action == Action::Reboot);
+        let phases = [FenceAction::Off, FenceAction::On]
+            .into_iter()
+            .filter(|_| task.job.action == FenceAction::Reboot);
         Some(DeviceOffer {
             id: id.to_owned(),
             agent: Some(device.agent.clone()),
@@ -295,11 +319,11 @@ impl Fencer {
     }
 
     /// Queues a call of an agent, and returns its id.
-    fn call(&mut self, task: &Task, name: &str, wanted: Action) -> Option<u64> {
+    fn call(&mut self, task: &DeviceTask, name: &str, wanted: FenceAction) -> Option<u64> {
         let id = self.random.next_u64();
-        let (device, agent) = self.inventory.described(name)?;
-        let action = supported(agent, wanted);
-        let target = task.job.target.as_deref().filter(|_| action != Action::List);
+        let (device, agent) = self.inventory.device_with_metadata(name)?;
+        let action = supported_action(agent, wanted);
+        let target = task.job.target.as_deref().filter(|_| action != FenceAction::List);
         let mut input = device.input(action, target, agent);
         let seconds = device.timeout(action).unwrap_or(task.job.timeout);
         let mut delay = 0;
@@ -319,7 +343,7 @@ impl Fencer {
             }
             let (base, max) = device.delays(action, target);
             // The id of the call is random, so it also provides the random part of the delay.
-            if let (Delay::Added(requested), true) = (task.job.delay, action.is_order()) {
+            if let (RequestDelay::Added(requested), true) = (task.job.delay, action.is_order()) {
                 delay = u64::from(requested) + u64::from(base) + id % u64::from(max - base).max(1);
             }
             if delay > 0 {
@@ -330,7 +354,7 @@ impl Fencer {
                 );
             }
         }
-        let run = Run {
+        let run = AgentRun {
             id,
             device: Some(name.to_owned()),
             agent: device.agent.clone(),
@@ -340,7 +364,7 @@ impl Fencer {
             timeout: Duration::from_secs(seconds.into()),
         };
         let not_before = task.since + Duration::from_secs(delay);
-        self.runner.add(Call::new(run, not_before, device.action_limit, device.attempts(action)));
+        self.runner.add(QueuedCall::new(run, not_before, device.action_limit, device.attempts(action)));
         Some(id)
     }
 }

@@ -3,37 +3,37 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::inventory::Inventory;
-use crate::cib::Cib;
-use crate::dry_run::{AgentModel, Behaviour, Cluster, Played, RandomDelay, Request};
-use crate::message::Change;
-use crate::topology::Level;
-use crate::{Action, Configuration, Element, Outcome, Run, Status};
+use super::inventory::DeviceInventory;
+use crate::cib::FencingCib;
+use crate::dry_run::{AgentBehaviour, AgentModel, DryRunCluster, DryRunRequest, DryRunResult, RandomDelay};
+use crate::message::InventoryChange;
+use crate::topology::FencingLevel;
+use crate::{ActionOutcome, AgentRun, Element, ExecutionStatus, FenceAction, FencerConfig};
 
 /// A model of agents that run for the seconds in their option `takes` (default 1), and fail the actions in
 /// their option `fails`.
 #[derive(Default)]
-struct Agents {
+struct ScriptedAgents {
     is_list_broken: bool,
 }
 
-impl AgentModel for Agents {
+impl AgentModel for ScriptedAgents {
     /// The name of an agent lists its actions.
     fn metadata(&mut self, agent: &str) -> Option<String> {
         let actions: String = agent.split('_').map(|name| format!("<action name='{name}'/>")).collect();
         Some(format!("<agent>{actions}</agent>"))
     }
 
-    fn run(&mut self, _: &str, run: &Run) -> Behaviour {
+    fn run(&mut self, _: &str, run: &AgentRun) -> AgentBehaviour {
         let fails = run.input.get("fails").is_some_and(|actions| actions.contains(run.action.name()))
-            || (self.is_list_broken && run.action == Action::List);
+            || (self.is_list_broken && run.action == FenceAction::List);
         let takes = Duration::from_secs(run.input.get("takes").map_or(1, |seconds| seconds.parse().unwrap()));
-        Behaviour { takes, outcome: Outcome::exited(fails.into(), "n3,\n".to_owned()) }
+        AgentBehaviour { takes, outcome: ActionOutcome::exited(fails.into(), "n3,\n".to_owned()) }
     }
 }
 
 /// Reads devices such as `a:off_on ip=x`, which are banned from n2, and levels such as `a,b`.
-fn members(devices: &[&str], levels: &[&str]) -> BTreeMap<String, Configuration> {
+fn members(devices: &[&str], levels: &[&str]) -> BTreeMap<String, FencerConfig> {
     let device = |text: &&str| {
         let mut words = text.split(' ');
         let (id, agent) = words.next().unwrap().split_once(':').unwrap();
@@ -55,11 +55,11 @@ fn members(devices: &[&str], levels: &[&str]) -> BTreeMap<String, Configuration>
         (1..).zip(levels).map(level).collect::<String>()
     );
     let now = jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC);
-    let cib = Cib::read(&Element::parse(&text).unwrap(), &now).unwrap();
+    let cib = FencingCib::read(&Element::parse(&text).unwrap(), &now).unwrap();
     ["n1", "n2"].map(|node| (node.to_owned(), cib.configuration(node))).into()
 }
 
-fn summary(played: &Played) -> String {
+fn summary(played: &DryRunResult) -> String {
     let calls = played.calls.iter().map(|call| format!("{} {}, ", call.run.input["action"], call.device));
     let result =
         if played.outcome.is_ok() { "ok".to_owned() } else { format!("{:?}", played.outcome.status()) };
@@ -68,7 +68,7 @@ fn summary(played: &Played) -> String {
 
 #[test]
 fn requests_run_the_right_devices() {
-    use Action::{Off, On, Reboot};
+    use FenceAction::{Off, On, Reboot};
     const A: &str = "a:reboot_off_on";
     const B: &str = "b:reboot_off_on";
     const ODD: &str = "x:off pcmk_host_map=n3:1:2";
@@ -97,18 +97,20 @@ fn requests_run_the_right_devices() {
         (Off, &[A, "x:off pcmk_host_map=n2:1:2"], &[], "off a, ok"),
         (Off, &[A], &["a", ""], "Invalid"),
     ] {
-        let played = Cluster::new(members(devices, levels))
-            .play(&Request::new("n2", action, "n3"), &mut Agents::default());
+        let played = DryRunCluster::new(members(devices, levels))
+            .play(&DryRunRequest::new("n2", action, "n3"), &mut ScriptedAgents::default());
         assert_eq!(summary(&played), expected, "{action} {devices:?} {levels:?}");
     }
 }
 
 #[test]
 fn a_refusal_names_the_node_the_device_and_the_option() {
-    let mut cluster = Cluster::new(members(&["x:off pcmk_delay_max=soon"], &[]));
-    let outcome = cluster.play(&Request::new("n2", Action::Off, "n3"), &mut Agents::default()).outcome;
+    let mut cluster = DryRunCluster::new(members(&["x:off pcmk_delay_max=soon"], &[]));
+    let outcome = cluster
+        .play(&DryRunRequest::new("n2", FenceAction::Off, "n3"), &mut ScriptedAgents::default())
+        .outcome;
     let reason = "n1 cannot evaluate primitive \"x\": the option pcmk_delay_max must be a time such as 20s";
-    assert_eq!(outcome, Outcome::failed(Status::Invalid, reason));
+    assert_eq!(outcome, ActionOutcome::failed(ExecutionStatus::Invalid, reason));
 }
 
 #[test]
@@ -118,12 +120,12 @@ fn a_failed_list_falls_back_to_the_last_one_or_to_status() {
         ("a:off_list", true, "status a, off a, ok"),
         ("a:off_list pcmk_host_check=dynamic-list", true, "list a, list a, NoDevice"),
     ] {
-        let mut cluster = Cluster::new(members(&[device], &[]));
-        let request = Request::new("n1", Action::Off, "n3");
-        let first = cluster.play(&request, &mut Agents { is_list_broken: is_first_broken });
+        let mut cluster = DryRunCluster::new(members(&[device], &[]));
+        let request = DryRunRequest::new("n1", FenceAction::Off, "n3");
+        let first = cluster.play(&request, &mut ScriptedAgents { is_list_broken: is_first_broken });
         assert_eq!(first.outcome.is_ok(), !is_first_broken);
         assert_eq!(
-            summary(&cluster.play(&request, &mut Agents { is_list_broken: true })),
+            summary(&cluster.play(&request, &mut ScriptedAgents { is_list_broken: true })),
             second,
             "{device}"
         );
@@ -133,9 +135,12 @@ fn a_failed_list_falls_back_to_the_last_one_or_to_status() {
 #[test]
 fn a_simulation_takes_the_shortest_or_the_longest_delay() {
     for (random_delay, seconds) in [(RandomDelay::Shortest, 3), (RandomDelay::Longest, 10)] {
-        let mut cluster = Cluster::new(members(&["a:off pcmk_delay_base=2 pcmk_delay_max=9"], &[]));
-        let request = Request { random_delay, ..Request::new("n1", Action::Off, "n3") };
-        assert_eq!(cluster.play(&request, &mut Agents::default()).duration, Duration::from_secs(seconds));
+        let mut cluster = DryRunCluster::new(members(&["a:off pcmk_delay_base=2 pcmk_delay_max=9"], &[]));
+        let request = DryRunRequest { random_delay, ..DryRunRequest::new("n1", FenceAction::Off, "n3") };
+        assert_eq!(
+            cluster.play(&request, &mut ScriptedAgents::default()).duration,
+            Duration::from_secs(seconds)
+        );
     }
 }
 
@@ -143,13 +148,13 @@ fn a_simulation_takes_the_shortest_or_the_longest_delay() {
 fn a_client_adds_levels_to_those_of_the_configuration_and_removes_only_its_own() {
     let level = |index: u8| {
         let element = Element::new("level").with("target", "n3").with("index", index).with("devices", "b");
-        Level::read(&element).unwrap()
+        FencingLevel::from_xml(&element).unwrap()
     };
-    let mut inventory = Inventory::default();
+    let mut inventory = DeviceInventory::default();
     inventory.configure(members(&[], &["a"])["n1"].clone());
-    inventory.change(Change::AddLevel(level(2))).unwrap();
+    inventory.change(InventoryChange::AddLevel(level(2))).unwrap();
     assert_eq!(inventory.levels("n3").unwrap(), [["a"], ["b"]]);
-    assert!(inventory.change(Change::RemoveLevel(level(1).key)).is_err());
-    inventory.change(Change::RemoveLevel(level(2).key)).unwrap();
+    assert!(inventory.change(InventoryChange::RemoveLevel(level(1).key)).is_err());
+    inventory.change(InventoryChange::RemoveLevel(level(2).key)).unwrap();
     assert_eq!(inventory.levels("n3").unwrap(), [["a"]]);
 }

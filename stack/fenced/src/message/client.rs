@@ -1,16 +1,16 @@
 //! The messages that local clients send and receive.
 
-use super::xml::Attributes;
-use super::{Header, Job, MessageError, Reply, Subject, Verb};
+use super::xml::MessageXml;
+use super::{FenceJob, FencerReply, Header, MessageError, MessageVerb, OperationInfo};
 use crate::device::Device;
-use crate::topology::{Level, LevelKey};
-use crate::{Element, Outcome};
+use crate::topology::{FencingLevel, LevelKey};
+use crate::{ActionOutcome, Element};
 
 /// A message from a client.
 #[derive(Clone, Debug)]
 pub struct ClientMessage {
     /// Its kind, if that is known.
-    pub verb: Option<Verb>,
+    pub verb: Option<MessageVerb>,
     /// The attributes that the reply repeats.
     pub header: Header,
     /// The request, or the reason why it is not understood.
@@ -25,31 +25,31 @@ pub enum ClientRequest {
     /// Changes the client's subscriptions. Topics that the daemon never sends are left out.
     Subscribe {
         /// The topic to add.
-        add: Option<Topic>,
+        add: Option<NoticeTopic>,
         /// The topic to remove.
-        remove: Option<Topic>,
+        remove: Option<NoticeTopic>,
     },
     /// Asks for the devices of this node that can serve a job.
-    Query(Job),
+    Query(FenceJob),
     /// Runs an action on a device of this node.
-    Execute(Job),
+    Execute(FenceJob),
     /// Asks the cluster to fence or unfence a node.
-    Fence(Job),
+    Fence(FenceJob),
     /// Asks for the history of one node or of all. The flags may ask to clear or share it.
     History(Option<String>),
     /// Changes the devices or levels.
-    Change(Change),
+    Change(InventoryChange),
 }
 
 /// A change of the devices or levels, which only privileged clients may make.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Change {
+pub enum InventoryChange {
     /// Adds or replaces the device with this id.
     AddDevice(String, Box<Device>),
     /// Removes the device with this id.
     RemoveDevice(String),
     /// Adds devices to a level.
-    AddLevel(Level),
+    AddLevel(FencingLevel),
     /// Removes a level.
     RemoveLevel(LevelKey),
 }
@@ -57,8 +57,8 @@ pub enum Change {
 impl ClientMessage {
     /// Reads a message. If it is not understood, the client can still get a reply.
     #[must_use]
-    pub fn read(message: &Element) -> Self {
-        let verb = Verb::read(message);
+    pub fn from_xml(message: &Element) -> Self {
+        let verb = MessageVerb::read(message);
         let (header, request) = match Header::read(message) {
             Ok(header) => (header, verb.clone().and_then(|verb| ClientRequest::read(verb, message))),
             Err(error) => (
@@ -71,32 +71,41 @@ impl ClientMessage {
 
     /// Returns a request to fence or unfence a node.
     #[must_use]
-    pub fn fence(header: Header, job: Job) -> Self {
-        Self { verb: Some(Verb::Fence), header, request: Ok(ClientRequest::Fence(job)) }
+    pub fn fence(header: Header, job: FenceJob) -> Self {
+        Self { verb: Some(MessageVerb::Fence), header, request: Ok(ClientRequest::Fence(job)) }
     }
 }
 
 impl ClientRequest {
-    fn read(verb: Verb, message: &Element) -> Result<Self, MessageError> {
+    fn read(verb: MessageVerb, message: &Element) -> Result<Self, MessageError> {
         let data = message.data();
-        let topic = |name| Topic::ALL.into_iter().find(|topic| message.attribute(name) == Some(topic.name()));
+        let topic =
+            |name| NoticeTopic::ALL.into_iter().find(|topic| message.attribute(name) == Some(topic.name()));
         Ok(match verb {
-            Verb::Register => Self::Register,
-            Verb::Notify => {
+            MessageVerb::Register => Self::Register,
+            MessageVerb::Notify => {
                 Self::Subscribe { add: topic("st_notify_activate"), remove: topic("st_notify_deactivate") }
             }
-            Verb::Query => Self::Query(Job::read(message)?),
-            Verb::Execute => {
+            MessageVerb::Query => Self::Query(FenceJob::from_xml(message)?),
+            MessageVerb::Execute => {
                 data.required::<String>("st_device_id")?;
-                Self::Execute(Job::read(message)?)
+                Self::Execute(FenceJob::from_xml(message)?)
             }
-            Verb::Fence => Self::Fence(Job::read(message)?),
-            Verb::History => Self::History(data.optional("st_target")?),
-            Verb::AddDevice => Self::Change(Change::AddDevice(data.required("id")?, Box::new(device(data)?))),
-            Verb::RemoveDevice => Self::Change(Change::RemoveDevice(data.required("id")?)),
-            Verb::AddLevel => Self::Change(Change::AddLevel(Level::read(data).map_err(Box::new)?)),
-            Verb::RemoveLevel => Self::Change(Change::RemoveLevel(LevelKey::read(data).map_err(Box::new)?)),
-            Verb::Relay | Verb::Poke => return Err(MessageError::UnknownVerb(verb.name().to_owned())),
+            MessageVerb::Fence => Self::Fence(FenceJob::from_xml(message)?),
+            MessageVerb::History => Self::History(data.optional("st_target")?),
+            MessageVerb::AddDevice => {
+                Self::Change(InventoryChange::AddDevice(data.required("id")?, Box::new(device(data)?)))
+            }
+            MessageVerb::RemoveDevice => Self::Change(InventoryChange::RemoveDevice(data.required("id")?)),
+            MessageVerb::AddLevel => {
+                Self::Change(InventoryChange::AddLevel(FencingLevel::from_xml(data).map_err(Box::new)?))
+            }
+            MessageVerb::RemoveLevel => {
+                Self::Change(InventoryChange::RemoveLevel(LevelKey::from_xml(data).map_err(Box::new)?))
+            }
+            MessageVerb::Relay | MessageVerb::Poke => {
+                return Err(MessageError::UnknownVerb(verb.name().to_owned()));
+            }
         })
     }
 }
@@ -118,7 +127,7 @@ fn device(data: &Element) -> Result<Device, MessageError> {
 
 /// A kind of notice that a client can subscribe to.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub enum Topic {
+pub enum NoticeTopic {
     /// An operation has ended.
     Fenced,
     /// The history has changed.
@@ -135,7 +144,7 @@ pub enum Topic {
     LevelRemoved,
 }
 
-impl Topic {
+impl NoticeTopic {
     const ALL: [Self; 7] = [
         Self::Fenced,
         Self::HistoryChanged,
@@ -151,25 +160,25 @@ impl Topic {
             Self::Fenced => "st_notify_fence",
             Self::HistoryChanged => "st_notify_history",
             Self::HistoryShared => "st_notify_history_synced",
-            Self::DeviceAdded => Verb::AddDevice.name(),
-            Self::DeviceRemoved => Verb::RemoveDevice.name(),
-            Self::LevelAdded => Verb::AddLevel.name(),
-            Self::LevelRemoved => Verb::RemoveLevel.name(),
+            Self::DeviceAdded => MessageVerb::AddDevice.name(),
+            Self::DeviceRemoved => MessageVerb::RemoveDevice.name(),
+            Self::LevelAdded => MessageVerb::AddLevel.name(),
+            Self::LevelRemoved => MessageVerb::RemoveLevel.name(),
         }
     }
 }
 
 /// A notification for the subscribers of a topic.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Notice {
+pub enum ClientNotice {
     /// A notice that has no data except its topic.
-    Plain(Topic),
+    Plain(NoticeTopic),
     /// An operation has ended. The fields are the request, the peer that carried it out, and the result.
-    Fenced(Box<Subject>, Option<String>, Outcome),
+    Fenced(Box<OperationInfo>, Option<String>, ActionOutcome),
     /// A device or level has changed.
     Changed {
         /// Which kind of change it was.
-        topic: Topic,
+        topic: NoticeTopic,
         /// The id of the device, or the index of the level.
         name: String,
         /// The number of devices that the node has now.
@@ -177,28 +186,30 @@ pub enum Notice {
     },
 }
 
-impl Notice {
-    pub(crate) fn topic(&self) -> Topic {
+impl ClientNotice {
+    pub(crate) fn topic(&self) -> NoticeTopic {
         match self {
             Self::Plain(topic) | Self::Changed { topic, .. } => *topic,
-            Self::Fenced(..) => Topic::Fenced,
+            Self::Fenced(..) => NoticeTopic::Fenced,
         }
     }
 
-    fn write(&self) -> Element {
+    fn to_xml(&self) -> Element {
         let topic = self.topic().name();
         let data = Element::new(topic);
         let (outcome, data) = match self {
-            Self::Plain(_) => (&Outcome::SUCCESS, data),
+            Self::Plain(_) => (&ActionOutcome::SUCCESS, data),
             Self::Fenced(subject, delegate, outcome) => {
                 (outcome, subject.write(data).with_some("st_delegate", delegate.as_ref()))
             }
             Self::Changed { name, devices, .. } => {
-                (&Outcome::SUCCESS, data.with("st_device_id", name).with("st_active", devices))
+                (&ActionOutcome::SUCCESS, data.with("st_device_id", name).with("st_active", devices))
             }
         };
-        let notice =
-            Element::new("notify").with("t", Verb::Notify.name()).with("subt", topic).with("st_op", topic);
+        let notice = Element::new("notify")
+            .with("t", MessageVerb::Notify.name())
+            .with("subt", topic)
+            .with("st_op", topic);
         outcome.write(notice).with_data(data)
     }
 }
@@ -211,29 +222,29 @@ pub enum ClientEvent {
     /// The client's subscriptions have changed.
     Subscribed,
     /// The reply to a request.
-    Reply(Reply),
+    Reply(FencerReply),
     /// The reply to a call may take this many seconds more.
     LongerTimeout(Option<i32>, u64),
     /// A notice about a subscribed topic.
-    Notice(Notice),
+    Notice(ClientNotice),
 }
 
 impl ClientEvent {
     /// Returns the XML.
     #[must_use]
-    pub fn write(&self) -> Element {
+    pub fn to_xml(&self) -> Element {
         const UPDATE: &str = "st-async-timeout-value";
         match self {
             Self::Registered(id) => {
-                Element::new("reply").with("st_op", Verb::Register.name()).with("st_clientid", id)
+                Element::new("reply").with("st_op", MessageVerb::Register.name()).with("st_clientid", id)
             }
             Self::Subscribed => Element::new("ack").with("status", 0),
-            Self::Reply(reply) => reply.write(),
+            Self::Reply(reply) => reply.to_xml(),
             Self::LongerTimeout(call, seconds) => Element::new(UPDATE)
                 .with("t", UPDATE)
                 .with_some("st_callid", *call)
                 .with("st_timeout", seconds),
-            Self::Notice(notice) => notice.write(),
+            Self::Notice(notice) => notice.to_xml(),
         }
     }
 }

@@ -1,12 +1,12 @@
 //! The parts that requests and their replies have in common.
 
 use super::MessageError;
-use super::xml::Attributes;
+use super::xml::MessageXml;
 use crate::Element;
 
 /// The kind of a message.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Verb {
+pub enum MessageVerb {
     /// A client introduces itself.
     Register,
     /// A client subscribes to notices, or a peer announces a result.
@@ -33,22 +33,22 @@ pub enum Verb {
     Poke,
 }
 
-const VERBS: [(Verb, &str); 12] = [
-    (Verb::Register, "register"),
-    (Verb::Notify, "st_notify"),
-    (Verb::Query, "st_query"),
-    (Verb::Execute, "st_execute"),
-    (Verb::Fence, "st_fence"),
-    (Verb::Relay, "st_relay"),
-    (Verb::History, "st_fence_history"),
-    (Verb::AddDevice, "st_device_register"),
-    (Verb::RemoveDevice, "st_device_remove"),
-    (Verb::AddLevel, "st_level_add"),
-    (Verb::RemoveLevel, "st_level_remove"),
-    (Verb::Poke, "poke"),
+const VERBS: [(MessageVerb, &str); 12] = [
+    (MessageVerb::Register, "register"),
+    (MessageVerb::Notify, "st_notify"),
+    (MessageVerb::Query, "st_query"),
+    (MessageVerb::Execute, "st_execute"),
+    (MessageVerb::Fence, "st_fence"),
+    (MessageVerb::Relay, "st_relay"),
+    (MessageVerb::History, "st_fence_history"),
+    (MessageVerb::AddDevice, "st_device_register"),
+    (MessageVerb::RemoveDevice, "st_device_remove"),
+    (MessageVerb::AddLevel, "st_level_add"),
+    (MessageVerb::RemoveLevel, "st_level_remove"),
+    (MessageVerb::Poke, "poke"),
 ];
 
-impl Verb {
+impl MessageVerb {
     pub(super) fn read(message: &Element) -> Result<Self, MessageError> {
         let name: String = message.required("st_op")?;
         let known = VERBS.iter().find(|(_, known)| *known == name);

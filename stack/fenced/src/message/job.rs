@@ -1,22 +1,22 @@
 //! The part of a request that names the action, the target and the device.
 
 use super::MessageError;
-use super::xml::Attributes;
-use crate::{Action, Element};
+use super::xml::MessageXml;
+use crate::{Element, FenceAction};
 
 /// The seconds that a request allows if it names none.
 const DEFAULT_TIMEOUT: u32 = 60;
 
 /// The delay that a request asks for.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Delay {
+pub enum RequestDelay {
     /// These seconds are added to the delay of the device.
     Added(u32),
     /// Not even the delay of the device applies.
     Disabled,
 }
 
-impl Delay {
+impl RequestDelay {
     pub(crate) fn seconds(self) -> u64 {
         match self {
             Self::Added(seconds) => seconds.into(),
@@ -27,9 +27,9 @@ impl Delay {
 
 /// The action, target and time limits of a query, an order or a request to fence.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Job {
+pub struct FenceJob {
     /// The action.
-    pub action: Action,
+    pub action: FenceAction,
     /// The node, or its id if the flags say so.
     pub target: Option<String>,
     /// The device, unless any will do.
@@ -37,20 +37,20 @@ pub struct Job {
     /// The seconds that one device may take.
     pub timeout: u32,
     /// The delay before the first order.
-    pub delay: Delay,
+    pub delay: RequestDelay,
     /// If the same action succeeded within this number of seconds, it is not repeated.
     pub tolerance: u32,
 }
 
-impl Job {
+impl FenceJob {
     /// Returns a job for any device, without delay and tolerance.
     #[must_use]
-    pub fn new(action: Action, target: &str, timeout: u32) -> Self {
+    pub fn new(action: FenceAction, target: &str, timeout: u32) -> Self {
         let target = Some(target.to_owned());
-        Self { action, target, device: None, timeout, delay: Delay::Added(0), tolerance: 0 }
+        Self { action, target, device: None, timeout, delay: RequestDelay::Added(0), tolerance: 0 }
     }
 
-    pub(super) fn read(message: &Element) -> Result<Self, MessageError> {
+    pub(super) fn from_xml(message: &Element) -> Result<Self, MessageError> {
         let data = message.data();
         let positive = |number: Option<i32>| number.filter(|it| *it > 0).map(i32::unsigned_abs);
         let target: Option<String> = data.optional("st_target")?;
@@ -64,8 +64,8 @@ impl Job {
             device: data.optional("st_device_id")?,
             timeout: positive(message.optional("st_timeout")?).unwrap_or(DEFAULT_TIMEOUT),
             delay: match message.optional::<i32>("st_delay")? {
-                Some(..0) => Delay::Disabled,
-                seconds => Delay::Added(positive(seconds).unwrap_or(0)),
+                Some(..0) => RequestDelay::Disabled,
+                seconds => RequestDelay::Added(positive(seconds).unwrap_or(0)),
             },
             tolerance: positive(data.optional("st_tolerance")?).unwrap_or(0),
         })
@@ -73,8 +73,8 @@ impl Job {
 
     pub(super) fn write(&self, message: Element) -> Element {
         let delay = match self.delay {
-            Delay::Added(seconds) => i64::from(seconds),
-            Delay::Disabled => -1,
+            RequestDelay::Added(seconds) => i64::from(seconds),
+            RequestDelay::Disabled => -1,
         };
         message
             .with("st_device_action", self.action)

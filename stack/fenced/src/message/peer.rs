@@ -1,9 +1,11 @@
 //! The messages that the daemons of a cluster send each other.
 
 use super::record::state;
-use super::xml::Attributes;
-use super::{CallOptions, Header, Job, MessageError, Record, Reply, Subject, Verb};
-use crate::{Element, Outcome};
+use super::xml::MessageXml;
+use super::{
+    CallOptions, FenceJob, FencerReply, Header, HistoryRecord, MessageError, MessageVerb, OperationInfo,
+};
+use crate::{ActionOutcome, Element};
 
 /// The attribute that marks a history as the answer to another one. Pacemaker's own mark is not used, because
 /// Pacemaker ignores histories that have it.
@@ -19,7 +21,7 @@ pub enum PeerMessage {
         /// The attributes that the replies repeat.
         header: Header,
         /// The job for which the devices are needed.
-        job: Job,
+        job: FenceJob,
         /// The leader.
         origin: String,
         /// The id under which the target has relayed the request.
@@ -30,22 +32,22 @@ pub enum PeerMessage {
         /// The attributes that the reply repeats.
         header: Header,
         /// What to run.
-        job: Job,
+        job: FenceJob,
         /// The leader.
         origin: String,
     },
     /// The target of a request asks another peer to lead it.
-    Relay(Header, Job),
+    Relay(Header, FenceJob),
     /// The reply to a query or an order.
-    Reply(Reply),
+    Reply(FencerReply),
     /// An operation has ended.
-    Result(Announcement),
+    Result(ResultAnnouncement),
     /// All peers are to forget the finished operations on one node, or on all.
     ClearHistory(Option<String>),
     /// A peer shares its history.
     History {
         /// The entries.
-        records: Vec<Record>,
+        records: Vec<HistoryRecord>,
         /// Whether this answers the history of another peer, so that it needs no answer.
         is_answer: bool,
     },
@@ -53,15 +55,15 @@ pub enum PeerMessage {
 
 /// The result of an operation, as it is sent to all peers.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Announcement {
+pub struct ResultAnnouncement {
     /// The id of the operation.
     pub id: String,
     /// The request. Pacemaker garbles it if the delegate announces the result.
-    pub subject: Option<Subject>,
+    pub subject: Option<OperationInfo>,
     /// The peer that has run the last device.
     pub delegate: Option<String>,
     /// The result.
-    pub outcome: Outcome,
+    pub outcome: ActionOutcome,
 }
 
 impl PeerMessage {
@@ -69,39 +71,41 @@ impl PeerMessage {
     ///
     /// # Errors
     /// It is not understood.
-    pub fn read(sender: &str, message: &Element) -> Result<Self, MessageError> {
+    pub fn from_xml(sender: &str, message: &Element) -> Result<Self, MessageError> {
         let data = message.data();
         let header = Header::read(message)?;
-        Ok(match (message.name == "st-reply", Verb::read(message)?) {
-            (true, Verb::Notify) => Self::Result(Announcement {
+        Ok(match (message.name == "st-reply", MessageVerb::read(message)?) {
+            (true, MessageVerb::Notify) => Self::Result(ResultAnnouncement {
                 id: data.required("st_remote_op")?,
-                subject: Subject::read(data).ok(),
+                subject: OperationInfo::from_xml(data).ok(),
                 // The delegate itself announces the result if the leader was the target.
                 delegate: if data.name == "st-reply" {
                     Some(sender.to_owned())
                 } else {
                     data.optional("st_delegate")?
                 },
-                outcome: Outcome::read(data),
+                outcome: ActionOutcome::from_xml(data),
             }),
-            (true, verb) => Self::Reply(Reply::read(verb, message)?),
-            (false, Verb::Poke) => Self::Poke,
-            (false, Verb::Query) => Self::Query {
+            (true, verb) => Self::Reply(FencerReply::from_xml(verb, message)?),
+            (false, MessageVerb::Poke) => Self::Poke,
+            (false, MessageVerb::Query) => Self::Query {
                 header,
-                job: Job::read(message)?,
+                job: FenceJob::from_xml(message)?,
                 origin: message.required("st_origin")?,
                 relayed: message.optional("st_remote_op_relay")?,
             },
-            (false, Verb::Fence) => {
-                Self::Order { header, job: Job::read(message)?, origin: message.required("st_origin")? }
-            }
-            (false, Verb::Relay) => Self::Relay(header, Job::read(message)?),
-            (false, Verb::History) if header.options.has(CallOptions::CLEAR) => {
+            (false, MessageVerb::Fence) => Self::Order {
+                header,
+                job: FenceJob::from_xml(message)?,
+                origin: message.required("st_origin")?,
+            },
+            (false, MessageVerb::Relay) => Self::Relay(header, FenceJob::from_xml(message)?),
+            (false, MessageVerb::History) if header.options.has(CallOptions::CLEAR) => {
                 Self::ClearHistory(data.optional("st_target")?)
             }
-            (false, Verb::History) => {
+            (false, MessageVerb::History) => {
                 let record = |entry| {
-                    Record::read(entry)
+                    HistoryRecord::from_xml(entry)
                         .inspect_err(|error| tracing::warn!("{sender} has an odd record: {error}"))
                         .ok()
                 };
@@ -116,32 +120,32 @@ impl PeerMessage {
 
     /// Returns the XML.
     #[must_use]
-    pub fn write(&self) -> Element {
+    pub fn to_xml(&self) -> Element {
         let history = |flag: CallOptions, data: Element| {
             let header = Header { options: flag.with(CallOptions::NO_REPLY), ..Header::default() };
-            header.write(Verb::History.command()).with("subt", "broadcast").with_data(data)
+            header.write(MessageVerb::History.command()).with("subt", "broadcast").with_data(data)
         };
         match self {
-            Self::Poke => Verb::Poke.command(),
+            Self::Poke => MessageVerb::Poke.command(),
             Self::Query { header, job, origin, relayed } => job
-                .write(header.write(Verb::Query.command()))
+                .write(header.write(MessageVerb::Query.command()))
                 .with("st_origin", origin)
                 .with_some("st_remote_op_relay", relayed.as_ref()),
             Self::Order { header, job, origin } => {
-                job.write(header.write(Verb::Fence.command())).with("st_origin", origin)
+                job.write(header.write(MessageVerb::Fence.command())).with("st_origin", origin)
             }
-            Self::Relay(header, job) => job.write(header.write(Verb::Relay.command())),
-            Self::Reply(reply) => reply.write(),
-            Self::Result(Announcement { id, subject, delegate, outcome }) => {
+            Self::Relay(header, job) => job.write(header.write(MessageVerb::Relay.command())),
+            Self::Reply(reply) => reply.to_xml(),
+            Self::Result(ResultAnnouncement { id, subject, delegate, outcome }) => {
                 let result = Element::new("st_notify_fence")
                     .with("st_remote_op", id)
                     .with("state", state(outcome))
                     .with_some("st_delegate", delegate.as_ref());
                 let result = subject.iter().fold(result, |result, subject| subject.write(result));
                 Element::new("st-reply")
-                    .with("t", Verb::Notify.name())
+                    .with("t", MessageVerb::Notify.name())
                     .with("subt", "broadcast")
-                    .with("st_op", Verb::Notify.name())
+                    .with("st_op", MessageVerb::Notify.name())
                     .with_data(outcome.write(result))
             }
             Self::ClearHistory(target) => {
@@ -149,7 +153,9 @@ impl PeerMessage {
             }
             Self::History { records, is_answer } => history(
                 CallOptions::SYNCHRONISE,
-                Element::new("history").with(ANSWER, is_answer).with_children([Record::write_all(records)]),
+                Element::new("history")
+                    .with(ANSWER, is_answer)
+                    .with_children([HistoryRecord::write_all(records)]),
             ),
         }
     }

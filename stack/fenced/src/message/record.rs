@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::MessageError;
-use super::xml::Attributes;
-use crate::{Action, Element, Outcome, Status};
+use super::xml::MessageXml;
+use crate::{ActionOutcome, Element, ExecutionStatus, FenceAction};
 
 const PENDING: u8 = 0;
 const DONE: u8 = 2;
@@ -12,13 +12,13 @@ const FAILED: u8 = 4;
 
 /// The identity of an operation: its id, target and action, and the leader and client that asked for it.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Subject {
+pub struct OperationInfo {
     /// The id of the operation.
     pub id: String,
     /// The node to fence.
     pub target: String,
     /// What is done to it.
-    pub action: Action,
+    pub action: FenceAction,
     /// The peer that leads the operation.
     pub origin: String,
     /// The id of the client.
@@ -27,8 +27,8 @@ pub struct Subject {
     pub client_name: Option<String>,
 }
 
-impl Subject {
-    pub(super) fn read(element: &Element) -> Result<Self, MessageError> {
+impl OperationInfo {
+    pub(super) fn from_xml(element: &Element) -> Result<Self, MessageError> {
         Ok(Self {
             id: element.required("st_remote_op")?,
             target: element.required("st_target")?,
@@ -56,49 +56,54 @@ impl Subject {
 
 /// The result of a finished operation, with its time.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Completion {
+pub struct OperationEnd {
     /// The peer that has run the last device.
     pub delegate: Option<String>,
     /// The result.
-    pub outcome: Outcome,
+    pub outcome: ActionOutcome,
     /// The time since 1970.
     pub date: Duration,
 }
 
 /// An entry of the history, which describes one operation.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Record {
+pub struct HistoryRecord {
     /// The request.
-    pub subject: Subject,
+    pub subject: OperationInfo,
     /// The result, unless the operation is pending.
-    pub completion: Option<Completion>,
+    pub completion: Option<OperationEnd>,
 }
 
 /// Returns Pacemaker's number for the state of an operation that ended with this outcome.
-pub(super) fn state(outcome: &Outcome) -> u8 {
+pub(super) fn state(outcome: &ActionOutcome) -> u8 {
     if outcome.is_ok() { DONE } else { FAILED }
 }
 
-impl Record {
-    pub(super) fn read(element: &Element) -> Result<Self, MessageError> {
+impl HistoryRecord {
+    pub(super) fn from_xml(element: &Element) -> Result<Self, MessageError> {
         // Pacemaker before 2.1.3 sends only the state.
         let outcome = match element.required("st_state")? {
-            DONE => Some(Outcome::SUCCESS),
-            FAILED if Outcome::read(element).is_ok() => Some(Outcome::failed(Status::Error, "it has failed")),
-            FAILED => Some(Outcome::read(element)),
+            DONE => Some(ActionOutcome::SUCCESS),
+            FAILED if ActionOutcome::from_xml(element).is_ok() => {
+                Some(ActionOutcome::failed(ExecutionStatus::Error, "it has failed"))
+            }
+            FAILED => Some(ActionOutcome::from_xml(element)),
             _ => None,
         };
         let completion = |outcome| -> Result<_, MessageError> {
             let nanoseconds = element.optional::<u32>("st_date_nsec")?.unwrap_or(0).min(999_999_999);
             let date = Duration::new(element.required("st_date")?, nanoseconds);
-            Ok(Completion { delegate: element.optional("st_delegate")?, outcome, date })
+            Ok(OperationEnd { delegate: element.optional("st_delegate")?, outcome, date })
         };
-        Ok(Self { subject: Subject::read(element)?, completion: outcome.map(completion).transpose()? })
+        Ok(Self {
+            subject: OperationInfo::from_xml(element)?,
+            completion: outcome.map(completion).transpose()?,
+        })
     }
 
-    fn write(&self) -> Element {
+    fn to_xml(&self) -> Element {
         let entry = self.subject.write(Element::new("st_execute"));
-        let Some(Completion { delegate, outcome, date }) = &self.completion else {
+        let Some(OperationEnd { delegate, outcome, date }) = &self.completion else {
             return entry.with("st_state", PENDING).with("st_date", 0);
         };
         outcome
@@ -110,6 +115,6 @@ impl Record {
     }
 
     pub(super) fn write_all(records: &[Self]) -> Element {
-        Element::new("st_history").with_children(records.iter().map(Self::write))
+        Element::new("st_history").with_children(records.iter().map(Self::to_xml))
     }
 }

@@ -1,22 +1,22 @@
 //! The replies to clients and peers.
 
-use super::xml::Attributes;
-use super::{Header, MessageError, Record, Verb};
-use crate::{Action, Element, Outcome};
+use super::xml::MessageXml;
+use super::{Header, HistoryRecord, MessageError, MessageVerb};
+use crate::{ActionOutcome, Element, FenceAction};
 
 /// The bits by which an offer states which actions the agent has.
-const SUPPORT_BITS: [(Action, u32); 4] =
-    [(Action::List, 1), (Action::Status, 2), (Action::Reboot, 4), (Action::On, 1 << 5)];
+const SUPPORT_BITS: [(FenceAction, u32); 4] =
+    [(FenceAction::List, 1), (FenceAction::Status, 2), (FenceAction::Reboot, 4), (FenceAction::On, 1 << 5)];
 
 /// The reply to a request.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Reply {
+pub struct FencerReply {
     /// The kind of the request, if it is known.
-    pub verb: Option<Verb>,
+    pub verb: Option<MessageVerb>,
     /// The header of the request.
     pub header: Header,
     /// The result.
-    pub outcome: Outcome,
+    pub outcome: ActionOutcome,
     /// The part that depends on the kind of request.
     pub body: ReplyBody,
 }
@@ -29,7 +29,7 @@ pub enum ReplyBody {
     /// The devices that can serve a query.
     Offers(Vec<DeviceOffer>),
     /// The history.
-    History(Vec<Record>),
+    History(Vec<HistoryRecord>),
     /// The device and the target of an action that a daemon has run itself.
     Run {
         /// The last device that was tried.
@@ -43,7 +43,7 @@ pub enum ReplyBody {
 
 /// The timeout, delays and restrictions with which a peer runs an action on a device. Times are in seconds.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub struct Terms {
+pub struct ActionTerms {
     /// The timeout, if the device has its own.
     pub timeout: Option<u32>,
     /// The shortest delay.
@@ -56,7 +56,7 @@ pub struct Terms {
     pub is_disallowed: bool,
 }
 
-impl Terms {
+impl ActionTerms {
     fn read(element: &Element) -> Result<Self, MessageError> {
         Ok(Self {
             timeout: element
@@ -91,19 +91,19 @@ pub struct DeviceOffer {
     pub is_verified: bool,
     /// Which of `list`, `status`, `reboot` and `on` the agent has. Pacemaker before 2.1.5 does not report
     /// this.
-    pub supported: Option<Vec<Action>>,
+    pub supported: Option<Vec<FenceAction>>,
     /// The terms for the action of the query.
-    pub terms: Terms,
+    pub terms: ActionTerms,
     /// The terms for `off` and `on`, if the query is for a reboot.
-    pub phases: Vec<(Action, Terms)>,
+    pub phases: Vec<(FenceAction, ActionTerms)>,
 }
 
 impl DeviceOffer {
-    pub(crate) fn supported_by(supports: impl Fn(Action) -> bool) -> Vec<Action> {
+    pub(crate) fn supported_by(supports: impl Fn(FenceAction) -> bool) -> Vec<FenceAction> {
         SUPPORT_BITS.into_iter().map(|(action, _)| action).filter(|action| supports(*action)).collect()
     }
 
-    pub(crate) fn terms(&self, action: Action) -> Terms {
+    pub(crate) fn terms(&self, action: FenceAction) -> ActionTerms {
         self.phases.iter().find(|(phase, _)| *phase == action).map_or(self.terms, |(_, terms)| *terms)
     }
 
@@ -111,13 +111,13 @@ impl DeviceOffer {
         let supported = element.optional::<u32>("st_device_support_flags")?.map(|flags| {
             SUPPORT_BITS.into_iter().filter(|(_, bit)| flags & bit != 0).map(|(action, _)| action).collect()
         });
-        let phase = |phase: &Element| Ok((phase.required("id")?, Terms::read(phase)?));
+        let phase = |phase: &Element| Ok((phase.required("id")?, ActionTerms::read(phase)?));
         Ok(Self {
             id: element.required("id")?,
             agent: element.optional("agent")?,
             is_verified: element.is("st_monitor_verified"),
             supported,
-            terms: Terms::read(element)?,
+            terms: ActionTerms::read(element)?,
             phases: element.named("st_device_action").map(phase).collect::<Result<_, MessageError>>()?,
         })
     }
@@ -135,21 +135,21 @@ impl DeviceOffer {
             .with_some("agent", self.agent.as_ref())
             .with("st_monitor_verified", u8::from(self.is_verified))
             .with_some("st_device_support_flags", flags);
-        let phase = |(action, terms): &(Action, Terms)| {
+        let phase = |(action, terms): &(FenceAction, ActionTerms)| {
             terms.write(Element::new("st_device_action").with("id", action))
         };
         self.terms.write(offer).with_children(self.phases.iter().map(phase))
     }
 }
 
-impl Reply {
-    pub(crate) fn new(verb: Verb, header: &Header, outcome: Outcome, body: ReplyBody) -> Self {
+impl FencerReply {
+    pub(crate) fn new(verb: MessageVerb, header: &Header, outcome: ActionOutcome, body: ReplyBody) -> Self {
         Self { verb: Some(verb), header: header.clone(), outcome, body }
     }
 
     /// Reads the reply of a peer to a query or an order.
-    pub(super) fn read(verb: Verb, message: &Element) -> Result<Self, MessageError> {
-        let body = if verb == Verb::Query {
+    pub(super) fn from_xml(verb: MessageVerb, message: &Element) -> Result<Self, MessageError> {
+        let body = if verb == MessageVerb::Query {
             ReplyBody::Offers(
                 message.data().named("st_device_id").map(DeviceOffer::read).collect::<Result<_, _>>()?,
             )
@@ -159,12 +159,13 @@ impl Reply {
                 target: message.optional("st_target")?,
             }
         };
-        Ok(Self::new(verb, &Header::read(message)?, Outcome::read(message), body))
+        Ok(Self::new(verb, &Header::read(message)?, ActionOutcome::from_xml(message), body))
     }
 
-    pub(super) fn write(&self) -> Element {
-        let reply =
-            Element::new("st-reply").with("t", "stonith-ng").with_some("st_op", self.verb.map(Verb::name));
+    pub(super) fn to_xml(&self) -> Element {
+        let reply = Element::new("st-reply")
+            .with("t", "stonith-ng")
+            .with_some("st_op", self.verb.map(MessageVerb::name));
         let reply = self.outcome.write(self.header.write(reply));
         match &self.body {
             ReplyBody::Empty => reply,
@@ -172,7 +173,7 @@ impl Reply {
                 let list = Element::new("devices").with("st-available-devices", offers.len());
                 reply.with_data(list.with_children(offers.iter().map(DeviceOffer::write)))
             }
-            ReplyBody::History(records) => reply.with_data(Record::write_all(records)),
+            ReplyBody::History(records) => reply.with_data(HistoryRecord::write_all(records)),
             ReplyBody::Run { device, target } => {
                 reply.with_some("st_device_id", device.as_ref()).with_some("st_target", target.as_ref())
             }

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use super::*;
-use crate::{Action, Element, Outcome, Status};
+use crate::{ActionOutcome, Element, ExecutionStatus, FenceAction};
 
 fn request(attributes: &str, data: &str) -> Result<ClientRequest, MessageError> {
     let text = format!(
         "<stonith_command st_callid='7' {attributes}><st_calldata><data {data}/></st_calldata></stonith_command>"
     );
-    let message = ClientMessage::read(&Element::parse(&text).unwrap());
+    let message = ClientMessage::from_xml(&Element::parse(&text).unwrap());
     assert_eq!(message.header.call, Some(7));
     message.request
 }
@@ -17,11 +17,19 @@ fn request(attributes: &str, data: &str) -> Result<ClientRequest, MessageError> 
 #[test]
 fn a_request_to_fence_has_defaults_only_for_what_is_absent() {
     const OFF: &str = "st_target='n2' st_device_action='off'";
-    let job = Job::new(Action::Off, "n2", 60);
+    let job = FenceJob::new(FenceAction::Off, "n2", 60);
     for (attributes, data, expected) in [
         ("", OFF, Some(job.clone())),
-        ("st_timeout='0' st_delay='-1'", OFF, Some(Job { delay: Delay::Disabled, ..job.clone() })),
-        ("st_timeout='5' st_delay='3'", OFF, Some(Job { timeout: 5, delay: Delay::Added(3), ..job.clone() })),
+        (
+            "st_timeout='0' st_delay='-1'",
+            OFF,
+            Some(FenceJob { delay: RequestDelay::Disabled, ..job.clone() }),
+        ),
+        (
+            "st_timeout='5' st_delay='3'",
+            OFF,
+            Some(FenceJob { timeout: 5, delay: RequestDelay::Added(3), ..job.clone() }),
+        ),
         ("st_timeout='soon'", OFF, None),
         ("st_delay='1.5'", OFF, None),
         ("st_callopt='all'", OFF, None),
@@ -64,29 +72,35 @@ fn peers_read_what_they_write() {
         client_name: name("admin"),
         operation: name("op"),
     };
-    let job = Job { device: name("bmc"), delay: Delay::Disabled, ..Job::new(Action::Reboot, "n2", 20) };
+    let job = FenceJob {
+        device: name("bmc"),
+        delay: RequestDelay::Disabled,
+        ..FenceJob::new(FenceAction::Reboot, "n2", 20)
+    };
     let origin = "n1".to_owned();
-    let subject = Subject {
+    let subject = OperationInfo {
         id: "op".to_owned(),
         target: "n2".to_owned(),
-        action: Action::Off,
+        action: FenceAction::Off,
         origin: origin.clone(),
         client_id: None,
         client_name: name("admin"),
     };
-    let outcome = Outcome::failed(Status::Timeout, "killed");
+    let outcome = ActionOutcome::failed(ExecutionStatus::Timeout, "killed");
     let terms =
-        Terms { timeout: Some(9), delay_base: 1, delay_max: 2, is_required: true, is_disallowed: true };
+        ActionTerms { timeout: Some(9), delay_base: 1, delay_max: 2, is_required: true, is_disallowed: true };
     let offer = DeviceOffer {
         id: "bmc".to_owned(),
         agent: name("fence_x"),
         is_verified: true,
-        supported: Some(vec![Action::Status, Action::On]),
-        terms: Terms::default(),
-        phases: vec![(Action::On, terms)],
+        supported: Some(vec![FenceAction::Status, FenceAction::On]),
+        terms: ActionTerms::default(),
+        phases: vec![(FenceAction::On, terms)],
     };
-    let completion = Completion { delegate: name("n3"), outcome: outcome.clone(), date: Duration::new(5, 6) };
-    let records = [None, Some(completion)].map(|completion| Record { subject: subject.clone(), completion });
+    let completion =
+        OperationEnd { delegate: name("n3"), outcome: outcome.clone(), date: Duration::new(5, 6) };
+    let records =
+        [None, Some(completion)].map(|completion| HistoryRecord { subject: subject.clone(), completion });
     let run = ReplyBody::Run { device: name("bmc"), target: name("n2") };
     for message in [
         PeerMessage::Poke,
@@ -98,14 +112,14 @@ fn peers_read_what_they_write() {
         },
         PeerMessage::Order { header: header.clone(), job: job.clone(), origin },
         PeerMessage::Relay(header.clone(), job),
-        PeerMessage::Reply(Reply::new(
-            Verb::Query,
+        PeerMessage::Reply(FencerReply::new(
+            MessageVerb::Query,
             &header,
-            Outcome::SUCCESS,
+            ActionOutcome::SUCCESS,
             ReplyBody::Offers(vec![offer]),
         )),
-        PeerMessage::Reply(Reply::new(Verb::Fence, &header, outcome.clone(), run)),
-        PeerMessage::Result(Announcement {
+        PeerMessage::Reply(FencerReply::new(MessageVerb::Fence, &header, outcome.clone(), run)),
+        PeerMessage::Result(ResultAnnouncement {
             id: "op".to_owned(),
             subject: Some(subject),
             delegate: None,
@@ -114,8 +128,8 @@ fn peers_read_what_they_write() {
         PeerMessage::ClearHistory(name("n2")),
         PeerMessage::History { records: records.into(), is_answer: true },
     ] {
-        let element = Element::parse(&message.write().to_string()).unwrap();
-        assert_eq!(PeerMessage::read("n1", &element), Ok(message));
+        let element = Element::parse(&message.to_xml().to_string()).unwrap();
+        assert_eq!(PeerMessage::from_xml("n1", &element), Ok(message));
     }
 }
 
@@ -123,11 +137,14 @@ fn peers_read_what_they_write() {
 fn a_result_that_pacemakers_delegate_announces_is_read() {
     let text = "<st-reply st_op='st_notify' subt='broadcast' st_remote_op='op' st_target='n2' st_origin='n2'
                  st_device_action='st_fence' op-status='0' rc-code='0'/>";
-    let expected = Announcement {
+    let expected = ResultAnnouncement {
         id: "op".to_owned(),
         subject: None,
         delegate: Some("n3".to_owned()),
-        outcome: Outcome::SUCCESS,
+        outcome: ActionOutcome::SUCCESS,
     };
-    assert_eq!(PeerMessage::read("n3", &Element::parse(text).unwrap()), Ok(PeerMessage::Result(expected)));
+    assert_eq!(
+        PeerMessage::from_xml("n3", &Element::parse(text).unwrap()),
+        Ok(PeerMessage::Result(expected))
+    );
 }

@@ -29,7 +29,7 @@ pub enum MessageError {
 }
 
 /// Methods of [`Element`] for the attributes and the data of a message.
-pub(super) trait Attributes: Sized {
+pub(super) trait MessageXml: Sized {
     /// Returns an attribute, unless it is missing or empty. Names reach agents and logs, so control characters are refused.
     fn optional<T: FromStr>(&self, name: &'static str) -> Result<Option<T>, MessageError>;
 
@@ -46,7 +46,7 @@ pub(super) trait Attributes: Sized {
     fn with_some(self, name: &str, value: Option<impl ToString>) -> Self;
 }
 
-impl Attributes for Element {
+impl MessageXml for Element {
     fn optional<T: FromStr>(&self, name: &'static str) -> Result<Option<T>, MessageError> {
         let parse = |text: &str| text.parse().ok().filter(|_| !text.contains(char::is_control));
         let text = self.attribute(name).filter(|text| !text.is_empty());

@@ -5,47 +5,51 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use fencelab_fenced::{Action, Input, Outcome, Run, Status};
+use fencelab_fenced::{ActionOutcome, AgentRun, ExecutionStatus, FenceAction, FencerInput};
 use fencelab_process::KillOnDrop;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::Command;
 use tokio::time::timeout;
 
-use crate::inbox::{Event, Inbox};
+use crate::inbox::{LoopEvent, LoopInbox};
 use crate::secrets;
 
 const OUTPUT_MAX: usize = 256 * 1024;
 
 /// Starts an agent from `folder` in the background, and sends its outcome to the inbox.
-pub(crate) fn start(folder: &Path, mut run: Run, inbox: Inbox) {
+pub(crate) fn start(folder: &Path, mut run: AgentRun, inbox: LoopInbox) {
     let program = folder.join(&run.agent);
     tokio::spawn(async move {
         tracing::debug!(agent = run.agent, device = run.device, action = run.input.get("action"), "starting");
         let outcome = match secrets::substitute(Path::new(secrets::FOLDER), &mut run) {
             Ok(secrets) => supervise(&program, &run, &secrets).await,
-            Err(error) => Outcome::failed(Status::NoSecrets, format!("{error:#}")),
+            Err(error) => ActionOutcome::failed(ExecutionStatus::NoSecrets, format!("{error:#}")),
         };
-        inbox.send(Event::Input(Box::new(Input::Ended(run.id, outcome))));
+        inbox.send(LoopEvent::Input(Box::new(FencerInput::Ended(run.id, outcome))));
     });
 }
 
 /// Runs an agent within its timeout, and turns each failure into an outcome.
-async fn supervise(program: &Path, run: &Run, secrets: &[String]) -> Outcome {
+async fn supervise(program: &Path, run: &AgentRun, secrets: &[String]) -> ActionOutcome {
     match timeout(run.timeout, execute(program, run, secrets)).await {
         Ok(Ok(outcome)) => outcome,
         Ok(Err(error)) => {
-            let status =
-                if error.kind() == io::ErrorKind::NotFound { Status::NotInstalled } else { Status::Error };
-            Outcome::failed(status, format!("cannot run {}: {error}", program.display()))
+            let status = if error.kind() == io::ErrorKind::NotFound {
+                ExecutionStatus::NotInstalled
+            } else {
+                ExecutionStatus::Error
+            };
+            ActionOutcome::failed(status, format!("cannot run {}: {error}", program.display()))
         }
-        Err(_) => {
-            Outcome::failed(Status::Timeout, format!("{} was killed after {:.0?}", run.agent, run.timeout))
-        }
+        Err(_) => ActionOutcome::failed(
+            ExecutionStatus::Timeout,
+            format!("{} was killed after {:.0?}", run.agent, run.timeout),
+        ),
     }
 }
 
 /// Runs an agent until it exits. The `secrets` are masked in what it prints.
-async fn execute(program: &Path, run: &Run, secrets: &[String]) -> io::Result<Outcome> {
+async fn execute(program: &Path, run: &AgentRun, secrets: &[String]) -> io::Result<ActionOutcome> {
     let mut command = Command::new(program);
     let mut child = command
         .env("PCMK_service", "pacemaker-fenced")
@@ -94,14 +98,14 @@ async fn execute(program: &Path, run: &Run, secrets: &[String]) -> io::Result<Ou
         .filter(|line| !line.is_empty())
         .for_each(|line| tracing::warn!("{} says: {}", run.agent, line.escape_debug()));
     // The names in a list must stay whole, even if a password is a part of one.
-    let printed = if !matches!(run.action, Action::List | Action::Metadata) {
+    let printed = if !matches!(run.action, FenceAction::List | FenceAction::Metadata) {
         hidden(&printed)
     } else {
         String::from_utf8_lossy(&printed).into_owned()
     };
     Ok(status.code().map_or_else(
-        || Outcome::failed(Status::Error, format!("{} ended with {status}", run.agent)),
-        |code| Outcome::exited(code, printed),
+        || ActionOutcome::failed(ExecutionStatus::Error, format!("{} ended with {status}", run.agent)),
+        |code| ActionOutcome::exited(code, printed),
     ))
 }
 

@@ -7,23 +7,23 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use fencelab_fenced::Element;
-use fencelab_fenced::frame::Ipc;
+use fencelab_fenced::frame::IpcCodec;
 
-use crate::inbox::{Event, Inbox};
-use crate::sys::client::Connection;
+use crate::inbox::{LoopEvent, LoopInbox};
+use crate::sys::client::IpcConnection;
 
 /// The flags of a call that is answered at once, from this node's copy of the CIB.
 const SYNCHRONOUS_AND_LOCAL: u32 = 0x1100;
 
 /// Returns the current CIB, and starts a thread that sends later versions to the inbox.
-pub(crate) fn follow(inbox: Inbox) -> Result<Element> {
+pub(crate) fn follow(inbox: LoopInbox) -> Result<Element> {
     let (sender, received) = mpsc::channel();
     std::thread::spawn(move || {
         let mut first = Some(sender);
         let has_parts = has_parts();
         while let Err(error) = watch(has_parts, |root| match first.take() {
             Some(first) => drop(first.send(root)),
-            None => inbox.send(Event::Cib(root)),
+            None => inbox.send(LoopEvent::Cib(root)),
         }) {
             tracing::debug!("The CIB is not available: {error:#}");
             std::thread::sleep(Duration::from_millis(200));
@@ -52,20 +52,20 @@ fn has_parts() -> bool {
 /// Connects to the CIB manager, and passes the configuration to `take` now and after each change, until an
 /// error occurs.
 fn watch(has_parts: bool, mut take: impl FnMut(Element)) -> Result<()> {
-    let connection = Connection::open(c"cib_rw")?;
-    let mut codec = Ipc::default();
+    let connection = IpcConnection::open(c"cib_rw")?;
+    let mut codec = IpcCodec::default();
     codec.has_parts = has_parts;
     let receive = |is_event| -> Result<Element> {
-        let mut codec = Ipc::default();
+        let mut codec = IpcCodec::default();
         loop {
-            if let Some((_, message)) = codec.read(&connection.receive(is_event)?) {
+            if let Some((_, message)) = codec.decode(&connection.receive(is_event)?) {
                 return Ok(message);
             }
         }
     };
     let ask = |request: Element| {
         codec
-            .write(1, true, &request)
+            .encode(1, true, &request)
             .iter()
             .try_for_each(|frame| connection.send(frame))
             .and_then(|()| receive(false))

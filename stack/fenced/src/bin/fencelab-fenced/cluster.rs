@@ -6,15 +6,15 @@ use std::os::fd::RawFd;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use fencelab_fenced::Input;
-use fencelab_fenced::frame::Letter;
+use fencelab_fenced::FencerInput;
+use fencelab_fenced::frame::PeerEnvelope;
 use fencelab_fenced::message::PeerMessage;
 
-use crate::sys::cpg::{Event, Group};
+use crate::sys::cpg::{CpgGroup, GroupEvent};
 
 /// The connection to the peers, with their names and the messages that have not been sent yet.
-pub(crate) struct Cluster {
-    group: Group,
+pub(crate) struct PeerConnection {
+    group: CpgGroup,
     names: BTreeMap<u32, String>,
     members: Vec<u32>,
     backlog: VecDeque<Vec<u8>>,
@@ -44,10 +44,10 @@ fn listed_names() -> Result<BTreeMap<u32, String>> {
     Ok(values.iter().filter_map(node).collect())
 }
 
-impl Cluster {
+impl PeerConnection {
     pub(crate) fn join() -> Result<Self> {
         let group =
-            Group::join(c"stonith-ng").context("cannot join corosync; start it, or use --stand-alone")?;
+            CpgGroup::join(c"stonith-ng").context("cannot join corosync; start it, or use --stand-alone")?;
         let mut names = listed_names()?;
         names.entry(group.node).or_insert_with(host_name);
         Ok(Self { group, names, members: Vec::new(), backlog: VecDeque::new() })
@@ -61,24 +61,25 @@ impl Cluster {
         self.group.descriptor
     }
 
-    fn membership(&self) -> [Input; 2] {
+    fn membership(&self) -> [FencerInput; 2] {
         [
-            Input::NodeIds(self.names.clone()),
-            Input::Members(self.members.iter().filter_map(|id| self.names.get(id).cloned()).collect()),
+            FencerInput::NodeIds(self.names.clone()),
+            FencerInput::Members(self.members.iter().filter_map(|id| self.names.get(id).cloned()).collect()),
         ]
     }
 
     /// Returns the changes of membership and the messages for this node that have arrived, without waiting.
-    pub(crate) fn receive(&mut self) -> Result<Vec<Input>> {
+    pub(crate) fn receive(&mut self) -> Result<Vec<FencerInput>> {
         let mut inputs = Vec::new();
         for event in self.group.receive().context("the connection to corosync is lost")? {
             match event {
-                Event::Members(members) => {
+                GroupEvent::Members(members) => {
                     self.members = members;
                     inputs.extend(self.membership());
                 }
-                Event::Message(node, bytes) => {
-                    let Some(Letter { from, to: (name, id), message }) = Letter::read(&bytes) else {
+                GroupEvent::Message(node, bytes) => {
+                    let Some(PeerEnvelope { from, to: (name, id), message }) = PeerEnvelope::parse(&bytes)
+                    else {
                         continue;
                     };
                     if self.names.insert(node, from.clone()).as_ref() != Some(&from) {
@@ -87,8 +88,8 @@ impl Cluster {
                     if [0, self.group.node].contains(&id)
                         && (name.is_empty() || name.eq_ignore_ascii_case(&self.name()))
                     {
-                        match PeerMessage::read(&from, &message) {
-                            Ok(message) => inputs.push(Input::Peer(from, message)),
+                        match PeerMessage::from_xml(&from, &message) {
+                            Ok(message) => inputs.push(FencerInput::Peer(from, message)),
                             Err(error) => tracing::warn!("A message of {from:?} is not understood: {error}"),
                         }
                     }
@@ -100,9 +101,10 @@ impl Cluster {
 
     /// Queues a message for one peer, or for all.
     pub(crate) fn send(&mut self, to: Option<String>, message: &PeerMessage) {
-        let message = message.write();
+        let message = message.to_xml();
         self.backlog.push_back(
-            Letter { from: self.name(), to: (to.unwrap_or_default(), 0), message }.write(std::process::id()),
+            PeerEnvelope { from: self.name(), to: (to.unwrap_or_default(), 0), message }
+                .encode(std::process::id()),
         );
     }
 

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
-use fencelab_fenced::Configuration;
+use fencelab_fenced::FencerConfig;
 use fencelab_fenced::device::Device;
-use fencelab_fenced::topology::{Level, LevelKey, Target};
+use fencelab_fenced::topology::{FencingLevel, LevelKey, LevelTarget};
 use toml::{Spanned, Value};
 
 /// The content of the file: the options of each device, and the levels of each node.
@@ -18,12 +18,12 @@ struct File {
     levels: BTreeMap<String, Vec<Vec<String>>>,
 }
 
-pub(crate) fn read(path: &Path) -> Result<Configuration> {
+pub(crate) fn read(path: &Path) -> Result<FencerConfig> {
     convert(fencelab_host::file::settings(path)?).with_context(|| path.display().to_string())
 }
 
-fn convert(file: File) -> Result<Configuration> {
-    let mut configuration = Configuration::default();
+fn convert(file: File) -> Result<FencerConfig> {
+    let mut configuration = FencerConfig::default();
     for (id, table) in file.device {
         let device = device(&table).with_context(|| format!("[device.{id}]"))?;
         configuration.devices.insert(id, device);
@@ -35,8 +35,8 @@ fn convert(file: File) -> Result<Configuration> {
             if let Some(id) = devices.iter().find(|id| !configuration.devices.contains_key(*id)) {
                 bail!("level {index} of {node} names the device {id:?}, which the file lacks");
             }
-            let key = LevelKey { target: Target::Name(node.clone()), index };
-            configuration.topology.add(Level { key, devices });
+            let key = LevelKey { target: LevelTarget::Name(node.clone()), index };
+            configuration.topology.add(FencingLevel { key, devices });
         }
     }
     Ok(configuration)
@@ -45,7 +45,7 @@ fn convert(file: File) -> Result<Configuration> {
 fn device(table: &BTreeMap<String, Spanned<Value>>) -> Result<Device> {
     let mut options = BTreeMap::new();
     for (name, value) in table {
-        options.insert(name.clone(), text(name, value)?);
+        options.insert(name.clone(), option_text(name, value)?);
     }
     let agent = options.remove("agent").context("it needs an agent, such as agent = \"fence_ipmilan\"")?;
     let provides = options.get("provides");
@@ -55,7 +55,7 @@ fn device(table: &BTreeMap<String, Spanned<Value>>) -> Result<Device> {
 
 /// Returns the value of an option as text. A value is refused if the agent would get it in another form than
 /// the file has it.
-fn text(name: &str, value: &Spanned<Value>) -> Result<String> {
+fn option_text(name: &str, value: &Spanned<Value>) -> Result<String> {
     match value.get_ref() {
         Value::String(text) => Ok(text.clone()),
         Value::Boolean(flag) => Ok(flag.to_string()),
@@ -75,7 +75,7 @@ fn text(name: &str, value: &Spanned<Value>) -> Result<String> {
 mod tests {
     use super::*;
 
-    fn read(lines: &str) -> Result<Configuration> {
+    fn read(lines: &str) -> Result<FencerConfig> {
         convert(toml::from_str(&format!("[device.a]\nagent = 'fence_x'\n{lines}"))?)
     }
 

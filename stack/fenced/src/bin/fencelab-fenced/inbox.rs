@@ -3,12 +3,12 @@
 use std::os::unix::net::UnixDatagram;
 use std::sync::{Arc, mpsc};
 
-use fencelab_fenced::{Element, Input};
+use fencelab_fenced::{Element, FencerInput};
 
 /// A message from another thread to the main loop.
-pub(crate) enum Event {
+pub(crate) enum LoopEvent {
     /// An input for the core.
-    Input(Box<Input>),
+    Input(Box<FencerInput>),
     /// The CIB has changed.
     Cib(Element),
     /// A signal has asked the daemon to end.
@@ -17,18 +17,18 @@ pub(crate) enum Event {
 
 /// A handle that sends events to the main loop, and wakes it.
 #[derive(Clone)]
-pub(crate) struct Inbox {
-    sender: mpsc::Sender<Event>,
+pub(crate) struct LoopInbox {
+    sender: mpsc::Sender<LoopEvent>,
     /// The loop waits on descriptors, not on the channel. A byte on this socket wakes it.
     bell: Arc<UnixDatagram>,
 }
 
-impl Inbox {
-    pub(crate) fn new(sender: mpsc::Sender<Event>, bell: UnixDatagram) -> Self {
+impl LoopInbox {
+    pub(crate) fn new(sender: mpsc::Sender<LoopEvent>, bell: UnixDatagram) -> Self {
         Self { sender, bell: Arc::new(bell) }
     }
 
-    pub(crate) fn send(&self, event: Event) {
+    pub(crate) fn send(&self, event: LoopEvent) {
         // These fail if the loop has ended, or is about to wake anyway.
         let _ = (self.sender.send(event), self.bell.send(&[0]));
     }

@@ -1,4 +1,4 @@
-//! The fencing daemon: the shell around [`fencelab_fenced::Fencer`]. `docs/stack/fenced.md` describes it.
+//! The fencing daemon: the shell around [`fencelab_fenced::FencerCore`]. `docs/stack/fenced.md` describes it.
 
 mod agents;
 mod cib;
@@ -32,7 +32,7 @@ use tracing_subscriber::prelude::*;
     disable_version_flag = true,
     after_help = "Examples:\n  fencelab-fenced --stand-alone --devices /etc/fencelab/fenced.toml"
 )]
-struct Options {
+struct DaemonArgs {
     /// Print the options that all devices have, as XML.
     #[arg(value_parser = ["metadata"])]
     metadata: Option<String>,
@@ -60,17 +60,21 @@ struct Options {
 }
 
 fn main() -> ExitCode {
-    let options = Options::parse();
+    let options = DaemonArgs::parse();
     if options.metadata.is_some() {
         println!("{}", fencelab_fenced::device::metadata());
     } else if let Err(error) = run(&options) {
         eprintln!("fencelab-fenced: {error:#}");
-        return if error.is::<refusal::Refusal>() { refusal::EXIT_CODE.into() } else { ExitCode::FAILURE };
+        return if error.is::<refusal::RefusalToRun>() {
+            refusal::EXIT_CODE.into()
+        } else {
+            ExitCode::FAILURE
+        };
     }
     ExitCode::SUCCESS
 }
 
-fn run(options: &Options) -> Result<()> {
+fn run(options: &DaemonArgs) -> Result<()> {
     let path = options.logfile.as_ref().filter(|path| path.as_os_str() != "none");
     // A node without a log is better than a node without a fencer.
     let writer =

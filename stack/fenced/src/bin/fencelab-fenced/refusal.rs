@@ -7,7 +7,7 @@ pub(crate) const EXIT_CODE: u8 = 100;
 
 /// A reason why the daemon must not run.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Refusal {
+pub(crate) enum RefusalToRun {
     #[error(
         "stonith-watchdog-timeout is set, but this daemon does not fence by watchdog; use Pacemaker's daemon in this cluster"
     )]
@@ -24,7 +24,11 @@ pub(crate) enum Refusal {
 pub(crate) fn check_that_pacemaker_is_absent() -> Result<()> {
     let sockets =
         std::fs::read("/proc/net/unix").context("cannot read /proc/net/unix to look for Pacemaker")?;
-    if has_pacemaker(&String::from_utf8_lossy(&sockets)) { Err(Refusal::Pacemaker.into()) } else { Ok(()) }
+    if has_pacemaker(&String::from_utf8_lossy(&sockets)) {
+        Err(RefusalToRun::Pacemaker.into())
+    } else {
+        Ok(())
+    }
 }
 
 fn has_pacemaker(sockets: &str) -> bool {

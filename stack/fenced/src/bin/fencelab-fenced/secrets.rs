@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use fencelab_fenced::Run;
+use fencelab_fenced::AgentRun;
 use md5::{Digest, Md5};
 
 pub(crate) const FOLDER: &str = "/var/lib/pacemaker/lrm/secrets";
@@ -11,7 +11,7 @@ pub(crate) const FOLDER: &str = "/var/lib/pacemaker/lrm/secrets";
 const PLACEHOLDER: &str = "lrm://";
 
 /// Puts the stored secrets into the input of an agent. Returns all values that must not reach the log.
-pub(crate) fn substitute(folder: &Path, run: &mut Run) -> Result<Vec<String>> {
+pub(crate) fn substitute(folder: &Path, run: &mut AgentRun) -> Result<Vec<String>> {
     let mut secrets = Vec::new();
     let Some(device) = &run.device else { return Ok(secrets) };
     for (name, value) in &mut run.input {

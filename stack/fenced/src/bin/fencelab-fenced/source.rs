@@ -2,14 +2,14 @@
 //! give another result.
 
 use anyhow::Result;
-use fencelab_fenced::cib::Cib;
-use fencelab_fenced::{Element, Input};
+use fencelab_fenced::cib::FencingCib;
+use fencelab_fenced::{Element, FencerInput};
 use jiff::{Timestamp, Zoned};
 
-use crate::refusal::Refusal;
+use crate::refusal::RefusalToRun;
 
 /// The time for which the last evaluation of a CIB stays valid.
-enum Validity {
+enum CibValidity {
     Unread,
     /// It has rules about dates, which were evaluated in this second.
     Second(i64),
@@ -19,33 +19,33 @@ enum Validity {
 /// The latest CIB, as the source of this node's configuration.
 pub(crate) struct CibSource {
     root: Element,
-    validity: Validity,
+    validity: CibValidity,
 }
 
 impl CibSource {
     pub(crate) fn new(root: Element) -> Self {
         let version = ["admin_epoch", "epoch"].map(|name| root.attribute(name).unwrap_or("?")).join(".");
         tracing::debug!("The CIB has the version {version}");
-        Self { root, validity: Validity::Unread }
+        Self { root, validity: CibValidity::Unread }
     }
 
     /// Returns the configuration, unless the last one is still valid.
-    pub(crate) fn refresh(&mut self, node: &str) -> Result<Option<Input>> {
+    pub(crate) fn refresh(&mut self, node: &str) -> Result<Option<FencerInput>> {
         match self.validity {
-            Validity::Lasting => return Ok(None),
-            Validity::Second(second) if second == Timestamp::now().as_second() => return Ok(None),
-            Validity::Unread | Validity::Second(_) => {}
+            CibValidity::Lasting => return Ok(None),
+            CibValidity::Second(second) if second == Timestamp::now().as_second() => return Ok(None),
+            CibValidity::Unread | CibValidity::Second(_) => {}
         }
         let now = Zoned::now();
-        let cib = Cib::read_for(&self.root, &now, node)?;
+        let cib = FencingCib::read_for(&self.root, &now, node)?;
         if cib.options.uses_watchdog {
-            return Err(Refusal::Watchdog.into());
+            return Err(RefusalToRun::Watchdog.into());
         }
         self.validity = if cib.depends_on_time {
-            Validity::Second(now.timestamp().as_second())
+            CibValidity::Second(now.timestamp().as_second())
         } else {
-            Validity::Lasting
+            CibValidity::Lasting
         };
-        Ok(Some(Input::Configured(cib.configuration(node))))
+        Ok(Some(FencerInput::Configured(cib.configuration(node))))
     }
 }

@@ -34,7 +34,7 @@ pub(crate) mod server;
 type Pointer = *mut std::ffi::c_void;
 
 /// Copies a C array, whose pointer may be null if it is empty.
-unsafe fn copied<T: Clone>(start: *const T, length: usize) -> Vec<T> {
+unsafe fn copy_array<T: Clone>(start: *const T, length: usize) -> Vec<T> {
     // SAFETY: the caller vouches for both.
     if length == 0 { Vec::new() } else { unsafe { std::slice::from_raw_parts(start, length) }.to_vec() }
 }

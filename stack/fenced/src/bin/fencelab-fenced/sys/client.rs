@@ -20,9 +20,9 @@ api! {
 }
 
 /// An open IPC connection to one of Pacemaker's daemons.
-pub(crate) struct Connection(Api, Pointer);
+pub(crate) struct IpcConnection(Api, Pointer);
 
-impl Connection {
+impl IpcConnection {
     /// Connects to the server of this name, which must run as root or `hacluster`.
     pub(crate) fn open(name: &CStr) -> Result<Self> {
         let api = Api::load()?;
@@ -67,7 +67,7 @@ impl Connection {
     }
 }
 
-impl Drop for Connection {
+impl Drop for IpcConnection {
     fn drop(&mut self) {
         // SAFETY: the connection is open, and is not used again.
         unsafe { (self.0.qb_ipcc_disconnect)(self.1) }

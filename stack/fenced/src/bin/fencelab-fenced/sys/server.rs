@@ -8,28 +8,28 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use nix::libc::{self, pollfd};
 
-use super::{Pointer, copied};
+use super::{Pointer, copy_array};
 
 const SHARED_MEMORY: i32 = 1;
 
 /// The function of libqb that handles a descriptor once it is ready.
-type Dispatch = unsafe extern "C" fn(i32, i32, Pointer) -> i32;
+type DispatchFn = unsafe extern "C" fn(i32, i32, Pointer) -> i32;
 /// The callback by which libqb asks to have a descriptor polled.
-type Watch = extern "C" fn(i32, i32, i32, Pointer, Dispatch) -> i32;
+type WatchFn = extern "C" fn(i32, i32, i32, Pointer, DispatchFn) -> i32;
 
 /// The callbacks that connect libqb to our poll loop (`struct qb_ipcs_poll_handlers`).
 #[repr(C)]
 struct PollHandlers {
     /// libqb needs jobs only to repeat a `closed` that has failed.
     add_job: Option<extern "C" fn()>,
-    add: Watch,
-    change: Watch,
+    add: WatchFn,
+    change: WatchFn,
     remove: extern "C" fn(i32) -> i32,
 }
 
 /// The callbacks for the life of a connection (`struct qb_ipcs_service_handlers`).
 #[repr(C)]
-struct Handlers {
+struct ServiceHandlers {
     accept: unsafe extern "C" fn(Pointer, u32, u32) -> i32,
     created: Option<extern "C" fn(Pointer)>,
     process: unsafe extern "C" fn(Pointer, *const u8, usize) -> i32,
@@ -40,23 +40,23 @@ struct Handlers {
 /// The statistics of a connection: the client's process id, followed by counters.
 #[derive(Default)]
 #[repr(C)]
-struct Statistics(u32, [u64; 7]);
+struct ConnectionStats(u32, [u64; 7]);
 
 api! {
     "libqb.so.100":
-    fn qb_ipcs_create(*const c_char, i32, i32, *const Handlers) -> Pointer;
+    fn qb_ipcs_create(*const c_char, i32, i32, *const ServiceHandlers) -> Pointer;
     fn qb_ipcs_poll_handlers_set(Pointer, *const PollHandlers);
     fn qb_ipcs_run(Pointer) -> i32;
     fn qb_ipcs_destroy(Pointer);
     fn qb_ipcs_connection_auth_set(Pointer, u32, u32, u32);
-    fn qb_ipcs_connection_stats_get(Pointer, *mut Statistics, i32) -> i32;
+    fn qb_ipcs_connection_stats_get(Pointer, *mut ConnectionStats, i32) -> i32;
     fn qb_ipcs_response_send(Pointer, *const u8, usize) -> isize;
     fn qb_ipcs_event_send(Pointer, *const u8, usize) -> isize;
     fn qb_ipcs_disconnect(Pointer);
 }
 
 /// Something that a client has done.
-pub(crate) enum Event {
+pub(crate) enum ConnectionEvent {
     Connected { user: u32, process: u32 },
     Frame(Vec<u8>),
     Closed,
@@ -64,19 +64,19 @@ pub(crate) enum Event {
 
 /// The state that the callbacks share with the server. It is thread-local.
 #[derive(Default)]
-struct State {
+struct ServerState {
     api: Option<Api>,
     group: Option<u32>,
-    watched: BTreeMap<i32, (i16, Pointer, Dispatch)>,
+    watched: BTreeMap<i32, (i16, Pointer, DispatchFn)>,
     /// The open connections with their numbers, which are never used twice.
     connections: BTreeMap<Pointer, u64>,
     count: u64,
-    events: Vec<(u64, Event)>,
+    events: Vec<(u64, ConnectionEvent)>,
 }
 
-thread_local!(static STATE: RefCell<State> = RefCell::default());
+thread_local!(static STATE: RefCell<ServerState> = RefCell::default());
 
-extern "C" fn watch(_: i32, descriptor: i32, events: i32, data: Pointer, dispatch: Dispatch) -> i32 {
+extern "C" fn watch(_: i32, descriptor: i32, events: i32, data: Pointer, dispatch: DispatchFn) -> i32 {
     STATE.with_borrow_mut(|state| state.watched.insert(descriptor, (events as i16, data, dispatch)));
     0
 }
@@ -86,7 +86,7 @@ extern "C" fn remove(descriptor: i32) -> i32 {
     0
 }
 
-fn note(connection: Pointer, event: Event) {
+fn record_event(connection: Pointer, event: ConnectionEvent) {
     STATE.with_borrow_mut(|state| {
         state.events.extend(state.connections.get(&connection).map(|number| (*number, event)))
     });
@@ -98,7 +98,7 @@ unsafe extern "C" fn accept(connection: Pointer, user: u32, _: u32) -> i32 {
     let (Some(api), group) = STATE.with_borrow(|state| (state.api, state.group)) else {
         return -libc::EACCES;
     };
-    let mut statistics = Statistics::default();
+    let mut statistics = ConnectionStats::default();
     if ![0, nix::unistd::geteuid().as_raw()].contains(&user) {
         let Some(group) = group else { return -libc::EACCES };
         // SAFETY: libqb passes an open connection.
@@ -110,13 +110,13 @@ unsafe extern "C" fn accept(connection: Pointer, user: u32, _: u32) -> i32 {
         state.count += 1;
         state.connections.insert(connection, state.count);
     });
-    note(connection, Event::Connected { user, process: statistics.0 });
+    record_event(connection, ConnectionEvent::Connected { user, process: statistics.0 });
     0
 }
 
 unsafe extern "C" fn process(connection: Pointer, bytes: *const u8, length: usize) -> i32 {
     // SAFETY: libqb passes a frame with its length.
-    note(connection, Event::Frame(unsafe { copied(bytes, length) }));
+    record_event(connection, ConnectionEvent::Frame(unsafe { copy_array(bytes, length) }));
     0
 }
 
@@ -126,7 +126,7 @@ extern "C" fn closed(connection: Pointer) -> i32 {
 }
 
 extern "C" fn destroyed(connection: Pointer) {
-    note(connection, Event::Closed);
+    record_event(connection, ConnectionEvent::Closed);
     STATE.with_borrow_mut(|state| state.connections.remove(&connection));
 }
 
@@ -137,20 +137,20 @@ fn connection(number: u64) -> Option<Pointer> {
 }
 
 /// An IPC server. A thread can have only one.
-pub(crate) struct Server(Api, Pointer);
+pub(crate) struct IpcServer(Api, Pointer);
 
-impl Server {
+impl IpcServer {
     /// Serves root, our own user, and the members of `group`.
     pub(crate) fn start(name: &CStr, group: Option<u32>) -> Result<Self> {
         let api = Api::load()?;
-        STATE.set(State { api: Some(api), group, ..State::default() });
+        STATE.set(ServerState { api: Some(api), group, ..ServerState::default() });
         // SAFETY: libqb copies the name and both tables.
         unsafe {
             let service = (api.qb_ipcs_create)(
                 name.as_ptr(),
                 0,
                 SHARED_MEMORY,
-                &Handlers { accept, created: None, process, closed, destroyed },
+                &ServiceHandlers { accept, created: None, process, closed, destroyed },
             );
             ensure!(!service.is_null(), "libqb has no memory for a server");
             (api.qb_ipcs_poll_handlers_set)(
@@ -168,7 +168,7 @@ impl Server {
     }
 
     /// Waits until a client or one of the other descriptors is ready, and returns what clients have done.
-    pub(crate) fn wait(&self, others: &[i32], time: Duration) -> Vec<(u64, Event)> {
+    pub(crate) fn wait(&self, others: &[i32], time: Duration) -> Vec<(u64, ConnectionEvent)> {
         let watched = STATE.with_borrow(|state| state.watched.clone());
         let all = watched
             .iter()
@@ -215,7 +215,7 @@ impl Server {
     }
 }
 
-impl Drop for Server {
+impl Drop for IpcServer {
     fn drop(&mut self) {
         // SAFETY: the server runs, and is not used again.
         unsafe { (self.0.qb_ipcs_destroy)(self.1) }
