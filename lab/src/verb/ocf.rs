@@ -152,7 +152,7 @@ pub(crate) fn run(args: &OcfArgs) -> Result<ExitKind, VerbError> {
         seed,
         steps: &args.steps,
         random: args.cases.into(),
-        jobs: fencelab_host::Limit::new(jobs),
+        jobs: fencelab_host::Semaphore::new(jobs),
         is_stopped: &|| stop.is_asked(),
         progress: &progress,
     };

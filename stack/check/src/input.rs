@@ -185,7 +185,7 @@ impl ReportFiles {
         let nearness = |other: &Path| path.iter().zip(other).take_while(|(a, b)| a == b).count();
         let corosync = named(COROSYNC).max_by_key(|(other, _)| nearness(other)).map(|(path, bytes)| {
             remarks.push(format!("Used {}", path.display()));
-            file::text_of(&bytes[..]).map_err(io::Error::other)
+            file::read_text(&bytes[..]).map_err(io::Error::other)
         });
         Ok(CheckInput { cib, corosync: corosync.transpose()?, remarks })
     }

@@ -27,7 +27,7 @@ pub enum AccountError {
 
 /// A system user with its groups.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Account {
+pub struct UserAccount {
     user: Uid,
     group: Gid,
     /// The primary group, and the groups that list the user as a member.
@@ -51,7 +51,7 @@ fn numeric_id(text: &str) -> Option<u32> {
     text.parse().ok().filter(|id| *id != u32::MAX)
 }
 
-impl Account {
+impl UserAccount {
     /// Looks up a user and a group, each by name or number. Without a group, it is the user's primary group.
     ///
     /// # Errors
@@ -131,7 +131,7 @@ mod tests {
             ("4294967295", Some("0"), Err("no user")),
             ("root", Some("4294967295"), Err("no group")),
         ] {
-            match (Account::find(user, group), expected) {
+            match (UserAccount::find(user, group), expected) {
                 (Ok(account), Ok(ids)) => assert_eq!((account.user.as_raw(), account.group.as_raw()), ids),
                 (Err(error), Err(words)) => assert!(error.to_string().contains(words), "{error}"),
                 (found, _) => panic!("{user} and {group:?} give {found:?}"),

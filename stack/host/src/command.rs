@@ -15,7 +15,7 @@ use nix::sys::memfd::{MFdFlags, memfd_create};
 const OUTPUT_MAX: u64 = 256 << 20;
 
 /// A command that has been started in a process group of its own. Dropping it kills the group.
-pub struct Running {
+pub struct RunningCommand {
     child: ProcessGroup,
     started: Instant,
     /// These are files because a daemon that the command starts would keep a pipe open.
@@ -23,7 +23,7 @@ pub struct Running {
 }
 
 /// The exit code and the output of a command that has ended.
-pub struct Ended {
+pub struct CommandOutput {
     /// Its exit code, or `None` if it was killed.
     pub code: Option<i32>,
     /// Its standard output.
@@ -36,14 +36,14 @@ pub struct Ended {
 ///
 /// # Errors
 /// It cannot be started.
-pub fn start(command: &mut Command, input: &[u8]) -> anyhow::Result<Running> {
-    let mut spawn = || -> io::Result<Running> {
+pub fn start(command: &mut Command, input: &[u8]) -> anyhow::Result<RunningCommand> {
+    let mut spawn = || -> io::Result<RunningCommand> {
         let file = || memfd_create("command", MFdFlags::MFD_CLOEXEC).map(File::from);
         let stdin = file()?;
         let outputs = [file()?, file()?];
         stdin.write_all_at(input, 0)?;
         command.stdin(stdin).stdout(outputs[0].try_clone()?).stderr(outputs[1].try_clone()?);
-        Ok(Running { child: ProcessGroup::spawn(&mut *command)?, started: Instant::now(), outputs })
+        Ok(RunningCommand { child: ProcessGroup::spawn(&mut *command)?, started: Instant::now(), outputs })
     };
     spawn().with_context(|| format!("cannot run {}", command.get_program().display()))
 }
@@ -62,17 +62,17 @@ pub fn output(command: &mut Command, input: &[u8], limit: Duration) -> anyhow::R
     }
 }
 
-impl Running {
+impl RunningCommand {
     /// Waits until `limit` after the start, and then kills the process group.
     #[must_use]
-    pub fn end(self, limit: Duration) -> Ended {
+    pub fn end(self, limit: Duration) -> CommandOutput {
         self.end_when(|elapsed| elapsed >= limit)
     }
 
     /// Waits for the command, and kills the process group as soon as `is_over` returns true. `is_over` gets
     /// the time since the start.
     #[must_use]
-    pub fn end_when(mut self, mut is_over: impl FnMut(Duration) -> bool) -> Ended {
+    pub fn end_when(mut self, mut is_over: impl FnMut(Duration) -> bool) -> CommandOutput {
         let size = |file: &File| file.metadata().map_or(0, |metadata| metadata.len());
         let code = loop {
             let elapsed = self.started.elapsed();
@@ -91,7 +91,7 @@ impl Running {
             let mut bytes = vec![0; size(&file).min(OUTPUT_MAX) as usize];
             file.read_exact_at(&mut bytes, 0).map(|()| bytes).unwrap_or_default()
         });
-        Ended { code, output, errors: String::from_utf8_lossy(&errors).into_owned() }
+        CommandOutput { code, output, errors: String::from_utf8_lossy(&errors).into_owned() }
     }
 }
 

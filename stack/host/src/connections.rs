@@ -19,7 +19,7 @@ pub struct ConnectionLimits {
 
 /// The result of adding a connection to the set.
 #[derive(Debug, Eq, PartialEq)]
-pub struct Admission<T> {
+pub struct AdmittedConnection<T> {
     /// The number of the new connection. Numbers start at 1 and are never reused.
     pub id: u64,
     /// The idle connection that has made room for it. The caller must close that one.
@@ -32,7 +32,7 @@ pub struct Admission<T> {
 pub struct AllBusy(usize);
 
 /// One open connection in the set.
-struct Entry<T> {
+struct ConnectionEntry<T> {
     handle: T,
     /// When the request must be complete. A busy connection has no deadline.
     deadline: Option<Duration>,
@@ -43,7 +43,7 @@ struct Entry<T> {
 /// Times are durations since any fixed instant.
 pub struct ConnectionSet<T> {
     limits: ConnectionLimits,
-    entries: BTreeMap<u64, Entry<T>>,
+    entries: BTreeMap<u64, ConnectionEntry<T>>,
     last_id: u64,
 }
 
@@ -58,14 +58,14 @@ impl<T> ConnectionSet<T> {
     ///
     /// # Errors
     /// The set is full of busy connections. The handle is dropped.
-    pub fn insert(&mut self, now: Duration, handle: T) -> Result<Admission<T>, AllBusy> {
+    pub fn insert(&mut self, now: Duration, handle: T) -> Result<AdmittedConnection<T>, AllBusy> {
         let ConnectionLimits { capacity, request_time } = self.limits;
         let is_full = self.entries.len() >= capacity;
         let pushed_out =
             if is_full { Some(self.remove_oldest_idle().ok_or(AllBusy(capacity))?) } else { None };
         self.last_id += 1;
-        self.entries.insert(self.last_id, Entry { handle, deadline: Some(now + request_time) });
-        Ok(Admission { id: self.last_id, pushed_out })
+        self.entries.insert(self.last_id, ConnectionEntry { handle, deadline: Some(now + request_time) });
+        Ok(AdmittedConnection { id: self.last_id, pushed_out })
     }
 
     /// Returns the handle of a connection that is still in the set.
@@ -118,7 +118,7 @@ mod tests {
     fn full_set() -> ConnectionSet<()> {
         let mut set = ConnectionSet::new(ConnectionLimits { capacity: 3, request_time: at(10) });
         for id in 1..=3 {
-            assert_eq!(set.insert(at(id), ()), Ok(Admission { id, pushed_out: None }));
+            assert_eq!(set.insert(at(id), ()), Ok(AdmittedConnection { id, pushed_out: None }));
         }
         set
     }

@@ -19,7 +19,7 @@ const MIB_MAX: u64 = 64;
 pub fn text(path: &Path) -> anyhow::Result<String> {
     File::open(path)
         .map_err(Into::into)
-        .and_then(text_of)
+        .and_then(read_text)
         .with_context(|| format!("cannot read {}", path.display()))
 }
 
@@ -27,7 +27,7 @@ pub fn text(path: &Path) -> anyhow::Result<String> {
 ///
 /// # Errors
 /// See [`text`].
-pub fn text_of(stream: impl Read) -> anyhow::Result<String> {
+pub fn read_text(stream: impl Read) -> anyhow::Result<String> {
     let mut bytes = Vec::new();
     if stream.take((MIB_MAX << 20) + 1).read_to_end(&mut bytes)? as u64 > MIB_MAX << 20 {
         bail!("it is larger than the limit of {MIB_MAX} MiB");

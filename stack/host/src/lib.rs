@@ -11,4 +11,4 @@ pub mod terminal;
 mod threads;
 
 pub use program::{daemon, exit_code};
-pub use threads::Limit;
+pub use threads::Semaphore;

@@ -13,7 +13,7 @@ use crate::connections::{ConnectionLimits, ConnectionSet};
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// A connected, blocking TCP or Unix socket.
-pub trait Socket: Read + Write + Send + Sized {
+pub trait StreamSocket: Read + Write + Send + Sized {
     /// Returns another handle of the same socket.
     ///
     /// # Errors
@@ -32,7 +32,7 @@ pub trait Socket: Read + Write + Send + Sized {
 
 macro_rules! impl_socket {
     ($($stream:ty),*) => {$(
-        impl Socket for $stream {
+        impl StreamSocket for $stream {
             fn duplicate(&self) -> io::Result<Self> {
                 self.try_clone()
             }
@@ -58,7 +58,7 @@ pub struct DeadlineSocket<S> {
     deadline: Instant,
 }
 
-impl<S: Socket> DeadlineSocket<S> {
+impl<S: StreamSocket> DeadlineSocket<S> {
     /// Gives a socket this much time from now on.
     pub fn new(socket: S, time: Duration) -> Self {
         Self { socket, deadline: Instant::now() + time }
@@ -86,13 +86,13 @@ impl<S: Socket> DeadlineSocket<S> {
     }
 }
 
-impl<S: Socket> Read for DeadlineSocket<S> {
+impl<S: StreamSocket> Read for DeadlineSocket<S> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.before_deadline(|socket| socket.read(buffer))
     }
 }
 
-impl<S: Socket> Write for DeadlineSocket<S> {
+impl<S: StreamSocket> Write for DeadlineSocket<S> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.before_deadline(|socket| socket.write(bytes))
     }
@@ -107,14 +107,14 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// The connection of one client. Dropping it frees its place.
-pub struct Connection<'a, S> {
+pub struct ClientConnection<'a, S> {
     /// The socket. Its first deadline is that of the request.
     pub socket: DeadlineSocket<S>,
     id: u64,
     set: &'a Mutex<ConnectionSet<S>>,
 }
 
-impl<S> Connection<'_, S> {
+impl<S> ClientConnection<'_, S> {
     /// Notes that a whole, valid request has arrived, so that new clients no longer push this one out.
     ///
     /// # Errors
@@ -125,7 +125,7 @@ impl<S> Connection<'_, S> {
     }
 }
 
-impl<S> Drop for Connection<'_, S> {
+impl<S> Drop for ClientConnection<'_, S> {
     fn drop(&mut self) {
         lock(self.set).remove(self.id);
     }
@@ -134,10 +134,10 @@ impl<S> Drop for Connection<'_, S> {
 /// Runs `handle` in a thread for each connection. Each one takes two descriptors.
 ///
 /// It returns when `incoming` and all handlers have ended, which the `incoming()` of a listener never does.
-pub fn serve<S: Socket>(
+pub fn serve<S: StreamSocket>(
     incoming: impl Iterator<Item = io::Result<S>>,
     limits: ConnectionLimits,
-    handle: impl Fn(Connection<'_, S>) + Sync,
+    handle: impl Fn(ClientConnection<'_, S>) + Sync,
 ) {
     let set = Mutex::new(ConnectionSet::<S>::new(limits));
     let started = Instant::now();
@@ -152,7 +152,7 @@ pub fn serve<S: Socket>(
             };
             close(admission.pushed_out);
             let socket = DeadlineSocket::new(socket, limits.request_time);
-            let connection = Connection { socket, id: admission.id, set };
+            let connection = ClientConnection { socket, id: admission.id, set };
             thread::Builder::new().spawn_scoped(scope, move || handle(connection)).map(drop)
         };
         for socket in incoming {
@@ -176,7 +176,7 @@ mod tests {
     #[test]
     fn a_client_is_served_beside_more_silent_ones_than_there_are_places() {
         let (listener, incoming) = mpsc::channel();
-        let echo = |mut connection: Connection<'_, UnixStream>| {
+        let echo = |mut connection: ClientConnection<'_, UnixStream>| {
             let mut byte = [0];
             while connection.socket.read_exact(&mut byte).and_then(|()| connection.set_busy()).is_ok() {
                 connection.socket.write_all(&byte).unwrap();

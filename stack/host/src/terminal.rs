@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 /// Invisible characters that change the order or the line breaks of the text around them (Unicode's
 /// bidirectional controls and separators). They can make one text look like another.
-const UNSEEN: [RangeInclusive<char>; 5] = [
+const INVISIBLE: [RangeInclusive<char>; 5] = [
     '\u{61c}'..='\u{61c}',
     '\u{200e}'..='\u{200f}',
     '\u{2028}'..='\u{202e}',
@@ -15,20 +15,20 @@ const UNSEEN: [RangeInclusive<char>; 5] = [
 /// Returns the text with control characters and invisible characters escaped.
 #[must_use]
 pub fn harmless(text: &str) -> String {
-    spelled_out(text, |c| c.is_control() || is_unseen(c))
+    escape_where(text, |c| c.is_control() || is_invisible(c))
 }
 
 /// Escapes a page of HTML or XML like [`harmless`], but keeps line ends and tabs.
 #[must_use]
 pub fn harmless_page(text: &str) -> String {
-    spelled_out(text, |c| c.is_control() && !c.is_ascii_whitespace() || is_unseen(c))
+    escape_where(text, |c| c.is_control() && !c.is_ascii_whitespace() || is_invisible(c))
 }
 
-fn is_unseen(c: char) -> bool {
-    !c.is_ascii() && UNSEEN.iter().any(|range| range.contains(&c))
+fn is_invisible(c: char) -> bool {
+    !c.is_ascii() && INVISIBLE.iter().any(|range| range.contains(&c))
 }
 
-fn spelled_out(text: &str, is_harmful: fn(char) -> bool) -> String {
+fn escape_where(text: &str, is_harmful: fn(char) -> bool) -> String {
     let mut spelled = String::with_capacity(text.len());
     for c in text.chars() {
         if is_harmful(c) {

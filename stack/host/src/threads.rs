@@ -3,23 +3,23 @@
 use std::sync::{Condvar, Mutex, PoisonError};
 
 /// A counting semaphore, which limits the number of threads that do some work at the same time.
-pub struct Limit {
+pub struct Semaphore {
     most: usize,
     running: Mutex<usize>,
     has_room: Condvar,
 }
 
 /// A permit that is returned when it is dropped, so that a panic does not block the other threads.
-struct Place<'a>(&'a Limit);
+struct SemaphorePermit<'a>(&'a Semaphore);
 
-impl Drop for Place<'_> {
+impl Drop for SemaphorePermit<'_> {
     fn drop(&mut self) {
         *self.0.running.lock().unwrap_or_else(PoisonError::into_inner) -= 1;
         self.0.has_room.notify_one();
     }
 }
 
-impl Limit {
+impl Semaphore {
     /// Creates a semaphore that lets `most` threads work at the same time.
     #[must_use]
     pub fn new(most: usize) -> Self {
@@ -28,7 +28,7 @@ impl Limit {
 
     /// Returns the number of threads that may work at the same time.
     #[must_use]
-    pub fn most(&self) -> usize {
+    pub fn permits(&self) -> usize {
         self.most
     }
 
@@ -37,7 +37,7 @@ impl Limit {
         let running = self.running.lock().unwrap_or_else(PoisonError::into_inner);
         let running = self.has_room.wait_while(running, |running| *running >= self.most);
         *running.unwrap_or_else(PoisonError::into_inner) += 1;
-        let _place = Place(self);
+        let _place = SemaphorePermit(self);
         work()
     }
 }
@@ -51,7 +51,7 @@ mod tests {
 
     #[test]
     fn a_limit_is_reached_but_not_exceeded() {
-        let limit = Limit::new(3);
+        let limit = Semaphore::new(3);
         let all_places_taken = Barrier::new(3);
         let running = AtomicUsize::new(0);
         let seen = fencelab_base::parallel::map(300, 0..300, |_| {

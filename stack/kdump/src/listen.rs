@@ -7,9 +7,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use fencelab_host::account::Account;
+use fencelab_host::account::UserAccount;
 use fencelab_host::connections::ConnectionLimits;
-use fencelab_host::server::{self, Connection, DeadlineSocket};
+use fencelab_host::server::{self, ClientConnection, DeadlineSocket};
 
 use crate::memory::{Crash, Memory};
 use crate::message::Message;
@@ -66,10 +66,10 @@ pub(crate) fn run(Options { port, user }: &Options) -> Result<()> {
     let _ = std::fs::remove_file(&path);
     let listener = UnixListener::bind(&path)
         .with_context(|| format!("cannot make {}, which needs root", path.display()))?;
-    Account::find(user, None).and_then(|account| account.drop_root()).context("cannot use --user")?;
+    UserAccount::find(user, None).and_then(|account| account.drop_root()).context("cannot use --user")?;
     let receiver = Receiver::start(socket);
     println!("Listening for crash kernels.");
-    let answer = |mut agent: Connection<'_, UnixStream>| -> Result<()> {
+    let answer = |mut agent: ClientConnection<'_, UnixStream>| -> Result<()> {
         let node: Vec<IpAddr> = serde_json::from_reader((&mut agent.socket).take(4096))?;
         agent.set_busy()?;
         Ok(serde_json::to_writer(&mut agent.socket, &receiver.with(|memory, now| memory.ask(now, &node)))?)

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use std::{fs, io, thread};
 
-use fencelab_host::command::{self, Running};
+use fencelab_host::command::{self, RunningCommand};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
@@ -113,7 +113,7 @@ impl Player {
         self.processes().iter().for_each(|process| _ = kill(Pid::from_raw(process.id), signal));
     }
 
-    fn start(&self, action: Action) -> Result<Running, PlayError> {
+    fn start(&self, action: Action) -> Result<RunningCommand, PlayError> {
         let recipe = &self.case.recipe;
         let mut command = Command::new(&self.case.recipe.path);
         command.arg(action.argument(recipe.lsb));

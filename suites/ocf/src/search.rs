@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use fencelab_host::Limit;
+use fencelab_host::Semaphore;
 use fencelab_simulation::{SearchReport, SeededDice, ShrinkStrategy, shrink};
 use serde::Serialize;
 
@@ -136,7 +136,7 @@ pub struct Search<'a> {
     /// Their seed.
     pub seed: u64,
     /// Limits the sandboxes that run at the same time, for all agents together.
-    pub jobs: Limit,
+    pub jobs: Semaphore,
     /// Returns whether to end early.
     pub is_stopped: &'a (dyn Fn() -> bool + Sync),
     /// A function that is called after each sandbox.
@@ -202,7 +202,9 @@ impl Search<'_> {
         let mut known = Vec::<(Cause, BTreeSet<Condition>)>::new();
         let mut result = Ok(());
         let cases = self.cases(&base, &metadata).into_iter();
-        for played in fencelab_base::parallel::map(self.jobs.most(), cases, |steps| self.play(&base, steps)) {
+        for played in
+            fencelab_base::parallel::map(self.jobs.permits(), cases, |steps| self.play(&base, steps))
+        {
             let Ok((case, seen)) = played.map_err(|error| result = Err(error.into())) else { continue };
             outcome.cases += 1;
             let judged = judge(&case, &metadata, &seen);

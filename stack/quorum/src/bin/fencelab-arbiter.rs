@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
 use clap::Parser;
-use fencelab_host::account::{Account, is_root};
+use fencelab_host::account::{UserAccount, is_root};
 use fencelab_host::connections::{ConnectionLimits, ConnectionSet};
 use fencelab_quorum::arbiter::{Arbiter, Ending, Output};
 use fencelab_quorum::qnet::{Body, Channel, Credentials, DecodeError, Message, PORT, TlsMode};
@@ -111,7 +111,7 @@ async fn serve(options: &Options) -> anyhow::Result<()> {
     let (tls, credentials) = read_tls(options)?;
     let listener = listen(options.listen, tls).await?;
     if is_root() {
-        Account::find(&options.user, None)?.drop_root()?;
+        UserAccount::find(&options.user, None)?.drop_root()?;
     }
     tracing::info!("Listening on {}", listener.local_addr()?);
     let (events, mut inbox) = channel(QUEUE_SIZE);

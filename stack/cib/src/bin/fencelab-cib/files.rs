@@ -22,7 +22,7 @@ fn bytes(path: &Path) -> anyhow::Result<Vec<u8>> {
 }
 
 pub(crate) fn text(path: &Path) -> anyhow::Result<String> {
-    file::text_of(&bytes(path)?[..]).with_context(|| format!("cannot read {}", path.display()))
+    file::read_text(&bytes(path)?[..]).with_context(|| format!("cannot read {}", path.display()))
 }
 
 pub(crate) fn read(path: &Path) -> anyhow::Result<Element> {

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 use clap::Parser;
-use fencelab_host::account::{Account, is_root};
+use fencelab_host::account::{UserAccount, is_root};
 use fencelab_quorum::client::{NodeState, Settings};
 use fencelab_quorum::conf::{ConfigError, Section};
 use fencelab_quorum::device::{Device, Model};
@@ -85,7 +85,7 @@ async fn run(options: &Options) -> anyhow::Result<()> {
     let corosync = Corosync::connect()
         .context("cannot connect; corosync must run, and the device must start as root")?;
     if is_root() {
-        Account::find(&options.user, None)?.drop_root()?;
+        UserAccount::find(&options.user, None)?.drop_root()?;
     }
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;

@@ -10,9 +10,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
-use fencelab_host::account::Account;
+use fencelab_host::account::UserAccount;
 use fencelab_host::connections::ConnectionLimits;
-use fencelab_host::server::{self, Connection};
+use fencelab_host::server::{self, ClientConnection};
 use fencelab_ticket::config::Credentials;
 use fencelab_ticket::lease::Event;
 use fencelab_ticket::wire::{Datagram, DecodeError, Reply, Request, Signed, Status};
@@ -84,7 +84,7 @@ fn drop_root(site: &Site) -> anyhow::Result<()> {
     }
     let Credentials { user, group } = site.config().credentials(site.own);
     let role = if site.config().members[site.own].is_site { "site" } else { "arbitrator" };
-    Account::find(user, group.as_deref())
+    UserAccount::find(user, group.as_deref())
         .and_then(|account| account.drop_root())
         .with_context(|| format!("cannot use the {role}-user and {role}-group of {}", site.path.display()))
 }
@@ -148,7 +148,7 @@ impl Server {
     }
 
     /// Reads, authenticates and answers the request on one client connection.
-    fn serve(&self, mut connection: Connection<'_, TcpStream>) -> anyhow::Result<()> {
+    fn serve(&self, mut connection: ClientConnection<'_, TcpStream>) -> anyhow::Result<()> {
         let Site { codec, own, .. } = self.site;
         let request = match codec.decode_request(&read_message(&mut connection.socket, REQUEST_SIZE_MAX)?) {
             Ok(request) if self.is_recent(request.time) => request.content,
