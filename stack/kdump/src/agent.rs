@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow};
 use clap::{Args, ValueEnum};
 
-use crate::listen::{self, Receiver};
-use crate::memory::Patience;
-use crate::net::Port;
+use crate::listen::{self, CrashReceiver};
+use crate::memory::WaitLimits;
+use crate::net::PortOptions;
 
 // An action of the fence agent.
 #[derive(Clone, Copy, ValueEnum)]
-enum Action {
+enum AgentAction {
     Off,
     Monitor,
     Metadata,
@@ -21,7 +21,7 @@ enum Action {
 
 // The options of the fence agent. A doc comment here would change the help.
 #[derive(Args)]
-pub(crate) struct Options {
+pub(crate) struct AgentOptions {
     /// The names or addresses of the node, separated by commas.
     #[arg(short, long, default_value = "")]
     nodename: String,
@@ -30,25 +30,25 @@ pub(crate) struct Options {
     plug: Option<String>,
     /// The action.
     #[arg(short = 'o', long, default_value = "off", ignore_case = true)]
-    action: Action,
+    action: AgentAction,
     #[command(flatten)]
-    port: Port,
+    port: PortOptions,
     #[command(flatten)]
-    patience: Patience,
+    patience: WaitLimits,
     /// Print what the agent waits for.
     #[arg(short, long, num_args = 0..=1, default_missing_value = "1", default_value = "0")]
     verbose: String,
 }
 
-fn described() -> clap::Command {
-    Options::augment_args(clap::Command::new("fence_kdump"))
+fn clap_command() -> clap::Command {
+    AgentOptions::augment_args(clap::Command::new("fence_kdump"))
 }
 
 /// Turns a line of standard input into an argument. A fencing daemon also sends options that an agent does not know.
 pub(crate) fn argument(line: &str) -> Option<String> {
     let (name, value) = line.split_once('=')?;
     let name = name.trim().to_lowercase();
-    described()
+    clap_command()
         .get_arguments()
         .any(|known| known.get_id() == &name)
         .then(|| format!("--{name}={}", value.trim()))
@@ -67,28 +67,28 @@ fn metadata() -> String {
             "<parameter name=\"{name}\" unique=\"0\" required=\"0\"><getopt mixed=\"--{name}=[value]\"/><content type=\"string\"{default}/><shortdesc lang=\"en\">{help}</shortdesc></parameter>\n"
         )
     };
-    let actions = Action::value_variants().iter().filter_map(Action::to_possible_value);
+    let actions = AgentAction::value_variants().iter().filter_map(AgentAction::to_possible_value);
     format!(
         "<?xml version=\"1.0\"?>\n<resource-agent name=\"fence_kdump\" shortdesc=\"Fence agent for nodes that write a crash dump\">\n\
          <longdesc>Waits for a node to report from its crash kernel. Use it as the first level, before power fencing.</longdesc>\n\
          <vendor-url>https://docs.kernel.org/admin-guide/kdump/</vendor-url>\n<parameters>\n{}</parameters>\n<actions>{}</actions>\n</resource-agent>",
-        described().get_arguments().map(parameter).collect::<String>(),
+        clap_command().get_arguments().map(parameter).collect::<String>(),
         actions.map(|action| format!("<action name=\"{}\"/>", action.get_name())).collect::<String>()
     )
 }
 
-pub(crate) fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &AgentOptions) -> Result<()> {
     match options.action {
-        Action::Off => return off(options),
-        Action::Metadata => println!("{}", metadata()),
+        AgentAction::Off => return off(options),
+        AgentAction::Metadata => println!("{}", metadata()),
         // A monitor must leave the port alone, because the agent of another device may need it at any moment. And whether this node
         // can dump says nothing about the nodes that it fences.
-        Action::Monitor | Action::ValidateAll => {}
+        AgentAction::Monitor | AgentAction::ValidateAll => {}
     }
     Ok(())
 }
 
-fn off(Options { nodename, plug, port, patience, verbose, .. }: &Options) -> Result<()> {
+fn off(AgentOptions { nodename, plug, port, patience, verbose, .. }: &AgentOptions) -> Result<()> {
     let names: Vec<String> = plug
         .iter()
         .chain([nodename])
@@ -98,7 +98,7 @@ fn off(Options { nodename, plug, port, patience, verbose, .. }: &Options) -> Res
         .collect();
     let node: Vec<IpAddr> = port.resolve(&names)?.iter().map(SocketAddr::ip).collect();
     let listen_here =
-        |why| port.bind().map(Receiver::start).with_context(|| format!("no listener answers ({why})"));
+        |why| port.bind().map(CrashReceiver::start).with_context(|| format!("no listener answers ({why})"));
     let own = listen::ask(*port, &node).err().map(listen_here).transpose()?;
     let begun = Instant::now();
     if verbose != "0" {
@@ -106,7 +106,7 @@ fn off(Options { nodename, plug, port, patience, verbose, .. }: &Options) -> Res
     }
     loop {
         let crash = match &own {
-            Some(receiver) => receiver.with(|memory, now| memory.ask(now, &node)),
+            Some(receiver) => receiver.with(|memory, now| memory.find_crash(now, &node)),
             None => listen::ask(*port, &node).context("the listener does not answer any more")?,
         };
         if let Some(result) = patience.decide(begun.elapsed().as_secs_f64(), crash) {

@@ -7,13 +7,13 @@ use anyhow::{Context, Result, ensure};
 
 // The options of `check`. A doc comment here would change the help.
 #[derive(clap::Args)]
-pub(crate) struct Options {
+pub(crate) struct CheckOptions {
     /// The initrd of the crash kernel. Without it: the usual places of Debian, Red Hat and SUSE.
     #[arg(long, value_name = "FILE")]
     initrd: Option<PathBuf>,
 }
 
-pub(crate) fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &CheckOptions) -> Result<()> {
     let value = |path| std::fs::read_to_string(path).unwrap_or_default().trim().to_owned();
     ensure!(
         !["", "0"].contains(&&*value("/sys/kernel/kexec_crash_size")),

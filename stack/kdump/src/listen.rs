@@ -11,17 +11,17 @@ use fencelab_host::account::UserAccount;
 use fencelab_host::connections::ConnectionLimits;
 use fencelab_host::server::{self, ClientConnection, DeadlineSocket};
 
-use crate::memory::{Crash, Memory};
-use crate::message::Message;
-use crate::net::Port;
+use crate::memory::{CrashProgress, CrashTable};
+use crate::message::CrashMessage;
+use crate::net::PortOptions;
 
 const LIMITS: ConnectionLimits = ConnectionLimits { capacity: 64, request_time: Duration::from_secs(5) };
 
 // The options of `listen`. A doc comment here would change the help.
 #[derive(clap::Args)]
-pub(crate) struct Options {
+pub(crate) struct ListenOptions {
     #[command(flatten)]
-    port: Port,
+    port: PortOptions,
     /// The user to run as after the sockets are open.
     #[arg(long, value_name = "NAME", default_value = "nobody")]
     user: String,
@@ -29,9 +29,9 @@ pub(crate) struct Options {
 
 /// A handle of the thread that receives crash messages until the program ends.
 #[derive(Clone)]
-pub(crate) struct Receiver(Arc<Mutex<Memory>>, Instant);
+pub(crate) struct CrashReceiver(Arc<Mutex<CrashTable>>, Instant);
 
-impl Receiver {
+impl CrashReceiver {
     pub(crate) fn start(socket: UdpSocket) -> Self {
         let receiver = Self(Arc::default(), Instant::now());
         let own = receiver.clone();
@@ -40,13 +40,13 @@ impl Receiver {
             for (message, sender) in std::iter::repeat_with(|| {
                 socket
                     .recv_from(&mut buffer)
-                    .map(|(length, sender)| (Message::parse(&buffer[..length]), sender))
+                    .map(|(length, sender)| (CrashMessage::parse(&buffer[..length]), sender))
             })
             .flatten()
             {
                 tracing::info!(%sender, "received {message:?}");
                 own.with(|memory, now| {
-                    message.map(|message| memory.hear(now, sender.ip().to_canonical(), message))
+                    message.map(|message| memory.handle_message(now, sender.ip().to_canonical(), message))
                 });
             }
         });
@@ -54,12 +54,12 @@ impl Receiver {
     }
 
     /// Calls `act` with the known crashes and the current time in seconds.
-    pub(crate) fn with<T>(&self, act: impl FnOnce(&mut Memory, f64) -> T) -> T {
+    pub(crate) fn with<T>(&self, act: impl FnOnce(&mut CrashTable, f64) -> T) -> T {
         act(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner), self.1.elapsed().as_secs_f64())
     }
 }
 
-pub(crate) fn run(Options { port, user }: &Options) -> Result<()> {
+pub(crate) fn run(ListenOptions { port, user }: &ListenOptions) -> Result<()> {
     // The port is ours, so a socket at the path is that of a listener which has ended.
     let socket = port.bind()?;
     let path = port.path();
@@ -67,12 +67,15 @@ pub(crate) fn run(Options { port, user }: &Options) -> Result<()> {
     let listener = UnixListener::bind(&path)
         .with_context(|| format!("cannot make {}, which needs root", path.display()))?;
     UserAccount::find(user, None).and_then(|account| account.drop_root()).context("cannot use --user")?;
-    let receiver = Receiver::start(socket);
+    let receiver = CrashReceiver::start(socket);
     println!("Listening for crash kernels.");
     let answer = |mut agent: ClientConnection<'_, UnixStream>| -> Result<()> {
         let node: Vec<IpAddr> = serde_json::from_reader((&mut agent.socket).take(4096))?;
         agent.set_busy()?;
-        Ok(serde_json::to_writer(&mut agent.socket, &receiver.with(|memory, now| memory.ask(now, &node)))?)
+        Ok(serde_json::to_writer(
+            &mut agent.socket,
+            &receiver.with(|memory, now| memory.find_crash(now, &node)),
+        )?)
     };
     server::serve(listener.incoming(), LIMITS, |agent| {
         if let Err(error) = answer(agent) {
@@ -83,7 +86,7 @@ pub(crate) fn run(Options { port, user }: &Options) -> Result<()> {
 }
 
 /// Asks the listener of this machine.
-pub(crate) fn ask(port: Port, node: &[IpAddr]) -> Result<Option<Crash>> {
+pub(crate) fn ask(port: PortOptions, node: &[IpAddr]) -> Result<Option<CrashProgress>> {
     let mut listener = DeadlineSocket::new(UnixStream::connect(port.path())?, LIMITS.request_time);
     serde_json::to_writer(&mut listener, node)?;
     listener.finish_writing();

@@ -19,15 +19,15 @@ use tracing_subscriber::prelude::*;
 /// Fencing that waits for crash dumps. A link named fence_kdump_send runs `send`, and any other named fence_kdump* runs `agent`.
 #[derive(Parser)]
 #[command(name = "fencelab-kdump", version, propagate_version = true, args_override_self = true)]
-enum Verb {
+enum KdumpVerb {
     /// Wait for a node to report from its crash kernel. Without options, they are read from standard input.
-    Agent(agent::Options),
+    Agent(agent::AgentOptions),
     /// Report from a crash kernel to the other nodes.
-    Send(send::Options),
+    Send(send::SendOptions),
     /// Receive reports all the time, and remember them for agents.
-    Listen(listen::Options),
+    Listen(listen::ListenOptions),
     /// Check that this node could report after a crash.
-    Check(check::Options),
+    Check(check::CheckOptions),
 }
 
 fn main() -> ExitCode {
@@ -42,7 +42,7 @@ fn main() -> ExitCode {
         let lines = std::io::stdin().lock().split(b'\n').map_while(Result::ok);
         words.extend(lines.filter_map(|line| agent::argument(&String::from_utf8_lossy(&line))));
     }
-    let verb = match Verb::try_parse_from(words) {
+    let verb = match KdumpVerb::try_parse_from(words) {
         Ok(verb) => verb,
         Err(error) => {
             let _ = error.print();
@@ -53,10 +53,10 @@ fn main() -> ExitCode {
     let (flight, recorder) = FlightRecorder::start("kdump", 1 << 16).unzip();
     tracing_subscriber::registry().with(recorder).init();
     let result = match verb {
-        Verb::Agent(options) => agent::run(&options),
-        Verb::Send(options) => send::run(&options),
-        Verb::Listen(options) => listen::run(&options),
-        Verb::Check(options) => check::run(&options),
+        KdumpVerb::Agent(options) => agent::run(&options),
+        KdumpVerb::Send(options) => send::run(&options),
+        KdumpVerb::Listen(options) => listen::run(&options),
+        KdumpVerb::Check(options) => check::run(&options),
     };
     if let Err(error) = result {
         tracing::error!("{error:#}");

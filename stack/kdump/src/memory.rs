@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::message::Message;
+use crate::message::CrashMessage;
 use crate::number;
 
 /// After this much silence, a message belongs to another crash.
@@ -15,7 +15,7 @@ const NODES_MAX: usize = 1024;
 
 /// The progress of one crash dump. In [`Memory`] its times are instants, and in an answer they are ages.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
-pub(crate) struct Crash {
+pub(crate) struct CrashProgress {
     begun: f64,
     heard: f64,
     grown: f64,
@@ -25,38 +25,43 @@ pub(crate) struct Crash {
 
 /// The latest crash of each node, by its address.
 #[derive(Default)]
-pub(crate) struct Memory(BTreeMap<IpAddr, Crash>);
+pub(crate) struct CrashTable(BTreeMap<IpAddr, CrashProgress>);
 
-impl Memory {
+impl CrashTable {
     /// Notes a message from a node, and forgets the crashes that have been silent for too long.
-    pub(crate) fn hear(&mut self, now: f64, node: IpAddr, message: Message) {
+    pub(crate) fn handle_message(&mut self, now: f64, node: IpAddr, message: CrashMessage) {
         self.0.retain(|_, crash| now - crash.heard < SAME_CRASH);
         let known = self.0.remove(&node).filter(|crash| !crash.is_done);
-        let mut crash = known.unwrap_or(Crash { begun: now, ..Crash::default() });
+        let mut crash = known.unwrap_or(CrashProgress { begun: now, ..CrashProgress::default() });
         match message {
             // A sender that reports no size makes progress for as long as it sends.
-            Message::Crashed if crash.bytes.is_none() => crash.grown = now,
-            Message::Progress(bytes) if crash.bytes.replace(bytes) != Some(bytes) => crash.grown = now,
-            message => crash.is_done = message == Message::Done,
+            CrashMessage::Crashed if crash.bytes.is_none() => crash.grown = now,
+            CrashMessage::Progress(bytes) if crash.bytes.replace(bytes) != Some(bytes) => crash.grown = now,
+            message => crash.is_done = message == CrashMessage::Done,
         }
         if self.0.len() < NODES_MAX {
-            self.0.insert(node, Crash { heard: now, ..crash });
+            self.0.insert(node, CrashProgress { heard: now, ..crash });
         }
     }
 
     /// Returns the last crash of a node with these addresses.
-    pub(crate) fn ask(&self, now: f64, node: &[IpAddr]) -> Option<Crash> {
+    pub(crate) fn find_crash(&self, now: f64, node: &[IpAddr]) -> Option<CrashProgress> {
         let crash = node
             .iter()
             .filter_map(|address| self.0.get(address))
             .max_by(|a, b| a.heard.total_cmp(&b.heard))?;
-        Some(Crash { begun: now - crash.begun, heard: now - crash.heard, grown: now - crash.grown, ..*crash })
+        Some(CrashProgress {
+            begun: now - crash.begun,
+            heard: now - crash.heard,
+            grown: now - crash.grown,
+            ..*crash
+        })
     }
 }
 
 /// How long an agent waits.
 #[derive(clap::Args)]
-pub(crate) struct Patience {
+pub(crate) struct WaitLimits {
     /// Seconds to wait for the first message.
     #[arg(short, long, default_value_t = 60, value_parser = number::leading::<u32>)]
     timeout: u32,
@@ -71,9 +76,13 @@ pub(crate) struct Patience {
     stall: u32,
 }
 
-impl Patience {
+impl WaitLimits {
     /// Returns the result of an agent that has waited this long, or `None` if it has to wait on.
-    pub(crate) fn decide(&self, waited: f64, crash: Option<Crash>) -> Option<Result<(), &'static str>> {
+    pub(crate) fn decide(
+        &self,
+        waited: f64,
+        crash: Option<CrashProgress>,
+    ) -> Option<Result<(), &'static str>> {
         Some(Err(match crash.filter(|crash| crash.heard <= waited + f64::from(self.remember)) {
             None if waited >= self.timeout.into() => "no message has come from its crash kernel",
             Some(crash) if crash.is_done => "its dump has ended",
@@ -90,18 +99,20 @@ mod tests {
     use super::*;
 
     /// Returns when an agent that starts at second 20 ends, and whether it succeeds.
-    fn end(hold: u32, sent: impl Fn(u32) -> Option<Message>) -> (u32, bool) {
-        let mut memory = Memory::default();
+    fn end(hold: u32, sent: impl Fn(u32) -> Option<CrashMessage>) -> (u32, bool) {
+        let mut memory = CrashTable::default();
         let node = IpAddr::from([192, 0, 2, 1]);
-        let patience = Patience { timeout: 60, remember: 10, hold, stall: 30 };
+        let patience = WaitLimits { timeout: 60, remember: 10, hold, stall: 30 };
         let step = |second: u32| {
-            memory.hear(second.into(), [192, 0, 2, 2].into(), Message::Crashed);
+            memory.handle_message(second.into(), [192, 0, 2, 2].into(), CrashMessage::Crashed);
             sent(second).into_iter().for_each(|message| {
-                memory.hear(second.into(), node, Message::parse(&message.bytes()).unwrap())
+                memory.handle_message(second.into(), node, CrashMessage::parse(&message.to_bytes()).unwrap())
             });
             Some((
                 second,
-                patience.decide(second.checked_sub(20)?.into(), memory.ask(second.into(), &[node]))?.is_ok(),
+                patience
+                    .decide(second.checked_sub(20)?.into(), memory.find_crash(second.into(), &[node]))?
+                    .is_ok(),
             ))
         };
         (0..1000).find_map(step).unwrap()
@@ -109,26 +120,33 @@ mod tests {
 
     #[test]
     fn only_a_recent_message_of_the_node_itself_counts() {
-        assert_eq!(end(0, |at| (at == 19).then_some(Message::Crashed)), (20, true));
-        assert_eq!(end(0, |at| (at == 50).then_some(Message::Crashed)), (50, true));
-        assert_eq!(end(0, |at| (at == 9).then_some(Message::Crashed)), (80, false));
-        assert_eq!(end(0, |at| Some(if at < 19 { Message::Crashed } else { Message::Done })), (20, false));
+        assert_eq!(end(0, |at| (at == 19).then_some(CrashMessage::Crashed)), (20, true));
+        assert_eq!(end(0, |at| (at == 50).then_some(CrashMessage::Crashed)), (50, true));
+        assert_eq!(end(0, |at| (at == 9).then_some(CrashMessage::Crashed)), (80, false));
+        assert_eq!(
+            end(0, |at| Some(if at < 19 { CrashMessage::Crashed } else { CrashMessage::Done })),
+            (20, false)
+        );
     }
 
     #[test]
     fn a_hold_ends_with_the_dump_with_its_progress_or_at_the_limit() {
         assert_eq!(
-            end(300, |at| Some(if at < 200 { Message::Progress(at.into()) } else { Message::Done })),
+            end(300, |at| Some(if at < 200 {
+                CrashMessage::Progress(at.into())
+            } else {
+                CrashMessage::Done
+            })),
             (200, false)
         );
         assert_eq!(
             end(300, |at| Some(if at % 2 == 0 {
-                Message::Progress(at.min(100).into())
+                CrashMessage::Progress(at.min(100).into())
             } else {
-                Message::Crashed
+                CrashMessage::Crashed
             })),
             (130, false)
         );
-        assert_eq!(end(300, |_| Some(Message::Crashed)), (300, false));
+        assert_eq!(end(300, |_| Some(CrashMessage::Crashed)), (300, false));
     }
 }

@@ -4,7 +4,7 @@ const MAGIC: u32 = 0x1b30_2a40;
 
 /// A datagram from a node that runs its crash kernel.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Message {
+pub(crate) enum CrashMessage {
     /// The node runs its crash kernel.
     Crashed,
     /// The dump has this many bytes.
@@ -13,8 +13,8 @@ pub(crate) enum Message {
     Done,
 }
 
-impl Message {
-    pub(crate) fn bytes(self) -> Vec<u8> {
+impl CrashMessage {
+    pub(crate) fn to_bytes(self) -> Vec<u8> {
         let (version, rest) = match self {
             Self::Crashed => (1_u32, Vec::new()),
             Self::Progress(bytes) => (2, bytes.to_be_bytes().to_vec()),
@@ -25,6 +25,6 @@ impl Message {
 
     pub(crate) fn parse(bytes: &[u8]) -> Option<Self> {
         let progress = bytes.last_chunk().map(|last| Self::Progress(u64::from_be_bytes(*last)))?;
-        [Self::Crashed, Self::Done, progress].into_iter().find(|message| message.bytes() == bytes)
+        [Self::Crashed, Self::Done, progress].into_iter().find(|message| message.to_bytes() == bytes)
     }
 }

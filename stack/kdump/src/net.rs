@@ -12,7 +12,7 @@ use crate::number;
 
 // The address family to use.
 #[derive(Clone, Copy, Eq, PartialEq, clap::ValueEnum)]
-enum Family {
+enum IpVersion {
     Auto,
     Ipv4,
     Ipv6,
@@ -20,20 +20,21 @@ enum Family {
 
 // The options that choose the UDP port and the address family.
 #[derive(Clone, Copy, clap::Args)]
-pub(crate) struct Port {
+pub(crate) struct PortOptions {
     /// The UDP port of the messages.
     #[arg(short = 'p', long, default_value_t = 7410, value_parser = number::leading::<u16>)]
     ipport: u16,
     /// The address family: auto, ipv4 or ipv6.
     #[arg(short, long, default_value = "auto", ignore_case = true)]
-    family: Family,
+    family: IpVersion,
 }
 
-impl Port {
+impl PortOptions {
     /// Returns the addresses of all names that have one.
     pub(crate) fn resolve(self, names: &[String]) -> Result<Vec<SocketAddr>> {
-        let fits =
-            |address: &SocketAddr| self.family != if address.is_ipv4() { Family::Ipv6 } else { Family::Ipv4 };
+        let fits = |address: &SocketAddr| {
+            self.family != if address.is_ipv4() { IpVersion::Ipv6 } else { IpVersion::Ipv4 }
+        };
         let all: Vec<_> = names
             .iter()
             .flat_map(|name| (name.trim(), self.ipport).to_socket_addrs())
@@ -48,7 +49,7 @@ impl Port {
     }
 
     pub(crate) fn bind(self) -> Result<UdpSocket> {
-        let bound = match (self.family != Family::Ipv4).then(|| self.bind_both_families()) {
+        let bound = match (self.family != IpVersion::Ipv4).then(|| self.bind_both_families()) {
             Some(Ok(socket)) => Ok(socket),
             // This machine has no IPv6.
             Some(Err(Errno::EAFNOSUPPORT | Errno::EADDRNOTAVAIL)) | None => {

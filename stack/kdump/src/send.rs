@@ -9,18 +9,18 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::message::Message;
-use crate::net::Port;
+use crate::message::CrashMessage;
+use crate::net::PortOptions;
 use crate::number;
 
 // The options of `send`. A doc comment here would change the help.
 #[derive(clap::Args)]
-pub(crate) struct Options {
+pub(crate) struct SendOptions {
     /// The other nodes of the cluster.
     #[arg(required = true)]
     nodes: Vec<String>,
     #[command(flatten)]
-    port: Port,
+    port: PortOptions,
     /// The number of messages. With 0 there is no end.
     #[arg(short, long, default_value_t = 0, value_parser = number::leading::<u64>, conflicts_with = "command")]
     count: u64,
@@ -38,7 +38,7 @@ pub(crate) struct Options {
     command: Vec<String>,
 }
 
-pub(crate) fn run(options: &Options) -> Result<()> {
+pub(crate) fn run(options: &SendOptions) -> Result<()> {
     let (sender, ended) = mpsc::channel();
     let nodes = options.port.resolve(&options.nodes);
     let nodes = if let [program, arguments @ ..] = &options.command[..] {
@@ -51,10 +51,10 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     } else {
         nodes?
     };
-    let send = |message: Message| {
+    let send = |message: CrashMessage| {
         for node in &nodes {
             let socket = UdpSocket::bind(if node.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" });
-            match socket.and_then(|socket| socket.send_to(&message.bytes(), node)) {
+            match socket.and_then(|socket| socket.send_to(&message.to_bytes(), node)) {
                 Err(error) => eprintln!("cannot send to {node}: {error}"),
                 Ok(_) if options.verbose => println!("Sent {message:?} to {node}."),
                 Ok(_) => {}
@@ -62,18 +62,18 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         }
     };
     for number in 1.. {
-        send(Message::Crashed);
+        send(CrashMessage::Crashed);
         options
             .watch
             .iter()
-            .for_each(|file| send(Message::Progress(file.metadata().map_or(0, |about| about.len()))));
+            .for_each(|file| send(CrashMessage::Progress(file.metadata().map_or(0, |about| about.len()))));
         if number == options.count {
             break;
         }
         if let Ok(status) = ended.recv_timeout(Duration::from_secs(options.interval.get().into())) {
             // The power may be cut as soon as this message arrives.
             nix::unistd::sync();
-            send(Message::Done);
+            send(CrashMessage::Done);
             ensure!(status?.success(), "{} has failed", options.command[0]);
             break;
         }
