@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use fencelab_link::live::LiveWorld;
-use fencelab_link::{Heard, SshLogin, Stream, Target, Way, World};
+use fencelab_link::{LinkTarget, ReadResult, SshLogin, StreamLink, StreamTransport, World};
 
 use crate::{PASSWORD, USER};
 
@@ -29,10 +29,10 @@ pub enum ConsoleProtocol {
 /// If the device refuses the login, hangs up, or is silent.
 pub fn visit(device: SocketAddr, carrier: ConsoleProtocol) -> Result<()> {
     let mut world = LiveWorld::quiet();
-    let target = Target::new(device.ip().to_string(), device.port());
+    let target = LinkTarget::new(device.ip().to_string(), device.port());
     let way = match carrier {
-        ConsoleProtocol::Telnet => Way::Telnet,
-        ConsoleProtocol::Ssh => Way::Ssh(SshLogin {
+        ConsoleProtocol::Telnet => StreamTransport::Telnet,
+        ConsoleProtocol::Ssh => StreamTransport::Ssh(SshLogin {
             user: USER.to_owned(),
             password: Some(PASSWORD.into()),
             ..SshLogin::default()
@@ -51,20 +51,20 @@ pub fn visit(device: SocketAddr, carrier: ConsoleProtocol) -> Result<()> {
     read_until(stream.as_mut(), ">")
 }
 
-fn send_line(stream: &mut dyn Stream, line: &str) -> Result<()> {
+fn send_line(stream: &mut dyn StreamLink, line: &str) -> Result<()> {
     stream.send(format!("{line}\r\n").as_bytes()).context("failed to say a line")
 }
 
-fn read_until(stream: &mut dyn Stream, end: &str) -> Result<()> {
+fn read_until(stream: &mut dyn StreamLink, end: &str) -> Result<()> {
     let until = stream.now() + PATIENCE;
     let mut text = Vec::new();
     loop {
         match stream.receive(until).context("failed to listen")? {
-            Heard::Bytes(bytes) => text.extend(bytes),
-            Heard::Silence => {
+            ReadResult::Bytes(bytes) => text.extend(bytes),
+            ReadResult::Silence => {
                 bail!("the device says nothing more after {:?}", String::from_utf8_lossy(&text))
             }
-            Heard::End => bail!("the device hung up after {:?}", String::from_utf8_lossy(&text)),
+            ReadResult::End => bail!("the device hung up after {:?}", String::from_utf8_lossy(&text)),
         }
         if text.trim_ascii_end().ends_with(end.trim_end().as_bytes()) {
             return Ok(());

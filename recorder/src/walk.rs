@@ -8,7 +8,7 @@ mod private;
 
 use std::time::Duration;
 
-use fencelab_link::{Datagrams, LinkError, Target, World};
+use fencelab_link::{DatagramLink, LinkError, LinkTarget, World};
 use fencelab_transcript::{Event, Mark};
 use fencelab_wire::snmp::manager::{self, ConfigError, Manager, Progress, Refused};
 use fencelab_wire::snmp::tap::Credential;
@@ -95,13 +95,13 @@ pub enum WalkError {
     )]
     Silent {
         /// The device.
-        target: Target,
+        target: LinkTarget,
     },
     /// The device refuses the user.
     #[error("{target} refuses: {refused}")]
     Refused {
         /// The device.
-        target: Target,
+        target: LinkTarget,
         /// The device's reason.
         refused: Refused,
     },
@@ -120,7 +120,7 @@ pub enum WalkError {
 /// traffic until then has been recorded.
 pub fn live(
     walk: &WalkSettings,
-    target: &Target,
+    target: &LinkTarget,
     world: &mut dyn World,
     tape: &mut RedactingWriter,
     progress: &mut dyn FnMut(WalkProgress<'_>) -> bool,
@@ -151,10 +151,10 @@ struct WalkRecording {
 /// A walk in progress, with its connection to the device and its recording.
 struct LiveWalk<'a> {
     walk: &'a WalkSettings,
-    target: &'a Target,
+    target: &'a LinkTarget,
     world: &'a mut dyn World,
     tape: &'a mut RedactingWriter,
-    datagrams: Box<dyn Datagrams>,
+    datagrams: Box<dyn DatagramLink>,
     manager: Manager,
     recording: WalkRecording,
     to_leave_out: Vec<PrivateSubtree>,

@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{ConsoleCarrier, ConsoleFace, DeviceLogin, DeviceSpec, Power};
-use fencelab_link::{SshLogin, Target, Way};
+use fencelab_link::{LinkTarget, SshLogin, StreamTransport};
 use fencelab_suites::Action;
 
 use crate::Error;
@@ -63,7 +63,7 @@ pub struct RealDevice {
     pub spec: Arc<DeviceSpec>,
     /// The serial number that it must report.
     pub serial: String,
-    pub(crate) target: Target,
+    pub(crate) target: LinkTarget,
     pub(crate) login: DeviceLogin,
     pub(crate) serial_at: Vec<String>,
     pub(crate) load_at: Option<LoadAt>,
@@ -80,7 +80,7 @@ pub struct RealDevice {
 impl RealDevice {
     /// Returns a device that is reached by one of the endpoints of a description.
     #[must_use]
-    pub fn new(spec: &DeviceSpec, face: usize, target: Target, login: DeviceLogin) -> Self {
+    pub fn new(spec: &DeviceSpec, face: usize, target: LinkTarget, login: DeviceLogin) -> Self {
         let spec = Arc::new(DeviceSpec { faces: vec![Arc::clone(&spec.faces[face])], ..spec.clone() });
         Self {
             name: spec.id.clone(),
@@ -98,23 +98,25 @@ impl RealDevice {
     }
 
     /// Returns how a stream to the device is opened.
-    pub(crate) fn stream_transport(&self) -> Way {
+    pub(crate) fn stream_transport(&self) -> StreamTransport {
         let face = &self.spec.faces[0];
         let is_telnet = face
             .downcast_ref::<ConsoleFace>()
             .is_some_and(|face| face.carrier == ConsoleCarrier::Telnet && face.console.negotiates);
         let login = self.login.credentials();
         match face.transport() {
-            FaceTransport::Tcp if is_telnet => Way::Telnet,
-            FaceTransport::Tcp | FaceTransport::Udp => face.line().map_or(Way::Tcp, Way::PortServer),
+            FaceTransport::Tcp if is_telnet => StreamTransport::Telnet,
+            FaceTransport::Tcp | FaceTransport::Udp => {
+                face.line().map_or(StreamTransport::Tcp, StreamTransport::PortServer)
+            }
             // The certificates of such devices are self-signed. The lab knows a device by its serial number.
-            FaceTransport::Tls => Way::Tls { is_checked: false },
-            FaceTransport::Ssh => Way::Ssh(SshLogin {
+            FaceTransport::Tls => StreamTransport::Tls { is_checked: false },
+            FaceTransport::Ssh => StreamTransport::Ssh(SshLogin {
                 user: login.user,
                 password: Some(login.password.into()),
                 ..SshLogin::default()
             }),
-            FaceTransport::Serial => Way::Serial(face.line().unwrap_or_default()),
+            FaceTransport::Serial => StreamTransport::Serial(face.line().unwrap_or_default()),
         }
     }
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use fencelab_devices::corpus::Corpus;
 use fencelab_devices::{DeviceLabels, DeviceLogin, DeviceSpec, SiteVariation};
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 use fencelab_suites::{Action, is_secret_option};
 
 use crate::inventory::logins::{self, LoginTable};
@@ -351,12 +351,12 @@ fn parse_beats_address(text: &str) -> Option<SocketAddr> {
     text.parse().ok().or_else(|| Some((Ipv4Addr::UNSPECIFIED, text.parse().ok()?).into()))
 }
 
-fn parse_target(address: &str, usual: u16) -> Option<Target> {
+fn parse_target(address: &str, usual: u16) -> Option<LinkTarget> {
     let (host, port) = match address.rsplit_once(':') {
         Some((host, port)) if !address.starts_with('/') && (!host.contains(':') || host.ends_with(']')) => {
             (host, port.parse().ok()?)
         }
         _ => (address, usual),
     };
-    (!host.is_empty()).then(|| Target::new(host.trim_matches(['[', ']']), port))
+    (!host.is_empty()).then(|| LinkTarget::new(host.trim_matches(['[', ']']), port))
 }

@@ -9,7 +9,7 @@ pub(crate) mod snmp;
 use std::time::Duration;
 
 use fencelab_link::live::LiveWorld;
-use fencelab_link::{Datagrams, World};
+use fencelab_link::{DatagramLink, World};
 
 use crate::inventory::{LoadAt, NodeOutlet, RealDevice};
 
@@ -90,7 +90,7 @@ enum ExchangeStep<T> {
 /// Sends `first`, and then passes each datagram (or `None` after a second of silence) to `next` until that is
 /// done.
 fn exchange<T>(
-    link: &mut dyn Datagrams,
+    link: &mut dyn DatagramLink,
     first: &[u8],
     mut next: impl FnMut(Option<Vec<u8>>) -> QueryResult<ExchangeStep<T>>,
 ) -> QueryResult<T> {

@@ -10,7 +10,7 @@ use fencelab_devices::{Device, DeviceLogin, DeviceSpec, Power, corpus};
 use fencelab_hardware::access::{self, DeviceAccess};
 use fencelab_hardware::guard::{DropReason, SwitchPermit};
 use fencelab_hardware::inventory::RealDevice;
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 use fencelab_peers::{HANG_LIMIT, is_campaign};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
 use fencelab_suites::{Action, Agent, AgentChoice, Environment, Stop, Subject, agents_for, hardware};
@@ -45,12 +45,12 @@ impl StandInDevice {
         let device = DeviceHandle::new(Device::new(Arc::new(spec.clone()), &login.credentials(), 1));
         let (target, socket): (_, Box<dyn Send>) = if spec.faces[face].transport() == FaceTransport::Serial {
             let pty = PtyEndpoint::share(&device, face).unwrap();
-            (Target::new(pty.path.display().to_string(), 0), Box::new(pty))
+            (LinkTarget::new(pty.path.display().to_string(), 0), Box::new(pty))
         } else {
             let served = BoundEndpoint::share(&device, face, "127.0.0.1:0".parse().unwrap()).unwrap();
             let host =
                 spec.faces[face].call_back().map_or("127.0.0.1".to_owned(), |how| how.group.to_string());
-            (Target::new(host, served.address.port()), Box::new(served))
+            (LinkTarget::new(host, served.address.port()), Box::new(served))
         };
         Self { real: RealDevice::new(&spec, face, target, login), device, _socket: socket }
     }

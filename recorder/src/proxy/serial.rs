@@ -8,7 +8,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 use fencelab_link::live::SerialPort;
 use fencelab_pty::{Event, Pty, watched};
 use fencelab_transcript::{Map, Side};
@@ -39,7 +39,7 @@ pub(super) fn start(
     line: serial::Line,
     exchange: ReporterFactory,
 ) -> io::Result<(PathBuf, Runtime)> {
-    let target = Target::new(port.display().to_string(), 0);
+    let target = LinkTarget::new(port.display().to_string(), 0);
     let real = SerialPort::open(&target, &line).map_err(|error| io::Error::other(error.to_string()))?;
     let runtime =
         Builder::new_multi_thread().worker_threads(1).thread_name("fencelab-relay").enable_all().build()?;

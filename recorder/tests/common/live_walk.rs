@@ -1,6 +1,6 @@
 //! A helper that walks a device and checks the transcript.
 
-use fencelab_link::{Target, World};
+use fencelab_link::{LinkTarget, World};
 use fencelab_recorder::RedactingWriter;
 use fencelab_recorder::walk::{WalkError, WalkSettings, WalkSummary, live};
 use fencelab_transcript::Transcript;
@@ -26,7 +26,7 @@ pub(crate) fn community(version: Version) -> Config {
 /// Runs a walk, and returns its result and its transcript.
 pub(crate) fn walk(
     walk: &WalkSettings,
-    target: &Target,
+    target: &LinkTarget,
     world: &mut dyn World,
 ) -> (Result<WalkSummary, WalkError>, Transcript) {
     let shared = SharedFile::default();

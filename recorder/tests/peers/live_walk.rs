@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 use fencelab_link::live::LiveWorld;
 use fencelab_peers::{HANG_LIMIT, SnmpUser, Snmpd, SnmpdSetup};
 use fencelab_recorder::export::snmprec;
@@ -61,7 +61,7 @@ fn snmpd_walked_by_us_says_what_it_says_to_snmpwalk() {
         theirs.extend(walk.entries.into_iter().map(|Entry { object, value }| (object, value)));
     }
     assert!(theirs.len() > 15, "{theirs:?}");
-    let target = Target::new(snmpd.address.ip().to_string(), snmpd.address.port());
+    let target = LinkTarget::new(snmpd.address.ip().to_string(), snmpd.address.port());
     for login in [community(Version::V1), community(Version::V2c), v3] {
         let version = login.version;
         let order = patient_walk(login, roots.iter().map(|root| oid(root)).collect());

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 use fencelab_link::memory::{MemoryWorld, Peer};
 use fencelab_recorder::RedactingWriter;
 use fencelab_recorder::walk::{WalkError, WalkSettings, WalkSummary, live};
@@ -56,7 +56,7 @@ fn emulated(
     world.route("pdu", 161, Rc::new(RefCell::new(device)));
     let order =
         WalkSettings { objects_max: 500, ..WalkSettings::new(community(version), vec![oid("1.3.6.1")]) };
-    walk(&order, &Target::new("pdu", 161), &mut world)
+    walk(&order, &LinkTarget::new("pdu", 161), &mut world)
 }
 
 /// Returns a response with the next `count` objects, made by incrementing an arc.
@@ -151,7 +151,7 @@ fn progress_is_told_and_may_end_the_walk() {
         RedactingWriter::from_writer(Box::new(SharedFile::default()), header(&link), link.secrets().clone())
             .unwrap();
     let mut seen = Vec::new();
-    let walked = live(&order, &Target::new("pdu", 161), &mut world, &mut tape, &mut |standing| {
+    let walked = live(&order, &LinkTarget::new("pdu", 161), &mut world, &mut tape, &mut |standing| {
         seen.push((standing.objects, standing.at.to_string()));
         seen.len() < 2
     });

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_link::{Datagrams, Level, LinkError, Stream, Target, Way, World};
+use fencelab_link::{DatagramLink, LinkError, LinkTarget, LogLevel, StreamLink, StreamTransport, World};
 
 use crate::{log::AgentLog, timing::RunTimeouts};
 
@@ -50,24 +50,24 @@ impl<'a> RunContext<'a> {
         self.world.random(buf);
     }
 
-    pub(crate) fn datagrams(&mut self, target: &Target) -> Result<Box<dyn Datagrams>, LinkError> {
+    pub(crate) fn datagrams(&mut self, target: &LinkTarget) -> Result<Box<dyn DatagramLink>, LinkError> {
         self.world.datagrams(target)
     }
 
     pub(crate) fn stream(
         &mut self,
-        target: &Target,
-        way: &Way,
+        target: &LinkTarget,
+        way: &StreamTransport,
         until: Duration,
-    ) -> Result<Box<dyn Stream>, LinkError> {
+    ) -> Result<Box<dyn StreamLink>, LinkError> {
         let limit = self.cap_by_first_response(until);
         let mut opened = self.world.stream(target, way, limit);
         // A device that accepts a TCP connection is there, and only slow with its key exchange.
         if opened.is_err()
             && limit < until
             && self.now() >= limit
-            && matches!(way, Way::Ssh(_) | Way::Tls { .. })
-            && self.world.stream(target, &Way::Tcp, self.now() + PROBE).is_ok()
+            && matches!(way, StreamTransport::Ssh(_) | StreamTransport::Tls { .. })
+            && self.world.stream(target, &StreamTransport::Tcp, self.now() + PROBE).is_ok()
         {
             opened = self.world.stream(target, way, until);
         }
@@ -90,18 +90,18 @@ impl<'a> RunContext<'a> {
     }
 
     pub(crate) fn error(&mut self, text: &str) {
-        self.log.write(self.world, Level::Error, text);
+        self.log.write(self.world, LogLevel::Error, text);
     }
 
     pub(crate) fn warn(&mut self, text: &str) {
-        self.log.write(self.world, Level::Warning, text);
+        self.log.write(self.world, LogLevel::Warning, text);
     }
 
     pub(crate) fn info(&mut self, text: &str) {
-        self.log.write(self.world, Level::Info, text);
+        self.log.write(self.world, LogLevel::Info, text);
     }
 
     pub(crate) fn debug(&mut self, text: &str) {
-        self.log.write(self.world, Level::Debug, text);
+        self.log.write(self.world, LogLevel::Debug, text);
     }
 }

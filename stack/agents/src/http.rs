@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_link::{Heard, Stream, Target, Way};
+use fencelab_link::{LinkTarget, ReadResult, StreamLink, StreamTransport};
 use fencelab_wire::{
     Secret,
     http::{Request, Response, Responses},
@@ -22,8 +22,8 @@ const BACK_OFF: Duration = Duration::from_millis(500);
 
 /// An HTTP client for one server and one user.
 pub(crate) struct HttpClient {
-    pub(crate) target: Target,
-    way: Way,
+    pub(crate) target: LinkTarget,
+    way: StreamTransport,
     /// The value of the header field `Authorization`.
     authorization: Secret,
     /// Returns whether the explanation of a refusal shows that it is transient.
@@ -33,7 +33,7 @@ pub(crate) struct HttpClient {
 
 /// An open connection to the server.
 struct HttpConnection {
-    stream: Box<dyn Stream>,
+    stream: Box<dyn StreamLink>,
     answers: Responses,
 }
 
@@ -41,8 +41,8 @@ impl HttpClient {
     /// Creates a client that logs in with this name and password (RFC 7617), without connecting yet.
     /// `may_pass` classifies the explanation of a refusal.
     pub(crate) fn new(
-        target: Target,
-        way: Way,
+        target: LinkTarget,
+        way: StreamTransport,
         (user, password): (&str, &Secret),
         may_pass: fn(&str) -> bool,
     ) -> Self {
@@ -184,11 +184,11 @@ impl HttpClient {
                 return Ok(response);
             }
             match connection.stream.receive(until).map_err(|error| link_failure(&error))? {
-                Heard::Bytes(bytes) => connection.answers.hear(&bytes),
-                Heard::Silence => {
+                ReadResult::Bytes(bytes) => connection.answers.hear(&bytes),
+                ReadResult::Silence => {
                     return Err(AgentFailure::transient(FailedStep::Command, "no answer in time"));
                 }
-                Heard::End => {
+                ReadResult::End => {
                     return match connection.answers.take_last() {
                         // A refusal is clear without its explanation.
                         Some((response, is_whole)) if is_whole || response.status >= 300 => Ok(response),

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use fencelab_link::{Datagrams, LinkError, Target};
+use fencelab_link::{DatagramLink, LinkError, LinkTarget};
 
 use crate::{
     context::RunContext,
@@ -46,15 +46,15 @@ pub(crate) struct NoAnswer {
 
 /// A datagram link to one device that retransmits requests.
 pub(crate) struct RetryingLink {
-    link: Box<dyn Datagrams>,
-    pub(crate) target: Target,
+    link: Box<dyn DatagramLink>,
+    pub(crate) target: LinkTarget,
     /// The timeout of the first try of the next request.
     pub(crate) first_try: Duration,
 }
 
 impl RetryingLink {
     /// Opens the link, without sending anything.
-    pub(crate) fn open(context: &mut RunContext<'_>, target: &Target) -> Result<Self, AgentFailure> {
+    pub(crate) fn open(context: &mut RunContext<'_>, target: &LinkTarget) -> Result<Self, AgentFailure> {
         let link = context.datagrams(target).map_err(|error| link_failure(&error))?;
         Ok(Self { link, target: target.clone(), first_try: FIRST_TRY })
     }

@@ -1,7 +1,7 @@
 //! The log of a run, which goes to standard error, to the world's log and to the debug file. It masks every
 //! secret that it knows.
 
-use fencelab_link::{Level, World};
+use fencelab_link::{LogLevel, World};
 
 /// The minimum length of a secret that is masked. Shorter ones would match in too many words.
 const SECRET_LENGTH_MIN: usize = 3;
@@ -17,8 +17,8 @@ pub(crate) const COMMUNITY_HINT: &str = "; a wrong community or version looks so
 pub(crate) struct AgentLog<'a> {
     stream: &'a mut dyn FnMut(&str),
     stderr: String,
-    shown: Option<Level>,
-    threshold: Level,
+    shown: Option<LogLevel>,
+    threshold: LogLevel,
     debug_file: Option<String>,
     secrets: Vec<String>,
 }
@@ -26,7 +26,7 @@ pub(crate) struct AgentLog<'a> {
 impl<'a> AgentLog<'a> {
     /// Creates a log that passes each warning and error to `stream` at once.
     pub(crate) fn new(stream: &'a mut dyn FnMut(&str)) -> Self {
-        let threshold = Level::Warning;
+        let threshold = LogLevel::Warning;
         Self {
             stream,
             stderr: String::new(),
@@ -39,7 +39,7 @@ impl<'a> AgentLog<'a> {
 
     /// Sets how much is logged. `quiet` keeps standard error empty, unless the level is above 0.
     pub(crate) fn set_verbosity(&mut self, level: u32, quiet: bool) {
-        self.threshold = if level > 0 { Level::Debug } else { Level::Warning };
+        self.threshold = if level > 0 { LogLevel::Debug } else { LogLevel::Warning };
         self.shown = (level > 0 || !quiet).then_some(self.threshold);
     }
 
@@ -58,7 +58,7 @@ impl<'a> AgentLog<'a> {
     }
 
     /// Writes a line.
-    pub(crate) fn write(&mut self, world: &mut dyn World, level: Level, text: &str) {
+    pub(crate) fn write(&mut self, world: &mut dyn World, level: LogLevel, text: &str) {
         let wanted = level <= self.threshold;
         if !wanted && self.debug_file.is_none() && !tracing::enabled!(tracing::Level::DEBUG) {
             return;
@@ -70,7 +70,7 @@ impl<'a> AgentLog<'a> {
             let line = format!("{:>10.6} {}: {text}", now.as_secs_f64(), level.name());
             if let Err(error) = world.append_file(path, &line) {
                 self.debug_file = None;
-                self.write(world, Level::Warning, &format!("debug file: {error}"));
+                self.write(world, LogLevel::Warning, &format!("debug file: {error}"));
             }
         }
         if wanted {
@@ -118,8 +118,8 @@ mod tests {
         log.hide("on");
         log.set_verbosity(level, quiet);
         log.set_debug_file("debug");
-        log.write(&mut world, Level::Error, "no\nconnection for hunter22");
-        log.write(&mut world, Level::Debug, "asked");
+        log.write(&mut world, LogLevel::Error, "no\nconnection for hunter22");
+        log.write(&mut world, LogLevel::Debug, "asked");
         (log.into_stderr(), world.files()["debug"].clone())
     }
 

@@ -1,6 +1,6 @@
 //! Runs an agent: parses and checks its options, carries out the action, and builds the outcome.
 
-use fencelab_link::{Level, World};
+use fencelab_link::{LogLevel, World};
 
 use crate::{
     action::FenceAction,
@@ -32,7 +32,7 @@ pub fn run_streaming(
 ) -> Outcome {
     let mut log = AgentLog::new(stderr);
     let Some(agent) = find_agent(&invocation.program) else {
-        log.write(world, Level::Error, &format!("no agent is called {:?}", invocation.program));
+        log.write(world, LogLevel::Error, &format!("no agent is called {:?}", invocation.program));
         return Outcome { exit: 1, stdout: String::new(), stderr: log.into_stderr() };
     };
     let done = match prepare(invocation, &agent, world, &mut log) {
@@ -51,11 +51,11 @@ pub fn run_streaming(
             for line in wrong {
                 log.write(
                     world,
-                    Level::Error,
+                    LogLevel::Error,
                     &AgentFailure::permanent(FailedStep::Options, line).to_string(),
                 );
             }
-            log.write(world, Level::Error, "Please use '-h' for usage");
+            log.write(world, LogLevel::Error, "Please use '-h' for usage");
             Ok(ActionOutput { exit: 1, stdout: String::new() })
         }
     };
@@ -116,7 +116,7 @@ fn prepare(
         log.set_debug_file(path);
     }
     for warning in warnings {
-        log.write(world, Level::Warning, &warning);
+        log.write(world, LogLevel::Warning, &warning);
     }
 
     let action = action.filter(|&action| action != FenceAction::Diag || agent.abilities.diag);
@@ -131,7 +131,7 @@ fn prepare(
         return Err(wrong);
     }
     for note in notes {
-        log.write(world, Level::Info, &note);
+        log.write(world, LogLevel::Info, &note);
     }
     if action == FenceAction::ValidateAll {
         if let Some(path) = values.non_empty("identity_file") {

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 
 use crate::target::split_port;
 
@@ -18,7 +18,7 @@ pub(crate) enum LinkDestination {
 }
 
 /// Resolves a reference that `origin` has sent in its answer for the path `base`.
-pub(crate) fn resolve(origin: &Target, base: &str, reference: &str) -> LinkDestination {
+pub(crate) fn resolve(origin: &LinkTarget, base: &str, reference: &str) -> LinkDestination {
     let reference = reference.trim().split('#').next().unwrap_or_default();
     let (scheme, rest) = match reference.split_once(':') {
         Some((scheme, rest)) if !scheme.contains(['/', '?']) => (Some(scheme), rest),
@@ -45,7 +45,7 @@ pub(crate) fn resolve(origin: &Target, base: &str, reference: &str) -> LinkDesti
     if is_own { LinkDestination::Own(path) } else { LinkDestination::Foreign(path) }
 }
 
-fn is_origin(origin: &Target, authority: &str) -> bool {
+fn is_origin(origin: &LinkTarget, authority: &str) -> bool {
     let Some((host, port)) = split_port(authority) else { return false };
     let own = origin.host.split('%').next().unwrap_or_default();
     let is_same_host = match (host.parse::<IpAddr>(), own.parse::<IpAddr>()) {
@@ -127,7 +127,7 @@ mod tests {
             ("g;x=1/../y", "/b/c/y"),
             ("g?y/../x", "/b/c/g?y/../x"),
         ] {
-            let resolved = resolve(&Target::new("a", 443), "/b/c/d;p?q", reference);
+            let resolved = resolve(&LinkTarget::new("a", 443), "/b/c/d;p?q", reference);
             assert_eq!(resolved, LinkDestination::Own(path.to_owned()), "{reference}");
         }
     }
@@ -135,7 +135,7 @@ mod tests {
     #[test]
     fn only_the_same_scheme_host_and_port_are_the_device() {
         let is_own = |host, port, reference| {
-            matches!(resolve(&Target::new(host, port), "/", reference), LinkDestination::Own(_))
+            matches!(resolve(&LinkTarget::new(host, port), "/", reference), LinkDestination::Own(_))
         };
         for reference in ["//bmc/x", "HTTPS://BMC.:443/x", "https://bmc"] {
             assert!(is_own("bmc", 443, reference), "{reference}");

@@ -1,6 +1,6 @@
 //! The errors of reaching a device.
 
-use crate::Target;
+use crate::LinkTarget;
 
 /// A failure of the link itself. An error that the device reports in its own protocol is not one of these.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
@@ -10,13 +10,13 @@ pub enum LinkError {
     #[error("{target} refuses: nothing listens on that port")]
     Refused {
         /// The target of the link.
-        target: Target,
+        target: LinkTarget,
     },
     /// The host cannot be reached.
     #[error("{target} is unreachable: {why}")]
     Unreachable {
         /// The target of the link.
-        target: Target,
+        target: LinkTarget,
         /// The system's message.
         why: String,
     },
@@ -24,7 +24,7 @@ pub enum LinkError {
     #[error("cannot resolve {target}: {why}")]
     Name {
         /// The target of the link.
-        target: Target,
+        target: LinkTarget,
         /// The resolver's message.
         why: String,
     },
@@ -32,7 +32,7 @@ pub enum LinkError {
     #[error("{target} does not let the user in: {why}")]
     Denied {
         /// The target of the link.
-        target: Target,
+        target: LinkTarget,
         /// The host's message, or the methods that it accepts.
         why: String,
     },
@@ -40,7 +40,7 @@ pub enum LinkError {
     #[error("{target} is busy: {why}")]
     Busy {
         /// The target of the link.
-        target: Target,
+        target: LinkTarget,
         /// What uses it, as far as that is known.
         why: String,
     },
@@ -48,7 +48,7 @@ pub enum LinkError {
     #[error("{target}: {why}")]
     Unsupported {
         /// The target of the link.
-        target: Target,
+        target: LinkTarget,
         /// What is missing.
         why: String,
     },
@@ -56,7 +56,7 @@ pub enum LinkError {
     #[error("{target}: {why}")]
     Io {
         /// The target of the link.
-        target: Target,
+        target: LinkTarget,
         /// The system's message.
         why: String,
     },

@@ -21,6 +21,6 @@ mod world;
 
 pub use error::LinkError;
 pub use fencelab_wire::serial::Line as SerialLine;
-pub use stream::{Heard, SshLogin, Stream, Way};
-pub use target::{Family, Target};
-pub use world::{Datagrams, Level, World};
+pub use stream::{ReadResult, SshLogin, StreamLink, StreamTransport};
+pub use target::{AddressFamily, LinkTarget};
+pub use world::{DatagramLink, LogLevel, World};

@@ -26,7 +26,8 @@ use rustix::{
 };
 
 use crate::{
-    Datagrams, Family, Level, LinkError, Stream, Target, Way, World, port_server, telnet::TelnetStream,
+    AddressFamily, DatagramLink, LinkError, LinkTarget, LogLevel, StreamLink, StreamTransport, World,
+    port_server, telnet::TelnetStream,
 };
 use datagrams::LiveDatagrams;
 use tcp::TcpLink;
@@ -39,18 +40,18 @@ pub use russh::keys::PrivateKey;
 pub use ssh::private_key;
 
 /// A function that receives log lines.
-type Sink = Box<dyn FnMut(Level, &str)>;
+type LogSink = Box<dyn FnMut(LogLevel, &str)>;
 
 /// The [`World`] of an agent that runs against a real device.
 pub struct LiveWorld {
     origin: Instant,
     random: Option<File>,
-    sink: Sink,
+    sink: LogSink,
 }
 
 impl LiveWorld {
     /// Creates a world whose clock starts now and whose log lines go to `sink`.
-    pub fn new(sink: impl FnMut(Level, &str) + 'static) -> Self {
+    pub fn new(sink: impl FnMut(LogLevel, &str) + 'static) -> Self {
         Self { origin: Instant::now(), random: None, sink: Box::new(sink) }
     }
 
@@ -79,30 +80,42 @@ impl World for LiveWorld {
         }
     }
 
-    fn datagrams(&mut self, target: &Target) -> Result<Box<dyn Datagrams>, LinkError> {
+    fn datagrams(&mut self, target: &LinkTarget) -> Result<Box<dyn DatagramLink>, LinkError> {
         Ok(Box::new(LiveDatagrams::open(target, self.origin)?))
     }
 
-    fn stream(&mut self, target: &Target, way: &Way, until: Duration) -> Result<Box<dyn Stream>, LinkError> {
+    fn stream(
+        &mut self,
+        target: &LinkTarget,
+        way: &StreamTransport,
+        until: Duration,
+    ) -> Result<Box<dyn StreamLink>, LinkError> {
         match way {
-            Way::Tcp => Ok(Box::new(TcpLink::open(target, self.origin, until)?)),
+            StreamTransport::Tcp => Ok(Box::new(TcpLink::open(target, self.origin, until)?)),
             #[cfg(feature = "tls")]
-            Way::Tls { is_checked } => {
+            StreamTransport::Tls { is_checked } => {
                 Ok(Box::new(tls::TlsLink::open(target, *is_checked, self.origin, until)?))
             }
             #[cfg(not(feature = "tls"))]
-            Way::Tls { .. } => Err(unsupported(target, "this program was built without TLS")),
-            Way::Telnet => Ok(Box::new(TelnetStream::open(TcpLink::open(target, self.origin, until)?)?)),
+            StreamTransport::Tls { .. } => Err(unsupported(target, "this program was built without TLS")),
+            StreamTransport::Telnet => {
+                Ok(Box::new(TelnetStream::open(TcpLink::open(target, self.origin, until)?)?))
+            }
             #[cfg(feature = "ssh")]
-            Way::Ssh(login) => {
+            StreamTransport::Ssh(login) => {
                 let (link, host_key) = ssh::SshLink::open(target, login, self.origin, until)?;
-                self.log(Level::Info, &format!("{target} shows the host key {host_key}; it is not checked"));
+                self.log(
+                    LogLevel::Info,
+                    &format!("{target} shows the host key {host_key}; it is not checked"),
+                );
                 Ok(Box::new(link))
             }
             #[cfg(not(feature = "ssh"))]
-            Way::Ssh(_) => Err(unsupported(target, "this program was built without SSH")),
-            Way::Serial(line) => Ok(Box::new(serial::SerialStream::open(target, line, self.origin)?)),
-            Way::PortServer(line) => {
+            StreamTransport::Ssh(_) => Err(unsupported(target, "this program was built without SSH")),
+            StreamTransport::Serial(line) => {
+                Ok(Box::new(serial::SerialStream::open(target, line, self.origin)?))
+            }
+            StreamTransport::PortServer(line) => {
                 let link = TcpLink::open(target, self.origin, until)?;
                 Ok(Box::new(port_server::open(link, target, line, until)?))
             }
@@ -111,13 +124,15 @@ impl World for LiveWorld {
 
     fn call_back(
         &mut self,
-        group: &Target,
+        group: &LinkTarget,
         request: &dyn Fn(SocketAddrV4) -> Vec<u8>,
         period: Duration,
         until: Duration,
-    ) -> Result<Box<dyn Stream>, LinkError> {
+    ) -> Result<Box<dyn StreamLink>, LinkError> {
         let socket = call_back::wait(group, request, period, self.origin + until)?;
-        Ok(Box::new(TcpLink::over(socket, group, self.origin).map_err(|error| from_io(group, &error))?))
+        Ok(Box::new(
+            TcpLink::from_socket(socket, group, self.origin).map_err(|error| from_io(group, &error))?,
+        ))
     }
 
     fn read_key(&mut self, path: &str) -> Result<Vec<u8>, LinkError> {
@@ -143,7 +158,7 @@ impl World for LiveWorld {
         Ok(text.to_owned())
     }
 
-    fn log(&mut self, level: Level, line: &str) {
+    fn log(&mut self, level: LogLevel, line: &str) {
         (self.sink)(level, line);
     }
 
@@ -157,23 +172,23 @@ impl World for LiveWorld {
 }
 
 /// Resolves a target to its addresses of the allowed family.
-fn addresses(target: &Target) -> Result<Vec<SocketAddr>, LinkError> {
+fn addresses(target: &LinkTarget) -> Result<Vec<SocketAddr>, LinkError> {
     let name = |why: String| LinkError::Name { target: target.clone(), why };
     let resolved =
         (target.host.as_str(), target.port).to_socket_addrs().map_err(|error| name(error.to_string()))?;
-    let addresses: Vec<SocketAddr> = resolved.filter(|address| allowed(target.family, address)).collect();
+    let addresses: Vec<SocketAddr> = resolved.filter(|address| is_allowed(target.family, address)).collect();
     if addresses.is_empty() {
         return Err(name(match target.family {
-            Family::Any => "no address".to_owned(),
-            Family::V4 => "no IPv4 address".to_owned(),
-            Family::V6 => "no IPv6 address".to_owned(),
+            AddressFamily::Any => "no address".to_owned(),
+            AddressFamily::V4 => "no IPv4 address".to_owned(),
+            AddressFamily::V6 => "no IPv6 address".to_owned(),
         }));
     }
     Ok(addresses)
 }
 
 #[cfg(not(all(feature = "ssh", feature = "tls")))]
-fn unsupported(target: &Target, why: &str) -> LinkError {
+fn unsupported(target: &LinkTarget, why: &str) -> LinkError {
     LinkError::Unsupported { target: target.clone(), why: why.to_owned() }
 }
 
@@ -194,19 +209,19 @@ fn is_ready(of: &impl AsFd, for_what: PollFlags, until: Instant) -> Result<bool,
 }
 
 /// Returns whether an error only means that nothing has arrived yet.
-fn is_patience(kind: ErrorKind) -> bool {
+fn is_no_data_yet(kind: ErrorKind) -> bool {
     matches!(kind, ErrorKind::WouldBlock | ErrorKind::TimedOut | ErrorKind::Interrupted)
 }
 
-fn allowed(family: Family, address: &SocketAddr) -> bool {
+fn is_allowed(family: AddressFamily, address: &SocketAddr) -> bool {
     match family {
-        Family::Any => true,
-        Family::V4 => address.is_ipv4(),
-        Family::V6 => address.is_ipv6(),
+        AddressFamily::Any => true,
+        AddressFamily::V4 => address.is_ipv4(),
+        AddressFamily::V6 => address.is_ipv6(),
     }
 }
 
-fn from_io(target: &Target, error: &io::Error) -> LinkError {
+fn from_io(target: &LinkTarget, error: &io::Error) -> LinkError {
     let target = target.clone();
     match error.kind() {
         ErrorKind::ConnectionRefused => LinkError::Refused { target },

@@ -1,7 +1,7 @@
 //! A world in memory, with virtual time and emulated devices, and without threads or sockets.
 //!
 //! Time moves only while the agent waits. [`MemoryWorld::sleep`](crate::World::sleep) and a waiting
-//! [`receive`](crate::Datagrams::receive) step from one event of a [`Peer`] to the next, so a run with
+//! [`receive`](crate::DatagramLink::receive) step from one event of a [`Peer`] to the next, so a run with
 //! minutes of timeouts takes microseconds and is the same each time.
 //!
 //! A stream differs from datagrams only at its start and end: the peer is asked whether it accepts the
@@ -17,7 +17,10 @@ use std::{
     time::Duration,
 };
 
-use crate::{Datagrams, Level, LinkError, Stream, Target, Way, World, port_server, telnet::TelnetStream};
+use crate::{
+    DatagramLink, LinkError, LinkTarget, LogLevel, StreamLink, StreamTransport, World, port_server,
+    telnet::TelnetStream,
+};
 use links::{MemoryDatagrams, MemoryStream};
 
 /// The step of the clock when a peer claims to have work now but produces nothing. It keeps a faulty peer
@@ -26,7 +29,7 @@ const STUCK_STEP: Duration = Duration::from_millis(1);
 
 /// The default time limit of a run. It is far beyond any option of an agent, but takes only a few thousand
 /// steps, so that an agent without limits also ends.
-const PATIENCE: Duration = Duration::from_secs(3_600);
+const DEFAULT_RUN_LIMIT: Duration = Duration::from_secs(3_600);
 
 /// The first source port of links.
 const FIRST_PORT: u16 = 49_152;
@@ -50,7 +53,7 @@ pub trait Peer {
     ///
     /// For SSH, the user and password in `way` must be checked here, because the stream then carries the
     /// plain text of the session. For telnet and a port server, the stream carries the bytes of RFC 854.
-    fn connect(&mut self, now: Duration, from: SocketAddr, way: &Way) -> bool {
+    fn connect(&mut self, now: Duration, from: SocketAddr, way: &StreamTransport) -> bool {
         let _ = (now, from, way);
         false
     }
@@ -71,35 +74,35 @@ pub struct LogLine {
     /// The virtual time of the line.
     pub at: Duration,
     /// Its severity.
-    pub level: Level,
+    pub level: LogLevel,
     /// The text.
     pub line: String,
 }
 
 /// A peer with the host and port at which it is reached.
-struct Route {
+struct PeerRoute {
     host: String,
     port: u16,
     peer: SharedPeer,
 }
 
 /// The bytes that have arrived for one open link and have not been received yet.
-struct Mailbox {
+struct LinkInbox {
     address: SocketAddr,
     queue: VecDeque<Vec<u8>>,
 }
 
 /// The clock, the peers and the open links, which the world shares with its links.
-struct Core {
+struct VirtualNetwork {
     now: Duration,
-    routes: Vec<Route>,
-    mailboxes: Vec<Mailbox>,
+    routes: Vec<PeerRoute>,
+    mailboxes: Vec<LinkInbox>,
     next_port: u16,
 }
 
 /// The `World` of an agent that runs against emulated devices in virtual time.
 pub struct MemoryWorld {
-    core: Rc<RefCell<Core>>,
+    core: Rc<RefCell<VirtualNetwork>>,
     random: u64,
     scripts: BTreeMap<String, String>,
     log: Vec<LogLine>,
@@ -111,8 +114,12 @@ pub struct MemoryWorld {
 impl MemoryWorld {
     /// Creates an empty world at time 0. The seed decides every random byte.
     pub fn new(seed: u64) -> Self {
-        let core =
-            Core { now: Duration::ZERO, routes: Vec::new(), mailboxes: Vec::new(), next_port: FIRST_PORT };
+        let core = VirtualNetwork {
+            now: Duration::ZERO,
+            routes: Vec::new(),
+            mailboxes: Vec::new(),
+            next_port: FIRST_PORT,
+        };
         Self {
             core: Rc::new(RefCell::new(core)),
             random: seed,
@@ -126,7 +133,7 @@ impl MemoryWorld {
 
     /// Makes `peer` reachable at `host` and `port`. A later route to the same address wins.
     pub fn route(&mut self, host: impl Into<String>, port: u16, peer: SharedPeer) {
-        self.core.borrow_mut().routes.push(Route { host: host.into(), port, peer });
+        self.core.borrow_mut().routes.push(PeerRoute { host: host.into(), port, peer });
     }
 
     /// Sets what the password script `command` prints, or what the key file of that name holds.
@@ -147,7 +154,7 @@ impl MemoryWorld {
     }
 
     /// Opens an endpoint with a new address, connected to the peer at `target`.
-    fn line(&mut self, target: &Target) -> Result<Line, LinkError> {
+    fn open_link(&mut self, target: &LinkTarget) -> Result<LinkEnd, LinkError> {
         let mut core = self.core.borrow_mut();
         let peer =
             core.routes.iter().rev().find(|route| route.port == target.port && route.host == target.host);
@@ -159,8 +166,8 @@ impl MemoryWorld {
         };
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, core.next_port));
         core.next_port = core.next_port.checked_add(1).unwrap_or(FIRST_PORT);
-        core.mailboxes.push(Mailbox { address, queue: VecDeque::new() });
-        Ok(Line { core: Rc::clone(&self.core), peer, address, target: target.clone() })
+        core.mailboxes.push(LinkInbox { address, queue: VecDeque::new() });
+        Ok(LinkEnd { core: Rc::clone(&self.core), peer, address, target: target.clone() })
     }
 
     /// Returns the lines of the log.
@@ -192,16 +199,21 @@ impl World for MemoryWorld {
         }
     }
 
-    fn datagrams(&mut self, target: &Target) -> Result<Box<dyn Datagrams>, LinkError> {
-        let line = self.line(target)?;
+    fn datagrams(&mut self, target: &LinkTarget) -> Result<Box<dyn DatagramLink>, LinkError> {
+        let line = self.open_link(target)?;
         Ok(Box::new(MemoryDatagrams(line)))
     }
 
-    fn stream(&mut self, target: &Target, way: &Way, until: Duration) -> Result<Box<dyn Stream>, LinkError> {
-        let stream = MemoryStream::open(self.line(target)?, way)?;
+    fn stream(
+        &mut self,
+        target: &LinkTarget,
+        way: &StreamTransport,
+        until: Duration,
+    ) -> Result<Box<dyn StreamLink>, LinkError> {
+        let stream = MemoryStream::open(self.open_link(target)?, way)?;
         Ok(match way {
-            Way::Telnet => Box::new(TelnetStream::open(stream)?),
-            Way::PortServer(line) => Box::new(port_server::open(stream, target, line, until)?),
+            StreamTransport::Telnet => Box::new(TelnetStream::open(stream)?),
+            StreamTransport::PortServer(line) => Box::new(port_server::open(stream, target, line, until)?),
             _ => Box::new(stream),
         })
     }
@@ -220,13 +232,13 @@ impl World for MemoryWorld {
         Ok(output.trim_end().to_owned())
     }
 
-    fn log(&mut self, level: Level, line: &str) {
+    fn log(&mut self, level: LogLevel, line: &str) {
         let at = self.now();
         self.log.push(LogLine { at, level, line: line.to_owned() });
     }
 
     fn cancelled(&self) -> bool {
-        self.now() >= self.patience.unwrap_or_else(|| self.started.saturating_add(PATIENCE))
+        self.now() >= self.patience.unwrap_or_else(|| self.started.saturating_add(DEFAULT_RUN_LIMIT))
     }
 
     fn append_file(&mut self, path: &str, line: &str) -> Result<(), LinkError> {
@@ -238,14 +250,14 @@ impl World for MemoryWorld {
 }
 
 /// The agent's end of a link in memory.
-struct Line {
-    core: Rc<RefCell<Core>>,
+struct LinkEnd {
+    core: Rc<RefCell<VirtualNetwork>>,
     peer: SharedPeer,
     address: SocketAddr,
-    target: Target,
+    target: LinkTarget,
 }
 
-impl Line {
+impl LinkEnd {
     fn now(&self) -> Duration {
         self.core.borrow().now
     }
@@ -261,18 +273,18 @@ impl Line {
     }
 }
 
-impl Drop for Line {
+impl Drop for LinkEnd {
     fn drop(&mut self) {
         self.core.borrow_mut().mailboxes.retain(|mailbox| mailbox.address != self.address);
     }
 }
 
-fn mailbox(core: &Core, address: SocketAddr) -> Option<&Mailbox> {
+fn mailbox(core: &VirtualNetwork, address: SocketAddr) -> Option<&LinkInbox> {
     core.mailboxes.iter().find(|mailbox| mailbox.address == address)
 }
 
 /// Steps every peer from event to event until `until`, or until `stop` holds.
-fn advance(core: &RefCell<Core>, until: Duration, stop: impl Fn(&Core) -> bool) {
+fn advance(core: &RefCell<VirtualNetwork>, until: Duration, stop: impl Fn(&VirtualNetwork) -> bool) {
     loop {
         let now = core.borrow().now;
         collect(core, now);
@@ -280,7 +292,7 @@ fn advance(core: &RefCell<Core>, until: Duration, stop: impl Fn(&Core) -> bool) 
             return;
         }
         let next = {
-            let core: Ref<'_, Core> = core.borrow();
+            let core: Ref<'_, VirtualNetwork> = core.borrow();
             core.routes.iter().filter_map(|route| route.peer.borrow().next()).min()
         };
         let next = next.map_or(until, |next| if next <= now { now + STUCK_STEP } else { next });
@@ -289,9 +301,9 @@ fn advance(core: &RefCell<Core>, until: Duration, stop: impl Fn(&Core) -> bool) 
 }
 
 /// Moves the output that is due into the mailboxes.
-fn collect(core: &RefCell<Core>, now: Duration) {
+fn collect(core: &RefCell<VirtualNetwork>, now: Duration) {
     let mut core = core.borrow_mut();
-    let Core { routes, mailboxes, .. } = &mut *core;
+    let VirtualNetwork { routes, mailboxes, .. } = &mut *core;
     for route in routes {
         let due = route.peer.borrow().next().is_some_and(|next| next <= now);
         if !due {
@@ -320,13 +332,13 @@ mod tests {
     use super::*;
 
     /// A peer that sends each datagram back after `delay`.
-    struct Echo {
+    struct EchoPeer {
         delay: Duration,
         out: Vec<(Duration, SocketAddr, Vec<u8>)>,
         refuse: bool,
     }
 
-    impl Echo {
+    impl EchoPeer {
         fn shared(delay_ms: u64) -> Rc<RefCell<Self>> {
             Rc::new(RefCell::new(Self {
                 delay: Duration::from_millis(delay_ms),
@@ -336,7 +348,7 @@ mod tests {
         }
     }
 
-    impl Peer for Echo {
+    impl Peer for EchoPeer {
         fn deliver(&mut self, now: Duration, from: SocketAddr, bytes: &[u8]) {
             self.out.push((now + self.delay, from, bytes.to_vec()));
         }
@@ -363,8 +375,8 @@ mod tests {
     #[test]
     fn an_answer_comes_at_its_time_and_no_later() {
         let mut world = MemoryWorld::new(1);
-        world.route("bmc", 623, Echo::shared(70));
-        let mut link = world.datagrams(&Target::new("bmc", 623)).unwrap();
+        world.route("bmc", 623, EchoPeer::shared(70));
+        let mut link = world.datagrams(&LinkTarget::new("bmc", 623)).unwrap();
         link.send(b"a").unwrap();
         assert_eq!(link.receive(ms(69)), Ok(None));
         assert_eq!(world.now(), ms(69));
@@ -377,19 +389,19 @@ mod tests {
     #[test]
     fn what_comes_for_a_closed_link_is_lost() {
         let mut world = MemoryWorld::new(1);
-        world.route("bmc", 623, Echo::shared(70));
-        let mut old = world.datagrams(&Target::new("bmc", 623)).unwrap();
+        world.route("bmc", 623, EchoPeer::shared(70));
+        let mut old = world.datagrams(&LinkTarget::new("bmc", 623)).unwrap();
         old.send(b"a").unwrap();
         drop(old);
-        let mut link = world.datagrams(&Target::new("bmc", 623)).unwrap();
+        let mut link = world.datagrams(&LinkTarget::new("bmc", 623)).unwrap();
         assert_eq!(link.receive(ms(200)), Ok(None));
     }
 
     #[test]
     fn sleep_lets_answers_wait() {
         let mut world = MemoryWorld::new(1);
-        world.route("bmc", 623, Echo::shared(70));
-        let mut link = world.datagrams(&Target::new("bmc", 623)).unwrap();
+        world.route("bmc", 623, EchoPeer::shared(70));
+        let mut link = world.datagrams(&LinkTarget::new("bmc", 623)).unwrap();
         link.send(b"a").unwrap();
         world.sleep(ms(500));
         assert_eq!(link.receive(world.now()), Ok(Some(b"a".to_vec())));
@@ -399,12 +411,12 @@ mod tests {
     #[test]
     fn refusal_and_missing_route() {
         let mut world = MemoryWorld::new(1);
-        let echo = Echo::shared(0);
+        let echo = EchoPeer::shared(0);
         world.route("bmc", 623, echo.clone());
-        let mut link = world.datagrams(&Target::new("bmc", 623)).unwrap();
+        let mut link = world.datagrams(&LinkTarget::new("bmc", 623)).unwrap();
         echo.borrow_mut().refuse = true;
         assert!(matches!(link.send(b"a"), Err(LinkError::Refused { .. })));
-        assert!(matches!(world.datagrams(&Target::new("bmc", 624)), Err(LinkError::Unreachable { .. })));
+        assert!(matches!(world.datagrams(&LinkTarget::new("bmc", 624)), Err(LinkError::Unreachable { .. })));
     }
 
     #[test]
@@ -422,7 +434,7 @@ mod tests {
         let mut world = MemoryWorld::new(1);
         world.advance_to(Duration::from_secs(10_000));
         assert!(!world.cancelled());
-        world.sleep(PATIENCE);
+        world.sleep(DEFAULT_RUN_LIMIT);
         assert!(world.cancelled());
     }
 
@@ -440,8 +452,8 @@ mod tests {
     #[test]
     fn a_peer_that_is_always_busy_does_not_stop_time() {
         /// A faulty peer that always claims to have work.
-        struct Busy;
-        impl Peer for Busy {
+        struct StuckPeer;
+        impl Peer for StuckPeer {
             fn deliver(&mut self, _: Duration, _: SocketAddr, _: &[u8]) {}
             fn next(&self) -> Option<Duration> {
                 Some(Duration::ZERO)
@@ -451,7 +463,7 @@ mod tests {
             }
         }
         let mut world = MemoryWorld::new(1);
-        world.route("bmc", 623, Rc::new(RefCell::new(Busy)));
+        world.route("bmc", 623, Rc::new(RefCell::new(StuckPeer)));
         world.sleep(ms(100));
         assert_eq!(world.now(), ms(100));
     }

@@ -7,12 +7,12 @@ use fencelab_wire::{
     telnet::{ComPort, Config, Opt, Side},
 };
 
-use crate::{Heard, LinkError, Stream, Target, telnet::TelnetStream};
+use crate::{LinkError, LinkTarget, ReadResult, StreamLink, telnet::TelnetStream};
 
 /// Negotiates with the server and configures the line. The returned stream carries the bytes of the line.
-pub(crate) fn open<S: Stream>(
+pub(crate) fn open<S: StreamLink>(
     inner: S,
-    target: &Target,
+    target: &LinkTarget,
     line: &Line,
     until: Duration,
 ) -> Result<TelnetStream<S>, LinkError> {
@@ -22,26 +22,26 @@ pub(crate) fn open<S: Stream>(
         ..Config::client()
     };
     let mut stream = TelnetStream::begin(inner, config)?;
-    let mut setting = Setting { stream: &mut stream, target, until };
-    setting.agree()?;
+    let mut setting = LineSetup { stream: &mut stream, target, until };
+    setting.await_agreement()?;
     for wanted in ComPort::settings(line) {
-        setting.have(&wanted)?;
+        setting.apply(&wanted)?;
     }
     Ok(stream)
 }
 
 /// The negotiation that configures the line.
-struct Setting<'s, S> {
+struct LineSetup<'s, S> {
     stream: &'s mut TelnetStream<S>,
-    target: &'s Target,
+    target: &'s LinkTarget,
     until: Duration,
 }
 
-impl<S: Stream> Setting<'_, S> {
+impl<S: StreamLink> LineSetup<'_, S> {
     /// Waits until the server has agreed to the option COM-PORT.
-    fn agree(&mut self) -> Result<(), LinkError> {
+    fn await_agreement(&mut self) -> Result<(), LinkError> {
         while self.stream.codec.awaits(Opt::COM_PORT, Side::Ours) {
-            self.hear("does not say whether it lets the line be set")?;
+            self.receive_replies("does not say whether it lets the line be set")?;
         }
         if self.stream.codec.is_on(Opt::COM_PORT, Side::Ours) {
             return Ok(());
@@ -52,10 +52,10 @@ impl<S: Stream> Setting<'_, S> {
     }
 
     /// Requests one setting, and waits until the server confirms it.
-    fn have(&mut self, wanted: &ComPort) -> Result<(), LinkError> {
-        self.stream.tell(Opt::COM_PORT, &wanted.emit(false))?;
+    fn apply(&mut self, wanted: &ComPort) -> Result<(), LinkError> {
+        self.stream.subnegotiate(Opt::COM_PORT, &wanted.emit(false))?;
         loop {
-            for said in self.hear(&format!("does not answer {wanted}"))? {
+            for said in self.receive_replies(&format!("does not answer {wanted}"))? {
                 if said == *wanted {
                     return Ok(());
                 }
@@ -68,14 +68,14 @@ impl<S: Stream> Setting<'_, S> {
     }
 
     /// Returns the server's next COM-PORT messages. Data from the line is kept for later.
-    fn hear(&mut self, otherwise: &str) -> Result<Vec<ComPort>, LinkError> {
-        match self.stream.hear(self.until)? {
+    fn receive_replies(&mut self, otherwise: &str) -> Result<Vec<ComPort>, LinkError> {
+        match self.stream.receive_decoded(self.until)? {
             Ok(received) => {
                 self.stream.early.extend(received.data);
                 let said = received.told.iter().filter_map(|(_, inside)| ComPort::parse(inside));
                 Ok(said.filter_map(|(from_server, said)| from_server.then_some(said)).collect())
             }
-            Err(Heard::End) => {
+            Err(ReadResult::End) => {
                 let why = "the port server has hung up; is another program at that line?".to_owned();
                 Err(LinkError::Busy { target: self.target.clone(), why })
             }
@@ -99,20 +99,20 @@ mod tests {
 
     use super::*;
     use crate::{
-        Way, World,
+        StreamTransport, World,
         memory::{MemoryWorld, Peer},
     };
 
     const SOON: Duration = Duration::from_secs(1);
 
     /// A fake port server, which answers with the result of a function.
-    struct Server<F>(F, Vec<(SocketAddr, Vec<u8>)>);
+    struct FakePortServer<F>(F, Vec<(SocketAddr, Vec<u8>)>);
 
-    impl<F: FnMut(&[u8]) -> Vec<u8>> Peer for Server<F> {
-        fn connect(&mut self, _: Duration, from: SocketAddr, way: &Way) -> bool {
+    impl<F: FnMut(&[u8]) -> Vec<u8>> Peer for FakePortServer<F> {
+        fn connect(&mut self, _: Duration, from: SocketAddr, way: &StreamTransport) -> bool {
             let opening = (self.0)(b"");
             self.1.push((from, opening));
-            matches!(way, Way::PortServer(_))
+            matches!(way, StreamTransport::PortServer(_))
         }
 
         fn deliver(&mut self, _: Duration, from: SocketAddr, bytes: &[u8]) {
@@ -129,11 +129,14 @@ mod tests {
         }
     }
 
-    fn open(line: &str, server: impl FnMut(&[u8]) -> Vec<u8> + 'static) -> Result<Box<dyn Stream>, String> {
+    fn open(
+        line: &str,
+        server: impl FnMut(&[u8]) -> Vec<u8> + 'static,
+    ) -> Result<Box<dyn StreamLink>, String> {
         let mut world = MemoryWorld::new(1);
-        world.route("ts", 2217, Rc::new(RefCell::new(Server(server, Vec::new()))));
-        let way = Way::PortServer(line.parse().unwrap());
-        world.stream(&Target::new("ts", 2217), &way, SOON).map_err(|error| error.to_string())
+        world.route("ts", 2217, Rc::new(RefCell::new(FakePortServer(server, Vec::new()))));
+        let way = StreamTransport::PortServer(line.parse().unwrap());
+        world.stream(&LinkTarget::new("ts", 2217), &way, SOON).map_err(|error| error.to_string())
     }
 
     #[test]
@@ -153,7 +156,7 @@ mod tests {
         })
         .unwrap();
         assert_eq!(seen.borrow().to_string(), "115200,7E1,rtscts");
-        let Ok(Heard::Bytes(early)) = stream.receive(SOON) else { panic!("nothing is kept") };
+        let Ok(ReadResult::Bytes(early)) = stream.receive(SOON) else { panic!("nothing is kept") };
         assert!(early.starts_with(b"x\xff\r") && !early.contains(&0), "{early:?}");
     }
 

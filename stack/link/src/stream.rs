@@ -9,7 +9,7 @@ use crate::LinkError;
 /// The transport of a stream, with what is needed to open it.
 #[derive(Clone, Debug, Eq, PartialEq)]
 #[non_exhaustive]
-pub enum Way {
+pub enum StreamTransport {
     /// Plain TCP.
     Tcp,
     /// TLS over TCP. The link encrypts, and its user sees the plain bytes.
@@ -28,11 +28,11 @@ pub enum Way {
     PortServer(Line),
 }
 
-impl Way {
+impl StreamTransport {
     /// Returns whether the stream ends at a serial line. Such a line sends no greeting to a new client, and
     /// closing it logs nobody out.
     #[must_use]
-    pub fn is_line(&self) -> bool {
+    pub fn is_serial_line(&self) -> bool {
         matches!(self, Self::Serial(_) | Self::PortServer(_))
     }
 }
@@ -53,7 +53,7 @@ pub struct SshLogin {
 
 /// The result of waiting for bytes on a stream.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Heard {
+pub enum ReadResult {
     /// At least one byte. The borders between such chunks have no meaning.
     Bytes(Vec<u8>),
     /// Nothing arrived before the deadline.
@@ -63,7 +63,7 @@ pub enum Heard {
 }
 
 /// A byte stream to one target. Dropping it closes it.
-pub trait Stream {
+pub trait StreamLink {
     /// Returns the time since the start of the run, on the clock of the [`World`](crate::World) that made
     /// this link.
     fn now(&self) -> Duration;
@@ -80,10 +80,10 @@ pub trait Stream {
     ///
     /// # Errors
     /// The link fails for another reason than being closed.
-    fn receive(&mut self, until: Duration) -> Result<Heard, LinkError>;
+    fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError>;
 }
 
-impl Stream for Box<dyn Stream> {
+impl StreamLink for Box<dyn StreamLink> {
     fn now(&self) -> Duration {
         (**self).now()
     }
@@ -92,7 +92,7 @@ impl Stream for Box<dyn Stream> {
         (**self).send(bytes)
     }
 
-    fn receive(&mut self, until: Duration) -> Result<Heard, LinkError> {
+    fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError> {
         (**self).receive(until)
     }
 }
@@ -104,7 +104,7 @@ mod tests {
     #[test]
     fn debug_shows_no_password() {
         let login = SshLogin { user: "u".to_owned(), password: Some("calvin".into()), ..SshLogin::default() };
-        let text = format!("{:?}", Way::Ssh(login));
+        let text = format!("{:?}", StreamTransport::Ssh(login));
         assert!(!text.contains("calvin") && text.contains("***"), "{text}");
     }
 }

@@ -4,7 +4,7 @@ use std::fmt;
 
 /// The address family that may be used to reach a host.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
-pub enum Family {
+pub enum AddressFamily {
     /// Either family, in the resolver's order.
     #[default]
     Any,
@@ -16,19 +16,19 @@ pub enum Family {
 
 /// The host and port of a device.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
-pub struct Target {
+pub struct LinkTarget {
     /// A name or an address, without brackets. For a serial line it is the path, which begins with a slash.
     pub host: String,
     /// The port.
     pub port: u16,
     /// Which addresses of the host may be used.
-    pub family: Family,
+    pub family: AddressFamily,
 }
 
-impl Target {
+impl LinkTarget {
     /// Creates a target of any address family.
     pub fn new(host: impl Into<String>, port: u16) -> Self {
-        Self { host: host.into(), port, family: Family::Any }
+        Self { host: host.into(), port, family: AddressFamily::Any }
     }
 
     /// Returns whether the target is the path of a serial line of this machine.
@@ -38,7 +38,7 @@ impl Target {
     }
 }
 
-impl fmt::Display for Target {
+impl fmt::Display for LinkTarget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.is_path() {
             f.write_str(&self.host)

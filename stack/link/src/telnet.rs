@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fencelab_wire::telnet::{Config, Opt, Received, Telnet};
 
-use crate::{Heard, LinkError, Stream};
+use crate::{LinkError, ReadResult, StreamLink};
 
 /// The number of chunks of pure negotiation after which a receive returns. A device that negotiates endlessly
 /// must not block the caller.
@@ -21,7 +21,7 @@ pub(crate) struct TelnetStream<S> {
     pub(crate) early: Vec<u8>,
 }
 
-impl<S: Stream> TelnetStream<S> {
+impl<S: StreamLink> TelnetStream<S> {
     /// Starts the negotiation.
     pub(crate) fn open(inner: S) -> Result<Self, LinkError> {
         let mut config = Config { window: WINDOW, ..Config::client() };
@@ -43,9 +43,12 @@ impl<S: Stream> TelnetStream<S> {
 
     /// Receives and decodes the next chunk, and sends the codec's replies. The inner `Err` is a timeout or
     /// the end of the stream.
-    pub(crate) fn hear(&mut self, until: Duration) -> Result<Result<Received, Heard>, LinkError> {
+    pub(crate) fn receive_decoded(
+        &mut self,
+        until: Duration,
+    ) -> Result<Result<Received, ReadResult>, LinkError> {
         let bytes = match self.inner.receive(until)? {
-            Heard::Bytes(bytes) => bytes,
+            ReadResult::Bytes(bytes) => bytes,
             other => return Ok(Err(other)),
         };
         let received = self.codec.receive(&bytes);
@@ -56,12 +59,12 @@ impl<S: Stream> TelnetStream<S> {
     }
 
     /// Sends a subnegotiation for an option.
-    pub(crate) fn tell(&mut self, opt: Opt, bytes: &[u8]) -> Result<(), LinkError> {
+    pub(crate) fn subnegotiate(&mut self, opt: Opt, bytes: &[u8]) -> Result<(), LinkError> {
         self.inner.send(&Telnet::tell(opt, bytes))
     }
 }
 
-impl<S: Stream> Stream for TelnetStream<S> {
+impl<S: StreamLink> StreamLink for TelnetStream<S> {
     fn now(&self) -> Duration {
         self.inner.now()
     }
@@ -71,18 +74,18 @@ impl<S: Stream> Stream for TelnetStream<S> {
         self.inner.send(&bytes)
     }
 
-    fn receive(&mut self, until: Duration) -> Result<Heard, LinkError> {
+    fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError> {
         if !self.early.is_empty() {
-            return Ok(Heard::Bytes(std::mem::take(&mut self.early)));
+            return Ok(ReadResult::Bytes(std::mem::take(&mut self.early)));
         }
         for _ in 0..NEGOTIATIONS_MAX {
-            match self.hear(until)? {
+            match self.receive_decoded(until)? {
                 Ok(received) if received.data.is_empty() => {}
-                Ok(received) => return Ok(Heard::Bytes(received.data)),
+                Ok(received) => return Ok(ReadResult::Bytes(received.data)),
                 Err(other) => return Ok(other),
             }
         }
-        Ok(Heard::Silence)
+        Ok(ReadResult::Silence)
     }
 }
 
@@ -94,12 +97,12 @@ mod tests {
 
     /// A fake stream that records what is sent, and returns prepared results.
     #[derive(Clone, Default)]
-    struct Script {
+    struct ScriptedStream {
         sent: Rc<RefCell<Vec<u8>>>,
-        heard: Rc<RefCell<VecDeque<Heard>>>,
+        heard: Rc<RefCell<VecDeque<ReadResult>>>,
     }
 
-    impl Stream for Script {
+    impl StreamLink for ScriptedStream {
         fn now(&self) -> Duration {
             Duration::ZERO
         }
@@ -109,32 +112,32 @@ mod tests {
             Ok(())
         }
 
-        fn receive(&mut self, _: Duration) -> Result<Heard, LinkError> {
-            Ok(self.heard.borrow_mut().pop_front().unwrap_or(Heard::Silence))
+        fn receive(&mut self, _: Duration) -> Result<ReadResult, LinkError> {
+            Ok(self.heard.borrow_mut().pop_front().unwrap_or(ReadResult::Silence))
         }
     }
 
     #[test]
     fn negotiation_is_answered_and_not_seen() {
-        let script = Script::default();
+        let script = ScriptedStream::default();
         let mut telnet = TelnetStream::open(script.clone()).unwrap();
         script.sent.borrow_mut().clear();
         // First WILL ECHO alone, and then a command that is split between two chunks.
         script.heard.borrow_mut().extend([
-            Heard::Bytes(vec![255, 251, 1]),
-            Heard::Bytes(b"log\xff".to_vec()),
-            Heard::Bytes(vec![241, b'i', b'n', 255, 255]),
-            Heard::End,
+            ReadResult::Bytes(vec![255, 251, 1]),
+            ReadResult::Bytes(b"log\xff".to_vec()),
+            ReadResult::Bytes(vec![241, b'i', b'n', 255, 255]),
+            ReadResult::End,
         ]);
-        assert_eq!(telnet.receive(Duration::ZERO), Ok(Heard::Bytes(b"log".to_vec())));
+        assert_eq!(telnet.receive(Duration::ZERO), Ok(ReadResult::Bytes(b"log".to_vec())));
         assert_eq!(*script.sent.borrow(), [255, 253, 1], "DO ECHO");
-        assert_eq!(telnet.receive(Duration::ZERO), Ok(Heard::Bytes(b"in\xff".to_vec())));
-        assert_eq!(telnet.receive(Duration::ZERO), Ok(Heard::End));
+        assert_eq!(telnet.receive(Duration::ZERO), Ok(ReadResult::Bytes(b"in\xff".to_vec())));
+        assert_eq!(telnet.receive(Duration::ZERO), Ok(ReadResult::End));
     }
 
     #[test]
     fn what_would_be_a_command_is_escaped() {
-        let script = Script::default();
+        let script = ScriptedStream::default();
         let mut telnet = TelnetStream::open(script.clone()).unwrap();
         script.sent.borrow_mut().clear();
         telnet.send(b"a\xff\r").unwrap();
@@ -143,9 +146,9 @@ mod tests {
 
     #[test]
     fn endless_negotiation_is_silence() {
-        let script = Script::default();
+        let script = ScriptedStream::default();
         let mut telnet = TelnetStream::open(script.clone()).unwrap();
-        script.heard.borrow_mut().extend(vec![Heard::Bytes(vec![255, 241]); 2_000]);
-        assert_eq!(telnet.receive(Duration::ZERO), Ok(Heard::Silence));
+        script.heard.borrow_mut().extend(vec![ReadResult::Bytes(vec![255, 241]); 2_000]);
+        assert_eq!(telnet.receive(Duration::ZERO), Ok(ReadResult::Silence));
     }
 }

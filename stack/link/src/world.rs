@@ -3,11 +3,11 @@
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Duration;
 
-use crate::{LinkError, Stream, Target, Way};
+use crate::{LinkError, LinkTarget, StreamLink, StreamTransport};
 
 /// The severity of a log line.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub enum Level {
+pub enum LogLevel {
     /// The action failed, or a part of it.
     Error,
     /// Something is not as it should be.
@@ -18,7 +18,7 @@ pub enum Level {
     Debug,
 }
 
-impl Level {
+impl LogLevel {
     /// Returns the name as it is printed.
     pub fn name(self) -> &'static str {
         match self {
@@ -45,14 +45,19 @@ pub trait World {
     ///
     /// # Errors
     /// The name does not resolve, or the host cannot be reached.
-    fn datagrams(&mut self, target: &Target) -> Result<Box<dyn Datagrams>, LinkError>;
+    fn datagrams(&mut self, target: &LinkTarget) -> Result<Box<dyn DatagramLink>, LinkError>;
 
     /// Opens a stream, and gives up at `until` on this world's clock. Over SSH that includes the login.
     ///
     /// # Errors
     /// The name does not resolve, nothing listens, the host cannot be reached, or the login is refused. The
     /// default implementation reports that streams are unsupported.
-    fn stream(&mut self, target: &Target, way: &Way, until: Duration) -> Result<Box<dyn Stream>, LinkError> {
+    fn stream(
+        &mut self,
+        target: &LinkTarget,
+        way: &StreamTransport,
+        until: Duration,
+    ) -> Result<Box<dyn StreamLink>, LinkError> {
         let _ = (way, until);
         Err(LinkError::Unsupported { target: target.clone(), why: "no streams in this world".to_owned() })
     }
@@ -65,13 +70,13 @@ pub trait World {
     /// No device has connected by `until`.
     fn call_back(
         &mut self,
-        group: &Target,
+        group: &LinkTarget,
         request: &dyn Fn(SocketAddrV4) -> Vec<u8>,
         period: Duration,
         until: Duration,
-    ) -> Result<Box<dyn Stream>, LinkError> {
+    ) -> Result<Box<dyn StreamLink>, LinkError> {
         let _ = period;
-        let mut stream = self.stream(group, &Way::Tcp, until)?;
+        let mut stream = self.stream(group, &StreamTransport::Tcp, until)?;
         stream.send(&request(SocketAddrV4::new(Ipv4Addr::LOCALHOST, group.port)))?;
         Ok(stream)
     }
@@ -92,7 +97,7 @@ pub trait World {
     fn run_script(&mut self, command: &str) -> Result<String, LinkError>;
 
     /// Logs a line, which must not hold a secret.
-    fn log(&mut self, level: Level, line: &str);
+    fn log(&mut self, level: LogLevel, line: &str);
 
     /// Returns whether the run has been cancelled, and should soon end with a failure. An agent asks this
     /// before it polls again, so that even a run without limits ends. A real caller kills the process
@@ -112,7 +117,7 @@ pub trait World {
 }
 
 /// A datagram link to one target.
-pub trait Datagrams {
+pub trait DatagramLink {
     /// Returns the time since the start of the run, on the clock of the [`World`] that made this link.
     fn now(&self) -> Duration;
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use fencelab_agents::Invocation;
 use fencelab_devices::{Device, DeviceSpec};
 use fencelab_link::memory::{MemoryWorld, Peer};
-use fencelab_link::{Way, World};
+use fencelab_link::{StreamTransport, World};
 
 use crate::exec::arguments::{Place, Words};
 use crate::exec::discovery::Subject;
@@ -97,9 +97,9 @@ impl DevicePeer {
 }
 
 impl Peer for DevicePeer {
-    fn connect(&mut self, now: Duration, from: SocketAddr, way: &Way) -> bool {
+    fn connect(&mut self, now: Duration, from: SocketAddr, way: &StreamTransport) -> bool {
         let user = match way {
-            Way::Ssh(login) => {
+            StreamTransport::Ssh(login) => {
                 let password = login
                     .password
                     .as_ref()

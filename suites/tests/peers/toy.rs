@@ -12,7 +12,7 @@ use std::sync::Arc;
 use fencelab_devices::{Credentials, Device, DeviceLogin, DeviceSpec, Power};
 use fencelab_hardware::guard::{DropReason, Guard, SwitchPermit};
 use fencelab_hardware::inventory::RealDevice;
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 use fencelab_recorder::RedactingWriter;
 use fencelab_recorder::proxy::RecordingProxy;
 use fencelab_serve::BoundEndpoint;
@@ -103,8 +103,12 @@ fn a_new_protocol_is_guarded() {
     let served =
         BoundEndpoint::start(Device::new(Arc::clone(&spec), &Credentials::default(), 1), 0, anywhere())
             .unwrap();
-    let real =
-        RealDevice::new(&spec, 0, Target::new("127.0.0.1", served.address.port()), DeviceLogin::default());
+    let real = RealDevice::new(
+        &spec,
+        0,
+        LinkTarget::new("127.0.0.1", served.address.port()),
+        DeviceLogin::default(),
+    );
     let permit = SwitchPermit { plugs: vec![0], decide: Box::new(|_| Ok(())) };
     let guard = Guard::start(&real, permit, Vec::new()).unwrap();
 

@@ -13,7 +13,7 @@ use fencelab_devices::{
     AddressedReplies, ConsoleFace, Credentials, DecodedRequest, Face, FaceContext, FaceReply, IncomingBytes,
     RequestHandler, TrafficListener,
 };
-use fencelab_link::Way;
+use fencelab_link::StreamTransport;
 use fencelab_serve::DeviceHandle;
 use fencelab_suites::model::run::Request;
 use fencelab_wire::http::Response;
@@ -155,7 +155,8 @@ impl GuardRelay {
             move |bytes| device.with(|_, now| this.with(|relay| relay.handle_device_bytes(now, peer, bytes)));
         self.threads.retain(|thread| !thread.is_finished());
         self.threads.push(std::thread::spawn(move || upstream::run(&real, &requests, &answer)));
-        let mut telnet = (self.real.stream_transport() == Way::Telnet).then(|| Telnet::new(Config::device()));
+        let mut telnet =
+            (self.real.stream_transport() == StreamTransport::Telnet).then(|| Telnet::new(Config::device()));
         let opening = telnet.as_mut().map(Telnet::open).unwrap_or_default();
         let screen = self.is_stream().then(|| self.screen.copy());
         self.clients.insert(

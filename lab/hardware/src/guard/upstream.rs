@@ -4,7 +4,7 @@ use std::sync::mpsc::{Receiver, TryRecvError};
 use std::time::{Duration, Instant};
 
 use fencelab_link::live::LiveWorld;
-use fencelab_link::{Datagrams, Heard, LinkError, Stream, World};
+use fencelab_link::{DatagramLink, LinkError, ReadResult, StreamLink, World};
 use fencelab_wire::virt::{self, Hash};
 
 use crate::inventory::RealDevice;
@@ -35,7 +35,7 @@ pub(super) fn run(device: &RealDevice, requests: &Receiver<ApprovedRequest>, ans
     }
 }
 
-fn open(device: &RealDevice, requests: &Receiver<ApprovedRequest>) -> Result<Box<dyn Stream>, LinkError> {
+fn open(device: &RealDevice, requests: &Receiver<ApprovedRequest>) -> Result<Box<dyn StreamLink>, LinkError> {
     let face = &device.spec.faces[0];
     let mut world = LiveWorld::quiet();
     if !face.transport().is_stream() {
@@ -62,7 +62,7 @@ fn open(device: &RealDevice, requests: &Receiver<ApprovedRequest>) -> Result<Box
 }
 
 fn relay(
-    link: &mut dyn Stream,
+    link: &mut dyn StreamLink,
     requests: &Receiver<ApprovedRequest>,
     answer: &dyn Fn(Vec<u8>),
 ) -> Result<(), LinkError> {
@@ -75,9 +75,9 @@ fn relay(
                 // A link cannot be woken, so it waits briefly, and longer while nothing happens.
                 let wait = (last.elapsed() / 4).clamp(Duration::from_micros(300), Duration::from_millis(20));
                 match link.receive(link.now() + wait)? {
-                    Heard::Bytes(bytes) => answer(bytes),
-                    Heard::Silence => continue,
-                    Heard::End => return Ok(()),
+                    ReadResult::Bytes(bytes) => answer(bytes),
+                    ReadResult::Silence => continue,
+                    ReadResult::End => return Ok(()),
                 }
             }
         }
@@ -87,9 +87,9 @@ fn relay(
 
 /// An adapter that gives datagrams the interface of a stream. A closed port counts as silence, because the
 /// device may come back.
-struct DatagramStream(Box<dyn Datagrams>);
+struct DatagramStream(Box<dyn DatagramLink>);
 
-impl Stream for DatagramStream {
+impl StreamLink for DatagramStream {
     fn now(&self) -> Duration {
         self.0.now()
     }
@@ -99,7 +99,7 @@ impl Stream for DatagramStream {
         Ok(())
     }
 
-    fn receive(&mut self, until: Duration) -> Result<Heard, LinkError> {
-        Ok(self.0.receive(until).unwrap_or_default().map_or(Heard::Silence, Heard::Bytes))
+    fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError> {
+        Ok(self.0.receive(until).unwrap_or_default().map_or(ReadResult::Silence, ReadResult::Bytes))
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, ToSocketAddrs};
 use std::path::Path;
 
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 
 use super::{NodeOutlet, RealDevice};
 
@@ -13,15 +13,15 @@ pub(super) fn normal_serial(serial: &str) -> String {
     serial.trim().to_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "-")
 }
 
-fn is_same_host(one: &Target, other: &Target) -> bool {
+fn is_same_host(one: &LinkTarget, other: &LinkTarget) -> bool {
     if one.is_path() || other.is_path() {
-        let real = |target: &Target| {
+        let real = |target: &LinkTarget| {
             let path = Path::new(target.host.split(',').next().unwrap_or_default());
             path.canonicalize().unwrap_or_else(|_| path.to_owned())
         };
         return real(one) == real(other);
     }
-    let addresses = |target: &Target| -> BTreeSet<IpAddr> {
+    let addresses = |target: &LinkTarget| -> BTreeSet<IpAddr> {
         let found = (target.host.as_str(), 0).to_socket_addrs().into_iter().flatten();
         found.map(|address| address.ip().to_canonical()).collect()
     };

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use fencelab_link::live::LiveWorld;
-use fencelab_link::{Heard, World};
+use fencelab_link::{ReadResult, World};
 use regex::Regex;
 
 use super::{ANSWER_TIMEOUT, DeviceQueries, QueryResult};
@@ -68,7 +68,7 @@ pub(super) fn converse(device: &RealDevice, texts: &[String], pause: Duration) -
         let until = world.now() + ANSWER_TIMEOUT;
         let mut wait = FIRST_PAUSE;
         while world.now() < until
-            && let Heard::Bytes(bytes) = stream.receive(world.now() + wait)?
+            && let ReadResult::Bytes(bytes) = stream.receive(world.now() + wait)?
         {
             said.extend(bytes);
             wait = pause;

@@ -3,7 +3,7 @@
 use fencelab_base::hex;
 use fencelab_devices::{IpmiFace, Privilege};
 use fencelab_link::live::LiveWorld;
-use fencelab_link::{Datagrams, World};
+use fencelab_link::{DatagramLink, World};
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
 use fencelab_wire::ipmi::command::number::{GET_SYSTEM_GUID, READ_FRU_DATA};
@@ -38,7 +38,7 @@ impl DeviceQueries for IpmiQueries {
 
 /// An open IPMI session with a BMC.
 struct BmcQuerySession {
-    link: Box<dyn Datagrams>,
+    link: Box<dyn DatagramLink>,
     client: Client,
 }
 

@@ -3,7 +3,7 @@
 
 use fencelab_devices::RedfishFace;
 use fencelab_link::live::LiveWorld;
-use fencelab_link::{Heard, World};
+use fencelab_link::{ReadResult, World};
 use fencelab_wire::http::{Request, Responses};
 use serde_json::Value;
 
@@ -105,7 +105,7 @@ fn get(device: &RealDevice, uri: &str) -> QueryResult<Value> {
     stream.send(&request.bytes())?;
     let mut responses = Responses::default();
     let response = loop {
-        let Heard::Bytes(bytes) = stream.receive(ANSWER_TIMEOUT)? else {
+        let ReadResult::Bytes(bytes) = stream.receive(ANSWER_TIMEOUT)? else {
             break responses.take_last().ok_or("it does not answer")?.0;
         };
         responses.hear(&bytes);

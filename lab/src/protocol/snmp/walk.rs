@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 use fencelab_link::live::LiveWorld;
 use fencelab_recorder::walk::{self, WalkProgress, WalkSettings, WalkSummary};
 use fencelab_recorder::{DeviceLink, RedactingWriter};
@@ -71,7 +71,7 @@ impl WalkArgs {
         let asked = Arc::clone(&stop);
         std::thread::spawn(move || {
             let mut world = LiveWorld::new(|level, line| tracing::debug!("{}: {line}", level.name()));
-            let target = Target::new(device.ip().to_string(), device.port());
+            let target = LinkTarget::new(device.ip().to_string(), device.port());
             let mut shown = WalkSpinner::new();
             let walked = walk::live(&walk, &target, &mut world, &mut tape, &mut |standing| {
                 shown.show(&standing);

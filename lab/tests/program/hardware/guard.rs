@@ -7,7 +7,7 @@ use std::sync::Arc;
 use fencelab_devices::{Device, DeviceLogin, PlugDelays, Power};
 use fencelab_hardware::guard::{DropReason, Guard, SwitchPermit};
 use fencelab_hardware::inventory::RealDevice;
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 use fencelab_peers::HANG_LIMIT;
 use fencelab_serve::{BoundEndpoint, DeviceHandle};
 use fencelab_suites::AgentChoice;
@@ -35,7 +35,7 @@ impl GuardedServer {
     fn start() -> Self {
         let runtime = Runtime::new().unwrap();
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
-        let target = Target::new("localhost", server.local_addr().unwrap().port());
+        let target = LinkTarget::new("localhost", server.local_addr().unwrap().port());
         let real = RealDevice::new(&find("epowerswitch/8m"), 0, target, DeviceLogin::default());
         let guard =
             runtime.block_on(async { Guard::start(&real, SwitchPermit::read_only(), Vec::new()) }).unwrap();
@@ -99,7 +99,7 @@ fn a_string_for_all_outlets_does_not_undo_what_somebody_else_has_switched() {
     let login = DeviceLogin([("community".to_owned(), "private".to_owned())].into());
     let device = DeviceHandle::new(Device::new(Arc::new(spec.clone()), &login.credentials(), 1));
     let served = BoundEndpoint::share(&device, 0, "127.0.0.1:0".parse().unwrap()).unwrap();
-    let real = RealDevice::new(&spec, 0, Target::new("127.0.0.1", served.address.port()), login);
+    let real = RealDevice::new(&spec, 0, LinkTarget::new("127.0.0.1", served.address.port()), login);
     let guard = Guard::start(&real, permit(vec![0]), Vec::new()).unwrap();
     let agent = UdpSocket::bind("127.0.0.1:0").unwrap();
     agent.set_read_timeout(Some(HANG_LIMIT)).unwrap();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 
 use super::{
     dialect::{ConsoleDialect, no_such_order},
@@ -32,7 +32,7 @@ impl ConsoleFence {
     }
 
     /// Returns the address of the device that has a plug. Under `port_as_ip`, the plug is that address.
-    fn target(&self, plug: &str) -> Target {
+    fn target(&self, plug: &str) -> LinkTarget {
         let mut target = self.settings.target.clone();
         if self.kind.notation == PlugNotation::Single && !plug.is_empty() {
             plug.clone_into(&mut target.host);

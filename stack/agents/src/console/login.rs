@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use fencelab_link::Way;
+use fencelab_link::StreamTransport;
 
 use super::{
     kind::{ConsoleKind, LoginMethod},
@@ -51,7 +51,7 @@ pub(crate) fn log_in(
 ) -> Result<String, AgentFailure> {
     match kind.login {
         LoginMethod::Asked => {
-            let left_over = settings.way.is_line() && settings.user.is_some();
+            let left_over = settings.way.is_serial_line() && settings.user.is_some();
             InteractiveLogin { terminal, settings, names: 0, passwords: 0, left_over, shown: String::new() }
                 .run(context, until)
         }
@@ -120,7 +120,7 @@ impl InteractiveLogin<'_> {
     }
 
     fn may_be_logged_in(&self) -> bool {
-        self.passwords > 0 || matches!(self.settings.way, Way::Ssh(_))
+        self.passwords > 0 || matches!(self.settings.way, StreamTransport::Ssh(_))
     }
 
     fn send_name(&mut self, context: &mut RunContext<'_>, text: &str) -> Result<(), AgentFailure> {

@@ -1,7 +1,7 @@
 //! Parses addresses of serial lines. `/dev/ttyUSB0` is a port of this machine, and `rfc2217://host` is a line
 //! behind a port server. The settings of the line may follow after a comma, as in `,9600,8N1`.
 
-use fencelab_link::{SerialLine, Target, Way};
+use fencelab_link::{LinkTarget, SerialLine, StreamTransport};
 
 use crate::target::split_port;
 
@@ -10,7 +10,7 @@ const PORT_SERVER: &str = "rfc2217://";
 
 /// Returns the transport for a serial line, and adjusts the target to it. Returns `None` if the address is
 /// not that of a serial line.
-pub(crate) fn serial_transport(target: &mut Target) -> Option<Result<Way, String>> {
+pub(crate) fn serial_transport(target: &mut LinkTarget) -> Option<Result<StreamTransport, String>> {
     let given = target.host.clone();
     let server = given.strip_prefix(PORT_SERVER);
     if server.is_none() && !target.is_path() {
@@ -32,7 +32,7 @@ pub(crate) fn serial_transport(target: &mut Target) -> Option<Result<Way, String
             None => return Some(Err(format!("--ip: write {PORT_SERVER}host:port"))),
         },
     }
-    Some(line.map(if server.is_some() { Way::PortServer } else { Way::Serial }))
+    Some(line.map(if server.is_some() { StreamTransport::PortServer } else { StreamTransport::Serial }))
 }
 
 #[cfg(test)]
@@ -40,12 +40,12 @@ mod tests {
     use super::*;
 
     fn parse_address(ip: &str) -> Option<Result<(String, String), String>> {
-        let mut target = Target::new(ip, 23);
+        let mut target = LinkTarget::new(ip, 23);
         let way = serial_transport(&mut target)?;
         Some(way.map(|way| {
             let way = match way {
-                Way::Serial(line) => format!("port {line}"),
-                Way::PortServer(line) => format!("server {line}"),
+                StreamTransport::Serial(line) => format!("port {line}"),
+                StreamTransport::PortServer(line) => format!("server {line}"),
                 other => format!("{other:?}"),
             };
             (target.to_string(), way)

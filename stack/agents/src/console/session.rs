@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 
 use super::{
     dialect::ConsoleDialect,
@@ -30,7 +30,7 @@ impl ConsoleSession {
         context: &mut RunContext<'_>,
         kind: &'static ConsoleKind,
         settings: &ConsoleSettings,
-        target: &Target,
+        target: &LinkTarget,
     ) -> Result<Self, AgentFailure> {
         let until = context.until(context.timing.login());
         loop {
@@ -51,12 +51,12 @@ impl ConsoleSession {
         context: &mut RunContext<'_>,
         kind: &'static ConsoleKind,
         settings: &ConsoleSettings,
-        target: &Target,
+        target: &LinkTarget,
         until: Duration,
     ) -> Result<Self, AgentFailure> {
         let mut terminal =
             Terminal::open(context, target, &settings.way, kind, settings.prompts.clone(), until)?;
-        if settings.way.is_line() {
+        if settings.way.is_serial_line() {
             terminal.wake_serial_line(until)?;
         }
         let opening = log_in(&mut terminal, context, kind, settings, until)?;

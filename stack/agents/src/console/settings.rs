@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use fencelab_link::{SshLogin, Target, Way};
+use fencelab_link::{LinkTarget, SshLogin, StreamTransport};
 use fencelab_wire::Secret;
 
 use super::{kind::ConsoleKind, pattern::OutputEnding, plug, ssh_options::SshOptions};
@@ -23,8 +23,8 @@ const FOREIGN: [(&str, &str); 3] =
 /// The address, the login and the other settings of a console agent.
 #[derive(Clone, Debug)]
 pub(crate) struct ConsoleSettings {
-    pub(crate) target: Target,
-    pub(crate) way: Way,
+    pub(crate) target: LinkTarget,
+    pub(crate) way: StreamTransport,
     pub(crate) user: Option<String>,
     pub(crate) password: Option<Secret>,
     /// The prompts of the device.
@@ -100,14 +100,14 @@ impl ConsoleSettings {
                     "--ssh-options: {option} is not supported, and without it another machine may be reached; give an address that can be reached directly"
                 )));
             }
-            Way::Ssh(SshLogin {
+            StreamTransport::Ssh(SshLogin {
                 user: user.clone().unwrap_or_default(),
                 password: password.clone(),
                 identity: values.non_empty("identity_file").map(PathBuf::from),
                 command: options.command,
             })
         } else {
-            Way::Telnet
+            StreamTransport::Telnet
         };
         for (name, text) in [("username", user.as_deref()), ("managed", values.text("managed"))] {
             if text.is_some_and(|text| text.chars().any(char::is_control)) {

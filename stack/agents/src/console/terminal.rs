@@ -15,7 +15,7 @@
 
 use std::time::Duration;
 
-use fencelab_link::{Heard, Stream, Target, Way};
+use fencelab_link::{LinkTarget, ReadResult, StreamLink, StreamTransport};
 
 use super::{
     kind::ConsoleKind,
@@ -86,8 +86,8 @@ pub(crate) struct ConsoleAnswer {
 
 /// A connection to a console, with what is known about its echo and its prompt.
 pub(crate) struct Terminal {
-    stream: Box<dyn Stream>,
-    pub(crate) target: Target,
+    stream: Box<dyn StreamLink>,
+    pub(crate) target: LinkTarget,
     /// The line ending that is sent.
     pub(crate) eol: &'static str,
     text: ScreenText,
@@ -107,8 +107,8 @@ impl Terminal {
     /// Opens the connection, without sending anything.
     pub(crate) fn open(
         context: &mut RunContext<'_>,
-        target: &Target,
-        way: &Way,
+        target: &LinkTarget,
+        way: &StreamTransport,
         kind: &ConsoleKind,
         prompts: Vec<OutputEnding>,
         until: Duration,
@@ -158,9 +158,9 @@ impl Terminal {
         loop {
             let quiet = self.stream.now().saturating_add(LONG_SETTLING).min(until);
             match self.receive(quiet)? {
-                Heard::Bytes(bytes) => self.text.push(&bytes),
-                Heard::Silence => return Ok(()),
-                Heard::End => return Err(self.failure(None, "has hung up")),
+                ReadResult::Bytes(bytes) => self.text.push(&bytes),
+                ReadResult::Silence => return Ok(()),
+                ReadResult::End => return Err(self.failure(None, "has hung up")),
             }
             if self.text.len() > ANSWER_MAX {
                 return Err(self.failure(None, "talks on and on"));
@@ -230,8 +230,8 @@ impl Terminal {
             }
             let wait = found.as_ref().map_or(until, |found| context.now().saturating_add(found.settling));
             match self.receive(wait)? {
-                Heard::Bytes(bytes) => self.text.push(&bytes),
-                Heard::Silence => {
+                ReadResult::Bytes(bytes) => self.text.push(&bytes),
+                ReadResult::Silence => {
                     if let Some(found) = found {
                         if echo.is_awaited() && asked_at.is_none() && self.is_late_repetition() {
                             self.owed = false;
@@ -242,7 +242,7 @@ impl Terminal {
                     }
                     return Err(self.failure(said, "has not come to a prompt in time"));
                 }
-                Heard::End => return Err(self.failure(said, "has hung up")),
+                ReadResult::End => return Err(self.failure(said, "has hung up")),
             }
             if self.text.len() > ANSWER_MAX {
                 return Err(self.failure(said, "talks on and on without a prompt"));
@@ -347,7 +347,7 @@ impl Terminal {
     fn discard_output(&mut self) -> Result<(), AgentFailure> {
         let now = self.stream.now();
         let mut length = 0;
-        while let Heard::Bytes(bytes) = self.receive(now)? {
+        while let ReadResult::Bytes(bytes) = self.receive(now)? {
             length += bytes.len();
             // The bytes may end inside an escape sequence, whose state the buffer must keep.
             self.text.push(&bytes);
@@ -359,7 +359,7 @@ impl Terminal {
         Ok(())
     }
 
-    fn receive(&mut self, until: Duration) -> Result<Heard, AgentFailure> {
+    fn receive(&mut self, until: Duration) -> Result<ReadResult, AgentFailure> {
         self.stream.receive(until).map_err(|error| link_failure(&error))
     }
 

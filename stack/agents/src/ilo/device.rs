@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use fencelab_link::{Heard, Stream, Target, Way};
+use fencelab_link::{LinkTarget, ReadResult, StreamLink, StreamTransport};
 use fencelab_wire::ribcl::{TAG_LIMIT, Tag};
 
 use crate::{
@@ -18,8 +18,8 @@ const LOGIN_FAILED: [u32; 2] = [0x0a, 0x5f];
 
 /// An iLO that speaks RIBCL, or several under `port_as_ip`.
 pub(super) struct IloFence {
-    target: Target,
-    way: Way,
+    target: LinkTarget,
+    way: StreamTransport,
     /// The tag with the user and the password.
     login: String,
     version: Option<f64>,
@@ -46,7 +46,7 @@ impl IloFence {
         let version = values.non_empty("ribcl_version").map(str::parse).transpose();
         Ok(Self {
             target: target(values),
-            way: Way::Tls { is_checked: !values.flag("ssl_insecure") },
+            way: StreamTransport::Tls { is_checked: !values.flag("ssl_insecure") },
             login: format!("<LOGIN USER_LOGIN={} PASSWORD={}>", quoted("username")?, quoted("password")?),
             version: version.map_err(|_| {
                 AgentFailure::permanent(FailedStep::Options, "--ribcl-version must be a number, such as 2.0")
@@ -128,7 +128,7 @@ impl Fence for IloFence {
 
 /// The connection to an iLO for one command.
 struct RibclConnection {
-    stream: Box<dyn Stream>,
+    stream: Box<dyn StreamLink>,
     input: Vec<u8>,
     until: Duration,
 }
@@ -161,11 +161,11 @@ impl RibclConnection {
                 return Err(AgentFailure::transient(FailedStep::Parse, "the answer does not end"));
             }
             match self.stream.receive(self.until).map_err(|error| link_failure(&error))? {
-                Heard::Bytes(bytes) => self.input.extend(bytes),
-                Heard::Silence => {
+                ReadResult::Bytes(bytes) => self.input.extend(bytes),
+                ReadResult::Silence => {
                     return Err(AgentFailure::transient(FailedStep::Command, "no answer in time"));
                 }
-                Heard::End => return Ok(None),
+                ReadResult::End => return Ok(None),
             }
         }
     }

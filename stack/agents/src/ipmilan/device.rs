@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 use fencelab_wire::ipmi::command::chassis::{Control, PowerState as Bits};
 use fencelab_wire::ipmi::command::number::{CHASSIS_CONTROL, GET_CHASSIS_STATUS};
 use fencelab_wire::ipmi::{Completion, NetFn, Request, Response};
@@ -36,7 +36,7 @@ impl IpmiFence {
     }
 
     /// Returns the address of the BMC that has a plug. Under `port_as_ip`, the plug is that address.
-    fn target(&self, plug: &str) -> Target {
+    fn target(&self, plug: &str) -> LinkTarget {
         crate::target::with_address(&self.settings.target, plug)
     }
 
@@ -85,7 +85,7 @@ impl IpmiFence {
     fn ask_once(
         &mut self,
         context: &mut RunContext<'_>,
-        target: &Target,
+        target: &LinkTarget,
         request: &Request,
         login_until: Duration,
         until: Duration,

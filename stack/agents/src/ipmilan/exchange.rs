@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 use fencelab_wire::ipmi::{
     Request, Response,
     client::{Client, Config, Interface, Progress},
@@ -55,7 +55,7 @@ impl IpmiSession {
     /// Logs in, and gives up at `until`.
     pub(crate) fn open(
         context: &mut RunContext<'_>,
-        target: &Target,
+        target: &LinkTarget,
         login: &Config,
         lists_suites: bool,
         until: Duration,

@@ -1,6 +1,6 @@
 //! Checks the options of the IPMI agents, and converts them to settings.
 
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::{
     AuthType, LanMessage, Privilege,
@@ -23,7 +23,7 @@ const KEY_MAX: usize = 20;
 /// The address and the login of a BMC.
 #[derive(Clone, Debug)]
 pub(crate) struct IpmiSettings {
-    pub(crate) target: Target,
+    pub(crate) target: LinkTarget,
     pub(crate) login: Config,
 }
 
@@ -147,7 +147,7 @@ fn number(text: &str) -> Option<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use fencelab_link::Family;
+    use fencelab_link::AddressFamily;
 
     use crate::{catalogue::find_agent, options::parse_argv};
 
@@ -201,7 +201,7 @@ mod tests {
         let target = |args: &[&str]| IpmiSettings::new(&values(args)).unwrap().target.to_string();
         assert_eq!(target(&["-a", "[::1]", "-u", "6230"]), "[::1]:6230");
         assert_eq!(target(&["-a", "fe80::1"]), "[fe80::1]:623");
-        assert_eq!(IpmiSettings::new(&values(&["-a", "h", "-6"])).unwrap().target.family, Family::V6);
+        assert_eq!(IpmiSettings::new(&values(&["-a", "h", "-6"])).unwrap().target.family, AddressFamily::V6);
     }
 
     #[test]

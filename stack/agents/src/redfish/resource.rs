@@ -1,6 +1,6 @@
 //! Parses Redfish resources, and checks their links (DMTF DSP0266 and DSP2046).
 
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 use serde_json::Value;
 
 use crate::{
@@ -14,14 +14,14 @@ const SERVER_CHASSIS: [&str; 7] = ["RackMount", "StandAlone", "Blade", "Sled", "
 
 /// One JSON document of a service.
 pub(super) struct RedfishResource {
-    origin: Target,
+    origin: LinkTarget,
     /// The path that has answered, after all redirects.
     pub(super) path: String,
     json: Value,
 }
 
 impl RedfishResource {
-    pub(super) fn parse(origin: Target, path: String, body: &[u8]) -> Result<Self, AgentFailure> {
+    pub(super) fn parse(origin: LinkTarget, path: String, body: &[u8]) -> Result<Self, AgentFailure> {
         match serde_json::from_slice(body) {
             Ok(json @ Value::Object(_)) => Ok(Self { origin, path, json }),
             // If an answer has two documents, either could be the true one.
@@ -223,7 +223,7 @@ mod tests {
     use super::*;
 
     fn parse(body: &[u8]) -> Result<RedfishResource, AgentFailure> {
-        RedfishResource::parse(Target::new("bmc", 443), "/s/1".to_owned(), body)
+        RedfishResource::parse(LinkTarget::new("bmc", 443), "/s/1".to_owned(), body)
     }
 
     fn resource(json: &Value) -> RedfishResource {

@@ -1,6 +1,6 @@
 //! Converts the options of `fence_redfish` to settings.
 
-use fencelab_link::{Target, Way};
+use fencelab_link::{LinkTarget, StreamTransport};
 use fencelab_wire::Secret;
 
 use crate::{
@@ -14,8 +14,8 @@ use crate::{
 /// The address and the login of a Redfish service, and the system to fence.
 #[derive(Clone, Debug)]
 pub(crate) struct RedfishSettings {
-    target: Target,
-    way: Way,
+    target: LinkTarget,
+    way: StreamTransport,
     user: String,
     password: Secret,
     /// The path of the service root, with a final slash.
@@ -42,7 +42,7 @@ impl RedfishSettings {
         }
         Ok(Self {
             target: target(values),
-            way: Way::Tls { is_checked: !values.flag("ssl_insecure") },
+            way: StreamTransport::Tls { is_checked: !values.flag("ssl_insecure") },
             user: user.to_owned(),
             password: values.secret("password").unwrap_or_default(),
             root: format!("{}/", escape(root.trim_end_matches('/'))),

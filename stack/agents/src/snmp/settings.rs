@@ -1,6 +1,6 @@
 //! Checks the options of the SNMP agents, and converts them to settings.
 
-use fencelab_link::Target;
+use fencelab_link::LinkTarget;
 use fencelab_wire::{
     Secret,
     snmp::{
@@ -23,7 +23,7 @@ const FOREIGN: [(&str, &str); 3] = [
 /// The address and the login of an SNMP device.
 #[derive(Clone, Debug)]
 pub(crate) struct SnmpSettings {
-    pub(crate) target: Target,
+    pub(crate) target: LinkTarget,
     pub(crate) login: Config,
     /// The switch for a plug that is a plain number, if the options name one.
     pub(crate) switch: Option<u32>,

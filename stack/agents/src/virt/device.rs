@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use fencelab_link::{Heard, Stream, Target, Way};
+use fencelab_link::{LinkTarget, ReadResult, StreamLink, StreamTransport};
 use fencelab_wire::virt::{FIELD, Hash, Machine, Request, result, verb};
 
 use crate::{
@@ -19,7 +19,7 @@ const MACHINES_MAX: usize = 65_536;
 
 /// A fence_virtd daemon, which is reached over TCP or by multicast.
 pub(super) struct VirtFence {
-    target: Target,
+    target: LinkTarget,
     /// The time between two multicast requests, or `None` for TCP.
     period: Option<Duration>,
     timeout: Duration,
@@ -70,7 +70,7 @@ impl VirtFence {
         let stream = match self.period {
             Some(period) => context.world.call_back(&self.target, &|own| request(Some(own)), period, until),
             None => context
-                .stream(&self.target, &Way::Tcp, until)
+                .stream(&self.target, &StreamTransport::Tcp, until)
                 .and_then(|mut stream| stream.send(&request(None)).map(|()| stream)),
         };
         context.unheard_until.take_if(|_| stream.is_ok());
@@ -176,7 +176,7 @@ fn machine_state(plug: &str, machines: &[ListedOutlet]) -> Result<PowerState, Ag
 
 /// The connection to the daemon for one request.
 struct VirtConnection {
-    stream: Box<dyn Stream>,
+    stream: Box<dyn StreamLink>,
     input: Vec<u8>,
     until: Duration,
 }
@@ -201,11 +201,13 @@ impl VirtConnection {
                 return Ok(bytes);
             }
             match self.stream.receive(self.until).map_err(|error| link_failure(&error))? {
-                Heard::Bytes(bytes) => self.input.extend(bytes),
-                Heard::Silence => {
+                ReadResult::Bytes(bytes) => self.input.extend(bytes),
+                ReadResult::Silence => {
                     return Err(AgentFailure::transient(FailedStep::Command, "no answer in time"));
                 }
-                Heard::End => return Err(AgentFailure::transient(FailedStep::Command, "the daemon hung up")),
+                ReadResult::End => {
+                    return Err(AgentFailure::transient(FailedStep::Command, "the daemon hung up"));
+                }
             }
         }
     }

@@ -12,7 +12,7 @@ use std::{
 use fencelab_agents::{Invocation, Outcome, run};
 use fencelab_devices::{Credentials, Device, DeviceSpec, Fault, Power};
 use fencelab_link::{
-    Way, World,
+    StreamTransport, World,
     memory::{MemoryWorld, Peer},
 };
 use toml::{Table, Value};
@@ -95,9 +95,9 @@ impl DevicePeer {
 }
 
 impl Peer for DevicePeer {
-    fn connect(&mut self, now: Duration, from: SocketAddr, way: &Way) -> bool {
+    fn connect(&mut self, now: Duration, from: SocketAddr, way: &StreamTransport) -> bool {
         let mut user = None;
-        if let Way::Ssh(login) = way {
+        if let StreamTransport::Ssh(login) = way {
             let password = login.password.as_ref().map(|password| String::from_utf8_lossy(password.expose()));
             if !self.device.admits(now, FIRST_FACE, &login.user, password.as_deref()) {
                 return false;

@@ -8,7 +8,7 @@ use std::{cell::RefCell, collections::BTreeMap, net::SocketAddr, rc::Rc, time::D
 
 use fencelab_agents::{Invocation, run};
 use fencelab_link::{
-    Way,
+    StreamTransport,
     memory::{MemoryWorld, Peer},
 };
 use fencelab_wire::http::{Request, Requests, Response};
@@ -103,7 +103,7 @@ impl Peer for ScriptedService {
         std::mem::take(&mut self.output)
     }
 
-    fn connect(&mut self, _: Duration, _: SocketAddr, _: &Way) -> bool {
+    fn connect(&mut self, _: Duration, _: SocketAddr, _: &StreamTransport) -> bool {
         true
     }
 }

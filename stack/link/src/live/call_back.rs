@@ -9,18 +9,18 @@ use std::{
 use rustix::event::PollFlags;
 
 use super::{addresses, from_io, is_ready};
-use crate::{Family, LinkError, Target};
+use crate::{AddressFamily, LinkError, LinkTarget};
 
 /// How long to wait before asking again for a port that another agent holds.
 const PAUSE: Duration = Duration::from_millis(50);
 
 pub(super) fn wait(
-    group: &Target,
+    group: &LinkTarget,
     request: &dyn Fn(SocketAddrV4) -> Vec<u8>,
     period: Duration,
     until: Instant,
 ) -> Result<TcpStream, LinkError> {
-    let to = addresses(&Target { family: Family::V4, ..group.clone() })?;
+    let to = addresses(&LinkTarget { family: AddressFamily::V4, ..group.clone() })?;
     let failed = |error: io::Error| from_io(group, &error);
     let listener = listen(group.port, until).map_err(failed)?;
     while Instant::now() < until {

@@ -6,8 +6,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::{addresses, from_io, is_patience};
-use crate::{Datagrams, LinkError, Target};
+use super::{addresses, from_io, is_no_data_yet};
+use crate::{DatagramLink, LinkError, LinkTarget};
 
 /// The largest UDP payload.
 const DATAGRAM_MAX: usize = 65_535;
@@ -15,14 +15,14 @@ const DATAGRAM_MAX: usize = 65_535;
 /// A connected UDP socket.
 pub(super) struct LiveDatagrams {
     socket: UdpSocket,
-    target: Target,
+    target: LinkTarget,
     origin: Instant,
     buffer: Vec<u8>,
 }
 
 impl LiveDatagrams {
     /// Opens a socket to the first address to which one can be connected. Nothing is sent.
-    pub(super) fn open(target: &Target, origin: Instant) -> Result<Self, LinkError> {
+    pub(super) fn open(target: &LinkTarget, origin: Instant) -> Result<Self, LinkError> {
         let mut last = None;
         for address in addresses(target)? {
             match connect(address) {
@@ -41,7 +41,7 @@ impl LiveDatagrams {
     }
 }
 
-impl Datagrams for LiveDatagrams {
+impl DatagramLink for LiveDatagrams {
     fn now(&self) -> Duration {
         self.origin.elapsed()
     }
@@ -63,7 +63,7 @@ impl Datagrams for LiveDatagrams {
             self.socket.set_read_timeout(Some(wait)).map_err(|error| from_io(&self.target, &error))?;
             match self.socket.recv(&mut self.buffer) {
                 Ok(length) => return Ok(Some(self.buffer.get(..length).unwrap_or_default().to_vec())),
-                Err(error) if is_patience(error.kind()) => {}
+                Err(error) if is_no_data_yet(error.kind()) => {}
                 Err(error) => return Err(from_io(&self.target, &error)),
             }
         }
@@ -84,12 +84,12 @@ mod tests {
     use fencelab_peers::HANG_LIMIT;
 
     use super::*;
-    use crate::{Family, World, live::LiveWorld};
+    use crate::{AddressFamily, World, live::LiveWorld};
 
     #[test]
     fn a_datagram_goes_and_comes() {
         let echo = UdpSocket::bind("127.0.0.1:0").unwrap();
-        let target = Target::new("127.0.0.1", echo.local_addr().unwrap().port());
+        let target = LinkTarget::new("127.0.0.1", echo.local_addr().unwrap().port());
         let mut world = LiveWorld::quiet();
         let mut link = world.datagrams(&target).unwrap();
         link.send(b"ping").unwrap();
@@ -105,7 +105,7 @@ mod tests {
         let silent = UdpSocket::bind("127.0.0.1:0").unwrap();
         let mut world = LiveWorld::quiet();
         let mut link =
-            world.datagrams(&Target::new("127.0.0.1", silent.local_addr().unwrap().port())).unwrap();
+            world.datagrams(&LinkTarget::new("127.0.0.1", silent.local_addr().unwrap().port())).unwrap();
         let until = world.now() + Duration::from_millis(20);
         assert_eq!(link.receive(until), Ok(None));
         assert!(world.now() >= until);
@@ -118,7 +118,7 @@ mod tests {
         closed.connect(closed.local_addr().unwrap()).unwrap();
         let port = closed.local_addr().unwrap().port();
         let mut world = LiveWorld::quiet();
-        let target = Target::new("127.0.0.1", port);
+        let target = LinkTarget::new("127.0.0.1", port);
         let mut link = world.datagrams(&target).unwrap();
         link.send(b"?").unwrap();
         let until = world.now() + HANG_LIMIT;
@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn family_is_kept() {
-        let target = Target { family: Family::V6, ..Target::new("127.0.0.1", 623) };
+        let target = LinkTarget { family: AddressFamily::V6, ..LinkTarget::new("127.0.0.1", 623) };
         let error = LiveWorld::quiet().datagrams(&target).err().unwrap();
         assert_eq!(error.to_string(), "cannot resolve 127.0.0.1:623: no IPv6 address");
     }

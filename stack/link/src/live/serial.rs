@@ -18,19 +18,19 @@ use rustix::{
 };
 
 use super::is_ready;
-use crate::{Heard, LinkError, Stream, Target};
+use crate::{LinkError, LinkTarget, ReadResult, StreamLink};
 
 /// How long a send may make no progress.
 const SEND_LIMIT: Duration = Duration::from_secs(20);
 
 /// The number of bytes that are read at once.
-const PIECE: usize = 4_096;
+const READ_BYTES: usize = 4_096;
 
 /// An open serial port, which no other program can open meanwhile. Reading and writing never block.
 #[derive(Debug)]
 pub struct SerialPort {
     port: OwnedFd,
-    target: Target,
+    target: LinkTarget,
 }
 
 /// A stream over a [`SerialPort`].
@@ -47,7 +47,7 @@ impl SerialPort {
     /// # Errors
     /// The port is missing, is not a serial line, may not be opened, is in use, or does not support these
     /// settings.
-    pub fn open(target: &Target, line: &Line) -> Result<Self, LinkError> {
+    pub fn open(target: &LinkTarget, line: &Line) -> Result<Self, LinkError> {
         // These flags avoid waiting for a carrier, and being hung up when it drops.
         let flags = OFlags::RDWR | OFlags::NOCTTY | OFlags::NONBLOCK | OFlags::CLOEXEC;
         let port = rustix::fs::open(target.host.as_str(), flags, Mode::empty())
@@ -126,8 +126,8 @@ impl AsRawFd for SerialPort {
 }
 
 impl SerialStream {
-    pub(super) fn open(target: &Target, line: &Line, origin: Instant) -> Result<Self, LinkError> {
-        Ok(Self { port: SerialPort::open(target, line)?, origin, buffer: vec![0; PIECE] })
+    pub(super) fn open(target: &LinkTarget, line: &Line, origin: Instant) -> Result<Self, LinkError> {
+        Ok(Self { port: SerialPort::open(target, line)?, origin, buffer: vec![0; READ_BYTES] })
     }
 
     fn wait(&self, for_what: PollFlags, until: Instant) -> Result<bool, LinkError> {
@@ -135,7 +135,7 @@ impl SerialStream {
     }
 }
 
-impl Stream for SerialStream {
+impl StreamLink for SerialStream {
     fn now(&self) -> Duration {
         self.origin.elapsed()
     }
@@ -160,17 +160,17 @@ impl Stream for SerialStream {
         Ok(())
     }
 
-    fn receive(&mut self, until: Duration) -> Result<Heard, LinkError> {
+    fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError> {
         let until = self.origin.checked_add(until).unwrap_or_else(|| Instant::now() + SEND_LIMIT);
         loop {
             let is_ready = self.wait(PollFlags::IN, until)?;
             match rustix::io::read(&self.port, self.buffer.as_mut_slice()) {
                 // The adapter was unplugged, or the other end of a pseudo-terminal was closed.
-                Ok(0) | Err(Errno::IO | Errno::NXIO | Errno::NODEV) => return Ok(Heard::End),
+                Ok(0) | Err(Errno::IO | Errno::NXIO | Errno::NODEV) => return Ok(ReadResult::End),
                 Ok(length) => {
-                    return Ok(Heard::Bytes(self.buffer.get(..length).unwrap_or_default().to_vec()));
+                    return Ok(ReadResult::Bytes(self.buffer.get(..length).unwrap_or_default().to_vec()));
                 }
-                Err(Errno::AGAIN) if !is_ready => return Ok(Heard::Silence),
+                Err(Errno::AGAIN) if !is_ready => return Ok(ReadResult::Silence),
                 Err(Errno::AGAIN | Errno::INTR) => {}
                 Err(errno) => return Err(self.port.failed(errno)),
             }
@@ -185,11 +185,11 @@ impl Drop for SerialPort {
     }
 }
 
-fn busy(target: &Target) -> LinkError {
+fn busy(target: &LinkTarget) -> LinkError {
     LinkError::Busy { target: target.clone(), why: "another program has the port open".to_owned() }
 }
 
-fn not_opened(target: &Target, errno: Errno) -> LinkError {
+fn not_opened(target: &LinkTarget, errno: Errno) -> LinkError {
     let target = target.clone();
     match errno {
         Errno::NOENT | Errno::NXIO | Errno::NODEV => {
@@ -205,7 +205,7 @@ fn not_opened(target: &Target, errno: Errno) -> LinkError {
     }
 }
 
-fn no_terminal(target: &Target, errno: Errno) -> LinkError {
+fn no_terminal(target: &LinkTarget, errno: Errno) -> LinkError {
     let why = match errno {
         Errno::NOTTY => "it is no serial line".to_owned(),
         // This is the driver's error for a port without hardware.

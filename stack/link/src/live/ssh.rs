@@ -29,7 +29,7 @@ use tokio::{
 };
 
 use super::tcp::TcpLink;
-use crate::{Heard, LinkError, SshLogin, Stream, Target};
+use crate::{LinkError, LinkTarget, ReadResult, SshLogin, StreamLink};
 
 /// The terminal type that is requested. Devices know it, and its size avoids wrapped lines and most paging.
 const TERMINAL: &str = "vt100";
@@ -44,7 +44,7 @@ const SEND_LIMIT: Duration = Duration::from_secs(20);
 const TURNS: u32 = 16;
 
 /// How long disconnecting may take.
-const GOODBYE: Duration = Duration::from_millis(300);
+const DISCONNECT_LIMIT: Duration = Duration::from_millis(300);
 
 /// A terminal session over SSH.
 pub(super) struct SshLink {
@@ -52,7 +52,7 @@ pub(super) struct SshLink {
     session: client::Handle<HostKey>,
     reader: ChannelReadHalf,
     writer: ChannelWriteHalf<Msg>,
-    target: Target,
+    target: LinkTarget,
     origin: Instant,
     ended: bool,
 }
@@ -60,7 +60,7 @@ pub(super) struct SshLink {
 impl SshLink {
     /// Connects, logs in, and opens a terminal. Returns the link and the fingerprint of the host key.
     pub(super) fn open(
-        target: &Target,
+        target: &LinkTarget,
         login: &SshLogin,
         origin: Instant,
         until: Duration,
@@ -109,7 +109,7 @@ async fn terminal(channel: &ChannelWriteHalf<Msg>, command: Option<&str>) -> Res
     }
 }
 
-impl Stream for SshLink {
+impl StreamLink for SshLink {
     fn now(&self) -> Duration {
         self.origin.elapsed()
     }
@@ -127,19 +127,19 @@ impl Stream for SshLink {
         })
     }
 
-    fn receive(&mut self, until: Duration) -> Result<Heard, LinkError> {
+    fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError> {
         while !self.ended {
             let left = until.saturating_sub(self.origin.elapsed());
             let heard = match left.is_zero() {
-                true => self.runtime.block_on(glance(&mut self.reader)),
+                true => self.runtime.block_on(poll_message(&mut self.reader)),
                 false => self.runtime.block_on(async { timeout(left, self.reader.wait()).await.ok() }),
             };
             match heard {
-                None => return Ok(Heard::Silence),
+                None => return Ok(ReadResult::Silence),
                 Some(Some(ChannelMsg::Data { data } | ChannelMsg::ExtendedData { data, .. }))
                     if !data.is_empty() =>
                 {
-                    return Ok(Heard::Bytes(data.to_vec()));
+                    return Ok(ReadResult::Bytes(data.to_vec()));
                 }
                 Some(Some(ChannelMsg::Eof | ChannelMsg::Close | ChannelMsg::Failure) | None) => {
                     self.ended = true
@@ -147,12 +147,12 @@ impl Stream for SshLink {
                 Some(Some(_)) => {}
             }
         }
-        Ok(Heard::End)
+        Ok(ReadResult::End)
     }
 }
 
 /// Returns a message that has already arrived, or `None` if there is none.
-async fn glance(reader: &mut ChannelReadHalf) -> Option<Option<ChannelMsg>> {
+async fn poll_message(reader: &mut ChannelReadHalf) -> Option<Option<ChannelMsg>> {
     let mut waiting = pin!(reader.wait());
     for _ in 0..TURNS {
         let polled = poll_fn(|context| Poll::Ready(waiting.as_mut().poll(context))).await;
@@ -169,7 +169,7 @@ impl Drop for SshLink {
         let session = &mut self.session;
         // Nothing can be done if the device ignores the disconnect.
         let _ = self.runtime.block_on(async {
-            timeout(GOODBYE, async {
+            timeout(DISCONNECT_LIMIT, async {
                 let _ = session.disconnect(Disconnect::ByApplication, "", "en").await;
                 let _ = session.await;
             })

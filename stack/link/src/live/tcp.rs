@@ -8,19 +8,19 @@ use std::{
 
 use rustix::event::PollFlags;
 
-use super::{addresses, from_io, is_patience, is_ready};
-use crate::{Heard, LinkError, Stream, Target};
+use super::{addresses, from_io, is_no_data_yet, is_ready};
+use crate::{LinkError, LinkTarget, ReadResult, StreamLink};
 
 /// How long a send may make no progress.
 const SEND_LIMIT: Duration = Duration::from_secs(20);
 
 /// The number of bytes that are read at once.
-const PIECE: usize = 4_096;
+const READ_BYTES: usize = 4_096;
 
 /// A TCP connection.
 pub(super) struct TcpLink {
     socket: TcpStream,
-    target: Target,
+    target: LinkTarget,
     origin: Instant,
     buffer: Vec<u8>,
 }
@@ -28,16 +28,16 @@ pub(super) struct TcpLink {
 impl TcpLink {
     /// Connects to the first address that answers. The remaining time is divided among the remaining
     /// addresses.
-    pub(super) fn open(target: &Target, origin: Instant, until: Duration) -> Result<Self, LinkError> {
+    pub(super) fn open(target: &LinkTarget, origin: Instant, until: Duration) -> Result<Self, LinkError> {
         let addresses = addresses(target)?;
         let mut last = None;
         for (index, address) in addresses.iter().enumerate() {
             let left = until.saturating_sub(origin.elapsed());
             let share = left / u32::try_from(addresses.len() - index).unwrap_or(u32::MAX);
             let opened = TcpStream::connect_timeout(address, share.max(Duration::from_millis(1)));
-            match opened.and_then(|socket| Self::over(socket, target, origin)) {
+            match opened.and_then(|socket| Self::from_socket(socket, target, origin)) {
                 Ok(link) => return Ok(link),
-                Err(error) if is_patience(error.kind()) => {
+                Err(error) if is_no_data_yet(error.kind()) => {
                     let why = "nobody answers there".to_owned();
                     last = Some(LinkError::Unreachable { target: target.clone(), why });
                 }
@@ -48,13 +48,17 @@ impl TcpLink {
     }
 
     /// Wraps a connected socket.
-    pub(super) fn over(socket: TcpStream, target: &Target, origin: Instant) -> std::io::Result<Self> {
+    pub(super) fn from_socket(
+        socket: TcpStream,
+        target: &LinkTarget,
+        origin: Instant,
+    ) -> std::io::Result<Self> {
         // Commands are short, and each waits for its answer.
         socket.set_nodelay(true)?;
         // A byte that telnet marks as urgent must stay in the stream.
         rustix::net::sockopt::set_socket_oobinline(&socket, true)?;
         socket.set_write_timeout(Some(SEND_LIMIT))?;
-        Ok(Self { socket, target: target.clone(), origin, buffer: vec![0; PIECE] })
+        Ok(Self { socket, target: target.clone(), origin, buffer: vec![0; READ_BYTES] })
     }
 
     /// Returns the socket, for a protocol that does its own I/O.
@@ -64,7 +68,7 @@ impl TcpLink {
     }
 }
 
-impl Stream for TcpLink {
+impl StreamLink for TcpLink {
     fn now(&self) -> Duration {
         self.origin.elapsed()
     }
@@ -77,20 +81,20 @@ impl Stream for TcpLink {
         }
     }
 
-    fn receive(&mut self, until: Duration) -> Result<Heard, LinkError> {
+    fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError> {
         let until = self.origin.checked_add(until).unwrap_or_else(|| Instant::now() + SEND_LIMIT);
         loop {
             let ready = is_ready(&self.socket, PollFlags::IN, until);
             if !ready.map_err(|errno| from_io(&self.target, &errno.into()))? {
-                return Ok(Heard::Silence);
+                return Ok(ReadResult::Silence);
             }
             match self.socket.read(&mut self.buffer) {
-                Ok(0) => return Ok(Heard::End),
+                Ok(0) => return Ok(ReadResult::End),
                 Ok(length) => {
-                    return Ok(Heard::Bytes(self.buffer.get(..length).unwrap_or_default().to_vec()));
+                    return Ok(ReadResult::Bytes(self.buffer.get(..length).unwrap_or_default().to_vec()));
                 }
-                Err(error) if is_patience(error.kind()) => {}
-                Err(error) if is_end(error.kind()) => return Ok(Heard::End),
+                Err(error) if is_no_data_yet(error.kind()) => {}
+                Err(error) if is_end(error.kind()) => return Ok(ReadResult::End),
                 Err(error) => return Err(from_io(&self.target, &error)),
             }
         }
@@ -109,11 +113,11 @@ mod tests {
     use fencelab_peers::HANG_LIMIT;
 
     use super::*;
-    use crate::{Way, World, live::LiveWorld};
+    use crate::{StreamTransport, World, live::LiveWorld};
 
-    fn open(world: &mut LiveWorld, port: u16) -> Result<Box<dyn Stream>, LinkError> {
+    fn open(world: &mut LiveWorld, port: u16) -> Result<Box<dyn StreamLink>, LinkError> {
         let until = world.now() + HANG_LIMIT;
-        world.stream(&Target::new("127.0.0.1", port), &Way::Tcp, until)
+        world.stream(&LinkTarget::new("127.0.0.1", port), &StreamTransport::Tcp, until)
     }
 
     #[test]
@@ -126,13 +130,13 @@ mod tests {
         let mut buffer = [0; 4];
         other.read_exact(&mut buffer).unwrap();
         assert_eq!(&buffer, b"ping");
-        assert_eq!(link.receive(world.now()), Ok(Heard::Silence));
+        assert_eq!(link.receive(world.now()), Ok(ReadResult::Silence));
         other.write_all(b"pong").unwrap();
         let until = world.now() + HANG_LIMIT;
-        assert_eq!(link.receive(until), Ok(Heard::Bytes(b"pong".to_vec())));
+        assert_eq!(link.receive(until), Ok(ReadResult::Bytes(b"pong".to_vec())));
         drop(other);
-        assert_eq!(link.receive(until), Ok(Heard::End));
-        assert_eq!(link.receive(until), Ok(Heard::End), "it stays the end");
+        assert_eq!(link.receive(until), Ok(ReadResult::End));
+        assert_eq!(link.receive(until), Ok(ReadResult::End), "it stays the end");
         assert_eq!(link.send(b"?"), Ok(()), "the end shows at the next receive");
     }
 
@@ -142,7 +146,7 @@ mod tests {
         let mut world = LiveWorld::quiet();
         let mut link = open(&mut world, listener.local_addr().unwrap().port()).unwrap();
         let until = world.now() + Duration::from_millis(20);
-        assert_eq!(link.receive(until), Ok(Heard::Silence));
+        assert_eq!(link.receive(until), Ok(ReadResult::Silence));
         assert!(world.now() >= until);
     }
 

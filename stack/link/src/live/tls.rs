@@ -10,13 +10,13 @@ use fencelab_wire::tls::{self, Session};
 use rustls::{ClientConfig, Error, pki_types::ServerName};
 
 use super::tcp::TcpLink;
-use crate::{Heard, LinkError, Stream, Target};
+use crate::{LinkError, LinkTarget, ReadResult, StreamLink};
 
 /// A TLS connection.
 pub(super) struct TlsLink {
     tcp: TcpLink,
     tls: Box<dyn Session>,
-    target: Target,
+    target: LinkTarget,
     /// The decrypted bytes that the caller has not received yet.
     plain: Vec<u8>,
     is_open: bool,
@@ -26,7 +26,7 @@ impl TlsLink {
     /// Connects and does the handshake. With `is_checked`, the device needs a certificate for the target's
     /// name that this machine trusts.
     pub(super) fn open(
-        target: &Target,
+        target: &LinkTarget,
         is_checked: bool,
         origin: Instant,
         until: Duration,
@@ -69,12 +69,12 @@ impl TlsLink {
         self.flush()?;
         while self.tls.is_handshaking() {
             let why = match self.tcp.receive(until)? {
-                Heard::Bytes(bytes) => {
+                ReadResult::Bytes(bytes) => {
                     self.decrypt(&bytes)?;
                     continue;
                 }
-                Heard::Silence => "it does not answer in TLS in time",
-                Heard::End => "it hangs up instead of speaking TLS",
+                ReadResult::Silence => "it does not answer in TLS in time",
+                ReadResult::End => "it hangs up instead of speaking TLS",
             };
             return Err(LinkError::Io { target: self.target.clone(), why: why.to_owned() });
         }
@@ -94,7 +94,7 @@ impl TlsLink {
     }
 }
 
-impl Stream for TlsLink {
+impl StreamLink for TlsLink {
     fn now(&self) -> Duration {
         self.tcp.now()
     }
@@ -104,14 +104,18 @@ impl Stream for TlsLink {
         self.flush()
     }
 
-    fn receive(&mut self, until: Duration) -> Result<Heard, LinkError> {
+    fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError> {
         while self.plain.is_empty() && self.is_open {
             match self.tcp.receive(until)? {
-                Heard::Bytes(bytes) => self.decrypt(&bytes)?,
+                ReadResult::Bytes(bytes) => self.decrypt(&bytes)?,
                 other => return Ok(other),
             }
         }
-        Ok(if self.plain.is_empty() { Heard::End } else { Heard::Bytes(std::mem::take(&mut self.plain)) })
+        Ok(if self.plain.is_empty() {
+            ReadResult::End
+        } else {
+            ReadResult::Bytes(std::mem::take(&mut self.plain))
+        })
     }
 }
 
@@ -126,7 +130,7 @@ fn config(is_checked: bool) -> Result<ClientConfig, Error> {
     if is_checked { super::trust::checking_client() } else { tls::client_of_anybody() }
 }
 
-fn from_tls(target: &Target, error: &io::Error) -> LinkError {
+fn from_tls(target: &LinkTarget, error: &io::Error) -> LinkError {
     let target = target.clone();
     match error.get_ref().and_then(|inner| inner.downcast_ref()) {
         Some(Error::InvalidCertificate(why)) => LinkError::Denied {

@@ -2,19 +2,19 @@
 
 use std::time::Duration;
 
-use super::Line;
-use crate::{Datagrams, Heard, LinkError, Stream, Way};
+use super::LinkEnd;
+use crate::{DatagramLink, LinkError, ReadResult, StreamLink, StreamTransport};
 
 /// A link that carries datagrams.
-pub(super) struct MemoryDatagrams(pub(super) Line);
+pub(super) struct MemoryDatagrams(pub(super) LinkEnd);
 
-impl Datagrams for MemoryDatagrams {
+impl DatagramLink for MemoryDatagrams {
     fn now(&self) -> Duration {
         self.0.now()
     }
 
     fn send(&mut self, bytes: &[u8]) -> Result<(), LinkError> {
-        let Line { peer, address, target, .. } = &self.0;
+        let LinkEnd { peer, address, target, .. } = &self.0;
         let now = self.0.now();
         if peer.borrow().refuses(now) {
             return Err(LinkError::Refused { target: target.clone() });
@@ -30,14 +30,14 @@ impl Datagrams for MemoryDatagrams {
 
 /// A link that carries a stream.
 pub(super) struct MemoryStream {
-    line: Line,
+    line: LinkEnd,
     /// Whether the peer has closed the stream.
     ended: bool,
 }
 
 impl MemoryStream {
     /// Connects. If a listening peer refuses an SSH connection, that counts as a refused login.
-    pub(super) fn open(line: Line, way: &Way) -> Result<Self, LinkError> {
+    pub(super) fn open(line: LinkEnd, way: &StreamTransport) -> Result<Self, LinkError> {
         let now = line.now();
         let target = line.target.clone();
         if line.peer.borrow().refuses(now) {
@@ -46,13 +46,15 @@ impl MemoryStream {
         let taken = line.peer.borrow_mut().connect(now, line.address, way);
         match (taken, way) {
             (true, _) => Ok(Self { line, ended: false }),
-            (false, Way::Ssh(_)) => Err(LinkError::Denied { target, why: "the login is refused".to_owned() }),
+            (false, StreamTransport::Ssh(_)) => {
+                Err(LinkError::Denied { target, why: "the login is refused".to_owned() })
+            }
             (false, _) => Err(LinkError::Refused { target }),
         }
     }
 }
 
-impl Stream for MemoryStream {
+impl StreamLink for MemoryStream {
     fn now(&self) -> Duration {
         self.line.now()
     }
@@ -64,17 +66,17 @@ impl Stream for MemoryStream {
         Ok(())
     }
 
-    fn receive(&mut self, until: Duration) -> Result<Heard, LinkError> {
+    fn receive(&mut self, until: Duration) -> Result<ReadResult, LinkError> {
         if self.ended {
-            return Ok(Heard::End);
+            return Ok(ReadResult::End);
         }
         Ok(match self.line.next(until) {
-            None => Heard::Silence,
+            None => ReadResult::Silence,
             Some(bytes) if bytes.is_empty() => {
                 self.ended = true;
-                Heard::End
+                ReadResult::End
             }
-            Some(bytes) => Heard::Bytes(bytes),
+            Some(bytes) => ReadResult::Bytes(bytes),
         })
     }
 }
@@ -94,18 +96,18 @@ mod tests {
 
     use super::*;
     use crate::{
-        SshLogin, Target, World,
+        LinkTarget, SshLogin, World,
         memory::{MemoryWorld, Peer},
     };
 
     /// A peer that sends everything back after a tenth of a second, and closes the stream after `bye`.
     #[derive(Default)]
-    struct Parrot {
+    struct EchoStreamPeer {
         heard: Vec<Vec<u8>>,
         out: Vec<(Duration, SocketAddr, Vec<u8>)>,
     }
 
-    impl Peer for Parrot {
+    impl Peer for EchoStreamPeer {
         fn deliver(&mut self, now: Duration, from: SocketAddr, bytes: &[u8]) {
             self.heard.push(bytes.to_vec());
             let bytes = if bytes == b"bye" { Vec::new() } else { bytes.to_vec() };
@@ -122,10 +124,10 @@ mod tests {
             due.into_iter().map(|(_, to, bytes)| (to, bytes)).collect()
         }
 
-        fn connect(&mut self, _: Duration, _: SocketAddr, way: &Way) -> bool {
+        fn connect(&mut self, _: Duration, _: SocketAddr, way: &StreamTransport) -> bool {
             match way {
-                Way::Ssh(login) => login.user == "u" && login.password == Some("p".into()),
-                way => *way == Way::Tcp,
+                StreamTransport::Ssh(login) => login.user == "u" && login.password == Some("p".into()),
+                way => *way == StreamTransport::Tcp,
             }
         }
     }
@@ -135,16 +137,16 @@ mod tests {
     #[test]
     fn bytes_go_and_come_until_the_peer_hangs_up() {
         let mut world = MemoryWorld::new(1);
-        let parrot = Rc::new(RefCell::new(Parrot::default()));
+        let parrot = Rc::new(RefCell::new(EchoStreamPeer::default()));
         world.route("pdu", 23, parrot.clone());
-        let mut link = world.stream(&Target::new("pdu", 23), &Way::Tcp, SOON).unwrap();
+        let mut link = world.stream(&LinkTarget::new("pdu", 23), &StreamTransport::Tcp, SOON).unwrap();
         link.send(b"hello").unwrap();
-        assert_eq!(link.receive(Duration::ZERO), Ok(Heard::Silence));
-        assert_eq!(link.receive(SOON), Ok(Heard::Bytes(b"hello".to_vec())));
+        assert_eq!(link.receive(Duration::ZERO), Ok(ReadResult::Silence));
+        assert_eq!(link.receive(SOON), Ok(ReadResult::Bytes(b"hello".to_vec())));
         assert_eq!(world.now(), Duration::from_millis(100));
         link.send(b"bye").unwrap();
-        assert_eq!(link.receive(SOON), Ok(Heard::End));
-        assert_eq!(link.receive(SOON), Ok(Heard::End), "it stays the end");
+        assert_eq!(link.receive(SOON), Ok(ReadResult::End));
+        assert_eq!(link.receive(SOON), Ok(ReadResult::End), "it stays the end");
         link.send(b"lost").unwrap();
         drop(link);
         assert_eq!(parrot.borrow().heard, [b"hello".to_vec(), b"bye".to_vec()]);
@@ -153,23 +155,23 @@ mod tests {
     #[test]
     fn dropping_a_stream_hangs_up() {
         let mut world = MemoryWorld::new(1);
-        let parrot = Rc::new(RefCell::new(Parrot::default()));
+        let parrot = Rc::new(RefCell::new(EchoStreamPeer::default()));
         world.route("pdu", 23, parrot.clone());
-        drop(world.stream(&Target::new("pdu", 23), &Way::Tcp, SOON).unwrap());
+        drop(world.stream(&LinkTarget::new("pdu", 23), &StreamTransport::Tcp, SOON).unwrap());
         assert_eq!(parrot.borrow().heard, [Vec::<u8>::new()]);
     }
 
     #[test]
     fn a_login_is_the_peers_to_refuse() {
         let mut world = MemoryWorld::new(1);
-        world.route("pdu", 22, Rc::new(RefCell::new(Parrot::default())));
+        world.route("pdu", 22, Rc::new(RefCell::new(EchoStreamPeer::default())));
         let mut open = |password: &str| {
             let login = SshLogin { user: "u".into(), password: Some(password.into()), ..SshLogin::default() };
-            world.stream(&Target::new("pdu", 22), &Way::Ssh(login), SOON).err()
+            world.stream(&LinkTarget::new("pdu", 22), &StreamTransport::Ssh(login), SOON).err()
         };
         assert_eq!(open("p"), None);
         assert!(matches!(open("x"), Some(LinkError::Denied { .. })));
-        let refused = world.stream(&Target::new("pdu", 22), &Way::Telnet, SOON).err();
+        let refused = world.stream(&LinkTarget::new("pdu", 22), &StreamTransport::Telnet, SOON).err();
         assert!(matches!(refused, Some(LinkError::Refused { .. })));
     }
 }

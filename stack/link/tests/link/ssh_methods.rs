@@ -5,7 +5,9 @@
 
 use std::{borrow::Cow, net::SocketAddr, sync::Arc, time::Duration};
 
-use fencelab_link::{Heard, LinkError, SshLogin, Stream, Target, Way, World, live::LiveWorld};
+use fencelab_link::{
+    LinkError, LinkTarget, ReadResult, SshLogin, StreamLink, StreamTransport, World, live::LiveWorld,
+};
 use fencelab_peers::HANG_LIMIT;
 use russh::{
     Channel, ChannelId, MethodKind, MethodSet,
@@ -18,9 +20,9 @@ const PASSWORD: &str = "geheim-und-lang";
 
 /// An SSH server that accepts only one method, and echoes its input.
 #[derive(Clone)]
-struct Device(MethodKind);
+struct OneMethodServer(MethodKind);
 
-impl Handler for Device {
+impl Handler for OneMethodServer {
     type Error = russh::Error;
 
     async fn auth_none(&mut self, _: &str) -> Result<Auth, russh::Error> {
@@ -89,7 +91,7 @@ fn serve(method: MethodKind) -> (Runtime, SocketAddr) {
     let address = listener.local_addr().expect("its address");
     runtime.spawn(async move {
         while let Ok((socket, _)) = listener.accept().await {
-            if let Ok(session) = run_stream(Arc::clone(&config), socket, Device(method)).await {
+            if let Ok(session) = run_stream(Arc::clone(&config), socket, OneMethodServer(method)).await {
                 tokio::spawn(session);
             }
         }
@@ -97,10 +99,14 @@ fn serve(method: MethodKind) -> (Runtime, SocketAddr) {
     (runtime, address)
 }
 
-fn open(world: &mut LiveWorld, address: SocketAddr, password: &str) -> Result<Box<dyn Stream>, LinkError> {
+fn open(
+    world: &mut LiveWorld,
+    address: SocketAddr,
+    password: &str,
+) -> Result<Box<dyn StreamLink>, LinkError> {
     let login = SshLogin { user: "admin".into(), password: Some(password.into()), ..SshLogin::default() };
     let until = world.now() + HANG_LIMIT;
-    world.stream(&Target::new("127.0.0.1", address.port()), &Way::Ssh(login), until)
+    world.stream(&LinkTarget::new("127.0.0.1", address.port()), &StreamTransport::Ssh(login), until)
 }
 
 #[test]
@@ -113,13 +119,13 @@ fn a_password_goes_by_the_method_that_the_device_takes() {
         let mut link =
             open(&mut world, address, PASSWORD).unwrap_or_else(|error| panic!("{method:?}: {error}"));
         let until = world.now() + HANG_LIMIT;
-        assert_eq!(link.receive(until), Ok(Heard::Bytes(b"hpiLO-> ".to_vec())), "{method:?}");
+        assert_eq!(link.receive(until), Ok(ReadResult::Bytes(b"hpiLO-> ".to_vec())), "{method:?}");
         link.send(b"show\r").unwrap();
-        assert_eq!(link.receive(until), Ok(Heard::Bytes(b"show\r".to_vec())), "{method:?}");
-        assert_eq!(link.receive(world.now()), Ok(Heard::Silence));
+        assert_eq!(link.receive(until), Ok(ReadResult::Bytes(b"show\r".to_vec())), "{method:?}");
+        assert_eq!(link.receive(world.now()), Ok(ReadResult::Silence));
         link.send(b"exit\r").unwrap();
-        assert_eq!(link.receive(until), Ok(Heard::Bytes(b"exit\r".to_vec())), "{method:?}");
-        assert_eq!(link.receive(until), Ok(Heard::End), "{method:?}");
+        assert_eq!(link.receive(until), Ok(ReadResult::Bytes(b"exit\r".to_vec())), "{method:?}");
+        assert_eq!(link.receive(until), Ok(ReadResult::End), "{method:?}");
         assert!(lines.borrow()[0].contains("ssh-ed25519 SHA256:"), "{:?}", lines.borrow());
     }
 }
@@ -138,9 +144,10 @@ fn a_wrong_password_is_a_refusal_without_the_password() {
 fn what_listens_and_says_nothing_is_given_up_in_time() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let mut world = LiveWorld::quiet();
-    let target = Target::new("127.0.0.1", listener.local_addr().unwrap().port());
+    let target = LinkTarget::new("127.0.0.1", listener.local_addr().unwrap().port());
     let until = world.now() + Duration::from_millis(200);
-    let error = world.stream(&target, &Way::Ssh(SshLogin::default()), until).err().expect("silence");
+    let error =
+        world.stream(&target, &StreamTransport::Ssh(SshLogin::default()), until).err().expect("silence");
     assert!(matches!(error, LinkError::Unreachable { .. }), "{error}");
     assert!(world.now() >= until);
 }

@@ -6,16 +6,16 @@ use std::process::{Child, Command, Stdio};
 use std::time::Instant;
 
 use fencelab_link::live::LiveWorld;
-use fencelab_link::{Target, Way, World};
+use fencelab_link::{LinkTarget, StreamTransport, World};
 use fencelab_peers::{HANG_LIMIT, Ser2net};
 use rustix::termios::tcgetattr;
 
-use crate::support::{Pair, open, receive};
+use crate::support::{TerminalPair, open, receive};
 
 /// A child process that is killed when it is dropped.
-struct Running(Child);
+struct ChildGuard(Child);
 
-impl Drop for Running {
+impl Drop for ChildGuard {
     fn drop(&mut self) {
         let _ = self.0.kill();
         let _ = self.0.wait();
@@ -32,7 +32,7 @@ fn socat_says_back_what_it_hears() {
         .stdin(Stdio::null())
         .spawn()
         .expect("Debian's package socat has it");
-    let mut socat = Running(socat);
+    let mut socat = ChildGuard(socat);
     let started = Instant::now();
     while !path.exists() {
         assert!(
@@ -49,33 +49,34 @@ fn socat_says_back_what_it_hears() {
 
 #[test]
 fn ser2net_sets_the_line_as_it_is_told() {
-    let mut pair = Pair::new();
+    let mut pair = TerminalPair::new();
     // It is kept open because ser2net closes its end when a client leaves.
     let _other = File::open(&pair.path).unwrap();
     let server = Ser2net::start(&pair.path, true);
-    let target = Target::new(server.address.ip().to_string(), server.address.port());
+    let target = LinkTarget::new(server.address.ip().to_string(), server.address.port());
     let mut world = LiveWorld::quiet();
     let until = world.now() + HANG_LIMIT;
-    let way = Way::PortServer("19200,8N1".parse().unwrap());
+    let way = StreamTransport::PortServer("19200,8N1".parse().unwrap());
     let mut link = world.stream(&target, &way, until).unwrap();
     assert_eq!(tcgetattr(&pair.device).unwrap().output_speed(), 19_200);
     link.send(b"status\r\xff\0").unwrap();
-    assert_eq!(pair.hear(9), b"status\r\xff\0");
+    assert_eq!(pair.read_bytes(9), b"status\r\xff\0");
     pair.device.write_all(b"on\r\n\xff\0").unwrap();
     receive(&mut *link, b"on\r\n\xff\0");
 }
 
 #[test]
 fn a_port_server_without_the_option_is_told_so() {
-    let pair = Pair::new();
+    let pair = TerminalPair::new();
     let _other = File::open(&pair.path).unwrap();
     let server = Ser2net::start(&pair.path, false);
-    let target = Target::new(server.address.ip().to_string(), server.address.port());
+    let target = LinkTarget::new(server.address.ip().to_string(), server.address.port());
     let mut world = LiveWorld::quiet();
     let until = world.now() + HANG_LIMIT;
-    let error = world.stream(&target, &Way::PortServer("19200".parse().unwrap()), until).err().unwrap();
+    let error =
+        world.stream(&target, &StreamTransport::PortServer("19200".parse().unwrap()), until).err().unwrap();
     assert!(error.to_string().contains("does not let the line be set"), "{error}");
     // Plain telnet reaches it, at the speed that was set there.
-    let mut link = world.stream(&target, &Way::Telnet, until).unwrap();
+    let mut link = world.stream(&target, &StreamTransport::Telnet, until).unwrap();
     link.send(b"x").unwrap();
 }

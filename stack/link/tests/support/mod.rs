@@ -5,17 +5,17 @@ use std::io::Read;
 use std::path::PathBuf;
 
 use fencelab_link::live::LiveWorld;
-use fencelab_link::{Heard, LinkError, Stream, Target, Way, World};
+use fencelab_link::{LinkError, LinkTarget, ReadResult, StreamLink, StreamTransport, World};
 use fencelab_peers::HANG_LIMIT;
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 
 /// A pseudo-terminal: the device's end, and the path that the agent opens.
-pub(crate) struct Pair {
+pub(crate) struct TerminalPair {
     pub(crate) device: File,
     pub(crate) path: PathBuf,
 }
 
-impl Pair {
+impl TerminalPair {
     pub(crate) fn new() -> Self {
         let device = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC)
             .expect("a pseudo-terminal");
@@ -25,23 +25,23 @@ impl Pair {
         Self { device: device.into(), path: name.to_str().expect("a path").into() }
     }
 
-    pub(crate) fn hear(&mut self, length: usize) -> Vec<u8> {
+    pub(crate) fn read_bytes(&mut self, length: usize) -> Vec<u8> {
         let mut heard = vec![0; length];
         self.device.read_exact(&mut heard).expect("the other end writes");
         heard
     }
 }
 
-pub(crate) fn open(world: &mut LiveWorld, path: &str, line: &str) -> Result<Box<dyn Stream>, LinkError> {
-    world.stream(&Target::new(path, 0), &Way::Serial(line.parse().unwrap()), HANG_LIMIT)
+pub(crate) fn open(world: &mut LiveWorld, path: &str, line: &str) -> Result<Box<dyn StreamLink>, LinkError> {
+    world.stream(&LinkTarget::new(path, 0), &StreamTransport::Serial(line.parse().unwrap()), HANG_LIMIT)
 }
 
-pub(crate) fn receive(stream: &mut dyn Stream, wanted: &[u8]) {
+pub(crate) fn receive(stream: &mut dyn StreamLink, wanted: &[u8]) {
     let until = stream.now() + HANG_LIMIT;
     let mut heard = Vec::new();
     while heard.len() < wanted.len() {
         match stream.receive(until) {
-            Ok(Heard::Bytes(bytes)) => heard.extend(bytes),
+            Ok(ReadResult::Bytes(bytes)) => heard.extend(bytes),
             other => panic!("{other:?} after {heard:?}"),
         }
     }

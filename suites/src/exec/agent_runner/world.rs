@@ -4,7 +4,7 @@ use std::net::SocketAddrV4;
 use std::time::Duration;
 
 use fencelab_link::live::LiveWorld;
-use fencelab_link::{Datagrams, Level, LinkError, Stream, Target, Way, World};
+use fencelab_link::{DatagramLink, LinkError, LinkTarget, LogLevel, StreamLink, StreamTransport, World};
 
 use crate::exec::stop::Cut;
 
@@ -35,21 +35,26 @@ impl World for Live<'_> {
         self.world.random(buffer);
     }
 
-    fn datagrams(&mut self, target: &Target) -> Result<Box<dyn Datagrams>, LinkError> {
+    fn datagrams(&mut self, target: &LinkTarget) -> Result<Box<dyn DatagramLink>, LinkError> {
         self.world.datagrams(target)
     }
 
-    fn stream(&mut self, target: &Target, way: &Way, until: Duration) -> Result<Box<dyn Stream>, LinkError> {
+    fn stream(
+        &mut self,
+        target: &LinkTarget,
+        way: &StreamTransport,
+        until: Duration,
+    ) -> Result<Box<dyn StreamLink>, LinkError> {
         self.world.stream(target, way, until)
     }
 
     fn call_back(
         &mut self,
-        group: &Target,
+        group: &LinkTarget,
         request: &dyn Fn(SocketAddrV4) -> Vec<u8>,
         period: Duration,
         until: Duration,
-    ) -> Result<Box<dyn Stream>, LinkError> {
+    ) -> Result<Box<dyn StreamLink>, LinkError> {
         self.world.call_back(group, request, period, until)
     }
 
@@ -61,7 +66,7 @@ impl World for Live<'_> {
         Ok(self.password.into())
     }
 
-    fn log(&mut self, _: Level, _: &str) {}
+    fn log(&mut self, _: LogLevel, _: &str) {}
 
     fn cancelled(&self) -> bool {
         self.cutoff.is_over() || self.now() > self.bound

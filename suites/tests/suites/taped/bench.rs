@@ -11,7 +11,7 @@ use std::time::Duration;
 use fencelab_agents::Invocation;
 use fencelab_devices::{ConsoleCarrier, Credentials, Device, DeviceSpec, Fault, Power, corpus};
 use fencelab_link::memory::{MemoryWorld, Peer};
-use fencelab_link::{Way, World};
+use fencelab_link::{StreamTransport, World};
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Speaker, Transcript};
 
 /// RFC 5737: for documentation, never routed.
@@ -26,8 +26,8 @@ struct DevicePeer {
 }
 
 impl Peer for DevicePeer {
-    fn connect(&mut self, now: Duration, from: SocketAddr, way: &Way) -> bool {
-        let Way::Ssh(login) = way else {
+    fn connect(&mut self, now: Duration, from: SocketAddr, way: &StreamTransport) -> bool {
+        let StreamTransport::Ssh(login) = way else {
             self.device.connect(now, self.face, from, None);
             return true;
         };

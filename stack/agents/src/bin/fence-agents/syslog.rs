@@ -3,7 +3,7 @@
 
 use std::os::unix::net::UnixDatagram;
 
-use fencelab_link::Level;
+use fencelab_link::LogLevel;
 
 /// Facility "daemon".
 const FACILITY: u8 = 3;
@@ -24,12 +24,12 @@ impl Syslog {
     }
 
     /// Writes one line.
-    pub(crate) fn write(&mut self, level: Level, line: &str) {
+    pub(crate) fn write(&mut self, level: LogLevel, line: &str) {
         let severity = match level {
-            Level::Error => 3,
-            Level::Warning => 4,
-            Level::Info => 6,
-            Level::Debug => 7,
+            LogLevel::Error => 3,
+            LogLevel::Warning => 4,
+            LogLevel::Info => 6,
+            LogLevel::Debug => 7,
         };
         if let Some(socket) = self.socket.get_or_insert_with(open) {
             let _ = socket.send(format!("<{}>{}: {line}", FACILITY * 8 + severity, self.tag).as_bytes());

@@ -11,7 +11,7 @@ use std::{
 
 use fencelab_agents::Outcome;
 use fencelab_devices::{DeviceSpec, Power};
-use fencelab_link::{Way, memory::Peer};
+use fencelab_link::{StreamTransport, memory::Peer};
 
 use crate::{
     console::models::ConsoleModel,
@@ -98,7 +98,7 @@ impl ConsoleTap {
 }
 
 impl Peer for ConsoleTap {
-    fn connect(&mut self, now: Duration, from: SocketAddr, way: &Way) -> bool {
+    fn connect(&mut self, now: Duration, from: SocketAddr, way: &StreamTransport) -> bool {
         let is_connected = self.device.borrow_mut().connect(now, from, way);
         self.connections += usize::from(is_connected);
         self.collect_output(now);

@@ -10,7 +10,7 @@ use russh::{
 
 use fencelab_wire::Secret;
 
-use crate::{LinkError, SshLogin, Target};
+use crate::{LinkError, LinkTarget, SshLogin};
 
 /// The number of rounds of questions after which the login counts as refused.
 const ROUNDS: u32 = 8;
@@ -18,7 +18,7 @@ const ROUNDS: u32 = 8;
 /// Logs in with the key if there is one, and otherwise with the password by a method that the device offers.
 pub(super) async fn log_in<H: Handler>(
     session: &mut Handle<H>,
-    target: &Target,
+    target: &LinkTarget,
     login: &SshLogin,
     key: Option<keys::PrivateKey>,
 ) -> Result<(), LinkError> {
