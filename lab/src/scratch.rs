@@ -9,8 +9,8 @@ use std::process::{Command, Stdio};
 
 use anyhow::Context;
 use fencelab_process::ProcessGroup;
-use fencelab_process::leftovers::Leftovers;
-use fencelab_process::orphans::Orphans;
+use fencelab_process::leftovers::LeftoverGuard;
+use fencelab_process::orphans::OrphanGuard;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 
@@ -18,7 +18,7 @@ use crate::exit::{ExitKind, OrExit, VerbError};
 /// folders of all agents are in there.
 pub(crate) struct ScratchFolder {
     owner: Option<ProcessGroup>,
-    orphans: Option<Orphans>,
+    orphans: Option<OrphanGuard>,
 }
 
 impl ScratchFolder {
@@ -27,12 +27,12 @@ impl ScratchFolder {
         let warn =
             |error: &io::Error| tracing::warn!(%error, "this run may leave processes of its agents behind");
         let owner = start_owner().inspect_err(warn).ok();
-        Self { owner, orphans: Orphans::adopt().inspect_err(warn).ok() }
+        Self { owner, orphans: OrphanGuard::adopt().inspect_err(warn).ok() }
     }
 
     /// Reaps the orphans that have ended, so that a long search does not use up the process ids.
     pub(crate) fn reap(&self) {
-        self.orphans.iter().for_each(Orphans::reap);
+        self.orphans.iter().for_each(OrphanGuard::reap);
     }
 }
 
@@ -74,7 +74,7 @@ pub(crate) fn run_owner() -> Result<ExitKind, VerbError> {
         .tempdir()
         .context("cannot make a folder")
         .or_exit(ExitKind::System)?;
-    let _leftovers = Leftovers::of_all_runs(folder.path());
+    let _leftovers = LeftoverGuard::for_all_runs(folder.path());
     let mut stdout = io::stdout();
     let name = [folder.path().as_os_str().as_bytes(), &[0]].concat();
     stdout.write_all(&name).and_then(|()| stdout.flush()).or_exit(ExitKind::System)?;

@@ -23,7 +23,7 @@ pub struct GroupId(Pid);
 impl GroupId {
     /// Returns the group that this process leads.
     #[must_use]
-    pub fn of_leader(pid: u32) -> Self {
+    pub fn from_leader(pid: u32) -> Self {
         Self(Pid::from_raw(pid.cast_signed()))
     }
 
@@ -54,7 +54,7 @@ impl KillOnDrop {
     /// Guards the group of a child that was started with `process_group(0)`. tokio has no id for a child that has ended.
     #[must_use]
     pub fn new(leader: Option<u32>) -> Self {
-        Self(leader.map(GroupId::of_leader))
+        Self(leader.map(GroupId::from_leader))
     }
 
     /// Lets the group run on.
@@ -110,7 +110,7 @@ impl ProcessGroup {
         if self.is_reaped {
             return Err(Errno::ESRCH.into());
         }
-        GroupId::of_leader(self.id()).signal(signal)
+        GroupId::from_leader(self.id()).signal(signal)
     }
 
     /// Kills the group, and waits for that.

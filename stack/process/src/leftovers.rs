@@ -12,7 +12,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::GroupId;
-use crate::procfs::{self, Stat};
+use crate::procfs::{self, ProcessStat};
 
 /// The variable of the environment that names the folder of a run.
 pub const VARIABLE: &str = "FENCELAB_RUN";
@@ -22,7 +22,7 @@ pub(crate) const ROUNDS: u32 = 200;
 
 /// A guard that kills the processes of the runs in a folder, and in the folders below it, when it is dropped.
 #[derive(Debug)]
-pub struct Leftovers {
+pub struct LeftoverGuard {
     folder: PathBuf,
     /// The folder as the kernel names it.
     real_folder: PathBuf,
@@ -30,18 +30,18 @@ pub struct Leftovers {
     before: Option<u32>,
 }
 
-impl Leftovers {
+impl LeftoverGuard {
     /// Guards a run that is about to start.
     #[must_use]
-    pub fn of_run(folder: &Path) -> Self {
-        let mut leftovers = Self::of_all_runs(folder);
+    pub fn for_run(folder: &Path) -> Self {
+        let mut leftovers = Self::for_all_runs(folder);
         leftovers.before = procfs::last_pid();
         leftovers
     }
 
     /// Guards runs that may last so long that process ids are used again.
     #[must_use]
-    pub fn of_all_runs(folder: &Path) -> Self {
+    pub fn for_all_runs(folder: &Path) -> Self {
         let real_folder = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
         Self { folder: folder.to_owned(), real_folder, before: None }
     }
@@ -55,7 +55,7 @@ impl Leftovers {
     }
 
     fn is_marked(&self, pid: u32) -> bool {
-        let Some(marks) = Marks::read(pid) else { return false };
+        let Some(marks) = OriginMarks::read(pid) else { return false };
         if marks.run.as_ref().is_some_and(|run| run.starts_with(&self.folder)) {
             return true;
         }
@@ -65,19 +65,19 @@ impl Leftovers {
 }
 
 /// The environment variables of a process that show where it came from.
-pub(crate) struct Marks {
+pub(crate) struct OriginMarks {
     run: Option<PathBuf>,
     has_home: bool,
 }
 
-impl Marks {
+impl OriginMarks {
     pub(crate) fn read(pid: u32) -> Option<Self> {
         let environment = procfs::words(pid, "environ")?;
         let value = |name: &str| {
             environment.iter().find_map(|word| word.strip_prefix(name.as_bytes())?.strip_prefix(b"="))
         };
         let run = value(VARIABLE).map(|folder| PathBuf::from(OsStr::from_bytes(folder)));
-        Some(Marks { run, has_home: value("HOME").is_some() })
+        Some(OriginMarks { run, has_home: value("HOME").is_some() })
     }
 
     /// Returns false for a process that a person has started, which has a home and no run.
@@ -86,7 +86,7 @@ impl Marks {
     }
 }
 
-impl Drop for Leftovers {
+impl Drop for LeftoverGuard {
     fn drop(&mut self) {
         // A process may fork before the signal arrives, so only an empty round ends the search.
         for _ in 0..ROUNDS {
@@ -95,8 +95,8 @@ impl Drop for Leftovers {
                 return;
             }
             for pid in found {
-                if Stat::read(pid).is_some_and(|stat| stat.group == pid) {
-                    GroupId::of_leader(pid).kill();
+                if ProcessStat::read(pid).is_some_and(|stat| stat.group == pid) {
+                    GroupId::from_leader(pid).kill();
                 }
                 let _ = kill(Pid::from_raw(pid.cast_signed()), Signal::SIGKILL);
             }
@@ -130,7 +130,7 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let [run, other] = ["run-1", "run-10"].map(|name| root.path().join(name));
         [&run, &other].iter().for_each(|folder| std::fs::create_dir(folder).unwrap());
-        let leftovers = Leftovers::of_run(&run);
+        let leftovers = LeftoverGuard::for_run(&run);
         let mut processes = [
             ("a daemon", start(Path::new("/"), &[(VARIABLE, &run)]), true),
             ("no environment", start(&run, &[]), true),

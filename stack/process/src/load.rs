@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::procfs::{self, Stat};
+use crate::procfs::{self, ProcessStat};
 
 /// A measurement of the descendants that run or wait for a processor now.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub struct Load {
+pub struct ProcessorLoad {
     /// Their number.
     pub runnable: usize,
     /// How long they have run since they started.
@@ -25,19 +25,22 @@ pub struct LoadMeter {
 
 impl LoadMeter {
     /// Returns the load, or `None` without `/proc`. It stops counting at `enough` processes.
-    pub fn measure(&mut self, enough: usize) -> Option<Load> {
+    pub fn measure(&mut self, enough: usize) -> Option<ProcessorLoad> {
         let pids = procfs::pids()?;
         self.is_descendant.retain(|pid, _| pids.binary_search(pid).is_ok());
-        let mut load = Load::default();
+        let mut load = ProcessorLoad::default();
         // The newest processes are the most likely ones to run.
         for pid in pids.into_iter().rev() {
             if load.runnable >= enough {
                 break;
             }
-            if self.is_descendant(pid) && Stat::read(pid).is_some_and(|stat| stat.is_runnable) {
-                let (ran, waited) = procfs::scheduled(pid).unwrap_or_default();
-                load =
-                    Load { runnable: load.runnable + 1, ran: load.ran + ran, waited: load.waited + waited };
+            if self.is_descendant(pid) && ProcessStat::read(pid).is_some_and(|stat| stat.is_runnable) {
+                let (ran, waited) = procfs::scheduler_times(pid).unwrap_or_default();
+                load = ProcessorLoad {
+                    runnable: load.runnable + 1,
+                    ran: load.ran + ran,
+                    waited: load.waited + waited,
+                };
             }
         }
         Some(load)
@@ -49,7 +52,7 @@ impl LoadMeter {
         }
         // This also ends the recursion if ids are used again while it runs.
         self.is_descendant.insert(pid, false);
-        let parent = Stat::read(pid).map(|stat| stat.parent);
+        let parent = ProcessStat::read(pid).map(|stat| stat.parent);
         let is_ours = parent.is_some_and(|parent| parent == std::process::id() || self.is_descendant(parent));
         self.is_descendant.insert(pid, is_ours);
         is_ours

@@ -7,18 +7,18 @@ use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 
-use crate::leftovers::{Marks, ROUNDS};
-use crate::procfs::{self, Stat};
+use crate::leftovers::{OriginMarks, ROUNDS};
+use crate::procfs::{self, ProcessStat};
 
 /// A guard that kills all children that this process has got since the guard was created, when it is dropped.
 /// It is meant for a program's main thread, which is where the kernel puts orphans, and not for a library.
 #[derive(Debug)]
-pub struct Orphans {
+pub struct OrphanGuard {
     /// A shell can hand children to the program that it becomes, such as the `tee` of `> >(tee log)`.
     inherited: Vec<u32>,
 }
 
-impl Orphans {
+impl OrphanGuard {
     /// Starts adopting orphans.
     ///
     /// # Errors
@@ -36,14 +36,15 @@ impl Orphans {
     }
 }
 
-impl Drop for Orphans {
+impl Drop for OrphanGuard {
     fn drop(&mut self) {
         // The children of a killed process become ours in the next round.
         for _ in 0..ROUNDS {
             self.reap();
             let mut found = children();
             found.retain(|pid| {
-                !self.inherited.contains(pid) && Marks::read(*pid).is_none_or(|marks| marks.may_be_ours())
+                !self.inherited.contains(pid)
+                    && OriginMarks::read(*pid).is_none_or(|marks| marks.may_be_ours())
             });
             if found.is_empty() {
                 return;
@@ -59,6 +60,6 @@ impl Drop for Orphans {
 
 fn children() -> Vec<u32> {
     let mut pids = procfs::pids().unwrap_or_default();
-    pids.retain(|pid| Stat::read(*pid).is_some_and(|stat| stat.parent == std::process::id()));
+    pids.retain(|pid| ProcessStat::read(*pid).is_some_and(|stat| stat.parent == std::process::id()));
     pids
 }

@@ -20,14 +20,14 @@ pub(crate) fn last_pid() -> Option<u32> {
 
 /// The first fields of `/proc/PID/stat`.
 #[derive(Debug, Eq, PartialEq)]
-pub(crate) struct Stat {
+pub(crate) struct ProcessStat {
     /// Whether it runs or waits for a processor.
     pub(crate) is_runnable: bool,
     pub(crate) parent: u32,
     pub(crate) group: u32,
 }
 
-impl Stat {
+impl ProcessStat {
     pub(crate) fn read(pid: u32) -> Option<Self> {
         Self::parse(&String::from_utf8_lossy(&fs::read(format!("/proc/{pid}/stat")).ok()?))
     }
@@ -36,7 +36,11 @@ impl Stat {
         // The name before these fields may contain blanks and brackets.
         let mut fields = text.rsplit_once(')')?.1.split_whitespace();
         let is_runnable = fields.next()? == "R";
-        Some(Stat { is_runnable, parent: fields.next()?.parse().ok()?, group: fields.next()?.parse().ok()? })
+        Some(ProcessStat {
+            is_runnable,
+            parent: fields.next()?.parse().ok()?,
+            group: fields.next()?.parse().ok()?,
+        })
     }
 }
 
@@ -49,7 +53,7 @@ pub(crate) fn namespace_ids(process: &str) -> Option<Vec<u32>> {
 }
 
 /// Returns how long a process has run, and how long it has waited for a processor.
-pub(crate) fn scheduled(pid: u32) -> Option<(Duration, Duration)> {
+pub(crate) fn scheduler_times(pid: u32) -> Option<(Duration, Duration)> {
     let text = fs::read_to_string(format!("/proc/{pid}/schedstat")).ok()?;
     let mut times = text.split_whitespace().map(|field| field.parse().ok().map(Duration::from_nanos));
     Some((times.next()??, times.next()??))
@@ -72,7 +76,7 @@ mod tests {
 
     #[test]
     fn a_name_cannot_pose_as_fields() {
-        let stat = Stat::parse("70 (a) R 1 1 (b) S 12 34 34 0 -1");
-        assert_eq!(stat, Some(Stat { is_runnable: false, parent: 12, group: 34 }));
+        let stat = ProcessStat::parse("70 (a) R 1 1 (b) S 12 34 34 0 -1");
+        assert_eq!(stat, Some(ProcessStat { is_runnable: false, parent: 12, group: 34 }));
     }
 }

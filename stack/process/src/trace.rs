@@ -28,7 +28,7 @@ const SIZE_LIMIT: usize = 16 << 20;
 
 /// A traced program that has started.
 #[derive(Debug)]
-pub struct Traced {
+pub struct TracedProcess {
     /// Its standard input.
     pub stdin: OwnedFd,
     /// Its standard output.
@@ -41,7 +41,7 @@ pub struct Traced {
 
 /// The exit status of a traced program, and the programs that it has started.
 #[derive(Debug)]
-pub struct Trace {
+pub struct ProcessTrace {
     /// How it ended.
     pub status: ExitStatus,
     /// The arguments of each program that it has started. `None` if they could not all be watched, for example
@@ -61,7 +61,10 @@ pub fn command(program: &Path) -> Command {
 ///
 /// # Errors
 /// It cannot be started.
-pub fn spawn(command: Command, ended: impl FnOnce(io::Result<Trace>) + Send + 'static) -> io::Result<Traced> {
+pub fn spawn(
+    command: Command,
+    ended: impl FnOnce(io::Result<ProcessTrace>) + Send + 'static,
+) -> io::Result<TracedProcess> {
     let (sender, started) = mpsc::channel();
     // Only the thread that has attached may control a process, and its waits must not see the children of other threads.
     std::thread::Builder::new().name("tracer".to_owned()).spawn(move || match start(command) {
@@ -69,7 +72,7 @@ pub fn spawn(command: Command, ended: impl FnOnce(io::Result<Trace>) + Send + 's
             let _ = sender.send(Ok(traced));
             let status = tracer.follow();
             tracer.kill_all();
-            ended(status.map(|status| Trace { status, programs: tracer.programs.take() }));
+            ended(status.map(|status| ProcessTrace { status, programs: tracer.programs.take() }));
             tracer.reap();
         }
         Err(error) => drop(sender.send(Err(error))),
@@ -77,7 +80,7 @@ pub fn spawn(command: Command, ended: impl FnOnce(io::Result<Trace>) + Send + 's
     started.recv().map_err(io::Error::other)?
 }
 
-fn start(mut command: Command) -> io::Result<(Traced, Tracer)> {
+fn start(mut command: Command) -> io::Result<(TracedProcess, ProcessTracer)> {
     let [(their_stdin, mut stdin), (stdout, their_stdout), (stderr, their_stderr)] =
         [io::pipe()?, io::pipe()?, io::pipe()?];
     command.stdin(Stdio::from(their_stdin)).stdout(their_stdout).stderr(their_stderr);
@@ -91,12 +94,15 @@ fn start(mut command: Command) -> io::Result<(Traced, Tracer)> {
         | Options::PTRACE_O_EXITKILL;
     let programs = ptrace::seize(leader, options).ok().map(|()| Vec::new());
     stdin.write_all(b"\n")?;
-    let traced = Traced { stdin: stdin.into(), stdout: stdout.into(), stderr: stderr.into(), group };
-    Ok((traced, Tracer { leader, alive: BTreeSet::from([leader]), programs, size: 0, has_begun: false }))
+    let traced = TracedProcess { stdin: stdin.into(), stdout: stdout.into(), stderr: stderr.into(), group };
+    Ok((
+        traced,
+        ProcessTracer { leader, alive: BTreeSet::from([leader]), programs, size: 0, has_begun: false },
+    ))
 }
 
 /// The state of the thread that traces a process and its descendants.
-struct Tracer {
+struct ProcessTracer {
     leader: Pid,
     /// The processes and threads that we have seen and not reaped. Their ids cannot belong to anything else.
     alive: BTreeSet<Pid>,
@@ -106,7 +112,7 @@ struct Tracer {
     has_begun: bool,
 }
 
-impl Tracer {
+impl ProcessTracer {
     /// Lets all processes go on after each stop, until the leader has ended.
     fn follow(&mut self) -> io::Result<ExitStatus> {
         loop {
@@ -120,13 +126,15 @@ impl Tracer {
             let event = status >> 16;
             let signal = libc::WSTOPSIG(status);
             match event {
-                0 => raw::resume(pid, Resume::WithSignal(signal)),
-                libc::PTRACE_EVENT_STOP if signal != libc::SIGTRAP => raw::resume(pid, Resume::WhenContinued),
+                0 => raw::resume(pid, ResumeMode::WithSignal(signal)),
+                libc::PTRACE_EVENT_STOP if signal != libc::SIGTRAP => {
+                    raw::resume(pid, ResumeMode::WhenContinued)
+                }
                 _ => {
                     if event == libc::PTRACE_EVENT_EXEC {
                         self.note_program(pid);
                     }
-                    raw::resume(pid, Resume::WithSignal(0));
+                    raw::resume(pid, ResumeMode::WithSignal(0));
                 }
             }
         }
@@ -185,7 +193,7 @@ impl Tracer {
 
 /// The way in which a stopped process continues.
 #[derive(Clone, Copy)]
-enum Resume {
+enum ResumeMode {
     /// At once, and it gets this signal unless it is 0.
     WithSignal(c_int),
     /// After SIGCONT, as without a tracer.
@@ -195,7 +203,7 @@ enum Resume {
 /// nix has no values for real-time signals, which glibc sends to threads, so these two calls go to libc.
 #[allow(unsafe_code)]
 mod raw {
-    use super::{Errno, Pid, Resume, c_int, libc};
+    use super::{Errno, Pid, ResumeMode, c_int, libc};
 
     /// Waits for any child or tracee of this thread.
     pub(super) fn wait() -> nix::Result<(Pid, c_int)> {
@@ -206,10 +214,10 @@ mod raw {
     }
 
     /// It fails only if the process has been killed meanwhile.
-    pub(super) fn resume(pid: Pid, how: Resume) {
+    pub(super) fn resume(pid: Pid, how: ResumeMode) {
         let (request, signal) = match how {
-            Resume::WithSignal(signal) => (libc::PTRACE_CONT, signal),
-            Resume::WhenContinued => (libc::PTRACE_LISTEN, 0),
+            ResumeMode::WithSignal(signal) => (libc::PTRACE_CONT, signal),
+            ResumeMode::WhenContinued => (libc::PTRACE_LISTEN, 0),
         };
         // SAFETY: these requests touch no memory: the address is ignored, and the data is a number.
         unsafe {
@@ -231,11 +239,11 @@ mod tests {
     use super::*;
 
     /// Returns the trace and the output of a script. Reading ends only when no process holds the output open.
-    fn run(script: &str) -> (Trace, String) {
+    fn run(script: &str) -> (ProcessTrace, String) {
         let mut command = command(Path::new("/bin/sh"));
         command.args(["-c", script]);
         let (sender, trace) = mpsc::channel();
-        let Traced { stdin, stdout, group: _group, .. } =
+        let TracedProcess { stdin, stdout, group: _group, .. } =
             spawn(command, move |trace| sender.send(trace).unwrap()).unwrap();
         File::from(stdin).write_all(b"input\n").unwrap();
         let mut output = String::new();

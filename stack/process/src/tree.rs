@@ -13,7 +13,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::wait;
 use nix::unistd::Pid;
 
-use crate::procfs::{self, Stat};
+use crate::procfs::{self, ProcessStat};
 
 /// Starts a command, and returns only when it and all its descendants have ended. Each line of standard input sends SIGTERM to
 /// them, and its end kills them.
@@ -46,7 +46,9 @@ pub fn keep(mut command: Command) -> io::Result<()> {
 fn signal_descendants(root: u32, depth: usize, signal: Signal) {
     let mut children = BTreeMap::<u32, Vec<u32>>::new();
     for pid in procfs::pids().unwrap_or_default() {
-        Stat::read(pid).into_iter().for_each(|stat| children.entry(stat.parent).or_default().push(pid));
+        ProcessStat::read(pid)
+            .into_iter()
+            .for_each(|stat| children.entry(stat.parent).or_default().push(pid));
     }
     let mut parents = vec![root];
     while let Some(parent) = parents.pop() {

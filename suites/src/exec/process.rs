@@ -10,7 +10,7 @@ use std::process::{ExitStatus, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use fencelab_process::leftovers::{self, Leftovers};
+use fencelab_process::leftovers::{self, LeftoverGuard};
 use fencelab_process::{KillOnDrop, trace};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::unix::pipe;
@@ -71,7 +71,7 @@ impl Finished {
 /// Runs a program to its end, or until `bound`. Then it kills everything that the program has started, even
 /// after a normal exit, because a leftover would talk to the next device at this address.
 pub async fn run(program: &Program, stdin: &str, bound: Duration) -> Finished {
-    let leftovers = Leftovers::of_run(&program.folder);
+    let leftovers = LeftoverGuard::for_run(&program.folder);
     match start(program).await {
         Ok(child) => attend(child, leftovers, stdin, bound).await,
         Err(error) => Finished::not_started(format!("{}: {error}", program.path.display())),
@@ -86,7 +86,7 @@ pub(crate) async fn run_traced(program: &Program, stdin: &str, bound: Duration) 
 }
 
 async fn attend_traced(program: &Program, stdin: &str, bound: Duration) -> io::Result<Finished> {
-    let leftovers = Leftovers::of_run(&program.folder);
+    let leftovers = LeftoverGuard::for_run(&program.folder);
     let mut command = trace::command(&program.path);
     command.args(&program.args).env_clear().envs(environment(program)).current_dir(&program.folder);
     let (sender, mut ended) = oneshot::channel();
@@ -162,7 +162,7 @@ async fn start(program: &Program) -> io::Result<Child> {
     }
 }
 
-async fn attend(mut child: Child, leftovers: Leftovers, stdin: &str, bound: Duration) -> Finished {
+async fn attend(mut child: Child, leftovers: LeftoverGuard, stdin: &str, bound: Duration) -> Finished {
     let group = KillOnDrop::new(child.id());
     let attended = Attended::new(child.stdin.take(), stdin, child.stdout.take(), child.stderr.take());
     let exit = match timeout(bound, child.wait()).await {

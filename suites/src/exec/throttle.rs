@@ -7,7 +7,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use fencelab_process::load::{Load, LoadMeter};
+use fencelab_process::load::{LoadMeter, ProcessorLoad};
 
 use crate::exec::parallel::lock;
 
@@ -65,7 +65,7 @@ impl Throttle {
 }
 
 /// Returns whether another agent would get a processor soon enough.
-fn has_room(load: Load, cores: usize) -> bool {
+fn has_room(load: ProcessorLoad, cores: usize) -> bool {
     // Our own agents make each other wait about as long as they run. Far longer waits mean that others use our processors, too.
     let is_crowded = load.waited > load.ran.saturating_mul(3).max(Duration::from_millis(50));
     load.runnable <= cores && !is_crowded
@@ -77,12 +77,12 @@ mod tests {
 
     #[test]
     fn only_our_agents_and_their_waits_hold_back_a_start() {
-        let load = |runnable, ran, waited| Load {
+        let load = |runnable, ran, waited| ProcessorLoad {
             runnable,
             ran: Duration::from_millis(ran),
             waited: Duration::from_millis(waited),
         };
-        assert!(has_room(Load::default(), 1));
+        assert!(has_room(ProcessorLoad::default(), 1));
         assert!(has_room(load(2, 100, 100), 2) && !has_room(load(3, 100, 100), 2));
         assert!(!has_room(load(1, 100, 400), 2), "the processors are shared with others");
         assert!(has_room(load(1, 1, 10), 2), "a new process says too little");

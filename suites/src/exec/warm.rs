@@ -34,7 +34,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use fencelab_process::GroupId;
-use fencelab_process::leftovers::Leftovers;
+use fencelab_process::leftovers::LeftoverGuard;
 use tokio::net::unix::pipe;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -204,7 +204,7 @@ impl Warm {
         let output = pipe::Receiver::from_owned_fd(output.into()).ok()?;
         let error = pipe::Receiver::from_owned_fd(error.into()).ok()?;
         let body = message(program)?;
-        let leftovers = Leftovers::of_run(&program.folder);
+        let leftovers = LeftoverGuard::for_run(&program.folder);
         let (number, mut events) = self.runs.enter()?;
         let text = [format!("run\0{number}\0").into_bytes(), body].concat();
         let streams = vec![their_input.into(), their_output.into(), their_error.into()];
@@ -248,7 +248,7 @@ impl Warm {
 
     /// Kills the interpreter. The reading thread then kills the runs that have begun.
     fn kill(&self) {
-        GroupId::of_leader(self.interpreter.id()).kill();
+        GroupId::from_leader(self.interpreter.id()).kill();
     }
 }
 

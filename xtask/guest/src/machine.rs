@@ -207,7 +207,7 @@ impl Machine {
         // The watching thread marks the guest as ended before it releases the process id.
         if state.phase != Phase::Gone {
             if signal == Signal::SIGKILL {
-                GroupId::of_leader(self.pid.as_raw().cast_unsigned()).kill();
+                GroupId::from_leader(self.pid.as_raw().cast_unsigned()).kill();
             } else {
                 let _ = kill(self.pid, signal);
             }
@@ -249,7 +249,7 @@ fn keep(
             // The process id stays valid until `wait` below.
             let _ = waitid(Id::Pid(pid), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT);
             // Remaining processes of the guest hold the console open, and must not outlive it.
-            GroupId::of_leader(pid.as_raw().cast_unsigned()).kill();
+            GroupId::from_leader(pid.as_raw().cast_unsigned()).kill();
         });
         let mut bytes = [0; 4096];
         while let Ok(length @ 1..) = console.read(&mut bytes) {

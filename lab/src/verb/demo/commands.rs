@@ -117,7 +117,7 @@ impl CommandRunner {
             printed = process.print_output() => printed,
         };
         if ended.is_err() {
-            let _ = GroupId::of_leader(process.pid.as_raw().cast_unsigned()).signal(Signal::SIGTERM);
+            let _ = GroupId::from_leader(process.pid.as_raw().cast_unsigned()).signal(Signal::SIGTERM);
             // A hunt still reports what it has found.
             let _ = process.print_output().await;
         }

@@ -40,7 +40,7 @@ fn is_released(rack: &TestRack) {
 
 /// Sends a signal to the whole process group, as a terminal does.
 fn signal(run: &Child, signal: Signal) {
-    GroupId::of_leader(run.id()).signal(signal).unwrap();
+    GroupId::from_leader(run.id()).signal(signal).unwrap();
 }
 
 fn close_output(run: &mut Child) {

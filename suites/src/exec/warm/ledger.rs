@@ -63,7 +63,7 @@ impl Ledger {
         let _ = match answer {
             Answer::Began(number, group) => match state.open.get_mut(&number) {
                 Some(open) => {
-                    open.group = Some(GroupId::of_leader(group.cast_unsigned()));
+                    open.group = Some(GroupId::from_leader(group.cast_unsigned()));
                     open.events.send(Event::Began)
                 }
                 None => Ok(()),

@@ -37,7 +37,7 @@ fn main() -> io::Result<()> {
             Frame::Start(start) => match spawn(&start) {
                 Ok(child) => {
                     let (input, bytes) = mpsc::channel();
-                    let group = GroupId::of_leader(child.id());
+                    let group = GroupId::from_leader(child.id());
                     table.insert(number, Running { group, input: Some(input) });
                     let line = Arc::clone(&line);
                     let running = Arc::clone(&running);

@@ -86,7 +86,7 @@ impl CibTicket {
         self.may_be_granted = state.is_granted;
         // The write has succeeded, so the timers of earlier leases are obsolete.
         for mut timer in self.timers.drain(..earlier_timers) {
-            GroupId::of_leader(timer.id()).kill();
+            GroupId::from_leader(timer.id()).kill();
             let _ = timer.wait();
         }
         if was_granted != state.is_granted {
