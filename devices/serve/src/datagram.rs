@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use fencelab_pty::watched;
+use fencelab_pty::register_fd;
 use tokio::io::unix::AsyncFd;
 
 use crate::router::DatagramRouter;
@@ -52,7 +52,7 @@ impl UdpEndpoint {
         let socket = UdpSocket::bind(bind)?;
         socket.set_nonblocking(true)?;
         let address = socket.local_addr()?;
-        Ok(Arc::new(Self { address, socket: watched(socket)?, router, face, reading: Mutex::new(()) }))
+        Ok(Arc::new(Self { address, socket: register_fd(socket)?, router, face, reading: Mutex::new(()) }))
     }
 
     pub(super) async fn run(self: Arc<Self>) {

@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use fencelab_pty::Event;
+use fencelab_pty::PtyEvent;
 use fencelab_wire::serial::Line;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
@@ -84,15 +84,15 @@ async fn serve(terminal: fencelab_pty::Pty, line: Line, pump: Arc<StreamPump>) {
         };
         for event in events {
             match event {
-                Event::Came => {
+                PtyEvent::Came => {
                     pump.set_client_line(client_line(&terminal, line));
                     output = Some(pump.connect(TERMINAL_PEER, None));
                 }
-                Event::Went => {
+                PtyEvent::Went => {
                     pump.feed(TERMINAL_PEER, &[]);
                     (output, rest) = (None, Vec::new());
                 }
-                Event::Bytes(bytes) => {
+                PtyEvent::Bytes(bytes) => {
                     pump.set_client_line(client_line(&terminal, line));
                     pump.feed_in_portions(TERMINAL_PEER, &bytes).await;
                 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use fencelab_link::LinkTarget;
 use fencelab_link::live::SerialPort;
-use fencelab_pty::{Event, Pty, watched};
+use fencelab_pty::{Pty, PtyEvent, register_fd};
 use fencelab_transcript::{Map, Side};
 use fencelab_wire::serial;
 use tokio::io::unix::AsyncFd;
@@ -45,7 +45,7 @@ pub(super) fn start(
         Builder::new_multi_thread().worker_threads(1).thread_name("fencelab-relay").enable_all().build()?;
     let (pty, port) = {
         let _inside = runtime.enter();
-        (Pty::open(line.speed)?, watched(real)?)
+        (Pty::open(line.speed)?, register_fd(real)?)
     };
     let path = pty.path().to_owned();
     let to_port = Vec::new();
@@ -115,18 +115,18 @@ impl SerialRelay {
         }
     }
 
-    fn handle_client_event(&mut self, event: Event) {
+    fn handle_client_event(&mut self, event: PtyEvent) {
         match event {
-            Event::Came => {
+            PtyEvent::Came => {
                 self.end(Side::Agent);
                 self.present = true;
                 self.session(true);
             }
-            Event::Went => {
+            PtyEvent::Went => {
                 self.present = false;
                 self.to_client.clear();
             }
-            Event::Bytes(bytes) => {
+            PtyEvent::Bytes(bytes) => {
                 self.follow_speed();
                 self.session(true).line.record_bytes(Side::Agent, &bytes);
                 self.to_port.extend(bytes);

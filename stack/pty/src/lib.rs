@@ -8,16 +8,16 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 
-use presence::Presence;
+use presence::ClientCounter;
 use rustix::fs::{Mode, OFlags};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use rustix::termios::{OptionalActions, QueueSelector, ioctl_tiocnxcl, tcflush, tcgetattr, tcsetattr};
 use tokio::io::unix::AsyncFd;
 
-pub use watched::watched;
+pub use watched::register_fd;
 
 /// The number of bytes that are read at once.
-const PIECE: usize = 4096;
+const READ_BYTES: usize = 4096;
 
 /// Both ends of a pseudo-terminal. Dropping it closes the terminal.
 #[derive(Debug)]
@@ -27,12 +27,12 @@ pub struct Pty {
     master: AsyncFd<OwnedFd>,
     /// The clients' end, which is kept open so that the terminal outlives its clients.
     slave: OwnedFd,
-    presence: Presence,
+    presence: ClientCounter,
 }
 
 /// An event at the clients' end of a terminal.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Event {
+pub enum PtyEvent {
     /// The first client has opened the terminal. Unread output is discarded, because it was meant for an
     /// earlier client.
     Came,
@@ -67,8 +67,8 @@ impl Pty {
         settings.make_raw();
         settings.set_speed(speed)?;
         tcsetattr(&slave, OptionalActions::Now, &settings)?;
-        let presence = Presence::of(&path)?;
-        Ok(Self { path, master: watched(master)?, slave, presence })
+        let presence = ClientCounter::watch(&path)?;
+        Ok(Self { path, master: register_fd(master)?, slave, presence })
     }
 
     /// Returns the path that clients open.
@@ -91,8 +91,8 @@ impl Pty {
     ///
     /// # Errors
     /// The terminal cannot be read any more.
-    pub async fn next(&self, listens: bool) -> io::Result<Vec<Event>> {
-        let mut buffer = [0; PIECE];
+    pub async fn next(&self, listens: bool) -> io::Result<Vec<PtyEvent>> {
+        let mut buffer = [0; READ_BYTES];
         let length = tokio::select! {
             biased;
             () = self.presence.changed() => 0,
@@ -104,9 +104,9 @@ impl Pty {
             }
         };
         // A client opens the terminal before it writes, so that event must come before its bytes.
-        let mut events = self.presence.steps();
+        let mut events = self.presence.take_events();
         for event in &events {
-            if *event == Event::Came {
+            if *event == PtyEvent::Came {
                 let _ = tcflush(&self.slave, QueueSelector::IFlush);
             } else {
                 // A killed program may have left the terminal in exclusive mode.
@@ -114,7 +114,7 @@ impl Pty {
             }
         }
         let bytes = buffer.get(..length).unwrap_or_default();
-        events.extend((length > 0).then(|| Event::Bytes(bytes.to_vec())));
+        events.extend((length > 0).then(|| PtyEvent::Bytes(bytes.to_vec())));
         Ok(events)
     }
 

@@ -15,50 +15,50 @@ use rustix::event::{PollFd, PollFlags, poll};
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 use tokio::sync::Notify;
 
-use crate::Event;
+use crate::PtyEvent;
 
 /// A counter of the clients that have a file open.
 #[derive(Debug)]
-pub(super) struct Presence {
-    watcher: Arc<Watcher>,
+pub(super) struct ClientCounter {
+    watcher: Arc<SharedInotify>,
     watch: i32,
-    seen: Arc<Seen>,
+    seen: Arc<WatchedFile>,
 }
 
 /// The state of one watched file, and the signal that it has changed.
 #[derive(Debug, Default)]
-struct Seen {
-    state: Mutex<State>,
+struct WatchedFile {
+    state: Mutex<ClientState>,
     changed: Notify,
 }
 
 /// The clients of one watched file.
 #[derive(Debug, Default)]
-struct State {
+struct ClientState {
     /// The number of clients that have it open.
     count: usize,
     /// The events that have not been taken yet.
-    steps: Vec<Event>,
+    steps: Vec<PtyEvent>,
 }
 
 /// The shared instance of inotify, and the file of each watch.
 #[derive(Debug)]
-struct Watcher {
+struct SharedInotify {
     inotify: OwnedFd,
-    files: Mutex<HashMap<i32, Arc<Seen>>>,
+    files: Mutex<HashMap<i32, Arc<WatchedFile>>>,
 }
 
 /// The one watcher, which lives from the first terminal until the process ends.
-static WATCHER: Mutex<Option<Arc<Watcher>>> = Mutex::new(None);
+static WATCHER: Mutex<Option<Arc<SharedInotify>>> = Mutex::new(None);
 
-impl Presence {
+impl ClientCounter {
     /// Starts watching a file. Clients that have it open already are not counted.
-    pub(super) fn of(path: &Path) -> io::Result<Self> {
-        let watcher = Watcher::shared()?;
-        let seen = Arc::new(Seen::default());
+    pub(super) fn watch(path: &Path) -> io::Result<Self> {
+        let watcher = SharedInotify::shared()?;
+        let seen = Arc::new(WatchedFile::default());
         let what = WatchFlags::OPEN | WatchFlags::CLOSE_WRITE | WatchFlags::CLOSE_NOWRITE;
         // The lock keeps the events of the new watch from being read before its file is registered.
-        let mut files = taken(&watcher.files);
+        let mut files = lock(&watcher.files);
         let watch =
             inotify::add_watch(&watcher.inotify, path, what).map_err(|errno| refused(errno, "watches"))?;
         files.insert(watch, Arc::clone(&seen));
@@ -72,23 +72,23 @@ impl Presence {
     }
 
     /// Takes all events since the last call, in order.
-    pub(super) fn steps(&self) -> Vec<Event> {
+    pub(super) fn take_events(&self) -> Vec<PtyEvent> {
         self.watcher.read();
-        std::mem::take(&mut taken(&self.seen.state).steps)
+        std::mem::take(&mut lock(&self.seen.state).steps)
     }
 }
 
-impl Drop for Presence {
+impl Drop for ClientCounter {
     fn drop(&mut self) {
-        taken(&self.watcher.files).remove(&self.watch);
+        lock(&self.watcher.files).remove(&self.watch);
         // The watch has gone with the terminal if that was closed first.
         let _ = inotify::remove_watch(&self.watcher.inotify, self.watch);
     }
 }
 
-impl Watcher {
+impl SharedInotify {
     fn shared() -> io::Result<Arc<Self>> {
-        let mut shared = taken(&WATCHER);
+        let mut shared = lock(&WATCHER);
         if let Some(watcher) = &*shared {
             return Ok(Arc::clone(watcher));
         }
@@ -114,7 +114,7 @@ impl Watcher {
 
     /// Dispatches all pending events to their files.
     fn read(&self) {
-        let files = taken(&self.files);
+        let files = lock(&self.files);
         let mut buffer = [MaybeUninit::uninit(); 4096];
         let mut events = inotify::Reader::new(&self.inotify, &mut buffer);
         while let Ok(event) = events.next() {
@@ -125,18 +125,18 @@ impl Watcher {
     }
 }
 
-impl Seen {
+impl WatchedFile {
     fn note(&self, flags: ReadFlags) {
-        let mut state = taken(&self.state);
+        let mut state = lock(&self.state);
         if flags.contains(ReadFlags::OPEN) {
             state.count += 1;
             if state.count == 1 {
-                state.steps.push(Event::Came);
+                state.steps.push(PtyEvent::Came);
             }
         } else if flags.intersects(ReadFlags::CLOSE_WRITE | ReadFlags::CLOSE_NOWRITE) && state.count > 0 {
             state.count -= 1;
             if state.count == 0 {
-                state.steps.push(Event::Went);
+                state.steps.push(PtyEvent::Went);
             }
         }
         if !state.steps.is_empty() {
@@ -146,7 +146,7 @@ impl Seen {
 }
 
 /// Locks a mutex. No code panics while it holds one of these.
-fn taken<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -171,13 +171,16 @@ mod tests {
         let paths = ["a", "b"].map(|name| folder.join(name));
         let [a, b] = paths.each_ref().map(|path| {
             File::create(path).unwrap();
-            Presence::of(path).unwrap()
+            ClientCounter::watch(path).unwrap()
         });
         let both = (File::open(&paths[0]).unwrap(), File::open(&paths[0]).unwrap());
-        assert_eq!((a.steps(), b.steps()), (vec![Event::Came], vec![]));
+        assert_eq!((a.take_events(), b.take_events()), (vec![PtyEvent::Came], vec![]));
         drop(both);
         drop(File::open(&paths[1]).unwrap());
-        assert_eq!((a.steps(), b.steps()), (vec![Event::Went], vec![Event::Came, Event::Went]));
+        assert_eq!(
+            (a.take_events(), b.take_events()),
+            (vec![PtyEvent::Went], vec![PtyEvent::Came, PtyEvent::Went])
+        );
         assert!(Arc::ptr_eq(&a.watcher, &b.watcher));
         drop((a, b));
         std::fs::remove_dir_all(&folder).unwrap();

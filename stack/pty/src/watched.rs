@@ -14,6 +14,6 @@ use tokio::io::unix::AsyncFd;
     deprecated,
     reason = "its successor is unsafe, for descriptors that change under way; sockets and files keep their own while they live"
 )]
-pub fn watched<T: AsRawFd>(socket: T) -> io::Result<AsyncFd<T>> {
+pub fn register_fd<T: AsRawFd>(socket: T) -> io::Result<AsyncFd<T>> {
     AsyncFd::new(socket)
 }
