@@ -1,9 +1,9 @@
 //! Renders the steps of `fencelab quorum` as text, JSON and an SVG picture.
 
-use fencelab_quorum::cluster::Cluster;
-use fencelab_quorum::rules::Rules;
-use fencelab_quorum::simulation::Outcome;
-use fencelab_quorum::{Nodes, list};
+use fencelab_quorum::cluster::QuorumCluster;
+use fencelab_quorum::rules::QuorumRules;
+use fencelab_quorum::simulation::ClusterState;
+use fencelab_quorum::{NodeSet, format_nodes};
 use maud::html;
 use serde_json::{Value, json};
 
@@ -17,15 +17,16 @@ const CELL: usize = 32;
 pub(crate) struct QuorumStage<'a> {
     step: String,
     /// There is at least one, and no two look alike.
-    clusters: Vec<Cluster<'a>>,
+    clusters: Vec<QuorumCluster<'a>>,
 }
 
 impl<'a> QuorumStage<'a> {
-    pub(crate) fn new(step: String, outcomes: &[Outcome<'a>]) -> Self {
-        let decisions =
-            |cluster: &Cluster<'_>| cluster.voters.values().map(|voter| voter.decision()).collect::<Vec<_>>();
-        let mut clusters: Vec<Cluster<'a>> = Vec::new();
-        for Outcome { cluster, .. } in outcomes {
+    pub(crate) fn new(step: String, outcomes: &[ClusterState<'a>]) -> Self {
+        let decisions = |cluster: &QuorumCluster<'_>| {
+            cluster.voters.values().map(|voter| voter.decision()).collect::<Vec<_>>()
+        };
+        let mut clusters: Vec<QuorumCluster<'a>> = Vec::new();
+        for ClusterState { cluster, .. } in outcomes {
             if !clusters.iter().any(|known| decisions(known) == decisions(cluster)) {
                 clusters.push(cluster.clone());
             }
@@ -34,11 +35,11 @@ impl<'a> QuorumStage<'a> {
     }
 
     pub(crate) fn has_split_brain(&self) -> bool {
-        self.clusters.iter().any(Cluster::has_split_brain)
+        self.clusters.iter().any(QuorumCluster::has_split_brain)
     }
 
     /// Returns each state with its heading.
-    fn alternatives(&self) -> impl Iterator<Item = (String, &Cluster<'a>)> {
+    fn alternatives(&self) -> impl Iterator<Item = (String, &QuorumCluster<'a>)> {
         (1..).zip(&self.clusters).map(|(number, cluster)| match self.clusters.len() {
             1 => (self.step.clone(), cluster),
             count => (
@@ -51,12 +52,12 @@ impl<'a> QuorumStage<'a> {
 
 /// A row of the output: the nodes of one partition that decide alike, or the nodes that are down.
 struct PartitionRow {
-    nodes: Nodes,
+    nodes: NodeSet,
     text: String,
     colour: &'static str,
 }
 
-fn rows(rules: &Rules, cluster: &Cluster<'_>) -> Vec<PartitionRow> {
+fn rows(rules: &QuorumRules, cluster: &QuorumCluster<'_>) -> Vec<PartitionRow> {
     let mut rows = Vec::new();
     let has_split_brain = cluster.has_split_brain();
     for ring in cluster.rings() {
@@ -65,11 +66,11 @@ fn rows(rules: &Rules, cluster: &Cluster<'_>) -> Vec<PartitionRow> {
                 true => ("quorate", if has_split_brain { "#c1272d" } else { "#0b7a55" }),
                 false => ("not quorate", "#8a5a00"),
             };
-            let within = if nodes == ring { String::new() } else { format!(" in {}", list(&ring)) };
+            let within = if nodes == ring { String::new() } else { format!(" in {}", format_nodes(&ring)) };
             rows.push(PartitionRow { nodes, text: format!("{verdict}{within}: {decision}"), colour });
         }
     }
-    let down: Nodes = rules.votes.keys().filter(|id| !cluster.voters.contains_key(id)).copied().collect();
+    let down: NodeSet = rules.votes.keys().filter(|id| !cluster.voters.contains_key(id)).copied().collect();
     rows.extend((!down.is_empty()).then(|| PartitionRow {
         nodes: down,
         text: "down".to_owned(),
@@ -78,20 +79,22 @@ fn rows(rules: &Rules, cluster: &Cluster<'_>) -> Vec<PartitionRow> {
     rows
 }
 
-pub(crate) fn text(rules: &Rules, stage: &QuorumStage<'_>) -> String {
-    let width = list(&rules.votes.keys().copied().collect()).len().min(24);
+pub(crate) fn text(rules: &QuorumRules, stage: &QuorumStage<'_>) -> String {
+    let width = format_nodes(&rules.votes.keys().copied().collect()).len().min(24);
     let mut lines = Vec::new();
     for (heading, cluster) in stage.alternatives() {
         lines.push(heading);
         lines.extend(
-            rows(rules, cluster).iter().map(|row| format!("  {:width$}  {}", list(&row.nodes), row.text)),
+            rows(rules, cluster)
+                .iter()
+                .map(|row| format!("  {:width$}  {}", format_nodes(&row.nodes), row.text)),
         );
         lines.extend(cluster.has_split_brain().then(|| format!("  {WARNING}")));
     }
     lines.join("\n")
 }
 
-fn nodes_json(cluster: &Cluster<'_>) -> Vec<Value> {
+fn nodes_json(cluster: &QuorumCluster<'_>) -> Vec<Value> {
     let nodes = cluster.voters.iter().map(|(id, voter)| {
         let it = voter.decision();
         json!({"id": id, "partition": **voter.ring(), "quorate": it.is_quorate(), "votes": it.votes, "needed": it.needed, "expected": it.expected, "reason": it.to_string()})
@@ -122,7 +125,7 @@ pub(crate) fn json(stage: &QuorumStage<'_>) -> String {
 }
 
 /// Draws a column for each node, and a line through the nodes of each partition.
-pub(crate) fn picture(rules: &Rules, stages: &[QuorumStage<'_>]) -> String {
+pub(crate) fn picture(rules: &QuorumRules, stages: &[QuorumStage<'_>]) -> String {
     let column = CELL.max(16 + 9 * rules.votes.keys().last().map_or(0, |id| id.to_string().len()));
     let x =
         |id: Option<&u32>| column * (1 + rules.votes.keys().take_while(|other| Some(*other) != id).count());

@@ -5,9 +5,9 @@ mod steps;
 use std::path::PathBuf;
 
 use anyhow::Context;
-use fencelab_quorum::conf::Section;
-use fencelab_quorum::simulation::{Outcome, Setup, take_step};
-use fencelab_quorum::step::Step;
+use fencelab_quorum::conf::ConfSection;
+use fencelab_quorum::simulation::{ClusterState, SimulationSetup, take_step};
+use fencelab_quorum::step::ClusterStep;
 use fencelab_splits::steps::{sequences, split_brain};
 use fencelab_suites::Stop;
 use indicatif::{ProgressBar, ProgressIterator};
@@ -47,14 +47,15 @@ pub(crate) struct QuorumArgs {
 
 pub(crate) fn run(args: &QuorumArgs) -> Result<ExitKind, VerbError> {
     let text = fencelab_host::file::text(&args.file).or_exit(ExitKind::Input)?;
-    let setup = Section::parse(&text)
-        .and_then(|file| Setup::of(&file))
+    let setup = ConfSection::parse(&text)
+        .and_then(|file| SimulationSetup::from_conf(&file))
         .with_context(|| args.file.display().to_string())
         .or_exit(ExitKind::Input)?;
     setup.warnings.iter().for_each(print_notice);
-    let mut outcomes = vec![if args.cold { Outcome::cold(&setup) } else { Outcome::whole(&setup) }];
+    let mut outcomes =
+        vec![if args.cold { ClusterState::all_down(&setup) } else { ClusterState::all_up(&setup) }];
     let mut stages = vec![QuorumStage::new("start".to_owned(), &outcomes)];
-    let mut take = |steps: Vec<Step>| -> Result<Vec<Outcome<'_>>, VerbError> {
+    let mut take = |steps: Vec<ClusterStep>| -> Result<Vec<ClusterState<'_>>, VerbError> {
         for step in steps {
             outcomes =
                 take_step(&outcomes, &step).with_context(|| step.to_string()).or_exit(ExitKind::Usage)?;

@@ -3,8 +3,8 @@
 use fencelab_cib::Element;
 use fencelab_fenced::ConfigError;
 use fencelab_fenced::cib::{FencingCib, NodeKind};
-use fencelab_quorum::conf::Section;
-use fencelab_quorum::rules::Rules;
+use fencelab_quorum::conf::ConfSection;
+use fencelab_quorum::rules::QuorumRules;
 use jiff::Zoned;
 
 use crate::agents::{DescribedAgent, MetadataOrigin};
@@ -49,9 +49,9 @@ pub fn check(
     now: &Zoned,
 ) -> Result<CheckReport, CheckError> {
     let CheckInput { cib: mut root, corosync, mut remarks } = input;
-    let file = corosync.as_deref().map(Section::parse).transpose();
+    let file = corosync.as_deref().map(ConfSection::parse).transpose();
     let file = file.map_err(|error| CheckError::Corosync(format!("{error:#}")))?;
-    let (quorum, quorum_error) = match file.as_ref().map(Rules::of).transpose() {
+    let (quorum, quorum_error) = match file.as_ref().map(QuorumRules::from_conf).transpose() {
         Ok(rules) => (rules, None),
         Err(error) => (None, Some(format!("{error:#}"))),
     };
@@ -109,7 +109,7 @@ fn mark_bundles(root: &Element, cib: &mut FencingCib) {
 }
 
 /// Adds the nodes of corosync that have not joined yet, as Pacemaker will.
-fn add_nodes(root: &mut Element, rules: &Rules) -> Result<(), CheckError> {
+fn add_nodes(root: &mut Element, rules: &QuorumRules) -> Result<(), CheckError> {
     let known: Vec<_> = root.all("nodes").into_iter().flat_map(|nodes| nodes.named("node")).collect();
     let is_known = |(name, id): &(&String, &u32)| {
         known

@@ -9,4 +9,4 @@ mod server;
 #[cfg(test)]
 mod tests;
 
-pub use server::{Arbiter, Ending, Output};
+pub use server::{Arbiter, ArbiterOutput, ConnectionEnd};

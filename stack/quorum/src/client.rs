@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use crate::Nodes;
-use crate::device::{Device, NetOptions};
+use crate::NodeSet;
+use crate::device::{DeviceConfig, NetOptions};
 use crate::qnet::{
-    Algorithm, Body, HeuristicsResult, Init, Message, NodeList, Options, Refusal, Ring, TlsMode, Verdict,
-    Vote,
+    ArbiterAlgorithm, HeuristicsResult, Message, MessageBody, NodeIntroduction, NodeList, NodeOptions,
+    RefusalCode, Ring, RingVote, TlsMode, VoteAnswer,
 };
 
 /// The reason why a connection no longer provides a vote.
@@ -16,7 +16,7 @@ pub enum ClientError {
     #[error("the arbiter does not answer")]
     Silent,
     #[error("the arbiter refuses: {0}")]
-    Refused(Refusal),
+    Refused(RefusalCode),
     #[error("the file has `tls: required`, but the arbiter does not offer TLS")]
     ArbiterLacksTls,
     #[error("the arbiter requires TLS, but this node has `tls: off` or no certificate")]
@@ -27,7 +27,7 @@ pub enum ClientError {
 
 /// The settings that a quorum device needs to talk to its arbiter.
 #[derive(Clone)]
-pub struct Settings {
+pub struct ClientSettings {
     /// The name of the cluster.
     pub cluster: String,
     /// The longest time between two messages.
@@ -36,10 +36,10 @@ pub struct Settings {
     pub net: NetOptions,
 }
 
-impl Settings {
+impl ClientSettings {
     /// Returns the settings of a device with the model `net`.
     #[must_use]
-    pub fn new(device: &Device, net: &NetOptions) -> Self {
+    pub fn new(device: &DeviceConfig, net: &NetOptions) -> Self {
         Self { cluster: device.cluster.clone(), heartbeat: device.heartbeat(), net: net.clone() }
     }
 }
@@ -48,7 +48,7 @@ impl Settings {
 #[derive(Clone, Copy)]
 pub struct NodeState<'a> {
     /// The nodes of the configuration.
-    pub configured: &'a Nodes,
+    pub configured: &'a NodeSet,
     /// The ring.
     pub ring: &'a Ring,
     /// Whether the heuristics pass, once that is known for this ring.
@@ -57,7 +57,7 @@ pub struct NodeState<'a> {
 
 /// The progress of the handshake with the arbiter.
 #[derive(Clone, Copy, PartialEq)]
-enum Phase {
+enum HandshakePhase {
     Greeting,
     Introducing,
     Admitted,
@@ -65,13 +65,13 @@ enum Phase {
 
 /// The state machine of a quorum device for one connection to its arbiter. After an error, the device has no
 /// vote and has to connect again.
-pub struct Client {
-    settings: Settings,
+pub struct QnetClient {
+    settings: ClientSettings,
     node: u32,
-    phase: Phase,
+    phase: HandshakePhase,
     /// The configured nodes as they were last reported to the arbiter. The same holds for `ring` and
     /// `passes`.
-    configured: Nodes,
+    configured: NodeSet,
     ring: Ring,
     passes: bool,
     vote: Option<bool>,
@@ -81,19 +81,19 @@ pub struct Client {
     confirmed: Duration,
     unanswered: Option<Duration>,
     /// The messages to send, after corosync has been given the current vote. The caller starts TLS after
-    /// [`Body::StartTls`].
+    /// [`MessageBody::StartTls`].
     pub outbox: Vec<Message>,
 }
 
-impl Client {
+impl QnetClient {
     /// Starts the dialogue of a node.
     #[must_use]
-    pub fn new(now: Duration, settings: &Settings, node: u32) -> Self {
+    pub fn new(now: Duration, settings: &ClientSettings, node: u32) -> Self {
         let mut client = Self {
             settings: settings.clone(),
             node,
-            phase: Phase::Greeting,
-            configured: Nodes::new(),
+            phase: HandshakePhase::Greeting,
+            configured: NodeSet::new(),
             ring: Ring::default(),
             passes: true,
             vote: None,
@@ -102,17 +102,17 @@ impl Client {
             unanswered: None,
             outbox: Vec::new(),
         };
-        client.send(Body::Preinit(settings.cluster.clone()));
+        client.send(MessageBody::Preinit(settings.cluster.clone()));
         client
     }
 
     /// Returns whether the arbiter has accepted this node.
     #[must_use]
     pub fn is_admitted(&self) -> bool {
-        self.phase == Phase::Admitted
+        self.phase == HandshakePhase::Admitted
     }
 
-    fn send(&mut self, body: Body) {
+    fn send(&mut self, body: MessageBody) {
         self.sequence = self.sequence.wrapping_add(1);
         self.outbox.push(Message { sequence: Some(self.sequence), body });
     }
@@ -133,26 +133,26 @@ impl Client {
             let list =
                 if self.configured.is_empty() { NodeList::FirstConfigured } else { NodeList::Configured };
             self.configured.clone_from(state.configured);
-            self.send(Body::NodeList(list(state.configured.clone())));
+            self.send(MessageBody::NodeList(list(state.configured.clone())));
         }
         if self.unanswered.is_none() && now > self.confirmed + self.settings.heartbeat / 4 {
             self.unanswered = Some(now);
-            self.send(Body::Echo);
+            self.send(MessageBody::Echo);
             // With lms, corosync-qnetd does not reconsider a vote by itself.
-            if self.settings.net.algorithm == Algorithm::Lms
+            if self.settings.net.algorithm == ArbiterAlgorithm::Lms
                 && self.vote != Some(true)
                 && !self.ring.members.is_empty()
             {
-                self.send(Body::Ask);
+                self.send(MessageBody::Ask);
             }
         }
         if let Some(passes) = state.passes {
             let result = if passes { HeuristicsResult::Pass } else { HeuristicsResult::Fail };
             if *state.ring != self.ring {
                 (self.ring, self.vote) = (state.ring.clone(), None);
-                self.send(Body::NodeList(NodeList::Membership(state.ring.clone(), result)));
+                self.send(MessageBody::NodeList(NodeList::Membership(state.ring.clone(), result)));
             } else if passes != self.passes {
-                self.send(Body::Heuristics(result));
+                self.send(MessageBody::Heuristics(result));
             }
             self.passes = passes;
         }
@@ -165,27 +165,29 @@ impl Client {
     /// It is a refusal, or is not expected in this phase.
     pub fn receive(&mut self, message: &Message) -> Result<(), ClientError> {
         match (self.phase, &message.body) {
-            (_, Body::Error(refusal) | Body::InitReply(Err(refusal))) => {
+            (_, MessageBody::Error(refusal) | MessageBody::InitReply(Err(refusal))) => {
                 return Err(ClientError::Refused(*refusal));
             }
-            (Phase::Greeting, Body::PreinitReply(offer, _)) => self.introduce(*offer)?,
-            (Phase::Introducing, Body::InitReply(Ok(()))) => {
-                self.phase = Phase::Admitted;
+            (HandshakePhase::Greeting, MessageBody::PreinitReply(offer, _)) => self.introduce(*offer)?,
+            (HandshakePhase::Introducing, MessageBody::InitReply(Ok(()))) => {
+                self.phase = HandshakePhase::Admitted;
                 let keeps_active = Some(self.settings.net.keeps_active);
-                self.send(Body::SetOption(Options { heartbeat: None, keeps_active }));
+                self.send(MessageBody::SetOption(NodeOptions { heartbeat: None, keeps_active }));
             }
-            (Phase::Admitted, Body::SetOptionReply(_)) => {}
-            (Phase::Admitted, Body::EchoReply) => {
+            (HandshakePhase::Admitted, MessageBody::SetOptionReply(_)) => {}
+            (HandshakePhase::Admitted, MessageBody::EchoReply) => {
                 self.confirmed = self.unanswered.take().unwrap_or(self.confirmed)
             }
-            (Phase::Admitted, Body::Vote(verdict)) => {
-                self.note(*verdict);
-                self.outbox.push(message.reply(Body::VoteReply));
+            (HandshakePhase::Admitted, MessageBody::Vote(verdict)) => {
+                self.record_vote(*verdict);
+                self.outbox.push(message.reply(MessageBody::VoteReply));
             }
             (
-                Phase::Admitted,
-                Body::NodeListReply(_, verdict) | Body::AskReply(verdict) | Body::HeuristicsReply(_, verdict),
-            ) => self.note(*verdict),
+                HandshakePhase::Admitted,
+                MessageBody::NodeListReply(_, verdict)
+                | MessageBody::AskReply(verdict)
+                | MessageBody::HeuristicsReply(_, verdict),
+            ) => self.record_vote(*verdict),
             _ => return Err(ClientError::Unexpected),
         }
         Ok(())
@@ -196,11 +198,11 @@ impl Client {
             (TlsMode::Required, TlsMode::Off) => return Err(ClientError::ArbiterLacksTls),
             (TlsMode::Off, TlsMode::Required) => return Err(ClientError::ArbiterNeedsTls),
             (TlsMode::Off, _) | (_, TlsMode::Off) => {}
-            _ => self.send(Body::StartTls),
+            _ => self.send(MessageBody::StartTls),
         }
-        let Settings { heartbeat, net: NetOptions { algorithm, tie_breaker, .. }, .. } = self.settings;
-        self.phase = Phase::Introducing;
-        self.send(Body::Init(Init {
+        let ClientSettings { heartbeat, net: NetOptions { algorithm, tie_breaker, .. }, .. } = self.settings;
+        self.phase = HandshakePhase::Introducing;
+        self.send(MessageBody::Init(NodeIntroduction {
             node: self.node,
             ring: self.ring.id,
             algorithm,
@@ -211,9 +213,9 @@ impl Client {
     }
 
     /// Stores a vote, if it is a yes or a no for the current ring.
-    fn note(&mut self, verdict: Verdict) {
-        if verdict.ring == self.ring.id && matches!(verdict.vote, Vote::Yes | Vote::No) {
-            self.vote = Some(verdict.vote == Vote::Yes);
+    fn record_vote(&mut self, verdict: RingVote) {
+        if verdict.ring == self.ring.id && matches!(verdict.vote, VoteAnswer::Yes | VoteAnswer::No) {
+            self.vote = Some(verdict.vote == VoteAnswer::Yes);
         }
     }
 }
@@ -221,28 +223,28 @@ impl Client {
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
-    use crate::device::Model;
+    use crate::device::DeviceModel;
     use crate::qnet::RingId;
     use crate::rules::tests::file;
 
     /// Returns the settings for these options of the section `net`.
-    pub(crate) fn settings(options: &str) -> Settings {
+    pub(crate) fn settings(options: &str) -> ClientSettings {
         let options = format!("device {{;model: net;net {{;host: q;{options};}};}}");
-        let device = Device::of(&file(&[1, 1], &options)).unwrap().unwrap();
-        let Model::Net(net) = &device.model else { unreachable!() };
-        Settings::new(&device, net)
+        let device = DeviceConfig::from_conf(&file(&[1, 1], &options)).unwrap().unwrap();
+        let DeviceModel::Net(net) = &device.model else { unreachable!() };
+        ClientSettings::new(&device, net)
     }
 
-    fn hear(client: &mut Client, body: Body) -> Result<Vec<Body>, ClientError> {
+    fn deliver(client: &mut QnetClient, body: MessageBody) -> Result<Vec<MessageBody>, ClientError> {
         client.outbox.clear();
         client.receive(&Message { sequence: Some(1), body })?;
         Ok(client.outbox.drain(..).map(|message| message.body).collect())
     }
 
-    fn admitted() -> Client {
-        let mut client = Client::new(Duration::ZERO, &settings(""), 1);
-        hear(&mut client, Body::PreinitReply(TlsMode::Off, false)).unwrap();
-        hear(&mut client, Body::InitReply(Ok(()))).unwrap();
+    fn admitted() -> QnetClient {
+        let mut client = QnetClient::new(Duration::ZERO, &settings(""), 1);
+        deliver(&mut client, MessageBody::PreinitReply(TlsMode::Off, false)).unwrap();
+        deliver(&mut client, MessageBody::InitReply(Ok(()))).unwrap();
         client
     }
 
@@ -263,21 +265,21 @@ pub(crate) mod tests {
             ("required", TlsMode::On, Ok(true)),
             ("required", TlsMode::Required, Ok(true)),
         ] {
-            let mut client = Client::new(Duration::ZERO, &settings(&format!("tls: {own}")), 1);
-            let sent = hear(&mut client, Body::PreinitReply(offer, true));
-            assert_eq!(sent.map(|sent| sent[0] == Body::StartTls), expected, "{own} and {offer:?}");
+            let mut client = QnetClient::new(Duration::ZERO, &settings(&format!("tls: {own}")), 1);
+            let sent = deliver(&mut client, MessageBody::PreinitReply(offer, true));
+            assert_eq!(sent.map(|sent| sent[0] == MessageBody::StartTls), expected, "{own} and {offer:?}");
         }
     }
 
     #[test]
     fn the_greeting_cannot_be_skipped_or_repeated() {
-        let vote = Body::Vote(Verdict { ring: RingId::default(), vote: Vote::Yes });
-        for body in [Body::InitReply(Ok(())), vote, Body::EchoReply] {
-            let mut client = Client::new(Duration::ZERO, &settings("tls: required"), 1);
-            assert_eq!(hear(&mut client, body), Err(ClientError::Unexpected));
+        let vote = MessageBody::Vote(RingVote { ring: RingId::default(), vote: VoteAnswer::Yes });
+        for body in [MessageBody::InitReply(Ok(())), vote, MessageBody::EchoReply] {
+            let mut client = QnetClient::new(Duration::ZERO, &settings("tls: required"), 1);
+            assert_eq!(deliver(&mut client, body), Err(ClientError::Unexpected));
         }
         assert_eq!(
-            hear(&mut admitted(), Body::PreinitReply(TlsMode::Off, false)),
+            deliver(&mut admitted(), MessageBody::PreinitReply(TlsMode::Off, false)),
             Err(ClientError::Unexpected)
         );
     }
@@ -285,19 +287,19 @@ pub(crate) mod tests {
     #[test]
     fn a_vote_counts_only_in_its_ring_and_while_the_arbiter_answers() {
         for (voted_ring, vote, ring_now, milliseconds, expected) in [
-            (4, Vote::Yes, 4, 7200, Ok(Some(true))),
-            (4, Vote::No, 4, 0, Ok(Some(false))),
-            (4, Vote::Wait, 4, 0, Ok(None)),
-            (3, Vote::Yes, 4, 0, Ok(None)),
-            (4, Vote::Yes, 8, 0, Ok(None)),
-            (4, Vote::Yes, 4, 7201, Err(ClientError::Silent)),
+            (4, VoteAnswer::Yes, 4, 7200, Ok(Some(true))),
+            (4, VoteAnswer::No, 4, 0, Ok(Some(false))),
+            (4, VoteAnswer::Wait, 4, 0, Ok(None)),
+            (3, VoteAnswer::Yes, 4, 0, Ok(None)),
+            (4, VoteAnswer::Yes, 8, 0, Ok(None)),
+            (4, VoteAnswer::Yes, 4, 7201, Err(ClientError::Silent)),
         ] {
             let mut client = admitted();
             let configured = &ring(0).members;
             client
                 .tick(Duration::ZERO, NodeState { configured, ring: &ring(4), passes: Some(true) })
                 .unwrap();
-            hear(&mut client, Body::Vote(Verdict { ring: ring(voted_ring).id, vote })).unwrap();
+            deliver(&mut client, MessageBody::Vote(RingVote { ring: ring(voted_ring).id, vote })).unwrap();
             let state = NodeState { configured, ring: &ring(ring_now), passes: None };
             assert_eq!(client.tick(Duration::from_millis(milliseconds), state), expected);
         }
@@ -306,19 +308,19 @@ pub(crate) mod tests {
     #[test]
     fn each_change_is_reported_once() {
         let mut client = admitted();
-        let three = Nodes::from([1, 2, 3]);
-        let two = Nodes::from([1, 2]);
+        let three = NodeSet::from([1, 2, 3]);
+        let two = NodeSet::from([1, 2]);
         for (configured, sequence, passes, expected) in [
-            (&three, 4, None, Some(Body::NodeList(NodeList::FirstConfigured(three.clone())))),
+            (&three, 4, None, Some(MessageBody::NodeList(NodeList::FirstConfigured(three.clone())))),
             (
                 &three,
                 4,
                 Some(true),
-                Some(Body::NodeList(NodeList::Membership(ring(4), HeuristicsResult::Pass))),
+                Some(MessageBody::NodeList(NodeList::Membership(ring(4), HeuristicsResult::Pass))),
             ),
             (&three, 4, Some(true), None),
-            (&three, 4, Some(false), Some(Body::Heuristics(HeuristicsResult::Fail))),
-            (&two, 4, Some(false), Some(Body::NodeList(NodeList::Configured(two.clone())))),
+            (&three, 4, Some(false), Some(MessageBody::Heuristics(HeuristicsResult::Fail))),
+            (&two, 4, Some(false), Some(MessageBody::NodeList(NodeList::Configured(two.clone())))),
             (&two, 8, None, None),
         ] {
             client.tick(Duration::ZERO, NodeState { configured, ring: &ring(sequence), passes }).unwrap();

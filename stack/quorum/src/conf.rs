@@ -53,13 +53,13 @@ pub enum ConfigError {
     DuplicateNodeId(usize, u32),
     /// Options do not fit together.
     #[error(transparent)]
-    Conflict(#[from] Conflict),
+    Conflict(#[from] OptionConflict),
 }
 
 /// A conflict between options that are each valid alone.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
-pub enum Conflict {
+pub enum OptionConflict {
     #[error(
         "corosync refuses a device together with two_node, last_man_standing, auto_tie_breaker or allow_downscale"
     )]
@@ -85,7 +85,7 @@ pub enum Conflict {
 }
 
 /// Parses a boolean as corosync-qdevice does.
-pub(crate) fn switch(text: &str) -> Option<bool> {
+pub(crate) fn parse_switch(text: &str) -> Option<bool> {
     match text.to_ascii_lowercase().as_str() {
         "on" | "yes" | "1" => Some(true),
         "off" | "no" | "0" => Some(false),
@@ -95,15 +95,15 @@ pub(crate) fn switch(text: &str) -> Option<bool> {
 
 /// A section of `corosync.conf` with its options and subsections, or the whole file.
 #[derive(Debug, Default)]
-pub struct Section {
+pub struct ConfSection {
     name: String,
     pub(crate) line: usize,
     /// The name, value and line of each option.
     options: Vec<(String, String, usize)>,
-    sections: Vec<Section>,
+    sections: Vec<ConfSection>,
 }
 
-impl Section {
+impl ConfSection {
     /// Reads a file.
     ///
     /// # Errors
@@ -226,13 +226,13 @@ mod tests {
             ("# comment\n\n// comment", ConfigError::BadLine(3)),
             ("a {\nb {\n}", ConfigError::OpenSection(1, "a".to_owned())),
         ] {
-            assert_eq!(Section::parse(text).unwrap_err(), error);
+            assert_eq!(ConfSection::parse(text).unwrap_err(), error);
         }
     }
 
     #[test]
     fn the_last_value_of_a_path_counts() {
-        let file = Section::parse("a {\nn: 1\nurl: http://x:1\n}\na {\nn: 2\nempty:\n}").unwrap();
+        let file = ConfSection::parse("a {\nn: 1\nurl: http://x:1\n}\na {\nn: 2\nempty:\n}").unwrap();
         assert_eq!(file.number("a.n"), Ok(Some(2)));
         assert_eq!(file.number("n"), Ok(None));
         assert_eq!(file.get("a.url"), Some("http://x:1"));

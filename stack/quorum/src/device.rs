@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::conf::{ConfigError, Conflict, Section, switch};
-use crate::qnet::{Algorithm, PORT, TieBreaker, TlsMode};
+use crate::conf::{ConfSection, ConfigError, OptionConflict, parse_switch};
+use crate::qnet::{ArbiterAlgorithm, PORT, TieBreaker, TlsMode};
 
 /// The options and sections that each section can have, apart from `exec_NAME`.
 const KNOWN_NAMES: [(&str, &[&str]); 3] = [
@@ -34,22 +34,22 @@ const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The settings of a quorum device, from the section `quorum.device`.
 #[derive(Debug)]
-pub struct Device {
+pub struct DeviceConfig {
     /// The name of the cluster.
     pub cluster: String,
     /// Where the vote comes from.
-    pub model: Model,
+    pub model: DeviceModel,
     /// The time for which corosync keeps a vote that the device does not repeat.
     pub timeout: Duration,
     /// The heuristics.
-    pub heuristics: Heuristics,
+    pub heuristics: HeuristicsConfig,
     /// Warnings about options that the device ignores.
     pub warnings: Vec<String>,
 }
 
 /// The source of a quorum device's vote (the option `model`).
 #[derive(Debug)]
-pub enum Model {
+pub enum DeviceModel {
     /// An arbiter gives it.
     Net(NetOptions),
     /// A node has it while its heuristics pass.
@@ -74,7 +74,7 @@ pub struct NetOptions {
     /// Whether the connection is encrypted.
     pub tls: TlsMode,
     /// How the arbiter chooses.
-    pub algorithm: Algorithm,
+    pub algorithm: ArbiterAlgorithm,
     /// The node whose partition wins a tie.
     pub tie_breaker: TieBreaker,
     /// Whether ffsplit prefers the partition that has the vote to that of the tie breaker.
@@ -113,7 +113,7 @@ pub enum HeuristicsMode {
 
 /// The commands that test a node's health, from the section `quorum.device.heuristics`.
 #[derive(Debug)]
-pub struct Heuristics {
+pub struct HeuristicsConfig {
     /// When the commands run.
     pub mode: HeuristicsMode,
     /// The commands by the names of their options. There are none if the mode is off.
@@ -126,36 +126,36 @@ pub struct Heuristics {
     pub sync_timeout: Duration,
 }
 
-fn duration(file: &Section, path: &str) -> Result<Option<Duration>, ConfigError> {
+fn duration(file: &ConfSection, path: &str) -> Result<Option<Duration>, ConfigError> {
     Ok(file.number(path)?.map(|milliseconds| Duration::from_millis(milliseconds.into())))
 }
 
-impl Device {
+impl DeviceConfig {
     /// Reads the device, if the file has one.
     ///
     /// # Errors
     /// An option is missing, or has a value that is not understood.
-    pub fn of(file: &Section) -> Result<Option<Self>, ConfigError> {
+    pub fn from_conf(file: &ConfSection) -> Result<Option<Self>, ConfigError> {
         let model =
             file.read("quorum.device.model", "net, heuristics, command or http", |text| match text {
                 "" => Some(Ok(None)),
-                "net" => Some(NetOptions::of(file).map(|net| Some(Model::Net(net)))),
-                "heuristics" => Some(Ok(Some(Model::Heuristics))),
+                "net" => Some(NetOptions::from_conf(file).map(|net| Some(DeviceModel::Net(net)))),
+                "heuristics" => Some(Ok(Some(DeviceModel::Heuristics))),
                 "command" => {
-                    Some(file.required("quorum.device.command").map(|text| Some(Model::Command(text))))
+                    Some(file.required("quorum.device.command").map(|text| Some(DeviceModel::Command(text))))
                 }
-                "http" => Some(file.required("quorum.device.url").map(|url| Some(Model::Http(url)))),
+                "http" => Some(file.required("quorum.device.url").map(|url| Some(DeviceModel::Http(url)))),
                 _ => None,
             })?;
         let Some(model) = model.transpose()?.flatten() else { return Ok(None) };
         let timeout = duration(file, "quorum.device.timeout")?.unwrap_or(DEFAULT_TIMEOUT);
         // Only corosync uses this one, and it refuses anything but a number.
         file.number("quorum.device.sync_timeout")?;
-        let needs_heuristics = matches!(model, Model::Heuristics);
+        let needs_heuristics = matches!(model, DeviceModel::Heuristics);
         let default_mode = if needs_heuristics { HeuristicsMode::On } else { HeuristicsMode::Off };
-        let heuristics = Heuristics::of(file, default_mode, timeout)?;
+        let heuristics = HeuristicsConfig::from_conf(file, default_mode, timeout)?;
         if needs_heuristics && heuristics.commands.is_empty() {
-            return Err(Conflict::NoHeuristics.into());
+            return Err(OptionConflict::NoHeuristics.into());
         }
         let cluster = file.required("totem.cluster_name")?;
         Ok(Some(Self { cluster, model, timeout, heuristics, warnings: unknown_names(file) }))
@@ -168,7 +168,7 @@ impl Device {
     }
 }
 
-fn unknown_names(file: &Section) -> Vec<String> {
+fn unknown_names(file: &ConfSection) -> Vec<String> {
     let mut warnings = Vec::new();
     for (path, known) in KNOWN_NAMES {
         let is_command = |name: &str| path == HEURISTICS && name.starts_with(COMMAND_PREFIX);
@@ -179,7 +179,7 @@ fn unknown_names(file: &Section) -> Vec<String> {
 }
 
 impl NetOptions {
-    fn of(file: &Section) -> Result<Self, ConfigError> {
+    fn from_conf(file: &ConfSection) -> Result<Self, ConfigError> {
         let path = |name: &str| format!("quorum.device.net.{name}");
         let port = file
             .read(&path("port"), "between 1 and 65535", |text| text.parse().ok().filter(|port| *port > 0))?;
@@ -192,14 +192,14 @@ impl NetOptions {
         let connect_timeout = file.read(&path("connect_timeout"), "between 1000 and 120000", |text| {
             text.parse().ok().filter(|ms| (1000..=120_000).contains(ms)).map(Duration::from_millis)
         })?;
-        let tls = file.read(&path("tls"), "on, off or required", |text| match switch(text) {
+        let tls = file.read(&path("tls"), "on, off or required", |text| match parse_switch(text) {
             Some(true) => Some(TlsMode::On),
             Some(false) => Some(TlsMode::Off),
             None => text.eq_ignore_ascii_case("required").then_some(TlsMode::Required),
         })?;
         let algorithm = file.read(&path("algorithm"), "ffsplit or lms", |text| match text {
-            "ffsplit" => Some(Algorithm::Ffsplit),
-            "lms" => Some(Algorithm::Lms),
+            "ffsplit" => Some(ArbiterAlgorithm::Ffsplit),
+            "lms" => Some(ArbiterAlgorithm::Lms),
             _ => None,
         })?;
         let tie_breaker =
@@ -208,34 +208,35 @@ impl NetOptions {
                 "highest" => Some(TieBreaker::Highest),
                 id => id.parse().ok().filter(|id| *id > 0).map(TieBreaker::Node),
             })?;
-        let keeps_active = file.read(&path("keep_active_partition_tie_breaker"), "on or off", switch)?;
+        let keeps_active =
+            file.read(&path("keep_active_partition_tie_breaker"), "on or off", parse_switch)?;
         Ok(Self {
             host: file.required("quorum.device.net.host")?,
             port: port.unwrap_or(PORT),
             ip_version: ip_version.unwrap_or(IpVersion::Any),
             connect_timeout,
             tls: tls.unwrap_or(TlsMode::On),
-            algorithm: algorithm.unwrap_or(Algorithm::Ffsplit),
+            algorithm: algorithm.unwrap_or(ArbiterAlgorithm::Ffsplit),
             tie_breaker: tie_breaker.unwrap_or(TieBreaker::Lowest),
             keeps_active: keeps_active.unwrap_or(true),
         })
     }
 }
 
-impl Heuristics {
-    fn of(
-        file: &Section,
+impl HeuristicsConfig {
+    fn from_conf(
+        file: &ConfSection,
         default_mode: HeuristicsMode,
         device_timeout: Duration,
     ) -> Result<Self, ConfigError> {
         let path = |name: &str| format!("{HEURISTICS}.{name}");
-        let mode = file.read(&path("mode"), "on, off or sync", |text| match switch(text) {
+        let mode = file.read(&path("mode"), "on, off or sync", |text| match parse_switch(text) {
             Some(true) => Some(HeuristicsMode::On),
             Some(false) => Some(HeuristicsMode::Off),
             None => text.eq_ignore_ascii_case("sync").then_some(HeuristicsMode::Sync),
         })?;
         let mode = mode.unwrap_or(default_mode);
-        let options = file.sections(HEURISTICS).into_iter().flat_map(Section::options);
+        let options = file.sections(HEURISTICS).into_iter().flat_map(ConfSection::options);
         let commands =
             options.filter(|(name, _)| mode != HeuristicsMode::Off && name.starts_with(COMMAND_PREFIX));
         let timeout = duration(file, &path("timeout"))?.unwrap_or(device_timeout / 2);
@@ -254,12 +255,12 @@ mod tests {
     use super::*;
     use crate::rules::tests::file;
 
-    fn device(options: &str) -> Result<Option<Device>, ConfigError> {
-        Device::of(&file(&[1, 1], &format!("device {{;{options};}}")))
+    fn device(options: &str) -> Result<Option<DeviceConfig>, ConfigError> {
+        DeviceConfig::from_conf(&file(&[1, 1], &format!("device {{;{options};}}")))
     }
 
     fn net(options: &str) -> Result<NetOptions, ConfigError> {
-        NetOptions::of(&file(&[1, 1], &format!("device {{;net {{;host: q;{options};}};}}")))
+        NetOptions::from_conf(&file(&[1, 1], &format!("device {{;net {{;host: q;{options};}};}}")))
     }
 
     #[test]
@@ -270,7 +271,7 @@ mod tests {
             ip_version: IpVersion::Any,
             connect_timeout: None,
             tls: TlsMode::On,
-            algorithm: Algorithm::Ffsplit,
+            algorithm: ArbiterAlgorithm::Ffsplit,
             tie_breaker: TieBreaker::Lowest,
             keeps_active: true,
         };
@@ -284,7 +285,7 @@ mod tests {
             ),
             ("tls: No", NetOptions { tls: TlsMode::Off, ..defaults() }),
             ("tls: REQUIRED", NetOptions { tls: TlsMode::Required, ..defaults() }),
-            ("algorithm: lms", NetOptions { algorithm: Algorithm::Lms, ..defaults() }),
+            ("algorithm: lms", NetOptions { algorithm: ArbiterAlgorithm::Lms, ..defaults() }),
             ("tie_breaker: highest", NetOptions { tie_breaker: TieBreaker::Highest, ..defaults() }),
             ("tie_breaker: 7", NetOptions { tie_breaker: TieBreaker::Node(7), ..defaults() }),
             ("keep_active_partition_tie_breaker: OFF", NetOptions { keeps_active: false, ..defaults() }),

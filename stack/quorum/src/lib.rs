@@ -17,10 +17,10 @@ pub mod voter;
 const NODES_MAX: usize = 128;
 
 /// A set of node ids.
-pub type Nodes = std::collections::BTreeSet<u32>;
+pub type NodeSet = std::collections::BTreeSet<u32>;
 
 /// Formats node ids as `1,2,3`.
 #[must_use]
-pub fn list(nodes: &Nodes) -> String {
+pub fn format_nodes(nodes: &NodeSet) -> String {
     nodes.iter().map(u32::to_string).collect::<Vec<_>>().join(",")
 }

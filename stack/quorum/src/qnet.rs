@@ -6,13 +6,13 @@ mod message;
 mod server_name;
 mod tls;
 
-pub use channel::{Channel, ChannelError};
+pub use channel::{ChannelError, QnetChannel};
 pub use codec::DecodeError;
 pub use message::{
-    Algorithm, Body, HeuristicsResult, Init, ListKind, Message, NodeList, Options, Refusal, Ring, RingId,
-    TieBreaker, TlsMode, Verdict, Vote,
+    ArbiterAlgorithm, HeuristicsResult, ListKind, Message, MessageBody, NodeIntroduction, NodeList,
+    NodeOptions, RefusalCode, Ring, RingId, RingVote, TieBreaker, TlsMode, VoteAnswer,
 };
-pub use tls::{Credentials, CredentialsError};
+pub use tls::{CredentialsError, TlsCredentials};
 
 /// The TCP port of an arbiter.
 pub const PORT: u16 = 5403;

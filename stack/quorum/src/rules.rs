@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use crate::NODES_MAX;
-use crate::conf::{ConfigError, Conflict, Section, switch};
+use crate::conf::{ConfSection, ConfigError, OptionConflict, parse_switch};
 
 /// The options and sections that the section `quorum` can have.
 const KNOWN_NAMES: [&str; 12] = [
@@ -24,7 +24,7 @@ const KNOWN_NAMES: [&str; 12] = [
 
 /// The rule of `auto_tie_breaker` for which half stays quorate.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
-pub(crate) enum TieBreaker {
+pub(crate) enum AutoTieBreaker {
     Lowest,
     Highest,
     FirstOf(Vec<u32>),
@@ -32,7 +32,7 @@ pub(crate) enum TieBreaker {
 
 /// The options of votequorum that are in effect, and the votes of the nodes.
 #[derive(Debug, Eq, Hash, PartialEq)]
-pub struct Rules {
+pub struct QuorumRules {
     /// The votes of each node.
     pub votes: BTreeMap<u32, u64>,
     /// The ids of the nodes that have a name.
@@ -47,19 +47,19 @@ pub struct Rules {
     /// Whether a node must have seen all votes before it becomes quorate.
     pub wait_for_all: bool,
     pub(crate) last_man_standing: bool,
-    pub(crate) tie_breaker: Option<TieBreaker>,
+    pub(crate) tie_breaker: Option<AutoTieBreaker>,
     pub(crate) allow_downscale: bool,
     pub(crate) tracks_expected: bool,
     /// Whether the device's vote at one member makes a whole partition quorate.
     pub master_wins: bool,
 }
 
-impl Rules {
+impl QuorumRules {
     /// Reads the rules.
     ///
     /// # Errors
     /// corosync would not start with them.
-    pub fn of(file: &Section) -> Result<Self, ConfigError> {
+    pub fn from_conf(file: &ConfSection) -> Result<Self, ConfigError> {
         if file.get("quorum.provider") != Some("corosync_votequorum") {
             return Err(ConfigError::NoVotequorum);
         }
@@ -86,7 +86,7 @@ impl Rules {
             tie_breaker: None,
             allow_downscale: is_on("allow_downscale")?,
             tracks_expected: is_on("allow_downscale")? || is_on("expected_votes_tracking")?,
-            master_wins: file.read("quorum.device.master_wins", "0 or 1", switch)? == Some(true),
+            master_wins: file.read("quorum.device.master_wins", "0 or 1", parse_switch)? == Some(true),
         };
         rules.read_nodes(file)?;
         let listed = rules.votes.values().sum();
@@ -110,7 +110,7 @@ impl Rules {
                 || rules.tie_breaker.is_some()
                 || rules.allow_downscale
             {
-                return Err(Conflict::DeviceWithSpecialRule.into());
+                return Err(OptionConflict::DeviceWithSpecialRule.into());
             }
             rules.read_device(number("device.votes")?, stated)?;
         }
@@ -122,7 +122,7 @@ impl Rules {
         Ok(rules)
     }
 
-    fn read_nodes(&mut self, file: &Section) -> Result<(), ConfigError> {
+    fn read_nodes(&mut self, file: &ConfSection) -> Result<(), ConfigError> {
         for node in file.sections("nodelist.node") {
             let by_address =
                 node.get("ring0_addr").and_then(|address| address.parse().ok()).map(Ipv4Addr::to_bits);
@@ -135,13 +135,13 @@ impl Rules {
         Ok(())
     }
 
-    fn read_tie_breaker(&mut self, text: &str, listed: u64) -> Result<(), Conflict> {
+    fn read_tie_breaker(&mut self, text: &str, listed: u64) -> Result<(), OptionConflict> {
         let digits =
             text.split(|c: char| !c.is_ascii_digit() && !c.is_whitespace()).next().unwrap_or_default();
         let ids: Vec<u32> = digits.split_whitespace().map_while(|id| id.parse().ok()).collect();
         self.tie_breaker = match text {
-            "lowest" => Some(TieBreaker::Lowest),
-            "highest" => Some(TieBreaker::Highest),
+            "lowest" => Some(AutoTieBreaker::Lowest),
+            "highest" => Some(AutoTieBreaker::Highest),
             _ => {
                 if digits != text {
                     self.warnings.push(format!("corosync reads auto_tie_breaker_node as {digits:?}; write lowest, highest, or ids with spaces between them"));
@@ -149,7 +149,7 @@ impl Rules {
                 if ids.is_empty() {
                     return Ok(());
                 }
-                Some(TieBreaker::FirstOf(ids))
+                Some(AutoTieBreaker::FirstOf(ids))
             }
         };
         if std::mem::take(&mut self.two_node) {
@@ -157,7 +157,7 @@ impl Rules {
         }
         if listed % 2 == 1 && !self.wait_for_all {
             if self.last_man_standing {
-                return Err(Conflict::OddVotesWithoutWaiting);
+                return Err(OptionConflict::OddVotesWithoutWaiting);
             }
             self.tie_breaker = None;
             self.warnings.push(
@@ -167,17 +167,17 @@ impl Rules {
         Ok(())
     }
 
-    fn read_device(&mut self, votes: Option<u64>, expected: Option<u64>) -> Result<(), Conflict> {
+    fn read_device(&mut self, votes: Option<u64>, expected: Option<u64>) -> Result<(), OptionConflict> {
         match (votes, expected) {
             (Some(votes), Some(expected)) if expected < votes + 2 => {
-                return Err(Conflict::DeviceTooHeavy);
+                return Err(OptionConflict::DeviceTooHeavy);
             }
             (Some(votes), _) => self.device_votes = votes,
             (None, None) if self.expected == self.votes.len() as u64 => {
                 self.device_votes = self.expected - 1;
                 self.expected += self.device_votes;
             }
-            (None, _) => return Err(Conflict::DeviceVotesUnknown),
+            (None, _) => return Err(OptionConflict::DeviceVotesUnknown),
         }
         Ok(())
     }
@@ -188,19 +188,19 @@ pub(crate) mod tests {
     use super::*;
 
     /// Returns a file for nodes with these votes. Semicolons separate the lines of `options`.
-    pub(crate) fn file(votes: &[u32], options: &str) -> Section {
+    pub(crate) fn file(votes: &[u32], options: &str) -> ConfSection {
         let node = |(id, votes)| format!("node {{;nodeid: {id};quorum_votes: {votes};}};");
         let nodes: String = (1..).zip(votes).map(node).collect();
         let text = format!(
             "totem {{;cluster_name: lab;}};quorum {{;provider: corosync_votequorum;{options};}};nodelist {{;{nodes}}}"
         );
-        Section::parse(&text.replace(';', "\n")).unwrap()
+        ConfSection::parse(&text.replace(';', "\n")).unwrap()
     }
 
     #[test]
     fn options_take_effect_as_in_corosync() {
         /// A test of the effect that some options have.
-        type Effect = fn(&Rules) -> bool;
+        type Effect = fn(&QuorumRules) -> bool;
         let table: [(&[u32], &str, Effect); 12] = [
             (&[1, 2, 3], "", |rules| rules.expected == 6 && rules.warnings.is_empty()),
             (&[1, 1, 1], "expected_votes: 7", |rules| rules.expected == 7),
@@ -211,7 +211,7 @@ pub(crate) mod tests {
             (&[1, 1], "two_node: 1;auto_tie_breaker: 1", |rules| !rules.two_node && rules.wait_for_all),
             (&[1, 1, 1], "auto_tie_breaker: 1", |rules| rules.tie_breaker.is_none()),
             (&[1, 1], "auto_tie_breaker: 1;auto_tie_breaker_node: 2 1", |rules| {
-                rules.tie_breaker == Some(TieBreaker::FirstOf(vec![2, 1]))
+                rules.tie_breaker == Some(AutoTieBreaker::FirstOf(vec![2, 1]))
             }),
             (&[1, 1, 1], "device {;model: net;}", |rules| (rules.device_votes, rules.expected) == (2, 5)),
             (&[1, 1], "device {;model: net;votes: 1;}", |rules| {
@@ -220,7 +220,7 @@ pub(crate) mod tests {
             (&[1, 1], "device {;votes: 1;}", |rules| rules.device_votes == 0),
         ];
         for (votes, options, has_effect) in table {
-            let rules = Rules::of(&file(votes, options)).unwrap();
+            let rules = QuorumRules::from_conf(&file(votes, options)).unwrap();
             assert!(has_effect(&rules), "{options}: {rules:?}");
         }
     }
@@ -235,7 +235,7 @@ pub(crate) mod tests {
             (&[1, 1, 1], "auto_tie_breaker: 1", "auto_tie_breaker is off"),
             (&[200, 200, 200], "", "overflows"),
         ] {
-            let warnings = Rules::of(&file(votes, options)).unwrap().warnings.concat();
+            let warnings = QuorumRules::from_conf(&file(votes, options)).unwrap().warnings.concat();
             assert!(warnings.contains(words), "{options}: {warnings}");
         }
     }
@@ -257,7 +257,7 @@ pub(crate) mod tests {
             (&[1, 1], "expected_votes: 3;device {;model: net;votes: 2;}", "by 2 or more"),
             (&[1, 2], "device {;model: net;}", "needs `votes`"),
         ] {
-            let error = Rules::of(&file(votes, options)).unwrap_err().to_string();
+            let error = QuorumRules::from_conf(&file(votes, options)).unwrap_err().to_string();
             assert!(error.contains(words), "{options}: {error}");
         }
     }

@@ -4,75 +4,73 @@
 
 use std::rc::Rc;
 
-use crate::Nodes;
-use crate::cluster::Cluster;
-use crate::conf::{ConfigError, Conflict, Section};
-use crate::device::{Device, HeuristicsMode, Model, NetOptions};
-use crate::qnet::{Algorithm, HeuristicsResult, TieBreaker};
-use crate::qnetd::{Qnetd, Report, Votes};
-use crate::rules::Rules;
-use crate::step::{Step, StepError};
+use crate::NodeSet;
+use crate::cluster::QuorumCluster;
+use crate::conf::{ConfSection, ConfigError, OptionConflict};
+use crate::device::{DeviceConfig, DeviceModel, HeuristicsMode, NetOptions};
+use crate::qnet::{ArbiterAlgorithm, HeuristicsResult, TieBreaker};
+use crate::qnetd::{QnetdModel, QnetdReport, VoteList};
+use crate::rules::QuorumRules;
+use crate::step::{ClusterStep, StepError};
 
 const OUTCOMES_MAX: usize = 256;
 
 /// A `corosync.conf` that is ready to be simulated: its rules and its quorum device.
 #[derive(Debug)]
-pub struct Setup {
+pub struct SimulationSetup {
     /// The rules of votequorum.
-    pub rules: Rules,
+    pub rules: QuorumRules,
     /// Warnings about what is ignored in the file, and what the simulation assumes.
     pub warnings: Vec<String>,
-    device: Option<Device>,
-    nodes: Nodes,
+    device: Option<DeviceConfig>,
+    nodes: NodeSet,
 }
 
-impl Setup {
+impl SimulationSetup {
     /// Reads a file.
     ///
     /// # Errors
     /// corosync or its device would not start with it, or it has a value whose effect is not known.
-    pub fn of(file: &Section) -> Result<Self, ConfigError> {
-        let mut rules = Rules::of(file)?;
-        let device = Device::of(file)?;
-        let nodes: Nodes = rules.votes.keys().copied().collect();
+    pub fn from_conf(file: &ConfSection) -> Result<Self, ConfigError> {
+        let mut rules = QuorumRules::from_conf(file)?;
+        let device = DeviceConfig::from_conf(file)?;
+        let nodes: NodeSet = rules.votes.keys().copied().collect();
         let mut warnings = rules.warnings.clone();
         warnings.extend(device.iter().flat_map(|device| device.warnings.clone()));
         match device.as_ref().map(|device| &device.model) {
-            Some(Model::Net(net)) => {
+            Some(DeviceModel::Net(net)) => {
                 check_net(file, &rules, net)?;
                 if std::mem::take(&mut rules.master_wins) {
                     warnings.push("corosync-qdevice ignores master_wins in the file".to_owned());
                 }
             }
-            Some(Model::Command(_) | Model::Http(_)) => warnings.push(
+            Some(DeviceModel::Command(_) | DeviceModel::Http(_)) => warnings.push(
                 "the vote of this device cannot be predicted; it is assumed to stay with the largest partition that had it, until --vote says otherwise"
                     .to_owned(),
             ),
-            Some(Model::Heuristics) | None => {}
+            Some(DeviceModel::Heuristics) | None => {}
         }
         Ok(Self { rules, warnings, device, nodes })
     }
 
     /// Returns where the vote of the device comes from, if there is one.
     #[must_use]
-    pub fn model(&self) -> Option<&Model> {
+    pub fn model(&self) -> Option<&DeviceModel> {
         self.device.as_ref().map(|device| &device.model)
     }
 
     fn heuristics_mode(&self) -> HeuristicsMode {
         match &self.device {
-            Some(Device { model: Model::Net(_) | Model::Heuristics, heuristics, .. })
-                if !heuristics.commands.is_empty() =>
-            {
-                heuristics.mode
-            }
+            Some(DeviceConfig {
+                model: DeviceModel::Net(_) | DeviceModel::Heuristics, heuristics, ..
+            }) if !heuristics.commands.is_empty() => heuristics.mode,
             _ => HeuristicsMode::Off,
         }
     }
 }
 
 /// Refuses what corosync-qdevice refuses, and a tie breaker that would leave the choice to chance.
-fn check_net(file: &Section, rules: &Rules, net: &NetOptions) -> Result<(), ConfigError> {
+fn check_net(file: &ConfSection, rules: &QuorumRules, net: &NetOptions) -> Result<(), ConfigError> {
     for name in ["timeout", "sync_timeout", "interval"] {
         file.read(
             &format!("quorum.device.heuristics.{name}"),
@@ -83,11 +81,11 @@ fn check_net(file: &Section, rules: &Rules, net: &NetOptions) -> Result<(), Conf
     let has_single_votes =
         file.number("quorum.device.votes")? == Some(1) && rules.votes.values().all(|votes| *votes == 1);
     if file.sections("nodelist.node").is_empty() {
-        Err(Conflict::DeviceWithoutNodeList.into())
-    } else if net.algorithm == Algorithm::Ffsplit && !has_single_votes {
-        Err(Conflict::FfsplitVotes.into())
+        Err(OptionConflict::DeviceWithoutNodeList.into())
+    } else if net.algorithm == ArbiterAlgorithm::Ffsplit && !has_single_votes {
+        Err(OptionConflict::FfsplitVotes.into())
     } else if matches!(net.tie_breaker, TieBreaker::Node(id) if !rules.votes.contains_key(&id)) {
-        Err(Conflict::UnknownTieBreaker.into())
+        Err(OptionConflict::UnknownTieBreaker.into())
     } else {
         Ok(())
     }
@@ -95,18 +93,18 @@ fn check_net(file: &Section, rules: &Rules, net: &NetOptions) -> Result<(), Conf
 
 /// One state that the simulated cluster and its arbiter can be in.
 #[derive(Clone, Debug)]
-pub struct Outcome<'a> {
-    setup: &'a Setup,
+pub struct ClusterState<'a> {
+    setup: &'a SimulationSetup,
     /// The nodes.
-    pub cluster: Cluster<'a>,
-    qnetd: Qnetd,
+    pub cluster: QuorumCluster<'a>,
+    qnetd: QnetdModel,
     /// The nodes that cannot reach the arbiter.
-    cut_off: Nodes,
+    cut_off: NodeSet,
     /// The nodes whose heuristics fail.
-    failing: Nodes,
+    failing: NodeSet,
 }
 
-impl PartialEq for Outcome<'_> {
+impl PartialEq for ClusterState<'_> {
     fn eq(&self, other: &Self) -> bool {
         (&self.cluster, &self.qnetd, &self.cut_off, &self.failing)
             == (&other.cluster, &other.qnetd, &other.cut_off, &other.failing)
@@ -115,24 +113,30 @@ impl PartialEq for Outcome<'_> {
 
 /// The choice of whether only the first or all relevant orders of reports are simulated.
 #[derive(Clone, Copy, PartialEq)]
-enum Orders {
+enum ReportOrders {
     First,
     All,
 }
 
-impl<'a> Outcome<'a> {
+impl<'a> ClusterState<'a> {
     /// Returns a cluster whose nodes are all down.
     #[must_use]
-    pub fn cold(setup: &'a Setup) -> Self {
-        let cluster = Cluster::cold(&setup.rules);
-        Self { setup, cluster, qnetd: Qnetd::default(), cut_off: Nodes::new(), failing: Nodes::new() }
+    pub fn all_down(setup: &'a SimulationSetup) -> Self {
+        let cluster = QuorumCluster::all_down(&setup.rules);
+        Self {
+            setup,
+            cluster,
+            qnetd: QnetdModel::default(),
+            cut_off: NodeSet::new(),
+            failing: NodeSet::new(),
+        }
     }
 
     /// Returns a cluster whose nodes all run together, with the vote of the device if there is one.
     #[must_use]
-    pub fn whole(setup: &'a Setup) -> Self {
-        let mut outcome = Self { cluster: Cluster::whole(&setup.rules), ..Self::cold(setup) };
-        if let Some(Model::Net(net)) = setup.model() {
+    pub fn all_up(setup: &'a SimulationSetup) -> Self {
+        let mut outcome = Self { cluster: QuorumCluster::all_up(&setup.rules), ..Self::all_down(setup) };
+        if let Some(DeviceModel::Net(net)) = setup.model() {
             outcome.connect_devices(net);
         }
         outcome
@@ -142,30 +146,34 @@ impl<'a> Outcome<'a> {
     ///
     /// # Errors
     /// The step is not possible now.
-    pub fn after(self, step: &Step) -> Result<Self, StepError> {
+    pub fn apply_step(self, step: &ClusterStep) -> Result<Self, StepError> {
         step.parts()
             .iter()
-            .try_fold(self, |outcome, part| Ok(outcome.take(part, Orders::First)?.swap_remove(0)))
+            .try_fold(self, |outcome, part| Ok(outcome.take(part, ReportOrders::First)?.swap_remove(0)))
     }
 
     /// Applies one part of a step, and returns at least one outcome.
-    fn take(mut self, step: &Step, orders: Orders) -> Result<Vec<Self>, StepError> {
+    fn take(mut self, step: &ClusterStep, orders: ReportOrders) -> Result<Vec<Self>, StepError> {
         let model = self.setup.model();
         let mode = self.setup.heuristics_mode();
         match step {
-            Step::LoseArbiter(_) | Step::ReachArbiter(_) if !matches!(model, Some(Model::Net(_))) => {
+            ClusterStep::LoseArbiter(_) | ClusterStep::ReachArbiter(_)
+                if !matches!(model, Some(DeviceModel::Net(_))) =>
+            {
                 return Err(StepError::NoArbiter);
             }
-            Step::FailHeuristics(_) | Step::PassHeuristics(_) if mode == HeuristicsMode::Off => {
+            ClusterStep::FailHeuristics(_) | ClusterStep::PassHeuristics(_)
+                if mode == HeuristicsMode::Off =>
+            {
                 return Err(StepError::NoHeuristics);
             }
-            Step::LoseArbiter(nodes) => self.cut_off.extend(nodes),
-            Step::ReachArbiter(nodes) => self.cut_off = &self.cut_off - nodes,
-            Step::FailHeuristics(nodes) => self.failing.extend(nodes),
-            Step::PassHeuristics(nodes) => self.failing = &self.failing - nodes,
+            ClusterStep::LoseArbiter(nodes) => self.cut_off.extend(nodes),
+            ClusterStep::ReachArbiter(nodes) => self.cut_off = &self.cut_off - nodes,
+            ClusterStep::FailHeuristics(nodes) => self.failing.extend(nodes),
+            ClusterStep::PassHeuristics(nodes) => self.failing = &self.failing - nodes,
             _ => {}
         }
-        if let Some(Model::Net(net)) = model {
+        if let Some(DeviceModel::Net(net)) = model {
             return self.take_with_arbiter(net, step, orders);
         }
         let were_running = self.cluster.running();
@@ -174,12 +182,13 @@ impl<'a> Outcome<'a> {
             moved.difference(&were_running).for_each(|id| self.cluster.announce(*id));
         }
         match (model, step) {
-            (Some(Model::Heuristics), Step::FailHeuristics(nodes) | Step::PassHeuristics(nodes))
-                if mode == HeuristicsMode::On =>
-            {
+            (
+                Some(DeviceModel::Heuristics),
+                ClusterStep::FailHeuristics(nodes) | ClusterStep::PassHeuristics(nodes),
+            ) if mode == HeuristicsMode::On => {
                 self.vote_by_heuristics(nodes);
             }
-            (Some(Model::Heuristics), _) => self.vote_by_heuristics(&moved),
+            (Some(DeviceModel::Heuristics), _) => self.vote_by_heuristics(&moved),
             (Some(_), _) if !moved.is_empty() => {
                 let winner = self.cluster.largest_ring(|voter| voter.decision().of_device > 0);
                 self.setup.nodes.iter().for_each(|id| self.cluster.vote(*id, winner.contains(id)));
@@ -190,13 +199,13 @@ impl<'a> Outcome<'a> {
     }
 
     /// Applies a step to votequorum, and returns the nodes that are in a new ring afterwards.
-    fn change_rings(&mut self, step: &Step) -> Result<Nodes, StepError> {
+    fn change_rings(&mut self, step: &ClusterStep) -> Result<NodeSet, StepError> {
         let before = self.cluster.rings();
-        self.cluster.take(step)?;
+        self.cluster.apply_step(step)?;
         Ok(self.cluster.rings().difference(&before).flatten().copied().collect())
     }
 
-    fn vote_by_heuristics(&mut self, nodes: &Nodes) {
+    fn vote_by_heuristics(&mut self, nodes: &NodeSet) {
         nodes.iter().for_each(|id| self.cluster.vote(*id, !self.failing.contains(id)));
     }
 
@@ -212,22 +221,22 @@ impl<'a> Outcome<'a> {
         self.cluster.voters.get(&id).is_some_and(|voter| voter.decision().is_quorate())
     }
 
-    fn quorate(&self) -> Nodes {
+    fn quorate(&self) -> NodeSet {
         self.cluster.running().into_iter().filter(|id| self.is_quorate(*id)).collect()
     }
 
-    fn ring_report(&self, id: u32) -> Report {
+    fn ring_report(&self, id: u32) -> QnetdReport {
         match self.cluster.voters.get(&id) {
-            Some(voter) => Report::Ring(Rc::clone(voter.ring()), self.heuristics(id)),
-            None => Report::Closed,
+            Some(voter) => QnetdReport::Ring(Rc::clone(voter.ring()), self.heuristics(id)),
+            None => QnetdReport::Closed,
         }
     }
 
-    fn cast(&mut self, votes: Votes) {
+    fn cast(&mut self, votes: VoteList) {
         votes.into_iter().for_each(|(id, vote)| self.cluster.vote(id, vote));
     }
 
-    fn report(&mut self, net: &NetOptions, id: u32, report: &Report) {
+    fn report(&mut self, net: &NetOptions, id: u32, report: &QnetdReport) {
         let votes = self.qnetd.receive(net, &self.setup.nodes, id, report);
         self.cast(votes);
     }
@@ -237,7 +246,7 @@ impl<'a> Outcome<'a> {
         for id in &self.cluster.running() - &self.cut_off {
             if !self.qnetd.is_connected(id) {
                 self.report(net, id, &self.ring_report(id));
-                self.report(net, id, &Report::Quorum);
+                self.report(net, id, &QnetdReport::Quorum);
             }
         }
     }
@@ -246,33 +255,35 @@ impl<'a> Outcome<'a> {
     fn take_with_arbiter(
         mut self,
         net: &NetOptions,
-        step: &Step,
-        orders: Orders,
+        step: &ClusterStep,
+        orders: ReportOrders,
     ) -> Result<Vec<Self>, StepError> {
         let were_running = self.cluster.running();
         let were_quorate = self.quorate();
         match step {
-            Step::Vote(nodes) => {
-                self.cluster.take(step)?;
+            ClusterStep::Vote(nodes) => {
+                self.cluster.apply_step(step)?;
                 self.qnetd.assume_vote(nodes);
                 return Ok(vec![self]);
             }
-            Step::LoseArbiter(nodes) | Step::Leave(nodes) => {
+            ClusterStep::LoseArbiter(nodes) | ClusterStep::Leave(nodes) => {
                 // corosync-qdevice relies on wait_for_all to keep a second partition from becoming quorate.
-                let may_keep_vote = matches!(step, Step::LoseArbiter(_))
-                    && net.algorithm == Algorithm::Lms
+                let may_keep_vote = matches!(step, ClusterStep::LoseArbiter(_))
+                    && net.algorithm == ArbiterAlgorithm::Lms
                     && self.setup.rules.wait_for_all;
                 for &id in nodes {
                     if !(may_keep_vote && self.is_quorate(id)) {
                         self.cluster.vote(id, false);
                     }
-                    self.report(net, id, &Report::Closed);
+                    self.report(net, id, &QnetdReport::Closed);
                 }
             }
-            Step::FailHeuristics(nodes) | Step::PassHeuristics(nodes)
+            ClusterStep::FailHeuristics(nodes) | ClusterStep::PassHeuristics(nodes)
                 if self.setup.heuristics_mode() == HeuristicsMode::On =>
             {
-                nodes.iter().for_each(|id| self.report(net, *id, &Report::Heuristics(self.heuristics(*id))));
+                nodes
+                    .iter()
+                    .for_each(|id| self.report(net, *id, &QnetdReport::Heuristics(self.heuristics(*id))));
             }
             _ => {}
         }
@@ -290,12 +301,12 @@ impl<'a> Outcome<'a> {
             let votes = outcome.qnetd.answer_waiting(net);
             outcome.cast(votes);
             let notified = &moved | &(&were_quorate ^ &outcome.quorate());
-            notified.iter().for_each(|id| outcome.report(net, *id, &Report::Quorum));
+            notified.iter().for_each(|id| outcome.report(net, *id, &QnetdReport::Quorum));
             running.difference(&were_running).for_each(|id| outcome.cluster.announce(*id));
             outcome.connect_devices(net);
             outcome
         };
-        if orders == Orders::First {
+        if orders == ReportOrders::First {
             return Ok(vec![finish(self, &reporters)]);
         }
         let mut outcomes = Vec::new();
@@ -311,7 +322,7 @@ impl<'a> Outcome<'a> {
         let mut orders = vec![reporters.to_vec()];
         let mut kinds = Vec::new();
         for last in reporters {
-            let kind = (ring(last), self.heuristics(*last), self.qnetd.traits(net, *last));
+            let kind = (ring(last), self.heuristics(*last), self.qnetd.ordering_key(net, *last));
             if !kinds.contains(&kind) {
                 kinds.push(kind);
                 let mut order = reporters.to_vec();
@@ -323,7 +334,7 @@ impl<'a> Outcome<'a> {
     }
 }
 
-fn add_outcome<'a>(outcomes: &mut Vec<Outcome<'a>>, outcome: Outcome<'a>) -> Result<(), StepError> {
+fn add_outcome<'a>(outcomes: &mut Vec<ClusterState<'a>>, outcome: ClusterState<'a>) -> Result<(), StepError> {
     if !outcomes.contains(&outcome) {
         outcomes.push(outcome);
     }
@@ -334,12 +345,15 @@ fn add_outcome<'a>(outcomes: &mut Vec<Outcome<'a>>, outcome: Outcome<'a>) -> Res
 ///
 /// # Errors
 /// The step is not possible in one of them.
-pub fn take_step<'a>(before: &[Outcome<'a>], step: &Step) -> Result<Vec<Outcome<'a>>, StepError> {
+pub fn take_step<'a>(
+    before: &[ClusterState<'a>],
+    step: &ClusterStep,
+) -> Result<Vec<ClusterState<'a>>, StepError> {
     step.parts().iter().try_fold(before.to_vec(), |before, part| {
         let mut outcomes = Vec::new();
         for outcome in before {
             outcome
-                .take(part, Orders::All)?
+                .take(part, ReportOrders::All)?
                 .into_iter()
                 .try_for_each(|next| add_outcome(&mut outcomes, next))?;
         }

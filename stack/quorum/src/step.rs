@@ -2,42 +2,42 @@
 
 use std::fmt;
 
-use crate::{Nodes, list};
+use crate::{NodeSet, format_nodes};
 
 /// One change of a simulated cluster. It is displayed as the option of `fencelab quorum`.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Step {
+pub enum ClusterStep {
     /// Each set becomes a partition, and its nodes start if they are down. Other nodes stay where they are.
-    Split(Vec<Nodes>),
+    Split(Vec<NodeSet>),
     /// All running nodes form one partition.
     Heal,
     /// These nodes fail at the same moment.
-    Down(Nodes),
+    Down(NodeSet),
     /// These nodes shut down one after the other.
-    Leave(Nodes),
+    Leave(NodeSet),
     /// These nodes start, and join the largest partition.
-    Up(Nodes),
+    Up(NodeSet),
     /// The device votes for these nodes and no others.
-    Vote(Nodes),
+    Vote(NodeSet),
     /// The window of `last_man_standing` passes.
     Wait,
     /// An administrator sets the expected votes at a node.
     Expect(u64, u32),
     /// One after the other, these nodes lose their connection to the arbiter.
-    LoseArbiter(Nodes),
+    LoseArbiter(NodeSet),
     /// One after the other, these nodes reach the arbiter again.
-    ReachArbiter(Nodes),
+    ReachArbiter(NodeSet),
     /// One after the other, the heuristics of these nodes begin to fail.
-    FailHeuristics(Nodes),
+    FailHeuristics(NodeSet),
     /// One after the other, the heuristics of these nodes pass again.
-    PassHeuristics(Nodes),
+    PassHeuristics(NodeSet),
 }
 
-impl Step {
+impl ClusterStep {
     /// Returns the parts of a step between which the device has time to react.
     pub(crate) fn parts(&self) -> Vec<Self> {
         let singly =
-            |nodes: &Nodes, step: fn(Nodes) -> Self| nodes.iter().map(|id| step([*id].into())).collect();
+            |nodes: &NodeSet, step: fn(NodeSet) -> Self| nodes.iter().map(|id| step([*id].into())).collect();
         match self {
             Self::Leave(nodes) => singly(nodes, Self::Leave),
             Self::LoseArbiter(nodes) => singly(nodes, Self::LoseArbiter),
@@ -49,24 +49,24 @@ impl Step {
     }
 }
 
-impl fmt::Display for Step {
+impl fmt::Display for ClusterStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Split(parts) => {
-                write!(f, "--split {}", parts.iter().map(list).collect::<Vec<_>>().join("/"))
+                write!(f, "--split {}", parts.iter().map(format_nodes).collect::<Vec<_>>().join("/"))
             }
             Self::Heal => f.write_str("--heal"),
-            Self::Down(nodes) => write!(f, "--down {}", list(nodes)),
-            Self::Leave(nodes) => write!(f, "--leave {}", list(nodes)),
-            Self::Up(nodes) => write!(f, "--up {}", list(nodes)),
+            Self::Down(nodes) => write!(f, "--down {}", format_nodes(nodes)),
+            Self::Leave(nodes) => write!(f, "--leave {}", format_nodes(nodes)),
+            Self::Up(nodes) => write!(f, "--up {}", format_nodes(nodes)),
             Self::Vote(nodes) if nodes.is_empty() => f.write_str("--vote none"),
-            Self::Vote(nodes) => write!(f, "--vote {}", list(nodes)),
+            Self::Vote(nodes) => write!(f, "--vote {}", format_nodes(nodes)),
             Self::Wait => f.write_str("--wait"),
             Self::Expect(votes, node) => write!(f, "--expect {votes}@{node}"),
-            Self::LoseArbiter(nodes) => write!(f, "--lose-arbiter {}", list(nodes)),
-            Self::ReachArbiter(nodes) => write!(f, "--reach-arbiter {}", list(nodes)),
-            Self::FailHeuristics(nodes) => write!(f, "--fail-heuristics {}", list(nodes)),
-            Self::PassHeuristics(nodes) => write!(f, "--pass-heuristics {}", list(nodes)),
+            Self::LoseArbiter(nodes) => write!(f, "--lose-arbiter {}", format_nodes(nodes)),
+            Self::ReachArbiter(nodes) => write!(f, "--reach-arbiter {}", format_nodes(nodes)),
+            Self::FailHeuristics(nodes) => write!(f, "--fail-heuristics {}", format_nodes(nodes)),
+            Self::PassHeuristics(nodes) => write!(f, "--pass-heuristics {}", format_nodes(nodes)),
         }
     }
 }
@@ -75,10 +75,10 @@ impl fmt::Display for Step {
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
 pub enum StepError {
-    #[error("node {} is down", list(.0))]
-    Down(Nodes),
-    #[error("node {} is up already", list(.0))]
-    Up(Nodes),
+    #[error("node {} is down", format_nodes(.0))]
+    Down(NodeSet),
+    #[error("node {} is up already", format_nodes(.0))]
+    Up(NodeSet),
     #[error("a node can be in one partition only")]
     Overlap,
     #[error("the file has no quorum device with a model and votes")]

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
 
-use crate::Nodes;
-use crate::rules::{Rules, TieBreaker};
+use crate::NodeSet;
+use crate::rules::{AutoTieBreaker, QuorumRules};
 
 /// The status that a node sends to all members, including itself.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
-pub struct Status {
+pub struct VoterStatus {
     id: u32,
     votes: u64,
     expected: u64,
@@ -20,11 +20,11 @@ pub struct Status {
 
 /// An input to the quorum service of a node.
 #[derive(Clone, Debug)]
-pub enum Event {
+pub enum VoterEvent {
     /// It is now in a ring with these members.
-    Ring(Rc<Nodes>),
+    Ring(Rc<NodeSet>),
     /// The status of a member arrives.
-    Status(Status),
+    Status(VoterStatus),
     /// The synchronization of the ring has ended.
     Synchronized,
     /// A member announces that it shuts down.
@@ -39,7 +39,7 @@ pub enum Event {
 
 /// The rule that decided whether a node is quorate.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
-enum Reason {
+enum DecisionReason {
     #[default]
     TooFew,
     Waiting,
@@ -52,7 +52,7 @@ enum Reason {
 
 /// A node's decision on whether it is quorate. It is displayed as the reason.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
-pub struct Decision {
+pub struct QuorumDecision {
     /// The votes that the node counts.
     pub votes: u64,
     /// The votes that it needs.
@@ -60,30 +60,30 @@ pub struct Decision {
     /// The votes of the whole cluster, as it believes.
     pub expected: u64,
     pub(crate) of_device: u64,
-    reason: Reason,
+    reason: DecisionReason,
 }
 
-impl Decision {
+impl QuorumDecision {
     /// Returns whether the node may run.
     #[must_use]
     pub fn is_quorate(&self) -> bool {
-        !matches!(self.reason, Reason::TooFew | Reason::Waiting | Reason::TieLost)
+        !matches!(self.reason, DecisionReason::TooFew | DecisionReason::Waiting | DecisionReason::TieLost)
     }
 }
 
-impl fmt::Display for Decision {
+impl fmt::Display for QuorumDecision {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} of {} votes", self.votes, self.expected)?;
         if self.of_device > 0 {
             write!(f, " ({} from the device)", self.of_device)?;
         }
         match self.reason {
-            Reason::TooFew | Reason::Enough => write!(f, ", {} needed", self.needed),
-            Reason::Waiting => f.write_str(", and wait_for_all waits for all of them"),
-            Reason::TwoNode => f.write_str(", and two_node needs only 1"),
-            Reason::TieWon => f.write_str(", and auto_tie_breaker chooses this half"),
-            Reason::TieLost => f.write_str(", and auto_tie_breaker does not choose this half"),
-            Reason::MasterWins => {
+            DecisionReason::TooFew | DecisionReason::Enough => write!(f, ", {} needed", self.needed),
+            DecisionReason::Waiting => f.write_str(", and wait_for_all waits for all of them"),
+            DecisionReason::TwoNode => f.write_str(", and two_node needs only 1"),
+            DecisionReason::TieWon => f.write_str(", and auto_tie_breaker chooses this half"),
+            DecisionReason::TieLost => f.write_str(", and auto_tie_breaker does not choose this half"),
+            DecisionReason::MasterWins => {
                 f.write_str(", and master_wins follows a member that has the device's vote")
             }
         }
@@ -92,7 +92,7 @@ impl fmt::Display for Decision {
 
 /// The way in which a new count may change the number of needed votes.
 #[derive(Clone, Copy, PartialEq)]
-enum Threshold {
+enum ThresholdChange {
     Rises,
     Follows,
     /// The expected votes shrink to the number of members.
@@ -102,17 +102,17 @@ enum Threshold {
 /// The other members of a ring, with running sums of their votes. Without the sums, forming a ring would take
 /// cubic time.
 #[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
-struct Peers {
-    statuses: BTreeMap<u32, Status>,
+struct PeerVotes {
+    statuses: BTreeMap<u32, VoterStatus>,
     votes: u64,
     with_device_vote: usize,
     /// The number of peers that expect each number of votes.
     expectations: BTreeMap<u64, usize>,
 }
 
-impl Peers {
+impl PeerVotes {
     /// Stores a status, and returns whether it has changed.
-    fn update(&mut self, status: Status) -> bool {
+    fn update(&mut self, status: VoterStatus) -> bool {
         match self.statuses.insert(status.id, status) {
             Some(old) if old == status => return false,
             Some(old) => self.subtract(old),
@@ -129,7 +129,7 @@ impl Peers {
         self.statuses.remove(&id).map(|old| self.subtract(old)).is_some()
     }
 
-    fn subtract(&mut self, old: Status) {
+    fn subtract(&mut self, old: VoterStatus) {
         self.votes -= old.votes;
         self.with_device_vote -= usize::from(old.has_device_vote);
         self.expectations.entry(old.expected).and_modify(|count| *count -= 1);
@@ -145,12 +145,12 @@ impl Peers {
 
 /// A model of votequorum on one node.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
-pub struct Voter<'a> {
-    rules: &'a Rules,
-    own: Status,
-    others: Peers,
-    ring: Rc<Nodes>,
-    previous_ring: Rc<Nodes>,
+pub struct NodeVoter<'a> {
+    rules: &'a QuorumRules,
+    own: VoterStatus,
+    others: PeerVotes,
+    ring: Rc<NodeSet>,
+    previous_ring: Rc<NodeSet>,
     /// The lowest and the highest member when the votes last sufficed.
     last_majority: Option<(u32, u32)>,
     /// Whether `wait_for_all` is waiting. It differs from the flag in `own` after the node has received an
@@ -162,24 +162,24 @@ pub struct Voter<'a> {
     floor: u64,
     /// The highest expected votes, which a node with `expected_votes_tracking` stores.
     pub(crate) tracked: u64,
-    decision: Decision,
+    decision: QuorumDecision,
 }
 
-impl<'a> Voter<'a> {
+impl<'a> NodeVoter<'a> {
     /// Starts the node with this id. `tracked` is the number of expected votes that it has stored, or 0.
     #[must_use]
-    pub fn new(rules: &'a Rules, id: u32, tracked: u64) -> Self {
+    pub fn new(rules: &'a QuorumRules, id: u32, tracked: u64) -> Self {
         let expected = if tracked > 0 { tracked } else { rules.expected };
         let mut voter = Self {
             rules,
-            own: Status {
+            own: VoterStatus {
                 id,
                 votes: rules.votes[&id],
                 expected,
                 is_waiting: rules.wait_for_all,
-                ..Status::default()
+                ..VoterStatus::default()
             },
-            others: Peers::default(),
+            others: PeerVotes::default(),
             ring: Rc::default(),
             previous_ring: Rc::default(),
             last_majority: None,
@@ -188,54 +188,54 @@ impl<'a> Voter<'a> {
             has_met_heavy_node: false,
             floor: expected,
             tracked,
-            decision: Decision::default(),
+            decision: QuorumDecision::default(),
         };
-        voter.count(Threshold::Rises);
+        voter.count(ThresholdChange::Rises);
         voter
     }
 
     /// Returns what the node sends in each new ring, and when the vote of its device has changed.
     #[must_use]
-    pub fn status(&self) -> Status {
+    pub fn status(&self) -> VoterStatus {
         self.own
     }
 
     /// Returns the members of its ring.
     #[must_use]
-    pub fn ring(&self) -> &Rc<Nodes> {
+    pub fn ring(&self) -> &Rc<NodeSet> {
         &self.ring
     }
 
     /// Returns the current decision.
     #[must_use]
-    pub fn decision(&self) -> Decision {
+    pub fn decision(&self) -> QuorumDecision {
         self.decision
     }
 
     /// Handles an event.
-    pub fn handle(&mut self, event: Event) {
+    pub fn handle(&mut self, event: VoterEvent) {
         match event {
-            Event::Ring(ring) => self.enter(ring),
-            Event::Status(status) => self.hear(status),
-            Event::Synchronized => self.count(Threshold::Rises),
-            Event::Device(vote) => self.own.has_device_vote = vote,
-            Event::Leaves(id) => {
+            VoterEvent::Ring(ring) => self.enter(ring),
+            VoterEvent::Status(status) => self.handle_status(status),
+            VoterEvent::Synchronized => self.count(ThresholdChange::Rises),
+            VoterEvent::Device(vote) => self.own.has_device_vote = vote,
+            VoterEvent::Leaves(id) => {
                 if self.rules.allow_downscale && self.others.remove(id) {
-                    self.count(Threshold::Shrinks);
+                    self.count(ThresholdChange::Shrinks);
                 }
             }
-            Event::WindowPassed => {
+            VoterEvent::WindowPassed => {
                 if std::mem::take(&mut self.is_window_open)
                     && !self.has_met_heavy_node
                     && self.decision.is_quorate()
                 {
-                    self.count(Threshold::Shrinks);
+                    self.count(ThresholdChange::Shrinks);
                 }
             }
-            Event::Expect(votes) => {
+            VoterEvent::Expect(votes) => {
                 self.expect(votes);
                 (self.floor, self.own.expected) = (votes, votes.max(self.tracked));
-                self.count(Threshold::Follows);
+                self.count(ThresholdChange::Follows);
             }
         }
     }
@@ -258,7 +258,7 @@ impl<'a> Voter<'a> {
     }
 
     /// Enters a new ring, and opens the window of `last_man_standing` if the ring may survive.
-    fn enter(&mut self, ring: Rc<Nodes>) {
+    fn enter(&mut self, ring: Rc<NodeSet>) {
         for id in self.ring.difference(&ring) {
             self.others.remove(*id);
         }
@@ -271,9 +271,9 @@ impl<'a> Voter<'a> {
     }
 
     /// Handles the status of a member, which may be this node itself.
-    fn hear(&mut self, mut status: Status) {
+    fn handle_status(&mut self, mut status: VoterStatus) {
         let joins_quorum = status.is_quorate && !self.decision.is_quorate();
-        let threshold = if joins_quorum { Threshold::Follows } else { Threshold::Rises };
+        let threshold = if joins_quorum { ThresholdChange::Follows } else { ThresholdChange::Rises };
         if joins_quorum {
             self.own.expected = status.expected;
         } else if !status.is_quorate && !self.rules.tracks_expected {
@@ -293,7 +293,7 @@ impl<'a> Voter<'a> {
     }
 
     /// Counts the votes, and decides whether this node is quorate.
-    fn count(&mut self, threshold: Threshold) {
+    fn count(&mut self, threshold: ThresholdChange) {
         let rules = self.rules;
         let size = self.others.statuses.len() as u64 + 1;
         let of_nodes = self.own.votes + self.others.votes;
@@ -303,48 +303,50 @@ impl<'a> Voter<'a> {
         if rules.tracks_expected {
             self.tracked = self.tracked.max(self.own.expected);
         }
-        if threshold == Threshold::Shrinks {
+        if threshold == ThresholdChange::Shrinks {
             self.expect(size);
         }
         let expected =
             self.own.expected.max(self.others.expectations.keys().next_back().copied().unwrap_or(0));
         let at_least = match threshold {
-            Threshold::Rises => self.decision.needed,
-            Threshold::Shrinks if rules.allow_downscale => self.floor / 2 + 1,
-            Threshold::Shrinks | Threshold::Follows => 0,
+            ThresholdChange::Rises => self.decision.needed,
+            ThresholdChange::Shrinks if rules.allow_downscale => self.floor / 2 + 1,
+            ThresholdChange::Shrinks | ThresholdChange::Follows => 0,
         };
         let is_pair = rules.two_node && size <= 2;
         // votequorum keeps this number in one byte.
         let needed = if is_pair { 1 } else { at_least.max(expected.max(votes) / 2 + 1) % 256 };
         let reason = if self.is_waiting && votes != self.own.expected {
-            Reason::Waiting
+            DecisionReason::Waiting
         } else if votes >= needed {
             let own = self.own.id;
             let mut ids = self.others.statuses.keys().copied();
             let lowest = ids.clone().next().map_or(own, |id| id.min(own));
             self.last_majority = Some((lowest, ids.next_back().map_or(own, |id| id.max(own))));
-            if is_pair { Reason::TwoNode } else { Reason::Enough }
+            if is_pair { DecisionReason::TwoNode } else { DecisionReason::Enough }
         } else if let Some(breaker) = rules.tie_breaker.as_ref().filter(|_| votes == self.own.expected / 2) {
-            if self.wins_tie(breaker, needed) { Reason::TieWon } else { Reason::TieLost }
+            if self.wins_tie(breaker, needed) { DecisionReason::TieWon } else { DecisionReason::TieLost }
         } else if rules.master_wins && (self.own.has_device_vote || self.others.with_device_vote > 0) {
-            Reason::MasterWins
+            DecisionReason::MasterWins
         } else {
-            Reason::TooFew
+            DecisionReason::TooFew
         };
-        self.decision = Decision { votes, needed, expected, of_device, reason };
-        if reason != Reason::Waiting {
+        self.decision = QuorumDecision { votes, needed, expected, of_device, reason };
+        if reason != DecisionReason::Waiting {
             self.own.is_quorate = self.decision.is_quorate();
             self.wait(rules.wait_for_all && !self.own.is_quorate);
         }
     }
 
-    fn wins_tie(&self, breaker: &TieBreaker, needed: u64) -> bool {
+    fn wins_tie(&self, breaker: &AutoTieBreaker, needed: u64) -> bool {
         // A ring does not win if it has shrunk by enough nodes for a quorum.
         (self.previous_ring.len() as u64) < self.ring.len() as u64 + needed
             && match breaker {
-                TieBreaker::Lowest => self.counts_lowest(),
-                TieBreaker::Highest => self.last_majority.is_some_and(|(_, highest)| self.counts(highest)),
-                TieBreaker::FirstOf(ids) => ids
+                AutoTieBreaker::Lowest => self.counts_lowest(),
+                AutoTieBreaker::Highest => {
+                    self.last_majority.is_some_and(|(_, highest)| self.counts(highest))
+                }
+                AutoTieBreaker::FirstOf(ids) => ids
                     .iter()
                     .find(|id| self.ring.contains(id) || self.previous_ring.contains(id))
                     .is_some_and(|id| self.ring.contains(id)),

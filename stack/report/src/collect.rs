@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use fencelab_base::atomic::{self, AtomicFile};
 use fencelab_host::command;
-use fencelab_quorum::conf::Section;
+use fencelab_quorum::conf::ConfSection;
 use nix::sys::signal::{SigSet, Signal};
 
 use crate::files::{Files, PROBLEMS};
@@ -40,7 +40,7 @@ pub(crate) struct Options {
 fn configured_nodes() -> anyhow::Result<Vec<String>> {
     let path = Path::new("/etc/corosync/corosync.conf");
     ensure!(path.is_file(), "there is no such file");
-    let file = Section::parse(&fencelab_host::file::text(path)?)?;
+    let file = ConfSection::parse(&fencelab_host::file::text(path)?)?;
     let nodes = file.sections("nodelist.node");
     ensure!(!nodes.is_empty(), "it lists none");
     nodes

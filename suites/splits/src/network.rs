@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use fencelab_quorum::Nodes;
+use fencelab_quorum::NodeSet;
 use fencelab_simulation::{EventQueue, ScenarioFinding, SeededDice};
 
 use crate::scenario::{Scenario, Trouble};
@@ -15,8 +15,8 @@ pub(crate) struct Network<'a, M> {
     pub(crate) now: Duration,
     pub(crate) dice: SeededDice,
     /// The nodes that stay connected, and since when.
-    pub(crate) calm: Option<(Nodes, Duration)>,
-    pub(crate) down: Nodes,
+    pub(crate) calm: Option<(NodeSet, Duration)>,
+    pub(crate) down: NodeSet,
     scenario: &'a Scenario,
     pending: &'a [(Duration, Trouble)],
     started: Vec<Duration>,
@@ -36,7 +36,7 @@ impl<'a, M> Network<'a, M> {
             now: Duration::ZERO,
             dice: SeededDice::new(!scenario.seed),
             calm: None,
-            down: Nodes::new(),
+            down: NodeSet::new(),
             scenario,
             pending: &scenario.troubles,
             started: zeros.clone(),
@@ -52,9 +52,9 @@ impl<'a, M> Network<'a, M> {
 
     /// Advances the time by one tick, and returns the nodes whose daemons have stopped or started. Returns
     /// `None` at the end of the scenario.
-    pub(crate) fn tick(&mut self) -> Option<Nodes> {
+    pub(crate) fn tick(&mut self) -> Option<NodeSet> {
         self.now += TICK;
-        let mut changed = Nodes::new();
+        let mut changed = NodeSet::new();
         if let Some(((_, trouble), rest)) = self.pending.split_first().filter(|(next, _)| next.0 <= self.now)
         {
             self.pending = rest;
@@ -69,7 +69,7 @@ impl<'a, M> Network<'a, M> {
     }
 
     fn suffer(&mut self, trouble: &Trouble) {
-        let mut cut = |from: &Nodes, to: &Nodes| {
+        let mut cut = |from: &NodeSet, to: &NodeSet| {
             self.cuts.extend(from.iter().flat_map(|a| to.iter().map(|b| (*a, *b))).filter(|(a, b)| a != b))
         };
         match trouble {

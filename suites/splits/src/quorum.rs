@@ -7,14 +7,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use fencelab_quorum::arbiter::{Arbiter, Ending, Output};
-use fencelab_quorum::client::{Client, NodeState, Settings};
-use fencelab_quorum::cluster::Cluster;
-use fencelab_quorum::conf::Section;
-use fencelab_quorum::device::{Device, Model};
+use fencelab_quorum::arbiter::{Arbiter, ArbiterOutput, ConnectionEnd};
+use fencelab_quorum::client::{ClientSettings, NodeState, QnetClient};
+use fencelab_quorum::cluster::QuorumCluster;
+use fencelab_quorum::conf::ConfSection;
+use fencelab_quorum::device::{DeviceConfig, DeviceModel};
 use fencelab_quorum::qnet::{Ring, RingId, TlsMode};
-use fencelab_quorum::rules::Rules;
-use fencelab_quorum::{Nodes, list};
+use fencelab_quorum::rules::QuorumRules;
+use fencelab_quorum::{NodeSet, format_nodes};
 use fencelab_simulation::ScenarioFinding;
 
 use crate::network::Network;
@@ -31,20 +31,20 @@ struct Node {
     ring: Ring,
     /// Whether the device has voted in this ring. corosync reports no quorum in a new ring before that.
     has_voted: bool,
-    connection: Option<(u64, Client)>,
+    connection: Option<(u64, QnetClient)>,
 }
 
 /// The simulated nodes, arbiter and network of one scenario.
 struct World<'a> {
-    network: Network<'a, (u64, Output)>,
-    configured: Nodes,
-    cluster: Cluster<'a>,
+    network: Network<'a, (u64, ArbiterOutput)>,
+    configured: NodeSet,
+    cluster: QuorumCluster<'a>,
     nodes: BTreeMap<u32, Node>,
     arbiter: Arbiter,
     /// The node of each connection, and whether it has broken towards the arbiter and towards the node.
     connections: Vec<(u32, [bool; 2])>,
     /// The time at which each ring that does not exist yet will form.
-    forming: BTreeMap<Nodes, Duration>,
+    forming: BTreeMap<NodeSet, Duration>,
     rings: u64,
 }
 
@@ -52,11 +52,11 @@ struct World<'a> {
 pub(crate) fn run(scenario: &Scenario) -> Result<usize, ScenarioFinding> {
     let mut network = Network::new(scenario);
     let options = network.dice.pick(&["wait_for_all: 0", "wait_for_all: 1", FFSPLIT, FFSPLIT, LMS, LMS]);
-    let read = Section::parse(&steps::file(&vec![1; scenario.size as usize], options))
-        .and_then(|file| Ok((Rules::of(&file)?, Device::of(&file)?)));
+    let read = ConfSection::parse(&steps::file(&vec![1; scenario.size as usize], options))
+        .and_then(|file| Ok((QuorumRules::from_conf(&file)?, DeviceConfig::from_conf(&file)?)));
     let (rules, device) = read.expect("the options above are valid");
     let settings = device.and_then(|device| match &device.model {
-        Model::Net(net) => Some(Settings::new(&device, net)),
+        DeviceModel::Net(net) => Some(ClientSettings::new(&device, net)),
         _ => None,
     });
     let title =
@@ -65,7 +65,7 @@ pub(crate) fn run(scenario: &Scenario) -> Result<usize, ScenarioFinding> {
     let mut world = World {
         network,
         configured: rules.votes.keys().copied().collect(),
-        cluster: Cluster::cold(&rules),
+        cluster: QuorumCluster::all_down(&rules),
         nodes,
         arbiter: Arbiter::new(TlsMode::Off),
         connections: Vec::new(),
@@ -85,7 +85,7 @@ pub(crate) fn run(scenario: &Scenario) -> Result<usize, ScenarioFinding> {
             gains += usize::from(now.contains(ring));
             world.network.note(format!(
                 "{} is {}quorate",
-                list(ring),
+                format_nodes(ring),
                 if now.contains(ring) { "" } else { "no longer " }
             ));
         }
@@ -112,7 +112,7 @@ impl World<'_> {
         if let Some(Node { connection: Some((connection, _)), .. }) = self.nodes.remove(&id)
             && !self.network.down.contains(&id)
         {
-            self.network.send_in_order(id, 0, (connection, Output::Close));
+            self.network.send_in_order(id, 0, (connection, ArbiterOutput::Close));
         }
         self.nodes.extend((!self.network.down.contains(&id)).then(|| (id, Node::default())));
     }
@@ -121,7 +121,7 @@ impl World<'_> {
         ring.members.iter().all(|id| self.nodes.get(id).is_some_and(|node| node.ring.id == ring.id))
     }
 
-    fn quorate(&self, has_device: bool) -> BTreeSet<Nodes> {
+    fn quorate(&self, has_device: bool) -> BTreeSet<NodeSet> {
         let quorate = self
             .cluster
             .voters
@@ -137,7 +137,7 @@ impl World<'_> {
 
     /// Groups the nodes that reach each other, and forms each new ring after a random delay.
     fn form_rings(&mut self) {
-        let mut wanted: Vec<Nodes> = self.network.calm.iter().map(|(nodes, _)| nodes.clone()).collect();
+        let mut wanted: Vec<NodeSet> = self.network.calm.iter().map(|(nodes, _)| nodes.clone()).collect();
         for &id in self.nodes.keys() {
             match wanted.iter_mut().find(|ring| {
                 ring.iter().all(|other| self.network.reaches(id, *other) && self.network.reaches(*other, id))
@@ -182,19 +182,20 @@ impl World<'_> {
             *is_broken |= !self.network.reaches(from, to);
             match (self.nodes.get_mut(&to), message) {
                 _ if *is_broken => {}
-                (None, Output::Send(message)) => {
+                (None, ArbiterOutput::Send(message)) => {
                     self.arbiter.receive(self.network.clock(0), connection, None, &message)
                 }
-                (None, Output::Close) => self.arbiter.close(connection, Ending::ClosedByNode),
+                (None, ArbiterOutput::Close) => self.arbiter.close(connection, ConnectionEnd::ClosedByNode),
                 (Some(node), message) => drop(node.connection.take_if(|(own, client)| {
-                    *own == connection && !matches!(message, Output::Send(it) if client.receive(&it).is_ok())
+                    *own == connection
+                        && !matches!(message, ArbiterOutput::Send(it) if client.receive(&it).is_ok())
                 })),
             }
         }
     }
 
     /// Runs the arbiter and the quorum device of each node for one tick.
-    fn run_devices(&mut self, settings: &Settings) {
+    fn run_devices(&mut self, settings: &ClientSettings) {
         self.deliver();
         self.arbiter.tick(self.network.clock(0));
         for sent in self.arbiter.outbox.drain(..) {
@@ -204,17 +205,16 @@ impl World<'_> {
             let now = self.network.clock(id);
             let (connection, client) = node.connection.get_or_insert_with(|| {
                 self.connections.push((id, [false; 2]));
-                (self.connections.len() as u64 - 1, Client::new(now, settings, id))
+                (self.connections.len() as u64 - 1, QnetClient::new(now, settings, id))
             });
             let passes = Some(self.network.is_well(id));
             let vote =
                 client.tick(now, NodeState { configured: &self.configured, ring: &node.ring, passes }).ok();
-            client
-                .outbox
-                .drain(..)
-                .for_each(|message| self.network.send_in_order(id, 0, (*connection, Output::Send(message))));
+            client.outbox.drain(..).for_each(|message| {
+                self.network.send_in_order(id, 0, (*connection, ArbiterOutput::Send(message)))
+            });
             if vote.is_none() {
-                self.network.send_in_order(id, 0, (*connection, Output::Close));
+                self.network.send_in_order(id, 0, (*connection, ArbiterOutput::Close));
                 node.connection = None;
             }
             if let Some(vote) = vote.unwrap_or(Some(false)) {

@@ -3,15 +3,15 @@
 use std::fmt;
 use std::time::Duration;
 
-use fencelab_quorum::{Nodes, list};
+use fencelab_quorum::{NodeSet, format_nodes};
 use fencelab_simulation::SeededDice;
 
 /// A fault of the network or of a node, or its end. Nodes count from 1, and node 0 is the arbiter, if there
 /// is one.
 #[derive(Clone)]
 pub(crate) enum Trouble {
-    Split(Nodes),
-    OneWay(Nodes, Nodes),
+    Split(NodeSet),
+    OneWay(NodeSet, NodeSet),
     Heal,
     Loss(u32),
     Delay(u32),
@@ -21,14 +21,18 @@ pub(crate) enum Trouble {
     /// The handler or the heuristics of a node fail for 15 s.
     Ill(u32),
     /// From now on these nodes run and reach each other and the arbiter.
-    Calm(Nodes),
+    Calm(NodeSet),
 }
 
 impl fmt::Display for Trouble {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Split(nodes) => write!(f, "the network splits between {} and the other nodes", list(nodes)),
-            Self::OneWay(from, to) => write!(f, "nothing from {} reaches {}", list(from), list(to)),
+            Self::Split(nodes) => {
+                write!(f, "the network splits between {} and the other nodes", format_nodes(nodes))
+            }
+            Self::OneWay(from, to) => {
+                write!(f, "nothing from {} reaches {}", format_nodes(from), format_nodes(to))
+            }
             Self::Heal => f.write_str("the network heals"),
             Self::Loss(percent) => write!(f, "{percent} % of the messages are lost"),
             Self::Delay(ms) => write!(f, "messages take up to {ms} ms"),
@@ -36,7 +40,7 @@ impl fmt::Display for Trouble {
             Self::StartAll => f.write_str("the nodes that are down start"),
             Self::Restart(node) => write!(f, "the daemon of {node} restarts"),
             Self::Ill(node) => write!(f, "the checks of {node} fail for 15 s"),
-            Self::Calm(nodes) => write!(f, "{} run and stay connected", list(nodes)),
+            Self::Calm(nodes) => write!(f, "{} run and stay connected", format_nodes(nodes)),
         }
     }
 }
@@ -56,8 +60,8 @@ impl Scenario {
     pub(crate) fn draw(seed: u64) -> Self {
         let mut dice = SeededDice::new(seed);
         let size = dice.pick(&[3, 3, 3, 4, 4, 5, 6, 7, 8, 9]);
-        let nodes: Nodes = (1..=size).collect();
-        let with_arbiter: Nodes = (0..=size).collect();
+        let nodes: NodeSet = (1..=size).collect();
+        let with_arbiter: NodeSet = (0..=size).collect();
         let mut troubles = Vec::new();
         let mut at = Duration::from_secs(5);
         for _ in 0..3 + dice.below(12) {

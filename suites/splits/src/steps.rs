@@ -1,9 +1,9 @@
 //! Searches one configuration for steps that leave two partitions quorate.
 
-use fencelab_quorum::Nodes;
-use fencelab_quorum::device::Model;
-use fencelab_quorum::simulation::{Outcome, Setup};
-use fencelab_quorum::step::Step;
+use fencelab_quorum::NodeSet;
+use fencelab_quorum::device::DeviceModel;
+use fencelab_quorum::simulation::{ClusterState, SimulationSetup};
+use fencelab_quorum::step::ClusterStep;
 use fencelab_simulation::{SeededDice, ShrinkStrategy, shrink};
 
 /// Returns a `corosync.conf` for nodes with these votes. It has no addresses, so that corosync-vqsim starts no node by itself.
@@ -21,7 +21,7 @@ pub fn file(votes: &[u32], options: &str) -> String {
 /// Returns the number of sequences to try. The time of a step is quadratic in the number of nodes, so large
 /// clusters get fewer.
 #[must_use]
-pub fn sequences(setup: &Setup) -> u64 {
+pub fn sequences(setup: &SimulationSetup) -> u64 {
     const USUAL: u64 = 3000;
     const USUAL_UP_TO_NODES: u64 = 16;
     USUAL.min(USUAL * USUAL_UP_TO_NODES / setup.rules.votes.len() as u64)
@@ -31,7 +31,7 @@ pub fn sequences(setup: &Setup) -> u64 {
 ///
 /// A device whose vote cannot be predicted votes for one partition only.
 #[must_use]
-pub fn split_brain(setup: &Setup, start: &Outcome<'_>, seed: u64) -> Option<Vec<Step>> {
+pub fn split_brain(setup: &SimulationSetup, start: &ClusterState<'_>, seed: u64) -> Option<Vec<ClusterStep>> {
     let mut dice = SeededDice::new(seed);
     let mut outcome = start.clone();
     let mut steps = Vec::new();
@@ -49,36 +49,38 @@ pub fn split_brain(setup: &Setup, start: &Outcome<'_>, seed: u64) -> Option<Vec<
     None
 }
 
-fn draw_step(setup: &Setup, outcome: &Outcome<'_>, dice: &mut SeededDice) -> Step {
-    let all: Nodes = setup.rules.votes.keys().copied().collect();
+fn draw_step(setup: &SimulationSetup, outcome: &ClusterState<'_>, dice: &mut SeededDice) -> ClusterStep {
+    let all: NodeSet = setup.rules.votes.keys().copied().collect();
     let ring = dice.pick(&outcome.cluster.rings().into_iter().chain([all.clone()]).collect::<Vec<_>>());
     let some = dice.choose_some(&ring);
     match (dice.below(9), setup.model()) {
-        (0..3, _) => Step::Split([&ring - &some, some].into_iter().filter(|part| !part.is_empty()).collect()),
-        (3, _) => Step::Split(vec![if ring == all { ring } else { &all - &ring }]),
-        (4, _) => Step::Down(some),
-        (5, _) => Step::Leave(some),
-        (6, Some(Model::Command(_) | Model::Http(_))) => Step::Vote(ring),
-        (6 | 7, Some(Model::Net(_))) => {
-            dice.pick(&[Step::LoseArbiter, Step::ReachArbiter])(dice.choose(&ring, 1))
+        (0..3, _) => {
+            ClusterStep::Split([&ring - &some, some].into_iter().filter(|part| !part.is_empty()).collect())
         }
-        (_, Some(Model::Net(_) | Model::Heuristics)) => {
-            dice.pick(&[Step::FailHeuristics, Step::PassHeuristics])(dice.choose(&ring, 1))
+        (3, _) => ClusterStep::Split(vec![if ring == all { ring } else { &all - &ring }]),
+        (4, _) => ClusterStep::Down(some),
+        (5, _) => ClusterStep::Leave(some),
+        (6, Some(DeviceModel::Command(_) | DeviceModel::Http(_))) => ClusterStep::Vote(ring),
+        (6 | 7, Some(DeviceModel::Net(_))) => {
+            dice.pick(&[ClusterStep::LoseArbiter, ClusterStep::ReachArbiter])(dice.choose(&ring, 1))
         }
-        _ => Step::Wait,
+        (_, Some(DeviceModel::Net(_) | DeviceModel::Heuristics)) => {
+            dice.pick(&[ClusterStep::FailHeuristics, ClusterStep::PassHeuristics])(dice.choose(&ring, 1))
+        }
+        _ => ClusterStep::Wait,
     }
 }
 
 /// Applies a step, unless it is impossible or would give the device's vote to nodes that are not one
 /// partition.
-fn after<'a>(outcome: Outcome<'a>, step: &Step) -> Option<Outcome<'a>> {
-    let splits_vote = matches!(step, Step::Vote(ring) if !outcome.cluster.rings().contains(ring));
-    if splits_vote { None } else { outcome.after(step).ok() }
+fn after<'a>(outcome: ClusterState<'a>, step: &ClusterStep) -> Option<ClusterState<'a>> {
+    let splits_vote = matches!(step, ClusterStep::Vote(ring) if !outcome.cluster.rings().contains(ring));
+    if splits_vote { None } else { outcome.apply_step(step).ok() }
 }
 
 #[cfg(test)]
 mod tests {
-    use fencelab_quorum::conf::Section;
+    use fencelab_quorum::conf::ConfSection;
 
     use super::*;
 
@@ -94,8 +96,10 @@ mod tests {
             (4, net(1, "ffsplit"), false),
             (3, net(2, "lms"), true),
         ] {
-            let setup = Setup::of(&Section::parse(&file(&vec![1; size], &options)).unwrap()).unwrap();
-            let steps = (0..500).find_map(|seed| split_brain(&setup, &Outcome::whole(&setup), seed));
+            let setup =
+                SimulationSetup::from_conf(&ConfSection::parse(&file(&vec![1; size], &options)).unwrap())
+                    .unwrap();
+            let steps = (0..500).find_map(|seed| split_brain(&setup, &ClusterState::all_up(&setup), seed));
             assert_eq!(steps.is_some(), is_found, "{options}: {steps:?}");
         }
     }

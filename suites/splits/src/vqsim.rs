@@ -5,11 +5,11 @@ mod program;
 use std::collections::{BTreeMap, HashSet};
 use std::time::Duration;
 
-use fencelab_quorum::cluster::Cluster;
-use fencelab_quorum::conf::Section;
-use fencelab_quorum::rules::Rules;
-use fencelab_quorum::voter::Event;
-use fencelab_quorum::{Nodes, list};
+use fencelab_quorum::cluster::QuorumCluster;
+use fencelab_quorum::conf::ConfSection;
+use fencelab_quorum::rules::QuorumRules;
+use fencelab_quorum::voter::VoterEvent;
+use fencelab_quorum::{NodeSet, format_nodes};
 use fencelab_simulation::SeededDice;
 
 use program::Program;
@@ -39,8 +39,8 @@ pub struct Comparison {
 enum Change {
     Start(u32),
     /// These rings form, after a node has stopped if one is given.
-    Rings(Option<u32>, Vec<Nodes>),
-    Vote(Nodes, Vec<Nodes>),
+    Rings(Option<u32>, Vec<NodeSet>),
+    Vote(NodeSet, Vec<NodeSet>),
     Wait,
 }
 
@@ -83,19 +83,19 @@ struct Run {
 }
 
 impl Run {
-    fn nodes(&self, partition: u32) -> Nodes {
+    fn nodes(&self, partition: u32) -> NodeSet {
         self.places.iter().filter(|(_, own)| **own == partition).map(|(id, _)| *id).collect()
     }
 
-    fn rings(&self) -> Vec<Nodes> {
+    fn rings(&self) -> Vec<NodeSet> {
         (0..16).map(|partition| self.nodes(partition)).filter(|ring| !ring.is_empty()).collect()
     }
 
     fn note(&mut self, command: &str, change: Change) {
-        let quorate: Nodes =
+        let quorate: NodeSet =
             self.program.quorate.iter().filter(|(_, is_quorate)| **is_quorate).map(|(id, _)| *id).collect();
         self.has_split_brain |= self.rings().iter().filter(|ring| !ring.is_disjoint(&quorate)).count() > 1;
-        self.story += &format!("{command}  # quorate: {}\n", list(&quorate));
+        self.story += &format!("{command}  # quorate: {}\n", format_nodes(&quorate));
         self.history.push((change, self.program.quorate.clone()));
     }
 
@@ -104,7 +104,7 @@ impl Run {
         self.program.settle()
     }
 
-    fn order(&mut self, command: &str, affected: &Nodes, change: Change) -> anyhow::Result<()> {
+    fn order(&mut self, command: &str, affected: &NodeSet, change: Change) -> anyhow::Result<()> {
         self.program.order(command, affected)?;
         self.note(command, change);
         if self.has_window {
@@ -119,10 +119,10 @@ impl Run {
         self.order(&format!("up {}:{id}", 3 + id), &[id].into(), Change::Start(id))
     }
 
-    fn shift(&mut self, nodes: &Nodes, partition: u32) -> anyhow::Result<()> {
+    fn shift(&mut self, nodes: &NodeSet, partition: u32) -> anyhow::Result<()> {
         self.places.extend(nodes.iter().map(|id| (*id, partition)));
         self.order(
-            &format!("move {partition}:{}", list(nodes)),
+            &format!("move {partition}:{}", format_nodes(nodes)),
             &self.places.keys().copied().collect(),
             Change::Rings(None, self.rings()),
         )
@@ -136,10 +136,10 @@ impl Run {
 
     /// Lets the device vote for these nodes, and withdraws the vote again, because vqsim's device does not
     /// follow a new ring.
-    fn vote(&mut self, nodes: &Nodes) -> anyhow::Result<()> {
-        for (word, voting) in [("on", nodes.clone()), ("off", Nodes::new())] {
-            let command = format!("qdevice {word} {}", list(nodes));
-            self.program.order(&command, &Nodes::new())?;
+    fn vote(&mut self, nodes: &NodeSet) -> anyhow::Result<()> {
+        for (word, voting) in [("on", nodes.clone()), ("off", NodeSet::new())] {
+            let command = format!("qdevice {word} {}", format_nodes(nodes));
+            self.program.order(&command, &NodeSet::new())?;
             self.wait()?;
             self.note(&command, Change::Vote(voting, self.rings()));
         }
@@ -157,11 +157,11 @@ pub fn compare(seed: u64, with_timers: bool) -> anyhow::Result<Comparison> {
     let (rules, file, options) = loop {
         let (votes, options) = draw_file(&mut dice, with_timers);
         let file = crate::steps::file(&votes, &options);
-        if let Ok(rules) = Rules::of(&Section::parse(&file)?) {
+        if let Ok(rules) = QuorumRules::from_conf(&ConfSection::parse(&file)?) {
             break (rules, file, format!("votes {votes:?} {}", options.replace('\n', " ")));
         }
     };
-    let all: Nodes = rules.votes.keys().copied().collect();
+    let all: NodeSet = rules.votes.keys().copied().collect();
     let has_window = options.contains("window");
     let mut run = Run {
         program: Program::start(&file)?,
@@ -186,7 +186,7 @@ pub fn compare(seed: u64, with_timers: bool) -> anyhow::Result<Comparison> {
         }
     }
     drop(run.program);
-    let mut cluster = Cluster::cold(&rules);
+    let mut cluster = QuorumCluster::all_down(&rules);
     let is_same = run.history.iter().all(|(change, seen)| agrees(&mut cluster, change, seen, None));
     let is_explained = is_same
         || [ORDERS / 100, ORDERS]
@@ -197,36 +197,37 @@ pub fn compare(seed: u64, with_timers: bool) -> anyhow::Result<Comparison> {
 
 /// Returns whether some random orders of messages make the model agree with vqsim at every step.
 fn is_explained(
-    rules: &Rules,
+    rules: &QuorumRules,
     history: &[(Change, BTreeMap<u32, bool>)],
     orders: usize,
     dice: &mut SeededDice,
 ) -> bool {
-    let possible = history.iter().fold(HashSet::from([Cluster::cold(rules)]), |possible, (change, seen)| {
-        possible
-            .iter()
-            .cycle()
-            .take(orders)
-            .cloned()
-            .filter_map(|mut cluster| agrees(&mut cluster, change, seen, Some(dice)).then_some(cluster))
-            .collect()
-    });
+    let possible =
+        history.iter().fold(HashSet::from([QuorumCluster::all_down(rules)]), |possible, (change, seen)| {
+            possible
+                .iter()
+                .cycle()
+                .take(orders)
+                .cloned()
+                .filter_map(|mut cluster| agrees(&mut cluster, change, seen, Some(dice)).then_some(cluster))
+                .collect()
+        });
     !possible.is_empty()
 }
 
 /// Makes a change in the model, and returns whether the result is the one that was seen. Messages come in
 /// corosync's order, or with dice in a random one, as in vqsim.
 fn agrees(
-    cluster: &mut Cluster<'_>,
+    cluster: &mut QuorumCluster<'_>,
     change: &Change,
     seen: &BTreeMap<u32, bool>,
     mut dice: Option<&mut SeededDice>,
 ) -> bool {
-    let mut form = |cluster: &mut Cluster<'_>, ring| match dice.as_deref_mut() {
+    let mut form = |cluster: &mut QuorumCluster<'_>, ring| match dice.as_deref_mut() {
         Some(dice) => form_by_chance(cluster, ring, dice),
         None => cluster.form(ring),
     };
-    let running: Nodes = seen.keys().copied().collect();
+    let running: NodeSet = seen.keys().copied().collect();
     match change {
         // vqsim gives a new node two rings.
         Change::Start(id) => (0..2).for_each(|_| cluster.form(&[*id].into())),
@@ -241,15 +242,15 @@ fn agrees(
             order.sort_by_cached_key(|_| dice.as_mut().map(|dice| dice.below(100)));
             order.into_iter().for_each(|id| cluster.vote(*id, true));
         }
-        Change::Wait => cluster.deliver(&running, &Event::WindowPassed),
+        Change::Wait => cluster.deliver(&running, &VoterEvent::WindowPassed),
     }
     cluster.voters.iter().all(|(id, voter)| seen.get(id) == Some(&voter.decision().is_quorate()))
 }
 
 /// Forms a ring with messages in a random order. In vqsim a node ends its synchronization as soon as it has
 /// sent its status, and it may have received those of others before.
-fn form_by_chance(cluster: &mut Cluster<'_>, ring: &Nodes, dice: &mut SeededDice) {
-    cluster.deliver(ring, &Event::Ring(ring.clone().into()));
+fn form_by_chance(cluster: &mut QuorumCluster<'_>, ring: &NodeSet, dice: &mut SeededDice) {
+    cluster.deliver(ring, &VoterEvent::Ring(ring.clone().into()));
     let mut voters: Vec<_> =
         cluster.voters.iter_mut().filter(|(id, _)| ring.contains(id)).map(|(_, voter)| (voter, 0)).collect();
     voters.sort_by_cached_key(|_| dice.below(1000));
@@ -258,11 +259,11 @@ fn form_by_chance(cluster: &mut Cluster<'_>, ring: &Nodes, dice: &mut SeededDice
     for (voter, heard) in &mut voters {
         let any = dice.below(sent.len() as u32 + 1) as usize;
         *heard = if dice.below(4) < haste { 0 } else { dice.pick(&[any, sent.len()]) };
-        sent[..*heard].iter().for_each(|status| voter.handle(Event::Status(*status)));
+        sent[..*heard].iter().for_each(|status| voter.handle(VoterEvent::Status(*status)));
         sent.push(voter.status());
-        voter.handle(Event::Synchronized);
+        voter.handle(VoterEvent::Synchronized);
     }
     for (voter, heard) in voters {
-        sent[heard..].iter().for_each(|status| voter.handle(Event::Status(*status)));
+        sent[heard..].iter().for_each(|status| voter.handle(VoterEvent::Status(*status)));
     }
 }

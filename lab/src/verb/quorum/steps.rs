@@ -2,12 +2,12 @@
 
 use anyhow::Context;
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use fencelab_quorum::rules::Rules;
-use fencelab_quorum::step::Step;
-use fencelab_quorum::{Nodes, list};
+use fencelab_quorum::rules::QuorumRules;
+use fencelab_quorum::step::ClusterStep;
+use fencelab_quorum::{NodeSet, format_nodes};
 
 /// A function that parses the value of an option into a step.
-type StepParser = fn(&Rules, &str) -> anyhow::Result<Step>;
+type StepParser = fn(&QuorumRules, &str) -> anyhow::Result<ClusterStep>;
 
 /// The name, value, help and meaning of each option.
 const OPTIONS: [(&str, &str, &str, StepParser); 12] = [
@@ -16,56 +16,61 @@ const OPTIONS: [(&str, &str, &str, StepParser); 12] = [
         "NODES/NODES",
         "Make each group a partition, such as 1,2/3. Its nodes start if they are down",
         |rules, text| {
-            Ok(Step::Split(text.split('/').map(|part| nodes(rules, part)).collect::<anyhow::Result<_>>()?))
+            Ok(ClusterStep::Split(
+                text.split('/').map(|part| nodes(rules, part)).collect::<anyhow::Result<_>>()?,
+            ))
         },
     ),
-    ("heal", "", "Join all partitions", |_, _| Ok(Step::Heal)),
+    ("heal", "", "Join all partitions", |_, _| Ok(ClusterStep::Heal)),
     ("down", "NODES", "Have these nodes fail at the same moment", |rules, text| {
-        nodes(rules, text).map(Step::Down)
+        nodes(rules, text).map(ClusterStep::Down)
     }),
     ("leave", "NODES", "Shut these nodes down, which matters for allow_downscale", |rules, text| {
-        nodes(rules, text).map(Step::Leave)
+        nodes(rules, text).map(ClusterStep::Leave)
     }),
     ("up", "NODES", "Start these nodes in the largest partition", |rules, text| {
-        nodes(rules, text).map(Step::Up)
+        nodes(rules, text).map(ClusterStep::Up)
     }),
     ("vote", "NODES", "Have the quorum device vote for these nodes only, or for `none`", |rules, text| {
-        Ok(Step::Vote(if text == "none" { Nodes::new() } else { nodes(rules, text)? }))
+        Ok(ClusterStep::Vote(if text == "none" { NodeSet::new() } else { nodes(rules, text)? }))
     }),
     ("lose-arbiter", "NODES", "Cut these nodes, or `all`, off from corosync-qnetd", |rules, text| {
-        nodes_or_all(rules, text).map(Step::LoseArbiter)
+        nodes_or_all(rules, text).map(ClusterStep::LoseArbiter)
     }),
     ("reach-arbiter", "NODES", "Let these nodes, or `all`, reach corosync-qnetd again", |rules, text| {
-        nodes_or_all(rules, text).map(Step::ReachArbiter)
+        nodes_or_all(rules, text).map(ClusterStep::ReachArbiter)
     }),
     ("fail-heuristics", "NODES", "Have the heuristics of these nodes, or `all`, fail", |rules, text| {
-        nodes_or_all(rules, text).map(Step::FailHeuristics)
+        nodes_or_all(rules, text).map(ClusterStep::FailHeuristics)
     }),
     (
         "pass-heuristics",
         "NODES",
         "Have the heuristics of these nodes, or `all`, pass again",
-        |rules, text| nodes_or_all(rules, text).map(Step::PassHeuristics),
+        |rules, text| nodes_or_all(rules, text).map(ClusterStep::PassHeuristics),
     ),
-    ("wait", "", "Let the window of last_man_standing pass", |_, _| Ok(Step::Wait)),
+    ("wait", "", "Let the window of last_man_standing pass", |_, _| Ok(ClusterStep::Wait)),
     ("expect", "VOTES@NODE", "Set the expected votes at a node", |rules, text| {
         let (votes, at) = text.split_once('@').context("name the node, too, as in 2@1")?;
-        Ok(Step::Expect(votes.parse::<u32>()?.into(), node(rules, at)?))
+        Ok(ClusterStep::Expect(votes.parse::<u32>()?.into(), node(rules, at)?))
     }),
 ];
 
-fn node(rules: &Rules, text: &str) -> anyhow::Result<u32> {
+fn node(rules: &QuorumRules, text: &str) -> anyhow::Result<u32> {
     let id = text.parse().ok().filter(|id| rules.votes.contains_key(id)).or(rules.names.get(text).copied());
     id.with_context(|| {
-        format!("there is no node {text:?}; the ids are {}", list(&rules.votes.keys().copied().collect()))
+        format!(
+            "there is no node {text:?}; the ids are {}",
+            format_nodes(&rules.votes.keys().copied().collect())
+        )
     })
 }
 
-fn nodes(rules: &Rules, text: &str) -> anyhow::Result<Nodes> {
+fn nodes(rules: &QuorumRules, text: &str) -> anyhow::Result<NodeSet> {
     text.split(',').map(|text| node(rules, text.trim())).collect()
 }
 
-fn nodes_or_all(rules: &Rules, text: &str) -> anyhow::Result<Nodes> {
+fn nodes_or_all(rules: &QuorumRules, text: &str) -> anyhow::Result<NodeSet> {
     if text == "all" { Ok(rules.votes.keys().copied().collect()) } else { nodes(rules, text) }
 }
 
@@ -74,7 +79,7 @@ fn nodes_or_all(rules: &Rules, text: &str) -> anyhow::Result<Nodes> {
 pub(super) struct StepArgs(Vec<(usize, usize, String)>);
 
 impl StepArgs {
-    pub(super) fn read(&self, rules: &Rules) -> anyhow::Result<Vec<Step>> {
+    pub(super) fn read(&self, rules: &QuorumRules) -> anyhow::Result<Vec<ClusterStep>> {
         self.0
             .iter()
             .map(|(_, row, text)| {

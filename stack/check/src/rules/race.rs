@@ -1,7 +1,7 @@
 //! The rule for clusters of two nodes, which may both fence, or neither, when they lose contact.
 
-use fencelab_quorum::cluster::Cluster;
-use fencelab_quorum::rules::Rules;
+use fencelab_quorum::cluster::QuorumCluster;
+use fencelab_quorum::rules::QuorumRules;
 
 use super::RuleContext;
 use super::names::map_entry;
@@ -16,11 +16,11 @@ const HEAD_START_MIN: u64 = 3;
 const ADVISED_DELAY: u64 = 15;
 
 /// Returns how many of two nodes have quorum after a split.
-fn quorate_halves(rules: &Rules) -> usize {
+fn quorate_halves(rules: &QuorumRules) -> usize {
     if rules.device_votes > 0 {
         return 1;
     }
-    let mut cluster = Cluster::whole(rules);
+    let mut cluster = QuorumCluster::all_up(rules);
     rules.votes.keys().for_each(|id| cluster.form(&[*id].into()));
     cluster.voters.values().filter(|voter| voter.decision().is_quorate()).count()
 }

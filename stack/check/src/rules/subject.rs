@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fencelab_cib::Element;
-use fencelab_quorum::rules::Rules;
+use fencelab_quorum::rules::QuorumRules;
 
 use super::{coverage, names, options, plugs, race, redundancy, unknowns};
 use crate::CheckFinding;
@@ -17,7 +17,7 @@ pub(crate) struct RuleContext<'a> {
     pub(crate) setup: &'a ClusterSetup,
     pub(crate) simulation: &'a FencingSimulator<'a>,
     pub(crate) plans: &'a [NodePlan<'a>],
-    pub(crate) quorum: Option<&'a Rules>,
+    pub(crate) quorum: Option<&'a QuorumRules>,
     /// The reason why the quorum rules of a corosync.conf could not be read.
     pub(crate) quorum_error: Option<String>,
 }

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use super::server::{Ending, Output};
+use super::server::{ArbiterOutput, ConnectionEnd};
 use crate::qnet::{
-    Algorithm, Body, HeuristicsResult, Init, Message, NodeList, Refusal, Ring, TieBreaker, Verdict, Vote,
+    ArbiterAlgorithm, HeuristicsResult, Message, MessageBody, NodeIntroduction, NodeList, RefusalCode, Ring,
+    RingVote, TieBreaker, VoteAnswer,
 };
-use crate::{NODES_MAX, Nodes, list};
+use crate::{NODES_MAX, NodeSet, format_nodes};
 
 const HEARTBEATS: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(120);
 
@@ -20,23 +21,23 @@ fn lease(heartbeat: Duration) -> Duration {
     heartbeat * 9 / 4
 }
 
-fn checked(heartbeat: Duration) -> Result<Duration, Refusal> {
-    if HEARTBEATS.contains(&heartbeat) { Ok(heartbeat) } else { Err(Refusal::Heartbeat) }
+fn check_heartbeat(heartbeat: Duration) -> Result<Duration, RefusalCode> {
+    if HEARTBEATS.contains(&heartbeat) { Ok(heartbeat) } else { Err(RefusalCode::Heartbeat) }
 }
 
 /// The state of a node's connection: open with this number, or ended.
 #[derive(Clone, Copy, PartialEq)]
-enum Presence {
+enum NodePresence {
     Connected(u64),
-    Gone(Ending),
+    Gone(ConnectionEnd),
 }
 
 /// The arbiter's record of one node.
-struct Node {
-    presence: Presence,
+struct KnownNode {
+    presence: NodePresence,
     heard: Duration,
     heartbeat: Duration,
-    configured: Nodes,
+    configured: NodeSet,
     /// Its ring, which has no members until the node has reported them.
     ring: Ring,
     heuristics: HeuristicsResult,
@@ -45,18 +46,18 @@ struct Node {
     has_confirmed_no: bool,
 }
 
-impl Node {
+impl KnownNode {
     fn connection(&self) -> Option<u64> {
         match self.presence {
-            Presence::Connected(connection) => Some(connection),
-            Presence::Gone(_) => None,
+            NodePresence::Connected(connection) => Some(connection),
+            NodePresence::Gone(_) => None,
         }
     }
 }
 
 /// The rank of a partition. The fields are compared in order, so the most important is first.
 #[derive(Eq, Ord, PartialEq, PartialOrd)]
-struct Rank {
+struct PartitionRank {
     healthy_nodes: usize,
     connected_nodes: usize,
     had_vote: bool,
@@ -65,25 +66,25 @@ struct Rank {
 }
 
 /// The election of one cluster: its nodes, its options, and the partition that has the vote.
-pub(super) struct Election {
-    nodes: BTreeMap<u32, Node>,
-    algorithm: Algorithm,
+pub(super) struct ClusterElection {
+    nodes: BTreeMap<u32, KnownNode>,
+    algorithm: ArbiterAlgorithm,
     tie_breaker: TieBreaker,
     keeps_active: bool,
     /// The partition that got the vote last.
-    active: Nodes,
+    active: NodeSet,
     sequence: u32,
 }
 
-impl Election {
+impl ClusterElection {
     /// Returns an election without nodes, with the options from a node's `Init`.
-    pub(super) fn new(init: &Init) -> Self {
+    pub(super) fn new(init: &NodeIntroduction) -> Self {
         Self {
             nodes: BTreeMap::new(),
             algorithm: init.algorithm,
             tie_breaker: init.tie_breaker,
             keeps_active: false,
-            active: Nodes::new(),
+            active: NodeSet::new(),
             sequence: 0,
         }
     }
@@ -92,28 +93,33 @@ impl Election {
         self.nodes.is_empty()
     }
 
-    fn connected(&self) -> impl Iterator<Item = (&u32, &Node)> {
+    fn connected(&self) -> impl Iterator<Item = (&u32, &KnownNode)> {
         self.nodes.iter().filter(|(_, node)| node.connection().is_some())
     }
 
     /// Adds a node that has introduced itself, unless it conflicts with the connected ones.
-    pub(super) fn admit(&mut self, now: Duration, connection: u64, init: &Init) -> Result<(), Refusal> {
+    pub(super) fn admit(
+        &mut self,
+        now: Duration,
+        connection: u64,
+        init: &NodeIntroduction,
+    ) -> Result<(), RefusalCode> {
         let has_others = self.connected().next().is_some();
         let objections = [
-            (has_others && init.algorithm != self.algorithm, Refusal::OtherAlgorithm),
-            (has_others && init.tie_breaker != self.tie_breaker, Refusal::OtherTieBreaker),
-            (self.connected().any(|(id, _)| *id == init.node), Refusal::DuplicateNode),
-            (self.nodes.len() >= NODES_MAX && !self.nodes.contains_key(&init.node), Refusal::Internal),
+            (has_others && init.algorithm != self.algorithm, RefusalCode::OtherAlgorithm),
+            (has_others && init.tie_breaker != self.tie_breaker, RefusalCode::OtherTieBreaker),
+            (self.connected().any(|(id, _)| *id == init.node), RefusalCode::DuplicateNode),
+            (self.nodes.len() >= NODES_MAX && !self.nodes.contains_key(&init.node), RefusalCode::Internal),
         ];
         if let Some((_, refusal)) = objections.into_iter().find(|(applies, _)| *applies) {
             return Err(refusal);
         }
-        let node = Node {
-            presence: Presence::Connected(connection),
+        let node = KnownNode {
+            presence: NodePresence::Connected(connection),
             heard: now,
-            heartbeat: checked(init.heartbeat)?,
-            configured: Nodes::new(),
-            ring: Ring { id: init.ring, members: Nodes::new() },
+            heartbeat: check_heartbeat(init.heartbeat)?,
+            configured: NodeSet::new(),
+            ring: Ring { id: init.ring, members: NodeSet::new() },
             heuristics: HeuristicsResult::Undefined,
             sent: None,
             has_confirmed_no: false,
@@ -123,8 +129,8 @@ impl Election {
         Ok(())
     }
 
-    pub(super) fn disconnect(&mut self, id: u32, ending: Ending) {
-        self.nodes.entry(id).and_modify(|node| node.presence = Presence::Gone(ending));
+    pub(super) fn disconnect(&mut self, id: u32, ending: ConnectionEnd) {
+        self.nodes.entry(id).and_modify(|node| node.presence = NodePresence::Gone(ending));
     }
 
     /// Forgets the nodes whose votes have certainly ended, and returns the connections that they still have.
@@ -134,77 +140,83 @@ impl Election {
     }
 
     /// Handles a message of an admitted node, and returns the reply if it needs one.
-    pub(super) fn answer(
+    pub(super) fn handle_message(
         &mut self,
         now: Duration,
         id: u32,
         message: &Message,
-    ) -> Result<Option<Body>, Refusal> {
-        let node = self.nodes.get_mut(&id).ok_or(Refusal::Unexpected)?;
+    ) -> Result<Option<MessageBody>, RefusalCode> {
+        let node = self.nodes.get_mut(&id).ok_or(RefusalCode::Unexpected)?;
         node.heard = now;
-        let is_valid = |nodes: &Nodes| nodes.contains(&id) && nodes.len() <= NODES_MAX;
-        let unchanged = Verdict { ring: node.ring.id, vote: Vote::Unchanged };
+        let is_valid = |nodes: &NodeSet| nodes.contains(&id) && nodes.len() <= NODES_MAX;
+        let unchanged = RingVote { ring: node.ring.id, vote: VoteAnswer::Unchanged };
         Ok(Some(match &message.body {
-            Body::Echo => Body::EchoReply,
-            Body::Ask => Body::AskReply(unchanged),
-            Body::SetOption(options) => {
-                node.heartbeat = options.heartbeat.map_or(Ok(node.heartbeat), checked)?;
+            MessageBody::Echo => MessageBody::EchoReply,
+            MessageBody::Ask => MessageBody::AskReply(unchanged),
+            MessageBody::SetOption(options) => {
+                node.heartbeat = options.heartbeat.map_or(Ok(node.heartbeat), check_heartbeat)?;
                 self.keeps_active = options.keeps_active.unwrap_or(self.keeps_active);
-                Body::SetOptionReply(*options)
+                MessageBody::SetOptionReply(*options)
             }
-            Body::VoteReply => {
+            MessageBody::VoteReply => {
                 node.has_confirmed_no |=
-                    node.sent == Some((false, message.sequence.ok_or(Refusal::MissingField)?));
+                    node.sent == Some((false, message.sequence.ok_or(RefusalCode::MissingField)?));
                 return Ok(None);
             }
-            Body::Heuristics(result) => {
+            MessageBody::Heuristics(result) => {
                 node.heuristics = *result;
-                Body::HeuristicsReply(*result, unchanged)
+                MessageBody::HeuristicsReply(*result, unchanged)
             }
-            Body::NodeList(list @ (NodeList::FirstConfigured(nodes) | NodeList::Configured(nodes))) => {
-                node.configured = is_valid(nodes).then(|| nodes.clone()).ok_or(Refusal::BadConfiguration)?;
-                Body::NodeListReply(list.kind(), unchanged)
+            MessageBody::NodeList(
+                list @ (NodeList::FirstConfigured(nodes) | NodeList::Configured(nodes)),
+            ) => {
+                node.configured =
+                    is_valid(nodes).then(|| nodes.clone()).ok_or(RefusalCode::BadConfiguration)?;
+                MessageBody::NodeListReply(list.kind(), unchanged)
             }
-            Body::NodeList(list @ NodeList::Membership(ring, result)) => {
-                node.ring = is_valid(&ring.members).then(|| ring.clone()).ok_or(Refusal::BadMembership)?;
+            MessageBody::NodeList(list @ NodeList::Membership(ring, result)) => {
+                node.ring =
+                    is_valid(&ring.members).then(|| ring.clone()).ok_or(RefusalCode::BadMembership)?;
                 (node.heuristics, node.sent) = (*result, None);
-                Body::NodeListReply(list.kind(), Verdict { ring: ring.id, vote: Vote::Wait })
+                MessageBody::NodeListReply(list.kind(), RingVote { ring: ring.id, vote: VoteAnswer::Wait })
             }
-            Body::NodeList(list @ NodeList::Quorum) => Body::NodeListReply(list.kind(), unchanged),
-            _ => return Err(Refusal::Unexpected),
+            MessageBody::NodeList(list @ NodeList::Quorum) => {
+                MessageBody::NodeListReply(list.kind(), unchanged)
+            }
+            _ => return Err(RefusalCode::Unexpected),
         }))
     }
 
     /// Ranks the partition of a node, unless it cannot get the vote.
-    fn rank(&self, node: &Node) -> Option<Rank> {
+    fn rank(&self, node: &KnownNode) -> Option<PartitionRank> {
         let members = &node.ring.members;
-        let is_lms = self.algorithm == Algorithm::Lms;
+        let is_lms = self.algorithm == ArbiterAlgorithm::Lms;
         if node.configured.is_empty() || !is_lms && members.len() * 2 < node.configured.len() {
             return None;
         }
         let present = || self.connected().filter(|(_, other)| other.ring == node.ring);
-        Some(Rank {
+        Some(PartitionRank {
             healthy_nodes: present().filter(|(_, other)| other.heuristics != HeuristicsResult::Fail).count(),
             connected_nodes: present().count(),
             had_vote: (is_lms || self.keeps_active) && !members.is_disjoint(&self.active),
-            has_tie_breaker: members.contains(&self.tie_breaker.among(node.configured.iter().copied())?),
+            has_tie_breaker: members.contains(&self.tie_breaker.select(node.configured.iter().copied())?),
             lowest_node: Reverse(*members.first()?),
         })
     }
 
     /// Returns whether a node outside the partition `winner` might still use a vote.
-    fn is_rival(&self, node: &Node, winner: &Ring) -> bool {
+    fn is_rival(&self, node: &KnownNode, winner: &Ring) -> bool {
         // corosync counts a vote only in the ring for which it was cast, and a device that has closed its
         // connection casts no further one. So there is no need to wait for a node that has shut down.
-        let has_left = node.presence == Presence::Gone(Ending::ClosedByNode)
+        let has_left = node.presence == NodePresence::Gone(ConnectionEnd::ClosedByNode)
             && self.connected().any(|(_, other)| other.ring.supersedes(&node.ring));
         !(node.has_confirmed_no || node.ring == *winner || has_left)
     }
 
     /// Sends the votes that have changed: at once to the losers, and to the winners when that is safe.
-    pub(super) fn decide(&mut self, now: Duration, name: &str, outbox: &mut Vec<(u64, Output)>) {
+    pub(super) fn decide(&mut self, now: Duration, name: &str, outbox: &mut Vec<(u64, ArbiterOutput)>) {
         // One node represents all that have reported the same ring and configuration.
-        let mut delegates: Vec<&Node> = Vec::new();
+        let mut delegates: Vec<&KnownNode> = Vec::new();
         for (_, node) in self.connected() {
             if !delegates.iter().any(|other| other.ring == node.ring && other.configured == node.configured) {
                 delegates.push(node);
@@ -234,18 +246,18 @@ impl Election {
             let Some(connection) = node.connection().filter(|_| is_news && (is_safe || !has_won)) else {
                 continue;
             };
-            let (vote, article) = if has_won { (Vote::Yes, "the") } else { (Vote::No, "no") };
+            let (vote, article) = if has_won { (VoteAnswer::Yes, "the") } else { (VoteAnswer::No, "no") };
             tracing::info!(
                 "Node {id} of {name:?}, in the partition {}, gets {article} vote",
-                list(&node.ring.members)
+                format_nodes(&node.ring.members)
             );
             self.sequence = self.sequence.wrapping_add(1);
             node.sent = Some((has_won, self.sequence));
             if has_won {
                 (node.has_confirmed_no, self.active) = (false, node.ring.members.clone());
             }
-            let body = Body::Vote(Verdict { ring: node.ring.id, vote });
-            outbox.push((connection, Output::Send(Message { sequence: Some(self.sequence), body })));
+            let body = MessageBody::Vote(RingVote { ring: node.ring.id, vote });
+            outbox.push((connection, ArbiterOutput::Send(Message { sequence: Some(self.sequence), body })));
         }
     }
 }

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::election::Election;
-use crate::qnet::{Body, Init, Message, Refusal, TlsMode};
+use super::election::ClusterElection;
+use crate::qnet::{Message, MessageBody, NodeIntroduction, RefusalCode, TlsMode};
 
 const CLUSTERS_MAX: usize = 1000;
 const CLUSTER_NAME_MAX: usize = 255;
 
 /// An action that the shell must take on a connection.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Output {
+pub enum ArbiterOutput {
     /// Send this message.
     Send(Message),
     /// Close it.
@@ -20,7 +20,7 @@ pub enum Output {
 
 /// The way in which a connection has ended.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Ending {
+pub enum ConnectionEnd {
     /// The node has closed it, so its device knows that it has no arbiter.
     ClosedByNode,
     /// The network or the arbiter has ended it. The node may not have noticed that yet.
@@ -28,7 +28,7 @@ pub enum Ending {
 }
 
 /// The state of a connection that has named its cluster.
-struct Session {
+struct NodeSession {
     cluster: String,
     /// The node, after it has been admitted.
     node: Option<u32>,
@@ -37,10 +37,10 @@ struct Session {
 /// The state machine of an arbiter for any number of clusters. All times are measured from its start.
 pub struct Arbiter {
     tls: TlsMode,
-    elections: BTreeMap<String, Election>,
-    sessions: BTreeMap<u64, Session>,
+    elections: BTreeMap<String, ClusterElection>,
+    sessions: BTreeMap<u64, NodeSession>,
     /// The actions for the shell, each with the number of its connection.
-    pub outbox: Vec<(u64, Output)>,
+    pub outbox: Vec<(u64, ArbiterOutput)>,
 }
 
 impl Arbiter {
@@ -59,16 +59,21 @@ impl Arbiter {
 
     /// Handles a message. If it came through TLS, `certified` is the common name in the node's certificate.
     pub fn receive(&mut self, now: Duration, connection: u64, certified: Option<&str>, message: &Message) {
-        match self.answer(now, connection, certified, message) {
-            Ok(body) => self.outbox.extend(body.map(|body| (connection, Output::Send(message.reply(body))))),
+        match self.handle_message(now, connection, certified, message) {
+            Ok(body) => {
+                self.outbox.extend(body.map(|body| (connection, ArbiterOutput::Send(message.reply(body)))))
+            }
             Err(refusal) => {
-                let is_init = matches!(message.body, Body::Init(_));
-                let reply =
-                    message.reply(if is_init { Body::InitReply(Err(refusal)) } else { Body::Error(refusal) });
+                let is_init = matches!(message.body, MessageBody::Init(_));
+                let reply = message.reply(if is_init {
+                    MessageBody::InitReply(Err(refusal))
+                } else {
+                    MessageBody::Error(refusal)
+                });
                 self.refuse_with(connection, refusal, reply);
             }
         }
-        if let Some(Session { cluster, .. }) = self.sessions.get(&connection)
+        if let Some(NodeSession { cluster, .. }) = self.sessions.get(&connection)
             && let Some(election) = self.elections.get_mut(cluster)
         {
             election.decide(now, cluster, &mut self.outbox);
@@ -76,58 +81,62 @@ impl Arbiter {
     }
 
     /// Refuses bytes that cannot be decoded, and ends their connection.
-    pub fn refuse(&mut self, connection: u64, refusal: Refusal) {
-        self.refuse_with(connection, refusal, Message { sequence: None, body: Body::Error(refusal) });
+    pub fn refuse(&mut self, connection: u64, refusal: RefusalCode) {
+        self.refuse_with(connection, refusal, Message { sequence: None, body: MessageBody::Error(refusal) });
     }
 
-    fn refuse_with(&mut self, connection: u64, refusal: Refusal, reply: Message) {
+    fn refuse_with(&mut self, connection: u64, refusal: RefusalCode, reply: Message) {
         tracing::warn!("Refusing connection {connection}: {refusal}");
-        self.outbox.push((connection, Output::Send(reply)));
-        self.close(connection, Ending::Broken);
+        self.outbox.push((connection, ArbiterOutput::Send(reply)));
+        self.close(connection, ConnectionEnd::Broken);
     }
 
     /// Ends a connection.
-    pub fn close(&mut self, connection: u64, ending: Ending) {
-        if let Some(Session { cluster, node: Some(node) }) = self.sessions.remove(&connection)
+    pub fn close(&mut self, connection: u64, ending: ConnectionEnd) {
+        if let Some(NodeSession { cluster, node: Some(node) }) = self.sessions.remove(&connection)
             && let Some(election) = self.elections.get_mut(&cluster)
         {
             election.disconnect(node, ending);
         }
-        self.outbox.push((connection, Output::Close));
+        self.outbox.push((connection, ArbiterOutput::Close));
     }
 
     /// Drops the nodes that have been silent for too long, and sends the votes that are now safe.
     pub fn tick(&mut self, now: Duration) {
         let silent: Vec<_> =
             self.elections.values_mut().flat_map(|election| election.forget_silent(now)).collect();
-        silent.into_iter().for_each(|connection| self.close(connection, Ending::Broken));
+        silent.into_iter().for_each(|connection| self.close(connection, ConnectionEnd::Broken));
         self.elections.retain(|_, election| !election.is_empty());
         for (name, election) in &mut self.elections {
             election.decide(now, name, &mut self.outbox);
         }
     }
 
-    fn answer(
+    fn handle_message(
         &mut self,
         now: Duration,
         connection: u64,
         certified: Option<&str>,
         message: &Message,
-    ) -> Result<Option<Body>, Refusal> {
+    ) -> Result<Option<MessageBody>, RefusalCode> {
         match (self.sessions.get(&connection), &message.body) {
-            (None, Body::Preinit(cluster)) if cluster.len() > CLUSTER_NAME_MAX => Err(Refusal::TooLong),
-            (None, Body::Preinit(cluster)) => {
-                self.sessions.insert(connection, Session { cluster: cluster.clone(), node: None });
-                Ok(Some(Body::PreinitReply(self.tls, self.tls != TlsMode::Off)))
+            (None, MessageBody::Preinit(cluster)) if cluster.len() > CLUSTER_NAME_MAX => {
+                Err(RefusalCode::TooLong)
             }
-            (Some(Session { cluster, node: None }), Body::Init(init)) => {
+            (None, MessageBody::Preinit(cluster)) => {
+                self.sessions.insert(connection, NodeSession { cluster: cluster.clone(), node: None });
+                Ok(Some(MessageBody::PreinitReply(self.tls, self.tls != TlsMode::Off)))
+            }
+            (Some(NodeSession { cluster, node: None }), MessageBody::Init(init)) => {
                 self.admit(now, connection, cluster.clone(), certified, init)?;
-                Ok(Some(Body::InitReply(Ok(()))))
+                Ok(Some(MessageBody::InitReply(Ok(()))))
             }
-            (Some(Session { cluster, node: Some(node) }), _) => {
-                self.elections.get_mut(cluster).ok_or(Refusal::Unexpected)?.answer(now, *node, message)
-            }
-            _ => Err(Refusal::Unexpected),
+            (Some(NodeSession { cluster, node: Some(node) }), _) => self
+                .elections
+                .get_mut(cluster)
+                .ok_or(RefusalCode::Unexpected)?
+                .handle_message(now, *node, message),
+            _ => Err(RefusalCode::Unexpected),
         }
     }
 
@@ -137,17 +146,17 @@ impl Arbiter {
         connection: u64,
         cluster: String,
         certified: Option<&str>,
-        init: &Init,
-    ) -> Result<(), Refusal> {
+        init: &NodeIntroduction,
+    ) -> Result<(), RefusalCode> {
         if !certified.map_or(self.tls != TlsMode::Required, |name| name.eq_ignore_ascii_case(&cluster)) {
-            return Err(Refusal::TlsRequired);
+            return Err(RefusalCode::TlsRequired);
         }
         if self.elections.len() >= CLUSTERS_MAX && !self.elections.contains_key(&cluster) {
-            return Err(Refusal::Internal);
+            return Err(RefusalCode::Internal);
         }
         self.elections
             .entry(cluster.clone())
-            .or_insert_with(|| Election::new(init))
+            .or_insert_with(|| ClusterElection::new(init))
             .admit(now, connection, init)?;
         let node = init.node;
         match certified {
@@ -156,7 +165,7 @@ impl Arbiter {
                 "Connection {connection} claims to be node {node} of {cluster:?}. It uses clear text, so this is not verified"
             ),
         }
-        self.sessions.insert(connection, Session { cluster, node: Some(node) });
+        self.sessions.insert(connection, NodeSession { cluster, node: Some(node) });
         Ok(())
     }
 }

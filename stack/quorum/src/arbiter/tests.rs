@@ -6,44 +6,44 @@ use std::time::Duration;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};
 
-use super::{Arbiter, Ending, Output};
+use super::{Arbiter, ArbiterOutput, ConnectionEnd};
 use crate::client::tests::settings;
-use crate::client::{Client, NodeState, Settings};
+use crate::client::{ClientSettings, NodeState, QnetClient};
 use crate::qnet::{
-    Algorithm, Body, HeuristicsResult, Init, Message, NodeList, Options, Refusal, Ring, RingId, TieBreaker,
-    TlsMode,
+    ArbiterAlgorithm, HeuristicsResult, Message, MessageBody, NodeIntroduction, NodeList, NodeOptions,
+    RefusalCode, Ring, RingId, TieBreaker, TlsMode,
 };
-use crate::{Nodes, list};
+use crate::{NodeSet, format_nodes};
 
 const TICK: Duration = Duration::from_millis(100);
 
 /// A test cluster with its arbiter. The nodes use their ids as the numbers of their connections.
-struct Site {
+struct TestCluster {
     arbiter: Arbiter,
     now: Duration,
-    configured: Nodes,
-    clients: BTreeMap<u32, Client>,
+    configured: NodeSet,
+    clients: BTreeMap<u32, QnetClient>,
     rings: Vec<Ring>,
-    failing: Nodes,
-    votes: Nodes,
+    failing: NodeSet,
+    votes: NodeSet,
     /// Changes to the bytes on the network, by their positions.
     damage: BTreeMap<usize, u8>,
     carried: usize,
 }
 
-impl Site {
-    fn new(size: u32, settings: &Settings) -> Self {
+impl TestCluster {
+    fn new(size: u32, settings: &ClientSettings) -> Self {
         Self {
             arbiter: Arbiter::new(TlsMode::Off),
             now: Duration::ZERO,
             configured: (1..=size).collect(),
-            clients: (1..=size).map(|id| (id, Client::new(Duration::ZERO, settings, id))).collect(),
+            clients: (1..=size).map(|id| (id, QnetClient::new(Duration::ZERO, settings, id))).collect(),
             rings: vec![Ring {
                 id: RingId { representative: 1, sequence: 1 },
                 members: (1..=size).collect(),
             }],
-            failing: Nodes::new(),
-            votes: Nodes::new(),
+            failing: NodeSet::new(),
+            votes: NodeSet::new(),
             damage: BTreeMap::new(),
             carried: 0,
         }
@@ -51,21 +51,21 @@ impl Site {
 
     fn running(size: u32, options: &str) -> Self {
         let mut site = Self::new(size, &settings(options));
-        assert_eq!(site.run(1), list(&site.configured));
+        assert_eq!(site.run(1), format_nodes(&site.configured));
         site
     }
 
     fn split(&mut self, text: &str) {
         let sequence = self.rings[0].id.sequence + 1;
         let ring = |part: &str| {
-            let members: Nodes = part.split(',').map(|id| id.parse().unwrap()).collect();
+            let members: NodeSet = part.split(',').map(|id| id.parse().unwrap()).collect();
             Ring { id: RingId { representative: *members.first().unwrap(), sequence }, members }
         };
         self.rings = text.split('/').map(ring).collect();
     }
 
     /// Removes a node, whose connection ends or stays silent.
-    fn remove(&mut self, id: u32, ending: Option<Ending>) {
+    fn remove(&mut self, id: u32, ending: Option<ConnectionEnd>) {
         self.clients.remove(&id);
         self.votes.remove(&id);
         ending.into_iter().for_each(|ending| self.arbiter.close(id.into(), ending));
@@ -103,16 +103,16 @@ impl Site {
                     .inspect(|message| self.arbiter.receive(self.now, id.into(), None, message));
             }
             for (connection, output) in std::mem::take(&mut self.arbiter.outbox) {
-                let Output::Send(message) = output else { continue };
+                let ArbiterOutput::Send(message) = output else { continue };
                 if let (Some(message), Some(client)) =
                     (self.carry(&message), self.clients.get_mut(&(connection as u32)))
                     && client.receive(&message).is_err()
                 {
-                    self.remove(connection as u32, Some(Ending::ClosedByNode));
+                    self.remove(connection as u32, Some(ConnectionEnd::ClosedByNode));
                 }
             }
         }
-        list(&self.votes)
+        format_nodes(&self.votes)
     }
 }
 
@@ -134,7 +134,7 @@ fn the_best_partition_gets_the_vote() {
         (3, "algorithm: lms", &[], &["1/2,3", "1/2/3"], "2"),
         (3, "algorithm: lms", &[], &["1/2/3", "1/2,3"], "2,3"),
     ] {
-        let mut site = Site::running(size, options);
+        let mut site = TestCluster::running(size, options);
         site.failing.extend(failing);
         let votes = splits.iter().map(|split| {
             site.split(split);
@@ -147,13 +147,13 @@ fn the_best_partition_gets_the_vote() {
 #[test]
 fn the_others_wait_only_for_a_node_that_may_still_use_its_vote() {
     for (before, ending, after, waits) in [
-        ("1,2", Some(Ending::ClosedByNode), "2", false),
-        ("1,2", Some(Ending::Broken), "2", true),
+        ("1,2", Some(ConnectionEnd::ClosedByNode), "2", false),
+        ("1,2", Some(ConnectionEnd::Broken), "2", true),
         ("1,2", None, "2", true),
         // A killed device closes its connection too, and corosync keeps its vote in the same ring.
-        ("1/2", Some(Ending::ClosedByNode), "2", true),
+        ("1/2", Some(ConnectionEnd::ClosedByNode), "2", true),
     ] {
-        let mut site = Site::running(2, "");
+        let mut site = TestCluster::running(2, "");
         site.split(before);
         assert!(site.run(1).starts_with('1'));
         site.remove(1, ending);
@@ -166,7 +166,7 @@ fn the_others_wait_only_for_a_node_that_may_still_use_its_vote() {
 
 #[test]
 fn a_new_arbiter_waits_for_the_votes_of_absent_nodes_to_end() {
-    let mut site = Site::new(2, &settings(""));
+    let mut site = TestCluster::new(2, &settings(""));
     site.remove(1, None);
     site.split("2");
     assert_eq!([site.run(18), site.run(1)], ["", "2"]);
@@ -174,18 +174,18 @@ fn a_new_arbiter_waits_for_the_votes_of_absent_nodes_to_end() {
 
 #[test]
 fn half_of_a_cluster_that_has_shrunk_gets_the_vote() {
-    let mut site = Site::running(3, "");
-    site.remove(3, Some(Ending::ClosedByNode));
+    let mut site = TestCluster::running(3, "");
+    site.remove(3, Some(ConnectionEnd::ClosedByNode));
     site.split("1/2");
     assert_eq!(site.run(1), "");
     site.configured.remove(&3);
     assert_eq!(site.run(1), "1");
 }
 
-const INIT: Init = Init {
+const INIT: NodeIntroduction = NodeIntroduction {
     node: 1,
     ring: RingId { representative: 1, sequence: 1 },
-    algorithm: Algorithm::Ffsplit,
+    algorithm: ArbiterAlgorithm::Ffsplit,
     tie_breaker: TieBreaker::Lowest,
     heartbeat: Duration::from_secs(8),
 };
@@ -195,16 +195,22 @@ fn refusal(
     arbiter: &mut Arbiter,
     connection: u64,
     certified: Option<&str>,
-    bodies: &[Body],
-) -> Option<Refusal> {
-    for body in [&[Body::Preinit("lab".to_owned())], bodies].concat() {
+    bodies: &[MessageBody],
+) -> Option<RefusalCode> {
+    for body in [&[MessageBody::Preinit("lab".to_owned())], bodies].concat() {
         arbiter.receive(Duration::ZERO, connection, certified, &Message { sequence: Some(1), body });
     }
     match std::mem::take(&mut arbiter.outbox)[..] {
         [
             ..,
-            (_, Output::Send(Message { body: Body::Error(it) | Body::InitReply(Err(it)), .. })),
-            (_, Output::Close),
+            (
+                _,
+                ArbiterOutput::Send(Message {
+                    body: MessageBody::Error(it) | MessageBody::InitReply(Err(it)),
+                    ..
+                }),
+            ),
+            (_, ArbiterOutput::Close),
         ] => Some(it),
         _ => None,
     }
@@ -215,14 +221,14 @@ fn a_certificate_must_name_the_cluster() {
     for (tls, certified, expected) in [
         (TlsMode::Off, None, None),
         (TlsMode::On, None, None),
-        (TlsMode::On, Some("shop"), Some(Refusal::TlsRequired)),
-        (TlsMode::Required, None, Some(Refusal::TlsRequired)),
-        (TlsMode::Required, Some("shop"), Some(Refusal::TlsRequired)),
+        (TlsMode::On, Some("shop"), Some(RefusalCode::TlsRequired)),
+        (TlsMode::Required, None, Some(RefusalCode::TlsRequired)),
+        (TlsMode::Required, Some("shop"), Some(RefusalCode::TlsRequired)),
         (TlsMode::Required, Some("Lab"), None),
     ] {
         let mut arbiter = Arbiter::new(tls);
         assert_eq!(
-            refusal(&mut arbiter, 1, certified, &[Body::Init(INIT)]),
+            refusal(&mut arbiter, 1, certified, &[MessageBody::Init(INIT)]),
             expected,
             "{tls:?} {certified:?}"
         );
@@ -232,33 +238,45 @@ fn a_certificate_must_name_the_cluster() {
 
 #[test]
 fn a_node_that_does_not_fit_is_refused() {
-    let second = Init { node: 2, ..INIT };
-    let admitted = |body| vec![Body::Init(second), body];
+    let second = NodeIntroduction { node: 2, ..INIT };
+    let admitted = |body| vec![MessageBody::Init(second), body];
     let ring = Ring { id: INIT.ring, members: [1].into() };
     for (bodies, expected) in [
-        (vec![Body::Init(INIT)], Refusal::DuplicateNode),
-        (vec![Body::Init(Init { algorithm: Algorithm::Lms, ..second })], Refusal::OtherAlgorithm),
-        (vec![Body::Init(Init { tie_breaker: TieBreaker::Highest, ..second })], Refusal::OtherTieBreaker),
-        (vec![Body::Init(Init { heartbeat: Duration::from_millis(999), ..second })], Refusal::Heartbeat),
-        (vec![Body::Echo], Refusal::Unexpected),
-        (vec![Body::StartTls], Refusal::Unexpected),
-        (admitted(Body::Init(second)), Refusal::Unexpected),
-        (admitted(Body::Preinit("shop".to_owned())), Refusal::Unexpected),
+        (vec![MessageBody::Init(INIT)], RefusalCode::DuplicateNode),
         (
-            admitted(Body::SetOption(Options {
+            vec![MessageBody::Init(NodeIntroduction { algorithm: ArbiterAlgorithm::Lms, ..second })],
+            RefusalCode::OtherAlgorithm,
+        ),
+        (
+            vec![MessageBody::Init(NodeIntroduction { tie_breaker: TieBreaker::Highest, ..second })],
+            RefusalCode::OtherTieBreaker,
+        ),
+        (
+            vec![MessageBody::Init(NodeIntroduction { heartbeat: Duration::from_millis(999), ..second })],
+            RefusalCode::Heartbeat,
+        ),
+        (vec![MessageBody::Echo], RefusalCode::Unexpected),
+        (vec![MessageBody::StartTls], RefusalCode::Unexpected),
+        (admitted(MessageBody::Init(second)), RefusalCode::Unexpected),
+        (admitted(MessageBody::Preinit("shop".to_owned())), RefusalCode::Unexpected),
+        (
+            admitted(MessageBody::SetOption(NodeOptions {
                 heartbeat: Some(Duration::from_secs(121)),
                 keeps_active: None,
             })),
-            Refusal::Heartbeat,
+            RefusalCode::Heartbeat,
         ),
-        (admitted(Body::NodeList(NodeList::Configured((1..=129).collect()))), Refusal::BadConfiguration),
         (
-            admitted(Body::NodeList(NodeList::Membership(ring, HeuristicsResult::Pass))),
-            Refusal::BadMembership,
+            admitted(MessageBody::NodeList(NodeList::Configured((1..=129).collect()))),
+            RefusalCode::BadConfiguration,
+        ),
+        (
+            admitted(MessageBody::NodeList(NodeList::Membership(ring, HeuristicsResult::Pass))),
+            RefusalCode::BadMembership,
         ),
     ] {
         let mut arbiter = Arbiter::new(TlsMode::Off);
-        assert_eq!(refusal(&mut arbiter, 1, None, &[Body::Init(INIT)]), None);
+        assert_eq!(refusal(&mut arbiter, 1, None, &[MessageBody::Init(INIT)]), None);
         assert_eq!(refusal(&mut arbiter, 2, None, &bodies), Some(expected), "{bodies:?}");
     }
 }
@@ -268,6 +286,6 @@ proptest! {
 
     #[test]
     fn damaged_messages_cause_no_panic(damage in prop::collection::btree_map(0..1200_usize, prop_oneof![0..24_u8, any::<u8>()], 1..4)) {
-        Site { damage, ..Site::new(2, &settings("")) }.run(3);
+        TestCluster { damage, ..TestCluster::new(2, &settings("")) }.run(3);
     }
 }

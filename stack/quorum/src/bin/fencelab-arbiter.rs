@@ -9,8 +9,8 @@ use anyhow::{Context, bail};
 use clap::Parser;
 use fencelab_host::account::{UserAccount, is_root};
 use fencelab_host::connections::{ConnectionLimits, ConnectionSet};
-use fencelab_quorum::arbiter::{Arbiter, Ending, Output};
-use fencelab_quorum::qnet::{Body, Channel, Credentials, DecodeError, Message, PORT, TlsMode};
+use fencelab_quorum::arbiter::{Arbiter, ArbiterOutput, ConnectionEnd};
+use fencelab_quorum::qnet::{DecodeError, Message, MessageBody, PORT, QnetChannel, TlsCredentials, TlsMode};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
@@ -26,7 +26,7 @@ const QUEUE_SIZE: usize = 64;
 /// Give a vote to one partition of each cluster. fencelab-qdevice and corosync-qdevice can ask for it.
 #[derive(Parser)]
 #[command(name = "fencelab-arbiter", version)]
-struct Options {
+struct ArbiterArgs {
     /// The address to listen on [default: port 5403 of all addresses if TLS is required, or else 127.0.0.1:5403]
     #[arg(long, value_name = "ADDRESS:PORT")]
     listen: Option<SocketAddr>,
@@ -43,11 +43,11 @@ struct Options {
 }
 
 fn main() -> ExitCode {
-    let options = Options::parse();
+    let options = ArbiterArgs::parse();
     fencelab_host::daemon("arbiter", || serve(&options))
 }
 
-fn read_tls(options: &Options) -> anyhow::Result<(TlsMode, Option<Credentials>)> {
+fn read_tls(options: &ArbiterArgs) -> anyhow::Result<(TlsMode, Option<TlsCredentials>)> {
     let path = options.certificate.as_deref().unwrap_or(Path::new(CERTIFICATE));
     // The folder of corosync-qnetd is closed to other users, who then have no certificate.
     let is_given = options.certificate.is_some() || path.try_exists().unwrap_or(is_root());
@@ -62,7 +62,7 @@ fn read_tls(options: &Options) -> anyhow::Result<(TlsMode, Option<Credentials>)>
         return Ok((mode, None));
     }
     let pem = fencelab_host::file::text(path)?;
-    Ok((mode, Some(Credentials::for_arbiter(pem.as_bytes()).with_context(|| path.display().to_string())?)))
+    Ok((mode, Some(TlsCredentials::for_arbiter(pem.as_bytes()).with_context(|| path.display().to_string())?)))
 }
 
 async fn listen(address: Option<SocketAddr>, tls: TlsMode) -> anyhow::Result<TcpListener> {
@@ -84,30 +84,30 @@ async fn listen(address: Option<SocketAddr>, tls: TlsMode) -> anyhow::Result<Tcp
 }
 
 /// A report from the task of a connection to the main loop.
-enum Event {
+enum ConnectionEvent {
     /// A message, and the name in the certificate if it came through TLS.
     Received(Message, Option<String>),
     Undecodable(DecodeError),
-    Ended(Ending, String),
+    Ended(ConnectionEnd, String),
 }
 
 /// The main loop's handle on one connection.
-struct Peer {
+struct PeerHandle {
     address: SocketAddr,
     /// Dropping this ends the task of the connection.
     queue: Sender<Message>,
 }
 
 /// The state of the main loop: the arbiter's core and the open connections.
-struct Server {
+struct ArbiterServer {
     arbiter: Arbiter,
-    peers: ConnectionSet<Peer>,
-    credentials: Option<Credentials>,
-    events: Sender<(u64, Event)>,
+    peers: ConnectionSet<PeerHandle>,
+    credentials: Option<TlsCredentials>,
+    events: Sender<(u64, ConnectionEvent)>,
 }
 
 #[tokio::main(flavor = "current_thread")]
-async fn serve(options: &Options) -> anyhow::Result<()> {
+async fn serve(options: &ArbiterArgs) -> anyhow::Result<()> {
     let (tls, credentials) = read_tls(options)?;
     let listener = listen(options.listen, tls).await?;
     if is_root() {
@@ -116,7 +116,7 @@ async fn serve(options: &Options) -> anyhow::Result<()> {
     tracing::info!("Listening on {}", listener.local_addr()?);
     let (events, mut inbox) = channel(QUEUE_SIZE);
     let mut server =
-        Server { arbiter: Arbiter::new(tls), peers: ConnectionSet::new(LIMITS), credentials, events };
+        ArbiterServer { arbiter: Arbiter::new(tls), peers: ConnectionSet::new(LIMITS), credentials, events };
     let started = Instant::now();
     let mut ticks = tokio::time::interval(TICK);
     let mut can_accept = true;
@@ -135,7 +135,7 @@ async fn serve(options: &Options) -> anyhow::Result<()> {
                 }
             },
             Some((id, event)) = inbox.recv() => {
-                can_accept |= matches!(event, Event::Ended(..));
+                can_accept |= matches!(event, ConnectionEvent::Ended(..));
                 server.handle(started.elapsed(), id, event);
             }
             _ = ticks.tick() => {
@@ -149,34 +149,39 @@ async fn serve(options: &Options) -> anyhow::Result<()> {
     }
 }
 
-impl Server {
+impl ArbiterServer {
     fn accept(&mut self, now: Duration, stream: TcpStream, address: SocketAddr) {
         let (queue, queued) = channel(QUEUE_SIZE);
-        match self.peers.insert(now, Peer { address, queue }) {
+        match self.peers.insert(now, PeerHandle { address, queue }) {
             Ok(admission) => {
                 self.drop_idle(admission.pushed_out);
                 let credentials = self.credentials.clone();
                 let events = self.events.clone();
-                let relay =
-                    Relay { id: admission.id, stream, channel: Channel::default(), credentials, events };
+                let relay = ConnectionTask {
+                    id: admission.id,
+                    stream,
+                    channel: QnetChannel::default(),
+                    credentials,
+                    events,
+                };
                 tokio::spawn(relay.run(queued));
             }
             Err(error) => tracing::warn!("Refusing {address}: {error}"),
         }
     }
 
-    fn drop_idle(&mut self, removed: impl IntoIterator<Item = (u64, Peer)>) {
+    fn drop_idle(&mut self, removed: impl IntoIterator<Item = (u64, PeerHandle)>) {
         for (id, peer) in removed {
             tracing::debug!("Closing the idle connection {id} from {}", peer.address);
-            self.arbiter.close(id, Ending::Broken);
+            self.arbiter.close(id, ConnectionEnd::Broken);
         }
     }
 
-    fn handle(&mut self, now: Duration, id: u64, event: Event) {
-        let Some(&Peer { address, .. }) = self.peers.get(id) else { return };
+    fn handle(&mut self, now: Duration, id: u64, event: ConnectionEvent) {
+        let Some(&PeerHandle { address, .. }) = self.peers.get(id) else { return };
         match event {
-            Event::Received(message, certified) => {
-                if matches!(message.body, Body::Preinit(_)) {
+            ConnectionEvent::Received(message, certified) => {
+                if matches!(message.body, MessageBody::Preinit(_)) {
                     tracing::info!("Connection {id} comes from {address}");
                 }
                 self.arbiter.receive(now, id, certified.as_deref(), &message);
@@ -184,8 +189,8 @@ impl Server {
                     self.peers.set_busy(id);
                 }
             }
-            Event::Undecodable(error) => self.arbiter.refuse(id, error.into()),
-            Event::Ended(ending, reason) => {
+            ConnectionEvent::Undecodable(error) => self.arbiter.refuse(id, error.into()),
+            ConnectionEvent::Ended(ending, reason) => {
                 tracing::info!("Connection {id} from {address} has ended: {reason}");
                 self.arbiter.close(id, ending);
             }
@@ -197,13 +202,13 @@ impl Server {
         for (id, output) in std::mem::take(&mut self.arbiter.outbox) {
             match (output, self.peers.get(id)) {
                 (_, None) => {}
-                (Output::Close, Some(_)) => drop(self.peers.remove(id)),
-                (Output::Send(message), Some(peer)) => {
+                (ArbiterOutput::Close, Some(_)) => drop(self.peers.remove(id)),
+                (ArbiterOutput::Send(message), Some(peer)) => {
                     // If the task has ended, its report of the reason is already on the way.
                     if !peer.queue.is_closed() && peer.queue.try_send(message).is_err() {
                         tracing::info!("Closing connection {id}, because its node does not read");
                         self.peers.remove(id);
-                        self.arbiter.close(id, Ending::Broken);
+                        self.arbiter.close(id, ConnectionEnd::Broken);
                     }
                 }
             }
@@ -212,19 +217,21 @@ impl Server {
 }
 
 /// The task that carries the bytes of one connection.
-struct Relay {
+struct ConnectionTask {
     id: u64,
     stream: TcpStream,
-    channel: Channel,
-    credentials: Option<Credentials>,
-    events: Sender<(u64, Event)>,
+    channel: QnetChannel,
+    credentials: Option<TlsCredentials>,
+    events: Sender<(u64, ConnectionEvent)>,
 }
 
-impl Relay {
+impl ConnectionTask {
     async fn run(mut self, mut queued: Receiver<Message>) {
         let event = match self.carry(&mut queued).await {
-            Ok(()) => Event::Ended(Ending::ClosedByNode, "the node has closed it".to_owned()),
-            Err(error) => Event::Ended(Ending::Broken, error.to_string()),
+            Ok(()) => {
+                ConnectionEvent::Ended(ConnectionEnd::ClosedByNode, "the node has closed it".to_owned())
+            }
+            Err(error) => ConnectionEvent::Ended(ConnectionEnd::Broken, error.to_string()),
         };
         // If any bytes are left, they are a TLS alert.
         let _ = self.stream.try_write(&self.channel.unsent);
@@ -244,7 +251,7 @@ impl Relay {
                 size = self.stream.read(&mut bytes), if is_understood => match size? {
                     0 => return Ok(()),
                     size => {
-                        self.channel.feed(&bytes[..size])?;
+                        self.channel.handle_bytes(&bytes[..size])?;
                         is_understood = self.forward().await?;
                     }
                 },
@@ -263,16 +270,18 @@ impl Relay {
                 Ok(Some(message)) => message,
                 Ok(None) => return Ok(true),
                 Err(error) => {
-                    self.events.send((self.id, Event::Undecodable(error))).await?;
+                    self.events.send((self.id, ConnectionEvent::Undecodable(error))).await?;
                     return Ok(false);
                 }
             };
             match (&self.credentials, self.channel.is_encrypted(), self.channel.peer_name()) {
-                (Some(credentials), false, _) if message.body == Body::StartTls => {
+                (Some(credentials), false, _) if message.body == MessageBody::StartTls => {
                     self.channel.start_tls(credentials.connection()?)?;
                 }
                 (_, true, None) => bail!("the certificate of the node needs exactly one common name"),
-                (_, _, certified) => self.events.send((self.id, Event::Received(message, certified))).await?,
+                (_, _, certified) => {
+                    self.events.send((self.id, ConnectionEvent::Received(message, certified))).await?
+                }
             }
         }
     }

@@ -23,7 +23,7 @@ pub enum ChannelError {
 
 /// The buffers and TLS state of one connection, which turn messages into the bytes of a socket and back.
 #[derive(Default)]
-pub struct Channel {
+pub struct QnetChannel {
     tls: Option<rustls::Connection>,
     /// Bytes from a node that are not yet a complete TLS record.
     partial_record: Vec<u8>,
@@ -33,12 +33,12 @@ pub struct Channel {
     pub unsent: Vec<u8>,
 }
 
-impl Channel {
+impl QnetChannel {
     /// Processes bytes from the socket.
     ///
     /// # Errors
     /// TLS fails. `unsent` then has the alert for the peer.
-    pub fn feed(&mut self, bytes: &[u8]) -> Result<(), ChannelError> {
+    pub fn handle_bytes(&mut self, bytes: &[u8]) -> Result<(), ChannelError> {
         let Some(tls) = &mut self.tls else {
             self.received.extend(bytes);
             return Ok(());
@@ -93,7 +93,7 @@ impl Channel {
         drain(&mut tls, &mut self.unsent)?;
         self.tls = Some(tls);
         let early = std::mem::take(&mut self.received);
-        self.feed(&early)
+        self.handle_bytes(&early)
     }
 
     /// Returns whether the connection has changed to TLS.

@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use super::message::{
-    Algorithm, Body, HeuristicsResult, Init, ListKind, Message, NodeList, Options, Refusal, Ring, RingId,
-    TieBreaker, TlsMode, Verdict, Vote,
+    ArbiterAlgorithm, HeuristicsResult, ListKind, Message, MessageBody, NodeIntroduction, NodeList,
+    NodeOptions, RefusalCode, Ring, RingId, RingVote, TieBreaker, TlsMode, VoteAnswer,
 };
-use crate::Nodes;
+use crate::NodeSet;
 
 const HEADER_SIZE: usize = 6;
 /// The longest body of a message. corosync-qdevice refuses an arbiter that allows less.
@@ -29,13 +29,13 @@ pub enum DecodeError {
     BadField(u16),
 }
 
-impl From<DecodeError> for Refusal {
+impl From<DecodeError> for RefusalCode {
     fn from(error: DecodeError) -> Self {
         match error {
             DecodeError::TooLong(_) => Self::TooLong,
             DecodeError::UnknownKind(_) => Self::UnknownMessage,
             DecodeError::MissingField(_) => Self::MissingField,
-            DecodeError::BadField(field) if field == Field::Algorithm as u16 => Self::Algorithm,
+            DecodeError::BadField(field) if field == FieldType::Algorithm as u16 => Self::Algorithm,
             DecodeError::Truncated | DecodeError::BadField(_) => Self::Undecodable,
         }
     }
@@ -65,7 +65,7 @@ mod kind {
 
 /// The type of a field. The protocol requires a receiver to skip those that it does not know.
 #[derive(Clone, Copy)]
-enum Field {
+enum FieldType {
     Sequence = 0,
     Cluster = 1,
     Tls = 2,
@@ -89,14 +89,14 @@ enum Field {
 }
 
 /// A type that can be the value of a field.
-trait Value: Sized {
+trait FieldValue: Sized {
     fn to_bytes(&self) -> Vec<u8>;
     fn from_bytes(bytes: &[u8]) -> Option<Self>;
 }
 
 macro_rules! numbers {
     ($($number:ty),*) => {$(
-        impl Value for $number {
+        impl FieldValue for $number {
             fn to_bytes(&self) -> Vec<u8> {
                 self.to_be_bytes().to_vec()
             }
@@ -113,7 +113,7 @@ numbers!(u8, u16, u32, u64);
 /// Implements [`Value`] by a table of codes.
 macro_rules! codes {
     ($name:ty as $number:ty { $($code:literal => $value:tt $(:: $variant:ident)?),* }) => {
-        impl Value for $name {
+        impl FieldValue for $name {
             fn to_bytes(&self) -> Vec<u8> {
                 <$number>::to_bytes(&match self { $($value $(:: $variant)? => $code),* })
             }
@@ -130,33 +130,33 @@ macro_rules! codes {
 
 codes!(bool as u8 { 0 => false, 1 => true });
 codes!(TlsMode as u8 { 0 => Self::Off, 1 => Self::On, 2 => Self::Required });
-codes!(Algorithm as u16 { 1 => Self::Ffsplit, 3 => Self::Lms });
+codes!(ArbiterAlgorithm as u16 { 1 => Self::Ffsplit, 3 => Self::Lms });
 codes!(ListKind as u8 { 0 => Self::FirstConfigured, 1 => Self::Configured, 2 => Self::Membership, 3 => Self::Quorum });
-codes!(Vote as u8 { 1 => Self::Yes, 2 => Self::No, 3 => Self::AskLater, 4 => Self::Wait, 5 => Self::Unchanged });
+codes!(VoteAnswer as u8 { 1 => Self::Yes, 2 => Self::No, 3 => Self::AskLater, 4 => Self::Wait, 5 => Self::Unchanged });
 codes!(HeuristicsResult as u8 { 0 => Self::Undefined, 1 => Self::Pass, 2 => Self::Fail });
 
-const REFUSALS: [(u16, Refusal); 14] = [
-    (3, Refusal::TlsRequired),
-    (4, Refusal::UnknownMessage),
-    (5, Refusal::TooLong),
-    (7, Refusal::MissingField),
-    (8, Refusal::Unexpected),
-    (9, Refusal::Undecodable),
-    (10, Refusal::Internal),
-    (12, Refusal::Algorithm),
-    (13, Refusal::Heartbeat),
-    (15, Refusal::OtherTieBreaker),
-    (16, Refusal::OtherAlgorithm),
-    (17, Refusal::DuplicateNode),
-    (18, Refusal::BadConfiguration),
-    (19, Refusal::BadMembership),
+const REFUSALS: [(u16, RefusalCode); 14] = [
+    (3, RefusalCode::TlsRequired),
+    (4, RefusalCode::UnknownMessage),
+    (5, RefusalCode::TooLong),
+    (7, RefusalCode::MissingField),
+    (8, RefusalCode::Unexpected),
+    (9, RefusalCode::Undecodable),
+    (10, RefusalCode::Internal),
+    (12, RefusalCode::Algorithm),
+    (13, RefusalCode::Heartbeat),
+    (15, RefusalCode::OtherTieBreaker),
+    (16, RefusalCode::OtherAlgorithm),
+    (17, RefusalCode::DuplicateNode),
+    (18, RefusalCode::BadConfiguration),
+    (19, RefusalCode::BadMembership),
 ];
 
-impl Value for Result<(), Refusal> {
+impl FieldValue for Result<(), RefusalCode> {
     fn to_bytes(&self) -> Vec<u8> {
         let code = match self {
             Ok(()) => 0,
-            Err(Refusal::Other(code)) => *code,
+            Err(RefusalCode::Other(code)) => *code,
             Err(refusal) => {
                 REFUSALS.iter().find(|(_, known)| known == refusal).map_or(u16::MAX, |(code, _)| *code)
             }
@@ -166,13 +166,15 @@ impl Value for Result<(), Refusal> {
 
     fn from_bytes(bytes: &[u8]) -> Option<Self> {
         let code = u16::from_bytes(bytes)?;
-        let refusal =
-            REFUSALS.iter().find(|(known, _)| *known == code).map_or(Refusal::Other(code), |known| known.1);
+        let refusal = REFUSALS
+            .iter()
+            .find(|(known, _)| *known == code)
+            .map_or(RefusalCode::Other(code), |known| known.1);
         Some(if code == 0 { Ok(()) } else { Err(refusal) })
     }
 }
 
-impl Value for String {
+impl FieldValue for String {
     fn to_bytes(&self) -> Vec<u8> {
         self.as_bytes().to_vec()
     }
@@ -182,7 +184,7 @@ impl Value for String {
     }
 }
 
-impl Value for Duration {
+impl FieldValue for Duration {
     fn to_bytes(&self) -> Vec<u8> {
         u32::try_from(self.as_millis()).unwrap_or(u32::MAX).to_bytes()
     }
@@ -192,7 +194,7 @@ impl Value for Duration {
     }
 }
 
-impl Value for RingId {
+impl FieldValue for RingId {
     fn to_bytes(&self) -> Vec<u8> {
         [self.representative.to_bytes(), self.sequence.to_bytes()].concat()
     }
@@ -203,7 +205,7 @@ impl Value for RingId {
     }
 }
 
-impl Value for TieBreaker {
+impl FieldValue for TieBreaker {
     fn to_bytes(&self) -> Vec<u8> {
         let (mode, id) = match self {
             Self::Lowest => (1, 0),
@@ -229,49 +231,50 @@ impl Value for TieBreaker {
 struct FieldWriter(Vec<u8>);
 
 impl FieldWriter {
-    fn bytes(mut self, field: Field, value: &[u8]) -> Self {
+    fn bytes(mut self, field: FieldType, value: &[u8]) -> Self {
         self.0.extend([&(field as u16).to_be_bytes(), &(value.len() as u16).to_be_bytes(), value].concat());
         self
     }
 
-    fn put(self, field: Field, value: &impl Value) -> Self {
+    fn put(self, field: FieldType, value: &impl FieldValue) -> Self {
         self.bytes(field, &value.to_bytes())
     }
 
-    fn optional(self, field: Field, value: Option<impl Value>) -> Self {
+    fn optional(self, field: FieldType, value: Option<impl FieldValue>) -> Self {
         value.iter().fold(self, |fields, value| fields.put(field, value))
     }
 
-    fn list(self, field: Field, values: impl IntoIterator<Item = impl Value>) -> Self {
+    fn list(self, field: FieldType, values: impl IntoIterator<Item = impl FieldValue>) -> Self {
         self.bytes(field, &values.into_iter().flat_map(|value| value.to_bytes()).collect::<Vec<_>>())
     }
 
     fn abilities(self) -> Self {
-        self.list(Field::KnownKinds, 0..=kind::HEURISTICS_REPLY)
-            .list(Field::KnownFields, 0..=Field::KeepsActive as u16)
+        self.list(FieldType::KnownKinds, 0..=kind::HEURISTICS_REPLY)
+            .list(FieldType::KnownFields, 0..=FieldType::KeepsActive as u16)
     }
 
-    fn nodes(self, nodes: &Nodes) -> Self {
-        nodes
-            .iter()
-            .fold(self, |fields, id| fields.bytes(Field::Node, &Self::default().put(Field::NodeId, id).0))
+    fn nodes(self, nodes: &NodeSet) -> Self {
+        nodes.iter().fold(self, |fields, id| {
+            fields.bytes(FieldType::Node, &Self::default().put(FieldType::NodeId, id).0)
+        })
     }
 
-    fn options(self, options: &Options) -> Self {
-        self.optional(Field::Heartbeat, options.heartbeat).optional(Field::KeepsActive, options.keeps_active)
+    fn options(self, options: &NodeOptions) -> Self {
+        self.optional(FieldType::Heartbeat, options.heartbeat)
+            .optional(FieldType::KeepsActive, options.keeps_active)
     }
 
-    fn verdict(self, verdict: &Verdict) -> Self {
-        self.put(Field::Ring, &verdict.ring).put(Field::Vote, &verdict.vote)
+    fn verdict(self, verdict: &RingVote) -> Self {
+        self.put(FieldType::Ring, &verdict.ring).put(FieldType::Vote, &verdict.vote)
     }
 
     fn node_list(self, list: &NodeList) -> Self {
-        let fields = self.put(Field::ListKind, &list.kind());
+        let fields = self.put(FieldType::ListKind, &list.kind());
         match list {
             NodeList::FirstConfigured(nodes) | NodeList::Configured(nodes) => fields.nodes(nodes),
             NodeList::Membership(ring, result) => {
-                fields.put(Field::Ring, &ring.id).nodes(&ring.members).optional(
-                    Field::Heuristics,
+                fields.put(FieldType::Ring, &ring.id).nodes(&ring.members).optional(
+                    FieldType::Heuristics,
                     Some(*result).filter(|result| *result != HeuristicsResult::Undefined),
                 )
             }
@@ -279,21 +282,21 @@ impl FieldWriter {
         }
     }
 
-    fn init(self, init: &Init) -> Self {
+    fn init(self, init: &NodeIntroduction) -> Self {
         self.abilities()
-            .put(Field::NodeId, &init.node)
-            .put(Field::Ring, &init.ring)
-            .put(Field::Algorithm, &init.algorithm)
-            .put(Field::TieBreaker, &init.tie_breaker)
-            .put(Field::Heartbeat, &init.heartbeat)
+            .put(FieldType::NodeId, &init.node)
+            .put(FieldType::Ring, &init.ring)
+            .put(FieldType::Algorithm, &init.algorithm)
+            .put(FieldType::TieBreaker, &init.tie_breaker)
+            .put(FieldType::Heartbeat, &init.heartbeat)
     }
 
-    fn init_reply(self, result: &Result<(), Refusal>) -> Self {
-        self.put(Field::Error, result)
+    fn init_reply(self, result: &Result<(), RefusalCode>) -> Self {
+        self.put(FieldType::Error, result)
             .abilities()
-            .list(Field::KnownAlgorithms, [Algorithm::Ffsplit, Algorithm::Lms])
-            .put(Field::RequestMax, &BODY_MAX)
-            .put(Field::ReplyMax, &BODY_MAX)
+            .list(FieldType::KnownAlgorithms, [ArbiterAlgorithm::Ffsplit, ArbiterAlgorithm::Lms])
+            .put(FieldType::RequestMax, &BODY_MAX)
+            .put(FieldType::ReplyMax, &BODY_MAX)
     }
 }
 
@@ -313,79 +316,83 @@ impl<'a> FieldReader<'a> {
         Ok(Self(fields))
     }
 
-    fn all(&self, field: Field) -> impl Iterator<Item = &'a [u8]> {
+    fn all(&self, field: FieldType) -> impl Iterator<Item = &'a [u8]> {
         self.0.iter().filter(move |(own, _)| *own == field as u16).map(|(_, value)| *value)
     }
 
-    fn optional<T: Value>(&self, field: Field) -> Result<Option<T>, DecodeError> {
+    fn optional<T: FieldValue>(&self, field: FieldType) -> Result<Option<T>, DecodeError> {
         self.all(field)
             .last()
             .map(|bytes| T::from_bytes(bytes).ok_or(DecodeError::BadField(field as u16)))
             .transpose()
     }
 
-    fn get<T: Value>(&self, field: Field) -> Result<T, DecodeError> {
+    fn get<T: FieldValue>(&self, field: FieldType) -> Result<T, DecodeError> {
         self.optional(field)?.ok_or(DecodeError::MissingField(field as u16))
     }
 
-    fn nodes(&self) -> Result<Nodes, DecodeError> {
-        self.all(Field::Node).map(|node| FieldReader::new(node)?.get::<u32>(Field::NodeId)).collect()
+    fn nodes(&self) -> Result<NodeSet, DecodeError> {
+        self.all(FieldType::Node).map(|node| FieldReader::new(node)?.get::<u32>(FieldType::NodeId)).collect()
     }
 
-    fn options(&self) -> Result<Options, DecodeError> {
-        Ok(Options {
-            heartbeat: self.optional(Field::Heartbeat)?,
-            keeps_active: self.optional(Field::KeepsActive)?,
+    fn options(&self) -> Result<NodeOptions, DecodeError> {
+        Ok(NodeOptions {
+            heartbeat: self.optional(FieldType::Heartbeat)?,
+            keeps_active: self.optional(FieldType::KeepsActive)?,
         })
     }
 
-    fn verdict(&self) -> Result<Verdict, DecodeError> {
-        Ok(Verdict { ring: self.get(Field::Ring)?, vote: self.get(Field::Vote)? })
+    fn verdict(&self) -> Result<RingVote, DecodeError> {
+        Ok(RingVote { ring: self.get(FieldType::Ring)?, vote: self.get(FieldType::Vote)? })
     }
 
     fn node_list(&self) -> Result<NodeList, DecodeError> {
-        Ok(match self.get(Field::ListKind)? {
+        Ok(match self.get(FieldType::ListKind)? {
             ListKind::FirstConfigured => NodeList::FirstConfigured(self.nodes()?),
             ListKind::Configured => NodeList::Configured(self.nodes()?),
             ListKind::Membership => NodeList::Membership(
-                Ring { id: self.get(Field::Ring)?, members: self.nodes()? },
-                self.optional(Field::Heuristics)?.unwrap_or(HeuristicsResult::Undefined),
+                Ring { id: self.get(FieldType::Ring)?, members: self.nodes()? },
+                self.optional(FieldType::Heuristics)?.unwrap_or(HeuristicsResult::Undefined),
             ),
             ListKind::Quorum => NodeList::Quorum,
         })
     }
 
-    fn body(&self, kind: u16) -> Result<Body, DecodeError> {
+    fn body(&self, kind: u16) -> Result<MessageBody, DecodeError> {
         Ok(match kind {
-            kind::PREINIT => Body::Preinit(self.get(Field::Cluster)?),
+            kind::PREINIT => MessageBody::Preinit(self.get(FieldType::Cluster)?),
             kind::PREINIT_REPLY => {
-                Body::PreinitReply(self.get(Field::Tls)?, self.get(Field::NeedsCertificate)?)
+                MessageBody::PreinitReply(self.get(FieldType::Tls)?, self.get(FieldType::NeedsCertificate)?)
             }
-            kind::START_TLS => Body::StartTls,
-            kind::INIT => Body::Init(Init {
-                node: self.get(Field::NodeId)?,
-                ring: self.get(Field::Ring)?,
-                algorithm: self.get(Field::Algorithm)?,
-                tie_breaker: self.get(Field::TieBreaker)?,
-                heartbeat: self.get(Field::Heartbeat)?,
+            kind::START_TLS => MessageBody::StartTls,
+            kind::INIT => MessageBody::Init(NodeIntroduction {
+                node: self.get(FieldType::NodeId)?,
+                ring: self.get(FieldType::Ring)?,
+                algorithm: self.get(FieldType::Algorithm)?,
+                tie_breaker: self.get(FieldType::TieBreaker)?,
+                heartbeat: self.get(FieldType::Heartbeat)?,
             }),
-            kind::INIT_REPLY => Body::InitReply(self.get(Field::Error)?),
+            kind::INIT_REPLY => MessageBody::InitReply(self.get(FieldType::Error)?),
             kind::ERROR => {
-                let result: Result<(), Refusal> = self.get(Field::Error)?;
-                Body::Error(result.err().ok_or(DecodeError::BadField(Field::Error as u16))?)
+                let result: Result<(), RefusalCode> = self.get(FieldType::Error)?;
+                MessageBody::Error(result.err().ok_or(DecodeError::BadField(FieldType::Error as u16))?)
             }
-            kind::SET_OPTION => Body::SetOption(self.options()?),
-            kind::SET_OPTION_REPLY => Body::SetOptionReply(self.options()?),
-            kind::ECHO => Body::Echo,
-            kind::ECHO_REPLY => Body::EchoReply,
-            kind::NODE_LIST => Body::NodeList(self.node_list()?),
-            kind::NODE_LIST_REPLY => Body::NodeListReply(self.get(Field::ListKind)?, self.verdict()?),
-            kind::ASK => Body::Ask,
-            kind::ASK_REPLY => Body::AskReply(self.verdict()?),
-            kind::VOTE => Body::Vote(self.verdict()?),
-            kind::VOTE_REPLY => Body::VoteReply,
-            kind::HEURISTICS => Body::Heuristics(self.get(Field::Heuristics)?),
-            kind::HEURISTICS_REPLY => Body::HeuristicsReply(self.get(Field::Heuristics)?, self.verdict()?),
+            kind::SET_OPTION => MessageBody::SetOption(self.options()?),
+            kind::SET_OPTION_REPLY => MessageBody::SetOptionReply(self.options()?),
+            kind::ECHO => MessageBody::Echo,
+            kind::ECHO_REPLY => MessageBody::EchoReply,
+            kind::NODE_LIST => MessageBody::NodeList(self.node_list()?),
+            kind::NODE_LIST_REPLY => {
+                MessageBody::NodeListReply(self.get(FieldType::ListKind)?, self.verdict()?)
+            }
+            kind::ASK => MessageBody::Ask,
+            kind::ASK_REPLY => MessageBody::AskReply(self.verdict()?),
+            kind::VOTE => MessageBody::Vote(self.verdict()?),
+            kind::VOTE_REPLY => MessageBody::VoteReply,
+            kind::HEURISTICS => MessageBody::Heuristics(self.get(FieldType::Heuristics)?),
+            kind::HEURISTICS_REPLY => {
+                MessageBody::HeuristicsReply(self.get(FieldType::Heuristics)?, self.verdict()?)
+            }
             _ => return Err(DecodeError::UnknownKind(kind)),
         })
     }
@@ -395,32 +402,34 @@ impl Message {
     /// Returns the bytes to send.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let fields = FieldWriter::default().optional(Field::Sequence, self.sequence);
+        let fields = FieldWriter::default().optional(FieldType::Sequence, self.sequence);
         let (kind, FieldWriter(body)) = match &self.body {
-            Body::Preinit(cluster) => (kind::PREINIT, fields.put(Field::Cluster, cluster)),
-            Body::PreinitReply(tls, needs_certificate) => (
+            MessageBody::Preinit(cluster) => (kind::PREINIT, fields.put(FieldType::Cluster, cluster)),
+            MessageBody::PreinitReply(tls, needs_certificate) => (
                 kind::PREINIT_REPLY,
-                fields.put(Field::Tls, tls).put(Field::NeedsCertificate, needs_certificate),
+                fields.put(FieldType::Tls, tls).put(FieldType::NeedsCertificate, needs_certificate),
             ),
-            Body::StartTls => (kind::START_TLS, fields),
-            Body::Init(init) => (kind::INIT, fields.init(init)),
-            Body::InitReply(result) => (kind::INIT_REPLY, fields.init_reply(result)),
-            Body::Error(refusal) => (kind::ERROR, fields.put(Field::Error, &Err::<(), _>(*refusal))),
-            Body::SetOption(options) => (kind::SET_OPTION, fields.options(options)),
-            Body::SetOptionReply(options) => (kind::SET_OPTION_REPLY, fields.options(options)),
-            Body::Echo => (kind::ECHO, fields),
-            Body::EchoReply => (kind::ECHO_REPLY, fields),
-            Body::NodeList(list) => (kind::NODE_LIST, fields.node_list(list)),
-            Body::NodeListReply(list, verdict) => {
-                (kind::NODE_LIST_REPLY, fields.put(Field::ListKind, list).verdict(verdict))
+            MessageBody::StartTls => (kind::START_TLS, fields),
+            MessageBody::Init(init) => (kind::INIT, fields.init(init)),
+            MessageBody::InitReply(result) => (kind::INIT_REPLY, fields.init_reply(result)),
+            MessageBody::Error(refusal) => {
+                (kind::ERROR, fields.put(FieldType::Error, &Err::<(), _>(*refusal)))
             }
-            Body::Ask => (kind::ASK, fields),
-            Body::AskReply(verdict) => (kind::ASK_REPLY, fields.verdict(verdict)),
-            Body::Vote(verdict) => (kind::VOTE, fields.verdict(verdict)),
-            Body::VoteReply => (kind::VOTE_REPLY, fields),
-            Body::Heuristics(result) => (kind::HEURISTICS, fields.put(Field::Heuristics, result)),
-            Body::HeuristicsReply(result, verdict) => {
-                (kind::HEURISTICS_REPLY, fields.put(Field::Heuristics, result).verdict(verdict))
+            MessageBody::SetOption(options) => (kind::SET_OPTION, fields.options(options)),
+            MessageBody::SetOptionReply(options) => (kind::SET_OPTION_REPLY, fields.options(options)),
+            MessageBody::Echo => (kind::ECHO, fields),
+            MessageBody::EchoReply => (kind::ECHO_REPLY, fields),
+            MessageBody::NodeList(list) => (kind::NODE_LIST, fields.node_list(list)),
+            MessageBody::NodeListReply(list, verdict) => {
+                (kind::NODE_LIST_REPLY, fields.put(FieldType::ListKind, list).verdict(verdict))
+            }
+            MessageBody::Ask => (kind::ASK, fields),
+            MessageBody::AskReply(verdict) => (kind::ASK_REPLY, fields.verdict(verdict)),
+            MessageBody::Vote(verdict) => (kind::VOTE, fields.verdict(verdict)),
+            MessageBody::VoteReply => (kind::VOTE_REPLY, fields),
+            MessageBody::Heuristics(result) => (kind::HEURISTICS, fields.put(FieldType::Heuristics, result)),
+            MessageBody::HeuristicsReply(result, verdict) => {
+                (kind::HEURISTICS_REPLY, fields.put(FieldType::Heuristics, result).verdict(verdict))
             }
         };
         [kind.to_bytes(), (body.len() as u32).to_bytes(), body].concat()
@@ -443,7 +452,7 @@ impl Message {
         let body: Vec<u8> = received.drain(..end).skip(HEADER_SIZE).collect();
         let fields = FieldReader::new(&body)?;
         Ok(Some(Self {
-            sequence: fields.optional(Field::Sequence)?,
+            sequence: fields.optional(FieldType::Sequence)?,
             body: fields.body(u16::from_be_bytes([a, b]))?,
         }))
     }
@@ -453,7 +462,7 @@ impl Message {
 mod tests {
     use super::*;
 
-    fn decode(hex: &str) -> Result<Option<Body>, DecodeError> {
+    fn decode(hex: &str) -> Result<Option<MessageBody>, DecodeError> {
         let mut bytes = data_encoding::HEXLOWER.decode(hex.replace(' ', "").as_bytes()).unwrap();
         Ok(Message::take(&mut bytes)?.map(|message| message.body))
     }
@@ -461,39 +470,40 @@ mod tests {
     #[test]
     fn each_message_survives_encoding() {
         let ring = RingId { representative: 1, sequence: 1 << 40 };
-        let verdict = Verdict { ring, vote: Vote::Wait };
-        let nodes = Nodes::from([1, u32::MAX]);
-        let options = Options { heartbeat: Some(Duration::from_secs(8)), keeps_active: Some(false) };
-        let membership =
-            |result| Body::NodeList(NodeList::Membership(Ring { id: ring, members: nodes.clone() }, result));
-        let algorithm = Algorithm::Lms;
+        let verdict = RingVote { ring, vote: VoteAnswer::Wait };
+        let nodes = NodeSet::from([1, u32::MAX]);
+        let options = NodeOptions { heartbeat: Some(Duration::from_secs(8)), keeps_active: Some(false) };
+        let membership = |result| {
+            MessageBody::NodeList(NodeList::Membership(Ring { id: ring, members: nodes.clone() }, result))
+        };
+        let algorithm = ArbiterAlgorithm::Lms;
         let tie_breaker = TieBreaker::Node(9);
         let heartbeat = Duration::from_secs(1);
         let bodies = [
-            Body::Preinit("lab".to_owned()),
-            Body::PreinitReply(TlsMode::Required, true),
-            Body::StartTls,
-            Body::Init(Init { node: 2, ring, algorithm, tie_breaker, heartbeat }),
-            Body::InitReply(Ok(())),
-            Body::InitReply(Err(Refusal::Other(99))),
-            Body::SetOption(options),
-            Body::SetOptionReply(Options { heartbeat: None, ..options }),
-            Body::Echo,
-            Body::EchoReply,
-            Body::NodeList(NodeList::FirstConfigured(nodes.clone())),
-            Body::NodeList(NodeList::Configured(nodes.clone())),
+            MessageBody::Preinit("lab".to_owned()),
+            MessageBody::PreinitReply(TlsMode::Required, true),
+            MessageBody::StartTls,
+            MessageBody::Init(NodeIntroduction { node: 2, ring, algorithm, tie_breaker, heartbeat }),
+            MessageBody::InitReply(Ok(())),
+            MessageBody::InitReply(Err(RefusalCode::Other(99))),
+            MessageBody::SetOption(options),
+            MessageBody::SetOptionReply(NodeOptions { heartbeat: None, ..options }),
+            MessageBody::Echo,
+            MessageBody::EchoReply,
+            MessageBody::NodeList(NodeList::FirstConfigured(nodes.clone())),
+            MessageBody::NodeList(NodeList::Configured(nodes.clone())),
             membership(HeuristicsResult::Undefined),
             membership(HeuristicsResult::Fail),
-            Body::NodeList(NodeList::Quorum),
-            Body::NodeListReply(ListKind::Membership, verdict),
-            Body::Ask,
-            Body::AskReply(verdict),
-            Body::Vote(verdict),
-            Body::VoteReply,
-            Body::Heuristics(HeuristicsResult::Pass),
-            Body::HeuristicsReply(HeuristicsResult::Pass, verdict),
+            MessageBody::NodeList(NodeList::Quorum),
+            MessageBody::NodeListReply(ListKind::Membership, verdict),
+            MessageBody::Ask,
+            MessageBody::AskReply(verdict),
+            MessageBody::Vote(verdict),
+            MessageBody::VoteReply,
+            MessageBody::Heuristics(HeuristicsResult::Pass),
+            MessageBody::HeuristicsReply(HeuristicsResult::Pass, verdict),
         ];
-        for body in bodies.into_iter().chain(REFUSALS.map(|(_, refusal)| Body::Error(refusal))) {
+        for body in bodies.into_iter().chain(REFUSALS.map(|(_, refusal)| MessageBody::Error(refusal))) {
             let message = Message { sequence: Some(7), body };
             let mut bytes = message.encode();
             assert_eq!(Message::take(&mut bytes[..bytes.len() - 1].to_vec()), Ok(None));
@@ -504,7 +514,7 @@ mod tests {
     #[test]
     fn what_is_not_understood_is_refused() {
         for (hex, expected) in [
-            ("0008 00000005 0063 0001 ff", Ok(Some(Body::Echo))),
+            ("0008 00000005 0063 0001 ff", Ok(Some(MessageBody::Echo))),
             ("0008 00008001", Err(DecodeError::TooLong(0x8001))),
             ("0012 00000000", Err(DecodeError::UnknownKind(18))),
             ("0008 00000002 0000", Err(DecodeError::Truncated)),

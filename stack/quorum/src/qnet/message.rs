@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::Nodes;
+use crate::NodeSet;
 
 /// The identity of a membership of corosync.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
@@ -19,7 +19,7 @@ pub struct Ring {
     /// Its identity.
     pub id: RingId,
     /// Its nodes.
-    pub members: Nodes,
+    pub members: NodeSet,
 }
 
 impl Ring {
@@ -31,7 +31,7 @@ impl Ring {
 
 /// The algorithm by which an arbiter chooses a partition.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Algorithm {
+pub enum ArbiterAlgorithm {
     /// Fifty-fifty split: a partition needs at least half of the nodes.
     Ffsplit,
     /// Last man standing: any partition can get the vote.
@@ -51,7 +51,7 @@ pub enum TieBreaker {
 
 impl TieBreaker {
     /// Returns the id of that node. `ids` must be in ascending order.
-    pub(crate) fn among(self, mut ids: impl DoubleEndedIterator<Item = u32>) -> Option<u32> {
+    pub(crate) fn select(self, mut ids: impl DoubleEndedIterator<Item = u32>) -> Option<u32> {
         match self {
             Self::Lowest => ids.next(),
             Self::Highest => ids.next_back(),
@@ -84,7 +84,7 @@ pub enum HeuristicsResult {
 
 /// An arbiter's answer on whether a node has its vote.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Vote {
+pub enum VoteAnswer {
     /// The node has it.
     Yes,
     /// The node does not have it.
@@ -99,22 +99,22 @@ pub enum Vote {
 
 /// A vote, and the ring in which it counts.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Verdict {
+pub struct RingVote {
     /// The ring.
     pub ring: RingId,
     /// The vote.
-    pub vote: Vote,
+    pub vote: VoteAnswer,
 }
 
 /// The data with which a node introduces itself.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Init {
+pub struct NodeIntroduction {
     /// Its id.
     pub node: u32,
     /// Its ring.
     pub ring: RingId,
     /// The algorithm of its cluster.
-    pub algorithm: Algorithm,
+    pub algorithm: ArbiterAlgorithm,
     /// The tie breaker of its cluster.
     pub tie_breaker: TieBreaker,
     /// The longest time between two of its messages.
@@ -123,7 +123,7 @@ pub struct Init {
 
 /// The settings that a node can change later.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Options {
+pub struct NodeOptions {
     /// The longest time between two of its messages.
     pub heartbeat: Option<Duration>,
     /// Whether the partition with the vote wins a tie.
@@ -144,9 +144,9 @@ pub enum ListKind {
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum NodeList {
     /// The nodes of the configuration, at the start of a connection.
-    FirstConfigured(Nodes),
+    FirstConfigured(NodeSet),
     /// The nodes of the configuration, after a change.
-    Configured(Nodes),
+    Configured(NodeSet),
     /// A new ring, and the result of the heuristics in it.
     Membership(Ring, HeuristicsResult),
     /// The view of votequorum. No rule here reads it.
@@ -167,7 +167,7 @@ impl NodeList {
 /// The reason why an arbiter refuses a message.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages describe the variants")]
-pub enum Refusal {
+pub enum RefusalCode {
     #[error("the arbiter requires TLS, with a certificate that names the cluster")]
     TlsRequired,
     #[error("the type of the message is not known")]
@@ -202,7 +202,7 @@ pub enum Refusal {
 
 /// The type and the content of a message.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Body {
+pub enum MessageBody {
     /// A device names its cluster.
     Preinit(String),
     /// The arbiter says whether it uses TLS, and whether it then needs the node's certificate.
@@ -210,15 +210,15 @@ pub enum Body {
     /// All further bytes are TLS.
     StartTls,
     /// A node introduces itself.
-    Init(Init),
+    Init(NodeIntroduction),
     /// The arbiter admits the node, or refuses it.
-    InitReply(Result<(), Refusal>),
+    InitReply(Result<(), RefusalCode>),
     /// The arbiter refuses another message.
-    Error(Refusal),
+    Error(RefusalCode),
     /// A node changes settings.
-    SetOption(Options),
+    SetOption(NodeOptions),
     /// The arbiter confirms them.
-    SetOptionReply(Options),
+    SetOptionReply(NodeOptions),
     /// A node shows that it is alive.
     Echo,
     /// The arbiter shows that it is alive.
@@ -226,19 +226,19 @@ pub enum Body {
     /// A node sends a list.
     NodeList(NodeList),
     /// The arbiter confirms a list.
-    NodeListReply(ListKind, Verdict),
+    NodeListReply(ListKind, RingVote),
     /// A node asks for the vote.
     Ask,
     /// The arbiter answers that question.
-    AskReply(Verdict),
+    AskReply(RingVote),
     /// The arbiter sends a decision.
-    Vote(Verdict),
+    Vote(RingVote),
     /// The node confirms that corosync has that decision.
     VoteReply,
     /// The result of a node's heuristics has changed.
     Heuristics(HeuristicsResult),
     /// The arbiter confirms that result.
-    HeuristicsReply(HeuristicsResult, Verdict),
+    HeuristicsReply(HeuristicsResult, RingVote),
 }
 
 /// A message between a quorum device and its arbiter.
@@ -247,11 +247,11 @@ pub struct Message {
     /// The number of a request, which its reply repeats.
     pub sequence: Option<u32>,
     /// Its type and content.
-    pub body: Body,
+    pub body: MessageBody,
 }
 
 impl Message {
-    pub(crate) fn reply(&self, body: Body) -> Self {
+    pub(crate) fn reply(&self, body: MessageBody) -> Self {
         Self { sequence: self.sequence, body }
     }
 }

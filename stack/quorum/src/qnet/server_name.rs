@@ -11,15 +11,15 @@ use rustls::crypto::{CipherSuiteCommon, ring};
 use rustls::{SupportedCipherSuite, Tls12CipherSuite, Tls13CipherSuite};
 
 /// The bytes of the whole `server_name` extension (RFC 6066 §3), with its type and lengths.
-type Extension = [u8; 21];
-const SENT: &Extension = b"\x00\x00\x00\x11\x00\x0f\x00\x00\x0cQnetd Server";
-const ACCEPTED: &Extension = b"\x00\x00\x00\x11\x00\x0f\x00\x00\x0cQnetd-Server";
+type NameExtension = [u8; 21];
+const SENT: &NameExtension = b"\x00\x00\x00\x11\x00\x0f\x00\x00\x0cQnetd Server";
+const ACCEPTED: &NameExtension = b"\x00\x00\x00\x11\x00\x0f\x00\x00\x0cQnetd-Server";
 const RECORD_HEADER_SIZE: usize = 5;
 const HANDSHAKE_RECORD: u8 = 22;
 const CLIENT_HELLO: u8 = 1;
 
 /// Replaces the extension in a handshake message, if that is a ClientHello.
-fn replace(message: &mut [u8], from: &Extension, to: &Extension) {
+fn replace(message: &mut [u8], from: &NameExtension, to: &NameExtension) {
     if message.first() == Some(&CLIENT_HELLO)
         && let Some(start) = message.windows(from.len()).position(|window| window == from)
     {
@@ -46,11 +46,11 @@ pub(super) fn take_records(received: &mut Vec<u8>) -> Vec<u8> {
 
 /// A wrapper of a hash, or of one of its contexts, that restores the original server name before it hashes a
 /// ClientHello.
-struct Restoring<T>(T);
+struct RestoringHash<T>(T);
 
-impl Hash for Restoring<&'static dyn Hash> {
+impl Hash for RestoringHash<&'static dyn Hash> {
     fn start(&self) -> Box<dyn Context> {
-        Box::new(Restoring(self.0.start()))
+        Box::new(RestoringHash(self.0.start()))
     }
 
     fn hash(&self, data: &[u8]) -> Output {
@@ -68,13 +68,13 @@ impl Hash for Restoring<&'static dyn Hash> {
     }
 }
 
-impl Context for Restoring<Box<dyn Context>> {
+impl Context for RestoringHash<Box<dyn Context>> {
     fn fork_finish(&self) -> Output {
         self.0.fork_finish()
     }
 
     fn fork(&self) -> Box<dyn Context> {
-        Box::new(Restoring(self.0.fork()))
+        Box::new(RestoringHash(self.0.fork()))
     }
 
     fn finish(self: Box<Self>) -> Output {
@@ -91,7 +91,7 @@ impl Context for Restoring<Box<dyn Context>> {
 /// The usual cipher suites, with hashes that undo [`take_records`]. rustls needs them to live as long as the program.
 pub(super) static CIPHER_SUITES: LazyLock<Vec<SupportedCipherSuite>> = LazyLock::new(|| {
     let restoring = |common: &CipherSuiteCommon| CipherSuiteCommon {
-        hash_provider: Box::leak(Box::new(Restoring(common.hash_provider))),
+        hash_provider: Box::leak(Box::new(RestoringHash(common.hash_provider))),
         ..*common
     };
     let suites = ring::DEFAULT_CIPHER_SUITES.iter().map(|suite| match *suite {
@@ -117,7 +117,7 @@ mod tests {
 
     #[test]
     fn rustls_reads_a_hyphen_and_hashes_the_space() {
-        let hello = |extension: &Extension| [&[CLIENT_HELLO, 7][..], extension].concat();
+        let hello = |extension: &NameExtension| [&[CLIENT_HELLO, 7][..], extension].concat();
         let record = |kind, extension| [vec![kind, 3, 1, 0, 23], hello(extension)].concat();
         let bytes = [record(HANDSHAKE_RECORD, SENT), record(23, SENT)].concat();
         for cut in 0..bytes.len() {

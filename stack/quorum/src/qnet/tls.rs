@@ -43,16 +43,16 @@ pub enum CredentialsError {
 
 /// The key and certificate of a node or an arbiter, and the authority that it trusts.
 #[derive(Clone)]
-pub struct Credentials(Side);
+pub struct TlsCredentials(TlsSide);
 
 /// The TLS configuration of a node, which is the client, or of an arbiter, which is the server.
 #[derive(Clone)]
-enum Side {
+enum TlsSide {
     Node(Arc<ClientConfig>),
     Arbiter(Arc<ServerConfig>),
 }
 
-impl Credentials {
+impl TlsCredentials {
     /// Reads the PEM file of a cluster.
     ///
     /// # Errors
@@ -68,7 +68,7 @@ impl Credentials {
             .with_custom_certificate_verifier(Arc::new(verifier))
             .with_client_cert_resolver(identity);
         config.resumption = Resumption::disabled();
-        Ok(Self(Side::Node(Arc::new(config))))
+        Ok(Self(TlsSide::Node(Arc::new(config))))
     }
 
     /// Reads the PEM file of an arbiter, which then asks every node for its certificate.
@@ -89,21 +89,21 @@ impl Credentials {
             .with_cert_resolver(identity);
         config.session_storage = Arc::new(NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
-        Ok(Self(Side::Arbiter(Arc::new(config))))
+        Ok(Self(TlsSide::Arbiter(Arc::new(config))))
     }
 
-    /// Returns this side of a new connection, for [`super::Channel::start_tls`].
+    /// Returns this side of a new connection, for [`super::QnetChannel::start_tls`].
     ///
     /// # Errors
     /// The system has no random numbers.
     pub fn connection(&self) -> Result<Connection, rustls::Error> {
         Ok(match &self.0 {
             // The verifier does not use this name, and an address is not sent to the server.
-            Side::Node(config) => {
+            TlsSide::Node(config) => {
                 ClientConnection::new(config.clone(), ServerName::from(std::net::Ipv4Addr::UNSPECIFIED))?
                     .into()
             }
-            Side::Arbiter(config) => ServerConnection::new(config.clone())?.into(),
+            TlsSide::Arbiter(config) => ServerConnection::new(config.clone())?.into(),
         })
     }
 }
@@ -236,7 +236,7 @@ mod tests {
     use rcgen::{BasicConstraints, CertificateParams, DistinguishedName, DnType, IsCa, Issuer, KeyPair};
 
     use super::*;
-    use crate::qnet::{Body, Channel, ChannelError, Message};
+    use crate::qnet::{ChannelError, Message, MessageBody, QnetChannel};
 
     fn pem(label: &str, der: &[u8]) -> String {
         format!("-----BEGIN {label}-----\n{}\n-----END {label}-----\n", data_encoding::BASE64.encode(der))
@@ -251,12 +251,12 @@ mod tests {
     }
 
     /// A certificate authority for tests.
-    struct Authority {
+    struct TestAuthority {
         issuer: Issuer<'static, KeyPair>,
         certificate: String,
     }
 
-    impl Authority {
+    impl TestAuthority {
         fn new() -> Self {
             let mut parameters = named("QNet CA");
             let key = KeyPair::generate().unwrap();
@@ -278,27 +278,27 @@ mod tests {
     }
 
     /// Sends one message from a node to an arbiter, and returns the name under which it arrives.
-    fn exchange(node: &Credentials, arbiter: &Credentials) -> Result<Option<String>, ChannelError> {
+    fn exchange(node: &TlsCredentials, arbiter: &TlsCredentials) -> Result<Option<String>, ChannelError> {
         let message = |body| Message { sequence: Some(1), body };
-        let mut client = Channel::default();
-        let mut server = Channel::default();
-        client.send(&message(Body::StartTls))?;
+        let mut client = QnetChannel::default();
+        let mut server = QnetChannel::default();
+        client.send(&message(MessageBody::StartTls))?;
         client.start_tls(node.connection()?)?;
-        client.send(&message(Body::Echo))?;
-        server.feed(&std::mem::take(&mut client.unsent))?;
-        assert_eq!(server.receive()?, Some(message(Body::StartTls)));
+        client.send(&message(MessageBody::Echo))?;
+        server.handle_bytes(&std::mem::take(&mut client.unsent))?;
+        assert_eq!(server.receive()?, Some(message(MessageBody::StartTls)));
         server.start_tls(arbiter.connection()?)?;
         assert_eq!(server.peer_name(), None);
-        client.feed(&std::mem::take(&mut server.unsent))?;
-        server.feed(&client.unsent)?;
-        assert_eq!(server.receive()?, Some(message(Body::Echo)));
+        client.handle_bytes(&std::mem::take(&mut server.unsent))?;
+        server.handle_bytes(&client.unsent)?;
+        assert_eq!(server.receive()?, Some(message(MessageBody::Echo)));
         Ok(server.peer_name())
     }
 
     #[test]
     fn both_sides_need_a_valid_certificate_of_the_authority() {
-        let ours = Authority::new();
-        let other = Authority::new();
+        let ours = TestAuthority::new();
+        let other = TestAuthority::new();
         let lab = named("lab");
         let server = named(ARBITER_NAME);
         let mut expired = named("lab");
@@ -309,8 +309,8 @@ mod tests {
             (&ours, &lab, &other, Err("BadSignature")),
             (&ours, &expired, &ours, Err("expired")),
         ] {
-            let node = Credentials::for_node(&ours.bundle(node_signer, node), "lab").unwrap();
-            let arbiter = Credentials::for_arbiter(&ours.bundle(arbiter_signer, &server)).unwrap();
+            let node = TlsCredentials::for_node(&ours.bundle(node_signer, node), "lab").unwrap();
+            let arbiter = TlsCredentials::for_arbiter(&ours.bundle(arbiter_signer, &server)).unwrap();
             match (exchange(&node, &arbiter), expected) {
                 (Ok(name), Ok(expected)) => assert_eq!(name.as_deref(), Some(expected)),
                 (Err(error), Err(words)) => assert!(error.to_string().contains(words), "{error}"),
@@ -321,7 +321,7 @@ mod tests {
 
     #[test]
     fn the_certificate_of_a_cluster_does_not_pass_for_that_of_the_arbiter() {
-        let authority = Authority::new();
+        let authority = TestAuthority::new();
         let (_, authorities) = read_bundle(&authority.bundle(&authority, &named("lab")), "lab").unwrap();
         let verifier =
             ArbiterVerifier { authorities, algorithms: provider().signature_verification_algorithms };
@@ -338,17 +338,18 @@ mod tests {
 
     #[test]
     fn clear_text_after_the_start_of_tls_is_refused() {
-        let authority = Authority::new();
-        let arbiter = Credentials::for_arbiter(&authority.bundle(&authority, &named(ARBITER_NAME))).unwrap();
-        let mut channel = Channel::default();
-        channel.feed(&Message { sequence: None, body: Body::Echo }.encode()).unwrap();
+        let authority = TestAuthority::new();
+        let arbiter =
+            TlsCredentials::for_arbiter(&authority.bundle(&authority, &named(ARBITER_NAME))).unwrap();
+        let mut channel = QnetChannel::default();
+        channel.handle_bytes(&Message { sequence: None, body: MessageBody::Echo }.encode()).unwrap();
         assert!(matches!(channel.start_tls(arbiter.connection().unwrap()), Err(ChannelError::Tls(_))));
         assert_eq!(channel.receive(), Ok(None));
     }
 
     #[test]
     fn an_incomplete_file_is_refused_at_once() {
-        let authority = Authority::new();
+        let authority = TestAuthority::new();
         let [key, own] = authority.sign(&named("lab"));
         let [_, foreign] = authority.sign(&named("lab"));
         for (parts, cluster, words) in [
@@ -358,7 +359,7 @@ mod tests {
             (&[&key, &own, &authority.certificate], "shop", "the common name \"shop\", not \"lab\""),
         ] {
             let text: String = parts.iter().map(|part| part.as_str()).collect();
-            let error = Credentials::for_node(text.as_bytes(), cluster).err().unwrap().to_string();
+            let error = TlsCredentials::for_node(text.as_bytes(), cluster).err().unwrap().to_string();
             assert!(error.contains(words), "{error}");
         }
     }

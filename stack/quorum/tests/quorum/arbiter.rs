@@ -5,17 +5,19 @@ use std::net::TcpStream;
 use std::process::{Child, ChildStderr, Command, Stdio};
 use std::time::Duration;
 
-use fencelab_quorum::qnet::{Algorithm, Body, Init, Message, Refusal, RingId, TieBreaker, TlsMode};
+use fencelab_quorum::qnet::{
+    ArbiterAlgorithm, Message, MessageBody, NodeIntroduction, RefusalCode, RingId, TieBreaker, TlsMode,
+};
 
 /// A running `fencelab-arbiter`, with its log.
-struct Arbiter {
+struct ArbiterProcess {
     process: Child,
     address: String,
     /// The part of its log that has been read, and the reader for the rest.
     log: (String, BufReader<ChildStderr>),
 }
 
-impl Arbiter {
+impl ArbiterProcess {
     /// Starts it with so few descriptors that a test can use them up.
     fn start() -> Self {
         let mut process = Command::new("sh")
@@ -50,26 +52,26 @@ impl Arbiter {
     fn admit(&self, node: u32) -> TcpStream {
         let stream = self.connect();
         assert_eq!(
-            ask(&stream, Body::Preinit("lab".to_owned())),
-            Some(Body::PreinitReply(TlsMode::Off, false))
+            ask(&stream, MessageBody::Preinit("lab".to_owned())),
+            Some(MessageBody::PreinitReply(TlsMode::Off, false))
         );
-        let algorithm = Algorithm::Lms;
+        let algorithm = ArbiterAlgorithm::Lms;
         let tie_breaker = TieBreaker::Lowest;
         let heartbeat = Duration::from_secs(120);
-        let init = Init { node, ring: RingId::default(), algorithm, tie_breaker, heartbeat };
-        assert_eq!(ask(&stream, Body::Init(init)), Some(Body::InitReply(Ok(()))));
+        let init = NodeIntroduction { node, ring: RingId::default(), algorithm, tie_breaker, heartbeat };
+        assert_eq!(ask(&stream, MessageBody::Init(init)), Some(MessageBody::InitReply(Ok(()))));
         stream
     }
 }
 
-impl Drop for Arbiter {
+impl Drop for ArbiterProcess {
     fn drop(&mut self) {
         let _ = self.process.kill().and_then(|()| self.process.wait());
     }
 }
 
 /// Returns the next message, unless the connection ends first.
-fn answer(mut stream: &TcpStream) -> Option<Body> {
+fn answer(mut stream: &TcpStream) -> Option<MessageBody> {
     let mut received = Vec::new();
     let mut byte = [0];
     loop {
@@ -81,32 +83,32 @@ fn answer(mut stream: &TcpStream) -> Option<Body> {
     }
 }
 
-fn ask(mut stream: &TcpStream, body: Body) -> Option<Body> {
+fn ask(mut stream: &TcpStream, body: MessageBody) -> Option<MessageBody> {
     stream.write_all(&Message { sequence: Some(1), body }.encode()).ok()?;
     answer(stream)
 }
 
 #[test]
 fn idle_connections_make_room_and_admitted_nodes_stay() {
-    let arbiter = Arbiter::start();
+    let arbiter = ArbiterProcess::start();
     let first = arbiter.admit(1);
     let idle: Vec<_> = (0..100).map(|_| arbiter.connect()).collect();
     arbiter.admit(2);
-    assert_eq!(ask(&first, Body::Echo), Some(Body::EchoReply));
-    assert_eq!(ask(&idle[0], Body::Preinit("lab".to_owned())), None);
+    assert_eq!(ask(&first, MessageBody::Echo), Some(MessageBody::EchoReply));
+    assert_eq!(ask(&idle[0], MessageBody::Preinit("lab".to_owned())), None);
 }
 
 #[test]
 fn other_protocols_are_refused_with_the_reason() {
-    let arbiter = Arbiter::start();
+    let arbiter = ArbiterProcess::start();
     let mut stream = arbiter.connect();
     stream.write_all(b"GET / HTTP/1.1\r\n\r\n").unwrap();
-    assert_eq!([answer(&stream), answer(&stream)], [Some(Body::Error(Refusal::TooLong)), None]);
+    assert_eq!([answer(&stream), answer(&stream)], [Some(MessageBody::Error(RefusalCode::TooLong)), None]);
 }
 
 #[test]
 fn it_is_not_root_and_warns_of_clear_text() {
-    let mut arbiter = Arbiter::start();
+    let mut arbiter = ArbiterProcess::start();
     let status = std::fs::read_to_string(format!("/proc/{}/status", arbiter.process.id())).unwrap();
     let users = status.lines().find(|line| line.starts_with("Uid:")).unwrap();
     assert!(users.split_whitespace().all(|id| id != "0"), "{users}");

@@ -1,35 +1,35 @@
 //! Tests of which nodes are quorate after some steps, with a table for each rule.
 
-use fencelab_quorum::conf::{ConfigError, Conflict, Section};
-use fencelab_quorum::simulation::{Outcome, Setup, take_step};
-use fencelab_quorum::step::{Step, StepError};
-use fencelab_quorum::{Nodes, list};
+use fencelab_quorum::conf::{ConfSection, ConfigError, OptionConflict};
+use fencelab_quorum::simulation::{ClusterState, SimulationSetup, take_step};
+use fencelab_quorum::step::{ClusterStep, StepError};
+use fencelab_quorum::{NodeSet, format_nodes};
 
 /// Returns the setup of a cluster with `size` nodes. Semicolons separate the lines of `options`.
-fn setup(size: u32, options: &str) -> Result<Setup, ConfigError> {
+fn setup(size: u32, options: &str) -> Result<SimulationSetup, ConfigError> {
     let nodes: String = (1..=size).map(|id| format!("node {{;nodeid: {id};}};")).collect();
     let text = format!(
         "totem {{;cluster_name: lab;}};nodelist {{;{nodes}}};quorum {{;provider: corosync_votequorum;{options};}}"
     );
-    Setup::of(&Section::parse(&text.replace(';', "\n"))?)
+    SimulationSetup::from_conf(&ConfSection::parse(&text.replace(';', "\n"))?)
 }
 
-fn step(text: &str) -> Step {
+fn step(text: &str) -> ClusterStep {
     let (name, value) = text.split_once(' ').unwrap_or((text, ""));
-    let nodes = |text: &str| text.split_terminator(',').map(|id| id.parse().unwrap()).collect::<Nodes>();
+    let nodes = |text: &str| text.split_terminator(',').map(|id| id.parse().unwrap()).collect::<NodeSet>();
     match name {
-        "split" => Step::Split(value.split('/').map(nodes).collect()),
-        "heal" => Step::Heal,
-        "wait" => Step::Wait,
-        "expect" => Step::Expect(value.parse().unwrap(), 1),
-        "down" => Step::Down(nodes(value)),
-        "leave" => Step::Leave(nodes(value)),
-        "up" => Step::Up(nodes(value)),
-        "vote" => Step::Vote(nodes(value)),
-        "lose" => Step::LoseArbiter(nodes(value)),
-        "reach" => Step::ReachArbiter(nodes(value)),
-        "fail" => Step::FailHeuristics(nodes(value)),
-        "pass" => Step::PassHeuristics(nodes(value)),
+        "split" => ClusterStep::Split(value.split('/').map(nodes).collect()),
+        "heal" => ClusterStep::Heal,
+        "wait" => ClusterStep::Wait,
+        "expect" => ClusterStep::Expect(value.parse().unwrap(), 1),
+        "down" => ClusterStep::Down(nodes(value)),
+        "leave" => ClusterStep::Leave(nodes(value)),
+        "up" => ClusterStep::Up(nodes(value)),
+        "vote" => ClusterStep::Vote(nodes(value)),
+        "lose" => ClusterStep::LoseArbiter(nodes(value)),
+        "reach" => ClusterStep::ReachArbiter(nodes(value)),
+        "fail" => ClusterStep::FailHeuristics(nodes(value)),
+        "pass" => ClusterStep::PassHeuristics(nodes(value)),
         _ => panic!("there is no step {name}"),
     }
 }
@@ -39,10 +39,10 @@ fn quorate(size: u32, options: &str, steps: &str) -> Result<String, StepError> {
     let setup = setup(size, options).unwrap();
     let outcomes = steps
         .split("; ")
-        .try_fold(vec![Outcome::whole(&setup)], |before, text| take_step(&before, &step(text)))?;
-    let quorate = |outcome: &Outcome<'_>| {
+        .try_fold(vec![ClusterState::all_up(&setup)], |before, text| take_step(&before, &step(text)))?;
+    let quorate = |outcome: &ClusterState<'_>| {
         let voters = outcome.cluster.voters.iter();
-        list(&voters.filter(|(_, voter)| voter.decision().is_quorate()).map(|(id, _)| *id).collect())
+        format_nodes(&voters.filter(|(_, voter)| voter.decision().is_quorate()).map(|(id, _)| *id).collect())
     };
     let texts: std::collections::BTreeSet<_> = outcomes.iter().map(quorate).collect();
     Ok(Vec::from_iter(texts).join(" or "))
@@ -244,10 +244,10 @@ fn the_order_in_which_votes_end_decides_who_waits_for_all() {
 #[test]
 fn a_device_that_would_not_start_is_refused() {
     for (size, options, conflict) in [
-        (3, net("", "", "off"), Conflict::FfsplitVotes),
-        (4, net("votes: 2", "algorithm: ffsplit", "off"), Conflict::FfsplitVotes),
-        (2, ffsplit("tie_breaker: 3", "off"), Conflict::UnknownTieBreaker),
-        (0, format!("expected_votes: 3;{}", ffsplit("", "off")), Conflict::DeviceWithoutNodeList),
+        (3, net("", "", "off"), OptionConflict::FfsplitVotes),
+        (4, net("votes: 2", "algorithm: ffsplit", "off"), OptionConflict::FfsplitVotes),
+        (2, ffsplit("tie_breaker: 3", "off"), OptionConflict::UnknownTieBreaker),
+        (0, format!("expected_votes: 3;{}", ffsplit("", "off")), OptionConflict::DeviceWithoutNodeList),
     ] {
         assert_eq!(setup(size, &options).unwrap_err(), conflict.into(), "{options}");
     }

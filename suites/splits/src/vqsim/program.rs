@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 use fencelab_process::ProcessGroup;
-use fencelab_quorum::Nodes;
+use fencelab_quorum::NodeSet;
 
 const LIMIT: Duration = Duration::from_secs(30);
 
@@ -71,7 +71,7 @@ impl Program {
     }
 
     /// Sends a command, and waits until these nodes have a new ring or have ended.
-    pub(super) fn order(&mut self, command: &str, nodes: &Nodes) -> anyhow::Result<()> {
+    pub(super) fn order(&mut self, command: &str, nodes: &NodeSet) -> anyhow::Result<()> {
         self.owed = nodes.iter().map(|id| (*id, if command.starts_with("up") { 2 } else { 1 })).collect();
         writeln!(self.stream.get_mut(), "{command}")?;
         while self.owed.values().any(|count| *count > 0) {

@@ -13,9 +13,9 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use fencelab_host::command;
-use fencelab_quorum::device::{Device, HeuristicsMode, Model};
+use fencelab_quorum::device::{DeviceConfig, DeviceModel, HeuristicsMode};
 use fencelab_quorum::qnet::Ring;
-use fencelab_quorum::{Nodes, list};
+use fencelab_quorum::{NodeSet, format_nodes};
 
 /// The script that asks the HTTP address. It gets the address on standard input, because the address may
 /// contain a password.
@@ -23,24 +23,29 @@ const HTTP: &str = r#"test 200 = "$(curl -q --config - --silent --output /dev/nu
     --data-urlencode "cluster=$QDEVICE_CLUSTER" --data "node=$QDEVICE_NODE&members=$QDEVICE_MEMBERS&ring=$QDEVICE_RING")""#;
 
 /// One shell script that must succeed, with its standard input.
-struct Check<'a> {
+struct CheckScript<'a> {
     name: &'a str,
     script: &'a str,
     input: String,
 }
 
-fn checks(device: &Device) -> Vec<Check<'_>> {
+fn checks(device: &DeviceConfig) -> Vec<CheckScript<'_>> {
     let of_model = match &device.model {
-        Model::Command(script) => Some(Check { name: "command", script, input: String::new() }),
-        Model::Http(url) => Some(Check { name: "url", script: HTTP, input: format!("url = {url:?}") }),
-        Model::Net(_) | Model::Heuristics => None,
+        DeviceModel::Command(script) => Some(CheckScript { name: "command", script, input: String::new() }),
+        DeviceModel::Http(url) => {
+            Some(CheckScript { name: "url", script: HTTP, input: format!("url = {url:?}") })
+        }
+        DeviceModel::Net(_) | DeviceModel::Heuristics => None,
     };
     let heuristics = device.heuristics.commands.iter();
-    heuristics.map(|(name, script)| Check { name, script, input: String::new() }).chain(of_model).collect()
+    heuristics
+        .map(|(name, script)| CheckScript { name, script, input: String::new() })
+        .chain(of_model)
+        .collect()
 }
 
 /// Reads lines in a thread, so that the caller does not have to block.
-fn lines_of(input: impl io::Read + Send + 'static) -> Receiver<String> {
+fn spawn_line_reader(input: impl io::Read + Send + 'static) -> Receiver<String> {
     let (sender, lines) = mpsc::channel();
     thread::spawn(move || {
         BufReader::new(input).lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
@@ -49,13 +54,13 @@ fn lines_of(input: impl io::Read + Send + 'static) -> Receiver<String> {
 }
 
 /// A request to run the checks for a ring. It is sent as the line `NODE SEQUENCE MEMBERS`.
-struct Request {
+struct CheckRequest {
     node: u32,
     sequence: u64,
-    members: Nodes,
+    members: NodeSet,
 }
 
-impl Request {
+impl CheckRequest {
     fn parse(line: &str) -> Option<Self> {
         let [node, sequence, members] = line.split(' ').collect::<Vec<_>>()[..] else { return None };
         let members = members.split(',').map(|id| id.parse().ok()).collect::<Option<_>>()?;
@@ -66,18 +71,18 @@ impl Request {
 /// Runs all checks in parallel, and returns the names of those that fail. They are killed as soon as
 /// `is_obsolete` returns true.
 fn failures<'a>(
-    device: &'a Device,
-    request: &Request,
+    device: &'a DeviceConfig,
+    request: &CheckRequest,
     limit: Duration,
     mut is_obsolete: impl FnMut() -> bool,
 ) -> Vec<&'a str> {
     let variables = [
         ("QDEVICE_CLUSTER", device.cluster.clone()),
         ("QDEVICE_NODE", request.node.to_string()),
-        ("QDEVICE_MEMBERS", list(&request.members)),
+        ("QDEVICE_MEMBERS", format_nodes(&request.members)),
         ("QDEVICE_RING", request.sequence.to_string()),
     ];
-    let start = |check: Check<'a>| {
+    let start = |check: CheckScript<'a>| {
         (
             check.name,
             command::start(command::shell(check.script).envs(variables.clone()), check.input.as_bytes()),
@@ -93,8 +98,8 @@ fn failures<'a>(
 
 /// Runs the main loop of the second process. After each run it prints the sequence number of the ring and the
 /// names of the checks that fail.
-pub(crate) fn serve(device: &Device) -> anyhow::Result<()> {
-    let lines = lines_of(io::stdin());
+pub(crate) fn serve(device: &DeviceConfig) -> anyhow::Result<()> {
+    let lines = spawn_line_reader(io::stdin());
     let heuristics = &device.heuristics;
     let interval = if heuristics.mode == HeuristicsMode::Sync { Duration::MAX } else { heuristics.interval };
     let mut next = lines.recv_timeout(Duration::MAX);
@@ -102,7 +107,7 @@ pub(crate) fn serve(device: &Device) -> anyhow::Result<()> {
     loop {
         let limit = match next {
             Ok(line) => {
-                request = Request::parse(&line);
+                request = CheckRequest::parse(&line);
                 heuristics.sync_timeout
             }
             Err(RecvTimeoutError::Timeout) => heuristics.timeout,
@@ -125,15 +130,15 @@ pub(crate) fn serve(device: &Device) -> anyhow::Result<()> {
 }
 
 /// The main process's handle on the process that runs the checks, with their last result.
-pub(crate) struct Checks {
+pub(crate) struct CheckProcess {
     /// The second process and its output, unless there is nothing to check. It ends when its input is closed.
     runner: Option<(Child, Receiver<String>)>,
     sequence: u64,
     passes: Option<bool>,
 }
 
-impl Checks {
-    pub(crate) fn start(device: &Device, config: &Path) -> anyhow::Result<Self> {
+impl CheckProcess {
+    pub(crate) fn start(device: &DeviceConfig, config: &Path) -> anyhow::Result<Self> {
         let spawn = || {
             let mut command = Command::new(std::env::current_exe()?);
             command
@@ -142,7 +147,7 @@ impl Checks {
                 .stdin(Stdio::piped())
                 .stdout(Stdio::piped());
             let mut child = command.spawn()?;
-            let lines = lines_of(child.stdout.take().context("it has no output")?);
+            let lines = spawn_line_reader(child.stdout.take().context("it has no output")?);
             anyhow::Ok((child, lines))
         };
         let runner = (!checks(device).is_empty()).then(spawn).transpose();
@@ -159,7 +164,7 @@ impl Checks {
         let Some(input) = self.runner.as_mut().and_then(|(child, _)| child.stdin.as_mut()) else {
             return Ok(());
         };
-        writeln!(input, "{node} {} {}", ring.id.sequence, list(&ring.members))
+        writeln!(input, "{node} {} {}", ring.id.sequence, format_nodes(&ring.members))
             .context("the process for the checks has ended")
     }
 

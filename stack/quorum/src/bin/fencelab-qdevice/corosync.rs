@@ -5,7 +5,7 @@ use std::sync::mpsc::{self, Receiver};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use fencelab_quorum::Nodes;
+use fencelab_quorum::NodeSet;
 use fencelab_quorum::qnet::{Ring, RingId};
 use rust_corosync::cmap::{self, Data};
 use rust_corosync::votequorum::{self, Callbacks};
@@ -28,7 +28,7 @@ fn note_ring(_: &votequorum::Handle, _: u64, id: votequorum::RingId, members: Ve
 }
 
 /// Repeats a call that corosync refuses while it forms a ring.
-fn patiently<T>(call: impl Fn() -> Result<T, CsError>) -> Result<T, CsError> {
+fn retry_while_busy<T>(call: impl Fn() -> Result<T, CsError>) -> Result<T, CsError> {
     for _ in 0..RETRIES_MAX {
         match call() {
             Err(CsError::CsErrTryAgain) => std::thread::sleep(RETRY_PAUSE),
@@ -39,21 +39,21 @@ fn patiently<T>(call: impl Fn() -> Result<T, CsError>) -> Result<T, CsError> {
 }
 
 /// The connections to corosync. They need root only while they are opened.
-pub(crate) struct Corosync {
+pub(crate) struct CorosyncHandles {
     votequorum: votequorum::Handle,
-    node_lists: Receiver<Nodes>,
+    node_lists: Receiver<NodeSet>,
     /// The id of this node.
     pub(crate) node: u32,
 }
 
-impl Corosync {
+impl CorosyncHandles {
     pub(crate) fn connect() -> Result<Self, CsError> {
         let callbacks = Callbacks {
             quorum_notification_fn: None,
             nodelist_notification_fn: Some(note_ring),
             expectedvotes_notification_fn: None,
         };
-        patiently(|| {
+        retry_while_busy(|| {
             let node = cfg::local_get(&cfg::initialize(&cfg::Callbacks {
                 corosync_cfg_shutdown_callback_fn: None,
             })?)?;
@@ -64,7 +64,7 @@ impl Corosync {
     }
 
     pub(crate) fn register(&self, master_wins: bool) -> Result<(), CsError> {
-        patiently(|| {
+        retry_while_busy(|| {
             votequorum::qdevice_register(&self.votequorum, NAME)?;
             votequorum::qdevice_master_wins(&self.votequorum, NAME, master_wins)?;
             votequorum::trackstart(&self.votequorum, 0, TrackFlags::Changes)
@@ -73,7 +73,7 @@ impl Corosync {
 
     /// Takes the vote back. Without this, corosync keeps it for the whole `timeout`.
     pub(crate) fn unregister(&self) -> Result<(), CsError> {
-        patiently(|| votequorum::qdevice_unregister(&self.votequorum, NAME))
+        retry_while_busy(|| votequorum::qdevice_unregister(&self.votequorum, NAME))
     }
 
     /// Returns the ring, if it has changed since the last call.
@@ -92,13 +92,13 @@ impl Corosync {
     }
 
     /// Returns the node list with which corosync runs, if it has been read again since the last call.
-    pub(crate) fn configured_nodes(&self) -> Option<Nodes> {
+    pub(crate) fn configured_nodes(&self) -> Option<NodeSet> {
         self.node_lists.try_iter().last()
     }
 }
 
 /// Reads the node list in a thread, because cmap does not answer while corosync waits for the vote in a new ring.
-fn watch_node_list(cmap: cmap::Handle) -> Receiver<Nodes> {
+fn watch_node_list(cmap: cmap::Handle) -> Receiver<NodeSet> {
     let (sender, lists) = mpsc::channel();
     std::thread::spawn(move || {
         loop {
@@ -116,8 +116,8 @@ fn watch_node_list(cmap: cmap::Handle) -> Receiver<Nodes> {
     lists
 }
 
-fn read_nodes(cmap: &cmap::Handle) -> Option<Nodes> {
-    let mut nodes = Nodes::new();
+fn read_nodes(cmap: &cmap::Handle) -> Option<NodeSet> {
+    let mut nodes = NodeSet::new();
     for position in 0_u32.. {
         let get = |name: &str| cmap::get(cmap, &format!("nodelist.node.{position}.{name}"));
         nodes.insert(match get("nodeid") {

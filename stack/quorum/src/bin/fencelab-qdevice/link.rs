@@ -7,37 +7,37 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
-use fencelab_quorum::client::{Client, NodeState, Settings};
-use fencelab_quorum::qnet::{Body, Channel, Credentials, TlsMode};
+use fencelab_quorum::client::{ClientSettings, NodeState, QnetClient};
+use fencelab_quorum::qnet::{MessageBody, QnetChannel, TlsCredentials, TlsMode};
 
 const CERTIFICATE: &str = "/etc/corosync/qdevice/net/fencelab.pem";
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// One open TCP connection, with its TLS channel and its protocol state.
-struct Connection {
+struct ArbiterConnection {
     stream: TcpStream,
-    channel: Channel,
-    client: Client,
+    channel: QnetChannel,
+    client: QnetClient,
 }
 
 /// The link to the arbiter, which connects again after each failure.
-pub(crate) struct Link {
-    settings: Settings,
-    credentials: Option<Credentials>,
+pub(crate) struct ArbiterLink {
+    settings: ClientSettings,
+    credentials: Option<TlsCredentials>,
     /// The reason to log if a connection is in clear text.
     clear_text_reason: String,
     started: Instant,
     connecting: Option<JoinHandle<io::Result<TcpStream>>>,
-    connection: Option<Connection>,
+    connection: Option<ArbiterConnection>,
     /// A connection that has failed. corosync-qnetd gives the vote away as soon as a connection closes, so it
     /// stays open until corosync has dropped the vote.
-    failed: Option<Connection>,
+    failed: Option<ArbiterConnection>,
     last_error: String,
 }
 
-impl Link {
+impl ArbiterLink {
     /// Reads the certificate. Only with `tls: on` and without `--certificate` may there be none.
-    pub(crate) fn new(mut settings: Settings, certificate: Option<&Path>) -> anyhow::Result<Self> {
+    pub(crate) fn new(mut settings: ClientSettings, certificate: Option<&Path>) -> anyhow::Result<Self> {
         let path = certificate.unwrap_or(Path::new(CERTIFICATE));
         let (credentials, clear_text_reason) = match settings.net.tls {
             TlsMode::Off => (None, "the file has `tls: off`".to_owned()),
@@ -48,7 +48,7 @@ impl Link {
             TlsMode::On | TlsMode::Required => {
                 let pem = fencelab_host::file::text(path)
                     .context("TLS needs a certificate; see fencelab-qdevice(1)")?;
-                let credentials = Credentials::for_node(pem.as_bytes(), &settings.cluster);
+                let credentials = TlsCredentials::for_node(pem.as_bytes(), &settings.cluster);
                 let reason = "the arbiter does not offer TLS; `tls: required` forbids this";
                 (Some(credentials.with_context(|| path.display().to_string())?), reason.to_owned())
             }
@@ -89,10 +89,11 @@ impl Link {
         let now = self.started.elapsed();
         if let Some(Ok(stream)) = self.connecting.take_if(|thread| thread.is_finished()).map(JoinHandle::join)
         {
-            let client = Client::new(now, &self.settings, node);
-            self.connection = Some(Connection { stream: stream?, channel: Channel::default(), client });
+            let client = QnetClient::new(now, &self.settings, node);
+            self.connection =
+                Some(ArbiterConnection { stream: stream?, channel: QnetChannel::default(), client });
         }
-        let Some(Connection { stream, channel, client }) = &mut self.connection else {
+        let Some(ArbiterConnection { stream, channel, client }) = &mut self.connection else {
             if self.connecting.is_none() {
                 let settings = self.settings.clone();
                 self.connecting = Some(thread::spawn(move || connect(&settings)));
@@ -103,12 +104,12 @@ impl Link {
         match stream.read(&mut bytes) {
             Ok(0) => bail!("the arbiter has closed the connection"),
             Err(error) if error.kind() == ErrorKind::WouldBlock => {}
-            size => channel.feed(&bytes[..size?])?,
+            size => channel.handle_bytes(&bytes[..size?])?,
         }
         let was_admitted = client.is_admitted();
         while let Some(message) = channel.receive()? {
             // TLS starts with the next flush, so no genuine reply to a later message can have arrived yet.
-            if client.outbox.iter().any(|unsent| unsent.body == Body::StartTls) {
+            if client.outbox.iter().any(|unsent| unsent.body == MessageBody::StartTls) {
                 bail!("the arbiter goes on in clear text after it has offered TLS");
             }
             client.receive(&message)?;
@@ -137,11 +138,11 @@ impl Link {
     }
 }
 
-impl Connection {
-    fn flush(&mut self, credentials: Option<&Credentials>) -> anyhow::Result<()> {
+impl ArbiterConnection {
+    fn flush(&mut self, credentials: Option<&TlsCredentials>) -> anyhow::Result<()> {
         for message in self.client.outbox.drain(..) {
             self.channel.send(&message)?;
-            if message.body == Body::StartTls {
+            if message.body == MessageBody::StartTls {
                 self.channel.start_tls(credentials.context("there is no certificate")?.connection()?)?;
             }
         }
@@ -150,7 +151,7 @@ impl Connection {
     }
 }
 
-fn connect(Settings { heartbeat, net, .. }: &Settings) -> io::Result<TcpStream> {
+fn connect(ClientSettings { heartbeat, net, .. }: &ClientSettings) -> io::Result<TcpStream> {
     // This spaces out the attempts.
     thread::sleep(PAUSE_MAX.min(*heartbeat / 8));
     let mut stream = Err(io::Error::other("the host has no address of the allowed IP version"));

@@ -12,17 +12,17 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, ensure};
 use clap::Parser;
 use fencelab_host::account::{UserAccount, is_root};
-use fencelab_quorum::client::{NodeState, Settings};
-use fencelab_quorum::conf::{ConfigError, Section};
-use fencelab_quorum::device::{Device, Model};
+use fencelab_quorum::client::{ClientSettings, NodeState};
+use fencelab_quorum::conf::{ConfSection, ConfigError};
+use fencelab_quorum::device::{DeviceConfig, DeviceModel};
 use fencelab_quorum::qnet::Ring;
-use fencelab_quorum::rules::Rules;
-use fencelab_quorum::{Nodes, list};
+use fencelab_quorum::rules::QuorumRules;
+use fencelab_quorum::{NodeSet, format_nodes};
 use tokio::signal::unix::{SignalKind, signal};
 
-use checks::Checks;
-use corosync::Corosync;
-use link::Link;
+use checks::CheckProcess;
+use corosync::CorosyncHandles;
+use link::ArbiterLink;
 
 const TICK: Duration = Duration::from_millis(25);
 /// The valid timeouts of the device. An arbiter accepts the heartbeats that follow from them.
@@ -31,7 +31,7 @@ const TIMEOUTS: RangeInclusive<Duration> = Duration::from_millis(1250)..=Duratio
 /// Give corosync the vote of an arbiter, of heuristics, of a command or of an HTTP address.
 #[derive(Parser)]
 #[command(name = "fencelab-qdevice", version)]
-struct Options {
+struct QdeviceArgs {
     /// The configuration of corosync. Its section quorum.device says where the vote comes from.
     #[arg(short, long, value_name = "FILE", default_value = "/etc/corosync/corosync.conf")]
     config: PathBuf,
@@ -48,7 +48,7 @@ struct Options {
 }
 
 fn main() -> ExitCode {
-    let options = Options::parse();
+    let options = QdeviceArgs::parse();
     if options.run_checks {
         return fencelab_host::exit_code(
             "qdevice",
@@ -58,12 +58,13 @@ fn main() -> ExitCode {
     fencelab_host::daemon("qdevice", || run(&options))
 }
 
-fn read(path: &Path) -> anyhow::Result<(Rules, Device)> {
+fn read(path: &Path) -> anyhow::Result<(QuorumRules, DeviceConfig)> {
     let text = fencelab_host::file::text(path)?;
     let parse = || {
-        let file = Section::parse(&text)?;
-        let rules = Rules::of(&file)?;
-        let device = Device::of(&file)?.ok_or(ConfigError::MissingOption("quorum.device.model"))?;
+        let file = ConfSection::parse(&text)?;
+        let rules = QuorumRules::from_conf(&file)?;
+        let device =
+            DeviceConfig::from_conf(&file)?.ok_or(ConfigError::MissingOption("quorum.device.model"))?;
         ensure!(
             TIMEOUTS.contains(&device.timeout),
             "the timeout of the device must be between 1250 and 150000 ms"
@@ -74,15 +75,17 @@ fn read(path: &Path) -> anyhow::Result<(Rules, Device)> {
 }
 
 #[tokio::main(flavor = "current_thread")]
-async fn run(options: &Options) -> anyhow::Result<()> {
+async fn run(options: &QdeviceArgs) -> anyhow::Result<()> {
     let (rules, device) = read(&options.config)?;
     device.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     let link = match &device.model {
-        Model::Net(net) => Some(Link::new(Settings::new(&device, net), options.certificate.as_deref())?),
-        Model::Heuristics | Model::Command(_) | Model::Http(_) => None,
+        DeviceModel::Net(net) => {
+            Some(ArbiterLink::new(ClientSettings::new(&device, net), options.certificate.as_deref())?)
+        }
+        DeviceModel::Heuristics | DeviceModel::Command(_) | DeviceModel::Http(_) => None,
     };
-    let checks = Checks::start(&device, &options.config)?;
-    let corosync = Corosync::connect()
+    let checks = CheckProcess::start(&device, &options.config)?;
+    let corosync = CorosyncHandles::connect()
         .context("cannot connect; corosync must run, and the device must start as root")?;
     if is_root() {
         UserAccount::find(&options.user, None)?.drop_root()?;
@@ -92,7 +95,7 @@ async fn run(options: &Options) -> anyhow::Result<()> {
     let mut hangup = signal(SignalKind::hangup())?;
     corosync.register(rules.master_wins).context("cannot register; corosync must run with this file")?;
     tracing::info!("Registered at node {}", corosync.node);
-    let mut daemon = Daemon {
+    let mut daemon = QuorumDaemon {
         corosync,
         checks,
         link,
@@ -132,19 +135,19 @@ async fn run(options: &Options) -> anyhow::Result<()> {
 }
 
 /// The state of the running quorum device.
-struct Daemon {
-    corosync: Corosync,
-    checks: Checks,
-    link: Option<Link>,
+struct QuorumDaemon {
+    corosync: CorosyncHandles,
+    checks: CheckProcess,
+    link: Option<ArbiterLink>,
     /// The time after which a vote is cast again, so that corosync keeps it.
     repeat_interval: Duration,
-    configured: Nodes,
+    configured: NodeSet,
     ring: Ring,
     /// The last vote that corosync has taken in this ring, and when.
     cast: Option<(bool, Instant)>,
 }
 
-impl Daemon {
+impl QuorumDaemon {
     /// Follows corosync's ring and node list, and casts the vote if it has changed or must be repeated.
     fn tick(&mut self) -> anyhow::Result<()> {
         let node = self.corosync.node;
@@ -156,7 +159,7 @@ impl Daemon {
             return Ok(());
         }
         if let Some(nodes) = self.corosync.configured_nodes().filter(|nodes| *nodes != self.configured) {
-            tracing::info!("The cluster now has the nodes {}", list(&nodes));
+            tracing::info!("The cluster now has the nodes {}", format_nodes(&nodes));
             self.configured = nodes;
         }
         let passes = self.checks.result()?;
@@ -171,12 +174,12 @@ impl Daemon {
             if self.cast.replace((vote, Instant::now())).is_none_or(|(before, _)| before != vote) {
                 tracing::info!(
                     "The partition {} has {} vote",
-                    list(&self.ring.members),
+                    format_nodes(&self.ring.members),
                     if vote { "the" } else { "no" }
                 );
             }
         }
-        self.link.iter_mut().for_each(Link::flush);
+        self.link.iter_mut().for_each(ArbiterLink::flush);
         Ok(())
     }
 }
