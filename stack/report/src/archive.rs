@@ -32,7 +32,7 @@ pub(crate) fn write(out: impl Write, folder: &str, files: &Files) -> anyhow::Res
 }
 
 /// Returns a reader that decompresses a stream if it is compressed.
-pub(crate) fn unpacked<'a>(stream: impl Read + 'a) -> anyhow::Result<Box<dyn Read + 'a>> {
+pub(crate) fn decompress<'a>(stream: impl Read + 'a) -> anyhow::Result<Box<dyn Read + 'a>> {
     let mut stream = BufReader::new(stream);
     Ok(match stream.fill_buf()? {
         [0x1f, 0x8b, ..] => Box::new(flate2::read::MultiGzDecoder::new(stream)),
@@ -53,7 +53,7 @@ pub(crate) fn read(stream: impl Read, files: &mut Files) -> anyhow::Result<Times
     let mut newest = 0;
     let mut size = 0_u64;
     let mut links = Vec::new();
-    for entry in tar::Archive::new(unpacked(stream)?.take(2 * SIZE_MAX)).entries()? {
+    for entry in tar::Archive::new(decompress(stream)?.take(2 * SIZE_MAX)).entries()? {
         let mut entry = entry.ok().context("it is no tar file, or it is damaged")?;
         let mut bytes = Vec::new();
         size = size.saturating_add(entry.size());
@@ -61,7 +61,7 @@ pub(crate) fn read(stream: impl Read, files: &mut Files) -> anyhow::Result<Times
         newest = newest.max(entry.header().mtime().unwrap_or(0));
         let path = entry.path()?.into_owned();
         if let Some(target) = entry.link_name()? {
-            links.push((normal(&path), normal(&path.with_file_name("").join(target))));
+            links.push((normalize_path(&path), normalize_path(&path.with_file_name("").join(target))));
         } else if entry.header().entry_type().is_file() {
             entry.read_to_end(&mut bytes).context("it is cut short")?;
             let text = String::from_utf8(bytes).unwrap_or_else(|error| {
@@ -70,7 +70,7 @@ pub(crate) fn read(stream: impl Read, files: &mut Files) -> anyhow::Result<Times
                     |dump| format_blackbox(&dump),
                 )
             });
-            files.insert(normal(&path), text);
+            files.insert(normalize_path(&path), text);
         }
     }
     // crm_report keeps one copy of a configuration that all nodes share.
@@ -82,7 +82,7 @@ pub(crate) fn read(stream: impl Read, files: &mut Files) -> anyhow::Result<Times
     Ok(Timestamp::from_second(newest.cast_signed()).unwrap_or_default())
 }
 
-fn normal(path: &Path) -> String {
+fn normalize_path(path: &Path) -> String {
     let text = path.to_string_lossy();
     let mut parts = Vec::new();
     for part in text.split('/') {

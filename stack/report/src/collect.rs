@@ -16,11 +16,11 @@ use crate::{archive, node, summary, timeline};
 
 // The options of `collect`. A doc comment here would change the help.
 #[derive(clap::Args)]
-pub(crate) struct Options {
+pub(crate) struct CollectOptions {
     /// The .tar.gz to write. It must not exist.
     archive: PathBuf,
     /// The nodes. By default they are those of corosync.conf.
-    #[arg(short, long, value_name = "NODE,…", value_delimiter = ',', value_parser = node::word)]
+    #[arg(short, long, value_name = "NODE,…", value_delimiter = ',', value_parser = node::parse_word)]
     nodes: Vec<String>,
     /// The command that runs a program on another node. The node and the program are added to it.
     #[arg(
@@ -34,7 +34,7 @@ pub(crate) struct Options {
     #[arg(long, value_name = "COMMAND", default_value = "fencelab-report")]
     remote: String,
     #[command(flatten)]
-    node: node::Options,
+    node: node::NodeOptions,
 }
 
 fn configured_nodes() -> anyhow::Result<Vec<String>> {
@@ -45,12 +45,12 @@ fn configured_nodes() -> anyhow::Result<Vec<String>> {
     ensure!(!nodes.is_empty(), "it lists none");
     nodes
         .into_iter()
-        .map(|node| node::word(node.get("name").or(node.get("ring0_addr")).unwrap_or_default()))
+        .map(|node| node::parse_word(node.get("name").or(node.get("ring0_addr")).unwrap_or_default()))
         .collect()
 }
 
 /// Collects the report, and returns its summary.
-pub(crate) fn run(options: &Options) -> anyhow::Result<String> {
+pub(crate) fn run(options: &CollectOptions) -> anyhow::Result<String> {
     let names = if options.nodes.is_empty() {
         configured_nodes()
             .context("name the nodes with --nodes, because /etc/corosync/corosync.conf cannot be used")?
@@ -72,7 +72,9 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<String> {
     let interrupted = std::thread::spawn(move || interrupt.wait());
     let nodes = BTreeMap::from_iter(fencelab_base::parallel::map(names.len(), names.into_iter(), |name| {
         let mut files = Files::new();
-        let result = ask(options, &name, &mut files, |elapsed| elapsed > limit || interrupted.is_finished());
+        let result = collect_from_node(options, &name, &mut files, |elapsed| {
+            elapsed > limit || interrupted.is_finished()
+        });
         eprintln!("{name} has sent {} files.", files.len());
         files
             .entry(PROBLEMS.to_owned())
@@ -100,8 +102,8 @@ fn new_file(path: &Path) -> anyhow::Result<AtomicFile> {
     Ok(AtomicFile::create(path, atomic::PRIVATE)?)
 }
 
-fn ask(
-    options: &Options,
+fn collect_from_node(
+    options: &CollectOptions,
     name: &str,
     files: &mut Files,
     is_over: impl Fn(Duration) -> bool,
@@ -112,7 +114,7 @@ fn ask(
         command = command::shell(&format!("{} \"$@\"", options.rsh));
         command.arg(name).args(options.remote.split_whitespace());
     }
-    let node::Options { from, to, limit, secret } = &options.node;
+    let node::NodeOptions { from, to, limit, secret } = &options.node;
     command
         .args(["node", &format!("--from={from}"), &format!("--limit={limit}")])
         .args(to.map(|to| format!("--to={to}")));

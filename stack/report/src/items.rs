@@ -31,7 +31,7 @@ pub(crate) const COMMANDS: [(&str, &str); 18] = [
 
 /// The kind of a collected file, which decides how much of it is taken.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Kind {
+pub(crate) enum FileKind {
     /// It is taken whatever its age.
     Settings,
     /// It is taken if it was written in the time span.
@@ -43,15 +43,15 @@ pub(crate) enum Kind {
 }
 
 /// Folders, and a pattern for the files in each. Keys match none of them.
-pub(crate) const FILES: [(&str, &str, Kind); 10] = [
-    ("/etc/corosync /etc/booth /etc/cluster /etc/ctdb", r"\.conf$", Kind::Settings),
-    ("/etc/default /etc/sysconfig", "^(pacemaker|corosync|sbd|fencelab)", Kind::Settings),
-    ("/etc/fencelab", r"^fenced\.toml$", Kind::Settings),
-    ("/var/lib/pacemaker/cib", r"^cib\.xml$", Kind::Settings),
-    ("/var/lib/pacemaker/pengine", r"\.bz2$", Kind::Input),
-    ("/var/log", "^(messages|syslog|pacemaker.|ha-log|fencelab)", Kind::Log),
-    ("/var/log/pacemaker /var/log/cluster /var/log/corosync /var/log/ctdb", "", Kind::Log),
-    ("/var/lib/pacemaker/blackbox /var/lib/corosync", "^(pacemaker|fdata-)", Kind::Blackbox),
-    ("/dev/shm", "blackbox-data$", Kind::Blackbox),
-    ("/dev/shm/fencelab-0", r"\.blackbox$", Kind::Blackbox),
+pub(crate) const FILES: [(&str, &str, FileKind); 10] = [
+    ("/etc/corosync /etc/booth /etc/cluster /etc/ctdb", r"\.conf$", FileKind::Settings),
+    ("/etc/default /etc/sysconfig", "^(pacemaker|corosync|sbd|fencelab)", FileKind::Settings),
+    ("/etc/fencelab", r"^fenced\.toml$", FileKind::Settings),
+    ("/var/lib/pacemaker/cib", r"^cib\.xml$", FileKind::Settings),
+    ("/var/lib/pacemaker/pengine", r"\.bz2$", FileKind::Input),
+    ("/var/log", "^(messages|syslog|pacemaker.|ha-log|fencelab)", FileKind::Log),
+    ("/var/log/pacemaker /var/log/cluster /var/log/corosync /var/log/ctdb", "", FileKind::Log),
+    ("/var/lib/pacemaker/blackbox /var/lib/corosync", "^(pacemaker|fdata-)", FileKind::Blackbox),
+    ("/dev/shm", "blackbox-data$", FileKind::Blackbox),
+    ("/dev/shm/fencelab-0", r"\.blackbox$", FileKind::Blackbox),
 ];

@@ -20,10 +20,10 @@ use fencelab_host::terminal::harmless_lines;
 /// Collect from all nodes of a cluster what a supporter needs, within a time limit and without secrets.
 #[derive(Parser)]
 #[command(name = "fencelab-report", version, propagate_version = true)]
-enum Verb {
+enum ReportVerb {
     /// Write one archive for the whole cluster. Each node needs this program.
     #[command(after_help = "Example:\n  fencelab-report collect --from 2h report.tar.gz")]
-    Collect(collect::Options),
+    Collect(collect::CollectOptions),
     /// Summarize an archive of this program or of crm_report.
     Read {
         /// A tar file, which may be compressed with gzip, bzip2 or xz.
@@ -34,14 +34,14 @@ enum Verb {
     },
     /// Write the archive of this node to standard output.
     #[command(hide = true)]
-    Node(node::Options),
+    Node(node::NodeOptions),
 }
 
-fn run(verb: Verb) -> anyhow::Result<()> {
+fn run(verb: ReportVerb) -> anyhow::Result<()> {
     let text = match verb {
-        Verb::Collect(options) => collect::run(&options)?,
-        Verb::Node(options) => return archive::write(std::io::stdout(), "", &node::collect(&options)),
-        Verb::Read { archive, timeline } => {
+        ReportVerb::Collect(options) => collect::run(&options)?,
+        ReportVerb::Node(options) => return archive::write(std::io::stdout(), "", &node::collect(&options)),
+        ReportVerb::Read { archive, timeline } => {
             let nodes =
                 archive::open(&archive).with_context(|| format!("cannot read {}", archive.display()))?;
             let merged = timeline::merge(&nodes);
@@ -53,5 +53,5 @@ fn run(verb: Verb) -> anyhow::Result<()> {
 }
 
 fn main() -> ExitCode {
-    fencelab_host::exit_code("report", run(Verb::parse()))
+    fencelab_host::exit_code("report", run(ReportVerb::parse()))
 }

@@ -15,7 +15,7 @@ const BLOCK_BYTES: usize = 1 << 18;
 /// Masks each value whose name marks it as a secret, and the same value wherever else it occurs.
 ///
 /// Returns the number of lines that were left out, because the check afterwards still found a secret in them.
-pub(crate) fn all(mut texts: Vec<&mut String>, further_words: &[String]) -> usize {
+pub(crate) fn mask_all(mut texts: Vec<&mut String>, further_words: &[String]) -> usize {
     let finder = Finder::new(Syntax::Log).with_words(further_words);
     let mut masker = Masker::default();
     let changes = ChangeLog::new(&texts, finder);
@@ -165,7 +165,7 @@ mod tests {
             ),
         ];
         let mut texts = cases.map(|(text, _)| text.to_owned());
-        assert_eq!(super::all(texts.iter_mut().collect(), &["foo".to_owned()]), 0);
+        assert_eq!(super::mask_all(texts.iter_mut().collect(), &["foo".to_owned()]), 0);
         for (text, (_, masked)) in texts.iter().zip(cases) {
             assert_eq!(text, masked);
         }

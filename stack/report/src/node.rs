@@ -14,7 +14,7 @@ use jiff::{Span, Timestamp, Zoned, civil};
 use regex::Regex;
 
 use crate::files::{CLOCK, Files, PROBLEMS};
-use crate::items::{COMMANDS, FILES, Kind};
+use crate::items::{COMMANDS, FILES, FileKind};
 use crate::{archive, mask, timeline};
 
 const FILE_MAX: u64 = 64 << 20;
@@ -25,22 +25,22 @@ const NOT_INSTALLED: i32 = 127;
 // The options that decide what is collected on a node. A doc comment here would change the help.
 #[derive(clap::Args, Clone)]
 #[group(id = "span")]
-pub(crate) struct Options {
+pub(crate) struct NodeOptions {
     /// The start of the time span: a time such as "2026-03-01 14:00", or an age such as 2h.
-    #[arg(short, long, value_name = "TIME", default_value = "12h", value_parser = time)]
+    #[arg(short, long, value_name = "TIME", default_value = "12h", value_parser = parse_time)]
     pub(crate) from: Timestamp,
     /// Its end. By default there is none.
-    #[arg(short, long, value_name = "TIME", value_parser = time)]
+    #[arg(short, long, value_name = "TIME", value_parser = parse_time)]
     pub(crate) to: Option<Timestamp>,
     /// The time limit for each item. All run at the same time.
     #[arg(long, value_name = "SECONDS", default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=3600))]
     pub(crate) limit: u64,
     /// Also mask the values of parameters whose name contains this.
-    #[arg(short = 'p', long, value_name = "WORD", value_parser = word)]
+    #[arg(short = 'p', long, value_name = "WORD", value_parser = parse_word)]
     pub(crate) secret: Vec<String>,
 }
 
-fn time(text: &str) -> anyhow::Result<Timestamp> {
+fn parse_time(text: &str) -> anyhow::Result<Timestamp> {
     let now = Zoned::now();
     let local = text
         .parse::<civil::DateTime>()
@@ -53,7 +53,7 @@ fn time(text: &str) -> anyhow::Result<Timestamp> {
 }
 
 /// Accepts what is safe in a command line and in a file name.
-pub(crate) fn word(text: &str) -> anyhow::Result<String> {
+pub(crate) fn parse_word(text: &str) -> anyhow::Result<String> {
     let is_plain = text.starts_with(char::is_alphanumeric)
         && text.chars().all(|c| c.is_alphanumeric() || "-_.:@".contains(c));
     ensure!(is_plain, "{text:?} must start with a letter or digit, and may only have those and - _ . : @");
@@ -61,7 +61,7 @@ pub(crate) fn word(text: &str) -> anyhow::Result<String> {
 }
 
 /// A message from the thread that collects one item.
-enum News {
+enum ItemEvent {
     Started(String),
     File(String, String),
     Ended(String, anyhow::Result<()>),
@@ -69,19 +69,19 @@ enum News {
 
 /// The time span, the time limit and the channel that the collecting threads share.
 #[derive(Clone)]
-struct Collector {
-    news: Sender<News>,
+struct ItemCollector {
+    news: Sender<ItemEvent>,
     from: Timestamp,
     to: Timestamp,
     limit: Duration,
 }
 
-pub(crate) fn collect(options: &Options) -> Files {
+pub(crate) fn collect(options: &NodeOptions) -> Files {
     let (news, inbox) = channel();
     let limit = Duration::from_secs(options.limit);
     let now = Zoned::now();
     let collector =
-        Collector { news, from: options.from, to: options.to.unwrap_or(now.timestamp() + limit), limit };
+        ItemCollector { news, from: options.from, to: options.to.unwrap_or(now.timestamp() + limit), limit };
     let deadline = Instant::now() + limit + Duration::from_secs(1);
     COMMANDS.into_iter().for_each(|(name, script)| collector.spawn(name, move |it| it.command(name, script)));
     for (folders, pattern, kind) in FILES {
@@ -95,9 +95,9 @@ pub(crate) fn collect(options: &Options) -> Files {
     let mut problems = BTreeSet::new();
     while let Ok(news) = inbox.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
         match news {
-            News::Started(item) => open.extend([item]),
-            News::File(name, text) => files.extend((!text.is_empty()).then_some((name, text))),
-            News::Ended(item, result) => {
+            ItemEvent::Started(item) => open.extend([item]),
+            ItemEvent::File(name, text) => files.extend((!text.is_empty()).then_some((name, text))),
+            ItemEvent::Ended(item, result) => {
                 open.remove(&item);
                 problems.extend(result.err().map(|error| format!("{item}: {error:#}\n")));
             }
@@ -105,7 +105,7 @@ pub(crate) fn collect(options: &Options) -> Files {
     }
     problems.extend(open.iter().map(|item| format!("{item}: it could not be read within {limit:?}\n")));
     files.insert(PROBLEMS.to_owned(), problems.into_iter().collect());
-    let omitted = mask::all(files.values_mut().collect(), &options.secret);
+    let omitted = mask::mask_all(files.values_mut().collect(), &options.secret);
     if omitted > 0 {
         *files.entry(PROBLEMS.to_owned()).or_default() +=
             &format!("{omitted} lines were left out, because a secret in them could not be masked\n");
@@ -114,16 +114,17 @@ pub(crate) fn collect(options: &Options) -> Files {
     files
 }
 
-impl Collector {
+impl ItemCollector {
     fn spawn(&self, item: &str, work: impl FnOnce(&Self) -> anyhow::Result<()> + Send + 'static) {
         let own = self.clone();
         let item = item.to_owned();
-        let _ = self.news.send(News::Started(item.clone()));
-        let _ = std::thread::Builder::new().spawn(move || drop(own.news.send(News::Ended(item, work(&own)))));
+        let _ = self.news.send(ItemEvent::Started(item.clone()));
+        let _ = std::thread::Builder::new()
+            .spawn(move || drop(own.news.send(ItemEvent::Ended(item, work(&own)))));
     }
 
     fn keep(&self, name: &str, text: String) {
-        let _ = self.news.send(News::File(name.trim_start_matches('/').to_owned(), text));
+        let _ = self.news.send(ItemEvent::File(name.trim_start_matches('/').to_owned(), text));
     }
 
     fn command(&self, name: &str, script: &str) -> anyhow::Result<()> {
@@ -144,7 +145,7 @@ impl Collector {
         }
     }
 
-    fn folder(&self, folder: &Path, pattern: &str, kind: Kind) -> anyhow::Result<()> {
+    fn folder(&self, folder: &Path, pattern: &str, kind: FileKind) -> anyhow::Result<()> {
         let pattern = Regex::new(pattern)?;
         let mut paths = Vec::<(i64, PathBuf)>::new();
         for entry in
@@ -152,10 +153,10 @@ impl Collector {
         {
             let Ok(file) = entry.metadata() else { continue };
             let is_in_span = match kind {
-                Kind::Input => (self.from.as_second()..=self.to.as_second()).contains(&file.mtime()),
-                Kind::Log => file.is_symlink() || file.mtime() >= self.from.as_second(),
+                FileKind::Input => (self.from.as_second()..=self.to.as_second()).contains(&file.mtime()),
+                FileKind::Log => file.is_symlink() || file.mtime() >= self.from.as_second(),
                 // Writing to a mapped file need not change its time.
-                Kind::Settings | Kind::Blackbox => true,
+                FileKind::Settings | FileKind::Blackbox => true,
             };
             if is_in_span && !file.is_dir() && pattern.is_match(&entry.file_name().to_string_lossy()) {
                 paths.push((file.mtime(), entry.path()));
@@ -174,12 +175,12 @@ impl Collector {
         Ok(())
     }
 
-    fn file(&self, path: &Path, kind: Kind) -> anyhow::Result<()> {
+    fn file(&self, path: &Path, kind: FileKind) -> anyhow::Result<()> {
         let metadata = path.metadata()?;
         let mut name = path.display().to_string();
         let mut is_cut = false;
         ensure!(metadata.is_file(), "it is not a regular file, so it was not opened");
-        let mut text = if kind == Kind::Blackbox {
+        let mut text = if kind == FileKind::Blackbox {
             name += ".txt";
             timeline::format_blackbox(&fencelab_blackbox::read(path)?)
         } else {
@@ -189,10 +190,10 @@ impl Collector {
                 Some(plain) => name = plain.to_owned(),
                 None => _ = file.seek(SeekFrom::Start(metadata.len().saturating_sub(FILE_MAX)))?,
             }
-            is_cut = archive::unpacked(file)?.take(FILE_MAX).read_to_end(&mut bytes)? as u64 == FILE_MAX;
+            is_cut = archive::decompress(file)?.take(FILE_MAX).read_to_end(&mut bytes)? as u64 == FILE_MAX;
             String::from_utf8_lossy(&bytes).into_owned()
         };
-        if matches!(kind, Kind::Log | Kind::Blackbox) {
+        if matches!(kind, FileKind::Log | FileKind::Blackbox) {
             let now = Zoned::now();
             let lines = timeline::lines(&text, &now)
                 .filter(|line| line.at.is_none_or(|at| (self.from..=self.to).contains(&at)));

@@ -11,7 +11,7 @@ const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
 /// A line of a log, with its time.
-pub(crate) struct Line<'a> {
+pub(crate) struct TimedLine<'a> {
     /// A line without a time has that of the line before.
     pub(crate) at: Option<Timestamp>,
     pub(crate) whole: &'a str,
@@ -19,11 +19,11 @@ pub(crate) struct Line<'a> {
 }
 
 /// Reads a log that was collected at `now`, which gives the zone and the year to times that lack them.
-pub(crate) fn lines<'a>(text: &'a str, now: &Zoned) -> impl Iterator<Item = Line<'a>> {
+pub(crate) fn lines<'a>(text: &'a str, now: &Zoned) -> impl Iterator<Item = TimedLine<'a>> {
     text.lines().scan(None, |last, whole| {
         let found = time(whole, now);
         *last = found.map(|(at, _)| at).or(*last);
-        Some(Line { at: *last, whole, rest: found.map_or(whole, |(_, rest)| rest) })
+        Some(TimedLine { at: *last, whole, rest: found.map_or(whole, |(_, rest)| rest) })
     })
 }
 
