@@ -11,7 +11,7 @@ use tracing_subscriber::prelude::*;
 
 /// The exit codes of the OCF standard that these agents use.
 #[derive(Clone, Copy)]
-enum Exit {
+enum OcfExit {
     Success = 0,
     Failed = 1,
     Unimplemented = 3,
@@ -22,14 +22,14 @@ enum Exit {
 
 /// An action that needs the parameters.
 #[derive(Clone, Copy, Eq, PartialEq)]
-enum Action {
+enum OcfAction {
     Start,
     Stop,
     Monitor,
     Validate,
 }
 
-impl Action {
+impl OcfAction {
     fn parse(name: &str) -> Option<Self> {
         match name {
             "start" => Some(Self::Start),
@@ -42,38 +42,38 @@ impl Action {
 }
 
 /// The name, default and description of a parameter. One without a default is required.
-pub(crate) type Parameter = (&'static str, Option<&'static str>, &'static str);
+pub(crate) type ParameterSpec = (&'static str, Option<&'static str>, &'static str);
 
 /// The definition of a resource agent: its metadata, and how it opens its service.
-pub(crate) struct Agent {
+pub(crate) struct ResourceAgent {
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
-    pub(crate) parameters: &'static [Parameter],
-    pub(crate) open: fn(Call) -> anyhow::Result<Box<dyn Service>>,
+    pub(crate) parameters: &'static [ParameterSpec],
+    pub(crate) open: fn(AgentCall) -> anyhow::Result<Box<dyn ManagedService>>,
     /// Returns whether anything of the service may be here, judging by those parameters that are valid.
-    pub(crate) has_remains: fn(Call) -> anyhow::Result<bool>,
+    pub(crate) has_remains: fn(AgentCall) -> anyhow::Result<bool>,
 }
 
 /// A configured service that an agent starts, stops and monitors.
-pub(crate) trait Service {
+pub(crate) trait ManagedService {
     /// Returns the programs that a start needs.
     fn programs(&self) -> Vec<&str>;
     /// Returns whether it runs here, or an error if it is neither healthy nor gone. This changes nothing.
-    fn runs(&self) -> anyhow::Result<bool>;
+    fn is_running(&self) -> anyhow::Result<bool>;
     fn start(&self) -> anyhow::Result<()>;
     fn stop(&self) -> anyhow::Result<()>;
 }
 
 /// One call of an agent.
 #[derive(Clone, Copy)]
-pub(crate) struct Call {
-    action: Action,
-    parameters: &'static [Parameter],
+pub(crate) struct AgentCall {
+    action: OcfAction,
+    parameters: &'static [ParameterSpec],
     /// This is before the cluster's timeout, so that the agent can still say what went wrong.
     deadline: Instant,
 }
 
-impl Call {
+impl AgentCall {
     pub(crate) fn get<T: std::str::FromStr>(&self, name: &str) -> anyhow::Result<T> {
         let default =
             self.parameters.iter().find(|parameter| parameter.0 == name).and_then(|parameter| parameter.1);
@@ -84,20 +84,21 @@ impl Call {
     }
 
     pub(crate) fn is_stop(&self) -> bool {
-        self.action == Action::Stop
+        self.action == OcfAction::Stop
     }
 
-    pub(crate) fn left(&self) -> Duration {
+    pub(crate) fn time_left(&self) -> Duration {
         self.deadline.saturating_duration_since(Instant::now())
     }
 
     /// Returns the same call with half of the remaining time.
     pub(crate) fn halved(self) -> Self {
-        Self { deadline: self.deadline - self.left() / 2, ..self }
+        Self { deadline: self.deadline - self.time_left() / 2, ..self }
     }
 
     pub(crate) fn run(&self, words: &[&str], input: &str) -> anyhow::Result<String> {
-        let result = command::output(Command::new(words[0]).args(&words[1..]), input.as_bytes(), self.left());
+        let result =
+            command::output(Command::new(words[0]).args(&words[1..]), input.as_bytes(), self.time_left());
         tracing::debug!("{words:?}: {result:?}");
         result
     }
@@ -106,7 +107,7 @@ impl Call {
     pub(crate) fn wait(&self, check: impl Fn() -> anyhow::Result<()>) -> anyhow::Result<()> {
         loop {
             match check() {
-                Err(_) if self.left() > Duration::from_millis(500) => {
+                Err(_) if self.time_left() > Duration::from_millis(500) => {
                     std::thread::sleep(Duration::from_millis(100))
                 }
                 result => return result,
@@ -120,7 +121,7 @@ pub(crate) fn is_installed(program: &str) -> bool {
         .any(|folder| folder.join(program).is_file())
 }
 
-impl Agent {
+impl ResourceAgent {
     pub(crate) fn run(&self, action: &str) -> u8 {
         if action == "meta-data" {
             print!("{}", self.metadata());
@@ -139,25 +140,26 @@ impl Agent {
         exit as u8
     }
 
-    fn act(&self, action: &str) -> Result<Exit, (Exit, anyhow::Error)> {
-        let action = Action::parse(action).ok_or_else(|| {
-            (Exit::Unimplemented, anyhow!("the actions are start, stop, monitor, validate-all and meta-data"))
+    fn act(&self, action: &str) -> Result<OcfExit, (OcfExit, anyhow::Error)> {
+        let action = OcfAction::parse(action).ok_or_else(|| {
+            (
+                OcfExit::Unimplemented,
+                anyhow!("the actions are start, stop, monitor, validate-all and meta-data"),
+            )
         })?;
-        let mut call = Call { action, parameters: self.parameters, deadline: Instant::now() };
+        let mut call = AgentCall { action, parameters: self.parameters, deadline: Instant::now() };
         call.deadline += Duration::from_micros(900) * call.get("CRM_meta_timeout").unwrap_or(20_000);
         let service = match (self.open)(call) {
             // A stop follows each start that has failed, and a failed stop would fence the node.
             Err(_) if call.is_stop() && matches!((self.has_remains)(call), Ok(false)) => {
-                return Ok(Exit::Success);
+                return Ok(OcfExit::Success);
             }
-            result => result.map_err(|error| (Exit::Misconfigured, error))?,
+            result => result.map_err(|error| (OcfExit::Misconfigured, error))?,
         };
-        if let Some(missing) = service
-            .programs()
-            .into_iter()
-            .find(|program| matches!(action, Action::Start | Action::Validate) && !is_installed(program))
-        {
-            return Err((Exit::NotInstalled, anyhow!("{missing} is not installed")));
+        if let Some(missing) = service.programs().into_iter().find(|program| {
+            matches!(action, OcfAction::Start | OcfAction::Validate) && !is_installed(program)
+        }) {
+            return Err((OcfExit::NotInstalled, anyhow!("{missing} is not installed")));
         }
         let instance = std::env::var("OCF_RESOURCE_INSTANCE").unwrap_or_default().replace('/', "_");
         let alone = |change: &dyn Fn() -> anyhow::Result<()>| {
@@ -165,19 +167,21 @@ impl Agent {
                 .context("cannot write to /run; run the agent as root")?;
             call.wait(|| lock.try_lock().context("another action is still running"))
                 .and_then(|()| change())
-                .map(|()| Exit::Success)
+                .map(|()| OcfExit::Success)
         };
         let result = match action {
-            Action::Start => alone(&|| {
-                service
-                    .start()
-                    .and_then(|()| call.wait(|| service.runs()?.then_some(()).context("it has not started")))
+            OcfAction::Start => alone(&|| {
+                service.start().and_then(|()| {
+                    call.wait(|| service.is_running()?.then_some(()).context("it has not started"))
+                })
             }),
-            Action::Stop => alone(&|| service.stop()),
-            Action::Monitor => service.runs().map(|runs| if runs { Exit::Success } else { Exit::Stopped }),
-            Action::Validate => Ok(Exit::Success),
+            OcfAction::Stop => alone(&|| service.stop()),
+            OcfAction::Monitor => {
+                service.is_running().map(|runs| if runs { OcfExit::Success } else { OcfExit::Stopped })
+            }
+            OcfAction::Validate => Ok(OcfExit::Success),
         };
-        result.map_err(|error| (Exit::Failed, error))
+        result.map_err(|error| (OcfExit::Failed, error))
     }
 
     fn metadata(&self) -> String {

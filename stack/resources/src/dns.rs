@@ -9,9 +9,9 @@ use std::path::PathBuf;
 
 use anyhow::{Context, bail, ensure};
 
-use crate::agent::{Agent, Call, Service, is_installed};
+use crate::agent::{AgentCall, ManagedService, ResourceAgent, is_installed};
 
-pub(crate) const AGENT: Agent = Agent {
+pub(crate) const AGENT: ResourceAgent = ResourceAgent {
     name: "dns-switch",
     about: "Points a name in the DNS to an address.",
     parameters: &[
@@ -32,13 +32,13 @@ pub(crate) const AGENT: Agent = Agent {
 };
 
 /// A set of DNS records, identified by its name and type.
-struct Set(String, &'static str);
+struct RecordSet(String, &'static str);
 
 /// The service of this agent: an address record, and the TXT record that names its owner.
-struct Record {
-    call: Call,
+struct DnsService {
+    call: AgentCall,
     /// The sets of the address and of the owner, and this node's value for each.
-    sets: [Set; 2],
+    sets: [RecordSet; 2],
     own: [String; 2],
     /// This file exists from a start until the next successful stop.
     started: PathBuf,
@@ -53,12 +53,12 @@ fn start_marker(name: &str, ip: IpAddr) -> PathBuf {
     format!("/run/dns-switch-{name}-{ip}.started").into()
 }
 
-fn has_remains(call: Call) -> anyhow::Result<bool> {
+fn has_remains(call: AgentCall) -> anyhow::Result<bool> {
     let (Ok(name), Ok(ip)) = (call.get::<String>("hostname"), call.get("ip")) else { return Ok(false) };
     Ok(start_marker(&name, ip).exists())
 }
 
-fn open(call: Call) -> anyhow::Result<Box<dyn Service>> {
+fn open(call: AgentCall) -> anyhow::Result<Box<dyn ManagedService>> {
     // These become words of nsupdate's language.
     let word = |text: String| {
         ensure!(
@@ -85,9 +85,12 @@ fn open(call: Call) -> anyhow::Result<Box<dyn Service>> {
         .split_whitespace()
         .map(|text| text.parse().map(|ip: IpAddr| ip.to_string()))
         .collect::<Result<_, _>>();
-    Ok(Box::new(Record {
+    Ok(Box::new(DnsService {
         call,
-        sets: [Set(name.clone(), kind), Set(format!("_owner-{}.{name}", kind.to_lowercase()), "TXT")],
+        sets: [
+            RecordSet(name.clone(), kind),
+            RecordSet(format!("_owner-{}.{name}", kind.to_lowercase()), "TXT"),
+        ],
         own: [ip.to_string(), format!("\"{node} {ip}\"")],
         started: start_marker(&name, ip),
         replaces: replaces.context("the parameter replaces must be a list of addresses")?,
@@ -98,7 +101,7 @@ fn open(call: Call) -> anyhow::Result<Box<dyn Service>> {
     }))
 }
 
-impl Record {
+impl DnsService {
     fn run(&self, words: &[&str], input: &str) -> anyhow::Result<String> {
         let key = ["-k", &self.keyfile];
         let result =
@@ -106,7 +109,7 @@ impl Record {
         result.with_context(|| format!("cannot use the server {}", self.server))
     }
 
-    fn values(&self, Set(name, kind): &Set) -> anyhow::Result<Vec<String>> {
+    fn values(&self, RecordSet(name, kind): &RecordSet) -> anyhow::Result<Vec<String>> {
         let server = format!("@{}", self.server);
         let port = self.port.to_string();
         let answer = self.run(
@@ -159,9 +162,13 @@ impl Record {
         Ok(Default::default())
     }
 
-    fn update(&self, seen: &[Vec<String>; 2], change: impl Fn(&Set, &str) -> String) -> anyhow::Result<()> {
+    fn update(
+        &self,
+        seen: &[Vec<String>; 2],
+        change: impl Fn(&RecordSet, &str) -> String,
+    ) -> anyhow::Result<()> {
         let mut script = format!("server {} {}\n", self.server, self.port);
-        for ((set @ Set(name, kind), values), own) in self.sets.iter().zip(seen).zip(&self.own) {
+        for ((set @ RecordSet(name, kind), values), own) in self.sets.iter().zip(seen).zip(&self.own) {
             script.extend(values.is_empty().then(|| format!("prereq nxrrset {name} {kind}\n")));
             script.extend(values.iter().map(|value| format!("prereq yxrrset {name} {kind} {value}\n")));
             script += &change(set, own);
@@ -170,12 +177,12 @@ impl Record {
     }
 }
 
-impl Service for Record {
+impl ManagedService for DnsService {
     fn programs(&self) -> Vec<&str> {
         vec!["dig", "nsupdate"]
     }
 
-    fn runs(&self) -> anyhow::Result<bool> {
+    fn is_running(&self) -> anyhow::Result<bool> {
         let [addresses, owners] = self.read_if_installed()?;
         let is_own = owners.contains(&self.own[1]);
         ensure!(
@@ -197,16 +204,15 @@ impl Service for Record {
             );
         }
         fs::write(&self.started, "").with_context(|| format!("cannot write {}", self.started.display()))?;
-        self.update(&seen, |Set(name, kind), own| {
+        self.update(&seen, |RecordSet(name, kind), own| {
             format!("update delete {name} {kind}\nupdate add {name} {} {kind} {own}\n", self.ttl)
         })
     }
 
     fn stop(&self) -> anyhow::Result<()> {
         self.call.wait(|| match self.read_if_installed()? {
-            seen if seen[1].contains(&self.own[1]) => {
-                self.update(&seen, |Set(name, kind), own| format!("update delete {name} {kind} {own}\n"))
-            }
+            seen if seen[1].contains(&self.own[1]) => self
+                .update(&seen, |RecordSet(name, kind), own| format!("update delete {name} {kind} {own}\n")),
             _ => Ok(()),
         })?;
         // It is missing if the agent was not started here.

@@ -10,9 +10,9 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 
-use agent::Agent;
+use agent::ResourceAgent;
 
-const AGENTS: [Agent; 4] = [routing::BGP, routing::OSPF, dns::AGENT, samba::AGENT];
+const AGENTS: [ResourceAgent; 4] = [routing::BGP, routing::OSPF, dns::AGENT, samba::AGENT];
 
 fn main() -> ExitCode {
     let words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();

@@ -8,23 +8,23 @@ use std::net::IpAddr;
 use anyhow::{bail, ensure};
 use serde_json::Value;
 
-use crate::agent::{Agent, Call, Parameter, Service};
+use crate::agent::{AgentCall, ManagedService, ParameterSpec, ResourceAgent};
 
-const PARAMETERS: &[Parameter] = &[
+const PARAMETERS: &[ParameterSpec] = &[
     ("ip", None, "The address, without a prefix length."),
     ("nic", Some("lo"), "The interface. The routing daemon must export its addresses."),
     ("daemon", Some("bird"), "The routing daemon, bird or frr."),
     ("socket", Some(""), "The control socket of bird, or the folder with the sockets of FRR."),
 ];
 
-pub(crate) const BGP: Agent = Agent {
+pub(crate) const BGP: ResourceAgent = ResourceAgent {
     name: "bgp-vip",
     about: "Announces an address by BGP.",
     parameters: PARAMETERS,
     open: |call| open(call, "BGP"),
     has_remains,
 };
-pub(crate) const OSPF: Agent = Agent {
+pub(crate) const OSPF: ResourceAgent = ResourceAgent {
     name: "ospf-vip",
     about: "Announces an address by OSPF.",
     parameters: PARAMETERS,
@@ -33,8 +33,8 @@ pub(crate) const OSPF: Agent = Agent {
 };
 
 /// The service of this agent: an address on an interface that a routing daemon exports.
-struct Address {
-    call: Call,
+struct AnnouncedAddress {
+    call: AgentCall,
     protocol: &'static str,
     ip: IpAddr,
     prefix: String,
@@ -43,7 +43,7 @@ struct Address {
     client: Vec<String>,
 }
 
-fn open(call: Call, protocol: &'static str) -> anyhow::Result<Box<dyn Service>> {
+fn open(call: AgentCall, protocol: &'static str) -> anyhow::Result<Box<dyn ManagedService>> {
     let ip: IpAddr = call.get("ip")?;
     let socket: String = call.get("socket")?;
     let (program, option) = match call.get::<String>("daemon")?.as_str() {
@@ -57,7 +57,7 @@ fn open(call: Call, protocol: &'static str) -> anyhow::Result<Box<dyn Service>> 
         .take(if socket.is_empty() { 1 } else { 3 })
         .map(str::to_owned)
         .collect();
-    Ok(Box::new(Address {
+    Ok(Box::new(AnnouncedAddress {
         call,
         protocol,
         ip,
@@ -67,7 +67,7 @@ fn open(call: Call, protocol: &'static str) -> anyhow::Result<Box<dyn Service>> 
     }))
 }
 
-fn has_remains(call: Call) -> anyhow::Result<bool> {
+fn has_remains(call: AgentCall) -> anyhow::Result<bool> {
     // A prefix length is not allowed in the parameter, but it leaves no doubt which address is meant.
     let ip = call.get::<String>("ip").ok().and_then(|text| text.split('/').next()?.parse::<IpAddr>().ok());
     ip.map_or(Ok(false), |ip| {
@@ -75,13 +75,13 @@ fn has_remains(call: Call) -> anyhow::Result<bool> {
     })
 }
 
-impl Address {
+impl AnnouncedAddress {
     fn is_present(&self) -> anyhow::Result<bool> {
         let lines = self.call.run(&["ip", "-o", "address", "show", "to", &self.prefix], "")?;
         Ok(lines.lines().any(|line| line.split_whitespace().nth(1) == Some(&self.nic)))
     }
 
-    fn ask(&self, question: &str) -> anyhow::Result<String> {
+    fn query_daemon(&self, question: &str) -> anyhow::Result<String> {
         let option = if self.client[0] == "birdc" { "-r" } else { "-c" };
         self.call
             .run(&self.client.iter().map(String::as_str).chain([option, question]).collect::<Vec<_>>(), "")
@@ -91,25 +91,25 @@ impl Address {
     fn is_announced(&self) -> anyhow::Result<bool> {
         let Self { ip, prefix, protocol, .. } = self;
         let has = |question: &str, word: &str| {
-            self.ask(question).map(|answer| answer.split_whitespace().any(|own| own == word))
+            self.query_daemon(question).map(|answer| answer.split_whitespace().any(|own| own == word))
         };
         if self.client[0] == "birdc" {
-            for line in self.ask("show protocols")?.lines() {
+            for line in self.query_daemon("show protocols")?.lines() {
                 if let [name, kind, _, "up", ..] = line.split_whitespace().collect::<Vec<_>>()[..]
                     && kind == *protocol
                     && has(&format!("show route where net = {prefix} exported {name}"), prefix)?
-                    && (kind == "BGP" || self.ask(&format!("show ospf neighbors {name}"))?.contains("Full"))
+                    && (kind == "BGP"
+                        || self.query_daemon(&format!("show ospf neighbors {name}"))?.contains("Full"))
                 {
                     return Ok(true);
                 }
             }
             Ok(false)
         } else if *protocol == "BGP" {
-            let route: Value =
-                serde_json::from_str(&self.ask(&format!(
-                    "show bgp ipv{} unicast {prefix} json",
-                    if ip.is_ipv4() { 4 } else { 6 }
-                ))?)?;
+            let route: Value = serde_json::from_str(&self.query_daemon(&format!(
+                "show bgp ipv{} unicast {prefix} json",
+                if ip.is_ipv4() { 4 } else { 6 }
+            ))?)?;
             let mut paths = route["paths"].as_array().into_iter().flatten();
             Ok(paths.any(|path| {
                 path["sourced"] == true
@@ -119,18 +119,18 @@ impl Address {
         } else {
             // A withdrawn route stays listed for a while, with the highest age.
             let is_current = |line: &str| matches!(line.split_whitespace().collect::<Vec<_>>()[..], [_, _, age, .., route, _] if age != "3600" && route == prefix);
-            Ok(self.ask("show ip ospf database self-originate")?.lines().any(is_current)
-                && self.ask("show ip ospf neighbor")?.contains("Full"))
+            Ok(self.query_daemon("show ip ospf database self-originate")?.lines().any(is_current)
+                && self.query_daemon("show ip ospf neighbor")?.contains("Full"))
         }
     }
 }
 
-impl Service for Address {
+impl ManagedService for AnnouncedAddress {
     fn programs(&self) -> Vec<&str> {
         vec!["ip", &self.client[0]]
     }
 
-    fn runs(&self) -> anyhow::Result<bool> {
+    fn is_running(&self) -> anyhow::Result<bool> {
         let is_present = self.is_present()?;
         ensure!(
             !is_present || self.is_announced()?,
@@ -155,7 +155,7 @@ impl Service for Address {
                 bail!("{} is still announced; remove it from the configuration of the daemon", self.ip)
             }
             // A daemon that hangs keeps its routes for a while, unlike one that has ended.
-            Err(error) if self.call.left().is_zero() => Err(error),
+            Err(error) if self.call.time_left().is_zero() => Err(error),
             _ => Ok(()),
         })
     }

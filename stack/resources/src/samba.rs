@@ -9,9 +9,9 @@ use anyhow::{Context, ensure};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::agent::{Agent, Call, Service};
+use crate::agent::{AgentCall, ManagedService, ResourceAgent};
 
-pub(crate) const AGENT: Agent = Agent {
+pub(crate) const AGENT: ResourceAgent = ResourceAgent {
     name: "ctdb-samba",
     about: "Runs CTDB and Samba. Use it as a clone.",
     parameters: &[(
@@ -30,14 +30,14 @@ pub(crate) const AGENT: Agent = Agent {
             daemons.iter().all(|name| ["winbindd", "nmbd", "smbd"].contains(&name.as_str())),
             "the daemons can be winbindd, nmbd and smbd, or none"
         );
-        Ok(Box::new(Samba { call, daemons }))
+        Ok(Box::new(SambaService { call, daemons }))
     },
     has_remains: |_| Ok(["ctdbd", "smbd"].into_iter().any(|program| !processes(program).is_empty())),
 };
 
 /// The service of this agent: ctdbd and the Samba daemons of one node.
-struct Samba {
-    call: Call,
+struct SambaService {
+    call: AgentCall,
     daemons: Vec<String>,
 }
 
@@ -53,7 +53,7 @@ fn processes(program: &str) -> Vec<Pid> {
     fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(read).collect()
 }
 
-impl Samba {
+impl SambaService {
     fn all(&self) -> impl DoubleEndedIterator<Item = &str> {
         std::iter::once("ctdbd").chain(self.daemons.iter().map(String::as_str))
     }
@@ -65,12 +65,12 @@ impl Samba {
     }
 }
 
-impl Service for Samba {
+impl ManagedService for SambaService {
     fn programs(&self) -> Vec<&str> {
         self.all().chain(["ctdb"]).collect()
     }
 
-    fn runs(&self) -> anyhow::Result<bool> {
+    fn is_running(&self) -> anyhow::Result<bool> {
         let (missing, running): (Vec<_>, Vec<_>) =
             self.all().partition(|program| processes(program).is_empty());
         if running.is_empty() {
