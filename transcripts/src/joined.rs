@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use fencelab_secrets::fields::{Finder, Syntax};
-use fencelab_secrets::{Masker, PLACEHOLDER, Secret, apply, audit, http};
+use fencelab_secrets::fields::{FieldFinder, TextSyntax};
+use fencelab_secrets::{PLACEHOLDER, Secret, SecretMasker, apply, audit, http};
 
 use crate::scan::{Scan, searchable};
 use crate::{Body, Event, Kind, Side};
@@ -124,9 +124,9 @@ impl JoinedLine {
     }
 
     /// Remembers the secrets that a typed line names.
-    pub(crate) fn teach(&self, masker: &mut Masker) {
+    pub(crate) fn teach(&self, masker: &mut SecretMasker) {
         if self.from == Side::Agent {
-            masker.learn(&self.text(&self.shown()), Finder::new(Syntax::Console));
+            masker.learn(&self.text(&self.shown()), FieldFinder::new(TextSyntax::Console));
         }
     }
 

@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 use std::time::Duration;
 
-use fencelab_secrets::fields::Finder;
+use fencelab_secrets::fields::FieldFinder;
 use fencelab_secrets::http;
 use serde_json::Value;
 
 use crate::joined::{JoinedLine, LineJoiner};
-use crate::review::{self, Review};
+use crate::review::{self, MaskingReview};
 use crate::scan::{Scan, join, searchable};
 use crate::text::Lines;
 use crate::{Body, Error, Event, Header, Kind, Mark, Version, decode, encode, json, redact};
@@ -79,7 +79,7 @@ pub fn bytes(name: &str, text: &[u8], rules: &Rules) -> Vec<Finding> {
 
 /// Lints a stream of any size.
 pub fn read(name: &str, text: &mut dyn std::io::BufRead, rules: &Rules) -> Vec<Finding> {
-    read_reviewed(name, text, rules, &mut Review::default())
+    read_reviewed(name, text, rules, &mut MaskingReview::default())
 }
 
 /// Lints a stream, and adds what is masked and what may still be a secret to a review.
@@ -87,7 +87,7 @@ pub fn read_reviewed(
     name: &str,
     text: &mut dyn std::io::BufRead,
     rules: &Rules,
-    review: &mut Review,
+    review: &mut MaskingReview,
 ) -> Vec<Finding> {
     let mut lint = Lint {
         review,
@@ -134,7 +134,7 @@ enum Session {
 struct Lint<'a> {
     name: &'a str,
     rules: &'a Rules,
-    review: &'a mut Review,
+    review: &'a mut MaskingReview,
     findings: Vec<Finding>,
     last: Option<Duration>,
     sessions: HashMap<u32, Session>,
@@ -298,7 +298,7 @@ impl Lint<'_> {
             _ => return,
         };
         let fields =
-            http::texts(&said).into_iter().flat_map(|(text, syntax)| Finder::new(syntax).find(&text));
+            http::texts(&said).into_iter().flat_map(|(text, syntax)| FieldFinder::new(syntax).find(&text));
         let names: BTreeSet<String> =
             fields.filter(|field| field.is_secret() && !field.is_masked()).map(|field| field.name).collect();
         for name in names {

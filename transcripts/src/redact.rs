@@ -6,7 +6,7 @@
 use std::ops::Range;
 
 pub use fencelab_secrets::PLACEHOLDER;
-use fencelab_secrets::fields::{Finder, Syntax};
+use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::http;
 use fencelab_secrets::names::{NameKind, classify};
 use serde_json::Value;
@@ -22,9 +22,9 @@ pub const OMITTED: &str = "omitted";
 const SNMP_VALUES: &str = "snmp.vars";
 
 /// Returns the finder for a text of SNMP that can name a secret, such as a command line or a URL.
-fn finder_for(field: &str, text: &str) -> Option<Finder<'static>> {
+fn finder_for(field: &str, text: &str) -> Option<FieldFinder<'static>> {
     let can_name = field == SNMP_VALUES && (text.contains(['=', ':']) || text.contains("--"));
-    can_name.then(|| Finder::new(Syntax::Console))
+    can_name.then(|| FieldFinder::new(TextSyntax::Console))
 }
 
 /// A masker of events. It masks the secrets that it knows, and the values whose names mark them as secrets.
@@ -269,7 +269,7 @@ impl Pass<'_> {
             Body::Hex(bytes) => match bytes.to_exact().filter(|said| http::starts_message(said)) {
                 Some(said) if !self.is_secret("hex") => ("hex", said),
                 _ => {
-                    self.bytes("hex", bytes, Some(Finder::new(Syntax::Console)));
+                    self.bytes("hex", bytes, Some(FieldFinder::new(TextSyntax::Console)));
                     return Vec::new();
                 }
             },
@@ -307,7 +307,7 @@ impl Pass<'_> {
         }
     }
 
-    fn bytes(&mut self, field: &str, bytes: &mut Bytes, finder: Option<Finder<'_>>) {
+    fn bytes(&mut self, field: &str, bytes: &mut Bytes, finder: Option<FieldFinder<'_>>) {
         let whole = if self.is_secret(field) { Some(0..bytes.len()) } else { None };
         let found = self.redactor.scan.masker.edits(&searchable(bytes), finder);
         let mut fresh = false;

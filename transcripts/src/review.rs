@@ -1,7 +1,7 @@
 //! Lists what is masked in a transcript, and what still looks like a secret.
 
-pub use fencelab_secrets::Review;
-use fencelab_secrets::fields::Syntax;
+pub use fencelab_secrets::MaskingReview;
+use fencelab_secrets::fields::TextSyntax;
 use fencelab_secrets::http;
 use serde_json::Value;
 
@@ -11,8 +11,8 @@ use crate::{Body, Event, Kind, Transcript};
 
 /// Returns the review of a whole transcript.
 #[must_use]
-pub fn of_transcript(transcript: &Transcript) -> Review {
-    let mut review = Review::default();
+pub fn of_transcript(transcript: &Transcript) -> MaskingReview {
+    let mut review = MaskingReview::default();
     // The header is line 1.
     for (line, event) in (2..).zip(&transcript.events) {
         add_event(&mut review, &format!("line {line}"), event);
@@ -21,7 +21,7 @@ pub fn of_transcript(transcript: &Transcript) -> Review {
 }
 
 /// Adds one event to a review. `place` says where it is.
-pub fn add_event(review: &mut Review, place: &str, event: &Event) {
+pub fn add_event(review: &mut MaskingReview, place: &str, event: &Event) {
     if let Some(note) = event.extra.get(OMITTED).and_then(Value::as_str) {
         review.add_omitted(place, note);
     }
@@ -46,14 +46,14 @@ pub fn add_event(review: &mut Review, place: &str, event: &Event) {
     }
 }
 
-fn add_value(review: &mut Review, place: &str, field: &str, value: &Value) {
+fn add_value(review: &mut MaskingReview, place: &str, field: &str, value: &Value) {
     match value {
         Value::String(text) if text == PLACEHOLDER => review.add_masked(field, 1),
         Value::String(text) => match as_bytes(field, text) {
             Some(bytes) => review.add_masked(field, usize::from(bytes.is_redacted())),
             // Protocols have many long numbers in hex, so only texts that can name a value or hold a mask are looked at.
             None if text.contains(['=', '*']) || text.contains(": ") || text.contains(" --") => {
-                review.add_text(place, text.as_bytes(), Syntax::Log)
+                review.add_text(place, text.as_bytes(), TextSyntax::Log)
             }
             None => {}
         },

@@ -6,8 +6,8 @@
 
 use std::fmt;
 
-use fencelab_secrets::fields::{Finder, Syntax};
-use fencelab_secrets::{Masker, PLACEHOLDER, audit};
+use fencelab_secrets::fields::{FieldFinder, TextSyntax};
+use fencelab_secrets::{PLACEHOLDER, SecretMasker, audit};
 pub use fencelab_secrets::{SHORTEST, Secret};
 use serde_json::Value;
 
@@ -19,7 +19,7 @@ const CUTS: [usize; 2] = [20, 16];
 /// A set of secrets to search for. Its `Debug` shows only their names.
 #[derive(Clone, Default)]
 pub struct Scan {
-    pub(crate) masker: Masker,
+    pub(crate) masker: SecretMasker,
 }
 
 /// A place where a secret was found. It never holds the secret itself.
@@ -73,7 +73,7 @@ impl Scan {
 
     /// Returns a text, such as the output of an agent, without these secrets and without the values that are named as secrets.
     pub fn mask(&self, text: &str) -> String {
-        let masked = self.masker.mask(text, Some(Finder::new(Syntax::Data)));
+        let masked = self.masker.mask(text, Some(FieldFinder::new(TextSyntax::Data)));
         let short = self.secrets().iter().filter(|secret| secret.value.len() < SHORTEST);
         short.fold(masked, |text, secret| text.replace(&*String::from_utf8_lossy(&secret.value), PLACEHOLDER))
     }

@@ -10,7 +10,7 @@ use fencelab_base::input::InputKind;
 use fencelab_devices::DeviceSpec;
 use fencelab_transcript::lint::{self, Rules, Severity};
 use fencelab_transcript::redact::is_secret_field;
-use fencelab_transcript::review::Review;
+use fencelab_transcript::review::MaskingReview;
 use fencelab_transcript::scan::Scan;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -89,7 +89,7 @@ fn open(path: &Path) -> Result<(Vec<u8>, Box<dyn BufRead>), VerbError> {
 #[derive(Default)]
 struct LintRun {
     rules: Rules,
-    review: Review,
+    review: MaskingReview,
     files: usize,
     errors: usize,
     warnings: usize,

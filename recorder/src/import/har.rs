@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use data_encoding::BASE64;
 use fencelab_base::encoding::to_utf8;
-use fencelab_secrets::fields::{Field, Finder, Syntax};
+use fencelab_secrets::fields::{FieldFinder, SensitiveField, TextSyntax};
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::{Side, Transcript};
 use fencelab_wire::http::{Headers, Request, Response};
@@ -225,7 +225,11 @@ fn secrets(entry: &Value) -> Vec<Vec<u8>> {
     let cookies = lists.into_iter().flatten().flatten().filter_map(|cookie| cookie.get("value"));
     let text =
         serde_json::json!({"url": entry.pointer("/request/url"), "cookies": cookies.collect::<Vec<_>>()});
-    Finder::new(Syntax::Data).find(text.to_string().as_bytes()).iter().flat_map(Field::secrets).collect()
+    FieldFinder::new(TextSyntax::Data)
+        .find(text.to_string().as_bytes())
+        .iter()
+        .flat_map(SensitiveField::secrets)
+        .collect()
 }
 
 /// Returns the content of a request that the archive has only as a list of parameters (HAR 1.2, `postData`).

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use fencelab_base::encoding::decode;
-use fencelab_secrets::fields::{Finder, Syntax};
-use fencelab_secrets::{Masker, PLACEHOLDER, Review, audit};
+use fencelab_secrets::fields::{FieldFinder, TextSyntax};
+use fencelab_secrets::{MaskingReview, PLACEHOLDER, SecretMasker, audit};
 use fencelab_transcript::scan::Scan;
 use serde_json::Value;
 
@@ -102,10 +102,10 @@ fn kind(value: &Value) -> Option<&str> {
 }
 
 /// Masks the secrets of all resources, and checks the result.
-fn mask(resources: &mut BTreeMap<String, Value>, secrets: &Scan) -> Result<Review, MockupError> {
-    let finder = Finder::new(Syntax::Data);
-    let mut masker = Masker::default();
-    let mut review = Review::default();
+fn mask(resources: &mut BTreeMap<String, Value>, secrets: &Scan) -> Result<MaskingReview, MockupError> {
+    let finder = FieldFinder::new(TextSyntax::Data);
+    let mut masker = SecretMasker::default();
+    let mut review = MaskingReview::default();
     for secret in secrets.secrets() {
         masker.known.add(&secret.name, &secret.value);
     }
@@ -122,14 +122,14 @@ fn mask(resources: &mut BTreeMap<String, Value>, secrets: &Scan) -> Result<Revie
         if let Some(secret) = audit::leaks(text.as_bytes(), masker.known.as_slice()).first() {
             return Err(MockupError::Secret(secret.name.clone(), address));
         }
-        review.add_text(&address, text.as_bytes(), Syntax::Data);
+        review.add_text(&address, text.as_bytes(), TextSyntax::Data);
         resources.insert(address, resource);
     }
     Ok(review)
 }
 
 /// Masks each plain value as a whole if masking would change it.
-fn mask_values(value: &mut Value, masker: &Masker, finder: Finder<'_>) {
+fn mask_values(value: &mut Value, masker: &SecretMasker, finder: FieldFinder<'_>) {
     let changes = |value: &Value| !masker.edits(value.to_string().as_bytes(), Some(finder)).is_empty();
     match value {
         Value::Object(fields) => {

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use fencelab_secrets::fields::{Finder, Syntax};
+use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::names::NameKind;
-use fencelab_secrets::{Edit, Masker, apply, audit};
+use fencelab_secrets::{MaskEdit, SecretMasker, apply, audit};
 use regex::Regex;
 
 const MASK: &str = "****";
@@ -16,16 +16,16 @@ const BLOCK_BYTES: usize = 1 << 18;
 ///
 /// Returns the number of lines that were left out, because the check afterwards still found a secret in them.
 pub(crate) fn mask_all(mut texts: Vec<&mut String>, further_words: &[String]) -> usize {
-    let finder = Finder::new(Syntax::Log).with_words(further_words);
-    let mut masker = Masker::default();
+    let finder = FieldFinder::new(TextSyntax::Log).with_words(further_words);
+    let mut masker = SecretMasker::default();
     let changes = ChangeLog::new(&texts, finder);
     for text in &mut texts {
         let values = changes.secret_values(text);
         for range in values.iter().filter(|(_, is_certain)| *is_certain).map(|(range, _)| range) {
             masker.learn(format!("password={:?}", &text[range.clone()]).as_bytes(), finder);
         }
-        let edits: Vec<Edit> =
-            values.into_iter().map(|(range, _)| Edit { range, needs_quotes: false }).collect();
+        let edits: Vec<MaskEdit> =
+            values.into_iter().map(|(range, _)| MaskEdit { range, needs_quotes: false }).collect();
         **text = masked(text, &edits);
         blocks(text).for_each(|block| masker.learn(block.as_bytes(), finder));
     }
@@ -49,7 +49,7 @@ pub(crate) fn mask_all(mut texts: Vec<&mut String>, further_words: &[String]) ->
     omitted
 }
 
-fn masked(text: &str, edits: &[Edit]) -> String {
+fn masked(text: &str, edits: &[MaskEdit]) -> String {
     String::from_utf8_lossy(&apply(text.as_bytes(), edits, MASK)).into_owned()
 }
 
@@ -69,14 +69,14 @@ fn blocks(mut text: &str) -> impl Iterator<Item = &str> {
 
 /// A reader of Pacemaker's log lines about a changed option, which name the pair only by its id.
 struct ChangeLog<'a> {
-    finder: Finder<'a>,
+    finder: FieldFinder<'a>,
     line: Regex,
     /// For the id of each pair in the collected CIBs, whether it ever had the name of a secret.
     is_secret: BTreeMap<String, bool>,
 }
 
 impl<'a> ChangeLog<'a> {
-    fn new(texts: &[&mut String], finder: Finder<'a>) -> Self {
+    fn new(texts: &[&mut String], finder: FieldFinder<'a>) -> Self {
         let regex = |pattern: &str| Regex::new(pattern).expect("the patterns below are valid");
         let pair = regex(r"<nvpair\s[^<]*");
         let attribute = regex(r#"\s(id|name)\s*=\s*["']([^"']*)"#);

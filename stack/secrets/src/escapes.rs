@@ -19,7 +19,7 @@ const LATIN_1: &str = "nbsp iexcl cent pound curren yen brvbar sect uml copy ord
 
 /// A kind of escape that can hide a secret.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Escape {
+pub(crate) enum EscapeKind {
     Percent,
     Backslash,
     Entity,
@@ -28,7 +28,7 @@ pub(crate) enum Escape {
 
 /// A text with one kind of escape decoded.
 #[derive(Default)]
-pub(crate) struct Decoded {
+pub(crate) struct UnescapedText {
     pub(crate) bytes: Vec<u8>,
     /// For each escape, its range in `bytes` and its range in the source.
     escapes: Vec<(Range<usize>, Range<usize>)>,
@@ -39,10 +39,10 @@ pub(crate) type ToSource<'a> = &'a dyn Fn(Range<usize>) -> Range<usize>;
 
 /// A callback that takes a decoded text, the number of times that it was decoded, and the mapping to the
 /// original.
-type Visitor<'a> = &'a mut dyn FnMut(&[u8], usize, ToSource<'_>);
+type DecodingVisitor<'a> = &'a mut dyn FnMut(&[u8], usize, ToSource<'_>);
 
 /// Calls `visit` with the text, and with each different result of decoding it, depth first.
-pub(crate) fn each_decoding(text: &[u8], visit: Visitor<'_>) {
+pub(crate) fn each_decoding(text: &[u8], visit: DecodingVisitor<'_>) {
     descend(text, &|range| range, 0, &mut HashSet::new(), visit);
 }
 
@@ -51,13 +51,13 @@ fn descend(
     to_source: ToSource<'_>,
     depth: usize,
     seen: &mut HashSet<(u64, usize)>,
-    visit: Visitor<'_>,
+    visit: DecodingVisitor<'_>,
 ) {
     visit(text, depth, to_source);
     if depth == DEPTH {
         return;
     }
-    for escape in [Escape::Backslash, Escape::Entity, Escape::Percent, Escape::Base64] {
+    for escape in [EscapeKind::Backslash, EscapeKind::Entity, EscapeKind::Percent, EscapeKind::Base64] {
         let Some(decoded) = escape.decode(text) else { continue };
         let mut hasher = DefaultHasher::new();
         hasher.write(&decoded.bytes);
@@ -67,9 +67,9 @@ fn descend(
     }
 }
 
-impl Escape {
+impl EscapeKind {
     /// Returns the decoded text, or `None` if it has no such escape.
-    pub(crate) fn decode(self, text: &[u8]) -> Option<Decoded> {
+    pub(crate) fn decode(self, text: &[u8]) -> Option<UnescapedText> {
         let (first, read): (u8, ReadEscape) = match self {
             Self::Percent => (b'%', percent),
             Self::Backslash => (b'\\', backslash),
@@ -80,12 +80,12 @@ impl Escape {
             return None;
         }
         let is_start = |byte: u8| byte == first || self == Self::Percent && byte == b'+';
-        let mut decoded = Decoded::default();
+        let mut decoded = UnescapedText::default();
         let mut at = position(text, 0, is_start);
         while at < text.len() {
             let length = match read(&text[at..]) {
-                Some((Unit::Byte(byte), length)) => decoded.push(text, at..at + length, &[byte]),
-                Some((Unit::Char(letter), length)) => {
+                Some((EscapedUnit::Byte(byte), length)) => decoded.push(text, at..at + length, &[byte]),
+                Some((EscapedUnit::Char(letter), length)) => {
                     decoded.push(text, at..at + length, letter.encode_utf8(&mut [0; 4]).as_bytes())
                 }
                 None => 1,
@@ -96,7 +96,7 @@ impl Escape {
     }
 }
 
-impl Decoded {
+impl UnescapedText {
     /// Adds the text up to an escape, and then what the escape stands for. Returns the length of the escape.
     fn push(&mut self, text: &[u8], source: Range<usize>, bytes: &[u8]) -> usize {
         let done = self.escapes.last().map_or(0, |(_, last)| last.end);
@@ -130,10 +130,10 @@ impl Decoded {
 }
 
 /// A function that returns what the escape at the start of a text stands for, and its length.
-type ReadEscape = fn(&[u8]) -> Option<(Unit, usize)>;
+type ReadEscape = fn(&[u8]) -> Option<(EscapedUnit, usize)>;
 
 /// The byte or character that one escape stands for.
-enum Unit {
+enum EscapedUnit {
     Byte(u8),
     Char(char),
 }
@@ -143,32 +143,32 @@ fn number(digits: &[u8], radix: u32) -> Option<u32> {
     digits.iter().try_fold(0, add).filter(|_| !digits.is_empty())
 }
 
-fn byte(digits: &[u8], radix: u32) -> Option<Unit> {
-    u8::try_from(number(digits, radix)?).ok().map(Unit::Byte)
+fn byte(digits: &[u8], radix: u32) -> Option<EscapedUnit> {
+    u8::try_from(number(digits, radix)?).ok().map(EscapedUnit::Byte)
 }
 
-fn percent(text: &[u8]) -> Option<(Unit, usize)> {
+fn percent(text: &[u8]) -> Option<(EscapedUnit, usize)> {
     if text.starts_with(b"+") {
-        return Some((Unit::Byte(b' '), 1));
+        return Some((EscapedUnit::Byte(b' '), 1));
     }
     if text.get(1) == Some(&b'u') {
-        return Some((Unit::Char(char::from_u32(number(text.get(2..6)?, 16)?)?), 6));
+        return Some((EscapedUnit::Char(char::from_u32(number(text.get(2..6)?, 16)?)?), 6));
     }
     Some((byte(text.get(1..3)?, 16)?, 3))
 }
 
-fn backslash(text: &[u8]) -> Option<(Unit, usize)> {
+fn backslash(text: &[u8]) -> Option<(EscapedUnit, usize)> {
     let plain = match *text.get(1)? {
         b'u' => {
             let first = number(text.get(2..6)?, 16)?;
             if let Some(letter) = char::from_u32(first) {
-                return Some((Unit::Char(letter), 6));
+                return Some((EscapedUnit::Char(letter), 6));
             }
             let second = number(text.get(6..12)?.strip_prefix(b"\\u")?, 16)?;
             let pair = [u16::try_from(first).ok()?, u16::try_from(second).ok()?];
-            return Some((Unit::Char(char::decode_utf16(pair).next()?.ok()?), 12));
+            return Some((EscapedUnit::Char(char::decode_utf16(pair).next()?.ok()?), 12));
         }
-        b'U' => return Some((Unit::Char(char::from_u32(number(text.get(2..10)?, 16)?)?), 10)),
+        b'U' => return Some((EscapedUnit::Char(char::from_u32(number(text.get(2..10)?, 16)?)?), 10)),
         b'x' => return Some((byte(text.get(2..4)?, 16)?, 4)),
         b'0'..=b'3' => return Some((byte(text.get(1..4)?, 8)?, 4)),
         b'b' => 8,
@@ -179,10 +179,10 @@ fn backslash(text: &[u8]) -> Option<(Unit, usize)> {
         other if other.is_ascii_punctuation() || other == b' ' => other,
         _ => return None,
     };
-    Some((Unit::Byte(plain), 2))
+    Some((EscapedUnit::Byte(plain), 2))
 }
 
-fn entity(text: &[u8]) -> Option<(Unit, usize)> {
+fn entity(text: &[u8]) -> Option<(EscapedUnit, usize)> {
     let end = text.iter().take(12).position(|byte| *byte == b';')?;
     let code = match &text[1..end] {
         b"amp" => 0x26,
@@ -195,7 +195,7 @@ fn entity(text: &[u8]) -> Option<(Unit, usize)> {
         [b'#', digits @ ..] => number(digits, 10)?,
         name => (0xa0..).zip(LATIN_1.split(' ')).find(|(_, known)| known.as_bytes() == name)?.0,
     };
-    Some((Unit::Char(char::from_u32(code)?), end + 1))
+    Some((EscapedUnit::Char(char::from_u32(code)?), end + 1))
 }
 
 fn base64_digit(byte: u8) -> Option<u8> {
@@ -228,8 +228,8 @@ pub(crate) fn base64_text(digits: &[u8]) -> Option<Vec<u8>> {
     std::str::from_utf8(&bytes).is_ok().then_some(bytes)
 }
 
-fn base64_runs(text: &[u8]) -> Option<Decoded> {
-    let mut decoded = Decoded::default();
+fn base64_runs(text: &[u8]) -> Option<UnescapedText> {
+    let mut decoded = UnescapedText::default();
     let mut end = 0;
     while end < text.len() {
         let start = position(text, end, |byte| base64_digit(byte).is_some());

@@ -8,6 +8,6 @@ mod finder;
 mod markup;
 mod pairs;
 
-pub use field::Field;
 pub(crate) use field::SEPARATORS;
-pub use finder::{Finder, Syntax};
+pub use field::SensitiveField;
+pub use finder::{FieldFinder, TextSyntax};

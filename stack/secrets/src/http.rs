@@ -5,30 +5,30 @@
 
 use std::ops::Range;
 
-use crate::fields::{Finder, Syntax};
+use crate::fields::{FieldFinder, TextSyntax};
 use crate::websocket::is_frames;
-use crate::{Edit, Masker, PLACEHOLDER, apply, position, tail};
+use crate::{MaskEdit, PLACEHOLDER, SecretMasker, apply, position, tail};
 
 /// Longer content is left out, so that a message fits into one line of a transcript.
 pub const CONTENT_MAX: usize = 7 << 20;
 
 /// One HTTP message, as far as it was recorded.
 #[derive(Debug)]
-pub struct Message<'a> {
+pub struct RawHttpMessage<'a> {
     /// All of its bytes.
     pub bytes: &'a [u8],
     /// The length of the start line and the header fields, with the empty line after them.
     head: usize,
     /// Where the content is: one range for each chunk.
-    pieces: Vec<Piece>,
-    framing: Framing,
+    pieces: Vec<ContentPiece>,
+    framing: ContentFraming,
     /// Whether nothing of it is missing. Content that ends with the connection is never known to be complete.
     pub is_complete: bool,
 }
 
 /// A contiguous part of the content: one chunk, or all content of a message without chunks.
 #[derive(Debug)]
-struct Piece {
+struct ContentPiece {
     /// Where the line with the size of the chunk starts.
     line: usize,
     data: Range<usize>,
@@ -38,7 +38,7 @@ struct Piece {
 
 /// The way in which a message marks the end of its content.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum Framing {
+enum ContentFraming {
     Length,
     Chunks,
     /// The content is whatever follows the head.
@@ -67,16 +67,16 @@ fn first_line(bytes: &[u8]) -> usize {
 }
 
 /// Returns how to read bytes that are not a message. They may be the end of one, followed by the next.
-fn syntax_of_rest(bytes: &[u8]) -> Syntax {
-    if crate::find(bytes, 0, b"HTTP/").is_some() { Syntax::Data } else { Syntax::Console }
+fn syntax_of_rest(bytes: &[u8]) -> TextSyntax {
+    if crate::find(bytes, 0, b"HTTP/").is_some() { TextSyntax::Data } else { TextSyntax::Console }
 }
 
 /// Splits what one side said into its messages, and what follows them.
 #[must_use]
-pub fn split(mut bytes: &[u8]) -> (Vec<Message<'_>>, &[u8]) {
+pub fn split(mut bytes: &[u8]) -> (Vec<RawHttpMessage<'_>>, &[u8]) {
     let mut messages = Vec::new();
     while has_start_line(bytes) {
-        let message = Message::read(bytes);
+        let message = RawHttpMessage::read(bytes);
         bytes = &bytes[message.bytes.len()..];
         messages.push(message);
     }
@@ -84,33 +84,33 @@ pub fn split(mut bytes: &[u8]) -> (Vec<Message<'_>>, &[u8]) {
 }
 
 /// Remembers the named secrets in what one side said. What is not HTTP is read as the text of a console.
-pub fn learn(masker: &mut Masker, bytes: &[u8]) {
+pub fn learn(masker: &mut SecretMasker, bytes: &[u8]) {
     for (text, syntax) in texts(bytes) {
-        masker.learn(&text, Finder::new(syntax));
+        masker.learn(&text, FieldFinder::new(syntax));
     }
 }
 
 /// Returns the heads, the readable contents and the rest of what one side said.
 #[must_use]
-pub fn texts(bytes: &[u8]) -> Vec<(Vec<u8>, Syntax)> {
+pub fn texts(bytes: &[u8]) -> Vec<(Vec<u8>, TextSyntax)> {
     let (messages, rest) = split(bytes);
     let mut texts = Vec::new();
     for message in &messages {
-        texts.push((message.bytes[..message.head].to_vec(), Syntax::Data));
+        texts.push((message.bytes[..message.head].to_vec(), TextSyntax::Data));
         let content = message.content();
         if message.why_unreadable(&content).is_none() {
             texts.push((content, message.syntax()));
         }
-        texts.push((message.trailer().to_vec(), Syntax::Data));
+        texts.push((message.trailer().to_vec(), TextSyntax::Data));
     }
-    texts.push((rest.to_vec(), if messages.is_empty() { syntax_of_rest(rest) } else { Syntax::Data }));
+    texts.push((rest.to_vec(), if messages.is_empty() { syntax_of_rest(rest) } else { TextSyntax::Data }));
     texts.retain(|(text, _)| !text.is_empty());
     texts
 }
 
 /// Returns what one side said without its secrets, and a note for each content that had to be left out.
 #[must_use]
-pub fn mask(masker: &Masker, bytes: &[u8]) -> (Vec<u8>, Vec<String>) {
+pub fn mask(masker: &SecretMasker, bytes: &[u8]) -> (Vec<u8>, Vec<String>) {
     if is_frames(bytes) {
         return (PLACEHOLDER.into(), vec![format!("{} bytes: {WEBSOCKET}", bytes.len())]);
     }
@@ -131,7 +131,7 @@ pub fn mask(masker: &Masker, bytes: &[u8]) -> (Vec<u8>, Vec<String>) {
         }));
     }
     if messages.is_empty() {
-        masked = apply(rest, &masker.edits(rest, Some(Finder::new(syntax_of_rest(rest)))), PLACEHOLDER);
+        masked = apply(rest, &masker.edits(rest, Some(FieldFinder::new(syntax_of_rest(rest)))), PLACEHOLDER);
     } else if is_binary(rest) || is_frames(rest) {
         notes.push(format!("{} bytes after the message: {NOT_TEXT}", rest.len()));
     } else {
@@ -144,8 +144,8 @@ const TOO_LONG: &str = "it is longer than 7 MiB";
 const WEBSOCKET: &str = "frames of WebSocket cannot be searched";
 const NOT_TEXT: &str = "it is not text";
 
-fn mask_data(masker: &Masker, text: &[u8]) -> Vec<u8> {
-    apply(text, &masker.edits(text, Some(Finder::new(Syntax::Data))), PLACEHOLDER)
+fn mask_data(masker: &SecretMasker, text: &[u8]) -> Vec<u8> {
+    apply(text, &masker.edits(text, Some(FieldFinder::new(TextSyntax::Data))), PLACEHOLDER)
 }
 
 /// Returns whether some bytes are an archive, an image or UTF-16. Some devices end a text with zeros.
@@ -155,7 +155,7 @@ fn is_binary(bytes: &[u8]) -> bool {
 }
 
 /// Returns the value of a header line if it has this name.
-fn value_of<'l>(line: &'l [u8], name: &str) -> Option<&'l [u8]> {
+fn header_value<'l>(line: &'l [u8], name: &str) -> Option<&'l [u8]> {
     let colon = line.iter().position(|byte| *byte == b':')?;
     line[..colon].trim_ascii().eq_ignore_ascii_case(name.as_bytes()).then(|| line[colon + 1..].trim_ascii())
 }
@@ -173,13 +173,18 @@ fn after_empty_line(bytes: &[u8], from: usize) -> Option<usize> {
     })
 }
 
-impl<'a> Message<'a> {
+impl<'a> RawHttpMessage<'a> {
     fn read(bytes: &'a [u8]) -> Self {
         let line = &bytes[first_line(bytes)..];
         let head = after_empty_line(bytes, first_line(bytes));
         let start = head.unwrap_or(bytes.len());
-        let mut message =
-            Self { bytes, head: start, pieces: Vec::new(), framing: Framing::Rest, is_complete: false };
+        let mut message = Self {
+            bytes,
+            head: start,
+            pieces: Vec::new(),
+            framing: ContentFraming::Rest,
+            is_complete: false,
+        };
         let length = message.field("content-length").and_then(|length| length.parse::<usize>().ok());
         let is_answer = line.starts_with(b"HTTP/");
         let is_provisional = is_answer && matches!(tail(line, 9), [b'1', ..] | [b'2' | b'3', b'0', b'4', ..]);
@@ -195,12 +200,16 @@ impl<'a> Message<'a> {
             end = message.read_chunks();
         } else if let Some(length) = length {
             end = end.min(start.saturating_add(length));
-            message.pieces.push(Piece { line: start, data: start..end, missing: length - (end - start) });
-            (message.framing, message.is_complete) = (Framing::Length, end - start == length);
+            message.pieces.push(ContentPiece {
+                line: start,
+                data: start..end,
+                missing: length - (end - start),
+            });
+            (message.framing, message.is_complete) = (ContentFraming::Length, end - start == length);
         } else if !is_answer && (start == end || has_start_line(&bytes[start..])) {
             (end, message.is_complete) = (start, true);
         } else {
-            message.pieces.push(Piece { line: start, data: start..end, missing: 0 });
+            message.pieces.push(ContentPiece { line: start, data: start..end, missing: 0 });
             message.is_complete = !is_answer;
         }
         Self { bytes: &bytes[..end], ..message }
@@ -210,7 +219,7 @@ impl<'a> Message<'a> {
     fn read_chunks(&mut self) -> usize {
         let bytes = self.bytes;
         let mut line = self.head;
-        self.framing = Framing::Chunks;
+        self.framing = ContentFraming::Chunks;
         loop {
             let start = position(bytes, line, |byte| byte == b'\n') + 1;
             let digits = &bytes[line..position(bytes, line, |byte| !byte.is_ascii_hexdigit())];
@@ -222,7 +231,7 @@ impl<'a> Message<'a> {
                 return end.unwrap_or(bytes.len());
             }
             let end = bytes.len().min(start.saturating_add(size));
-            self.pieces.push(Piece { line, data: start..end, missing: size - (end - start) });
+            self.pieces.push(ContentPiece { line, data: start..end, missing: size - (end - start) });
             line = match &bytes[end..] {
                 [b'\r', b'\n', ..] => end + 2,
                 [b'\n', ..] => end + 1,
@@ -234,7 +243,7 @@ impl<'a> Message<'a> {
     /// Returns all values of a header field, in lower case.
     fn field(&self, name: &str) -> Option<String> {
         let values: Vec<&[u8]> =
-            lines(&self.bytes[..self.head]).filter_map(|line| value_of(line, name)).collect();
+            lines(&self.bytes[..self.head]).filter_map(|line| header_value(line, name)).collect();
         (!values.is_empty()).then(|| String::from_utf8_lossy(&values.join(&b","[..])).to_ascii_lowercase())
     }
 
@@ -264,7 +273,7 @@ impl<'a> Message<'a> {
     pub fn with_plain_content(&self, content: &[u8]) -> Vec<u8> {
         let is_dropped = |line: &[u8]| {
             let names = ["content-encoding", "content-length", "transfer-encoding"];
-            line.trim_ascii().is_empty() || names.iter().any(|name| value_of(line, name).is_some())
+            line.trim_ascii().is_empty() || names.iter().any(|name| header_value(line, name).is_some())
         };
         let kept: Vec<&[u8]> = lines(&self.bytes[..self.head]).filter(|line| !is_dropped(line)).collect();
         [&kept.concat(), format!("Content-Length: {}\r\n\r\n", content.len()).as_bytes(), content].concat()
@@ -275,14 +284,14 @@ impl<'a> Message<'a> {
         &self.bytes[self.pieces.last().map_or(self.head, |piece| piece.data.end)..]
     }
 
-    fn syntax(&self) -> Syntax {
+    fn syntax(&self) -> TextSyntax {
         let kind = self.field("content-type").unwrap_or_default();
         // Small devices call everything HTML, so the content has to look like it, too.
         let first =
             self.pieces.first().and_then(|piece| self.bytes[piece.data.clone()].trim_ascii_start().first());
         let is_code =
             kind.contains("script") || kind.contains("css") || kind.contains("html") && first == Some(&b'<');
-        if is_code { Syntax::Code } else { Syntax::Data }
+        if is_code { TextSyntax::Code } else { TextSyntax::Data }
     }
 
     /// Returns why the content of this message cannot be searched for secrets.
@@ -299,26 +308,26 @@ impl<'a> Message<'a> {
         }
     }
 
-    fn masked(&self, masker: &Masker, content: &[u8]) -> Vec<u8> {
-        let edits = masker.edits(content, Some(Finder::new(self.syntax())));
+    fn masked(&self, masker: &SecretMasker, content: &[u8]) -> Vec<u8> {
+        let edits = masker.edits(content, Some(FieldFinder::new(self.syntax())));
         let masked = apply(content, &edits, PLACEHOLDER);
         let mut head = mask_data(masker, &self.bytes[..self.head]);
         let missing = self.pieces.last().map_or(0, |piece| piece.missing);
-        if masked.len() != content.len() && self.framing == Framing::Length {
+        if masked.len() != content.len() && self.framing == ContentFraming::Length {
             let length = format!("Content-Length: {}\r\n", masked.len().saturating_add(missing));
             let fix =
-                |line| if value_of(line, "content-length").is_some() { length.as_bytes() } else { line };
+                |line| if header_value(line, "content-length").is_some() { length.as_bytes() } else { line };
             head = lines(&head).map(fix).collect::<Vec<_>>().concat();
         }
         let body = match self.framing {
-            Framing::Chunks => self.chunks(masker, &masked, &edits),
+            ContentFraming::Chunks => self.chunks(masker, &masked, &edits),
             _ => masked,
         };
         [head, body, mask_data(masker, self.trailer())].concat()
     }
 
     /// Cuts masked content into chunks at the recorded borders. A border inside a secret is dropped.
-    fn chunks(&self, masker: &Masker, masked: &[u8], edits: &[Edit]) -> Vec<u8> {
+    fn chunks(&self, masker: &SecretMasker, masked: &[u8], edits: &[MaskEdit]) -> Vec<u8> {
         let mut body = Vec::new();
         let mut edits = edits.iter().peekable();
         // The end of the current chunk before masking, the bytes that masks have removed and added, and what is written.

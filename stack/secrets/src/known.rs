@@ -54,21 +54,21 @@ pub struct KnownSecrets {
     secrets: Vec<Secret>,
     values: BTreeSet<Vec<u8>>,
     /// The forms to search for, by their folded first bytes.
-    needles: BTreeMap<[u8; SHORTEST], Vec<Needle>>,
+    needles: BTreeMap<[u8; SHORTEST], Vec<SearchNeedle>>,
     /// One bit for each hash of a key of `needles`. It rules out most positions without a lookup.
     filter: Box<[u64; 32]>,
 }
 
 /// One encoded form of a secret to search for.
 #[derive(Clone)]
-struct Needle {
+struct SearchNeedle {
     bytes: Vec<u8>,
-    form: Form,
+    form: MatchRule,
 }
 
 /// The rule for where and in which case a needle matches.
 #[derive(Clone, Copy, Eq, PartialEq)]
-enum Form {
+enum MatchRule {
     /// Matches anywhere, in either case.
     Text,
     /// Matches anywhere, in its own case.
@@ -102,7 +102,7 @@ impl KnownSecrets {
             // Without its last zero, this matches both byte orders.
             let mut wide: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
             wide.pop_if(|byte| *byte == 0);
-            self.index(wide, Form::Text);
+            self.index(wide, MatchRule::Text);
         } else {
             forms.push(value.iter().copied().map(char::from).collect::<String>().into_bytes());
         }
@@ -110,11 +110,11 @@ impl KnownSecrets {
             for before in 0..3 {
                 let digits = base64_inside(&form, before);
                 if digits.contains(['+', '/']) {
-                    self.index(digits.replace('+', "-").replace('/', "_").into_bytes(), Form::Base64);
+                    self.index(digits.replace('+', "-").replace('/', "_").into_bytes(), MatchRule::Base64);
                 }
-                self.index(digits.into_bytes(), Form::Base64);
+                self.index(digits.into_bytes(), MatchRule::Base64);
             }
-            self.index(form, if is_common_word(value) { Form::Word } else { Form::Text });
+            self.index(form, if is_common_word(value) { MatchRule::Word } else { MatchRule::Text });
         }
         true
     }
@@ -147,13 +147,13 @@ impl KnownSecrets {
         found
     }
 
-    fn index(&mut self, bytes: Vec<u8>, form: Form) {
+    fn index(&mut self, bytes: Vec<u8>, form: MatchRule) {
         let Some(key) = bytes.first_chunk().map(|start| start.map(fold)) else { return };
         self.filter[hash(key) / 64] |= 1 << (hash(key) % 64);
-        self.needles.entry(key).or_default().push(Needle { bytes, form });
+        self.needles.entry(key).or_default().push(SearchNeedle { bytes, form });
     }
 
-    fn candidates(&self, start: [u8; SHORTEST]) -> Option<&Vec<Needle>> {
+    fn candidates(&self, start: [u8; SHORTEST]) -> Option<&Vec<SearchNeedle>> {
         let key = start.map(fold);
         (self.filter[hash(key) / 64] >> (hash(key) % 64) & 1 == 1).then(|| self.needles.get(&key))?
     }
@@ -161,9 +161,9 @@ impl KnownSecrets {
     /// Returns the length of the longest secret at a position.
     fn plain_at(&self, text: &[u8], at: usize) -> Option<usize> {
         let (before, text) = text.split_at(at);
-        let matches = |needle: &&Needle| match text.get(..needle.bytes.len()) {
-            Some(start) if needle.form == Form::Base64 => start == needle.bytes,
-            Some(start) if needle.form == Form::Word => {
+        let matches = |needle: &&SearchNeedle| match text.get(..needle.bytes.len()) {
+            Some(start) if needle.form == MatchRule::Base64 => start == needle.bytes,
+            Some(start) if needle.form == MatchRule::Word => {
                 start == needle.bytes && is_used_as_password(before, &text[start.len()..])
             }
             Some(start) => start.iter().zip(&needle.bytes).all(|(a, b)| fold(*a) == fold(*b)),
@@ -183,11 +183,15 @@ impl KnownSecrets {
         };
         let at = &mut 0;
         let start = [next(at)?, next(at)?, next(at)?, next(at)?];
-        let length = |needle: &Needle| {
+        let length = |needle: &SearchNeedle| {
             let mut at = 0;
             needle.bytes.iter().all(|byte| next(&mut at).map(fold) == Some(fold(*byte))).then_some(at)
         };
-        self.candidates(start)?.iter().filter(|needle| needle.form != Form::Base64).filter_map(length).max()
+        self.candidates(start)?
+            .iter()
+            .filter(|needle| needle.form != MatchRule::Base64)
+            .filter_map(length)
+            .max()
     }
 }
 

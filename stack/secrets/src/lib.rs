@@ -20,8 +20,8 @@ mod review;
 mod websocket;
 
 pub use known::{KnownSecrets, SHORTEST, Secret};
-pub use mask::{Edit, Masker, PLACEHOLDER, apply};
-pub use review::Review;
+pub use mask::{MaskEdit, PLACEHOLDER, SecretMasker, apply};
+pub use review::MaskingReview;
 
 /// Returns the position of the first `needle` at or after `from`.
 fn find(text: &[u8], from: usize, needle: &[u8]) -> Option<usize> {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::fields::{Field, Finder, Syntax};
+use crate::fields::{FieldFinder, SensitiveField, TextSyntax};
 use crate::{PLACEHOLDER, find};
 
 /// The most entries that one line lists.
@@ -12,7 +12,7 @@ const RANDOM_MIN: usize = 24;
 
 /// A summary of what is masked, what is left out and what may still be a secret in one or more files.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Review {
+pub struct MaskingReview {
     /// The number of masks for each name.
     masked: BTreeMap<String, usize>,
     /// The first place and the number of each reason.
@@ -20,13 +20,13 @@ pub struct Review {
     suspects: BTreeMap<String, (String, usize)>,
 }
 
-impl Review {
+impl MaskingReview {
     /// Looks at a text. `place` says where it is, for example `line 3`.
-    pub fn add_text(&mut self, place: &str, text: &[u8], syntax: Syntax) {
+    pub fn add_text(&mut self, place: &str, text: &[u8], syntax: TextSyntax) {
         // What is not masked on a console, because it may be a prompt, is still worth a look.
-        let syntax = if syntax == Syntax::Console { Syntax::Log } else { syntax };
-        let fields: Vec<Field> =
-            Finder::new(syntax).find(text).into_iter().filter(Field::is_secret).collect();
+        let syntax = if syntax == TextSyntax::Console { TextSyntax::Log } else { syntax };
+        let fields: Vec<SensitiveField> =
+            FieldFinder::new(syntax).find(text).into_iter().filter(SensitiveField::is_secret).collect();
         let mut masks = 0_usize;
         let mut at = 0;
         while let Some(start) = find(text, at, PLACEHOLDER.as_bytes()) {
@@ -37,7 +37,7 @@ impl Review {
             if field.is_masked() {
                 masks = masks.saturating_sub(1);
                 self.add_masked(&field.name, 1);
-            } else if syntax != Syntax::Log || !field.secrets().is_empty() {
+            } else if syntax != TextSyntax::Log || !field.secrets().is_empty() {
                 count(&mut self.suspects, format!("the value of `{}`", field.name), place);
             }
         }

@@ -10,8 +10,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use data_encoding::BASE64;
-use fencelab_secrets::Masker;
-use fencelab_secrets::fields::{Field, Finder, Syntax};
+use fencelab_secrets::SecretMasker;
+use fencelab_secrets::fields::{FieldFinder, SensitiveField, TextSyntax};
 use fencelab_secrets::names::NameKind;
 use fencelab_transcript::Transcript;
 use fencelab_wire::http::relay::{Site, move_answers, move_links};
@@ -56,7 +56,7 @@ struct HttpPlayer {
     script: HttpScript,
     credentials: Credentials,
     /// Masks the password of the lab, as the recorder has masked that of the device.
-    masker: Masker,
+    masker: SecretMasker,
     /// Index of the next exchange.
     next: usize,
     divergences: DivergenceLog,
@@ -147,7 +147,7 @@ impl HttpHandler for HttpPlayer {
 
 impl HttpPlayer {
     fn new(transcript: &Transcript, credentials: &Credentials) -> Self {
-        let mut masker = Masker::default();
+        let mut masker = SecretMasker::default();
         masker.known.add("password", credentials.password.as_bytes());
         Self {
             masker,
@@ -178,12 +178,16 @@ fn is_let_in(request: &Request, content: &[u8], recorded: &[u8], lab: &Credentia
     let login = BASE64.encode(format!("{}:{}", lab.user, lab.password).as_bytes());
     let basic = request.headers.get("authorization").and_then(|value| value.strip_prefix("Basic "));
     let passwords = |content: &[u8]| {
-        Finder::new(Syntax::Data).find(content).into_iter().filter(|field| field.kind == NameKind::Password)
+        FieldFinder::new(TextSyntax::Data)
+            .find(content)
+            .into_iter()
+            .filter(|field| field.kind == NameKind::Password)
     };
     let mut accepted: Vec<Vec<u8>> = passwords(recorded).flat_map(|field| field.readings()).collect();
     accepted.push(lab.password.clone().into_bytes());
-    let is_accepted =
-        |field: Field| field.is_masked() || accepted.iter().any(|password| field.shows(content, password));
+    let is_accepted = |field: SensitiveField| {
+        field.is_masked() || accepted.iter().any(|password| field.shows(content, password))
+    };
     basic.is_none_or(|shown| shown.trim() == login) && passwords(content).all(is_accepted)
 }
 

@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::path::Path;
 
 use fencelab_recorder::import::pcap::ImportError;
-use fencelab_transcript::review::{self, Review};
+use fencelab_transcript::review::{self, MaskingReview};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Event, Header, Saver, Transcript, Writer};
 
@@ -29,22 +29,22 @@ pub(crate) struct ImportedTranscript {
 
 impl ImportedTranscript {
     /// Writes it to a file, and returns the number of its events and their review.
-    pub(crate) fn save(self, path: &Path) -> Result<(usize, Review), VerbError> {
+    pub(crate) fn save(self, path: &Path) -> Result<(usize, MaskingReview), VerbError> {
         let mut saver = output::check_saved(Saver::new(path, &self.header, self.secrets))?;
         let written = write_all(self.events, &mut |event| output::check_saved(saver.write(event)))?;
         output::check_saved(saver.finish()).map(|()| written)
     }
 
-    pub(crate) fn print(self) -> Result<Review, VerbError> {
+    pub(crate) fn print(self) -> Result<MaskingReview, VerbError> {
         let mut writer = output::check_saved(Writer::guarded(output::stdout(), &self.header, self.secrets))?;
         let (_, review) = write_all(self.events, &mut |event| output::check_saved(writer.add(event)))?;
         output::check_printed(writer.into_inner().flush()).map(|()| review)
     }
 }
 
-fn write_all(events: EventSource, write: EventSink<'_>) -> Result<(usize, Review), VerbError> {
+fn write_all(events: EventSource, write: EventSink<'_>) -> Result<(usize, MaskingReview), VerbError> {
     let mut count = 0;
-    let mut review = Review::default();
+    let mut review = MaskingReview::default();
     events(&mut |event| {
         count += 1;
         // The header is line 1.

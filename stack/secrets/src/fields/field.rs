@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::Range;
 
 use crate::SHORTEST;
-use crate::escapes::{Escape, base64_text};
+use crate::escapes::{EscapeKind, base64_text};
 use crate::names::{self, NameKind};
 use crate::ordinary::{is_common_word, is_path, looks_random};
 
@@ -16,7 +16,7 @@ pub(crate) const SEPARATORS: &[u8] = b"+;,|/\\";
 
 /// A value whose name marks it as a secret or a user. `Debug` does not show the value.
 #[derive(Clone)]
-pub struct Field {
+pub struct SensitiveField {
     /// What the name says about the value.
     pub kind: NameKind,
     /// The name, which may be shown.
@@ -35,13 +35,13 @@ pub struct Field {
     pub(crate) is_number: bool,
 }
 
-impl fmt::Debug for Field {
+impl fmt::Debug for SensitiveField {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} at {:?}", self.name, self.range)
     }
 }
 
-impl Field {
+impl SensitiveField {
     /// Returns whether the value is a secret, and not a user.
     #[must_use]
     pub fn is_secret(&self) -> bool {
@@ -70,8 +70,8 @@ impl Field {
         let mut readings = self.values.clone();
         for value in &self.values {
             readings.push(value.iter().map(|byte| if *byte == b'+' { b' ' } else { *byte }).collect());
-            let decoded =
-                [Escape::Backslash, Escape::Entity, Escape::Percent].map(|escape| escape.decode(value));
+            let decoded = [EscapeKind::Backslash, EscapeKind::Entity, EscapeKind::Percent]
+                .map(|escape| escape.decode(value));
             readings.extend(decoded.into_iter().flatten().map(|decoded| decoded.bytes));
         }
         readings.sort();

@@ -3,8 +3,8 @@
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
-use super::field::{Field, SETTINGS};
-use super::pairs::{Pair, Shape};
+use super::field::{SETTINGS, SensitiveField};
+use super::pairs::{NamedValue, ValueShape};
 use super::{markup, pairs};
 use crate::escapes::each_decoding;
 use crate::names::{self, NameKind};
@@ -24,7 +24,7 @@ const COOKIE_ATTRIBUTES: &str = "discard domain expires max-age path path_spec p
 
 /// The kind of a text, which decides what counts as a value without quotes.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Syntax {
+pub enum TextSyntax {
     /// A message or its content: header fields, JSON, XML, forms and multipart.
     Data,
     /// HTML and scripts, in which a value without quotes is an expression unless it is part of a URL.
@@ -37,15 +37,15 @@ pub enum Syntax {
 
 /// A finder of the values in a text whose names mark them as secrets or users.
 #[derive(Clone, Copy, Debug)]
-pub struct Finder<'a> {
-    syntax: Syntax,
+pub struct FieldFinder<'a> {
+    syntax: TextSyntax,
     extra_words: &'a [String],
 }
 
-impl<'a> Finder<'a> {
+impl<'a> FieldFinder<'a> {
     /// Creates a finder for one kind of text.
     #[must_use]
-    pub fn new(syntax: Syntax) -> Self {
+    pub fn new(syntax: TextSyntax) -> Self {
         Self { syntax, extra_words: &[] }
     }
 
@@ -64,13 +64,13 @@ impl<'a> Finder<'a> {
 
     /// Returns the fields in the order of the text. One may be inside another.
     #[must_use]
-    pub fn find(&self, text: &[u8]) -> Vec<Field> {
+    pub fn find(&self, text: &[u8]) -> Vec<SensitiveField> {
         let mut fields = Vec::new();
         let mut decoded_values: HashMap<Range<usize>, Vec<Vec<u8>>> = HashMap::new();
         // Where the values start that were found in the texts from which the current one was decoded.
         let mut earlier: Vec<HashSet<(usize, bool)>> = Vec::new();
         each_decoding(text, &mut |decoded, depth, to_source| {
-            let mut reader = Reader { finder: self, text: decoded, fields: Vec::new(), walked: 0 };
+            let mut reader = DecodingReader { finder: self, text: decoded, fields: Vec::new(), walked: 0 };
             reader.read();
             earlier.truncate(depth);
             let mut starts = HashSet::new();
@@ -84,7 +84,7 @@ impl<'a> Finder<'a> {
                 let is_read =
                     |starts: &HashSet<_>| starts.contains(&key) || starts.contains(&(inside, key.1));
                 if starts.insert(key) && !earlier.iter().any(is_read) {
-                    fields.push(Field { range, is_number: field.is_number && depth == 0, ..field });
+                    fields.push(SensitiveField { range, is_number: field.is_number && depth == 0, ..field });
                 }
             }
             earlier.push(starts);
@@ -104,15 +104,15 @@ impl<'a> Finder<'a> {
 }
 
 /// A reader of one decoding of a text, which collects its fields.
-struct Reader<'a> {
-    finder: &'a Finder<'a>,
+struct DecodingReader<'a> {
+    finder: &'a FieldFinder<'a>,
     text: &'a [u8],
-    fields: Vec<Field>,
+    fields: Vec<SensitiveField>,
     /// The end of the last container that was read. Containers in it are not read again, which keeps the time linear.
     walked: usize,
 }
 
-impl Reader<'_> {
+impl DecodingReader<'_> {
     fn read(&mut self) {
         let finder = self.finder;
         let is_wanted = |name: &str| {
@@ -142,32 +142,32 @@ impl Reader<'_> {
         }
         for (name, range) in markup::multipart(self.text) {
             if let Some(kind) = finder.classify(&name) {
-                self.push(kind, &name, range, Shape::Quoted);
+                self.push(kind, &name, range, ValueShape::Quoted);
             }
         }
         for (name, range) in markup::unnamed(self.text) {
-            self.push(NameKind::Password, name, range, Shape::Quoted);
+            self.push(NameKind::Password, name, range, ValueShape::Quoted);
         }
     }
 
     /// Returns the value of a pair if it is short enough to be a name.
-    fn word(&self, pair: &Pair) -> String {
+    fn word(&self, pair: &NamedValue) -> String {
         let word = Some(&self.text[pair.value.clone()]).filter(|word| word.len() <= pairs::NAME_MAX);
         String::from_utf8_lossy(word.unwrap_or_default()).trim().to_owned()
     }
 
     /// Returns the pair called `value` that is in the same object or tag as a label.
-    fn labelled<'p>(&self, pairs: &'p [Pair], index: usize) -> Option<&'p Pair> {
+    fn labelled<'p>(&self, pairs: &'p [NamedValue], index: usize) -> Option<&'p NamedValue> {
         let label = &pairs[index];
-        let is_value = |pair: &&Pair| names::is_in(VALUES, &plain_name(&pair.name));
-        if label.shape == Shape::Element {
+        let is_value = |pair: &&NamedValue| names::is_in(VALUES, &plain_name(&pair.name));
+        if label.shape == ValueShape::Element {
             return pairs.get(index + 1).filter(is_value);
         }
-        let are_together = |first: &Pair, second: &Pair| {
+        let are_together = |first: &NamedValue, second: &NamedValue| {
             let between = self.text.get(first.value.end..second.start).filter(|between| between.len() < 1024);
             between.is_some_and(|between| {
                 let is_border =
-                    |byte: &u8| b"{}<".contains(byte) || *byte == b'\n' && first.shape == Shape::Loose;
+                    |byte: &u8| b"{}<".contains(byte) || *byte == b'\n' && first.shape == ValueShape::Loose;
                 !between.iter().any(is_border)
             })
         };
@@ -179,13 +179,13 @@ impl Reader<'_> {
     }
 
     /// Returns the plain values in a list, an object or an element, each with its nearest name.
-    fn members(&mut self, pair: &Pair) -> Vec<(Option<String>, Range<usize>, Shape)> {
+    fn members(&mut self, pair: &NamedValue) -> Vec<(Option<String>, Range<usize>, ValueShape)> {
         if pair.value.start < self.walked {
-            let is_text = pair.shape == Shape::Element;
-            return Vec::from_iter(is_text.then(|| (None, pair.value.clone(), Shape::Quoted)));
+            let is_text = pair.shape == ValueShape::Element;
+            return Vec::from_iter(is_text.then(|| (None, pair.value.clone(), ValueShape::Quoted)));
         }
         let (members, end) = match pair.shape {
-            Shape::Element => markup::members(self.text, pair.start),
+            ValueShape::Element => markup::members(self.text, pair.start),
             _ => pairs::members(self.text, pair.value.start),
         };
         // The members of `auth` and `session` are judged by their own names, so they may be containers in turn.
@@ -197,14 +197,14 @@ impl Reader<'_> {
         members
     }
 
-    fn take(&mut self, kind: NameKind, name: &str, pair: &Pair) {
-        if !matches!(pair.shape, Shape::Container | Shape::Element) {
+    fn take(&mut self, kind: NameKind, name: &str, pair: &NamedValue) {
+        if !matches!(pair.shape, ValueShape::Container | ValueShape::Element) {
             return self.push(kind, name, pair.value.clone(), pair.shape);
         }
         if kind == NameKind::User {
             let text = &self.text[pair.value.clone()];
-            if pair.shape == Shape::Element && !text.trim_ascii().is_empty() {
-                self.push(kind, name, pair.value.clone(), Shape::Quoted);
+            if pair.shape == ValueShape::Element && !text.trim_ascii().is_empty() {
+                self.push(kind, name, pair.value.clone(), ValueShape::Quoted);
             }
             return;
         }
@@ -218,25 +218,25 @@ impl Reader<'_> {
     }
 
     /// Takes the text of an element whose attribute names a secret.
-    fn take_text(&mut self, label: &Pair, attribute: &str) {
+    fn take_text(&mut self, label: &NamedValue, attribute: &str) {
         let name = self.word(label);
         if let Some(kind) =
             self.finder.classify(&name).filter(|kind| *kind != NameKind::User && is_name(&name))
             && let Some(range) = markup::named_text(self.text, label.start, attribute)
         {
-            self.push(kind, &name, range, Shape::Quoted);
+            self.push(kind, &name, range, ValueShape::Quoted);
         }
     }
 
     /// Takes the parameters of XML-RPC and JSON-RPC, which have positions in place of names.
-    fn call(&mut self, method: &str, parameters: &Pair) {
+    fn call(&mut self, method: &str, parameters: &NamedValue) {
         let words = names::words(method);
         let has = |list: &str| words.iter().any(|word| names::is_in(list, word));
         let is_login = has("authenticate login logon");
         let is_logout = has("logoff logout");
         let is_change = self.finder.classify(method) == Some(NameKind::Password);
         if !(is_login || is_logout || is_change)
-            || !matches!(parameters.shape, Shape::Container | Shape::Element)
+            || !matches!(parameters.shape, ValueShape::Container | ValueShape::Element)
         {
             return;
         }
@@ -255,35 +255,37 @@ impl Reader<'_> {
         }
     }
 
-    fn push(&mut self, kind: NameKind, name: &str, range: Range<usize>, shape: Shape) {
+    fn push(&mut self, kind: NameKind, name: &str, range: Range<usize>, shape: ValueShape) {
         let value = &self.text[range.clone()];
         if self.is_harmless(kind, value, shape) || kind == NameKind::Password && is_setting(name, value) {
             return;
         }
         for range in self.secret_parts(kind, name, range).into_iter().filter(|range| !range.is_empty()) {
-            self.fields.push(Field {
+            self.fields.push(SensitiveField {
                 kind,
                 name: name.chars().filter(|letter| letter.is_ascii_graphic() || *letter == ' ').collect(),
                 values: vec![self.text[range.clone()].to_vec()],
                 is_unnamed: is_unnamed_cookie(name, &self.text[..range.start]),
-                is_unquoted: matches!(shape, Shape::Bare | Shape::Loose),
+                is_unquoted: matches!(shape, ValueShape::Bare | ValueShape::Loose),
                 range,
-                is_certain: shape != Shape::Loose && self.finder.syntax != Syntax::Code,
-                is_number: shape == Shape::Number,
+                is_certain: shape != ValueShape::Loose && self.finder.syntax != TextSyntax::Code,
+                is_number: shape == ValueShape::Number,
             });
         }
     }
 
-    fn is_harmless(&self, kind: NameKind, value: &[u8], shape: Shape) -> bool {
+    fn is_harmless(&self, kind: NameKind, value: &[u8], shape: ValueShape) -> bool {
         let lower = String::from_utf8_lossy(&value[..value.len().min(16)]).trim().to_ascii_lowercase();
         let is_link = ["/redfish/", "http://", "https://"].iter().any(|start| lower.starts_with(start));
         // corosync has many numbers about its token.
         let is_log_number =
-            self.finder.syntax == Syntax::Log && value.len() < 7 && value.iter().all(u8::is_ascii_digit);
+            self.finder.syntax == TextSyntax::Log && value.len() < 7 && value.iter().all(u8::is_ascii_digit);
         let is_setting = names::is_in(SETTINGS, &lower);
         value.trim_ascii().is_empty()
             || match kind {
-                NameKind::Password => is_setting && shape != Shape::Quoted || lower.starts_with("/redfish/"),
+                NameKind::Password => {
+                    is_setting && shape != ValueShape::Quoted || lower.starts_with("/redfish/")
+                }
                 NameKind::Token => is_setting || is_log_number,
                 NameKind::Ambiguous => {
                     value.len() < SHORTEST

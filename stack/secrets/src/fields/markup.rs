@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::pairs::{Members, NAME_MAX, Pair, Shape, quoted};
+use super::pairs::{ContainerMembers, NAME_MAX, NamedValue, ValueShape, quoted};
 use crate::{find, position, tail};
 
 /// The maximum length of a tag.
@@ -11,7 +11,7 @@ const TAG_MAX: usize = 1 << 14;
 const NESTING_MAX: usize = 16;
 
 /// A start tag of XML or HTML.
-struct Tag {
+struct StartTag {
     /// The name without its prefix.
     name: String,
     attributes: Vec<(String, Range<usize>)>,
@@ -32,14 +32,14 @@ fn tag_name(text: &[u8], start: usize) -> Option<(String, usize)> {
 }
 
 /// Reads the start tag at a position.
-fn tag(text: &[u8], start: usize) -> Option<Tag> {
+fn tag(text: &[u8], start: usize) -> Option<StartTag> {
     let (name, mut at) = tag_name(text, start)?;
     let near = &text[..text.len().min(start + TAG_MAX)];
     let mut attributes = Vec::new();
     let mut word = at..at;
     loop {
         match *near.get(at)? {
-            b'>' => return Some(Tag { name, attributes, end: at + 1, is_empty: text[at - 1] == b'/' }),
+            b'>' => return Some(StartTag { name, attributes, end: at + 1, is_empty: text[at - 1] == b'/' }),
             b'<' => return None,
             b'"' | b'\'' => {
                 let (value, end) = quoted(near, at, false)?;
@@ -57,11 +57,11 @@ fn tag(text: &[u8], start: usize) -> Option<Tag> {
 }
 
 /// Reads the element at a position, if its name is wanted.
-pub(super) fn element(text: &[u8], start: usize, is_wanted: &dyn Fn(&str) -> bool) -> Option<Pair> {
+pub(super) fn element(text: &[u8], start: usize, is_wanted: &dyn Fn(&str) -> bool) -> Option<NamedValue> {
     tag_name(text, start).filter(|(name, _)| is_wanted(name))?;
-    let Tag { name, end, is_empty, .. } = tag(text, start)?;
+    let StartTag { name, end, is_empty, .. } = tag(text, start)?;
     let text_end = if is_empty { end } else { position(text, end, |byte| byte == b'<') };
-    Some(Pair { name, start, value: end..text_end, shape: Shape::Element })
+    Some(NamedValue { name, start, value: end..text_end, shape: ValueShape::Element })
 }
 
 /// Returns where the tag starts that a position is in.
@@ -81,7 +81,7 @@ pub(super) fn unquoted_attribute(text: &[u8], sign: usize) -> Option<Range<usize
 
 /// Returns the text of the element that has an attribute at a position, as in `<textarea name="password">`.
 pub(super) fn named_text(text: &[u8], at: usize, attribute: &str) -> Option<Range<usize>> {
-    let Tag { name, end, is_empty, .. } = tag(text, enclosing_tag(text, at)?)?;
+    let StartTag { name, end, is_empty, .. } = tag(text, enclosing_tag(text, at)?)?;
     let name = name.to_ascii_lowercase();
     let is_area = name == "textarea";
     // The text of these is a caption, and so is that of most elements with an `id`.
@@ -101,7 +101,7 @@ pub(super) fn named_text(text: &[u8], at: usize, attribute: &str) -> Option<Rang
 }
 
 /// Reads the attributes and texts in the element at a position.
-pub(super) fn members(text: &[u8], start: usize) -> Members {
+pub(super) fn members(text: &[u8], start: usize) -> ContainerMembers {
     let mut members = Vec::new();
     let mut open = Vec::<String>::new();
     let mut at = start;
@@ -112,7 +112,7 @@ pub(super) fn members(text: &[u8], start: usize) -> Members {
         let rest = &text[at..];
         if rest.starts_with(b"<![CDATA[") {
             let end = find(text, at, b"]]>").unwrap_or(text.len());
-            members.push((name, (at + "<![CDATA[".len()).min(end)..end, Shape::Quoted));
+            members.push((name, (at + "<![CDATA[".len()).min(end)..end, ValueShape::Quoted));
             at = end + "]]>".len();
         } else if rest.starts_with(b"</") || rest.starts_with(b"<\\/") {
             at = position(text, at, |byte| byte == b'>') + 1;
@@ -124,7 +124,7 @@ pub(super) fn members(text: &[u8], start: usize) -> Members {
             if open.is_empty() {
                 let values =
                     tag.attributes.into_iter().filter(|(name, _)| name.eq_ignore_ascii_case("value"));
-                members.extend(values.map(|(_, range)| (None, range, Shape::Quoted)));
+                members.extend(values.map(|(_, range)| (None, range, ValueShape::Quoted)));
             } else {
                 own.get_or_insert(members.len());
             }
@@ -134,7 +134,11 @@ pub(super) fn members(text: &[u8], start: usize) -> Members {
             let end = position(text, at + 1, |byte| byte == b'<');
             let first = position(&text[..end], at, |byte| !byte.is_ascii_whitespace());
             if first < end {
-                members.push((name, first..first + text[first..end].trim_ascii_end().len(), Shape::Quoted));
+                members.push((
+                    name,
+                    first..first + text[first..end].trim_ascii_end().len(),
+                    ValueShape::Quoted,
+                ));
             }
             at = end;
         }

@@ -3,9 +3,9 @@
 use std::ops::Range;
 
 use super::field::SEPARATORS;
-use super::finder::Syntax;
+use super::finder::TextSyntax;
 use super::markup;
-use crate::escapes::Escape;
+use crate::escapes::EscapeKind;
 use crate::{find, names, position, tail};
 
 /// The maximum length of a name.
@@ -15,7 +15,7 @@ const NESTING_MAX: usize = 16;
 
 /// The way in which a value is written.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(super) enum Shape {
+pub(super) enum ValueShape {
     Quoted,
     /// A value of a form, a URL or a header field.
     Bare,
@@ -30,20 +30,20 @@ pub(super) enum Shape {
 }
 
 /// A name and the position of its value in a text.
-pub(super) struct Pair {
+pub(super) struct NamedValue {
     pub(super) name: String,
     /// Where the name, its quote or its tag starts.
     pub(super) start: usize,
     pub(super) value: Range<usize>,
-    pub(super) shape: Shape,
+    pub(super) shape: ValueShape,
 }
 
 /// The plain values in a container, each with its nearest name, and the end of the container.
-pub(super) type Members = (Vec<(Option<String>, Range<usize>, Shape)>, usize);
+pub(super) type ContainerMembers = (Vec<(Option<String>, Range<usize>, ValueShape)>, usize);
 
 /// Returns the pairs with wanted names, in the order of the text.
-pub(super) fn read(text: &[u8], syntax: Syntax, is_wanted: &dyn Fn(&str) -> bool) -> Vec<Pair> {
-    let mut pairs = Vec::<Pair>::new();
+pub(super) fn read(text: &[u8], syntax: TextSyntax, is_wanted: &dyn Fn(&str) -> bool) -> Vec<NamedValue> {
+    let mut pairs = Vec::<NamedValue>::new();
     let mut at = 0;
     // A value may contain further pairs. Their ends are remembered, so that no byte is read more than a few times.
     let mut enclosing: Vec<usize> = Vec::new();
@@ -55,7 +55,7 @@ pub(super) fn read(text: &[u8], syntax: Syntax, is_wanted: &dyn Fn(&str) -> bool
             Some(_) if enclosing.len() > 3 => None,
             Some(b'<') => markup::element(text, at, is_wanted),
             Some(b'-') => {
-                option(text, at, syntax).filter(|pair| syntax != Syntax::Code && is_wanted(&pair.name))
+                option(text, at, syntax).filter(|pair| syntax != TextSyntax::Code && is_wanted(&pair.name))
             }
             Some(_) => assignment(text, at, syntax, is_wanted),
         };
@@ -83,11 +83,11 @@ fn run_start(text: &[u8], end: usize, matches: impl Fn(u8) -> bool) -> usize {
 }
 
 /// Reads `--name value`.
-fn option(text: &[u8], at: usize, syntax: Syntax) -> Option<Pair> {
+fn option(text: &[u8], at: usize, syntax: TextSyntax) -> Option<NamedValue> {
     // `crm_resource` and `crm_attribute` take the name and the value of a parameter in these short options.
     let long_name = match tail(text, at) {
-        [b'-', b'n' | b'p', b' ', ..] if syntax == Syntax::Log => Some("name"),
-        [b'-', b'v', b' ', ..] if syntax == Syntax::Log => Some("value"),
+        [b'-', b'n' | b'p', b' ', ..] if syntax == TextSyntax::Log => Some("name"),
+        [b'-', b'v', b' ', ..] if syntax == TextSyntax::Log => Some("value"),
         _ => None,
     };
     let is_start = (long_name.is_some() || tail(text, at).starts_with(b"--"))
@@ -98,15 +98,20 @@ fn option(text: &[u8], at: usize, syntax: Syntax) -> Option<Pair> {
         return None;
     }
     let (value, shape) = match quoted(text, start, true) {
-        Some((value, _)) => (value, Shape::Quoted),
-        None => (start..word_end(text, start, b"", false), Shape::Loose),
+        Some((value, _)) => (value, ValueShape::Quoted),
+        None => (start..word_end(text, start, b"", false), ValueShape::Loose),
     };
     let name = long_name.map_or_else(|| String::from_utf8_lossy(&text[at + 2..end]), Into::into).into_owned();
-    Some(Pair { name, start: at, value, shape })
+    Some(NamedValue { name, start: at, value, shape })
 }
 
 /// Reads the pair around a `=` or a `:`.
-fn assignment(text: &[u8], sign: usize, syntax: Syntax, is_wanted: &dyn Fn(&str) -> bool) -> Option<Pair> {
+fn assignment(
+    text: &[u8],
+    sign: usize,
+    syntax: TextSyntax,
+    is_wanted: &dyn Fn(&str) -> bool,
+) -> Option<NamedValue> {
     let is_colon = text[sign] == b':';
     let (name, start, is_quoted) = name_before(text, sign, syntax).filter(|(name, ..)| is_wanted(name))?;
     let after = sign + 1 + usize::from(tail(text, sign).starts_with(b"=> "));
@@ -117,10 +122,11 @@ fn assignment(text: &[u8], sign: usize, syntax: Syntax, is_wanted: &dyn Fn(&str)
     let is_in_query = !is_colon && matches!(before, Some(b'?' | b'&'));
     let is_first = text[..run_start(text, start, is_blank)].last().is_none_or(|byte| is_line_end(*byte));
     let is_header = is_colon && is_first && !is_quoted;
-    if is_header && syntax == Syntax::Console || is_colon && !is_quoted && !is_same_line {
+    if is_header && syntax == TextSyntax::Console || is_colon && !is_quoted && !is_same_line {
         return None;
     }
-    let pair = |value: Range<usize>, shape: Shape| Some(Pair { name: name.clone(), start, value, shape });
+    let pair =
+        |value: Range<usize>, shape: ValueShape| Some(NamedValue { name: name.clone(), start, value, shape });
     // Backslashes mean nothing in the attributes of XML.
     let is_attribute = !is_colon && !is_quoted && is_in_tag(text, start);
     let is_delimited =
@@ -131,23 +137,23 @@ fn assignment(text: &[u8], sign: usize, syntax: Syntax, is_wanted: &dyn Fn(&str)
         let continues =
             text.get(end).is_some_and(|byte| byte.is_ascii_alphanumeric()) && !is_attribute && !is_quoted;
         if !is_in_query && !continues {
-            return pair(value, Shape::Quoted);
+            return pair(value, ValueShape::Quoted);
         }
     }
     // HTML needs no quotes around an attribute. In other texts, a `>` may be part of a password.
     if is_attribute
-        && (syntax == Syntax::Code || !names::is_secret(&name))
+        && (syntax == TextSyntax::Code || !names::is_secret(&name))
         && let Some(value) = markup::unquoted_attribute(text, sign)
     {
-        return pair(value, Shape::Quoted);
+        return pair(value, ValueShape::Quoted);
     }
     if is_quoted && is_colon {
         let end = || position(text, next, |byte| byte.is_ascii_whitespace() || b",]}".contains(&byte));
         return match text.get(next)? {
-            b'[' | b'{' => pair(next..next + 1, Shape::Container),
-            b'-' | b'0'..=b'9' => pair(next..end(), Shape::Number),
-            _ if syntax == Syntax::Code => None,
-            _ => pair(next..end(), Shape::Loose),
+            b'[' | b'{' => pair(next..next + 1, ValueShape::Container),
+            b'-' | b'0'..=b'9' => pair(next..end(), ValueShape::Number),
+            _ if syntax == TextSyntax::Code => None,
+            _ => pair(next..end(), ValueShape::Loose),
         };
     }
     // A value in escaped quotes is read when it has been decoded.
@@ -155,44 +161,45 @@ fn assignment(text: &[u8], sign: usize, syntax: Syntax, is_wanted: &dyn Fn(&str)
         [&b"\\\""[..], b"\\u0022", b"\\u0027"].iter().any(|quote| tail(text, next).starts_with(quote))
             && !is_in_query
             && !is_first;
-    if !is_same_line || is_nested || syntax == Syntax::Code && !is_in_query {
+    if !is_same_line || is_nested || syntax == TextSyntax::Code && !is_in_query {
         return None;
     }
     let is_list = text.get(next) == Some(&b'[')
         && matches!(tail(text, next + 1).trim_ascii_start().first(), Some(b'"' | b'\''));
     if is_list {
-        return pair(next..next + 1, Shape::Container);
+        return pair(next..next + 1, ValueShape::Container);
     }
-    let is_setting = syntax != Syntax::Console && is_first;
+    let is_setting = syntax != TextSyntax::Console && is_first;
     if is_header {
-        let end = line_end(text, next, syntax == Syntax::Log);
+        let end = line_end(text, next, syntax == TextSyntax::Log);
         let is_sentence = name.contains(' ') || text[next..end].contains(&b' ');
-        pair(next..end, if is_sentence { Shape::Loose } else { Shape::Bare })
+        pair(next..end, if is_sentence { ValueShape::Loose } else { ValueShape::Bare })
     } else if is_colon {
-        (syntax == Syntax::Log).then(|| pair(next..word_end(text, next, b"", false), Shape::Loose))?
+        (syntax == TextSyntax::Log)
+            .then(|| pair(next..word_end(text, next, b"", false), ValueShape::Loose))?
     } else if is_spaced && !is_blank(text[sign - 1]) && !is_setting && !is_in_form(text, start) {
         // This is an empty value and the next word.
         None
-    } else if syntax == Syntax::Data && is_in_form(text, start) {
+    } else if syntax == TextSyntax::Data && is_in_form(text, start) {
         let ends =
             |at: &usize| text[*at] == b'&' || is_line_end(text[*at]) || starts_next_pair(text, next, *at);
         let end = (next..text.len()).find(ends).unwrap_or(text.len());
-        pair(next..line_end(&text[..end], next, is_first), Shape::Bare)
+        pair(next..line_end(&text[..end], next, is_first), ValueShape::Bare)
     } else if is_setting {
-        pair(next..line_end(text, next, true), Shape::Bare)
+        pair(next..line_end(text, next, true), ValueShape::Bare)
     } else if is_in_query {
-        pair(next..word_end(text, next, b"&", true), Shape::Bare)
+        pair(next..word_end(text, next, b"&", true), ValueShape::Bare)
     } else {
-        let separator: &[u8] = if syntax == Syntax::Data { b"&" } else { b"" };
+        let separator: &[u8] = if syntax == TextSyntax::Data { b"&" } else { b"" };
         pair(
             next..word_end(text, next, separator, true),
-            if syntax == Syntax::Data { Shape::Bare } else { Shape::Loose },
+            if syntax == TextSyntax::Data { ValueShape::Bare } else { ValueShape::Loose },
         )
     }
 }
 
 /// Returns the name before a sign, where it starts, and whether it has quotes.
-fn name_before(text: &[u8], sign: usize, syntax: Syntax) -> Option<(String, usize, bool)> {
+fn name_before(text: &[u8], sign: usize, syntax: TextSyntax) -> Option<(String, usize, bool)> {
     let quote_end = run_start(text, sign, |byte| byte.is_ascii_whitespace());
     if let Some(quote @ (b'"' | b'\'')) = text[..quote_end].last() {
         let start = run_start(text, quote_end - 1, |byte| byte != *quote && !is_line_end(byte));
@@ -208,16 +215,16 @@ fn name_before(text: &[u8], sign: usize, syntax: Syntax) -> Option<(String, usiz
         end -= " (str)".len();
     }
     let mut start = run_start(text, end, is_in_name);
-    if text[sign] == b':' && syntax != Syntax::Code {
+    if text[sign] == b':' && syntax != TextSyntax::Code {
         // A label such as `Read community:` has several words.
         let first = run_start(text, end, |byte| is_in_name(byte) || byte == b' ');
         let is_label = text[..first].last().is_none_or(|byte| is_line_end(*byte))
             && text[first..end].trim_ascii().split(|byte| *byte == b' ').count() <= 3
-            && syntax != Syntax::Log;
+            && syntax != TextSyntax::Log;
         start = if is_label { position(&text[..end], first, |byte| byte != b' ') } else { start };
     }
     let name = Some(&text[start..end]).filter(|name| !name.is_empty())?;
-    let decoded = Escape::Percent.decode(name).map(|decoded| decoded.bytes);
+    let decoded = EscapeKind::Percent.decode(name).map(|decoded| decoded.bytes);
     Some((String::from_utf8_lossy(decoded.as_deref().unwrap_or(name)).into_owned(), start, false))
 }
 
@@ -327,7 +334,7 @@ fn word_end(text: &[u8], start: usize, separators: &[u8], stops_at_pair: bool) -
 }
 
 /// Reads the list or object that starts at a position.
-pub(super) fn members(text: &[u8], start: usize) -> Members {
+pub(super) fn members(text: &[u8], start: usize) -> ContainerMembers {
     let mut members = Vec::new();
     let mut at = start;
     // The name that applies in each open container.
@@ -341,7 +348,7 @@ pub(super) fn members(text: &[u8], start: usize) -> Members {
             b']' | b'}' => drop(names.pop()),
             b'0'..=b'9' => {
                 next = position(text, at, |byte| !byte.is_ascii_alphanumeric() && byte != b'.');
-                members.push((names.last().cloned().flatten(), at..next, Shape::Number));
+                members.push((names.last().cloned().flatten(), at..next, ValueShape::Number));
             }
             _ => {
                 if let (Some((range, end)), Some(name)) = (quoted(text, at, true), names.last_mut()) {
@@ -350,7 +357,7 @@ pub(super) fn members(text: &[u8], start: usize) -> Members {
                         let short = &text[range.start..range.end.min(range.start + NAME_MAX)];
                         *name = Some(String::from_utf8_lossy(short).into_owned());
                     } else {
-                        members.push((name.clone(), range, Shape::Quoted));
+                        members.push((name.clone(), range, ValueShape::Quoted));
                     }
                 }
             }

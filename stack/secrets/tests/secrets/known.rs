@@ -1,10 +1,10 @@
 //! A known secret is found in every encoding, by the masking and by the audit.
 
-use fencelab_secrets::fields::{Finder, Syntax};
-use fencelab_secrets::{Masker, audit};
+use fencelab_secrets::fields::{FieldFinder, TextSyntax};
+use fencelab_secrets::{SecretMasker, audit};
 
-fn knowing(secret: &str) -> Masker {
-    let mut masker = Masker::default();
+fn knowing(secret: &str) -> SecretMasker {
+    let mut masker = SecretMasker::default();
     masker.known.add("password", secret.as_bytes());
     masker
 }
@@ -59,7 +59,7 @@ fn the_audit_joins_chunks() {
 
 #[test]
 fn a_known_password_decides_where_its_value_ends() {
-    let finder = Finder::new(Syntax::Data);
+    let finder = FieldFinder::new(TextSyntax::Data);
     for (password, text, expected) in [
         ("Zk7mQ9vx", "/?pass=Zk7mQ9vx,off,3", "/?pass=********,off,3"),
         ("Zk7mQ9vx", "/?pass=Zk7mQ9vx2024", "/?pass=********"),
@@ -89,7 +89,7 @@ fn a_common_word_is_masked_only_where_it_is_a_password() {
     ] {
         let masker = knowing(word);
         let text = case.replace(['«', '»'], "");
-        let masked = masker.mask(&text, Some(Finder::new(Syntax::Data)));
+        let masked = masker.mask(&text, Some(FieldFinder::new(TextSyntax::Data)));
         let parts = case.split(['«', '»']).enumerate();
         assert_eq!(
             masked,

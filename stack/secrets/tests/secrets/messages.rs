@@ -1,9 +1,9 @@
 //! Messages of HTTP keep their framing.
 
-use fencelab_secrets::{Masker, http};
+use fencelab_secrets::{SecretMasker, http};
 
 fn masked(said: &str) -> (String, Vec<String>) {
-    let (bytes, notes) = http::mask(&Masker::default(), said.as_bytes());
+    let (bytes, notes) = http::mask(&SecretMasker::default(), said.as_bytes());
     (String::from_utf8(bytes).unwrap(), notes)
 }
 
@@ -60,7 +60,7 @@ fn frames_of_websocket_are_left_out_with_a_note() {
     for frame in frames {
         for said in [frame.to_vec(), frame.repeat(2), [frame, &frame[..4]].concat(), [head, frame].concat()] {
             assert!(http::starts_message(&said));
-            let (masked, notes) = http::mask(&Masker::default(), &said);
+            let (masked, notes) = http::mask(&SecretMasker::default(), &said);
             assert!(masked.is_ascii(), "{said:?}");
             assert!(matches!(&notes[..], [note] if note.contains("WebSocket")), "{notes:?}");
         }

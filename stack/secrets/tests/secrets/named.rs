@@ -1,17 +1,17 @@
 //! Secrets that nobody gave are found by their names.
 
-use fencelab_secrets::fields::{Finder, Syntax};
-use fencelab_secrets::{Masker, PLACEHOLDER, Review};
+use fencelab_secrets::fields::{FieldFinder, TextSyntax};
+use fencelab_secrets::{MaskingReview, PLACEHOLDER, SecretMasker};
 
 /// Checks that exactly the parts between `«` and `»` are masked.
-fn check(syntax: Syntax, cases: &[&str]) {
+fn check(syntax: TextSyntax, cases: &[&str]) {
     let mut wrong = Vec::new();
     for case in cases {
         let parts = case.split(['«', '»']).enumerate();
         let expected: String = parts.map(|(at, part)| if at % 2 == 1 { PLACEHOLDER } else { part }).collect();
         let text = case.replace(['«', '»'], "");
-        let finder = Finder::new(syntax);
-        let mut masker = Masker::default();
+        let finder = FieldFinder::new(syntax);
+        let mut masker = SecretMasker::default();
         masker.learn(text.as_bytes(), finder);
         let masked = masker.mask(&text, Some(finder));
         if masked != expected || masker.mask(&masked, Some(finder)) != masked {
@@ -24,7 +24,7 @@ fn check(syntax: Syntax, cases: &[&str]) {
 #[test]
 fn header_fields() {
     check(
-        Syntax::Data,
+        TextSyntax::Data,
         &[
             "GET /a?pw=«x)y»&b=c HTTP/1.1\r\nAuthorization: Basic «bGFi»\r\nHost: x\r\n\r\n",
             "GET /a?b=c&access_token=«x» HTTP/1.1\r\nLocation: https://lab:«a@b»@h/?sid=«1234»\r\n",
@@ -40,7 +40,7 @@ fn header_fields() {
 #[test]
 fn json() {
     check(
-        Syntax::Data,
+        TextSyntax::Data,
         &[
             r#"{"UserName": "lab", "Password" : "«a\"b»", "Size": 3}"#,
             "{\"Password\"\n:\n  \"«a»\"}",
@@ -57,7 +57,7 @@ fn json() {
         ],
     );
     assert_eq!(
-        Masker::default().mask(r#"{"pin":4711}"#, Some(Finder::new(Syntax::Data))),
+        SecretMasker::default().mask(r#"{"pin":4711}"#, Some(FieldFinder::new(TextSyntax::Data))),
         r#"{"pin":"********"}"#
     );
 }
@@ -65,7 +65,7 @@ fn json() {
 #[test]
 fn xml() {
     check(
-        Syntax::Data,
+        TextSyntax::Data,
         &[
             r#"<LOGIN USER_LOGIN="adm" PASSWORD = "«x<y\»"><a b="c"/></LOGIN>"#,
             r#"<MOD_USER><PASSWORD value="«a»"/><ADMIN_PRIV value="Y"/></MOD_USER>"#,
@@ -85,7 +85,7 @@ fn xml() {
 #[test]
 fn forms_and_nested_formats() {
     check(
-        Syntax::Data,
+        TextSyntax::Data,
         &[
             "pw=«Walnut77»",
             "username=lab&password=«a%26b) ;\"c»&realm=pam&pass=&x=1",
@@ -106,18 +106,21 @@ fn forms_and_nested_formats() {
 #[test]
 fn scripts_and_consoles_keep_their_words() {
     check(
-        Syntax::Code,
+        TextSyntax::Code,
         &[
             "var password = this.value; this.go('?pw=«a»'); token=\"«7f3c9a51»\"; t={password:\"«Password»\"}; Password",
         ],
     );
-    check(Syntax::Console, &["Password: Welcome\r\n> set user1 password=«Walnut77» name=x\r\n«Walnut77»"]);
+    check(
+        TextSyntax::Console,
+        &["Password: Welcome\r\n> set user1 password=«Walnut77» name=x\r\n«Walnut77»"],
+    );
 }
 
 #[test]
 fn the_order_after_a_password_stays() {
     check(
-        Syntax::Data,
+        TextSyntax::Data,
         &[
             "GET /set.cmd?user=admin+pass=«Zk7mQ9vx»+cmd=setpower+p61=0 HTTP/1.1\r\n",
             "pass=«Zk7mQ9vx»;cmd=off",
@@ -133,7 +136,7 @@ fn the_order_after_a_password_stays() {
 #[test]
 fn settings_are_not_masked_elsewhere() {
     check(
-        Syntax::Data,
+        TextSyntax::Data,
         &[
             r#"{"Security.1.PasswordRequireSymbols":"Enabled","State":"Enabled","Password":"«Enabled»"}"#,
             r#"{"CredentialBootstrapping":{"RoleId":"Administrator","Site":"«Datacenter-West»"},"x":"/Datacenter-West"}"#,
@@ -143,14 +146,14 @@ fn settings_are_not_masked_elsewhere() {
         ],
     );
     check(
-        Syntax::Log,
+        TextSyntax::Log,
         &["sudo: PWD=/var/lib/pacemaker ; PWD=«Walnut77» ; secret=«/var/lib» in /var/lib/pacemaker"],
     );
 }
 
 #[test]
 fn html_forms() {
-    for syntax in [Syntax::Code, Syntax::Data] {
+    for syntax in [TextSyntax::Code, TextSyntax::Data] {
         check(
             syntax,
             &[
@@ -167,7 +170,7 @@ fn html_forms() {
 #[test]
 fn commands_that_take_the_name_as_an_argument() {
     check(
-        Syntax::Log,
+        TextSyntax::Log,
         &[
             "x: crm_resource -r f --set-parameter passwd --parameter-value «Old3rSecret» --force",
             "x: crm_resource -r f --parameter-value=«a» --set-parameter=passwd",
@@ -179,9 +182,9 @@ fn commands_that_take_the_name_as_an_argument() {
 
 #[test]
 fn the_review_names_no_value() {
-    let mut review = Review::default();
-    review.add_text("line 2", b"pw=********&x=********&y=7f3c9a51e2d84b06a1c5d7e9", Syntax::Data);
-    review.add_text("line 3", b"Read community: Walnut77\r\nPassword: wrong password", Syntax::Console);
+    let mut review = MaskingReview::default();
+    review.add_text("line 2", b"pw=********&x=********&y=7f3c9a51e2d84b06a1c5d7e9", TextSyntax::Data);
+    review.add_text("line 3", b"Read community: Walnut77\r\nPassword: wrong password", TextSyntax::Console);
     assert_eq!(
         review.lines(),
         [

@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use fencelab_secrets::fields::{Finder, Syntax};
-use fencelab_secrets::http::{Message, split};
-use fencelab_secrets::{Masker, PLACEHOLDER};
+use fencelab_secrets::fields::{FieldFinder, TextSyntax};
+use fencelab_secrets::http::{RawHttpMessage, split};
+use fencelab_secrets::{PLACEHOLDER, SecretMasker};
 
 use super::Headers;
 use super::coding::{Codings, UNPACKED_LIMIT};
@@ -22,7 +22,7 @@ pub enum Named {
 #[must_use]
 pub fn values(message: &[u8]) -> Vec<(Named, Range<usize>)> {
     let mut values: Vec<(Named, Range<usize>)> = Vec::new();
-    for field in Finder::new(Syntax::Data).find(message) {
+    for field in FieldFinder::new(TextSyntax::Data).find(message) {
         if values.last().is_none_or(|(_, last)| last.end <= field.range.start) {
             values.push((if field.is_secret() { Named::Secret } else { Named::User }, field.range));
         }
@@ -33,7 +33,7 @@ pub fn values(message: &[u8]) -> Vec<(Named, Range<usize>)> {
 /// Returns a line of a log without the secrets that have a name.
 #[must_use]
 pub fn without_secrets(line: &str) -> String {
-    Masker::default().mask(line, Some(Finder::new(Syntax::Data)))
+    SecretMasker::default().mask(line, Some(FieldFinder::new(TextSyntax::Data)))
 }
 
 /// Returns a form of some content that is equal for two contents that differ only in users, secrets and blanks.
@@ -69,7 +69,7 @@ pub fn unpacked(said: &[u8]) -> Vec<u8> {
     plain
 }
 
-fn unpacked_content(message: &Message<'_>, limit: usize) -> Option<Vec<u8>> {
+fn unpacked_content(message: &RawHttpMessage<'_>, limit: usize) -> Option<Vec<u8>> {
     let codings = Some(message.codings()).filter(|codings| !codings.is_empty() && message.has_content())?;
     let mut headers = Headers::default();
     headers.push("Content-Encoding", codings.join(","));

@@ -4,9 +4,9 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use fencelab_secrets::fields::{Finder, Syntax};
+use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::names::NameKind;
-use fencelab_secrets::{Masker, PLACEHOLDER, apply, http};
+use fencelab_secrets::{PLACEHOLDER, SecretMasker, apply, http};
 use fencelab_transcript::redact::OMITTED;
 use fencelab_transcript::{Body, Event, Kind, Mark, Side, Transcript};
 use fencelab_wire::http::coding::{Codings, UNPACKED_LIMIT};
@@ -151,7 +151,7 @@ impl HttpScript {
 
 /// Returns an answer without a leading `100 Continue`, which asks for the content of the request and does not answer it.
 fn without_continue(answer: &[u8]) -> &[u8] {
-    let is_continue = |message: &&http::Message<'_>| message.bytes.get(8..12) == Some(b" 100");
+    let is_continue = |message: &&http::RawHttpMessage<'_>| message.bytes.get(8..12) == Some(b" 100");
     http::split(answer).0.first().filter(is_continue).map_or(answer, |message| &answer[message.bytes.len()..])
 }
 
@@ -221,14 +221,16 @@ impl HttpExchange {
     /// Returns whether the request was meant to change something, and is not a login.
     fn is_order(&self) -> bool {
         let content = self.content();
-        let logs_in =
-            Finder::new(Syntax::Data).find(&content).iter().any(|field| field.kind == NameKind::Password);
+        let logs_in = FieldFinder::new(TextSyntax::Data)
+            .find(&content)
+            .iter()
+            .any(|field| field.kind == NameKind::Password);
         !logs_in && !matches!(self.method_and_target().0, "GET" | "HEAD" | "DELETE" | "OPTIONS")
     }
 
     /// Returns whether a request with this content equals the recorded one, apart from the login. The masker
     /// knows the lab's password, which the client may send in a place that no name marks.
-    pub(super) fn is_asked_by(&self, request: &Request, content: &[u8], masker: &Masker) -> bool {
+    pub(super) fn is_asked_by(&self, request: &Request, content: &[u8], masker: &SecretMasker) -> bool {
         let is_same = |recorded: &[u8], asked: &[u8]| {
             let recorded = essence(recorded);
             recorded == essence(asked)
@@ -262,7 +264,7 @@ mod tests {
             hangs_up: false,
             moves: None,
         };
-        let mut masker = Masker::default();
+        let mut masker = SecretMasker::default();
         masker.known.add("password", b"fencelab");
         exchange.is_asked_by(&Request::new("POST", "/"), asked.as_bytes(), &masker)
     }
