@@ -82,16 +82,16 @@ pub fn client() -> Preferred {
     let mut mac = usual.mac.to_vec();
     mac.extend([mac::HMAC_SHA1_ETM, mac::HMAC_SHA1]);
     Preferred {
-        kex: Cow::Owned(without_doubles(kex)),
+        kex: Cow::Owned(without_duplicates(kex)),
         key: Cow::Owned(key),
-        cipher: Cow::Owned(without_doubles(cipher)),
-        mac: Cow::Owned(without_doubles(mac)),
+        cipher: Cow::Owned(without_duplicates(cipher)),
+        mac: Cow::Owned(without_duplicates(mac)),
         ..usual
     }
 }
 
 /// Removes duplicates, and keeps the first of each.
-fn without_doubles<T: PartialEq>(list: Vec<T>) -> Vec<T> {
+fn without_duplicates<T: PartialEq>(list: Vec<T>) -> Vec<T> {
     let mut once = Vec::new();
     for item in list {
         if !once.contains(&item) {
