@@ -56,14 +56,14 @@ pub enum LineError {
 
 /// A member of a booth cluster: a site or an arbitrator.
 #[derive(Clone, Debug)]
-pub struct Member {
+pub struct BoothMember {
     /// Its address.
     pub address: IpAddr,
     /// Whether it can hold tickets.
     pub is_site: bool,
 }
 
-impl Member {
+impl BoothMember {
     /// Returns its number in messages and in the CIB.
     #[must_use]
     pub fn id(&self) -> u32 {
@@ -86,14 +86,14 @@ pub(crate) enum GrantKind {
 
 /// A condition on an attribute that a site must meet to get a ticket (`attr-prereq`).
 #[derive(Clone, Debug)]
-pub(crate) struct Prerequisite {
+pub(crate) struct GrantPrerequisite {
     pub(crate) kind: GrantKind,
     pub(crate) name: String,
     must_be_equal: bool,
     value: String,
 }
 
-impl Prerequisite {
+impl GrantPrerequisite {
     fn parse(text: &str) -> Option<Self> {
         let [kind @ ("auto" | "manual"), name, test @ ("eq" | "ne"), value] =
             text.split_whitespace().collect::<Vec<_>>()[..]
@@ -111,7 +111,7 @@ impl Prerequisite {
 
 /// The user and group that a daemon runs as, each by name or number.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Credentials {
+pub struct DaemonAccount {
     /// The user.
     pub user: String,
     /// The group. Without one, it is the user's primary group.
@@ -120,7 +120,7 @@ pub struct Credentials {
 
 /// The options of one ticket.
 #[derive(Clone, Debug, Default)]
-pub struct Ticket {
+pub struct TicketConfig {
     /// Its name.
     pub name: String,
     /// How long a lease lasts.
@@ -136,10 +136,10 @@ pub struct Ticket {
     /// Whether only an administrator moves it.
     pub is_manual: bool,
     renewal: Option<Duration>,
-    pub(crate) prerequisites: Vec<Prerequisite>,
+    pub(crate) prerequisites: Vec<GrantPrerequisite>,
 }
 
-impl Ticket {
+impl TicketConfig {
     /// Returns the time between renewals.
     #[must_use]
     pub fn renewal(&self) -> Duration {
@@ -149,14 +149,14 @@ impl Ticket {
     /// Returns the time for which the holder uses a lease. The rest of `expire` allows for different clocks,
     /// rounding, and writing the CIB.
     #[must_use]
-    pub fn hold(&self) -> Duration {
+    pub fn hold_time(&self) -> Duration {
         self.expire - (self.expire / 10).max(Duration::from_secs(1))
     }
 }
 
 /// The content of booth's configuration file.
 #[derive(Clone, Debug)]
-pub struct Config {
+pub struct BoothConfig {
     /// The port for UDP and TCP.
     pub port: u16,
     /// The file with the shared key.
@@ -164,13 +164,13 @@ pub struct Config {
     /// How old a signed message may be.
     pub skew_max: Duration,
     /// The sites and arbitrators.
-    pub members: Vec<Member>,
+    pub members: Vec<BoothMember>,
     /// The tickets.
-    pub tickets: Vec<Ticket>,
+    pub tickets: Vec<TicketConfig>,
     /// The account of a site, which needs access to the CIB.
-    pub site_credentials: Credentials,
+    pub site_credentials: DaemonAccount,
     /// The account of an arbitrator.
-    pub arbitrator_credentials: Credentials,
+    pub arbitrator_credentials: DaemonAccount,
     /// The unit of times in messages: seconds, unless a time in the file needs milliseconds.
     pub(crate) unit: Duration,
 }
@@ -178,10 +178,10 @@ pub struct Config {
 const DEFAULTS: &str = "__defaults__";
 
 /// The state of the parser, with the configuration that it has read so far.
-struct Parser<R> {
-    config: Config,
+struct ConfigParser<R> {
+    config: BoothConfig,
     resolve: R,
-    defaults: Ticket,
+    defaults: TicketConfig,
     /// Whether the options of a ticket go to the defaults, and not to the last ticket.
     is_in_defaults: bool,
 }
@@ -200,7 +200,7 @@ fn split_line(line: &str) -> Result<(&str, &str), LineError> {
     Ok((option.trim(), value))
 }
 
-impl<R: Fn(&str) -> Option<IpAddr>> Parser<R> {
+impl<R: Fn(&str) -> Option<IpAddr>> ConfigParser<R> {
     fn read_line(&mut self, line: &str) -> Result<(), LineError> {
         let (option, value) = split_line(line)?;
         let wrong = |expected| wrong_value(option, expected);
@@ -239,7 +239,7 @@ impl<R: Fn(&str) -> Option<IpAddr>> Parser<R> {
             }
             "attr-prereq" => {
                 let prerequisite =
-                    Prerequisite::parse(value).ok_or_else(|| wrong("`auto|manual NAME eq|ne VALUE`"))?;
+                    GrantPrerequisite::parse(value).ok_or_else(|| wrong("`auto|manual NAME eq|ne VALUE`"))?;
                 self.ticket().prerequisites.push(prerequisite);
             }
             // booth does not use the weights either, and an authfile is always used.
@@ -249,7 +249,7 @@ impl<R: Fn(&str) -> Option<IpAddr>> Parser<R> {
         Ok(())
     }
 
-    fn ticket(&mut self) -> &mut Ticket {
+    fn ticket(&mut self) -> &mut TicketConfig {
         self.config.tickets.last_mut().filter(|_| !self.is_in_defaults).unwrap_or(&mut self.defaults)
     }
 
@@ -266,7 +266,7 @@ impl<R: Fn(&str) -> Option<IpAddr>> Parser<R> {
     fn add_member(&mut self, name: &str, is_site: bool) -> Result<(), LineError> {
         let address = name.parse().ok().or_else(|| (self.resolve)(name));
         let member =
-            Member { address: address.ok_or_else(|| LineError::UnknownHost(name.to_owned()))?, is_site };
+            BoothMember { address: address.ok_or_else(|| LineError::UnknownHost(name.to_owned()))?, is_site };
         if self.config.member(member.id()).is_some() {
             return Err(LineError::Duplicate(name.to_owned()));
         }
@@ -282,13 +282,13 @@ impl<R: Fn(&str) -> Option<IpAddr>> Parser<R> {
         if self.config.tickets.iter().any(|other| other.name == name) {
             return Err(LineError::Duplicate(name.to_owned()));
         }
-        self.config.tickets.push(Ticket { name: name.to_owned(), ..self.defaults.clone() });
+        self.config.tickets.push(TicketConfig { name: name.to_owned(), ..self.defaults.clone() });
         self.is_in_defaults = false;
         Ok(())
     }
 }
 
-impl Config {
+impl BoothConfig {
     /// Reads a file. `resolve` looks up host names.
     ///
     /// # Errors
@@ -301,15 +301,20 @@ impl Config {
             skew_max: seconds(600),
             members: Vec::new(),
             tickets: Vec::new(),
-            site_credentials: Credentials {
+            site_credentials: DaemonAccount {
                 user: "hacluster".to_owned(),
                 group: Some("haclient".to_owned()),
             },
-            arbitrator_credentials: Credentials { user: "nobody".to_owned(), group: None },
+            arbitrator_credentials: DaemonAccount { user: "nobody".to_owned(), group: None },
             unit: seconds(1),
         };
-        let defaults = Ticket { expire: seconds(600), timeout: seconds(5), retries: 10, ..Ticket::default() };
-        let mut parser = Parser { config, resolve, defaults, is_in_defaults: true };
+        let defaults = TicketConfig {
+            expire: seconds(600),
+            timeout: seconds(5),
+            retries: 10,
+            ..TicketConfig::default()
+        };
+        let mut parser = ConfigParser { config, resolve, defaults, is_in_defaults: true };
         for (number, line) in (1..).zip(text.lines().map(str::trim)) {
             if !line.is_empty() && !line.starts_with('#') {
                 parser.read_line(line).map_err(|error| ConfigError::Line(number, error))?;
@@ -335,7 +340,7 @@ impl Config {
 
     /// Returns the account of a member.
     #[must_use]
-    pub fn credentials(&self, member: usize) -> &Credentials {
+    pub fn credentials(&self, member: usize) -> &DaemonAccount {
         if self.members[member].is_site { &self.site_credentials } else { &self.arbitrator_credentials }
     }
 
@@ -350,10 +355,10 @@ impl Config {
 mod tests {
     use super::*;
 
-    fn config(more: &str) -> Result<Config, ConfigError> {
+    fn config(more: &str) -> Result<BoothConfig, ConfigError> {
         let text =
             format!("site=192.0.2.1\nsite = '192.0.2.2' # two\narbitrator=third # three\nticket=t\n{more}");
-        Config::parse(&text, |name| (name == "third").then_some([192, 0, 2, 3].into()))
+        BoothConfig::parse(&text, |name| (name == "third").then_some([192, 0, 2, 3].into()))
     }
 
     #[test]
@@ -379,7 +384,7 @@ mod tests {
             let error = config(line).unwrap_err().to_string();
             assert!(error.contains(words), "{line}: {error}");
         }
-        assert_eq!(Config::parse("site=192.0.2.1", |_| None).unwrap_err(), ConfigError::MemberCount);
+        assert_eq!(BoothConfig::parse("site=192.0.2.1", |_| None).unwrap_err(), ConfigError::MemberCount);
     }
 
     #[test]
@@ -400,7 +405,7 @@ mod tests {
             ("site-user=a\narbitrator-group=b", 0, "a", Some("haclient")),
             ("site-user=a\narbitrator-group=b", 2, "nobody", Some("b")),
         ] {
-            let expected = Credentials { user: user.to_owned(), group: group.map(str::to_owned) };
+            let expected = DaemonAccount { user: user.to_owned(), group: group.map(str::to_owned) };
             assert_eq!(*config(text).unwrap().credentials(member), expected);
         }
     }

@@ -20,12 +20,12 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::config::{Member, Ticket};
-use crate::wire::{Command, Message, Status};
+use crate::config::{BoothMember, TicketConfig};
+use crate::wire::{MemberCommand, Message, RequestStatus};
 
 /// The state of a ticket at one member, which has to survive a restart.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub struct State {
+pub struct LeaseState {
     /// The site that has or last had the ticket, unless it is revoked.
     pub holder: Option<usize>,
     /// The fencing token.
@@ -38,18 +38,18 @@ pub struct State {
 
 /// The stored state that a member finds when it starts, and where it was found.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Stored {
+pub enum StoredState {
     /// The member has no record of the ticket.
     Nothing,
     /// The CIB has this state, so the site's cluster has been running since.
-    InCib(State),
+    InCib(LeaseState),
     /// Only the state file has it. The member may have been down for any time, and boothd would have forgotten the ticket.
-    InFile(State),
+    InFile(LeaseState),
 }
 
 /// An input to the state machine.
 #[derive(Clone, Copy, Debug)]
-pub enum Event {
+pub enum LeaseEvent {
     /// Time has passed.
     Tick,
     /// A message of this member arrives.
@@ -67,19 +67,19 @@ pub enum Event {
 
 /// An action for the shell, which must carry out the actions in their order.
 #[derive(Clone, Copy, Debug)]
-pub enum Effect {
+pub enum LeaseEffect {
     /// Store this. Until that has succeeded, nothing may be sent.
-    Store(State),
+    Store(LeaseState),
     /// Send a message to this member.
     Send(usize, Message),
     /// Run the handler.
     Check,
     /// Answer the administrator.
-    Answer(Status),
+    Answer(RequestStatus),
 }
 
 /// A request to all other members, with the record of their answers.
-struct Round {
+struct RequestRound {
     message: Message,
     started: Duration,
     sent: Duration,
@@ -92,14 +92,14 @@ struct Round {
 }
 
 /// The state machine of one member for one ticket. All times are measured from its start.
-pub struct Lease<'a> {
-    members: &'a [Member],
-    ticket: &'a Ticket,
+pub struct TicketLease<'a> {
+    members: &'a [BoothMember],
+    ticket: &'a TicketConfig,
     own: usize,
     /// The attributes of the ticket at this site.
     pub attributes: BTreeMap<String, String>,
     now: Duration,
-    effects: Vec<Effect>,
+    effects: Vec<LeaseEffect>,
     holder: Option<usize>,
     term: u32,
     /// Whether the holder has given up this term. Without a holder, it means that the ticket is revoked.
@@ -117,7 +117,7 @@ pub struct Lease<'a> {
     highest_term: u32,
     /// The boothd that has this member's vote, and until when.
     ballot: Option<(usize, Duration)>,
-    round: Option<Round>,
+    round: Option<RequestRound>,
     rounds: u32,
     /// When to renew the lease, or to try to get it.
     next_try: Duration,
@@ -131,15 +131,21 @@ pub struct Lease<'a> {
     request_ends: Option<Duration>,
 }
 
-impl<'a> Lease<'a> {
+impl<'a> TicketLease<'a> {
     /// Starts member `own` with what it has stored. `seed` must differ from that of its last start.
     #[must_use]
-    pub fn new(members: &'a [Member], ticket: &'a Ticket, own: usize, stored: Stored, seed: u32) -> Self {
-        let is_known = stored != Stored::Nothing;
-        let is_in_file = matches!(stored, Stored::InFile(_));
+    pub fn new(
+        members: &'a [BoothMember],
+        ticket: &'a TicketConfig,
+        own: usize,
+        stored: StoredState,
+        seed: u32,
+    ) -> Self {
+        let is_known = stored != StoredState::Nothing;
+        let is_in_file = matches!(stored, StoredState::InFile(_));
         let stored = match stored {
-            Stored::Nothing => State::default(),
-            Stored::InCib(state) | Stored::InFile(state) => state,
+            StoredState::Nothing => LeaseState::default(),
+            StoredState::InCib(state) | StoredState::InFile(state) => state,
         };
         let holder = stored.is_granted.then_some(own).or(stored.holder);
         let zero = Duration::ZERO;
@@ -156,7 +162,7 @@ impl<'a> Lease<'a> {
             witnesses: (is_in_file && holder.is_some()).then(|| [own].into()),
             revoked_at: zero,
             promised_until: ticket.acquire_after,
-            backed_until: stored.is_granted.then_some(stored.left.min(ticket.hold())),
+            backed_until: stored.is_granted.then_some(stored.left.min(ticket.hold_time())),
             is_granted: stored.is_granted,
             grant_after: zero,
             highest_term: stored.term,
@@ -179,10 +185,10 @@ impl<'a> Lease<'a> {
 
     /// Returns the state.
     #[must_use]
-    pub fn state(&self) -> State {
+    pub fn state(&self) -> LeaseState {
         let until =
             self.backed_until.unwrap_or(self.promised_until.saturating_sub(self.ticket.acquire_after));
-        State {
+        LeaseState {
             holder: self.holder,
             term: self.term,
             is_granted: self.is_granted,
@@ -197,18 +203,18 @@ impl<'a> Lease<'a> {
     }
 
     /// Handles an event, and returns the effects.
-    pub fn handle(&mut self, now: Duration, event: Event) -> Vec<Effect> {
+    pub fn handle(&mut self, now: Duration, event: LeaseEvent) -> Vec<LeaseEffect> {
         self.now = now;
         if !self.ticket.is_manual && self.backed_until.is_some_and(|until| now >= until) {
             self.release("no majority has renewed the lease");
         }
         match event {
-            Event::Grant { is_forced } => self.grant(is_forced),
-            Event::Revoke => self.revoke(),
+            LeaseEvent::Grant { is_forced } => self.grant(is_forced),
+            LeaseEvent::Revoke => self.revoke(),
             _ if self.ticket.is_manual => self.handle_manual(event),
-            Event::Tick => self.tick(),
-            Event::Checked(passes) => self.checked(passes),
-            Event::Message(from, message) => self.receive(from, &message),
+            LeaseEvent::Tick => self.tick(),
+            LeaseEvent::Checked(passes) => self.handle_check_result(passes),
+            LeaseEvent::Message(from, message) => self.receive(from, &message),
         }
         std::mem::take(&mut self.effects)
     }
@@ -234,18 +240,18 @@ impl<'a> Lease<'a> {
     }
 
     fn store(&mut self) {
-        self.effects.push(Effect::Store(self.state()));
+        self.effects.push(LeaseEffect::Store(self.state()));
     }
 
     /// Ends the administrator's request, if there is one, with this result.
-    fn answer(&mut self, result: Status) {
+    fn answer(&mut self, result: RequestStatus) {
         if self.request_ends.take().is_some() {
             (self.is_grant_requested, self.is_revoking) = (false, false);
-            self.effects.push(Effect::Answer(result));
+            self.effects.push(LeaseEffect::Answer(result));
         }
     }
 
-    fn message(&self, command: Command) -> Message {
+    fn message(&self, command: MemberCommand) -> Message {
         Message {
             round: self.rounds.max(1),
             leader: self.holder,
@@ -256,15 +262,16 @@ impl<'a> Lease<'a> {
     }
 
     fn reply(&mut self, to: usize, request: &Message, reply: Message) {
-        self.effects.push(Effect::Send(
+        self.effects.push(LeaseEffect::Send(
             to,
             Message { request: Some(request.command), round: request.round, ..reply },
         ));
     }
 
     fn broadcast(&mut self, message: Message) {
-        self.effects
-            .extend((0..self.members.len()).filter(|to| *to != self.own).map(|to| Effect::Send(to, message)));
+        self.effects.extend(
+            (0..self.members.len()).filter(|to| *to != self.own).map(|to| LeaseEffect::Send(to, message)),
+        );
     }
 
     /// Schedules this site's next attempt to get the ticket. The sites try one after the other, starting at

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use fencelab_cib::Element;
 
-use crate::config::Config;
-use crate::lease::{State, Stored};
+use crate::config::BoothConfig;
+use crate::lease::{LeaseState, StoredState};
 
 const ELEMENT: &str = "ticket_state";
 /// The attributes that Pacemaker or the daemon sets.
@@ -28,7 +28,7 @@ pub enum RecordError {
 
 /// The content of one `<ticket_state>` element. An attribute that is missing is `None`.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Record {
+pub struct TicketRecord {
     /// Whether the ticket is granted to this site.
     pub is_granted: bool,
     /// The administrator's attributes.
@@ -47,13 +47,13 @@ pub fn is_free_attribute(name: &str) -> bool {
 
 /// Returns the value of the attribute `owner`.
 #[must_use]
-pub fn owner(config: &Config, holder: Option<usize>) -> i32 {
+pub fn owner(config: &BoothConfig, holder: Option<usize>) -> i32 {
     holder.map_or(NO_OWNER, |holder| config.members[holder].id().cast_signed())
 }
 
 /// Returns the content of a state file. `None` stands for a member that does not know the ticket yet.
 #[must_use]
-pub fn file_content(config: &Config, state: Option<State>) -> String {
+pub fn file_content(config: &BoothConfig, state: Option<LeaseState>) -> String {
     let empty = Element::new(ELEMENT);
     match state {
         Some(state) => empty.with("owner", owner(config, state.holder)).with("term", state.term).to_string(),
@@ -66,7 +66,7 @@ fn number<T: FromStr>(element: &Element, name: &'static str) -> Result<Option<T>
     element.attribute(name).map(parse).transpose()
 }
 
-impl FromStr for Record {
+impl FromStr for TicketRecord {
     type Err = RecordError;
 
     /// Reads a state file, or the output of `crm_ticket --query-xml`, which has a heading before the element.
@@ -86,24 +86,29 @@ impl FromStr for Record {
 /// Combines the records from the state file and the CIB into the state with which a member starts. `clock` is
 /// the time since 1970.
 #[must_use]
-pub fn recall(config: &Config, file: &Record, cib: &Record, clock: Duration) -> Stored {
+pub fn restore_state(
+    config: &BoothConfig,
+    file: &TicketRecord,
+    cib: &TicketRecord,
+    clock: Duration,
+) -> StoredState {
     let file_has_revocation = file.owner == Some(NO_OWNER) && !cib.is_granted;
     let file_is_newer = file.term > cib.term || file.term == cib.term && file_has_revocation;
     let newer = if file_is_newer { file } else { cib };
     let expires = cib.expires.and_then(|seconds| u64::try_from(seconds).ok()).map(Duration::from_secs);
-    let state = State {
+    let state = LeaseState {
         holder: newer.owner.and_then(|id| config.member(id.cast_unsigned())),
         term: newer.term.unwrap_or(0),
         is_granted: cib.is_granted,
         left: expires.map_or(Duration::ZERO, |expires| expires.saturating_sub(clock)),
     };
     if file_is_newer && !cib.is_granted {
-        Stored::InFile(state)
+        StoredState::InFile(state)
     } else if state.is_granted || state.holder.is_some() || state.term > 0 {
-        Stored::InCib(state)
+        StoredState::InCib(state)
     } else {
         // boothd writes "no owner in term 0" into the CIB at its first start, so that is no revocation.
-        Stored::Nothing
+        StoredState::Nothing
     }
 }
 
@@ -111,12 +116,12 @@ pub fn recall(config: &Config, file: &Record, cib: &Record, clock: Duration) -> 
 mod tests {
     use super::*;
 
-    fn config() -> Config {
-        Config::parse("site = 192.0.2.1\nsite = 192.0.2.2", |_| None).unwrap()
+    fn config() -> BoothConfig {
+        BoothConfig::parse("site = 192.0.2.1\nsite = 192.0.2.2", |_| None).unwrap()
     }
 
     /// Reads attributes in which `ONE` and `TWO` stand for the ids of the sites.
-    fn record(attributes: &str) -> Result<Record, RecordError> {
+    fn record(attributes: &str) -> Result<TicketRecord, RecordError> {
         let id = |member| owner(&config(), Some(member)).to_string();
         format!("State XML:\n<ticket_state {attributes}/>\n")
             .replace("ONE", &id(0))
@@ -126,36 +131,44 @@ mod tests {
 
     #[test]
     fn the_newer_record_counts() {
-        let state = |holder, term| State { holder, term, ..State::default() };
-        let granted = State { is_granted: true, left: Duration::from_secs(7), ..state(Some(0), 5) };
+        let state = |holder, term| LeaseState { holder, term, ..LeaseState::default() };
+        let granted = LeaseState { is_granted: true, left: Duration::from_secs(7), ..state(Some(0), 5) };
         for (file, cib, expected) in [
-            ("", "", Stored::Nothing),
-            ("", "owner='-1' term='0' expires='-5'", Stored::Nothing),
-            ("", "owner='-1' term='5'", Stored::InCib(state(None, 5))),
-            ("owner='-1' term='0'", "", Stored::InFile(state(None, 0))),
-            ("owner='ONE' term='5'", "", Stored::InFile(state(Some(0), 5))),
-            ("owner='ONE' term='5'", "owner='TWO' term='4'", Stored::InFile(state(Some(0), 5))),
-            ("owner='ONE' term='5'", "owner='TWO' term='6'", Stored::InCib(state(Some(1), 6))),
-            ("owner='ONE' term='5'", "owner='ONE' term='5' expires='90'", Stored::InCib(state(Some(0), 5))),
-            ("owner='-1' term='5'", "owner='TWO' term='5'", Stored::InFile(state(None, 5))),
+            ("", "", StoredState::Nothing),
+            ("", "owner='-1' term='0' expires='-5'", StoredState::Nothing),
+            ("", "owner='-1' term='5'", StoredState::InCib(state(None, 5))),
+            ("owner='-1' term='0'", "", StoredState::InFile(state(None, 0))),
+            ("owner='ONE' term='5'", "", StoredState::InFile(state(Some(0), 5))),
+            ("owner='ONE' term='5'", "owner='TWO' term='4'", StoredState::InFile(state(Some(0), 5))),
+            ("owner='ONE' term='5'", "owner='TWO' term='6'", StoredState::InCib(state(Some(1), 6))),
+            (
+                "owner='ONE' term='5'",
+                "owner='ONE' term='5' expires='90'",
+                StoredState::InCib(state(Some(0), 5)),
+            ),
+            ("owner='-1' term='5'", "owner='TWO' term='5'", StoredState::InFile(state(None, 5))),
             (
                 "owner='-1' term='5'",
                 "granted='true' owner='ONE' term='5' expires='107'",
-                Stored::InCib(granted),
+                StoredState::InCib(granted),
             ),
         ] {
-            let stored =
-                recall(&config(), &record(file).unwrap(), &record(cib).unwrap(), Duration::from_secs(100));
+            let stored = restore_state(
+                &config(),
+                &record(file).unwrap(),
+                &record(cib).unwrap(),
+                Duration::from_secs(100),
+            );
             assert_eq!(stored, expected, "{file} and {cib}");
         }
     }
 
     #[test]
     fn a_state_file_keeps_its_format() {
-        let content = file_content(&config(), Some(State { term: 3, ..State::default() }));
+        let content = file_content(&config(), Some(LeaseState { term: 3, ..LeaseState::default() }));
         assert_eq!(content.trim_end(), r#"<ticket_state owner="-1" term="3"/>"#);
         assert_eq!(format!("{content:127}\n").parse(), record("owner='-1' term='3'"));
-        assert_eq!(file_content(&config(), None).parse(), Ok(Record::default()));
+        assert_eq!(file_content(&config(), None).parse(), Ok(TicketRecord::default()));
     }
 
     #[test]
@@ -163,7 +176,7 @@ mod tests {
         assert_eq!(record("expires='soon'"), Err(RecordError::Number("expires", "soon".to_owned())));
         assert_eq!(record("term='-1'"), Err(RecordError::Number("term", "-1".to_owned())));
         for text in ["", "<ticket_state term='1'", "<ticket_states/>", "<cib/>"] {
-            assert_eq!(text.parse::<Record>(), Err(RecordError::Malformed), "{text}");
+            assert_eq!(text.parse::<TicketRecord>(), Err(RecordError::Malformed), "{text}");
         }
     }
 

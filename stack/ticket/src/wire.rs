@@ -6,6 +6,6 @@ mod codec;
 mod codes;
 mod messages;
 
-pub use codec::{Codec, DecodeError, HEADER_SIZE, KeyError, Signed, announced_size};
-pub use codes::{Command, Reason, Refusal, Status};
-pub use messages::{Datagram, Message, Reply, Request, TicketRequest};
+pub use codec::{BoothCodec, DecodeError, HEADER_SIZE, KeyError, SignedContent, announced_size};
+pub use codes::{MemberCommand, MessageReason, RejectionReason, RequestStatus};
+pub use messages::{ClientReply, ClientRequest, MemberDatagram, Message, TicketRequest};

@@ -4,18 +4,18 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fencelab_simulation::SeededDice;
-use fencelab_ticket::config::{Member, Ticket};
-use fencelab_ticket::lease::{Effect, Event, State};
-use fencelab_ticket::wire::{Command, Message, Reason};
+use fencelab_ticket::config::{BoothMember, TicketConfig};
+use fencelab_ticket::lease::{LeaseEffect, LeaseEvent, LeaseState};
+use fencelab_ticket::wire::{MemberCommand, Message, MessageReason};
 
 /// A model of one boothd for one ticket. It takes the same events and returns the same effects as our lease.
 pub(crate) struct Booth<'a> {
-    members: &'a [Member],
-    ticket: &'a Ticket,
+    members: &'a [BoothMember],
+    ticket: &'a TicketConfig,
     own: usize,
     dice: SeededDice,
     now: Duration,
-    effects: Vec<Effect>,
+    effects: Vec<LeaseEffect>,
     leader: Option<usize>,
     term: u32,
     /// Messages with a lower term than this are ignored.
@@ -23,18 +23,18 @@ pub(crate) struct Booth<'a> {
     expires: Duration,
     voted_for: Option<usize>,
     /// The reason of the last election, which a holder gives again after it has lost the ticket.
-    reason: Reason,
+    reason: MessageReason,
     /// The open request, the number of its repetitions, and the leader that each member's answer names.
-    request: Option<(Command, u32, BTreeMap<usize, Option<usize>>)>,
+    request: Option<(MemberCommand, u32, BTreeMap<usize, Option<usize>>)>,
     wakes: Duration,
 }
 
 impl<'a> Booth<'a> {
     pub(crate) fn new(
-        members: &'a [Member],
-        ticket: &'a Ticket,
+        members: &'a [BoothMember],
+        ticket: &'a TicketConfig,
         own: usize,
-        stored: State,
+        stored: LeaseState,
         seed: u32,
     ) -> Self {
         Self {
@@ -49,24 +49,24 @@ impl<'a> Booth<'a> {
             committed_term: stored.term,
             expires: stored.left,
             voted_for: None,
-            reason: Reason::Reacquire,
+            reason: MessageReason::Reacquire,
             request: None,
             wakes: if stored.holder.is_some() { Duration::ZERO } else { Duration::MAX },
         }
     }
 
-    pub(crate) fn handle(&mut self, now: Duration, event: Event) -> Vec<Effect> {
+    pub(crate) fn handle(&mut self, now: Duration, event: LeaseEvent) -> Vec<LeaseEffect> {
         self.now = now;
         match event {
-            Event::Grant { .. } => (self.reason, self.wakes) = (Reason::Administrator, now),
-            Event::Tick if now >= self.wakes => self.wake(),
-            Event::Checked(true) if self.leads() => self.ask(Command::Heartbeat),
-            Event::Checked(false) if self.leads() => {
+            LeaseEvent::Grant { .. } => (self.reason, self.wakes) = (MessageReason::Administrator, now),
+            LeaseEvent::Tick if now >= self.wakes => self.wake(),
+            LeaseEvent::Checked(true) if self.leads() => self.ask(MemberCommand::Heartbeat),
+            LeaseEvent::Checked(false) if self.leads() => {
                 self.forget(self.reason);
-                self.ask(Command::Vote);
+                self.ask(MemberCommand::Vote);
                 (self.request, self.wakes) = (None, Duration::MAX);
             }
-            Event::Message(from, message) if message.term >= self.committed_term => {
+            LeaseEvent::Message(from, message) if message.term >= self.committed_term => {
                 self.receive(from, &message)
             }
             _ => {}
@@ -83,7 +83,7 @@ impl<'a> Booth<'a> {
     }
 
     fn store(&mut self) {
-        self.effects.push(Effect::Store(State {
+        self.effects.push(LeaseEffect::Store(LeaseState {
             holder: self.leader,
             term: self.term,
             is_granted: self.leads(),
@@ -91,10 +91,11 @@ impl<'a> Booth<'a> {
         }));
     }
 
-    fn send(&mut self, to: usize, command: Command, request: Option<Command>) {
-        let leader = if command == Command::Vote { self.voted_for } else { self.leader.or(self.voted_for) };
+    fn send(&mut self, to: usize, command: MemberCommand, request: Option<MemberCommand>) {
+        let leader =
+            if command == MemberCommand::Vote { self.voted_for } else { self.leader.or(self.voted_for) };
         let valid_for = Duration::from_secs(self.left().as_secs());
-        self.effects.push(Effect::Send(
+        self.effects.push(LeaseEffect::Send(
             to,
             Message {
                 request,
@@ -107,11 +108,11 @@ impl<'a> Booth<'a> {
         ));
     }
 
-    fn ask(&mut self, command: Command) {
+    fn ask(&mut self, command: MemberCommand) {
         self.repeat(command, 0, [(self.own, Some(self.own))].into());
     }
 
-    fn repeat(&mut self, command: Command, count: u32, answers: BTreeMap<usize, Option<usize>>) {
+    fn repeat(&mut self, command: MemberCommand, count: u32, answers: BTreeMap<usize, Option<usize>>) {
         (0..self.members.len())
             .filter(|to| !answers.contains_key(to))
             .for_each(|to| self.send(to, command, None));
@@ -122,7 +123,7 @@ impl<'a> Booth<'a> {
         Duration::from_millis(self.dice.below(1000).into())
     }
 
-    fn forget(&mut self, reason: Reason) {
+    fn forget(&mut self, reason: MessageReason) {
         (self.leader, self.voted_for, self.request, self.expires) = (None, None, None, self.now);
         (self.reason, self.committed_term, self.wakes) = (reason, self.term, self.now + self.jitter());
         self.store();
@@ -130,7 +131,7 @@ impl<'a> Booth<'a> {
 
     fn stand(&mut self, raises_term: bool) {
         (self.term, self.voted_for) = (self.term + u32::from(raises_term), Some(self.own));
-        self.ask(Command::AskVote);
+        self.ask(MemberCommand::AskVote);
         self.wakes = self.now + self.ticket.timeout + self.jitter();
     }
 
@@ -140,22 +141,22 @@ impl<'a> Booth<'a> {
         let renewal = (self.expires + self.ticket.renewal()).saturating_sub(self.ticket.expire);
         match self.request.take() {
             _ if self.leader.is_some() && self.left().is_zero() => {
-                self.forget(if self.leads() { self.reason } else { Reason::Lost })
+                self.forget(if self.leads() { self.reason } else { MessageReason::Lost })
             }
-            Some((Command::AskVote, _, votes)) => {
+            Some((MemberCommand::AskVote, _, votes)) => {
                 let own = votes.values().filter(|vote| **vote == Some(self.own)).count();
                 if own * 2 <= self.members.len() {
                     return self.stand(own * 2 == votes.len());
                 }
                 (self.leader, self.voted_for, self.committed_term) = (Some(self.own), None, self.term);
                 self.expires = self.now + self.ticket.expire;
-                self.ask(Command::Heartbeat);
+                self.ask(MemberCommand::Heartbeat);
             }
             Some((command, count, answers)) if count < self.ticket.retries => {
                 self.repeat(command, count + 1, answers)
             }
             _ if self.leads() && self.now < renewal => self.wakes = renewal,
-            _ if self.leads() => self.effects.push(Effect::Check),
+            _ if self.leads() => self.effects.push(LeaseEffect::Check),
             _ if self.leader.is_some() => self.wakes = self.expires + self.ticket.acquire_after,
             _ if self.members[self.own].is_site => self.stand(self.committed_term >= self.term),
             _ => {}
@@ -175,10 +176,10 @@ impl<'a> Booth<'a> {
         let is_valid = has_other && !self.left().is_zero();
         match message.command {
             // A request that names a release as its reason overrides a valid lease.
-            Command::AskVote if is_old || is_valid && message.reason != Reason::SteppedDown => {
-                self.send(from, Command::Rejection, Some(Command::AskVote))
+            MemberCommand::AskVote if is_old || is_valid && message.reason != MessageReason::SteppedDown => {
+                self.send(from, MemberCommand::Rejection, Some(MemberCommand::AskVote))
             }
-            Command::AskVote => {
+            MemberCommand::AskVote => {
                 if message.term > self.term {
                     (self.term, self.voted_for, self.request) = (message.term, None, None);
                     if self.leader.is_none() {
@@ -186,35 +187,35 @@ impl<'a> Booth<'a> {
                     }
                 }
                 self.voted_for.get_or_insert(from);
-                self.send(from, Command::Vote, Some(Command::AskVote));
+                self.send(from, MemberCommand::Vote, Some(MemberCommand::AskVote));
             }
-            Command::Heartbeat | Command::Update
-                if self.leads() || has_other && (is_old || message.command == Command::Update) => {}
-            Command::Heartbeat | Command::Update => {
+            MemberCommand::Heartbeat | MemberCommand::Update
+                if self.leads() || has_other && (is_old || message.command == MemberCommand::Update) => {}
+            MemberCommand::Heartbeat | MemberCommand::Update => {
                 self.follow(message);
-                self.send(from, Command::Ack, Some(message.command));
+                self.send(from, MemberCommand::Ack, Some(message.command));
             }
-            Command::Vote if message.leader.is_none() && self.leader == Some(from) => {
-                self.forget(Reason::SteppedDown)
+            MemberCommand::Vote if message.leader.is_none() && self.leader == Some(from) => {
+                self.forget(MessageReason::SteppedDown)
             }
-            Command::Rejection
-                if matches!(self.request, Some((Command::AskVote, ..)))
+            MemberCommand::Rejection
+                if matches!(self.request, Some((MemberCommand::AskVote, ..)))
                     && message.leader != Some(self.own) =>
             {
                 self.follow(message)
             }
-            Command::Vote | Command::Ack if message.term == self.term => {
+            MemberCommand::Vote | MemberCommand::Ack if message.term == self.term => {
                 let Some((command, _, answers)) =
                     self.request.as_mut().filter(|open| Some(open.0) == message.request)
                 else {
                     return;
                 };
                 answers.insert(from, message.leader);
-                if *command == Command::Heartbeat && answers.len() * 2 > self.members.len() {
+                if *command == MemberCommand::Heartbeat && answers.len() * 2 > self.members.len() {
                     // The holder extends its lease before any other member knows of it.
                     self.expires = self.now + self.ticket.expire;
                     self.store();
-                    self.ask(Command::Update);
+                    self.ask(MemberCommand::Update);
                 } else if answers.len() == self.members.len() {
                     self.wakes = self.now;
                 }

@@ -5,15 +5,15 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use fencelab_simulation::ScenarioFinding;
-use fencelab_ticket::config::Config;
-use fencelab_ticket::lease::{Effect, Event, Lease, State, Stored};
+use fencelab_ticket::config::BoothConfig;
+use fencelab_ticket::lease::{LeaseEffect, LeaseEvent, LeaseState, StoredState, TicketLease};
 
 use crate::booth::Booth;
 use crate::network::Network;
 use crate::scenario::Scenario;
 
 /// The state machine of one member, ours or the model of booth, as a function from an event to effects.
-type Daemon<'a> = Box<dyn FnMut(Duration, Event) -> Vec<Effect> + 'a>;
+type Daemon<'a> = Box<dyn FnMut(Duration, LeaseEvent) -> Vec<LeaseEffect> + 'a>;
 
 /// Plays a scenario, and returns the number of times that the ticket was granted.
 pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, ScenarioFinding> {
@@ -28,30 +28,30 @@ pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, Scenario
     let text = format!(
         "{members}ticket = t\nexpire = 10\ntimeout = 1\nretries = 3\nacquire-after = {acquire_after}"
     );
-    let config = Config::parse(&text, |_| None).expect("the text above is valid");
+    let config = BoothConfig::parse(&text, |_| None).expect("the text above is valid");
     let members = &config.members;
     let ticket = &config.tickets[0];
     let title = format!(
         "{size} members, of which 1 to {sites} are sites, with expire = 10 and acquire-after = {acquire_after}"
     );
-    let start = |own: usize, state: State, seed| -> Daemon<'_> {
+    let start = |own: usize, state: LeaseState, seed| -> Daemon<'_> {
         if is_booth {
             let mut booth = Booth::new(members, ticket, own, state, seed);
             return Box::new(move |now, event| booth.handle(now, event));
         }
         // A site that does not hold the ticket is assumed to have lost its CIB, which is the harder case.
         let stored = match state {
-            State { is_granted: true, .. } => Stored::InCib(state),
-            State { holder: None, term: 0, .. } => Stored::Nothing,
-            _ => Stored::InFile(state),
+            LeaseState { is_granted: true, .. } => StoredState::InCib(state),
+            LeaseState { holder: None, term: 0, .. } => StoredState::Nothing,
+            _ => StoredState::InFile(state),
         };
-        let mut lease = Lease::new(members, ticket, own, stored, seed);
+        let mut lease = TicketLease::new(members, ticket, own, stored, seed);
         Box::new(move |now, event| lease.handle(now, event))
     };
     let mut daemons: Vec<_> =
-        (0..members.len()).map(|own| start(own, State::default(), own as u32)).collect();
-    let mut stored = vec![(State::default(), Duration::ZERO); members.len()];
-    let mut events = VecDeque::from([(1, Event::Grant { is_forced: false })]);
+        (0..members.len()).map(|own| start(own, LeaseState::default(), own as u32)).collect();
+    let mut stored = vec![(LeaseState::default(), Duration::ZERO); members.len()];
+    let mut events = VecDeque::from([(1, LeaseEvent::Grant { is_forced: false })]);
     let mut holders = Vec::new();
     let mut token = 0;
     let mut last_held = Duration::ZERO;
@@ -63,21 +63,23 @@ pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, Scenario
             state.is_granted &= !network.down.contains(&node);
             let left = state.left.saturating_sub(network.measured(node, network.now - *since));
             daemons[node as usize - 1] =
-                start(node as usize - 1, State { left, ..*state }, network.dice.below(u32::MAX));
+                start(node as usize - 1, LeaseState { left, ..*state }, network.dice.below(u32::MAX));
         }
-        events.extend((1..=size).map(|node| (node, Event::Tick)));
+        events.extend((1..=size).map(|node| (node, LeaseEvent::Tick)));
         events.extend(
             std::iter::from_fn(|| network.receive())
-                .map(|(from, to, message)| (to, Event::Message(from as usize - 1, message))),
+                .map(|(from, to, message)| (to, LeaseEvent::Message(from as usize - 1, message))),
         );
         events.retain(|(node, _)| !network.down.contains(node));
         while let Some((node, event)) = events.pop_front() {
             for effect in daemons[node as usize - 1](network.clock(node), event) {
                 match effect {
-                    Effect::Send(to, message) => network.send_datagram(node, to as u32 + 1, message),
-                    Effect::Check => events.push_back((node, Event::Checked(network.is_well(node)))),
-                    Effect::Answer(_) => {}
-                    Effect::Store(state) => {
+                    LeaseEffect::Send(to, message) => network.send_datagram(node, to as u32 + 1, message),
+                    LeaseEffect::Check => {
+                        events.push_back((node, LeaseEvent::Checked(network.is_well(node))))
+                    }
+                    LeaseEffect::Answer(_) => {}
+                    LeaseEffect::Store(state) => {
                         let (before, _) =
                             std::mem::replace(&mut stored[node as usize - 1], (state, network.now));
                         if state.is_granted && !before.is_granted {

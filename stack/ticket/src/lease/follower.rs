@@ -2,27 +2,29 @@
 
 use std::time::Duration;
 
-use super::Lease;
-use crate::wire::{Command, Message, Reason, Refusal, Status};
+use super::TicketLease;
+use crate::wire::{MemberCommand, Message, MessageReason, RejectionReason, RequestStatus};
 
-impl Lease<'_> {
+impl TicketLease<'_> {
     pub(super) fn receive(&mut self, from: usize, message: &Message) {
         self.highest_term = self.highest_term.max(message.term);
         match message.command {
-            Command::AskState => self.report_state(from, message),
-            Command::State if self.is_revoking => self.learn_while_revoking(from, message),
-            Command::State => {
+            MemberCommand::AskState => self.report_state(from, message),
+            MemberCommand::State if self.is_revoking => self.learn_while_revoking(from, message),
+            MemberCommand::State => {
                 self.learn(message);
                 self.count_witness(from, message);
             }
-            Command::AskVote => self.vote(from, message),
-            Command::Heartbeat | Command::Update if message.leader == Some(from) => self.back(from, message),
-            Command::Revocation if !self.is_bound_to_other_than(from) && message.term >= self.term => {
+            MemberCommand::AskVote => self.handle_vote_request(from, message),
+            MemberCommand::Heartbeat | MemberCommand::Update if message.leader == Some(from) => {
+                self.handle_heartbeat(from, message)
+            }
+            MemberCommand::Revocation if !self.is_bound_to_other_than(from) && message.term >= self.term => {
                 self.note_revocation(message.term);
-                self.reply(from, message, self.message(Command::Ack));
+                self.reply(from, message, self.message(MemberCommand::Ack));
             }
             // A vote for nobody releases the ticket.
-            Command::Vote
+            MemberCommand::Vote
                 if message.leader.is_none()
                     && self.holder == Some(from)
                     && message.term >= self.term
@@ -32,7 +34,9 @@ impl Lease<'_> {
                 self.promised_until = self.promised_until.min(self.now + self.ticket.acquire_after);
                 self.schedule_election(self.promised_until);
             }
-            Command::Vote | Command::Ack | Command::Rejection => self.count(from, message),
+            MemberCommand::Vote | MemberCommand::Ack | MemberCommand::Rejection => {
+                self.handle_answer(from, message)
+            }
             _ => {}
         }
     }
@@ -68,7 +72,8 @@ impl Lease<'_> {
         // would do.
         let may_be_outdated = self.holder.is_some() && (self.leader().is_none() || self.witnesses.is_some());
         let is_withheld = request.is_from_boothd() && request.leader.is_none() && may_be_outdated;
-        let state = if is_withheld { Message::new(Command::State) } else { self.message(Command::State) };
+        let state =
+            if is_withheld { Message::new(MemberCommand::State) } else { self.message(MemberCommand::State) };
         self.reply(to, request, state);
     }
 
@@ -97,9 +102,9 @@ impl Lease<'_> {
         }
     }
 
-    fn reject(&mut self, to: usize, request: &Message, refusal: Refusal) {
-        let mut rejection = Message { refusal: Some(refusal), ..self.message(Command::Rejection) };
-        if refusal == Refusal::OldTerm && request.is_from_boothd() {
+    fn reject(&mut self, to: usize, request: &Message, refusal: RejectionReason) {
+        let mut rejection = Message { refusal: Some(refusal), ..self.message(MemberCommand::Rejection) };
+        if refusal == RejectionReason::OldTerm && request.is_from_boothd() {
             // boothd takes over a term only together with the lease of another member.
             (rejection.leader, rejection.valid_for) = (Some(self.own), Duration::ZERO);
         }
@@ -107,26 +112,26 @@ impl Lease<'_> {
     }
 
     /// Answers a request for a vote.
-    fn vote(&mut self, from: usize, request: &Message) {
+    fn handle_vote_request(&mut self, from: usize, request: &Message) {
         let has_missed_revocation = if request.is_from_boothd() {
-            request.reason == Reason::Lost
+            request.reason == MessageReason::Lost
         } else {
-            request.reason != Reason::Administrator && request.known_term <= self.term
+            request.reason != MessageReason::Administrator && request.known_term <= self.term
         };
         // A boothd that has restarted asks for its ticket in the old term.
         let resumes = request.is_from_boothd()
             && !self.is_over
             && (self.holder, self.term) == (Some(from), request.term);
         if self.is_bound_to_other_than(from) {
-            self.reject(from, request, Refusal::StillValid);
+            self.reject(from, request, RejectionReason::StillValid);
         } else if self.is_revoked() && has_missed_revocation {
-            self.reject(from, request, Refusal::Revoked);
+            self.reject(from, request, RejectionReason::Revoked);
         } else if request.term <= self.term && self.term > 0 && !resumes {
-            self.reject(from, request, Refusal::OldTerm);
+            self.reject(from, request, RejectionReason::OldTerm);
         } else if self.ballot.is_none_or(|(site, until)| site == from || self.now > until) {
             // Two candidates that vote for each other would split the promises, so the later site in the file gives way.
             if !request.is_from_boothd()
-                && self.round.as_ref().is_some_and(|round| round.message.command == Command::AskVote)
+                && self.round.as_ref().is_some_and(|round| round.message.command == MemberCommand::AskVote)
             {
                 if from > self.own {
                     return;
@@ -140,24 +145,24 @@ impl Lease<'_> {
                 && self.ballot.is_none_or(|(site, until)| site != from || self.now > until + time)
             {
                 self.ballot = Some((from, self.now + time));
-                self.round.take_if(|round| round.message.command == Command::AskVote);
+                self.round.take_if(|round| round.message.command == MemberCommand::AskVote);
                 self.schedule_election(self.now + time);
             }
             self.reply(
                 from,
                 request,
-                Message { leader: Some(from), term: request.term, ..self.message(Command::Vote) },
+                Message { leader: Some(from), term: request.term, ..self.message(MemberCommand::Vote) },
             );
         }
     }
 
     /// Answers a heartbeat or an update: promises to back the sender, or rejects it.
-    fn back(&mut self, from: usize, request: &Message) {
+    fn handle_heartbeat(&mut self, from: usize, request: &Message) {
         let is_known = (self.holder, self.term) == (Some(from), request.term);
         // A site sends updates only when a majority backs it, so all leases of lower terms have ended.
-        let is_proof = request.command == Command::Update && request.term > self.term;
+        let is_proof = request.command == MemberCommand::Update && request.term > self.term;
         if self.is_bound_to_other_than(from) && !is_proof {
-            return self.reject(from, request, Refusal::StillValid);
+            return self.reject(from, request, RejectionReason::StillValid);
         }
         // A boothd can lead in the term of a revocation: after a restart, or if the revocation has never reached it.
         let may_still_lead = request.is_from_boothd()
@@ -167,15 +172,15 @@ impl Lease<'_> {
         let is_late_copy = self.is_over && request.term == self.term && !may_still_lead;
         // boothd cannot raise its term while it leads.
         if is_late_copy || request.term <= self.term && !is_known && !request.is_from_boothd() {
-            return self.reject(from, request, Refusal::OldTerm);
+            return self.reject(from, request, RejectionReason::OldTerm);
         }
         self.follow(Some(from), request.term);
         self.witnesses = None;
         self.promise(self.ticket.expire.max(request.valid_for), request.is_from_boothd());
-        if !is_known || request.command == Command::Update {
+        if !is_known || request.command == MemberCommand::Update {
             self.store();
         }
-        self.answer(if self.is_revoking { Status::Elsewhere } else { Status::AlreadyGranted });
-        self.reply(from, request, self.message(Command::Ack));
+        self.answer(if self.is_revoking { RequestStatus::Elsewhere } else { RequestStatus::AlreadyGranted });
+        self.reply(from, request, self.message(MemberCommand::Ack));
     }
 }

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use super::{Effect, Lease, Round};
+use super::{LeaseEffect, RequestRound, TicketLease};
 use crate::config::GrantKind;
-use crate::wire::{Command, Message, Reason, Refusal, Status};
+use crate::wire::{MemberCommand, Message, MessageReason, RejectionReason, RequestStatus};
 
-impl Lease<'_> {
+impl TicketLease<'_> {
     /// Returns the time that a round may take with all its repetitions.
     pub(super) fn round_time(&self) -> Duration {
         self.ticket.timeout * (self.ticket.retries + 1)
@@ -20,16 +20,16 @@ impl Lease<'_> {
     /// Asks the shell to run the handler, unless it is running.
     pub(super) fn check(&mut self) {
         if !std::mem::replace(&mut self.is_checking, true) {
-            self.effects.push(Effect::Check);
+            self.effects.push(LeaseEffect::Check);
         }
     }
 
     /// Handles an administrator's request to grant the ticket to this site.
     pub(super) fn grant(&mut self, is_forced: bool) {
         let result = if !self.members[self.own].is_site {
-            Status::Failed
+            RequestStatus::Failed
         } else if self.leader().is_some() && !(self.ticket.is_manual && is_forced) {
-            Status::AlreadyGranted
+            RequestStatus::AlreadyGranted
         } else if self.meets_prerequisites(GrantKind::Manual) {
             // A site that does not answer may hold a lease that all other members have forgotten, so the
             // grant may have to wait for its end.
@@ -37,11 +37,11 @@ impl Lease<'_> {
                 if is_forced { self.now } else { self.now + self.ticket.expire + self.ticket.acquire_after };
             (self.is_grant_requested, self.next_try, self.round) = (true, self.now, None);
             (self.is_revoking, self.request_ends) = (false, Some(self.grant_after + self.ticket.expire));
-            Status::InProgress
+            RequestStatus::InProgress
         } else {
-            Status::PrerequisiteFailed
+            RequestStatus::PrerequisiteFailed
         };
-        self.effects.push(Effect::Answer(result));
+        self.effects.push(LeaseEffect::Answer(result));
     }
 
     /// Gives up the ticket, and informs the other members.
@@ -50,16 +50,20 @@ impl Lease<'_> {
         self.follow(self.holder, self.term);
         (self.is_over, self.promised_until) = (true, self.now + self.ticket.acquire_after);
         self.store();
-        self.start(Message { leader: None, reason: Reason::LocalFailure, ..self.message(Command::Vote) });
+        self.start_round(Message {
+            leader: None,
+            reason: MessageReason::LocalFailure,
+            ..self.message(MemberCommand::Vote)
+        });
         self.schedule_election(self.promised_until);
-        self.answer(Status::Failed);
+        self.answer(RequestStatus::Failed);
     }
 
     /// Starts a new round by sending a message to all other members.
-    pub(super) fn start(&mut self, mut message: Message) {
+    pub(super) fn start_round(&mut self, mut message: Message) {
         self.rounds = self.rounds.wrapping_add(1).max(1);
         message.round = self.rounds;
-        self.round = Some(Round {
+        self.round = Some(RequestRound {
             message,
             started: self.now,
             sent: self.now,
@@ -77,13 +81,14 @@ impl Lease<'_> {
         round.sent = self.now;
         round.asked_again.clear();
         let is_backed =
-            round.message.command == Command::Heartbeat && round.agreed.len() * 2 > self.members.len();
+            round.message.command == MemberCommand::Heartbeat && round.agreed.len() * 2 > self.members.len();
         for to in 0..self.members.len() {
             if !round.agreed.contains(&to) {
-                self.effects.push(Effect::Send(to, round.message));
+                self.effects.push(LeaseEffect::Send(to, round.message));
             }
             if is_backed && !round.updated.contains(&to) {
-                self.effects.push(Effect::Send(to, Message { command: Command::Update, ..round.message }));
+                self.effects
+                    .push(LeaseEffect::Send(to, Message { command: MemberCommand::Update, ..round.message }));
             }
         }
     }
@@ -92,8 +97,8 @@ impl Lease<'_> {
     pub(super) fn continue_round(&mut self) {
         let Some(round) = &self.round else { return };
         let limit = match round.message.command {
-            Command::Revocation => self.ticket.expire,
-            Command::Heartbeat if self.backed_until.is_some() => Duration::MAX,
+            MemberCommand::Revocation => self.ticket.expire,
+            MemberCommand::Heartbeat if self.backed_until.is_some() => Duration::MAX,
             _ => self.round_time(),
         };
         if self.now - round.started < limit {
@@ -110,8 +115,8 @@ impl Lease<'_> {
 
     pub(super) fn tick(&mut self) {
         if self.request_ends.is_some_and(|end| self.now > end) {
-            self.round.take_if(|round| round.message.command == Command::AskVote);
-            self.answer(if self.is_revoking { Status::NoMajority } else { Status::Failed });
+            self.round.take_if(|round| round.message.command == MemberCommand::AskVote);
+            self.answer(if self.is_revoking { RequestStatus::NoMajority } else { RequestStatus::Failed });
         }
         self.finish_election();
         self.continue_round();
@@ -119,15 +124,15 @@ impl Lease<'_> {
             let is_urgent = self.witnesses.is_some() || self.is_revoking;
             let pause = if is_urgent { self.ticket.timeout } else { self.round_time() };
             self.next_question = self.now + pause;
-            self.broadcast(self.message(Command::AskState));
+            self.broadcast(self.message(MemberCommand::AskState));
         }
-        if self.now >= self.next_try && (self.backed_until.is_some() || self.may_stand()) {
+        if self.now >= self.next_try && (self.backed_until.is_some() || self.may_start_election()) {
             self.check();
         }
     }
 
     /// Returns whether this site may start an election now.
-    fn may_stand(&self) -> bool {
+    fn may_start_election(&self) -> bool {
         let may_take_over = |holder| holder == self.own || self.meets_prerequisites(GrantKind::Automatic);
         (self.is_grant_requested || self.witnesses.is_none() && self.holder.is_some_and(may_take_over))
             && self.members[self.own].is_site
@@ -136,53 +141,57 @@ impl Lease<'_> {
     }
 
     /// Handles the result of the handler: renews the lease, starts an election, or gives up.
-    pub(super) fn checked(&mut self, passes: bool) {
+    pub(super) fn handle_check_result(&mut self, passes: bool) {
         self.is_checking = false;
         if !passes {
-            self.answer(Status::HandlerFailed);
+            self.answer(RequestStatus::HandlerFailed);
             if self.is_leading() {
                 self.release("the handler has failed");
             }
             self.schedule_election(self.now + self.round_time());
         } else if self.backed_until.is_some() {
-            self.beat(self.term);
-        } else if self.now >= self.next_try && self.may_stand() {
-            self.stand();
+            self.send_heartbeat(self.term);
+        } else if self.now >= self.next_try && self.may_start_election() {
+            self.start_election();
         }
     }
 
     /// Starts an election in a new term, with this site as the candidate.
-    fn stand(&mut self) {
+    fn start_election(&mut self) {
         self.highest_term = self.highest_term.saturating_add(1);
         // boothd objects to a revoked ticket only if the reason is that it was lost, so the last holder gives that one, too.
-        let reason = if self.is_grant_requested { Reason::Administrator } else { Reason::Lost };
-        let request = Message { reason, known_term: self.term, ..self.message(Command::AskVote) };
-        self.start(Message { leader: Some(self.own), term: self.highest_term, ..request });
+        let reason = if self.is_grant_requested { MessageReason::Administrator } else { MessageReason::Lost };
+        let request = Message { reason, known_term: self.term, ..self.message(MemberCommand::AskVote) };
+        self.start_round(Message { leader: Some(self.own), term: self.highest_term, ..request });
     }
 
     /// Takes the ticket if the current round is an election that is won.
     fn finish_election(&mut self) {
-        let Some(Round { message, started, agreed, .. }) = &self.round else { return };
+        let Some(RequestRound { message, started, agreed, .. }) = &self.round else { return };
         // A member that answers after the majority may be the only one that knows of a revocation.
-        let may_end = message.reason == Reason::Administrator
+        let may_end = message.reason == MessageReason::Administrator
             || agreed.len() == self.members.len()
             || self.now >= *started + self.ticket.timeout;
-        if message.command == Command::AskVote && agreed.len() >= self.majority() && may_end {
+        if message.command == MemberCommand::AskVote && agreed.len() >= self.majority() && may_end {
             let term = message.term;
             self.follow(Some(self.own), term);
             self.witnesses = None;
             self.store();
-            self.beat(term);
+            self.send_heartbeat(term);
         }
     }
 
-    fn beat(&mut self, term: u32) {
+    fn send_heartbeat(&mut self, term: u32) {
         self.next_try = Duration::MAX;
-        self.start(Message { term, valid_for: self.ticket.expire, ..self.message(Command::Heartbeat) });
+        self.start_round(Message {
+            term,
+            valid_for: self.ticket.expire,
+            ..self.message(MemberCommand::Heartbeat)
+        });
     }
 
     /// Handles an answer to the current round.
-    pub(super) fn count(&mut self, from: usize, answer: &Message) {
+    pub(super) fn handle_answer(&mut self, from: usize, answer: &Message) {
         let majority = self.majority();
         let Some(round) = self
             .round
@@ -192,20 +201,21 @@ impl Lease<'_> {
             return;
         };
         let Message { command, term, leader, .. } = round.message;
-        let agrees = answer.command != Command::Rejection && (answer.term, answer.leader) == (term, leader);
-        if agrees && answer.request == Some(Command::Update) {
+        let agrees =
+            answer.command != MemberCommand::Rejection && (answer.term, answer.leader) == (term, leader);
+        if agrees && answer.request == Some(MemberCommand::Update) {
             round.updated.insert(from);
         }
         if answer.request != Some(command) {
             return;
         }
-        if answer.command == Command::Rejection {
+        if answer.command == MemberCommand::Rejection {
             return self.handle_rejection(from, command, term, answer);
         }
         if !agrees || !round.agreed.insert(from) {
             return;
         }
-        if command == Command::AskVote && answer.is_from_boothd() {
+        if command == MemberCommand::AskVote && answer.is_from_boothd() {
             // boothd may vote again at once, and then acknowledges both winners. A later round shows whom it has kept.
             self.grant_after = self.grant_after.max(self.now + self.ticket.timeout * 3);
         }
@@ -214,53 +224,57 @@ impl Lease<'_> {
         let has_all_sites =
             self.members.iter().enumerate().all(|(at, member)| !member.is_site || round.agreed.contains(&at));
         match command {
-            Command::Revocation => self.finish_revocation(),
+            MemberCommand::Revocation => self.finish_revocation(),
             _ if agreed < majority => {}
-            Command::AskVote => self.finish_election(),
-            Command::Heartbeat => self.backed(term, started, has_all_sites, agreed == majority),
+            MemberCommand::AskVote => self.finish_election(),
+            MemberCommand::Heartbeat => self.extend_lease(term, started, has_all_sites, agreed == majority),
             _ => {}
         }
     }
 
     /// Extends the lease after a majority has acknowledged the heartbeat that was sent at `started`.
-    fn backed(&mut self, term: u32, started: Duration, has_all_sites: bool, is_news: bool) {
-        let until = started + self.ticket.hold();
+    fn extend_lease(&mut self, term: u32, started: Duration, has_all_sites: bool, is_news: bool) {
+        let until = started + self.ticket.hold_time();
         let is_granted = self.is_granted || has_all_sites || started >= self.grant_after;
         if self.now >= until || !is_news && is_granted == self.is_granted {
             return;
         }
-        self.next_try = started + self.ticket.renewal().min(self.ticket.hold() * 3 / 4);
+        self.next_try = started + self.ticket.renewal().min(self.ticket.hold_time() * 3 / 4);
         (self.term, self.backed_until, self.is_granted) = (term, Some(until), is_granted);
         self.store();
         self.repeat();
         if is_granted {
-            self.answer(Status::Ok);
+            self.answer(RequestStatus::Ok);
         } else {
             self.next_try = self.next_try.min(self.grant_after);
-            self.effects.push(Effect::Answer(Status::Pending));
+            self.effects.push(LeaseEffect::Answer(RequestStatus::Pending));
         }
     }
 
-    fn handle_rejection(&mut self, from: usize, request: Command, term: u32, rejection: &Message) {
+    fn handle_rejection(&mut self, from: usize, request: MemberCommand, term: u32, rejection: &Message) {
         let Some(refusal) = rejection.refusal else { return };
         match (request, refusal) {
             // The member has backed a site that failed to get the ticket.
-            (Command::Heartbeat, Refusal::OldTerm)
+            (MemberCommand::Heartbeat, RejectionReason::OldTerm)
                 if self.backed_until.is_some() && !rejection.is_from_boothd() =>
             {
-                self.beat(self.highest_term.saturating_add(1))
+                self.send_heartbeat(self.highest_term.saturating_add(1))
             }
-            (Command::AskVote, Refusal::OldTerm) if rejection.term >= term && term < u32::MAX => self.stand(),
-            (Command::AskVote, Refusal::Revoked) if rejection.term >= self.term => {
+            (MemberCommand::AskVote, RejectionReason::OldTerm)
+                if rejection.term >= term && term < u32::MAX =>
+            {
+                self.start_election()
+            }
+            (MemberCommand::AskVote, RejectionReason::Revoked) if rejection.term >= self.term => {
                 self.note_revocation(rejection.term)
             }
             // The member has missed the last grant.
-            (Command::AskVote, Refusal::Revoked) => self.ask_as_last_holder(from),
+            (MemberCommand::AskVote, RejectionReason::Revoked) => self.ask_as_last_holder(from),
             // The member still takes this site for the holder, so it knows of no revocation.
-            (Command::AskVote, Refusal::StillValid) if rejection.leader == Some(self.own) => {
+            (MemberCommand::AskVote, RejectionReason::StillValid) if rejection.leader == Some(self.own) => {
                 self.ask_as_last_holder(from)
             }
-            (Command::AskVote, Refusal::StillValid) => self.learn(rejection),
+            (MemberCommand::AskVote, RejectionReason::StillValid) => self.learn(rejection),
             _ => {}
         }
     }
@@ -270,7 +284,8 @@ impl Lease<'_> {
         if let Some(round) = &mut self.round
             && round.asked_again.insert(to)
         {
-            self.effects.push(Effect::Send(to, Message { reason: Reason::Reacquire, ..round.message }));
+            self.effects
+                .push(LeaseEffect::Send(to, Message { reason: MessageReason::Reacquire, ..round.message }));
         }
     }
 }

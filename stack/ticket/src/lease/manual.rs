@@ -1,16 +1,16 @@
 //! Tickets with `mode = manual`. They need no majority and never expire, so the administrator has to prevent two holders.
 
-use super::{Event, Lease};
-use crate::wire::{Command, Message, Status};
+use super::{LeaseEvent, TicketLease};
+use crate::wire::{MemberCommand, Message, RequestStatus};
 
-impl Lease<'_> {
-    pub(super) fn handle_manual(&mut self, event: Event) {
+impl TicketLease<'_> {
+    pub(super) fn handle_manual(&mut self, event: LeaseEvent) {
         match event {
-            Event::Message(from, message) => self.receive_manual(from, &message),
-            Event::Checked(passes) => {
+            LeaseEvent::Message(from, message) => self.receive_manual(from, &message),
+            LeaseEvent::Checked(passes) => {
                 self.is_checking = false;
                 if !passes {
-                    self.answer(Status::HandlerFailed);
+                    self.answer(RequestStatus::HandlerFailed);
                     if self.is_granted {
                         self.revoke();
                     }
@@ -19,8 +19,8 @@ impl Lease<'_> {
                     (self.is_granted, self.backed_until, self.highest_term) =
                         (true, Some(self.now), self.term);
                     self.store();
-                    self.start(self.message(Command::Heartbeat));
-                    self.answer(Status::Ok);
+                    self.start_round(self.message(MemberCommand::Heartbeat));
+                    self.answer(RequestStatus::Ok);
                 }
             }
             _ => {
@@ -29,7 +29,7 @@ impl Lease<'_> {
                 }
                 self.continue_round();
                 if !self.is_grant_requested {
-                    self.answer(Status::Ok);
+                    self.answer(RequestStatus::Ok);
                 }
                 if self.now >= self.next_try && (self.is_granted || self.is_grant_requested) {
                     self.next_try = self.now + self.ticket.renewal();
@@ -42,26 +42,26 @@ impl Lease<'_> {
     fn receive_manual(&mut self, from: usize, message: &Message) {
         self.highest_term = self.highest_term.max(message.term);
         match message.command {
-            Command::AskState => self.reply(from, message, self.message(Command::State)),
-            Command::Heartbeat if self.is_granted => {
+            MemberCommand::AskState => self.reply(from, message, self.message(MemberCommand::State)),
+            MemberCommand::Heartbeat if self.is_granted => {
                 tracing::error!(
                     "{} is granted here and at {}; revoke it at one site",
                     self.ticket.name,
                     self.members[from].address
                 );
             }
-            Command::Heartbeat if !self.is_grant_requested => {
+            MemberCommand::Heartbeat if !self.is_grant_requested => {
                 self.follow(Some(from), message.term);
                 self.store();
-                self.reply(from, message, self.message(Command::Ack));
+                self.reply(from, message, self.message(MemberCommand::Ack));
             }
-            Command::Revocation => {
+            MemberCommand::Revocation => {
                 if self.holder == Some(from) {
                     self.note_revocation(message.term);
                 }
-                self.reply(from, message, self.message(Command::Ack));
+                self.reply(from, message, self.message(MemberCommand::Ack));
             }
-            Command::Ack => {
+            MemberCommand::Ack => {
                 if let Some(round) =
                     self.round.as_mut().filter(|round| Some(round.message.command) == message.request)
                 {

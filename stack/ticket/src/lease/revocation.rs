@@ -3,18 +3,18 @@
 //! A member's knowledge may be outdated, even if it knows of no holder. So the request succeeds only when a
 //! majority agrees.
 
-use super::{Effect, Lease};
-use crate::wire::{Command, Message, Reason, Status};
+use super::{LeaseEffect, TicketLease};
+use crate::wire::{MemberCommand, Message, MessageReason, RequestStatus};
 
-impl Lease<'_> {
+impl TicketLease<'_> {
     pub(super) fn revoke(&mut self) {
         if self.is_bound_to_other_than(self.own) {
-            return self.effects.push(Effect::Answer(Status::Elsewhere));
+            return self.effects.push(LeaseEffect::Answer(RequestStatus::Elsewhere));
         }
         let was_leading = self.is_leading();
         (self.is_grant_requested, self.request_ends) = (false, None);
         if self.ticket.is_manual && !was_leading {
-            return self.effects.push(Effect::Answer(Status::NotGranted));
+            return self.effects.push(LeaseEffect::Answer(RequestStatus::NotGranted));
         }
         // Even if no site holds the ticket now, one would take it as soon as a majority is back.
         if self.holder.is_some() {
@@ -24,11 +24,14 @@ impl Lease<'_> {
         let time = if was_leading { self.ticket.expire } else { self.round_time() };
         (self.is_revoking, self.request_ends) = (true, Some(self.now + time));
         self.next_question = self.now;
-        self.effects.push(Effect::Answer(Status::InProgress));
+        self.effects.push(LeaseEffect::Answer(RequestStatus::InProgress));
     }
 
     fn announce_revocation(&mut self) {
-        self.start(Message { reason: Reason::Administrator, ..self.message(Command::Revocation) });
+        self.start_round(Message {
+            reason: MessageReason::Administrator,
+            ..self.message(MemberCommand::Revocation)
+        });
     }
 
     /// Handles a member's state while an administrator waits for a revocation.
@@ -44,7 +47,7 @@ impl Lease<'_> {
                 self.follow(state.leader, state.term);
                 self.promise(state.valid_for.min(self.ticket.expire), false);
                 self.store();
-                self.answer(Status::Elsewhere);
+                self.answer(RequestStatus::Elsewhere);
             } else {
                 // A revocation in an older term would lose against the last holder.
                 self.note_revocation(state.term);
@@ -55,7 +58,8 @@ impl Lease<'_> {
 
     /// Reports success if the current round is a revocation that enough members agree to.
     pub(super) fn finish_revocation(&mut self) {
-        let Some(round) = self.round.as_ref().filter(|round| round.message.command == Command::Revocation)
+        let Some(round) =
+            self.round.as_ref().filter(|round| round.message.command == MemberCommand::Revocation)
         else {
             return;
         };
@@ -65,7 +69,7 @@ impl Lease<'_> {
         let has_all_sites =
             self.members.iter().enumerate().all(|(at, member)| !member.is_site || confirmed.contains(&at));
         if round.agreed.len() >= self.majority() || confirmed.len() >= self.majority() && has_all_sites {
-            self.answer(Status::Ok);
+            self.answer(RequestStatus::Ok);
         }
     }
 }

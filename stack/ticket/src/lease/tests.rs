@@ -4,15 +4,15 @@
 use std::sync::LazyLock;
 
 use super::*;
-use crate::config::Config;
-use crate::wire::{Reason, Refusal};
+use crate::config::BoothConfig;
+use crate::wire::{MessageReason, RejectionReason};
 
-static CONFIG: LazyLock<Config> = LazyLock::new(|| {
+static CONFIG: LazyLock<BoothConfig> = LazyLock::new(|| {
     let text = "site = 192.0.2.1\nsite = 192.0.2.2\narbitrator = 192.0.2.3\n\
         expire = 20\ntimeout = 1\nretries = 3\nticket = t\n\
         ticket = guarded\nattr-prereq = auto copy eq current\nattr-prereq = manual state ne broken\n\
         ticket = manual\nmode = manual";
-    Config::parse(text, |_| None).unwrap()
+    BoothConfig::parse(text, |_| None).unwrap()
 });
 /// The round number of all messages from boothd. It shows which daemon has sent a message.
 const BOOTHD: u32 = 0;
@@ -21,49 +21,49 @@ const OURS: u32 = 7;
 const LATER: u64 = 30;
 
 /// The member under test, whose handler always passes, with its effects since the last event.
-struct Member {
-    lease: Lease<'static>,
+struct TestMember {
+    lease: TicketLease<'static>,
     sent: Vec<(usize, Message)>,
-    answer: Option<Status>,
+    answer: Option<RequestStatus>,
 }
 
-impl Member {
-    fn with_ticket(ticket: usize, stored: Stored) -> Self {
+impl TestMember {
+    fn with_ticket(ticket: usize, stored: StoredState) -> Self {
         Self {
-            lease: Lease::new(&CONFIG.members, &CONFIG.tickets[ticket], 0, stored, 1),
+            lease: TicketLease::new(&CONFIG.members, &CONFIG.tickets[ticket], 0, stored, 1),
             sent: Vec::new(),
             answer: None,
         }
     }
 
-    fn new(stored: Stored) -> Self {
+    fn new(stored: StoredState) -> Self {
         Self::with_ticket(0, stored)
     }
 
-    fn at(&mut self, second: u64, event: Event) -> &mut Self {
+    fn at(&mut self, second: u64, event: LeaseEvent) -> &mut Self {
         let now = Duration::from_secs(second);
         let mut effects = self.lease.handle(now, event);
-        if effects.iter().any(|effect| matches!(effect, Effect::Check)) {
-            effects.extend(self.lease.handle(now, Event::Checked(true)));
+        if effects.iter().any(|effect| matches!(effect, LeaseEffect::Check)) {
+            effects.extend(self.lease.handle(now, LeaseEvent::Checked(true)));
         }
         (self.sent, self.answer) = (Vec::new(), None);
         for effect in effects {
             match effect {
-                Effect::Send(to, message) => self.sent.push((to, message)),
-                Effect::Answer(status) => self.answer = Some(status),
-                Effect::Store(_) | Effect::Check => {}
+                LeaseEffect::Send(to, message) => self.sent.push((to, message)),
+                LeaseEffect::Answer(status) => self.answer = Some(status),
+                LeaseEffect::Store(_) | LeaseEffect::Check => {}
             }
         }
         self
     }
 
-    fn last(&self, command: Command) -> Option<Message> {
+    fn last(&self, command: MemberCommand) -> Option<Message> {
         self.sent.iter().rev().map(|(_, message)| *message).find(|message| message.command == command)
     }
 
     /// Returns the refusal of a request of the other site, or `None` if the member agrees.
-    fn refusal(&mut self, second: u64, request: Message) -> Option<Refusal> {
-        let [(1, reply)] = self.at(second, Event::Message(1, request)).sent[..] else {
+    fn refusal(&mut self, second: u64, request: Message) -> Option<RejectionReason> {
+        let [(1, reply)] = self.at(second, LeaseEvent::Message(1, request)).sent[..] else {
             panic!("{request:?} is answered by {:?}", self.sent);
         };
         reply.refusal
@@ -71,38 +71,45 @@ impl Member {
 
     /// Delivers another member's agreement to a request.
     fn agree(&mut self, second: u64, from: usize, request: Message) -> &mut Self {
-        let command = if request.command == Command::AskVote { Command::Vote } else { Command::Ack };
-        self.at(second, Event::Message(from, Message { command, request: Some(request.command), ..request }))
+        let command =
+            if request.command == MemberCommand::AskVote { MemberCommand::Vote } else { MemberCommand::Ack };
+        self.at(
+            second,
+            LeaseEvent::Message(from, Message { command, request: Some(request.command), ..request }),
+        )
     }
 
     /// Grants the ticket with the help of one other member.
     fn grant_with(&mut self, helper: usize, is_forced: bool) -> &mut Self {
-        let request =
-            self.at(0, Event::Grant { is_forced }).at(0, Event::Tick).last(Command::AskVote).unwrap();
-        let heartbeat = self.agree(0, helper, request).last(Command::Heartbeat).unwrap();
+        let request = self
+            .at(0, LeaseEvent::Grant { is_forced })
+            .at(0, LeaseEvent::Tick)
+            .last(MemberCommand::AskVote)
+            .unwrap();
+        let heartbeat = self.agree(0, helper, request).last(MemberCommand::Heartbeat).unwrap();
         self.agree(0, helper, heartbeat)
     }
 }
 
-fn state(holder: Option<usize>, term: u32) -> State {
-    State { holder, term, ..State::default() }
+fn state(holder: Option<usize>, term: u32) -> LeaseState {
+    LeaseState { holder, term, ..LeaseState::default() }
 }
 
-fn message(command: Command, round: u32, leader: Option<usize>, term: u32) -> Message {
+fn message(command: MemberCommand, round: u32, leader: Option<usize>, term: u32) -> Message {
     Message { round, leader, term, ..Message::new(command) }
 }
 
 #[test]
 fn a_vote_is_refused_for_a_lease_a_revocation_or_an_old_term() {
-    use Reason::{Administrator, Lost, Reacquire};
-    use Refusal::{OldTerm, Revoked, StillValid};
-    let held_by_third = Stored::InCib(state(Some(2), 5));
-    let held_by_candidate = Stored::InCib(state(Some(1), 5));
-    let [revoked, revoked_at_first] = [5, 0].map(|term| Stored::InFile(state(None, term)));
+    use MessageReason::{Administrator, Lost, Reacquire};
+    use RejectionReason::{OldTerm, Revoked, StillValid};
+    let held_by_third = StoredState::InCib(state(Some(2), 5));
+    let held_by_candidate = StoredState::InCib(state(Some(1), 5));
+    let [revoked, revoked_at_first] = [5, 0].map(|term| StoredState::InFile(state(None, term)));
     for (stored, second, round, reason, known_term, term, expected) in [
-        (Stored::Nothing, 0, BOOTHD, Administrator, 0, 0, None),
-        (Stored::Nothing, 0, BOOTHD, Lost, 0, 1, None),
-        (Stored::Nothing, 0, OURS, Lost, 0, 1, None),
+        (StoredState::Nothing, 0, BOOTHD, Administrator, 0, 0, None),
+        (StoredState::Nothing, 0, BOOTHD, Lost, 0, 1, None),
+        (StoredState::Nothing, 0, OURS, Lost, 0, 1, None),
         (held_by_third, 0, OURS, Administrator, 5, 6, Some(StillValid)),
         (held_by_third, LATER, OURS, Lost, 5, 6, None),
         (held_by_third, LATER, OURS, Lost, 4, 5, Some(OldTerm)),
@@ -118,9 +125,9 @@ fn a_vote_is_refused_for_a_lease_a_revocation_or_an_old_term() {
         (revoked_at_first, 0, OURS, Lost, 0, 1, Some(Revoked)),
         (revoked_at_first, 0, BOOTHD, Lost, 0, 1, Some(Revoked)),
     ] {
-        let request = Message { reason, known_term, ..message(Command::AskVote, round, Some(1), term) };
+        let request = Message { reason, known_term, ..message(MemberCommand::AskVote, round, Some(1), term) };
         assert_eq!(
-            Member::new(stored).refusal(second, request),
+            TestMember::new(stored).refusal(second, request),
             expected,
             "{stored:?} at {second}: {request:?}"
         );
@@ -129,8 +136,8 @@ fn a_vote_is_refused_for_a_lease_a_revocation_or_an_old_term() {
 
 #[test]
 fn a_heartbeat_is_refused_for_a_promise_or_an_old_term() {
-    use Command::{Heartbeat, Update};
-    use Refusal::{OldTerm, StillValid};
+    use MemberCommand::{Heartbeat, Update};
+    use RejectionReason::{OldTerm, StillValid};
     for (holder, second, command, round, term, expected) in [
         (Some(1), 0, Heartbeat, OURS, 5, None),
         (Some(2), 0, Heartbeat, OURS, 6, Some(StillValid)),
@@ -144,7 +151,7 @@ fn a_heartbeat_is_refused_for_a_promise_or_an_old_term() {
         (None, 0, Heartbeat, BOOTHD, 5, Some(OldTerm)),
         (None, LATER, Heartbeat, BOOTHD, 5, None),
     ] {
-        let mut member = Member::new(Stored::InCib(state(holder, 5)));
+        let mut member = TestMember::new(StoredState::InCib(state(holder, 5)));
         let request = message(command, round, Some(1), term);
         assert_eq!(member.refusal(second, request), expected, "{holder:?} at {second}: {request:?}");
         assert!(expected.is_some() || member.lease.leader() == Some(1));
@@ -155,24 +162,25 @@ fn a_heartbeat_is_refused_for_a_promise_or_an_old_term() {
 fn what_only_the_file_says_needs_a_witness_before_an_election() {
     let last = state(Some(0), 5);
     for (stored, heard, stands) in [
-        (Stored::InCib(last), None, true),
-        (Stored::InFile(last), None, false),
-        (Stored::InFile(last), Some((BOOTHD, Some(0), 5)), true),
-        (Stored::InFile(last), Some((BOOTHD, None, 0)), false),
-        (Stored::InFile(last), Some((BOOTHD, Some(1), 4)), false),
-        (Stored::InFile(last), Some((BOOTHD, None, 6)), false),
-        (Stored::InFile(last), Some((OURS, Some(0), 5)), true),
-        (Stored::InFile(last), Some((OURS, None, 4)), true),
-        (Stored::InFile(last), Some((OURS, None, 5)), false),
-        (Stored::InFile(state(None, 5)), Some((OURS, Some(0), 5)), false),
-        (Stored::Nothing, None, false),
+        (StoredState::InCib(last), None, true),
+        (StoredState::InFile(last), None, false),
+        (StoredState::InFile(last), Some((BOOTHD, Some(0), 5)), true),
+        (StoredState::InFile(last), Some((BOOTHD, None, 0)), false),
+        (StoredState::InFile(last), Some((BOOTHD, Some(1), 4)), false),
+        (StoredState::InFile(last), Some((BOOTHD, None, 6)), false),
+        (StoredState::InFile(last), Some((OURS, Some(0), 5)), true),
+        (StoredState::InFile(last), Some((OURS, None, 4)), true),
+        (StoredState::InFile(last), Some((OURS, None, 5)), false),
+        (StoredState::InFile(state(None, 5)), Some((OURS, Some(0), 5)), false),
+        (StoredState::Nothing, None, false),
     ] {
-        let mut member = Member::new(stored);
+        let mut member = TestMember::new(stored);
         if let Some((round, leader, term)) = heard {
-            member.at(0, Event::Message(2, message(Command::State, round, leader, term)));
+            member.at(0, LeaseEvent::Message(2, message(MemberCommand::State, round, leader, term)));
         }
-        let reason = member.at(LATER, Event::Tick).last(Command::AskVote).map(|request| request.reason);
-        assert_eq!(reason, stands.then_some(Reason::Lost), "{stored:?} and {heard:?}");
+        let reason =
+            member.at(LATER, LeaseEvent::Tick).last(MemberCommand::AskVote).map(|request| request.reason);
+        assert_eq!(reason, stands.then_some(MessageReason::Lost), "{stored:?} and {heard:?}");
     }
 }
 
@@ -181,22 +189,22 @@ fn a_boothd_without_a_holder_hears_only_of_a_valid_lease_or_a_revocation() {
     let held = state(Some(2), 5);
     let revoked = state(None, 5);
     for (stored, second, round, its_holder, expected) in [
-        (Stored::InCib(held), 0, BOOTHD, None, (Some(2), 5)),
-        (Stored::InCib(held), LATER, BOOTHD, None, (None, 0)),
-        (Stored::InCib(held), LATER, BOOTHD, Some(1), (Some(2), 5)),
-        (Stored::InFile(held), 0, BOOTHD, None, (None, 0)),
-        (Stored::InFile(held), LATER, OURS, None, (Some(2), 5)),
-        (Stored::InFile(revoked), 0, BOOTHD, None, (None, 5)),
+        (StoredState::InCib(held), 0, BOOTHD, None, (Some(2), 5)),
+        (StoredState::InCib(held), LATER, BOOTHD, None, (None, 0)),
+        (StoredState::InCib(held), LATER, BOOTHD, Some(1), (Some(2), 5)),
+        (StoredState::InFile(held), 0, BOOTHD, None, (None, 0)),
+        (StoredState::InFile(held), LATER, OURS, None, (Some(2), 5)),
+        (StoredState::InFile(revoked), 0, BOOTHD, None, (None, 5)),
     ] {
-        let question = Event::Message(1, message(Command::AskState, round, its_holder, 0));
-        let reply = Member::new(stored).at(second, question).last(Command::State).unwrap();
+        let question = LeaseEvent::Message(1, message(MemberCommand::AskState, round, its_holder, 0));
+        let reply = TestMember::new(stored).at(second, question).last(MemberCommand::State).unwrap();
         assert_eq!((reply.leader, reply.term), expected, "{stored:?} at {second}: {question:?}");
     }
 }
 
 #[test]
 fn an_election_waits_one_timeout_for_an_objection() {
-    use Refusal::{Revoked, StillValid};
+    use RejectionReason::{Revoked, StillValid};
     // What the boothd at the other site says after the arbitrator's vote, whether it is asked again, and whether the site wins.
     for (objection, is_asked_again, wins) in [
         (None, false, true),
@@ -206,28 +214,36 @@ fn an_election_waits_one_timeout_for_an_objection() {
         (Some((StillValid, Some(0), 5)), true, true),
         (Some((StillValid, Some(1), 6)), false, false),
     ] {
-        let mut member = Member::new(Stored::InCib(state(Some(0), 5)));
-        let request = member.at(0, Event::Tick).last(Command::AskVote).unwrap();
-        assert_eq!(member.agree(0, 2, request).last(Command::Heartbeat), None);
+        let mut member = TestMember::new(StoredState::InCib(state(Some(0), 5)));
+        let request = member.at(0, LeaseEvent::Tick).last(MemberCommand::AskVote).unwrap();
+        assert_eq!(member.agree(0, 2, request).last(MemberCommand::Heartbeat), None);
         if let Some((refusal, leader, term)) = objection {
-            let rejection = message(Command::Rejection, BOOTHD, leader, term);
-            let rejection = Message { request: Some(Command::AskVote), refusal: Some(refusal), ..rejection };
-            let again = member.at(0, Event::Message(1, rejection)).last(Command::AskVote);
-            assert_eq!(again.map(|request| request.reason), is_asked_again.then_some(Reason::Reacquire));
-            assert_eq!(member.at(0, Event::Message(1, rejection)).sent, []);
+            let rejection = message(MemberCommand::Rejection, BOOTHD, leader, term);
+            let rejection =
+                Message { request: Some(MemberCommand::AskVote), refusal: Some(refusal), ..rejection };
+            let again = member.at(0, LeaseEvent::Message(1, rejection)).last(MemberCommand::AskVote);
+            assert_eq!(
+                again.map(|request| request.reason),
+                is_asked_again.then_some(MessageReason::Reacquire)
+            );
+            assert_eq!(member.at(0, LeaseEvent::Message(1, rejection)).sent, []);
         }
-        assert_eq!(member.at(1, Event::Tick).last(Command::Heartbeat).is_some(), wins, "{objection:?}");
+        assert_eq!(
+            member.at(1, LeaseEvent::Tick).last(MemberCommand::Heartbeat).is_some(),
+            wins,
+            "{objection:?}"
+        );
     }
 }
 
 #[test]
 fn a_first_grant_waits_for_a_silent_site_unless_it_is_forced() {
     for (helper, is_forced, expected) in
-        [(1, false, Status::Ok), (2, false, Status::Pending), (2, true, Status::Ok)]
+        [(1, false, RequestStatus::Ok), (2, false, RequestStatus::Pending), (2, true, RequestStatus::Ok)]
     {
-        let mut member = Member::new(Stored::Nothing);
+        let mut member = TestMember::new(StoredState::Nothing);
         assert_eq!(member.grant_with(helper, is_forced).answer, Some(expected));
-        assert_eq!(member.lease.state().is_granted, expected == Status::Ok);
+        assert_eq!(member.lease.state().is_granted, expected == RequestStatus::Ok);
     }
 }
 
@@ -236,55 +252,64 @@ fn a_holder_stops_a_tenth_early_unless_a_majority_renews_the_lease() {
     for (is_renewed, second, is_granted) in
         [(false, 17, true), (false, 18, false), (true, 27, true), (true, 28, false)]
     {
-        let mut member = Member::new(Stored::Nothing);
-        let heartbeat = member.grant_with(1, false).at(10, Event::Tick).last(Command::Heartbeat).unwrap();
+        let mut member = TestMember::new(StoredState::Nothing);
+        let heartbeat =
+            member.grant_with(1, false).at(10, LeaseEvent::Tick).last(MemberCommand::Heartbeat).unwrap();
         if is_renewed {
             member.agree(12, 2, heartbeat);
         }
-        assert_eq!(member.at(second, Event::Tick).lease.state().is_granted, is_granted, "at {second}");
+        assert_eq!(member.at(second, LeaseEvent::Tick).lease.state().is_granted, is_granted, "at {second}");
     }
 }
 
 #[test]
 fn a_failed_handler_releases_the_ticket() {
-    let mut member = Member::new(Stored::Nothing);
-    let release = member.grant_with(1, false).at(1, Event::Checked(false)).last(Command::Vote).unwrap();
+    let mut member = TestMember::new(StoredState::Nothing);
+    let release =
+        member.grant_with(1, false).at(1, LeaseEvent::Checked(false)).last(MemberCommand::Vote).unwrap();
     assert_eq!((release.leader, member.lease.state().is_granted), (None, false));
 }
 
 #[test]
 fn a_revocation_is_noted_unless_another_site_has_a_lease() {
-    let granted = State { is_granted: true, left: Duration::from_secs(9), ..state(Some(0), 5) };
+    let granted = LeaseState { is_granted: true, left: Duration::from_secs(9), ..state(Some(0), 5) };
     for (stored, second, status, is_revoked) in [
-        (Stored::InCib(granted), 0, Status::InProgress, true),
-        (Stored::InCib(state(Some(1), 5)), 0, Status::Elsewhere, false),
-        (Stored::InCib(state(Some(1), 5)), LATER, Status::InProgress, true),
-        (Stored::InFile(state(Some(0), 5)), 0, Status::InProgress, true),
-        (Stored::Nothing, 0, Status::InProgress, false),
+        (StoredState::InCib(granted), 0, RequestStatus::InProgress, true),
+        (StoredState::InCib(state(Some(1), 5)), 0, RequestStatus::Elsewhere, false),
+        (StoredState::InCib(state(Some(1), 5)), LATER, RequestStatus::InProgress, true),
+        (StoredState::InFile(state(Some(0), 5)), 0, RequestStatus::InProgress, true),
+        (StoredState::Nothing, 0, RequestStatus::InProgress, false),
     ] {
-        let mut member = Member::new(stored);
-        assert_eq!(member.at(second, Event::Revoke).answer, Some(status), "{stored:?}");
+        let mut member = TestMember::new(stored);
+        assert_eq!(member.at(second, LeaseEvent::Revoke).answer, Some(status), "{stored:?}");
         assert_eq!(member.lease.is_revoked(), is_revoked);
-        assert_eq!(member.last(Command::Revocation).is_some(), status == Status::InProgress);
+        assert_eq!(member.last(MemberCommand::Revocation).is_some(), status == RequestStatus::InProgress);
     }
 }
 
 #[test]
 fn a_revocation_succeeds_only_with_a_majority() {
-    for stored in [Stored::Nothing, Stored::InFile(state(Some(0), 1)), Stored::InFile(state(None, 1))] {
-        let mut member = Member::new(stored);
-        assert_eq!(member.at(0, Event::Revoke).at(5, Event::Tick).answer, Some(Status::NoMajority));
-        let request = member.at(6, Event::Revoke).last(Command::Revocation).unwrap();
-        assert_eq!(member.agree(6, 2, request).answer, Some(Status::Ok), "{stored:?}");
+    for stored in
+        [StoredState::Nothing, StoredState::InFile(state(Some(0), 1)), StoredState::InFile(state(None, 1))]
+    {
+        let mut member = TestMember::new(stored);
+        assert_eq!(
+            member.at(0, LeaseEvent::Revoke).at(5, LeaseEvent::Tick).answer,
+            Some(RequestStatus::NoMajority)
+        );
+        let request = member.at(6, LeaseEvent::Revoke).last(MemberCommand::Revocation).unwrap();
+        assert_eq!(member.agree(6, 2, request).answer, Some(RequestStatus::Ok), "{stored:?}");
     }
 }
 
 #[test]
 fn a_boothd_without_a_holder_does_not_speak_for_a_silent_site() {
-    for (from, expected) in [(1, Some(Status::Ok)), (2, None)] {
-        let mut member = Member::new(Stored::Nothing);
-        assert!(member.at(0, Event::Revoke).at(0, Event::Tick).last(Command::AskState).is_some());
-        let reply = Event::Message(from, message(Command::State, BOOTHD, None, 0));
+    for (from, expected) in [(1, Some(RequestStatus::Ok)), (2, None)] {
+        let mut member = TestMember::new(StoredState::Nothing);
+        assert!(
+            member.at(0, LeaseEvent::Revoke).at(0, LeaseEvent::Tick).last(MemberCommand::AskState).is_some()
+        );
+        let reply = LeaseEvent::Message(from, message(MemberCommand::State, BOOTHD, None, 0));
         assert_eq!(member.at(0, reply).answer, expected);
     }
 }
@@ -292,17 +317,19 @@ fn a_boothd_without_a_holder_does_not_speak_for_a_silent_site() {
 #[test]
 fn a_revocation_moves_to_a_newer_term_or_to_its_holder() {
     for (leader, seconds, answer, term) in [
-        (Some(1), 9, Some(Status::Elsewhere), None),
+        (Some(1), 9, Some(RequestStatus::Elsewhere), None),
         (Some(1), 0, None, Some(2)),
         (Some(0), 9, None, Some(2)),
         (None, 0, None, Some(2)),
     ] {
-        let mut member = Member::new(Stored::InFile(state(Some(0), 1)));
-        let outdated = member.at(0, Event::Revoke).last(Command::Revocation).unwrap();
-        let newer =
-            Message { valid_for: Duration::from_secs(seconds), ..message(Command::State, OURS, leader, 2) };
-        member.at(0, Event::Message(2, newer));
-        assert_eq!((member.answer, member.last(Command::Revocation).map(|it| it.term)), (answer, term));
+        let mut member = TestMember::new(StoredState::InFile(state(Some(0), 1)));
+        let outdated = member.at(0, LeaseEvent::Revoke).last(MemberCommand::Revocation).unwrap();
+        let newer = Message {
+            valid_for: Duration::from_secs(seconds),
+            ..message(MemberCommand::State, OURS, leader, 2)
+        };
+        member.at(0, LeaseEvent::Message(2, newer));
+        assert_eq!((member.answer, member.last(MemberCommand::Revocation).map(|it| it.term)), (answer, term));
         assert_eq!(member.lease.leader(), answer.and(leader));
         assert_eq!(member.agree(0, 1, outdated).answer, None);
     }
@@ -310,40 +337,50 @@ fn a_revocation_moves_to_a_newer_term_or_to_its_holder() {
 
 #[test]
 fn a_revocation_replaces_a_grant_that_waits() {
-    let mut member = Member::new(Stored::Nothing);
-    member.at(0, Event::Grant { is_forced: false }).at(0, Event::Tick);
-    let request = member.at(0, Event::Revoke).last(Command::Revocation).unwrap();
-    assert_eq!(member.agree(0, 2, request).answer, Some(Status::Ok));
-    assert_eq!(member.at(LATER, Event::Tick).at(2 * LATER, Event::Tick).last(Command::AskVote), None);
+    let mut member = TestMember::new(StoredState::Nothing);
+    member.at(0, LeaseEvent::Grant { is_forced: false }).at(0, LeaseEvent::Tick);
+    let request = member.at(0, LeaseEvent::Revoke).last(MemberCommand::Revocation).unwrap();
+    assert_eq!(member.agree(0, 2, request).answer, Some(RequestStatus::Ok));
+    assert_eq!(
+        member.at(LATER, LeaseEvent::Tick).at(2 * LATER, LeaseEvent::Tick).last(MemberCommand::AskVote),
+        None
+    );
 }
 
 #[test]
 fn prerequisites_apply_to_their_kind_of_grant() {
     for (attribute, takes_over, grant) in [
-        (None, false, Status::InProgress),
-        (Some(("copy", "current")), true, Status::InProgress),
-        (Some(("copy", "stale")), false, Status::InProgress),
-        (Some(("state", "broken")), false, Status::PrerequisiteFailed),
+        (None, false, RequestStatus::InProgress),
+        (Some(("copy", "current")), true, RequestStatus::InProgress),
+        (Some(("copy", "stale")), false, RequestStatus::InProgress),
+        (Some(("state", "broken")), false, RequestStatus::PrerequisiteFailed),
     ] {
-        let mut member = Member::with_ticket(1, Stored::InCib(state(Some(1), 5)));
+        let mut member = TestMember::with_ticket(1, StoredState::InCib(state(Some(1), 5)));
         member.lease.attributes.extend(attribute.map(|(name, value)| (name.to_owned(), value.to_owned())));
         assert_eq!(
-            member.at(LATER, Event::Tick).last(Command::AskVote).is_some(),
+            member.at(LATER, LeaseEvent::Tick).last(MemberCommand::AskVote).is_some(),
             takes_over,
             "{attribute:?}"
         );
-        assert_eq!(member.at(LATER, Event::Grant { is_forced: false }).answer, Some(grant), "{attribute:?}");
+        assert_eq!(
+            member.at(LATER, LeaseEvent::Grant { is_forced: false }).answer,
+            Some(grant),
+            "{attribute:?}"
+        );
     }
 }
 
 #[test]
 fn a_manual_ticket_needs_no_majority_and_never_expires() {
-    let elsewhere = Stored::InCib(state(Some(1), 5));
+    let elsewhere = StoredState::InCib(state(Some(1), 5));
     for (stored, is_forced, is_granted) in
-        [(Stored::Nothing, false, true), (elsewhere, false, false), (elsewhere, true, true)]
+        [(StoredState::Nothing, false, true), (elsewhere, false, false), (elsewhere, true, true)]
     {
-        let mut member = Member::with_ticket(2, stored);
-        member.at(LATER, Event::Grant { is_forced }).at(LATER, Event::Tick).at(1000, Event::Tick);
+        let mut member = TestMember::with_ticket(2, stored);
+        member
+            .at(LATER, LeaseEvent::Grant { is_forced })
+            .at(LATER, LeaseEvent::Tick)
+            .at(1000, LeaseEvent::Tick);
         assert_eq!(member.lease.state().is_granted, is_granted, "{stored:?}");
     }
 }

@@ -6,8 +6,11 @@ use hmac::{Hmac, KeyInit, Mac};
 use sha1::Sha1;
 
 use super::codes::RequestKind;
-use super::{Command, Datagram, Message, Reason, Refusal, Reply, Request, Status, TicketRequest};
-use crate::config::Config;
+use super::{
+    ClientReply, ClientRequest, MemberCommand, MemberDatagram, Message, MessageReason, RejectionReason,
+    RequestStatus, TicketRequest,
+};
+use crate::config::BoothConfig;
 
 /// The size of a header.
 pub const HEADER_SIZE: usize = 48;
@@ -60,7 +63,7 @@ pub enum DecodeError {
 
 /// A decoded message, with the time at which its sender signed it.
 #[derive(Debug, Eq, PartialEq)]
-pub struct Signed<T> {
+pub struct SignedContent<T> {
     /// The time since 1970, unless there is no key.
     pub time: Option<Duration>,
     /// The message.
@@ -69,7 +72,7 @@ pub struct Signed<T> {
 
 /// The last five words of a header. Their meaning depends on the kind of the message.
 #[derive(Clone, Copy, Default)]
-struct Codes {
+struct HeaderCodes {
     command: u32,
     request: u32,
     options: u32,
@@ -78,17 +81,17 @@ struct Codes {
 }
 
 /// A message whose signature has been checked.
-struct Frame<'a> {
+struct VerifiedFrame<'a> {
     time: Option<Duration>,
     sender: u32,
-    codes: Codes,
-    body: Reader<'a>,
+    codes: HeaderCodes,
+    body: BodyReader<'a>,
 }
 
 /// A cursor over the bytes of a message that have not been read yet.
-struct Reader<'a>(&'a [u8]);
+struct BodyReader<'a>(&'a [u8]);
 
-impl Reader<'_> {
+impl BodyReader<'_> {
     fn words<const N: usize>(&mut self) -> Result<[u32; N], DecodeError> {
         let words = self.0.split_off(..4 * N).ok_or(DecodeError::Truncated)?.as_chunks().0;
         Ok(std::array::from_fn(|at| u32::from_be_bytes(words[at])))
@@ -105,7 +108,7 @@ fn padded(text: &str, size: usize) -> Vec<u8> {
     text.bytes().take(size - 1).chain(std::iter::repeat(0)).take(size).collect()
 }
 
-fn known<T>(field: &'static str, word: u32, from_word: fn(u32) -> Option<T>) -> Result<T, DecodeError> {
+fn decode_code<T>(field: &'static str, word: u32, from_word: fn(u32) -> Option<T>) -> Result<T, DecodeError> {
     from_word(word).ok_or(DecodeError::UnknownCode(field, word))
 }
 
@@ -114,7 +117,7 @@ fn known<T>(field: &'static str, word: u32, from_word: fn(u32) -> Option<T>) -> 
 /// # Errors
 /// The header is not that of booth, or announces 1 MiB or more.
 pub fn announced_size(header: &[u8]) -> Result<usize, DecodeError> {
-    match Reader(header).words()? {
+    match BodyReader(header).words()? {
         [_, _, _, MAGIC, VERSION, _, size] if (HEADER_SIZE..MESSAGE_SIZE_MAX).contains(&(size as usize)) => {
             Ok(size as usize)
         }
@@ -124,18 +127,18 @@ pub fn announced_size(header: &[u8]) -> Result<usize, DecodeError> {
 
 /// The encoder and decoder for the messages of one configuration. In its methods, `clock` is the time since
 /// 1970, and `from` the sender.
-pub struct Codec {
+pub struct BoothCodec {
     /// The configuration.
-    pub config: Config,
+    pub config: BoothConfig,
     key: Option<Hmac<Sha1>>,
 }
 
-impl Codec {
+impl BoothCodec {
     /// Returns the codec for a configuration and the content of its `authfile`.
     ///
     /// # Errors
     /// The key cannot be used.
-    pub fn new(config: Config, authfile: Option<&[u8]>) -> Result<Self, KeyError> {
+    pub fn new(config: BoothConfig, authfile: Option<&[u8]>) -> Result<Self, KeyError> {
         let key = authfile.map(|bytes| {
             let bytes = &bytes[..bytes.len().min(64)];
             match if bytes.is_ascii() { bytes.trim_ascii() } else { bytes } {
@@ -150,12 +153,12 @@ impl Codec {
     /// Writes a message for another member.
     #[must_use]
     pub fn encode_message(&self, clock: Duration, from: usize, ticket: &str, message: &Message) -> Vec<u8> {
-        let codes = Codes {
+        let codes = HeaderCodes {
             command: message.command.word(),
-            request: message.request.map_or(0, Command::word),
+            request: message.request.map_or(0, MemberCommand::word),
             options: message.round,
             reason: message.reason.word(),
-            result: message.refusal.map_or(message.known_term, Refusal::word),
+            result: message.refusal.map_or(message.known_term, RejectionReason::word),
         };
         let body = self.ticket_body(ticket, message.leader, message.term, message.valid_for);
         self.seal(clock, from, codes, &body, "")
@@ -165,36 +168,37 @@ impl Codec {
     ///
     /// # Errors
     /// It is not signed with the key, or has a part that we do not understand.
-    pub fn decode_message(&self, bytes: &[u8]) -> Result<Signed<Datagram>, DecodeError> {
-        let Frame { time, sender, codes, mut body } = self.open(bytes)?;
-        let command = known("command", codes.command, Command::from_word)?;
+    pub fn decode_message(&self, bytes: &[u8]) -> Result<SignedContent<MemberDatagram>, DecodeError> {
+        let VerifiedFrame { time, sender, codes, mut body } = self.open(bytes)?;
+        let command = decode_code("command", codes.command, MemberCommand::from_word)?;
         let ticket = body.text(NAME_SIZE)?;
         let [leader, term, valid_for] = body.words()?;
-        let request = (codes.request != 0).then(|| known("request", codes.request, Command::from_word));
-        let refusal =
-            (command == Command::Rejection).then(|| known("result", codes.result, Refusal::from_word));
+        let request =
+            (codes.request != 0).then(|| decode_code("request", codes.request, MemberCommand::from_word));
+        let refusal = (command == MemberCommand::Rejection)
+            .then(|| decode_code("result", codes.result, RejectionReason::from_word));
         let message = Message {
             command,
             request: request.transpose()?,
             round: codes.options,
-            reason: known("reason", codes.reason, Reason::from_word)?,
+            reason: decode_code("reason", codes.reason, MessageReason::from_word)?,
             refusal: refusal.transpose()?,
-            known_term: if command == Command::AskVote { codes.result } else { 0 },
+            known_term: if command == MemberCommand::AskVote { codes.result } else { 0 },
             leader: self.leader(leader)?,
             term,
             valid_for: self.config.unit * valid_for,
         };
-        Ok(Signed { time, content: Datagram { from: self.member(sender)?, ticket, message } })
+        Ok(SignedContent { time, content: MemberDatagram { from: self.member(sender)?, ticket, message } })
     }
 
     /// Writes a client's request. A name is cut after 63 bytes, and a value after 127.
     #[must_use]
-    pub fn encode_request(&self, clock: Duration, from: usize, request: &Request) -> Vec<u8> {
+    pub fn encode_request(&self, clock: Duration, from: usize, request: &ClientRequest) -> Vec<u8> {
         let about_ticket = |ticket| self.ticket_body(ticket, None, 0, Duration::ZERO);
         let (kind, options, body) = match request {
-            Request::List => (RequestKind::List, 0, about_ticket("")),
-            Request::Peers => (RequestKind::Peers, 0, about_ticket("")),
-            Request::Ticket(ticket, request) => {
+            ClientRequest::List => (RequestKind::List, 0, about_ticket("")),
+            ClientRequest::Peers => (RequestKind::Peers, 0, about_ticket("")),
+            ClientRequest::Ticket(ticket, request) => {
                 let about_attribute = |kind, name, value| {
                     let fields =
                         [padded(ticket, NAME_SIZE), padded(name, NAME_SIZE), padded(value, VALUE_SIZE)];
@@ -217,49 +221,57 @@ impl Codec {
                 }
             }
         };
-        self.seal(clock, from, Codes { command: kind.word(), options, ..Codes::default() }, &body, "")
+        self.seal(
+            clock,
+            from,
+            HeaderCodes { command: kind.word(), options, ..HeaderCodes::default() },
+            &body,
+            "",
+        )
     }
 
     /// Reads a client's request.
     ///
     /// # Errors
     /// It is not signed with the key, or has a part that we do not understand.
-    pub fn decode_request(&self, bytes: &[u8]) -> Result<Signed<Request>, DecodeError> {
-        let Frame { time, codes, mut body, .. } = self.open(bytes)?;
+    pub fn decode_request(&self, bytes: &[u8]) -> Result<SignedContent<ClientRequest>, DecodeError> {
+        let VerifiedFrame { time, codes, mut body, .. } = self.open(bytes)?;
         let mut text = |size| body.text(size);
-        let content = match known("command", codes.command, RequestKind::from_word)? {
-            RequestKind::List => Request::List,
-            RequestKind::Peers => Request::Peers,
-            RequestKind::Grant => Request::Ticket(
+        let content = match decode_code("command", codes.command, RequestKind::from_word)? {
+            RequestKind::List => ClientRequest::List,
+            RequestKind::Peers => ClientRequest::Peers,
+            RequestKind::Grant => ClientRequest::Ticket(
                 text(NAME_SIZE)?,
                 TicketRequest::Grant { is_forced: codes.options & FORCED != 0 },
             ),
-            RequestKind::Revoke => Request::Ticket(text(NAME_SIZE)?, TicketRequest::Revoke),
-            RequestKind::ListAttributes => Request::Ticket(text(NAME_SIZE)?, TicketRequest::ListAttributes),
-            RequestKind::GetAttribute => {
-                Request::Ticket(text(NAME_SIZE)?, TicketRequest::GetAttribute(text(NAME_SIZE)?))
+            RequestKind::Revoke => ClientRequest::Ticket(text(NAME_SIZE)?, TicketRequest::Revoke),
+            RequestKind::ListAttributes => {
+                ClientRequest::Ticket(text(NAME_SIZE)?, TicketRequest::ListAttributes)
             }
-            RequestKind::SetAttribute => Request::Ticket(
+            RequestKind::GetAttribute => {
+                ClientRequest::Ticket(text(NAME_SIZE)?, TicketRequest::GetAttribute(text(NAME_SIZE)?))
+            }
+            RequestKind::SetAttribute => ClientRequest::Ticket(
                 text(NAME_SIZE)?,
                 TicketRequest::SetAttribute(text(NAME_SIZE)?, text(VALUE_SIZE)?),
             ),
             RequestKind::DeleteAttribute => {
-                Request::Ticket(text(NAME_SIZE)?, TicketRequest::DeleteAttribute(text(NAME_SIZE)?))
+                ClientRequest::Ticket(text(NAME_SIZE)?, TicketRequest::DeleteAttribute(text(NAME_SIZE)?))
             }
         };
-        Ok(Signed { time, content })
+        Ok(SignedContent { time, content })
     }
 
-    /// Writes a reply. `moved_ticket` is [`Request::moved_ticket`].
+    /// Writes a reply. `moved_ticket` is [`ClientRequest::moved_ticket`].
     #[must_use]
     pub fn encode_reply(
         &self,
         clock: Duration,
         from: usize,
         moved_ticket: Option<&str>,
-        reply: &Reply,
+        reply: &ClientReply,
     ) -> Vec<u8> {
-        let codes = Codes { command: REPLY, result: reply.status.word(), ..Codes::default() };
+        let codes = HeaderCodes { command: REPLY, result: reply.status.word(), ..HeaderCodes::default() };
         match moved_ticket {
             Some(ticket) => {
                 self.seal(clock, from, codes, &self.ticket_body(ticket, reply.leader, 0, Duration::ZERO), "")
@@ -272,11 +284,11 @@ impl Codec {
     ///
     /// # Errors
     /// It is not signed with the key, or has a part that we do not understand.
-    pub fn decode_reply(&self, request: &Request, bytes: &[u8]) -> Result<Reply, DecodeError> {
+    pub fn decode_reply(&self, request: &ClientRequest, bytes: &[u8]) -> Result<ClientReply, DecodeError> {
         let signed_size = if request.moved_ticket().is_some() { bytes.len() } else { self.frame_size() };
         let (signed, text) = bytes.split_at_checked(signed_size).ok_or(DecodeError::Truncated)?;
-        let Frame { codes, mut body, .. } = self.open(signed)?;
-        let status = known("result", codes.result, Status::from_word)?;
+        let VerifiedFrame { codes, mut body, .. } = self.open(signed)?;
+        let status = decode_code("result", codes.result, RequestStatus::from_word)?;
         // A daemon that refuses a request before it has read the ticket's name sends no body.
         let leader = if body.0.is_empty() {
             None
@@ -285,7 +297,7 @@ impl Codec {
             let [leader] = body.words()?;
             self.leader(leader)?
         };
-        Ok(Reply { status, leader, text: String::from_utf8_lossy(text).into_owned() })
+        Ok(ClientReply { status, leader, text: String::from_utf8_lossy(text).into_owned() })
     }
 
     /// Returns the size of a message without a body.
@@ -309,8 +321,8 @@ impl Codec {
     }
 
     /// Puts together a header, a body, the signature of both, and a text.
-    fn seal(&self, clock: Duration, from: usize, codes: Codes, body: &[u8], text: &str) -> Vec<u8> {
-        let Codes { command, request, options, reason, result } = codes;
+    fn seal(&self, clock: Duration, from: usize, codes: HeaderCodes, body: &[u8], text: &str) -> Vec<u8> {
+        let HeaderCodes { command, request, options, reason, result } = codes;
         let is_signed = u32::from(self.key.is_some());
         let sender = self.config.members[from].id();
         let size = (self.frame_size() + body.len() + text.len()) as u32;
@@ -326,7 +338,7 @@ impl Codec {
     }
 
     /// Verifies the signature of a message, and splits it into its header and body.
-    fn open<'a>(&self, mut bytes: &'a [u8]) -> Result<Frame<'a>, DecodeError> {
+    fn open<'a>(&self, mut bytes: &'a [u8]) -> Result<VerifiedFrame<'a>, DecodeError> {
         announced_size(bytes)?;
         if let Some(key) = &self.key {
             let (signed, tail) = bytes.split_last_chunk::<SIGNATURE_SIZE>().ok_or(DecodeError::Signature)?;
@@ -336,12 +348,12 @@ impl Codec {
                 .map_err(|_| DecodeError::Signature)?;
             bytes = signed;
         }
-        let mut body = Reader(bytes);
+        let mut body = BodyReader(bytes);
         let [_, seconds, micros, _, _, sender, _, command, request, options, reason, result] =
             body.words()?;
         let time = Duration::from_secs(seconds.into()) + Duration::from_micros(micros.into());
-        let codes = Codes { command, request, options, reason, result };
-        Ok(Frame { time: self.key.is_some().then_some(time), sender, codes, body })
+        let codes = HeaderCodes { command, request, options, reason, result };
+        Ok(VerifiedFrame { time: self.key.is_some().then_some(time), sender, codes, body })
     }
 }
 
@@ -351,8 +363,8 @@ mod tests {
 
     const NOW: Duration = Duration::from_secs(1000);
 
-    fn codec(key: Option<&[u8]>) -> Result<Codec, KeyError> {
-        Codec::new(Config::parse("site = 192.0.2.1\nsite = 192.0.2.2", |_| None).unwrap(), key)
+    fn codec(key: Option<&[u8]>) -> Result<BoothCodec, KeyError> {
+        BoothCodec::new(BoothConfig::parse("site = 192.0.2.1\nsite = 192.0.2.2", |_| None).unwrap(), key)
     }
 
     #[test]
@@ -369,21 +381,21 @@ mod tests {
                 leader: Some(0),
                 term: 4,
                 valid_for: NOW,
-                ..Message::new(Command::AskVote)
+                ..Message::new(MemberCommand::AskVote)
             };
-            let refusal = Some(Refusal::Revoked);
+            let refusal = Some(RejectionReason::Revoked);
             for message in [
-                Message { reason: Reason::Lost, known_term: 3, ..base },
+                Message { reason: MessageReason::Lost, known_term: 3, ..base },
                 Message {
-                    command: Command::Rejection,
-                    request: Some(Command::AskVote),
+                    command: MemberCommand::Rejection,
+                    request: Some(MemberCommand::AskVote),
                     refusal,
                     leader: None,
                     ..base
                 },
             ] {
                 let read = codec.decode_message(&codec.encode_message(NOW, 1, "t", &message)).unwrap();
-                assert_eq!(read.content, Datagram { from: 1, ticket: "t".to_owned(), message });
+                assert_eq!(read.content, MemberDatagram { from: 1, ticket: "t".to_owned(), message });
                 assert_eq!(read.time, codec.key.is_some().then_some(NOW));
             }
             let about_ticket = [
@@ -395,16 +407,16 @@ mod tests {
                 TicketRequest::SetAttribute("a".repeat(63), "b".repeat(127)),
                 TicketRequest::DeleteAttribute("a".to_owned()),
             ];
-            let about_ticket = about_ticket.map(|request| Request::Ticket("t".to_owned(), request));
-            for request in about_ticket.into_iter().chain([Request::List, Request::Peers]) {
+            let about_ticket = about_ticket.map(|request| ClientRequest::Ticket("t".to_owned(), request));
+            for request in about_ticket.into_iter().chain([ClientRequest::List, ClientRequest::Peers]) {
                 assert_eq!(
                     codec.decode_request(&codec.encode_request(NOW, 1, &request)).unwrap().content,
                     request
                 );
                 let moved = request.moved_ticket();
-                let reply = moved.map_or("text".to_owned().into(), |_| Reply {
+                let reply = moved.map_or("text".to_owned().into(), |_| ClientReply {
                     leader: Some(1),
-                    ..Status::Elsewhere.into()
+                    ..RequestStatus::Elsewhere.into()
                 });
                 assert_eq!(
                     codec.decode_reply(&request, &codec.encode_reply(NOW, 0, moved, &reply)),
@@ -417,7 +429,8 @@ mod tests {
     #[test]
     fn a_part_that_is_missing_or_unknown_is_an_error() {
         let codec = codec(None).unwrap();
-        let rejection = Message { refusal: Some(Refusal::OldTerm), ..Message::new(Command::Rejection) };
+        let rejection =
+            Message { refusal: Some(RejectionReason::OldTerm), ..Message::new(MemberCommand::Rejection) };
         let bytes = codec.encode_message(NOW, 1, &"t".repeat(63), &rejection);
         let word = u32::from_be_bytes(*b"What");
         for (at, expected) in [
@@ -442,7 +455,7 @@ mod tests {
     #[test]
     fn every_signed_byte_counts() {
         let codec = codec(Some(b"a shared key\n")).unwrap();
-        let bytes = codec.encode_message(NOW, 1, "t", &Message::new(Command::State));
+        let bytes = codec.encode_message(NOW, 1, "t", &Message::new(MemberCommand::State));
         for at in 0..bytes.len() - SIGNATURE_SIZE {
             let mut changed = bytes.clone();
             changed[at] ^= 1;

@@ -28,7 +28,7 @@ macro_rules! codes {
 
 codes! {
     /// The kind of a message between members.
-    pub enum Command {
+    pub enum MemberCommand {
         AskState = b"Stat", "request for the state";
         State = b"MIdx", "state";
         AskVote = b"RVot", "request for a vote";
@@ -43,7 +43,7 @@ codes! {
 
 codes! {
     /// The reason that a member gives for a message.
-    pub enum Reason {
+    pub enum MessageReason {
         Unstated = b"\0\0\0\0", "no reason is given";
         Administrator = b"Admn", "an administrator wants it";
         Lost = b"TLst", "the lease has ended";
@@ -57,7 +57,7 @@ codes! {
 
 codes! {
     /// The reason why a member rejects the request of another one.
-    pub enum Refusal {
+    pub enum RejectionReason {
         OldTerm = b"TOdt", "the term is too low";
         StillValid = b"TVld", "a site has a lease";
         Revoked = b"Outd", "the ticket was revoked";
@@ -80,7 +80,7 @@ codes! {
 
 codes! {
     /// The result of a client's request.
-    pub enum Status {
+    pub enum RequestStatus {
         Ok = b"\0\0\0\0", "ok";
         Done = b"Sccs", "the request has succeeded";
         Started = b"Asyn", "the daemon has started the request, but does not report its result";
@@ -102,7 +102,7 @@ codes! {
     }
 }
 
-impl Status {
+impl RequestStatus {
     /// Returns whether no further reply follows this one.
     #[must_use]
     pub fn is_final(self) -> bool {

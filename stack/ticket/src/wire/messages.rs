@@ -2,21 +2,21 @@
 
 use std::time::Duration;
 
-use super::{Command, Reason, Refusal, Status};
+use super::{MemberCommand, MessageReason, RejectionReason, RequestStatus};
 
 /// A message from one member to another about a ticket.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Message {
     /// Its kind.
-    pub command: Command,
+    pub command: MemberCommand,
     /// The kind of the request that it answers.
-    pub request: Option<Command>,
+    pub request: Option<MemberCommand>,
     /// The number of the round, which our answers repeat. boothd always sends 0, and we never start a round with that.
     pub round: u32,
     /// The reason why it is sent.
-    pub reason: Reason,
+    pub reason: MessageReason,
     /// In a rejection, why the request is rejected.
-    pub refusal: Option<Refusal>,
+    pub refusal: Option<RejectionReason>,
     /// In a request for a vote, the last term that the candidate knows. boothd sends 0 and ignores it.
     pub known_term: u32,
     /// The holder, or the site that is voted for.
@@ -30,12 +30,12 @@ pub struct Message {
 impl Message {
     /// Returns a message that names no holder and no term.
     #[must_use]
-    pub fn new(command: Command) -> Self {
+    pub fn new(command: MemberCommand) -> Self {
         Self {
             command,
             request: None,
             round: 0,
-            reason: Reason::Unstated,
+            reason: MessageReason::Unstated,
             refusal: None,
             known_term: 0,
             leader: None,
@@ -51,7 +51,7 @@ impl Message {
 
 /// A message with its sender and its ticket.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Datagram {
+pub struct MemberDatagram {
     /// The member that has sent it.
     pub from: usize,
     /// The name of the ticket.
@@ -62,7 +62,7 @@ pub struct Datagram {
 
 /// A client's request to a member.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Request {
+pub enum ClientRequest {
     /// Asks for the holder of each ticket.
     List,
     /// Asks for the time of the last message from each other member.
@@ -91,7 +91,7 @@ pub enum TicketRequest {
     DeleteAttribute(String),
 }
 
-impl Request {
+impl ClientRequest {
     /// Returns the ticket that this request grants or revokes. Only the replies to such a request name a holder.
     #[must_use]
     pub fn moved_ticket(&self) -> Option<&str> {
@@ -104,23 +104,23 @@ impl Request {
 
 /// A member's reply to a client.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Reply {
+pub struct ClientReply {
     /// The result.
-    pub status: Status,
+    pub status: RequestStatus,
     /// The holder.
     pub leader: Option<usize>,
     /// A text for the user. The signature does not cover it.
     pub text: String,
 }
 
-impl From<Status> for Reply {
-    fn from(status: Status) -> Self {
+impl From<RequestStatus> for ClientReply {
+    fn from(status: RequestStatus) -> Self {
         Self { status, leader: None, text: String::new() }
     }
 }
 
-impl From<String> for Reply {
+impl From<String> for ClientReply {
     fn from(text: String) -> Self {
-        Self { text, ..Status::Ok.into() }
+        Self { text, ..RequestStatus::Ok.into() }
     }
 }

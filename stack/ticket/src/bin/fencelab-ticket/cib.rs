@@ -7,9 +7,9 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use fencelab_host::command;
 use fencelab_process::GroupId;
-use fencelab_ticket::config::Ticket;
-use fencelab_ticket::lease::State;
-use fencelab_ticket::record::Record;
+use fencelab_ticket::config::TicketConfig;
+use fencelab_ticket::lease::LeaseState;
+use fencelab_ticket::record::TicketRecord;
 
 use crate::site::clock;
 
@@ -18,21 +18,21 @@ const NO_SUCH_TICKET: i32 = 105;
 
 /// A ticket in the CIB, with the timers that revoke it when its lease ends.
 pub(crate) struct CibTicket {
-    ticket: &'static Ticket,
+    ticket: &'static TicketConfig,
     /// Whether the CIB may have the ticket as granted. After a failed write, that is not known.
     pub(crate) may_be_granted: bool,
     /// The processes of `expiry.sh`: one for the lease in the CIB, and one for each later write that has failed.
     timers: Vec<Child>,
 }
 
-fn crm_ticket(ticket: &Ticket) -> Command {
+fn crm_ticket(ticket: &TicketConfig) -> Command {
     let mut command = Command::new("crm_ticket");
     command.arg(format!("--ticket={}", ticket.name));
     command
 }
 
 /// Sets an attribute, or deletes it.
-pub(crate) fn set_attribute(ticket: &Ticket, name: &str, value: Option<&str>) -> anyhow::Result<()> {
+pub(crate) fn set_attribute(ticket: &TicketConfig, name: &str, value: Option<&str>) -> anyhow::Result<()> {
     let options = value.map_or(vec![format!("--delete-attr={name}")], |value| {
         vec![format!("--set-attr={name}"), format!("--attr-value={value}")]
     });
@@ -40,14 +40,14 @@ pub(crate) fn set_attribute(ticket: &Ticket, name: &str, value: Option<&str>) ->
 }
 
 impl CibTicket {
-    pub(crate) fn read(ticket: &'static Ticket) -> anyhow::Result<(Self, Record)> {
+    pub(crate) fn read(ticket: &'static TicketConfig) -> anyhow::Result<(Self, TicketRecord)> {
         let ended = command::start(crm_ticket(ticket).arg("--query-xml"), &[])?.end(COMMAND_TIME);
         let text = String::from_utf8_lossy(&ended.output);
-        let record: Record = match ended.code {
+        let record: TicketRecord = match ended.code {
             Some(0) if !text.trim().is_empty() => {
                 text.parse().with_context(|| format!("cannot read the ticket {} in the CIB", ticket.name))?
             }
-            Some(0 | NO_SUCH_TICKET) => Record::default(),
+            Some(0 | NO_SUCH_TICKET) => TicketRecord::default(),
             _ => bail!(
                 "a site needs a running Pacemaker that its site-user may use, but crm_ticket says: {}",
                 ended.errors.trim()
@@ -57,7 +57,7 @@ impl CibTicket {
     }
 
     /// Writes a state to the CIB. `end` is the end of its lease, as the time since 1970.
-    pub(crate) fn write(&mut self, state: State, owner: i32, end: Duration) -> anyhow::Result<()> {
+    pub(crate) fn write(&mut self, state: LeaseState, owner: i32, end: Duration) -> anyhow::Result<()> {
         let name = &self.ticket.name;
         let expires = end.as_secs().to_string();
         let was_granted = self.may_be_granted;

@@ -7,16 +7,16 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use fencelab_host::server::DeadlineSocket;
 use fencelab_host::terminal::harmless_lines;
-use fencelab_ticket::wire::{Reply, Request, Status, TicketRequest};
+use fencelab_ticket::wire::{ClientReply, ClientRequest, RequestStatus, TicketRequest};
 
-use crate::site::{Site, clock, read_message};
+use crate::site::{MemberContext, clock, read_message};
 
 /// The time for the connection, and then for the first reply.
 const REPLY_TIME: Duration = Duration::from_secs(15);
 
 // The verbs of the client. (clap would show a doc comment as help.)
 #[derive(clap::Subcommand)]
-pub(crate) enum Verb {
+pub(crate) enum ClientCommand {
     /// Show who holds each ticket.
     List,
     /// Show when each other member was last heard.
@@ -45,11 +45,11 @@ pub(crate) enum Verb {
     },
 }
 
-impl Verb {
-    fn request(self) -> anyhow::Result<Request> {
+impl ClientCommand {
+    fn request(self) -> anyhow::Result<ClientRequest> {
         let (ticket, request) = match self {
-            Self::List => return Ok(Request::List),
-            Self::Peers => return Ok(Request::Peers),
+            Self::List => return Ok(ClientRequest::List),
+            Self::Peers => return Ok(ClientRequest::Peers),
             Self::Grant { ticket, force } => (ticket, TicketRequest::Grant { is_forced: force }),
             Self::Revoke { ticket } => (ticket, TicketRequest::Revoke),
             Self::Attribute { ticket, name, value } => {
@@ -65,40 +65,40 @@ impl Verb {
             }
         };
         ensure!(ticket.len() < 64, "the name of a ticket can have 63 bytes");
-        Ok(Request::Ticket(ticket, request))
+        Ok(ClientRequest::Ticket(ticket, request))
     }
 
     /// Sends the request, follows a redirection to the holder, and prints the reply.
-    pub(crate) fn run(self, site: &Site) -> anyhow::Result<()> {
+    pub(crate) fn run(self, site: &MemberContext) -> anyhow::Result<()> {
         let request = self.request()?;
         let ask = |member| {
             exchange(site, member, &request)
                 .with_context(|| format!("no answer from {}", site.address(member)))
         };
         let mut reply = ask(site.own)?;
-        if let (Status::Elsewhere, Some(holder)) = (reply.status, reply.leader) {
+        if let (RequestStatus::Elsewhere, Some(holder)) = (reply.status, reply.leader) {
             reply = ask(holder)?;
             // A boothd gives this answer without asking other members, while the first member still expects
             // to take over from it.
-            if reply.status == Status::NotGranted && !is_for_manual_ticket(site, &request) {
-                reply.status = Status::NoMajority;
+            if reply.status == RequestStatus::NotGranted && !is_for_manual_ticket(site, &request) {
+                reply.status = RequestStatus::NoMajority;
             }
         }
         let _ = write!(std::io::stdout(), "{}", harmless_lines(&reply.text.replace('\t', "  ")));
         match reply.status {
-            Status::Ok | Status::Done | Status::NotGranted => Ok(()),
+            RequestStatus::Ok | RequestStatus::Done | RequestStatus::NotGranted => Ok(()),
             status => bail!("{status}"),
         }
     }
 }
 
-fn is_for_manual_ticket(site: &Site, request: &Request) -> bool {
-    let Request::Ticket(name, _) = request else { return false };
+fn is_for_manual_ticket(site: &MemberContext, request: &ClientRequest) -> bool {
+    let ClientRequest::Ticket(name, _) = request else { return false };
     site.config().tickets.iter().any(|ticket| ticket.name == *name && ticket.is_manual)
 }
 
 /// Sends a request, reports its progress, and returns the final reply.
-fn exchange(site: &Site, member: usize, request: &Request) -> anyhow::Result<Reply> {
+fn exchange(site: &MemberContext, member: usize, request: &ClientRequest) -> anyhow::Result<ClientReply> {
     let stream = TcpStream::connect_timeout(&site.address(member), REPLY_TIME)?;
     let mut socket = DeadlineSocket::new(stream, REPLY_TIME);
     socket.write_all(&site.codec.encode_request(clock(), site.own, request))?;

@@ -14,12 +14,12 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
-use crate::site::Site;
+use crate::site::MemberContext;
 
 /// Keep each ticket at one site only. The configuration and the protocol are those of booth.
 #[derive(Parser)]
 #[command(name = "fencelab-ticket", version)]
-struct Options {
+struct TicketArgs {
     /// The configuration. A name without a slash that is no file here means /etc/booth/NAME.conf.
     #[arg(short, long, global = true, value_name = "FILE", default_value = "/etc/booth/booth.conf")]
     config: PathBuf,
@@ -27,12 +27,12 @@ struct Options {
     #[arg(short, long, global = true, value_name = "ADDRESS")]
     site: Option<String>,
     #[command(subcommand)]
-    verb: Verb,
+    verb: TicketCommand,
 }
 
 // The verbs of the program: the daemon, and those of the client.
 #[derive(Subcommand)]
-enum Verb {
+enum TicketCommand {
     /// Run a site or an arbitrator in the foreground.
     Daemon {
         /// The folder in which promises survive a restart.
@@ -40,16 +40,18 @@ enum Verb {
         state: PathBuf,
     },
     #[command(flatten)]
-    Client(client::Verb),
+    Client(client::ClientCommand),
 }
 
 fn main() -> ExitCode {
-    let options = Options::parse();
-    let site = Site::read(&options.config, options.site.as_deref());
+    let options = TicketArgs::parse();
+    let site = MemberContext::read(&options.config, options.site.as_deref());
     match options.verb {
-        Verb::Daemon { state } => {
+        TicketCommand::Daemon { state } => {
             fencelab_host::daemon("ticket", || server::run(Box::leak(Box::new(site?)), &state))
         }
-        Verb::Client(verb) => fencelab_host::exit_code("ticket", site.and_then(|site| verb.run(&site))),
+        TicketCommand::Client(verb) => {
+            fencelab_host::exit_code("ticket", site.and_then(|site| verb.run(&site)))
+        }
     }
 }

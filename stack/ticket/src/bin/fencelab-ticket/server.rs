@@ -13,13 +13,15 @@ use anyhow::{Context, bail, ensure};
 use fencelab_host::account::UserAccount;
 use fencelab_host::connections::ConnectionLimits;
 use fencelab_host::server::{self, ClientConnection};
-use fencelab_ticket::config::Credentials;
-use fencelab_ticket::lease::Event;
-use fencelab_ticket::wire::{Datagram, DecodeError, Reply, Request, Signed, Status};
+use fencelab_ticket::config::DaemonAccount;
+use fencelab_ticket::lease::LeaseEvent;
+use fencelab_ticket::wire::{
+    ClientReply, ClientRequest, DecodeError, MemberDatagram, RequestStatus, SignedContent,
+};
 
-use crate::site::{Site, clock, local_time, read_message};
+use crate::site::{MemberContext, clock, local_time, read_message};
 use crate::state_file::StateFile;
-use crate::worker::{Input, Worker};
+use crate::worker::{TicketWorker, WorkerInput};
 
 const LIMITS: ConnectionLimits = ConnectionLimits { capacity: 64, request_time: Duration::from_secs(5) };
 const REQUEST_SIZE_MAX: usize = 1024;
@@ -30,15 +32,15 @@ const LOCAL_TIME: Duration = Duration::from_secs(12);
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The daemon's router, which passes messages and requests to the worker of each ticket.
-struct Server {
-    site: &'static Site,
-    workers: BTreeMap<&'static str, SyncSender<Input>>,
+struct TicketServer {
+    site: &'static MemberContext,
+    workers: BTreeMap<&'static str, SyncSender<WorkerInput>>,
     /// The time of the last message from each member, in seconds since 1970.
     heard: Vec<AtomicU64>,
 }
 
 /// Runs the daemon. It opens its sockets and state files before it drops root.
-pub(crate) fn run(site: &'static Site, folder: &Path) -> anyhow::Result<()> {
+pub(crate) fn run(site: &'static MemberContext, folder: &Path) -> anyhow::Result<()> {
     let address = site.address(site.own);
     let sockets = UdpSocket::bind(address).and_then(|socket| Ok((socket, TcpListener::bind(address)?)));
     let (socket, listener) = sockets.with_context(|| format!("cannot listen on {address}"))?;
@@ -47,10 +49,10 @@ pub(crate) fn run(site: &'static Site, folder: &Path) -> anyhow::Result<()> {
     let files = files.collect::<anyhow::Result<Vec<_>>>()?;
     drop_root(site)?;
     let heard = site.config().members.iter().map(|_| 0.into()).collect();
-    let mut server = Server { site, workers: BTreeMap::new(), heard };
+    let mut server = TicketServer { site, workers: BTreeMap::new(), heard };
     for (ticket, file) in tickets.iter().zip(files) {
         let (inbox, inputs) = sync_channel(256);
-        let worker = Worker::load(site, ticket, file, socket.try_clone()?, inbox.clone())?;
+        let worker = TicketWorker::load(site, ticket, file, socket.try_clone()?, inbox.clone())?;
         server.workers.insert(&ticket.name, inbox);
         thread::spawn(move || worker.run(&inputs));
     }
@@ -78,18 +80,18 @@ pub(crate) fn run(site: &'static Site, folder: &Path) -> anyhow::Result<()> {
     })
 }
 
-fn drop_root(site: &Site) -> anyhow::Result<()> {
+fn drop_root(site: &MemberContext) -> anyhow::Result<()> {
     if !fencelab_host::account::is_root() {
         return Ok(());
     }
-    let Credentials { user, group } = site.config().credentials(site.own);
+    let DaemonAccount { user, group } = site.config().credentials(site.own);
     let role = if site.config().members[site.own].is_site { "site" } else { "arbitrator" };
     UserAccount::find(user, group.as_deref())
         .and_then(|account| account.drop_root())
         .with_context(|| format!("cannot use the {role}-user and {role}-group of {}", site.path.display()))
 }
 
-impl Server {
+impl TicketServer {
     fn is_recent(&self, signed: Option<Duration>) -> bool {
         signed.is_none_or(|time| time + self.site.config().skew_max > clock())
     }
@@ -97,7 +99,7 @@ impl Server {
     /// Checks a datagram, and passes it to the worker of its ticket. `newest` has the time at which each
     /// member signed its last one.
     fn route(&self, bytes: &[u8], newest: &mut [Duration]) -> anyhow::Result<()> {
-        let Signed { time, content: Datagram { from, ticket, message } } =
+        let SignedContent { time, content: MemberDatagram { from, ticket, message } } =
             self.site.codec.decode_message(bytes)?;
         ensure!(from != self.site.own, "the sender is no other member");
         ensure!(time > Some(newest[from]) || self.is_recent(time), "it is older than maxtimeskew");
@@ -105,7 +107,7 @@ impl Server {
         self.heard[from].store(clock().as_secs(), Ordering::Relaxed);
         let worker = self.workers.get(ticket.as_str()).context("its ticket is not in the configuration")?;
         worker
-            .try_send(Input::Event(Event::Message(from, message)))
+            .try_send(WorkerInput::Event(LeaseEvent::Message(from, message)))
             .ok()
             .context("too many messages are waiting")
     }
@@ -134,28 +136,33 @@ impl Server {
     }
 
     /// Returns the lines of all tickets. A list with a line missing would read as a ticket that does not exist.
-    fn list(&self) -> Reply {
+    fn list(&self) -> ClientReply {
         let deadline = Instant::now() + LOCAL_TIME;
-        let line = |worker: &SyncSender<Input>| {
+        let line = |worker: &SyncSender<WorkerInput>| {
             let (client, replies) = channel();
-            worker.try_send(Input::List(client)).ok()?;
+            worker.try_send(WorkerInput::List(client)).ok()?;
             replies
                 .recv_timeout(deadline.saturating_duration_since(Instant::now()))
                 .ok()
                 .map(|reply| reply.text)
         };
-        self.workers.values().map(line).collect::<Option<String>>().map_or(Status::Busy.into(), Reply::from)
+        self.workers
+            .values()
+            .map(line)
+            .collect::<Option<String>>()
+            .map_or(RequestStatus::Busy.into(), ClientReply::from)
     }
 
     /// Reads, authenticates and answers the request on one client connection.
     fn serve(&self, mut connection: ClientConnection<'_, TcpStream>) -> anyhow::Result<()> {
-        let Site { codec, own, .. } = self.site;
+        let MemberContext { codec, own, .. } = self.site;
         let request = match codec.decode_request(&read_message(&mut connection.socket, REQUEST_SIZE_MAX)?) {
             Ok(request) if self.is_recent(request.time) => request.content,
             refused => {
                 let error = refused.err();
                 let is_unauthenticated = matches!(error, None | Some(DecodeError::Signature));
-                let status = if is_unauthenticated { Status::Unauthenticated } else { Status::Failed };
+                let status =
+                    if is_unauthenticated { RequestStatus::Unauthenticated } else { RequestStatus::Failed };
                 connection.socket.write_all(&codec.encode_reply(clock(), *own, None, &status.into()))?;
                 return Err(error.map_or_else(|| anyhow::anyhow!("it is older than maxtimeskew"), Into::into));
             }
@@ -175,29 +182,29 @@ impl Server {
 
     fn answer(
         &self,
-        request: &Request,
-        mut send: impl FnMut(Reply) -> std::io::Result<()>,
+        request: &ClientRequest,
+        mut send: impl FnMut(ClientReply) -> std::io::Result<()>,
     ) -> anyhow::Result<()> {
         let (ticket, about_ticket) = match request {
-            Request::Peers => return Ok(send(self.peers().into())?),
-            Request::List => return Ok(send(self.list())?),
-            Request::Ticket(ticket, about_ticket) => (ticket, about_ticket.clone()),
+            ClientRequest::Peers => return Ok(send(self.peers().into())?),
+            ClientRequest::List => return Ok(send(self.list())?),
+            ClientRequest::Ticket(ticket, about_ticket) => (ticket, about_ticket.clone()),
         };
         let Some(worker) = self.workers.get(ticket.as_str()) else {
-            return Ok(send(Status::UnknownTicket.into())?);
+            return Ok(send(RequestStatus::UnknownTicket.into())?);
         };
         let (client, replies) = channel();
-        if worker.try_send(Input::Request(about_ticket, client)).is_err() {
-            return Ok(send(Status::Busy.into())?);
+        if worker.try_send(WorkerInput::Request(about_ticket, client)).is_err() {
+            return Ok(send(RequestStatus::Busy.into())?);
         }
         let moves_ticket = request.moved_ticket().is_some();
         let time = LOCAL_TIME + if moves_ticket { self.site.longest_grant() } else { Duration::ZERO };
         let started = Instant::now();
-        let mut progress = Status::InProgress;
+        let mut progress = RequestStatus::InProgress;
         while started.elapsed() < time {
             match replies.recv_timeout(PROGRESS_INTERVAL) {
                 // The other sites usually answer a moment after the majority, so this is not worth reporting yet.
-                Ok(reply) if reply.status == Status::Pending => progress = Status::Pending,
+                Ok(reply) if reply.status == RequestStatus::Pending => progress = RequestStatus::Pending,
                 Ok(reply) if reply.status.is_final() => return Ok(send(reply)?),
                 Ok(reply) => send(reply)?,
                 Err(RecvTimeoutError::Timeout) if moves_ticket => send(progress.into())?,
@@ -205,7 +212,7 @@ impl Server {
                 Err(RecvTimeoutError::Disconnected) => break,
             }
         }
-        send(Status::Failed.into())?;
+        send(RequestStatus::Failed.into())?;
         bail!("its request has not ended within {time:?}")
     }
 }

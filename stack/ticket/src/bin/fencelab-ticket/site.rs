@@ -7,22 +7,22 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context, bail, ensure};
-use fencelab_ticket::config::Config;
-use fencelab_ticket::wire::{self, Codec, HEADER_SIZE};
+use fencelab_ticket::config::BoothConfig;
+use fencelab_ticket::wire::{self, BoothCodec, HEADER_SIZE};
 
 const BOOTH_FOLDER: &str = "/etc/booth";
 
 /// The member that this program is or talks to, with the configuration and the key.
-pub(crate) struct Site {
-    pub(crate) codec: Codec,
+pub(crate) struct MemberContext {
+    pub(crate) codec: BoothCodec,
     pub(crate) path: PathBuf,
     pub(crate) own: usize,
 }
 
-impl Site {
+impl MemberContext {
     pub(crate) fn read(config: &Path, name: Option<&str>) -> anyhow::Result<Self> {
         let path = config_path(config);
-        let config = Config::parse(&fencelab_host::file::text(&path)?, resolve)
+        let config = BoothConfig::parse(&fencelab_host::file::text(&path)?, resolve)
             .with_context(|| path.display().to_string())?;
         let key = config.authfile.as_deref().map(|path| {
             read_key(path).with_context(|| format!("cannot use the authfile {}", path.display()))
@@ -35,10 +35,10 @@ impl Site {
         let [own] = own.collect::<Vec<_>>()[..] else {
             bail!("name one of the sites or arbitrators of {} with --site", path.display());
         };
-        Ok(Self { codec: Codec::new(config, key.transpose()?.as_deref())?, path, own })
+        Ok(Self { codec: BoothCodec::new(config, key.transpose()?.as_deref())?, path, own })
     }
 
-    pub(crate) fn config(&self) -> &Config {
+    pub(crate) fn config(&self) -> &BoothConfig {
         &self.codec.config
     }
 
@@ -68,7 +68,7 @@ fn config_path(given: &Path) -> PathBuf {
 
 /// Returns the addresses of this machine's interfaces. Trying to bind would not work, because
 /// `ip_nonlocal_bind` lets any address succeed.
-fn local_addresses(config: &Config) -> nix::Result<Vec<IpAddr>> {
+fn local_addresses(config: &BoothConfig) -> nix::Result<Vec<IpAddr>> {
     let assigned = nix::ifaddrs::getifaddrs()?.filter_map(|interface| {
         let address = interface.address?;
         let ipv4 = address.as_sockaddr_in().map(|address| IpAddr::from(address.ip()));

@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use fencelab_host::file;
-use fencelab_ticket::config::Ticket;
-use fencelab_ticket::lease::State;
-use fencelab_ticket::record::{self, Record};
+use fencelab_ticket::config::TicketConfig;
+use fencelab_ticket::lease::LeaseState;
+use fencelab_ticket::record::{self, TicketRecord};
 
-use crate::site::Site;
+use crate::site::MemberContext;
 
 const SIZE: usize = 128;
 
@@ -23,17 +23,17 @@ pub(crate) struct StateFile {
     path: PathBuf,
     file: File,
     /// The content of the file when it was opened.
-    pub(crate) initial: Record,
+    pub(crate) initial: TicketRecord,
     /// The content that this process last wrote successfully.
     written: Option<String>,
 }
 
-fn padded_content(site: &Site, state: Option<State>) -> String {
+fn padded_content(site: &MemberContext, state: Option<LeaseState>) -> String {
     format!("{:1$}\n", record::file_content(site.config(), state).trim_end(), SIZE - 1)
 }
 
 impl StateFile {
-    pub(crate) fn open(site: &Site, ticket: &Ticket, folder: &Path) -> anyhow::Result<Self> {
+    pub(crate) fn open(site: &MemberContext, ticket: &TicketConfig, folder: &Path) -> anyhow::Result<Self> {
         std::fs::create_dir_all(folder)
             .with_context(|| format!("cannot make {}; name another folder with --state", folder.display()))?;
         let path = folder.join(format!("{}@{}", ticket.name.replace('/', "%"), site.address(site.own)));
@@ -48,7 +48,7 @@ impl StateFile {
         Ok(Self { path, file, initial, written: None })
     }
 
-    pub(crate) fn save(&mut self, site: &Site, state: State) -> anyhow::Result<()> {
+    pub(crate) fn save(&mut self, site: &MemberContext, state: LeaseState) -> anyhow::Result<()> {
         let content = padded_content(site, Some(state));
         if self.written.take().as_ref() != Some(&content) {
             self.file

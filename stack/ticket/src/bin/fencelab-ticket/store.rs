@@ -6,39 +6,39 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::ensure;
-use fencelab_ticket::config::Ticket;
-use fencelab_ticket::lease::{State, Stored};
+use fencelab_ticket::config::TicketConfig;
+use fencelab_ticket::lease::{LeaseState, StoredState};
 use fencelab_ticket::record;
 
 use crate::cib::{self, CibTicket};
-use crate::site::{Site, clock};
+use crate::site::{MemberContext, clock};
 use crate::state_file::StateFile;
 
 /// The persistent storage of one ticket.
-pub(crate) struct Store {
-    site: &'static Site,
-    ticket: &'static Ticket,
+pub(crate) struct TicketStore {
+    site: &'static MemberContext,
+    ticket: &'static TicketConfig,
     file: StateFile,
     /// The ticket in the CIB. An arbitrator has no CIB.
     cib: Option<CibTicket>,
 }
 
-impl Store {
+impl TicketStore {
     /// Returns the store, what it holds, and the attributes of the ticket.
     pub(crate) fn load(
-        site: &'static Site,
-        ticket: &'static Ticket,
+        site: &'static MemberContext,
+        ticket: &'static TicketConfig,
         file: StateFile,
-    ) -> anyhow::Result<(Self, Stored, BTreeMap<String, String>)> {
+    ) -> anyhow::Result<(Self, StoredState, BTreeMap<String, String>)> {
         let is_site = site.config().members[site.own].is_site;
         let (cib, in_cib) = is_site.then(|| CibTicket::read(ticket)).transpose()?.unzip();
         let in_cib = in_cib.unwrap_or_default();
-        let stored = record::recall(site.config(), &file.initial, &in_cib, clock());
+        let stored = record::restore_state(site.config(), &file.initial, &in_cib, clock());
         Ok((Self { site, ticket, file, cib }, stored, in_cib.attributes))
     }
 
     /// Stores a state that was current at `time`, which is the time since 1970.
-    pub(crate) fn save(&mut self, time: Duration, state: State) -> anyhow::Result<()> {
+    pub(crate) fn save(&mut self, time: Duration, state: LeaseState) -> anyhow::Result<()> {
         let owner = record::owner(self.site.config(), state.holder);
         // The CIB comes first, because a broken disk must not keep a site from giving up a ticket.
         if let Some(cib) = &mut self.cib

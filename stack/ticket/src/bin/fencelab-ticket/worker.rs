@@ -9,93 +9,93 @@ use std::sync::mpsc::{Receiver, Sender, SyncSender};
 use std::time::{Duration, Instant};
 
 use fencelab_host::command;
-use fencelab_ticket::config::Ticket;
-use fencelab_ticket::lease::{Effect, Event, Lease};
-use fencelab_ticket::wire::{Reply, Status, TicketRequest};
+use fencelab_ticket::config::TicketConfig;
+use fencelab_ticket::lease::{LeaseEffect, LeaseEvent, TicketLease};
+use fencelab_ticket::wire::{ClientReply, RequestStatus, TicketRequest};
 
-use crate::site::{Site, clock, local_time};
+use crate::site::{MemberContext, clock, local_time};
 use crate::state_file::StateFile;
-use crate::store::Store;
+use crate::store::TicketStore;
 
 /// A message to the worker of a ticket.
-pub(crate) enum Input {
-    Event(Event),
+pub(crate) enum WorkerInput {
+    Event(LeaseEvent),
     /// A client wants the ticket's line of `list`.
-    List(Sender<Reply>),
-    Request(TicketRequest, Sender<Reply>),
+    List(Sender<ClientReply>),
+    Request(TicketRequest, Sender<ClientReply>),
 }
 
 /// The shell around one ticket's [`Lease`], which carries out its effects.
-pub(crate) struct Worker {
-    site: &'static Site,
-    ticket: &'static Ticket,
-    lease: Lease<'static>,
-    store: Store,
+pub(crate) struct TicketWorker {
+    site: &'static MemberContext,
+    ticket: &'static TicketConfig,
+    lease: TicketLease<'static>,
+    store: TicketStore,
     socket: UdpSocket,
-    inbox: SyncSender<Input>,
+    inbox: SyncSender<WorkerInput>,
     started: Instant,
     /// The time of the last failure to store, unless storing has succeeded since.
     failed: Option<Instant>,
-    client: Option<Sender<Reply>>,
+    client: Option<Sender<ClientReply>>,
 }
 
-impl Worker {
+impl TicketWorker {
     pub(crate) fn load(
-        site: &'static Site,
-        ticket: &'static Ticket,
+        site: &'static MemberContext,
+        ticket: &'static TicketConfig,
         file: StateFile,
         socket: UdpSocket,
-        inbox: SyncSender<Input>,
+        inbox: SyncSender<WorkerInput>,
     ) -> anyhow::Result<Self> {
         let started = Instant::now();
-        let (store, stored, attributes) = Store::load(site, ticket, file)?;
+        let (store, stored, attributes) = TicketStore::load(site, ticket, file)?;
         let mut lease =
-            Lease::new(&site.config().members, ticket, site.own, stored, clock().as_micros() as u32);
+            TicketLease::new(&site.config().members, ticket, site.own, stored, clock().as_micros() as u32);
         lease.attributes = attributes;
         Ok(Self { site, ticket, lease, store, socket, inbox, started, failed: None, client: None })
     }
 
-    pub(crate) fn run(mut self, inputs: &Receiver<Input>) {
+    pub(crate) fn run(mut self, inputs: &Receiver<WorkerInput>) {
         loop {
-            self.handle(Event::Tick);
+            self.handle(LeaseEvent::Tick);
             match inputs.recv_timeout(Duration::from_millis(50)) {
-                Ok(Input::Event(event)) => self.handle(event),
-                Ok(Input::List(client)) => drop(client.send(self.line().into())),
-                Ok(Input::Request(request, client)) => self.request(request, client),
+                Ok(WorkerInput::Event(event)) => self.handle(event),
+                Ok(WorkerInput::List(client)) => drop(client.send(self.line().into())),
+                Ok(WorkerInput::Request(request, client)) => self.request(request, client),
                 Err(_) => {}
             }
         }
     }
 
     /// Passes an event to the lease, and carries out the effects. No message is sent while storing fails.
-    fn handle(&mut self, event: Event) {
-        if !matches!(event, Event::Tick) {
+    fn handle(&mut self, event: LeaseEvent) {
+        if !matches!(event, LeaseEvent::Tick) {
             tracing::debug!("{}: {event:?}", self.ticket.name);
         }
         let time = clock();
         let mut effects = self.lease.handle(self.started.elapsed(), event);
         if self.failed.is_some_and(|at| at.elapsed() > self.ticket.timeout) {
-            effects.push(Effect::Store(self.lease.state()));
+            effects.push(LeaseEffect::Store(self.lease.state()));
         }
         for effect in effects {
             match effect {
-                Effect::Store(state) => {
+                LeaseEffect::Store(state) => {
                     let result = self
                         .store
                         .save(time, state)
                         .inspect_err(|error| tracing::error!("Cannot store {}: {error:#}", self.ticket.name));
                     self.failed = result.err().map(|_| Instant::now());
                 }
-                Effect::Send(..) if self.failed.is_some() => {}
-                Effect::Send(to, message) => drop(self.socket.send_to(
+                LeaseEffect::Send(..) if self.failed.is_some() => {}
+                LeaseEffect::Send(to, message) => drop(self.socket.send_to(
                     &self.site.codec.encode_message(clock(), self.site.own, &self.ticket.name, &message),
                     self.site.address(to),
                 )),
-                Effect::Check => self.check(),
-                Effect::Answer(result) => {
-                    let result = if self.failed.is_some() { Status::Failed } else { result };
-                    let is_heard = |client: &Sender<Reply>| {
-                        client.send(Reply { leader: self.lease.leader(), ..result.into() }).is_ok()
+                LeaseEffect::Check => self.check(),
+                LeaseEffect::Answer(result) => {
+                    let result = if self.failed.is_some() { RequestStatus::Failed } else { result };
+                    let is_heard = |client: &Sender<ClientReply>| {
+                        client.send(ClientReply { leader: self.lease.leader(), ..result.into() }).is_ok()
                     };
                     self.client = self.client.take().filter(is_heard).filter(|_| !result.is_final());
                 }
@@ -128,22 +128,22 @@ impl Worker {
             let passes = result
                 .inspect_err(|error| tracing::warn!("The handler of {}: {error:#}", ticket.name))
                 .is_ok();
-            let _ = inbox.send(Input::Event(Event::Checked(passes)));
+            let _ = inbox.send(WorkerInput::Event(LeaseEvent::Checked(passes)));
         });
     }
 
-    fn request(&mut self, request: TicketRequest, client: Sender<Reply>) {
+    fn request(&mut self, request: TicketRequest, client: Sender<ClientReply>) {
         let attributes = &self.lease.attributes;
         let reply = match request {
-            TicketRequest::Grant { is_forced } => return self.order(Event::Grant { is_forced }, client),
-            TicketRequest::Revoke => return self.order(Event::Revoke, client),
+            TicketRequest::Grant { is_forced } => return self.order(LeaseEvent::Grant { is_forced }, client),
+            TicketRequest::Revoke => return self.order(LeaseEvent::Revoke, client),
             TicketRequest::ListAttributes => {
                 attributes.iter().map(|(name, value)| format!("{name} {value}\n")).collect::<String>().into()
             }
             TicketRequest::GetAttribute(name) | TicketRequest::DeleteAttribute(name)
                 if !attributes.contains_key(&name) =>
             {
-                Status::UnknownAttribute.into()
+                RequestStatus::UnknownAttribute.into()
             }
             TicketRequest::GetAttribute(name) => format!("{}\n", attributes[&name]).into(),
             TicketRequest::SetAttribute(name, value) => self.set_attribute(name, Some(value)).into(),
@@ -153,24 +153,24 @@ impl Worker {
     }
 
     /// Starts a grant or a revocation. It replaces an earlier one, unless it is a grant that is refused at once.
-    fn order(&mut self, event: Event, client: Sender<Reply>) {
+    fn order(&mut self, event: LeaseEvent, client: Sender<ClientReply>) {
         let earlier = self.client.replace(client);
         self.handle(event);
-        if self.client.is_none() && matches!(event, Event::Grant { .. }) {
+        if self.client.is_none() && matches!(event, LeaseEvent::Grant { .. }) {
             self.client = earlier;
         } else if let Some(earlier) = earlier {
-            let _ = earlier.send(Status::Failed.into());
+            let _ = earlier.send(RequestStatus::Failed.into());
         }
     }
 
-    fn set_attribute(&mut self, name: String, value: Option<String>) -> Status {
+    fn set_attribute(&mut self, name: String, value: Option<String>) -> RequestStatus {
         if let Err(error) = self.store.set_attribute(&name, value.as_deref()) {
             tracing::warn!("Cannot change the attribute {name:?}: {error:#}");
-            return Status::Failed;
+            return RequestStatus::Failed;
         }
         self.lease.attributes.remove(&name);
         self.lease.attributes.extend(value.map(|value| (name, value)));
-        Status::Ok
+        RequestStatus::Ok
     }
 
     /// Returns the ticket's line in the output of `list`.
