@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use fencelab_wire::ipmi::Response;
 use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
-use fencelab_wire::ipmi::command::chassis::{ChassisControl, Control, GetStatus, Status};
+use fencelab_wire::ipmi::command::chassis::{ChassisControl, ControlAction, GetStatus, Status};
 use fencelab_wire::ipmi::command::{Command, Payload};
 
 /// The timeout after which a request is repeated.
@@ -58,7 +58,7 @@ impl IpmiLoadClient {
     ///
     /// # Errors
     /// The BMC refuses or is silent.
-    pub fn session(&mut self, control: Option<Control>) -> Result<bool> {
+    pub fn session(&mut self, control: Option<ControlAction>) -> Result<bool> {
         let mut open = self.open()?;
         match control {
             Some(control) => open.request(&ChassisControl::from(control)).map(drop)?,
@@ -206,7 +206,7 @@ pub fn run(
                     let mut rate = SessionRate::default();
                     let mut on = false;
                     while start.elapsed() < time {
-                        let control = if on { Control::PowerUp } else { Control::PowerDown };
+                        let control = if on { ControlAction::PowerUp } else { ControlAction::PowerDown };
                         let claimed = caller.session(change.then_some(control))?;
                         rate.sessions += 1;
                         rate.unchanged += u64::from(change && claimed != on);

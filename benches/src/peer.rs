@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use fencelab_peers::Emulator;
-use fencelab_wire::ipmi::asf::Asf;
+use fencelab_wire::ipmi::asf::AsfMessage;
 
 /// Starts `fencelab emulate` with `count` BMCs without delays, each on a port of its own.
 ///
@@ -94,7 +94,7 @@ pub fn wait_for_answer(bmc: SocketAddr) -> Result<()> {
     socket.set_read_timeout(Some(Duration::from_secs(1))).context("failed to set a timeout")?;
     let start = Instant::now();
     while start.elapsed() < Duration::from_secs(10) {
-        if socket.send(&Asf::ping(1).emit()).is_ok() && socket.recv(&mut [0; 64]).is_ok() {
+        if socket.send(&AsfMessage::ping(1).emit()).is_ok() && socket.recv(&mut [0; 64]).is_ok() {
             return Ok(());
         }
     }

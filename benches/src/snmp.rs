@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::walk::{self, Entry};
-use fencelab_wire::snmp::{Binding, Body, ErrorStatus, Message, Oid, Pdu, PduKind, Value, Version};
+use fencelab_wire::snmp::walk::{self, WalkEntry};
+use fencelab_wire::snmp::{Binding, ErrorStatus, Message, Oid, Pdu, PduBody, PduKind, Value, Version};
 
 /// The timeout after which a request is repeated.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -26,7 +26,7 @@ fn ask(kind: PduKind, community: &str, object: &Oid, id: i32) -> Vec<u8> {
     let index = if kind == PduKind::GetBulk { 10 } else { 0 };
     let pdu = Pdu { kind, request_id: id, error: ErrorStatus::NO_ERROR, index, bindings };
     let community = Secret::from(community);
-    Message::Community { version: Version::V2c, community, body: Body::Pdu(pdu) }.emit()
+    Message::Community { version: Version::V2c, community, body: PduBody::Pdu(pdu) }.emit()
 }
 
 /// An SNMP client with its socket and its last request id.
@@ -67,10 +67,10 @@ impl SnmpLoadClient {
     ///
     /// # Errors
     /// The agent is silent.
-    pub fn walk(&mut self) -> Result<Vec<Entry>> {
+    pub fn walk(&mut self) -> Result<Vec<WalkEntry>> {
         let up_time: Oid = "1.3.6.1.2.1.1.3.0".parse()?;
         let mut last: Oid = "1.3.6.1".parse()?;
-        let mut entries: Vec<Entry> = Vec::new();
+        let mut entries: Vec<WalkEntry> = Vec::new();
         loop {
             let pdu = self.exchange(PduKind::GetBulk, &last)?;
             ensure!(!pdu.bindings.is_empty(), "an empty answer to a GETBULK");
@@ -80,7 +80,7 @@ impl SnmpLoadClient {
                 }
                 last = object.clone();
                 if object != up_time {
-                    entries.push(Entry { object, value });
+                    entries.push(WalkEntry { object, value });
                 }
             }
         }
@@ -94,7 +94,7 @@ impl SnmpLoadClient {
             self.socket.send(&question).context("failed to send")?;
             while let Ok(length) = self.socket.recv(&mut buffer) {
                 let answer = Message::parse(buffer.get(..length).unwrap_or_default());
-                if let Ok(Message::Community { body: Body::Pdu(pdu), .. }) = answer
+                if let Ok(Message::Community { body: PduBody::Pdu(pdu), .. }) = answer
                     && pdu.request_id == self.id
                 {
                     return Ok(pdu);

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use data_encoding::BASE64;
-use fencelab_wire::http::{Request, Response, Responses};
+use fencelab_wire::http::{Request, Response, ResponseParser};
 use fencelab_wire::tls;
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection, StreamOwned};
@@ -32,7 +32,7 @@ impl HttpsLoadClient {
     /// # Errors
     /// The library lacks an algorithm.
     pub fn new(server: SocketAddr) -> Result<Self> {
-        Ok(Self { server, config: Arc::new(tls::client_of_anybody()?), stream: None })
+        Ok(Self { server, config: Arc::new(tls::unverified_client()?), stream: None })
     }
 
     /// Reads a resource, as the lab's user.
@@ -42,11 +42,11 @@ impl HttpsLoadClient {
     pub fn get(&mut self, target: &str) -> Result<Response> {
         let login = BASE64.encode(format!("{USER}:{PASSWORD}").as_bytes());
         let request = Request::new("GET", target)
-            .with("Host", self.server.to_string())
-            .with("Authorization", format!("Basic {login}"));
+            .with_header("Host", self.server.to_string())
+            .with_header("Authorization", format!("Basic {login}"));
         let mut stream = self.stream.take().map_or_else(|| self.connect(), Ok)?;
-        stream.write_all(&request.bytes()).context("failed to ask")?;
-        let mut responses = Responses::default();
+        stream.write_all(&request.to_bytes()).context("failed to ask")?;
+        let mut responses = ResponseParser::default();
         let mut buffer = [0; 16384];
         let response = loop {
             if let Some(response) = responses.take("GET").map_err(|refused| anyhow::anyhow!("{refused:?}"))? {
@@ -55,7 +55,7 @@ impl HttpsLoadClient {
             match stream.read(&mut buffer).context("failed to read the answer")? {
                 // The end of the connection is the end of the answer where its length is not given.
                 0 => break responses.take_last().context("the connection ended without an answer")?.0,
-                length => responses.hear(buffer.get(..length).unwrap_or_default()),
+                length => responses.feed(buffer.get(..length).unwrap_or_default()),
             }
         };
         ensure!(response.status == 200, "{target} was answered with status {}", response.status);

@@ -27,7 +27,8 @@
 
 use fencelab_wire::snmp::value::tag;
 use fencelab_wire::snmp::{
-    Binding, Body, Message, Oid, Pdu, Scoped, ScopedPdu, TrapV1, UsmParameters, V3Message, Value, Version,
+    Binding, Message, Oid, Pdu, PduBody, ScopedData, ScopedPdu, TrapV1, UsmParameters, V3Message, Value,
+    Version,
 };
 use snmp_parser::asn1_rs::{self, Any};
 use snmp_parser::{
@@ -64,9 +65,9 @@ pub fn decode(datagram: &[u8]) -> Result<Message, String> {
 
 /// Returns the feature of a message that snmp-parser cannot read, if it has one. The module lists them.
 pub fn blind_spot(message: &Message) -> Option<&'static str> {
-    let of_body = |body: &Body, is_v1: bool| match body {
-        Body::Pdu(pdu) => pdu_blind_spot(pdu, is_v1),
-        Body::TrapV1(trap) => trap_blind_spot(trap),
+    let of_body = |body: &PduBody, is_v1: bool| match body {
+        PduBody::Pdu(pdu) => pdu_blind_spot(pdu, is_v1),
+        PduBody::TrapV1(trap) => trap_blind_spot(trap),
     };
     match message {
         Message::Community { version, community, body } => {
@@ -83,8 +84,8 @@ pub fn blind_spot(message: &Message) -> Option<&'static str> {
                 return Some("a name that is not UTF-8");
             }
             match data {
-                Scoped::Plain(scoped) => of_body(&scoped.body, false),
-                Scoped::Encrypted(_) => None,
+                ScopedData::Plain(scoped) => of_body(&scoped.body, false),
+                ScopedData::Encrypted(_) => None,
             }
         }
     }
@@ -169,7 +170,7 @@ fn compare_message(theirs: &SnmpGenericMessage<'_>, ours: &Message) -> Compariso
     }
 }
 
-fn compare_community(theirs: &SnmpMessage<'_>, community: &[u8], ours: &Body) -> ComparisonResult {
+fn compare_community(theirs: &SnmpMessage<'_>, community: &[u8], ours: &PduBody) -> ComparisonResult {
     if theirs.community.as_bytes() != community {
         // Neither community may appear in the message about a difference.
         let hidden = || String::from("another one");
@@ -216,10 +217,10 @@ fn compare_v3(theirs: &SnmpV3Message<'_>, ours: &V3Message) -> ComparisonResult 
         }
     }
     match (&theirs.data, &ours.data) {
-        (ScopedPduData::Encrypted(theirs), Scoped::Encrypted(ours)) => {
+        (ScopedPduData::Encrypted(theirs), ScopedData::Encrypted(ours)) => {
             require_equal("the encrypted data", *theirs, ours.as_slice())
         }
-        (ScopedPduData::Plaintext(theirs), Scoped::Plain(ours)) => {
+        (ScopedPduData::Plaintext(theirs), ScopedData::Plain(ours)) => {
             let ScopedPdu { engine_id, context, body: ours } = ours;
             require_equal("the context's engine id", theirs.ctx_engine_id, engine_id)?;
             require_equal("the context", theirs.ctx_engine_name, context)?;
@@ -228,35 +229,35 @@ fn compare_v3(theirs: &SnmpV3Message<'_>, ours: &V3Message) -> ComparisonResult 
         (theirs, ours) => require_equal(
             "whether it is encrypted",
             matches!(theirs, ScopedPduData::Encrypted(_)),
-            matches!(ours, Scoped::Encrypted(_)),
+            matches!(ours, ScopedData::Encrypted(_)),
         ),
     }
 }
 
-fn compare_body(theirs: &SnmpPdu<'_>, ours: &Body) -> ComparisonResult {
+fn compare_body(theirs: &SnmpPdu<'_>, ours: &PduBody) -> ComparisonResult {
     let variables = match (theirs, ours) {
-        (SnmpPdu::Generic(theirs), Body::Pdu(ours)) => {
+        (SnmpPdu::Generic(theirs), PduBody::Pdu(ours)) => {
             require_equal("the kind of PDU", 0xa0 | theirs.pdu_type.0, u32::from(ours.kind.tag()))?;
             require_equal("the request id", i64::from(theirs.req_id), i64::from(ours.request_id))?;
             require_equal("the error", i64::from(theirs.err.0), i64::from(ours.error.0))?;
             require_equal("the error's index", i64::from(theirs.err_index), i64::from(ours.index))?;
             (&theirs.var, &ours.bindings)
         }
-        (SnmpPdu::Bulk(theirs), Body::Pdu(ours)) => {
+        (SnmpPdu::Bulk(theirs), PduBody::Pdu(ours)) => {
             require_equal("the kind of PDU", 0xa5, ours.kind.tag())?;
             require_equal("the request id", i64::from(theirs.req_id), i64::from(ours.request_id))?;
             require_equal("the non-repeaters", i64::from(theirs.non_repeaters), i64::from(ours.error.0))?;
             require_equal("the repetitions", i64::from(theirs.max_repetitions), i64::from(ours.index))?;
             (&theirs.var, &ours.bindings)
         }
-        (SnmpPdu::TrapV1(theirs), Body::TrapV1(ours)) => {
+        (SnmpPdu::TrapV1(theirs), PduBody::TrapV1(ours)) => {
             compare_trap(theirs, ours)?;
             (&theirs.var, &ours.bindings)
         }
-        (theirs, Body::Pdu(ours)) => {
+        (theirs, PduBody::Pdu(ours)) => {
             return require_equal("the kind of PDU", 0xa0 | theirs.pdu_type().0, u32::from(ours.kind.tag()));
         }
-        (theirs, Body::TrapV1(_)) => {
+        (theirs, PduBody::TrapV1(_)) => {
             return require_equal("the kind of PDU", 0xa0 | theirs.pdu_type().0, u32::from(TrapV1::TAG));
         }
     };
@@ -420,15 +421,15 @@ fn arcs(content: &[u8]) -> Vec<u64> {
 }
 
 fn describe_message(message: &Message) -> String {
-    let of_body = |body: &Body| match body {
-        Body::Pdu(pdu) => {
+    let of_body = |body: &PduBody| match body {
+        PduBody::Pdu(pdu) => {
             format!("{} {} with {} objects", pdu.kind.name(), pdu.request_id, pdu.bindings.len())
         }
-        Body::TrapV1(trap) => format!("trap-v1 with {} objects", trap.bindings.len()),
+        PduBody::TrapV1(trap) => format!("trap-v1 with {} objects", trap.bindings.len()),
     };
     match message {
         Message::Community { version, body, .. } => format!("a {version} message, {}", of_body(body)),
-        Message::V3(V3Message { data: Scoped::Plain(scoped), .. }) => {
+        Message::V3(V3Message { data: ScopedData::Plain(scoped), .. }) => {
             format!("a v3 message, {}", of_body(&scoped.body))
         }
         Message::V3(_) => "a v3 message, encrypted".into(),

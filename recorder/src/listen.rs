@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use fencelab_transcript::scan::Secret;
 use fencelab_transcript::{Bytes, Event, Map, Side};
-use fencelab_wire::tap::{Direction, Seen, Tap};
+use fencelab_wire::tap::{Direction, Tap, TapEvent};
 
 use crate::link::{DatagramSettings, TapFactory};
 
@@ -118,10 +118,10 @@ impl ClientTap {
         Self { tap, sessions: BTreeMap::new() }
     }
 
-    fn handle_event(&mut self, seen: Seen, recording: &mut DatagramContext<'_>) {
+    fn handle_event(&mut self, seen: TapEvent, recording: &mut DatagramContext<'_>) {
         let at = recording.at;
         match seen {
-            Seen::Open { session, details } => {
+            TapEvent::Open { session, details } => {
                 let mut known = self.session(session, recording.numbers);
                 if known.stage != SessionPhase::SettingUp {
                     // This number already belongs to a session whose start was not captured, so the new one
@@ -131,13 +131,13 @@ impl ClientTap {
                 self.sessions.insert(session, TrackedSession { stage: SessionPhase::Open, ..known });
                 recording.events.push(Event::open(at, known.number, details));
             }
-            Seen::Say { session, from_device, protocol, mut value, redacted, sets_up } => {
+            TapEvent::Say { session, from_device, protocol, mut value, redacted, sets_up } => {
                 recording.redacted.extend(redacted);
                 recording.redacted.extend(recording.link.clean(&mut value));
                 let number = self.session_number(session, sets_up, recording);
                 recording.events.push(Event::say_object(at, number, side(from_device), protocol, value));
             }
-            Seen::Opaque { session, from_device, bytes, why } => {
+            TapEvent::Opaque { session, from_device, bytes, why } => {
                 let known = self.sessions.get(&session).filter(|known| known.stage == SessionPhase::Open);
                 let number = known.map_or(0, |known| known.number);
                 // The tap could not decode these bytes, so the protocol must locate the secrets in them.
@@ -149,7 +149,7 @@ impl ClientTap {
                 }
                 recording.events.push(Event::say_hex(at, number, side(from_device), masked).with("why", why));
             }
-            Seen::Close { session, by_device } => {
+            TapEvent::Close { session, by_device } => {
                 if let Some(known) =
                     self.sessions.get_mut(&session).filter(|known| known.stage == SessionPhase::Open)
                 {

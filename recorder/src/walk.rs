@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use fencelab_link::{DatagramLink, LinkError, LinkTarget, World};
 use fencelab_transcript::{Event, Mark};
-use fencelab_wire::snmp::manager::{self, ConfigError, Manager, Progress, Refused};
-use fencelab_wire::snmp::tap::Credential;
+use fencelab_wire::snmp::manager::{self, AgentRefusal, ConfigError, Manager, ManagerProgress};
+use fencelab_wire::snmp::tap::SnmpCredential;
 use fencelab_wire::snmp::{Binding, Oid, PduKind, Version};
 use fencelab_wire::tap::Direction;
 
@@ -54,9 +54,9 @@ impl WalkSettings {
         link::snmp::link(self.credentials())
     }
 
-    fn credentials(&self) -> Vec<Credential> {
-        let community = self.login.community.clone().map(Credential::Community);
-        let user = self.login.user.clone().map(Credential::User);
+    fn credentials(&self) -> Vec<SnmpCredential> {
+        let community = self.login.community.clone().map(SnmpCredential::Community);
+        let user = self.login.user.clone().map(SnmpCredential::User);
         community.into_iter().chain(user).collect()
     }
 }
@@ -103,7 +103,7 @@ pub enum WalkError {
         /// The device.
         target: LinkTarget,
         /// The device's reason.
-        refused: Refused,
+        refused: AgentRefusal,
     },
     /// The login lacks something.
     #[error(transparent)]
@@ -173,7 +173,7 @@ impl LiveWalk<'_> {
             let datagram = self.encode_request(&cursor.next_request());
             self.to_leave_out = cursor.private_subtrees().to_vec();
             match self.exchange(datagram)? {
-                Some(Progress::Answer(answer)) => {
+                Some(ManagerProgress::Answer(answer)) => {
                     has_answered = true;
                     goes_on = cursor.handle_response(&answer);
                     if !progress(WalkProgress { objects: cursor.objects, at: cursor.position() }) {
@@ -204,7 +204,7 @@ impl LiveWalk<'_> {
     }
 
     /// Sends a datagram, with retries, until there is a result. Returns `None` if the device stays silent.
-    fn exchange(&mut self, datagram: Vec<u8>) -> Result<Option<Progress>, WalkError> {
+    fn exchange(&mut self, datagram: Vec<u8>) -> Result<Option<ManagerProgress>, WalkError> {
         let mut next = Some(datagram);
         for _ in 0..=self.walk.retries {
             let world = &mut *self.world;
@@ -219,8 +219,8 @@ impl LiveWalk<'_> {
                 let now = self.world.now();
                 let world = &mut *self.world;
                 match self.manager.receive(now, &answer, &mut |bytes| world.random(bytes)) {
-                    Ok(Progress::Send(again)) => self.send(&again)?,
-                    Ok(Progress::Ignored(_)) => {}
+                    Ok(ManagerProgress::Send(again)) => self.send(&again)?,
+                    Ok(ManagerProgress::Ignored(_)) => {}
                     Ok(progress) => return Ok(Some(progress)),
                     Err(refused) => return Err(WalkError::Refused { target: self.target.clone(), refused }),
                 }

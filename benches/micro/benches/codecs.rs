@@ -10,8 +10,8 @@ use fencelab_wire::ipmi::client::{self, Client, Interface, Progress};
 use fencelab_wire::ipmi::command::{Command, Payload, chassis};
 use fencelab_wire::ipmi::message::LanMessage;
 use fencelab_wire::ipmi::server::{self, Received, Server};
-use fencelab_wire::ipmi::tap::{Credential, Tap};
-use fencelab_wire::ipmi::{Completion, Privilege};
+use fencelab_wire::ipmi::tap::{IpmiCredential, Tap};
+use fencelab_wire::ipmi::{CompletionCode, Privilege};
 use fencelab_wire::tap::{Direction, Tap as _};
 
 const USER: &str = "lab";
@@ -47,7 +47,7 @@ fn session(config: &Arc<server::Config>, cipher: u8) -> Vec<(Direction, Vec<u8>)
     let interface = Interface::LanPlus { cipher: Some(cipher) };
     let mut agent = Client::new(client::Config::new(USER, PASSWORD, interface));
     let peer = SocketAddr::from((Ipv4Addr::LOCALHOST, 623));
-    let status = chassis::Status::of_power(true).emit();
+    let status = chassis::Status::from_power(true).emit();
     let mut said = Vec::new();
     let mut send = agent.start(&mut for_agent);
     loop {
@@ -56,7 +56,7 @@ fn session(config: &Arc<server::Config>, cipher: u8) -> Vec<(Direction, Vec<u8>)
         let reply = match received {
             Received::Reply(reply) => reply,
             Received::Command { ticket, request, .. } => {
-                bmc.respond(ticket, &request.answer(Completion::OK, status.clone()), &mut for_bmc)
+                bmc.respond(ticket, &request.answer(CompletionCode::OK, status.clone()), &mut for_bmc)
             }
             Received::Nothing => panic!("the BMC is silent"),
         };
@@ -79,7 +79,7 @@ fn codecs(criterion: &mut Criterion) {
     criterion.bench_function("message: parse", |b| b.iter(|| LanMessage::parse(black_box(&message))));
     let parsed = LanMessage::parse(&message).expect("our own message");
     criterion.bench_function("message: emit", |b| b.iter(|| black_box(&parsed).emit()));
-    let status = chassis::Status::of_power(true).emit();
+    let status = chassis::Status::from_power(true).emit();
     criterion
         .bench_function("chassis status: parse", |b| b.iter(|| chassis::Status::parse(black_box(&status))));
 
@@ -90,7 +90,7 @@ fn codecs(criterion: &mut Criterion) {
         let said = session(&config, cipher);
         criterion.bench_function(&format!("session, suite {cipher}: tap"), |b| {
             b.iter(|| {
-                let credential = Credential { username: None, password: PASSWORD.into(), kg: None };
+                let credential = IpmiCredential { username: None, password: PASSWORD.into(), kg: None };
                 let mut tap = Tap::new(vec![credential]);
                 said.iter()
                     .map(|(direction, datagram)| tap.observe(*direction, datagram).len())

@@ -7,9 +7,9 @@ use std::time::Duration;
 use criterion::{Criterion, criterion_group, criterion_main};
 use fencelab_benches::{PASSWORD, USER, snmp};
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::agent::{self, Agent, Received};
-use fencelab_wire::snmp::manager::{self, Manager, Progress};
-use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
+use fencelab_wire::snmp::agent::{self, Agent, AgentOutcome};
+use fencelab_wire::snmp::manager::{self, Manager, ManagerProgress};
+use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, User};
 use fencelab_wire::snmp::{Binding, Message, Oid, PduKind, Value, Version, walk};
 
 const OBJECT: &str = "1.3.6.1.4.1.318.1.1.12.3.5.1.1.4.8";
@@ -25,7 +25,7 @@ struct SnmpPair {
 }
 
 impl SnmpPair {
-    fn new(level: Option<Level>) -> Self {
+    fn new(level: Option<SecurityLevel>) -> Self {
         let secret = || Secret::from(PASSWORD);
         let user =
             User::new(USER, Some((AuthProtocol::Sha1, secret())), Some((PrivProtocol::Aes128, secret())));
@@ -40,7 +40,7 @@ impl SnmpPair {
             version: level.map_or(Version::V2c, |_| Version::V3),
             community: Some(secret()),
             user: Some(user),
-            level: level.unwrap_or(Level::NoAuthNoPriv),
+            level: level.unwrap_or(SecurityLevel::NoAuthNoPriv),
             context: String::new(),
         };
         let manager = Manager::new(asking).expect("a whole configuration");
@@ -54,17 +54,17 @@ impl SnmpPair {
         let mut send = self.manager.request(now, PduKind::Get, vec![Binding::ask(object())], &mut random);
         loop {
             let reply = match self.agent.receive(now, &mut random, &send) {
-                Received::Reply(bytes) => bytes,
-                Received::Request(request) => {
+                AgentOutcome::Reply(bytes) => bytes,
+                AgentOutcome::Request(request) => {
                     let answer =
                         request.pdu.answer(vec![Binding { object: object(), value: Value::Integer(1) }]);
                     self.agent.respond(now, &request.ticket, &answer, &mut random)
                 }
-                Received::Nothing(why) => panic!("no answer: {why}"),
+                AgentOutcome::Nothing(why) => panic!("no answer: {why}"),
             };
             match self.manager.receive(now, &reply, &mut random) {
-                Ok(Progress::Answer(_)) => return,
-                Ok(Progress::Send(next)) => send = next,
+                Ok(ManagerProgress::Answer(_)) => return,
+                Ok(ManagerProgress::Send(next)) => send = next,
                 other => panic!("{other:?}"),
             }
         }
@@ -78,9 +78,9 @@ fn codecs(criterion: &mut Criterion) {
     criterion.bench_function("GET: emit", |b| b.iter(|| black_box(&message).emit()));
     let levels = [
         ("2c", None),
-        ("3, noAuthNoPriv", Some(Level::NoAuthNoPriv)),
-        ("3, SHA", Some(Level::AuthNoPriv)),
-        ("3, SHA and AES", Some(Level::AuthPriv)),
+        ("3, noAuthNoPriv", Some(SecurityLevel::NoAuthNoPriv)),
+        ("3, SHA", Some(SecurityLevel::AuthNoPriv)),
+        ("3, SHA and AES", Some(SecurityLevel::AuthPriv)),
     ];
     for (name, level) in levels {
         let mut pair = SnmpPair::new(level);

@@ -10,7 +10,7 @@ use fencelab_benches::load::IpmiLoadClient;
 use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, USER, median};
 use fencelab_wire::ipmi::client::Interface;
-use fencelab_wire::ipmi::command::chassis::Control;
+use fencelab_wire::ipmi::command::chassis::ControlAction;
 
 /// Start time, memory and rates of ten BMCs.
 #[derive(Parser)]
@@ -49,7 +49,7 @@ fn main() -> Result<()> {
         ("sessions a second that read the power", in_turn(|port| rate(port, None))?, true),
         (
             "the same after ordering a running guest on",
-            in_turn(|port| rate(port, Some(Control::PowerUp)))?,
+            in_turn(|port| rate(port, Some(ControlAction::PowerUp)))?,
             true,
         ),
         ("seconds to switch a guest on and off", in_turn(cycle)?, false),
@@ -84,11 +84,11 @@ fn own_guest(port: u16) -> Result<IpmiLoadClient> {
 }
 
 fn switch(caller: &mut IpmiLoadClient, is_on: bool) -> Result<()> {
-    caller.session(Some(if is_on { Control::PowerUp } else { Control::PowerDown }))?;
+    caller.session(Some(if is_on { ControlAction::PowerUp } else { ControlAction::PowerDown }))?;
     wait_until(|| Ok(caller.session(None)? == is_on))
 }
 
-fn rate(port: u16, order: Option<Control>) -> Result<f64> {
+fn rate(port: u16, order: Option<ControlAction>) -> Result<f64> {
     let mut caller = own_guest(port)?;
     switch(&mut caller, true)?;
     let begun = Instant::now();

@@ -15,7 +15,7 @@ use fencelab_peers::{IpmiSim, Power, Setup};
 use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter, link};
 use fencelab_transcript::{DeviceIdentity, Header};
 use fencelab_wire::ipmi::client::Interface;
-use fencelab_wire::ipmi::tap::Credential;
+use fencelab_wire::ipmi::tap::IpmiCredential;
 
 /// Get Chassis Status in an open session (suite 3), and a whole agent, directly and through the recording proxy in turn.
 #[derive(Parser)]
@@ -73,7 +73,7 @@ fn measure_routes(
     measure: impl FnOnce([SocketAddr; 3]) -> Result<BlockTimes>,
 ) -> Result<BlockTimes> {
     let folder = tempfile::tempdir().context("failed to make a folder")?;
-    let credential = Credential { username: Some(user.to_owned()), password: password.into(), kg: None };
+    let credential = IpmiCredential { username: Some(user.to_owned()), password: password.into(), kg: None };
     let link = link::ipmi::link(vec![credential]);
     let tape = tape(folder.path(), &link)?;
     let proxy = RecordingProxy::start("127.0.0.1:0".parse()?, bmc, link, tape)?;

@@ -8,7 +8,7 @@ use fencelab_benches::load::IpmiLoadClient;
 use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, USER, peer};
 use fencelab_wire::ipmi::client::Interface;
-use fencelab_wire::ipmi::command::chassis::Control;
+use fencelab_wire::ipmi::command::chassis::ControlAction;
 
 /// Many BMCs in one `fencelab emulate`, each on a port of its own.
 #[derive(Parser)]
@@ -47,7 +47,7 @@ fn main() -> Result<()> {
         let seed = u64::from(address.port());
         let mut caller =
             IpmiLoadClient::new(*address, USER, PASSWORD, Interface::LanPlus { cipher: Some(17) }, seed)?;
-        ensure!(!caller.session(Some(Control::PowerDown))?, "the BMC at {address} did not turn off");
+        ensure!(!caller.session(Some(ControlAction::PowerDown))?, "the BMC at {address} did not turn off");
     }
     let spoken = asked.elapsed();
     let after_sessions = memory()?;

@@ -70,7 +70,7 @@ fn describe(history: &PowerHistory, delays: &OrderDelays, notes: &mut Vec<LearnN
         notes.push(LearnNote::new(Certainty::Certain, "status", text).with_evidence(statuses));
     }
     for (code, place) in history.refusals() {
-        let meaning = fencelab_wire::ipmi::Completion(code).meaning();
+        let meaning = fencelab_wire::ipmi::CompletionCode(code).meaning();
         let text = format!(
             "the chassis status was refused at times: {meaning} (0x{code:02x}); when is not known, and the draft does not do it"
         );

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_wire::tls::{self, Session};
+use fencelab_wire::tls::{self, TlsSession};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, copy, sink};
 use tokio::net::TcpStream;
 use tokio::task::{JoinHandle, JoinSet};
@@ -49,7 +49,12 @@ pub(super) fn listen(
 }
 
 /// Serves one connection.
-async fn converse(mut stream: TcpStream, peer: SocketAddr, pump: Arc<StreamPump>, mut tls: Box<dyn Session>) {
+async fn converse(
+    mut stream: TcpStream,
+    peer: SocketAddr,
+    pump: Arc<StreamPump>,
+    mut tls: Box<dyn TlsSession>,
+) {
     let _ = stream.set_nodelay(true);
     let mut buffer = vec![0; READ_SIZE];
     let mut plain = Vec::new();
@@ -88,7 +93,7 @@ async fn converse(mut stream: TcpStream, peer: SocketAddr, pump: Arc<StreamPump>
 }
 
 /// Returns whether the client may send more.
-fn decrypt(tls: &mut dyn Session, bytes: &[u8], plain: &mut Vec<u8>) -> bool {
+fn decrypt(tls: &mut dyn TlsSession, bytes: &[u8], plain: &mut Vec<u8>) -> bool {
     let log = |error: &io::Error| tracing::debug!(%error, "a client and a device did not agree on TLS");
     !bytes.is_empty() && tls.receive(bytes, plain).inspect_err(log).unwrap_or(false)
 }

@@ -10,7 +10,7 @@ use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::Secret;
 use fencelab_transcript::turns::Turns;
 use fencelab_transcript::{Bytes, Event, Side};
-use fencelab_wire::tap::{Direction, Seen, Tap};
+use fencelab_wire::tap::{Direction, Tap, TapEvent};
 
 use crate::device::DeviceOutput;
 use crate::face::TrafficListener;
@@ -130,19 +130,19 @@ impl TrafficRecorder {
         let side = |from_device: bool| if from_device { Side::Device } else { Side::Agent };
         for seen in tap.observe(direction, bytes) {
             let event = match seen {
-                Seen::Open { session, details } => {
+                TapEvent::Open { session, details } => {
                     Event::open(at, self.sessions.number(face, session), details)
                 }
-                Seen::Say { session, from_device, protocol, value, .. } => {
+                TapEvent::Say { session, from_device, protocol, value, .. } => {
                     let session = self.sessions.number(face, session);
                     Event::say_object(at, session, side(from_device), protocol, value)
                 }
-                Seen::Opaque { session, from_device, bytes, why } => {
+                TapEvent::Opaque { session, from_device, bytes, why } => {
                     let session = self.sessions.number(face, session);
                     Event::say_hex(at, session, side(from_device), Bytes::from(bytes.as_slice()))
                         .with("why", why)
                 }
-                Seen::Close { session, by_device } => {
+                TapEvent::Close { session, by_device } => {
                     Event::close(at, self.sessions.number(face, session), side(by_device))
                 }
             };

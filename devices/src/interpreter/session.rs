@@ -144,7 +144,7 @@ impl ConsoleEndpoint {
     /// Returns the time that one byte takes, given the device's pace and the speed of a serial line.
     fn byte_time(&self) -> Duration {
         let own = self.spec.pace.map_or(Duration::ZERO, |pace| Duration::from_secs(1) / pace.max(1));
-        if self.carrier.is_line() { own.max(self.spec.line.time_of(1)) } else { own }
+        if self.carrier.is_line() { own.max(self.spec.line.transfer_time(1)) } else { own }
     }
 
     fn ends_at(&self, line: &ConsoleSession) -> Option<Duration> {

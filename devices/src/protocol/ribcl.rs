@@ -4,8 +4,8 @@ use std::borrow::Borrow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_wire::http::{Refused, Request, Requests, Response};
-use fencelab_wire::ribcl::Tag;
+use fencelab_wire::http::{HttpParseError, Request, RequestParser, Response};
+use fencelab_wire::ribcl::RibclTag;
 use serde::Deserialize;
 
 use crate::face::FaceReply;
@@ -113,7 +113,7 @@ impl FixedProtocol for RawRibclFace {
 
 impl RawRibclFace {
     /// Returns what a tag asks of a server that has this power.
-    fn op(&self, tag: &Tag, power: Power) -> RequestKind {
+    fn op(&self, tag: &RibclTag, power: Power) -> RequestKind {
         let is_yes = |name| {
             tag.get(name).is_some_and(|value| ["y", "yes", "on"].contains(&value.to_lowercase().as_str()))
         };
@@ -133,12 +133,12 @@ impl RawRibclFace {
     }
 
     /// Returns what some tags are about as a whole, or `None` if there are none. Power counts before the login.
-    fn main_op(&self, tags: impl IntoIterator<Item = impl Borrow<Tag>>) -> Option<RequestKind> {
+    fn main_op(&self, tags: impl IntoIterator<Item = impl Borrow<RibclTag>>) -> Option<RequestKind> {
         let ops = tags.into_iter().map(|tag| self.op(tag.borrow(), Power::On));
         ops.max_by_key(|op| (*op != RequestKind::Other, *op != RequestKind::Session))
     }
 
-    fn intent(&self, tag: &Tag) -> RequestIntent {
+    fn intent(&self, tag: &RibclTag) -> RequestIntent {
         let is_structure = tag.name.starts_with(['/', '?'])
             || ["RIBCL", "SERVER_INFO", "RIB_INFO"].contains(&tag.name.as_str());
         match [Power::On, Power::Off].map(|power| self.op(tag, power)) {
@@ -153,8 +153,8 @@ impl RawRibclFace {
     }
 }
 
-fn tags(mut input: &[u8]) -> impl Iterator<Item = Tag> {
-    std::iter::from_fn(move || Tag::parse(input).inspect(|(_, size)| input = &input[*size..]))
+fn tags(mut input: &[u8]) -> impl Iterator<Item = RibclTag> {
+    std::iter::from_fn(move || RibclTag::parse(input).inspect(|(_, size)| input = &input[*size..]))
         .map(|(tag, _)| tag)
 }
 
@@ -169,8 +169,8 @@ struct RibclScript {
 
 /// What a client sends to an iLO.
 enum IloRequest {
-    Tag(Tag),
-    Http(Result<Request, Refused>),
+    Tag(RibclTag),
+    Http(Result<Request, HttpParseError>),
 }
 
 /// The parser of a connection, which carries either tags or one request of HTTP.
@@ -185,11 +185,11 @@ impl StreamDecoder for IloDecoder {
 
     fn decode(&mut self, input: &[u8]) -> Option<(IloRequest, usize)> {
         if self.ilo.http || !self.has_seen_tag && input.first()?.is_ascii_uppercase() {
-            let mut requests = Requests::default();
-            requests.hear(input);
+            let mut requests = RequestParser::default();
+            requests.feed(input);
             return Some((IloRequest::Http(requests.take().transpose()?), input.len()));
         }
-        let (tag, size) = Tag::parse(input)?;
+        let (tag, size) = RibclTag::parse(input)?;
         self.has_seen_tag = true;
         Some((IloRequest::Tag(tag), size))
     }
@@ -227,7 +227,7 @@ impl StreamProtocol for RibclScript {
             }
             // Clients recognise an iLO 2 by the 404.
             other => turn.answer(
-                Response::new(other.map_or_else(|refused| refused.status, |_| 404)).bytes(false),
+                Response::new(other.map_or_else(|refused| refused.status, |_| 404)).to_bytes(false),
                 None,
             ),
         }
@@ -238,14 +238,15 @@ impl StreamProtocol for RibclScript {
 impl RibclScript {
     /// Runs the script in a request, and puts all its documents into one answer.
     fn post(&mut self, request: &Request, turn: &mut RequestTurn<'_, '_>) {
-        let script: Vec<Tag> = tags(&request.body).collect();
+        let script: Vec<RibclTag> = tags(&request.body).collect();
         for tag in &script {
             if turn.hangs_up {
                 break;
             }
             self.answer_tag(tag, turn);
         }
-        let mut response = Response::new(200).with("Content-Type", "text/xml").with("Connection", "close");
+        let mut response =
+            Response::new(200).with_header("Content-Type", "text/xml").with_header("Connection", "close");
         let mut whole = FaceReply::new(
             Vec::new(),
             Duration::ZERO,
@@ -263,7 +264,7 @@ impl RibclScript {
     /// Follows the structure of the script, and returns whether a tag is allowed where it stands.
     fn check(
         &mut self,
-        tag: &Tag,
+        tag: &RibclTag,
         op: RequestKind,
         turn: &mut RequestTurn<'_, '_>,
     ) -> Result<(), RefusalReason> {
@@ -294,7 +295,7 @@ impl RibclScript {
         Ok(())
     }
 
-    fn answer_tag(&mut self, tag: &Tag, turn: &mut RequestTurn<'_, '_>) {
+    fn answer_tag(&mut self, tag: &RibclTag, turn: &mut RequestTurn<'_, '_>) {
         let op = self.ilo.op(tag, turn.plant().plugs().first().map_or(Power::On, |plug| plug.power()));
         let checked = self.check(tag, op, turn);
         let result = turn.request(&tag.name, op, checked.map(|()| Some(0)));

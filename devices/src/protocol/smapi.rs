@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use fencelab_wire::smapi::{Request, response};
+use fencelab_wire::smapi::{SmapiRequest, response};
 use serde::Deserialize;
 
 use crate::fault::{FaultSupport, RequestKind};
@@ -102,13 +102,13 @@ impl FixedProtocol for RawSmapiFace {
 struct SmapiConnection;
 
 impl StreamDecoder for SmapiConnection {
-    type Request = Request;
+    type Request = SmapiRequest;
 
-    fn decode(&mut self, input: &[u8]) -> Option<(Request, usize)> {
-        Request::parse(input)
+    fn decode(&mut self, input: &[u8]) -> Option<(SmapiRequest, usize)> {
+        SmapiRequest::parse(input)
     }
 
-    fn op(&self, _: &[u8], requests: &[Request]) -> Option<RequestKind> {
+    fn op(&self, _: &[u8], requests: &[SmapiRequest]) -> Option<RequestKind> {
         Some(op(requests.first()?).unwrap_or(RequestKind::Other))
     }
 }
@@ -120,7 +120,7 @@ impl StreamProtocol for SmapiConnection {
         Self
     }
 
-    fn answer(&mut self, request: Request, turn: &mut RequestTurn<'_, '_>) {
+    fn answer(&mut self, request: SmapiRequest, turn: &mut RequestTurn<'_, '_>) {
         turn.conceal(&request.password);
         let (codes, plugs) = carry_out(&request, turn);
         let all = turn.plant().plugs();
@@ -131,12 +131,12 @@ impl StreamProtocol for SmapiConnection {
     }
 }
 
-fn op(request: &Request) -> Option<RequestKind> {
+fn op(request: &SmapiRequest) -> Option<RequestKind> {
     FUNCTIONS.iter().find(|(name, _)| name.eq_ignore_ascii_case(&request.function)).map(|(_, op)| *op)
 }
 
 /// Returns the codes of the answer, and the plugs that it lists.
-fn carry_out(request: &Request, turn: &mut RequestTurn<'_, '_>) -> ((u32, u32), Option<Vec<usize>>) {
+fn carry_out(request: &SmapiRequest, turn: &mut RequestTurn<'_, '_>) -> ((u32, u32), Option<Vec<usize>>) {
     let lab = turn.credentials();
     let is_known = request.user.eq_ignore_ascii_case(&lab.user) && request.password == lab.password;
     let plug = turn.plant().plugs().iter().position(|plug| plug.name().eq_ignore_ascii_case(&request.target));

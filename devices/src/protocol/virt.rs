@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use fencelab_wire::virt::{FIELD, GROUP, Hash, Machine, PORT, Request, result, verb};
+use fencelab_wire::virt::{FIELD, GROUP, ListedMachine, PORT, VirtHash, VirtRequest, result, verb};
 use serde::Deserialize;
 
 use crate::fault::{FaultSupport, RequestKind};
@@ -31,7 +31,7 @@ const FAULTS: FaultSupport = FaultSupport {
     errors_with_body: RefusalReason::ERRORS,
 };
 
-const HASH: Hash = Hash::Sha256;
+const HASH: VirtHash = VirtHash::Sha256;
 
 /// The table `[face.virt]` or `[face.xvm]`.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -60,7 +60,7 @@ impl<const IS_MULTICAST: bool> FixedProtocol for VirtDaemon<IS_MULTICAST> {
     const FAULTS: &'static FaultSupport = &FAULTS;
     const SOURCE: &'static str = "fence-agents 4.12.1, fence_virtd";
     const CALL_BACK: Option<CallBack> = if IS_MULTICAST {
-        Some(CallBack { group: GROUP, address: |datagram| Request::parse(datagram)?.call_back })
+        Some(CallBack { group: GROUP, address: |datagram| VirtRequest::parse(datagram)?.call_back })
     } else {
         None
     };
@@ -110,11 +110,11 @@ impl<const IS_MULTICAST: bool> FixedProtocol for VirtDaemon<IS_MULTICAST> {
 /// What a client sends on a connection, in this order.
 enum ClientMessage {
     /// The request, and the bytes over which it is signed.
-    Request(Request, Vec<u8>),
+    Request(VirtRequest, Vec<u8>),
     /// The bytes that the daemon has to sign.
     Challenge(Vec<u8>),
     /// The client's answer to the daemon's challenge, which lets the request take effect.
-    Proof(Request, Vec<u8>),
+    Proof(VirtRequest, Vec<u8>),
     /// A further field, which the protocol does not have.
     Surplus,
 }
@@ -123,8 +123,8 @@ enum ClientMessage {
 #[derive(Clone)]
 enum VirtConnection {
     Request,
-    Challenge(Request),
-    Proof(Request),
+    Challenge(VirtRequest),
+    Proof(VirtRequest),
     Nothing,
 }
 
@@ -132,11 +132,11 @@ impl StreamDecoder for VirtConnection {
     type Request = ClientMessage;
 
     fn decode(&mut self, input: &[u8]) -> Option<(ClientMessage, usize)> {
-        let size = if matches!(self, Self::Request) { Request::SIZE } else { FIELD };
+        let size = if matches!(self, Self::Request) { VirtRequest::SIZE } else { FIELD };
         let bytes = input.get(..size)?.to_vec();
         let (message, next) = match self {
             Self::Request => {
-                let request = Request::parse(&bytes)?;
+                let request = VirtRequest::parse(&bytes)?;
                 (ClientMessage::Request(request.clone(), bytes), Self::Challenge(request))
             }
             Self::Challenge(request) => (ClientMessage::Challenge(bytes), Self::Proof(request.clone())),
@@ -175,7 +175,7 @@ impl StreamProtocol for DaemonSession {
         match message {
             ClientMessage::Request(_, signed) => {
                 let checked =
-                    Request::is_signed(&signed, HASH, &key).then_some(None).ok_or(RefusalReason::Denied);
+                    VirtRequest::is_signed(&signed, HASH, &key).then_some(None).ok_or(RefusalReason::Denied);
                 let is_refused = turn.request("signature", RequestKind::Session, checked).is_err();
                 turn.hangs_up |= is_refused;
             }
@@ -195,7 +195,7 @@ impl StreamProtocol for DaemonSession {
     }
 }
 
-fn op(request: &Request) -> RequestKind {
+fn op(request: &VirtRequest) -> RequestKind {
     match request.verb {
         verb::OFF => RequestKind::Command(PowerCommand::Off),
         verb::ON => RequestKind::Command(PowerCommand::On),
@@ -209,7 +209,7 @@ fn uuid(plug: usize) -> String {
     format!("00000000-0000-4000-8000-{:012}", plug + 1)
 }
 
-fn carry_out(request: &Request, turn: &mut RequestTurn<'_, '_>) -> Vec<u8> {
+fn carry_out(request: &VirtRequest, turn: &mut RequestTurn<'_, '_>) -> Vec<u8> {
     let op = op(request);
     let all = 0..turn.plant().plugs().len();
     let plug = turn
@@ -228,10 +228,10 @@ fn carry_out(request: &Request, turn: &mut RequestTurn<'_, '_>) -> Vec<u8> {
         (Err(RefusalReason::NoSuchPlug), ..) if request.verb == verb::STATUS => result::OFF,
         (Err(_), ..) => result::FAILED,
         _ if request.verb == verb::LIST => {
-            let machines = all.map(|plug| machine(plug, turn)).chain([Machine::default()]);
+            let machines = all.map(|plug| machine(plug, turn)).chain([ListedMachine::default()]);
             return [result::LIST]
                 .into_iter()
-                .chain(machines.flat_map(|machine| machine.bytes()))
+                .chain(machines.flat_map(|machine| machine.to_bytes()))
                 .chain([result::OK])
                 .collect();
         }
@@ -247,9 +247,9 @@ fn carry_out(request: &Request, turn: &mut RequestTurn<'_, '_>) -> Vec<u8> {
     vec![code]
 }
 
-fn machine(plug: usize, turn: &mut RequestTurn<'_, '_>) -> Machine {
+fn machine(plug: usize, turn: &mut RequestTurn<'_, '_>) -> ListedMachine {
     let state = turn
         .report(plug)
-        .map_or(0, |power| if power == Power::On { Machine::RUNNING } else { Machine::SHUT_OFF });
-    Machine { name: turn.plant().plugs()[plug].name().to_owned(), uuid: uuid(plug), state }
+        .map_or(0, |power| if power == Power::On { ListedMachine::RUNNING } else { ListedMachine::SHUT_OFF });
+    ListedMachine { name: turn.plant().plugs()[plug].name().to_owned(), uuid: uuid(plug), state }
 }

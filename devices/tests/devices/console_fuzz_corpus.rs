@@ -7,14 +7,14 @@
 mod console;
 
 use console::{take, type_input};
-use corpus::Input;
+use corpus::FuzzInput;
 use proptest::prelude::*;
 
 use crate::support::corpus;
 
 /// Encodes lines for a device, each after a pause, in pieces of this length.
 fn lines(device: u8, lines: &[&str], piece: usize) -> Vec<u8> {
-    let mut input = Input(vec![device]);
+    let mut input = FuzzInput(vec![device]);
     for line in lines {
         for piece in format!("{line}\r").as_bytes().chunks(piece) {
             input.record_request(piece);
@@ -60,14 +60,14 @@ fn synthesised() -> Vec<(String, Vec<u8>)> {
             &[b"\xff\xfb\x1f\xff\xfa\x1f\0\x01\0\x01\xff\xf0lab\r\0", b"\xff\xf4\xff\xed\xff\xfd\x06\r\n"],
         ),
     ] {
-        let mut input = Input(vec![0]);
+        let mut input = FuzzInput(vec![0]);
         for bytes in bytes {
             input.record_request(bytes);
             input.record_answer(b"..");
         }
         files.push((name.to_owned(), input.0));
     }
-    let mut endless = Input(vec![1]);
+    let mut endless = FuzzInput(vec![1]);
     endless.record_request(&[b'a'; 0x4000]);
     endless.record_request(b"\r");
     files.push(("endless-line".to_owned(), endless.0));

@@ -43,7 +43,7 @@ fn sessions(transcript: &Transcript) -> Vec<SessionExchanges> {
         }
         let Ok(message) = serde_json::from_value::<LanMessage>(value.clone()) else { continue };
         match (from, message.body) {
-            (Side::Agent, ipmi::Body::Request(request)) => {
+            (Side::Agent, ipmi::LanBody::Request(request)) => {
                 let is_session_layer = request.netfn.0 == 6 && matches!(request.command, 0x38..=0x3d | 0x54);
                 let is_again = session
                     .turns
@@ -53,7 +53,7 @@ fn sessions(transcript: &Transcript) -> Vec<SessionExchanges> {
                     session.turns.push((message.seq, request, None));
                 }
             }
-            (Side::Device, ipmi::Body::Response(response)) => {
+            (Side::Device, ipmi::LanBody::Response(response)) => {
                 if response.netfn.0 == 7 && response.command == 0x3a {
                     session.refused |= !response.completion.is_ok();
                 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use fencelab_devices::{Credentials, Device};
 use fencelab_learn::{Certainty, LearnError, LearnOptions, LearnedDevice, NamedTranscript, learn};
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::{Binding, Body, Message, Pdu, PduKind, Value, Version};
+use fencelab_wire::snmp::{Binding, Message, Pdu, PduBody, PduKind, Value, Version};
 
 use tape::{CONTROL, NAMES, RecordedPdu, STATUS, oid};
 
@@ -48,12 +48,12 @@ fn assert_note(learned: &LearnedDevice, certainty: Certainty, about: &str, part:
 fn ask(device: &mut Device, at: u64, kind: PduKind, object: &str, value: Value) -> Pdu {
     let pdu = Pdu::new(kind, 1, vec![Binding { object: oid(object), value }]);
     let community = Secret::from("fencelab");
-    let message = Message::Community { version: Version::V2c, community, body: Body::Pdu(pdu) };
+    let message = Message::Community { version: Version::V2c, community, body: PduBody::Pdu(pdu) };
     let at = Duration::from_millis(at);
     device.handle(at, 0, "192.0.2.1:4000".parse().unwrap(), &message.emit());
     let output = device.take_output(at);
     match Message::parse(&output[0].bytes).unwrap() {
-        Message::Community { body: Body::Pdu(pdu), .. } => pdu,
+        Message::Community { body: PduBody::Pdu(pdu), .. } => pdu,
         other => panic!("{other:?}"),
     }
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power, corpus};
 use fencelab_transcript::{Body, Kind, Side, Transcript};
-use fencelab_wire::snmp::manager::{Config, Manager, Progress};
-use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
+use fencelab_wire::snmp::manager::{Config, Manager, ManagerProgress};
+use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, User};
 use fencelab_wire::snmp::{Binding, ErrorStatus, Pdu, PduKind, Value, Version, body};
 use serde_json::json;
 use support::{ms, peer};
@@ -70,7 +70,7 @@ fn config(version: Version, auth: AuthProtocol, privacy: PrivProtocol) -> Config
         version,
         community: Some(secret()),
         user: Some(user),
-        level: Level::AuthPriv,
+        level: SecurityLevel::AuthPriv,
         context: String::new(),
     }
 }
@@ -116,8 +116,8 @@ impl ReplayManager {
             }
             let Some(output) = outputs.into_iter().next() else { break };
             match self.manager.receive(self.now, &output.bytes, &mut random).unwrap() {
-                Progress::Send(again) => datagram = again,
-                Progress::Answer(pdu) => answered = Some(pdu),
+                ManagerProgress::Send(again) => datagram = again,
+                ManagerProgress::Answer(pdu) => answered = Some(pdu),
                 other => panic!("{other:?}"),
             }
         }
@@ -247,7 +247,7 @@ fn of_two_equal_polls_the_first_sent_again_is_not_the_second() {
     partner.device.handle(partner.now, 0, peer(), &datagram);
     let output = partner.device.take_output(partner.now).remove(0);
     let progress = partner.manager.receive(partner.now, &output.bytes, &mut random).unwrap();
-    let Progress::Answer(answer) = progress else { panic!("{progress:?}") };
+    let ManagerProgress::Answer(answer) = progress else { panic!("{progress:?}") };
     assert_eq!(first_value(Some(answer)), Ok(Value::Integer(1)));
     assert_eq!(partner.get(3), Ok(Value::Integer(2)));
     assert_eq!(partner.device.divergences(), []);

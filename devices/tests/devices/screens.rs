@@ -11,7 +11,7 @@ use fencelab_devices::screen::{RequestClassifier, RequestIntent};
 use fencelab_devices::{
     Credentials, Device, DeviceLogin, DeviceSpec, PlugDelays, Power, PowerCause, SnmpFace, corpus,
 };
-use fencelab_wire::ipmi::bridge::Carried;
+use fencelab_wire::ipmi::bridge::BridgedRequest;
 use fencelab_wire::ipmi::client::{Client, Config, Progress};
 use fencelab_wire::ipmi::{LanMessage, NetFn, Request};
 use fencelab_wire::snmp::{Binding, Message, Oid, Pdu, PduKind, Value, Version};
@@ -226,7 +226,8 @@ fn ipmi_dialogue(guarded: &mut GuardedDevice, dice: &mut SeededChoices) {
         for _ in 0..dice.pick(&[0, 1, 1, 1, 2]) {
             let rs_addr = dice.pick(&[0x82, 0x82, 0x84, 0x84, 0x86, LanMessage::BMC]);
             let message = LanMessage { rs_addr, ..LanMessage::request(7, request) };
-            request = Carried { channel: dice.pick(&[0, 0, 0, 0, 7]), is_tracked: true, message }.request();
+            request = BridgedRequest { channel: dice.pick(&[0, 0, 0, 0, 7]), is_tracked: true, message }
+                .to_request();
         }
         guarded.send(&client.request(&request, &mut |bytes| dice.fill(bytes)));
         guarded.send(&client.close(&mut |bytes| dice.fill(bytes)));

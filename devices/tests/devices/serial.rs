@@ -8,7 +8,7 @@ use std::time::Duration;
 use fencelab_devices::{Device, DeviceSpec, Fault, Power};
 use fencelab_transcript::{Kind, Side};
 use fencelab_wire::serial::Line;
-use fencelab_wire::telnet::{ComPort, Config, Opt, Side as End, Telnet};
+use fencelab_wire::telnet::{ComPort, Config, OptionSide as End, Telnet, TelnetOption};
 use proptest::prelude::*;
 use terminal::{TestTerminal, peer, s};
 
@@ -179,15 +179,15 @@ struct PortServerClient {
 
 impl PortServerClient {
     fn connect() -> Self {
-        let offers = vec![Opt::BINARY, Opt::COM_PORT];
-        let asks_for = vec![Opt::BINARY, Opt::SGA];
+        let offers = vec![TelnetOption::BINARY, TelnetOption::COM_PORT];
+        let asks_for = vec![TelnetOption::BINARY, TelnetOption::SGA];
         let mut telnet = Telnet::new(Config { offers, asks_for, ..Config::client() });
         let mut terminal = open(PORT_SERVER);
         terminal.device.connect(terminal.now, PORT_SERVER, terminal.peer, None);
         let opening = telnet.open();
         let mut client = Self { terminal, telnet, told: Vec::new(), text: Vec::new() };
         client.send(&opening);
-        assert!(client.telnet.is_on(Opt::COM_PORT, End::Ours));
+        assert!(client.telnet.is_on(TelnetOption::COM_PORT, End::Ours));
         // The device has just started, and has sent its greeting.
         client.text.clear();
         client
@@ -219,7 +219,7 @@ impl PortServerClient {
     }
 
     fn asks(&mut self, asked: &ComPort) -> Option<ComPort> {
-        self.send(&Telnet::tell(Opt::COM_PORT, &asked.emit(false)));
+        self.send(&Telnet::encode_subnegotiation(TelnetOption::COM_PORT, &asked.emit(false)));
         self.told.pop()
     }
 }

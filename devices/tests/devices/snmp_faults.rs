@@ -2,8 +2,8 @@
 
 use fencelab_devices::{Credentials, Device, Fault, Power};
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::manager::{Config, Manager, Progress};
-use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
+use fencelab_wire::snmp::manager::{Config, Manager, ManagerProgress};
+use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, User};
 use fencelab_wire::snmp::{Binding, Distortion, ErrorStatus, Message, Oid, Pdu, PduKind, Value, Version};
 use support::*;
 
@@ -355,7 +355,7 @@ impl V3Manager {
             version: Version::V3,
             community: None,
             user,
-            level: Level::AuthPriv,
+            level: SecurityLevel::AuthPriv,
             context: String::new(),
         };
         Self { device, manager: Manager::new(config).unwrap(), now: ms(0), sent: 0 }
@@ -369,9 +369,9 @@ impl V3Manager {
             let output = self.device.take_output(self.now);
             let answer = output.first()?;
             match self.manager.receive(self.now, &answer.bytes, &mut |buffer| buffer.fill(3)) {
-                Ok(Progress::Send(next)) => bytes = next,
-                Ok(Progress::Ready) => return Some(Ok(Pdu::new(PduKind::Report, 0, Vec::new()))),
-                Ok(Progress::Answer(pdu)) => return Some(Ok(pdu)),
+                Ok(ManagerProgress::Send(next)) => bytes = next,
+                Ok(ManagerProgress::Ready) => return Some(Ok(Pdu::new(PduKind::Report, 0, Vec::new()))),
+                Ok(ManagerProgress::Answer(pdu)) => return Some(Ok(pdu)),
                 Ok(other) => panic!("{other:?}"),
                 Err(refused) => return Some(Err(refused.to_string())),
             }

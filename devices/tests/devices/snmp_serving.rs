@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use fencelab_devices::{Credentials, Device, Fault};
 use fencelab_peers::{HANG_LIMIT, in_own_process};
 use fencelab_serve::BoundEndpoint;
-use fencelab_wire::snmp::{Binding, Body, Message, Pdu, PduKind, Value, Version};
+use fencelab_wire::snmp::{Binding, Message, Pdu, PduBody, PduKind, Value, Version};
 use proptest::prelude::*;
 use support::*;
 
@@ -21,7 +21,7 @@ fn runtime() -> tokio::runtime::Runtime {
 
 fn request(id: i32, kind: PduKind, object: &str) -> Vec<u8> {
     let pdu = Pdu::new(kind, id, vec![Binding::ask(oid(object))]);
-    Message::Community { version: Version::V2c, community: "fencelab".into(), body: Body::Pdu(pdu) }.emit()
+    Message::Community { version: Version::V2c, community: "fencelab".into(), body: PduBody::Pdu(pdu) }.emit()
 }
 
 /// Repeats a request over a socket until its own answer arrives.
@@ -31,7 +31,7 @@ fn ask(socket: &UdpSocket, address: SocketAddr, id: i32, object: &str) -> Value 
     let mut buffer = [0; 4096];
     loop {
         let length = socket.recv(&mut buffer).expect("the device answers");
-        if let Ok(Message::Community { body: Body::Pdu(pdu), .. }) = Message::parse(&buffer[..length])
+        if let Ok(Message::Community { body: PduBody::Pdu(pdu), .. }) = Message::parse(&buffer[..length])
             && pdu.request_id == id
         {
             return pdu.bindings[0].value.clone();
@@ -55,7 +55,7 @@ fn seeds() -> Vec<Vec<u8>> {
     let mut seeds: Vec<Vec<u8>> = Vec::new();
     for version in [Version::V1, Version::V2c] {
         for pdu in &pdus {
-            let body = Body::Pdu(pdu.clone());
+            let body = PduBody::Pdu(pdu.clone());
             seeds.push(Message::Community { version, community: "fencelab".into(), body }.emit());
         }
     }

@@ -21,7 +21,7 @@ impl MessageInspector for IpmiCommands {
         let (netfn, command, _) = message.command();
         match &message.body {
             // IPMI 2.0 §28.2: Get Chassis Status, bit 0 of the first byte after the completion code.
-            ipmi::Body::Response(response)
+            ipmi::LanBody::Response(response)
                 if netfn.0 == CHASSIS_RESPONSE
                     && command == ipmi::command::number::GET_CHASSIS_STATUS
                     && response.completion.is_ok() =>
@@ -44,7 +44,7 @@ impl MessageInspector for IpmiCommands {
     /// chassis (IPMI 2.0 §28.2).
     fn highlight(&self, value: &Value, words: &str, _: Option<&str>) -> Option<AnswerHighlight> {
         let message: LanMessage = serde_json::from_value(value.clone()).ok()?;
-        let ipmi::Body::Response(response) = &message.body else { return None };
+        let ipmi::LanBody::Response(response) = &message.body else { return None };
         let bytes = message.emit();
         // Two addresses, a checksum, the sequence number and the command come before the completion code.
         const COMPLETION: usize = 6;

@@ -4,7 +4,7 @@ pub(super) mod logins;
 pub(super) mod shared_port;
 pub(super) mod walk;
 
-use fencelab_wire::snmp::ber::write::Writer;
+use fencelab_wire::snmp::ber::write::BerWriter;
 use fencelab_wire::snmp::describe::describe_value;
 use fencelab_wire::snmp::{self, Binding, Pdu, body, name};
 use serde_json::Value;
@@ -17,7 +17,7 @@ pub(super) struct SnmpPdus;
 
 impl MessageInspector for SnmpPdus {
     fn highlight(&self, value: &Value, words: &str, plug: Option<&str>) -> Option<AnswerHighlight> {
-        let (snmp::Body::Pdu(pdu), _) = body::from_json(value).ok()? else { return None };
+        let (snmp::PduBody::Pdu(pdu), _) = body::from_json(value).ok()? else { return None };
         if !pdu.error.is_ok() {
             return Some(AnswerHighlight { words: answer_range(words), bytes: Some(error_bytes(&pdu)) });
         }
@@ -51,7 +51,7 @@ fn find_binding<'a>(pdu: &'a Pdu, plug: Option<&str>) -> Option<&'a Binding> {
 /// Returns the bytes of an object and its value, with the value highlighted.
 fn binding_bytes(binding: &Binding) -> HexExcerpt {
     const SEQUENCE: u8 = 0x30;
-    let mut writer = Writer::with_capacity(64);
+    let mut writer = BerWriter::with_capacity(64);
     writer.value(&binding.value);
     let value = writer.written();
     writer.object_id(&binding.object);
@@ -62,7 +62,7 @@ fn binding_bytes(binding: &Binding) -> HexExcerpt {
 
 /// Returns the bytes of a PDU's error status and error index.
 fn error_bytes(pdu: &Pdu) -> HexExcerpt {
-    let mut writer = Writer::with_capacity(8);
+    let mut writer = BerWriter::with_capacity(8);
     writer.integer(pdu.index.into());
     let index = writer.written();
     writer.integer(pdu.error.0.into());

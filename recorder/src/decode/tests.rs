@@ -25,7 +25,7 @@ fn variants() -> Vec<Message> {
         flags: 1,
         model: V3Message::USM,
         usm,
-        data: Scoped::Plain(scoped),
+        data: ScopedData::Plain(scoped),
     };
     let of_v3 = [
         v3(usm(), scoped()),
@@ -41,7 +41,7 @@ fn variants() -> Vec<Message> {
         v3(usm(), ScopedPdu { engine_id: vec![2; 5], ..scoped() }),
         v3(usm(), ScopedPdu { context: b"c".to_vec(), ..scoped() }),
         v3(usm(), ScopedPdu { body: pdu([1, 3, 6], Value::Null).into(), ..scoped() }),
-        V3Message { flags: 3, data: Scoped::Encrypted(vec![1; 8]), ..v3(usm(), scoped()) },
+        V3Message { flags: 3, data: ScopedData::Encrypted(vec![1; 8]), ..v3(usm(), scoped()) },
     ];
     let mut all = vec![
         v2c(plain()),

@@ -7,7 +7,7 @@ use fencelab_transcript::scan::Secret;
 use fencelab_transcript::turns::Turns;
 use fencelab_transcript::{Event, Map, Mark, Side};
 use fencelab_wire::http;
-use fencelab_wire::telnet::{Listener, Opt};
+use fencelab_wire::telnet::{Listener, TelnetOption};
 use serde_json::Value;
 
 use super::StreamEvent;
@@ -37,7 +37,7 @@ impl StreamState {
     pub(super) fn new(turns: Turns, carrier: &StreamCarrier, at: Duration, details: Map) -> Self {
         let telnet = matches!(carrier, StreamCarrier::Telnet).then(Listener::default);
         let is_web = matches!(carrier, StreamCarrier::Http | StreamCarrier::Https);
-        let turns = if is_web { turns.with_messages(http::unpacked) } else { turns };
+        let turns = if is_web { turns.with_messages(http::unpack_contents) } else { turns };
         let open = Some((at, details));
         let in_line = InlinePasswords::default();
         let echo = EchoDetector::default();
@@ -92,7 +92,7 @@ impl StreamState {
             let events = self.turns.say(at, side, bytes);
             return if events.is_empty() { events } else { self.prepend_open(events) };
         }
-        let text = self.telnet.as_mut().map(|telnet| telnet.hear(side == Side::Device, bytes));
+        let text = self.telnet.as_mut().map(|telnet| telnet.observe(side == Side::Device, bytes));
         let text = text.as_deref().unwrap_or(bytes);
         if text.is_empty() {
             return Vec::new();
@@ -124,7 +124,7 @@ impl StreamState {
     /// then echoes nothing hides a password in this way (RFC 857).
     fn is_hidden_by_telnet(&mut self) -> bool {
         let Some(telnet) = &self.telnet else { return false };
-        let is_on = telnet.in_force(true).any(|opt| opt == Opt::ECHO);
+        let is_on = telnet.in_force(true).any(|opt| opt == TelnetOption::ECHO);
         self.was_echo_on.replace(is_on) == Some(false) && is_on
     }
 

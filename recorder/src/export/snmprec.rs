@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_transcript::{Body, Kind, Side, Transcript};
-use fencelab_wire::snmp::walk::{self, Entry};
+use fencelab_wire::snmp::walk::{self, WalkEntry};
 use fencelab_wire::snmp::{self, Oid, PduKind, Value, body};
 
 use crate::link::snmp::BODY;
@@ -51,11 +51,11 @@ pub fn export(transcript: &Transcript) -> Result<SnmprecExport, ExportError> {
         // Line 1 is the header.
         let line = index + 2;
         match body::from_json(value) {
-            Ok((snmp::Body::Pdu(pdu), _)) if *from == Side::Agent => {
+            Ok((snmp::PduBody::Pdu(pdu), _)) if *from == Side::Agent => {
                 let key = (event.session, pdu.request_id);
                 let _ = if pdu.kind == PduKind::Set { orders.insert(key) } else { orders.remove(&key) };
             }
-            Ok((snmp::Body::Pdu(pdu), _)) if pdu.kind == PduKind::Response && pdu.error.is_ok() => {
+            Ok((snmp::PduBody::Pdu(pdu), _)) if pdu.kind == PduKind::Response && pdu.error.is_ok() => {
                 if orders.contains(&(event.session, pdu.request_id)) {
                     continue;
                 }
@@ -76,7 +76,8 @@ pub fn export(transcript: &Transcript) -> Result<SnmprecExport, ExportError> {
             Err(error) => warnings.push(format!("line {line} is left out: {error}")),
         }
     }
-    let entries: Vec<Entry> = objects.into_iter().map(|(object, value)| Entry { object, value }).collect();
+    let entries: Vec<WalkEntry> =
+        objects.into_iter().map(|(object, value)| WalkEntry { object, value }).collect();
     Ok(SnmprecExport { text: walk::to_snmprec(&entries), objects: entries.len(), warnings })
 }
 

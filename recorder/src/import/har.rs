@@ -171,10 +171,10 @@ impl HarEntry {
             secrets: self.secrets,
             ..ImportedSession::default()
         };
-        session.push_bytes(opened, Side::Agent, &self.request.bytes());
+        session.push_bytes(opened, Side::Agent, &self.request.to_bytes());
         let end = opened + self.took;
         if let Some(response) = self.response {
-            session.push_bytes(end, Side::Device, &response.bytes(self.request.method == "HEAD"));
+            session.push_bytes(end, Side::Device, &response.to_bytes(self.request.method == "HEAD"));
         }
         session.push(end, SessionEventKind::Closed(Side::Agent));
         session

@@ -1,7 +1,7 @@
 //! Removes encapsulating headers: those of ERF, of IPoIB, and of InfiniBand around IPoIB.
 
 use fencelab_wire::infiniband::{Packet, packet};
-use fencelab_wire::ipoib::{self, Ipoib};
+use fencelab_wire::ipoib::{self, IpoibHeader};
 
 use super::ip::{UnusablePacket, link};
 
@@ -52,13 +52,14 @@ pub(super) fn ip(link: u32, packet: &[u8]) -> Result<(u32, &[u8]), UnusablePacke
     match strip_erf(link, packet)? {
         (link::INFINIBAND, packet) => {
             let inside = infiniband_payload(packet).ok_or(UnusablePacket::Else)?;
-            let (header, inside) = Ipoib::recognise(inside).ok_or(UnusablePacket::Else)?;
+            let (header, inside) = IpoibHeader::recognise(inside).ok_or(UnusablePacket::Else)?;
             if header.ether_type == ipoib::ARP { Err(UnusablePacket::Else) } else { Ok((link::RAW, inside)) }
         }
         (link::IPOIB, packet) => {
             // Some tools also write the 40 bytes that the receiver of a datagram reserves for a GRH.
-            let behind = || packet.get(packet::GRH..).and_then(Ipoib::recognise);
-            let (header, inside) = Ipoib::recognise(packet).or_else(behind).ok_or(UnusablePacket::Else)?;
+            let behind = || packet.get(packet::GRH..).and_then(IpoibHeader::recognise);
+            let (header, inside) =
+                IpoibHeader::recognise(packet).or_else(behind).ok_or(UnusablePacket::Else)?;
             if header.ether_type == ipoib::ARP { Err(UnusablePacket::Else) } else { Ok((link::RAW, inside)) }
         }
         other => Ok(other),
@@ -68,9 +69,9 @@ pub(super) fn ip(link: u32, packet: &[u8]) -> Result<(u32, &[u8]), UnusablePacke
 /// Returns the payload of an InfiniBand packet.
 pub(super) fn infiniband_payload(bytes: &[u8]) -> Option<&[u8]> {
     let packet = Packet::parse(bytes).ok()?;
-    let packet::Body::Transport(grh, transport) = &packet.body else { return None };
+    let packet::PacketBody::Transport(grh, transport) = &packet.body else { return None };
     let before = 8 + if grh.is_some() { packet::GRH } else { 0 } + transport.header_length();
-    bytes.get(before..before + transport.carried().len())
+    bytes.get(before..before + transport.unpadded_payload().len())
 }
 
 #[cfg(test)]

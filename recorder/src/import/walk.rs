@@ -14,7 +14,7 @@ use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::Secret;
 use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, Map, Mark, Side, Transcript};
 use fencelab_wire::snmp::body;
-use fencelab_wire::snmp::walk::{self, Entry, Walk};
+use fencelab_wire::snmp::walk::{self, ParsedWalk, WalkEntry};
 use fencelab_wire::snmp::{Oid, Pdu, PduKind, Value};
 
 use crate::DeviceLink;
@@ -162,11 +162,12 @@ fn import_named(
     options: &WalkImportOptions,
 ) -> Result<WalkImport, ImportError> {
     let bytes = &*to_utf8(bytes);
-    let Walk { mut entries, mut skipped, unsorted, guessed, unknown, mut writable } = match options.format {
-        None => walk::read(bytes),
-        Some(WalkFormat::Snmprec) => walk::snmprec(bytes),
-        Some(WalkFormat::Snmpwalk) => walk::snmpwalk(bytes),
-    };
+    let ParsedWalk { mut entries, mut skipped, unsorted, guessed, unknown, mut writable } =
+        match options.format {
+            None => walk::read(bytes),
+            Some(WalkFormat::Snmprec) => walk::snmprec(bytes),
+            Some(WalkFormat::Snmpwalk) => walk::snmpwalk(bytes),
+        };
     // An unknown MIB makes most lines fail in the same way, so that gets one warning.
     skipped.retain(|skipped| unknown.binary_search(&skipped.line).is_err());
     let mut warnings: Vec<String> = skipped
@@ -207,9 +208,9 @@ fn import_named(
 }
 
 /// Returns the communities that the device lists, because its own tables may hold them too.
-fn communities(entries: &[Entry]) -> Vec<Secret> {
+fn communities(entries: &[WalkEntry]) -> Vec<Secret> {
     let names = entries.iter().filter(|entry| entry.object.as_arcs().starts_with(&COMMUNITY_NAME));
-    let secret = |entry: &Entry| match &entry.value {
+    let secret = |entry: &WalkEntry| match &entry.value {
         Value::OctetString(community) => observed_community(community),
         _ => None,
     };
@@ -217,7 +218,7 @@ fn communities(entries: &[Entry]) -> Vec<Secret> {
 }
 
 /// Removes the subtrees that a live walk leaves out, and returns a note for each one that was there.
-fn leave_out_private(entries: &mut Vec<Entry>, writable: &mut BTreeSet<Oid>) -> Vec<String> {
+fn leave_out_private(entries: &mut Vec<WalkEntry>, writable: &mut BTreeSet<Oid>) -> Vec<String> {
     let mut notes = Vec::new();
     for PrivateSubtree { root, what } in PrivateSubtree::under_root(&Oid::from([1, 3])) {
         let count = entries.len();
@@ -231,7 +232,7 @@ fn leave_out_private(entries: &mut Vec<Entry>, writable: &mut BTreeSet<Oid>) -> 
 }
 
 /// Returns the length of a value, or 0 if its type has none.
-fn size(entry: &Entry) -> usize {
+fn size(entry: &WalkEntry) -> usize {
     match &entry.value {
         Value::OctetString(bytes) | Value::Opaque(bytes) | Value::Unknown(_, bytes) => bytes.len(),
         _ => 0,
@@ -240,7 +241,7 @@ fn size(entry: &Entry) -> usize {
 
 fn transcript(
     file: &str,
-    entries: Vec<Entry>,
+    entries: Vec<WalkEntry>,
     writable: &BTreeSet<Oid>,
     communities: &[Secret],
     options: &WalkImportOptions,

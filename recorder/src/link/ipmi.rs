@@ -2,8 +2,8 @@
 
 use fencelab_transcript::Bytes;
 use fencelab_transcript::scan::Scan;
-use fencelab_wire::ipmi::asf::Asf;
-use fencelab_wire::ipmi::tap::{Credential, Tap};
+use fencelab_wire::ipmi::asf::AsfMessage;
+use fencelab_wire::ipmi::tap::{IpmiCredential, Tap};
 use fencelab_wire::ipmi::{LanMessage, rmcpplus, session};
 use fencelab_wire::tap::Direction;
 use serde_json::Value;
@@ -15,7 +15,7 @@ use super::{DatagramProtocol, DatagramSettings, DeviceLink, RecordedProtocol, Se
 pub struct IpmiOverLan;
 
 /// Returns a link to a BMC. With the right credentials, encrypted sessions are recorded in plain text.
-pub fn link(credentials: Vec<Credential>) -> DeviceLink {
+pub fn link(credentials: Vec<IpmiCredential>) -> DeviceLink {
     let secrets = credentials.iter().fold(Scan::new(), |scan, credential| {
         let scan = scan.with("password", credential.password.expose());
         match &credential.kg {
@@ -89,7 +89,9 @@ impl DatagramProtocol for IpmiOverLan {
         match body {
             "ipmi" => encode_message(session.number, value),
             "rmcp+" => encode_setup(value),
-            "asf" => Asf::from_json(value).map(|asf| asf.emit()).ok_or_else(|| "it is no asf message".into()),
+            "asf" => AsfMessage::from_json(value)
+                .map(|asf| asf.emit())
+                .ok_or_else(|| "it is no asf message".into()),
             other => Err(format!("`{other}` is not known in a datagram")),
         }
     }
@@ -100,11 +102,11 @@ fn encode_message(session: u32, value: &Value) -> Result<Vec<u8>, String> {
         serde_json::from_value(value.clone()).map_err(|error| format!("it is no ipmi message: {error}"))?;
     let message = message.emit();
     if message.len() <= 255 {
-        return Ok(session::Packet { id: session, ..session::Packet::sessionless(&message) }.emit());
+        return Ok(session::V15Packet { id: session, ..session::V15Packet::sessionless(&message) }.emit());
     }
     // The message is too long for IPMI 1.5, so use unencrypted RMCP+.
-    let plain = rmcpplus::Packet::sessionless(rmcpplus::PayloadType::Ipmi, &message);
-    Ok(rmcpplus::Packet { id: session, ..plain }.emit())
+    let plain = rmcpplus::RmcpPlusPacket::sessionless(rmcpplus::PayloadType::Ipmi, &message);
+    Ok(rmcpplus::RmcpPlusPacket { id: session, ..plain }.emit())
 }
 
 fn encode_setup(value: &Value) -> Result<Vec<u8>, String> {
@@ -113,7 +115,7 @@ fn encode_setup(value: &Value) -> Result<Vec<u8>, String> {
     let name = field("payload")?;
     let kind = rmcpplus::PayloadType::from_name(name).ok_or_else(|| format!("`{name}` is no payload"))?;
     let data: Bytes = field("data")?.parse().map_err(|error| format!("`data` {error}"))?;
-    Ok(rmcpplus::Packet::sessionless(kind, &data.to_lossy()).emit())
+    Ok(rmcpplus::RmcpPlusPacket::sessionless(kind, &data.to_lossy()).emit())
 }
 
 #[cfg(test)]

@@ -6,11 +6,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use fencelab_transcript::Map;
 use fencelab_transcript::scan::{self, SHORTEST, Scan};
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::tap::{Credential, Tap};
+use fencelab_wire::snmp::tap::{SnmpCredential, Tap};
 use fencelab_wire::snmp::{
-    Body, Message, PduKind, Scoped, ScopedPdu, UsmParameters, V3Message, Version, body,
+    Message, PduBody, PduKind, ScopedData, ScopedPdu, UsmParameters, V3Message, Version, body,
 };
-use fencelab_wire::tap::{Direction, Seen};
+use fencelab_wire::tap::{Direction, TapEvent};
 use serde_json::Value;
 
 use super::arcs::{self, OidSecret};
@@ -40,14 +40,14 @@ pub struct SnmpOverUdp;
 
 /// Returns a link with these communities and users. With a user's passphrases, encrypted messages are
 /// recorded in plain text.
-pub fn link(credentials: Vec<Credential>) -> DeviceLink {
+pub fn link(credentials: Vec<SnmpCredential>) -> DeviceLink {
     let named = named_secrets(&credentials);
     let secrets = named.iter().fold(Scan::new(), |scan, (name, secret)| scan.with(*name, secret.expose()));
     DeviceLink::from_datagrams(datagrams(credentials), secrets)
 }
 
 /// Returns the datagram settings for these communities and users.
-pub fn datagrams(credentials: Vec<Credential>) -> DatagramSettings {
+pub fn datagrams(credentials: Vec<SnmpCredential>) -> DatagramSettings {
     let named = named_secrets(&credentials);
     let arcs: Vec<OidSecret> =
         named.iter().filter_map(|(name, secret)| OidSecret::new(name, secret.expose())).collect();
@@ -73,11 +73,11 @@ pub(crate) fn observed_community(community: &[u8]) -> Option<scan::Secret> {
 }
 
 /// Returns the secrets of these credentials with their names.
-fn named_secrets(credentials: &[Credential]) -> Vec<NamedSecret> {
-    let of = |credential: &Credential| -> Vec<NamedSecret> {
+fn named_secrets(credentials: &[SnmpCredential]) -> Vec<NamedSecret> {
+    let of = |credential: &SnmpCredential| -> Vec<NamedSecret> {
         match credential {
-            Credential::Community(community) => vec![(COMMUNITY, community.clone())],
-            Credential::User(user) => user.passphrases().map(|it| (PASSPHRASE, it.clone())).collect(),
+            SnmpCredential::Community(community) => vec![(COMMUNITY, community.clone())],
+            SnmpCredential::User(user) => user.passphrases().map(|it| (PASSPHRASE, it.clone())).collect(),
         }
     };
     credentials.iter().flat_map(of).collect()
@@ -95,21 +95,21 @@ struct RecordingTap {
 const COMMUNITIES_MAX: usize = 256;
 
 impl fencelab_wire::tap::Tap for RecordingTap {
-    fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<Seen> {
+    fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<TapEvent> {
         let mut seen = self.tap.observe(direction, datagram);
         for seen in &mut seen {
             match seen {
-                Seen::Open { details, .. } => {
+                TapEvent::Open { details, .. } => {
                     if let (Some(access), Some(number)) = (details.get_mut("access"), self.number(datagram)) {
                         *access = number.into();
                     }
                 }
-                Seen::Say { value, .. } => {
+                TapEvent::Say { value, .. } => {
                     let community = SnmpOverUdp.clear_secret(datagram);
                     let arcs = community.and_then(|community| OidSecret::new(COMMUNITY, &community.value));
                     arcs::mask(arcs.as_slice(), value);
                 }
-                Seen::Opaque { why, .. } => {
+                TapEvent::Opaque { why, .. } => {
                     if let (Err(_), Err(both)) = (Message::parse(datagram), decode(datagram)) {
                         *why = both;
                     }
@@ -187,8 +187,8 @@ impl DatagramProtocol for SnmpOverUdp {
     fn direction(&self, datagram: &[u8]) -> Option<Direction> {
         let Ok(parsed) = Message::parse_prefix(datagram) else { return None };
         let to_device = match parsed.message.body() {
-            Some(Body::TrapV1(_)) => false,
-            Some(Body::Pdu(pdu)) => match pdu.kind {
+            Some(PduBody::TrapV1(_)) => false,
+            Some(PduBody::Pdu(pdu)) => match pdu.kind {
                 PduKind::Get | PduKind::GetNext | PduKind::GetBulk | PduKind::Set => true,
                 PduKind::Response | PduKind::Report | PduKind::Trap | PduKind::Inform => false,
                 PduKind::Unknown(_) => return None,
@@ -225,7 +225,7 @@ impl DatagramProtocol for SnmpOverUdp {
         let detail =
             |name: &str| session.details.and_then(|details| details.get(name)).and_then(Value::as_str);
         let version = match (&body, detail("version").map(str::parse)) {
-            (Body::TrapV1(_), _) => Version::V1,
+            (PduBody::TrapV1(_), _) => Version::V1,
             (_, Some(Ok(version))) => version,
             (_, _) if context.is_empty() => Version::V2c,
             _ => Version::V3,
@@ -246,13 +246,13 @@ impl DatagramProtocol for SnmpOverUdp {
 }
 
 /// Returns a v3 message of the session's user without any security.
-fn unsecured_message(details: Option<&Map>, body: Body, context: Vec<u8>) -> V3Message {
+fn unsecured_message(details: Option<&Map>, body: PduBody, context: Vec<u8>) -> V3Message {
     let text = |name: &str| details.and_then(|details| details.get(name)).and_then(Value::as_str);
     let engine_id = text("engine").and_then(|hex| hex.parse::<fencelab_transcript::Bytes>().ok());
     let engine_id = engine_id.map(|bytes| bytes.to_lossy()).unwrap_or_default();
     let (id, is_request) = match &body {
-        Body::Pdu(pdu) => (pdu.request_id & i32::MAX, pdu.kind.is_request()),
-        Body::TrapV1(_) => (0, false),
+        PduBody::Pdu(pdu) => (pdu.request_id & i32::MAX, pdu.kind.is_request()),
+        PduBody::TrapV1(_) => (0, false),
     };
     V3Message {
         id,
@@ -264,7 +264,7 @@ fn unsecured_message(details: Option<&Map>, body: Body, context: Vec<u8>) -> V3M
             user: text("user").unwrap_or_default().as_bytes().to_vec(),
             ..UsmParameters::default()
         },
-        data: Scoped::Plain(ScopedPdu { engine_id, context, body }),
+        data: ScopedData::Plain(ScopedPdu { engine_id, context, body }),
     }
 }
 
@@ -336,7 +336,7 @@ mod tests {
 
     fn message(version: Version, kind: PduKind) -> Vec<u8> {
         let bindings = vec![Binding { object: Oid::from([1, 3, 6, 1]), value: Value::Null }];
-        let body = Body::Pdu(Pdu::new(kind, 7, bindings));
+        let body = PduBody::Pdu(Pdu::new(kind, 7, bindings));
         match version {
             Version::V3 => {
                 let mut message = unsecured_message(None, body, b"ctx".to_vec());
@@ -410,7 +410,7 @@ mod tests {
 
     #[test]
     fn a_message_of_a_transcript_becomes_a_datagram() {
-        let body = Body::Pdu(Pdu::new(PduKind::GetNext, 9, Vec::new()));
+        let body = PduBody::Pdu(Pdu::new(PduKind::GetNext, 9, Vec::new()));
         let context = b"bank 1".to_vec();
         let value = body::to_json(&body, &context);
         let mut details = Map::new();
@@ -418,7 +418,8 @@ mod tests {
         details.insert("user".into(), "lab".into());
         let session = SessionContext { number: 1, details: Some(&details) };
         let datagram = SnmpOverUdp.datagram(&session, BODY, &value).unwrap();
-        let Ok(Message::V3(V3Message { usm, data: Scoped::Plain(scoped), .. })) = Message::parse(&datagram)
+        let Ok(Message::V3(V3Message { usm, data: ScopedData::Plain(scoped), .. })) =
+            Message::parse(&datagram)
         else {
             panic!("{datagram:x?}");
         };
@@ -445,7 +446,7 @@ mod tests {
         for (community, is_kept) in [("Zk7m", false), ("public", true), ("private", true)] {
             let object = Oid::from([1, 3, 90, 107, 55, 109]);
             let bindings = vec![Binding { object, value: Value::text(community) }];
-            let body = Body::Pdu(Pdu::new(PduKind::Response, 7, bindings));
+            let body = PduBody::Pdu(Pdu::new(PduKind::Response, 7, bindings));
             let answer =
                 Message::Community { version: Version::V2c, community: Secret::from(community), body };
             let mut listeners = crate::listen::DatagramTranscriber::new(&datagrams(Vec::new()));

@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use fencelab_recorder::export::pcapng::export;
 use fencelab_recorder::import::pcap::{CaptureImport, CaptureOptions, import_file};
 use fencelab_transcript::{Body, Kind, Side, Transcript};
-use fencelab_wire::ipmi::tap::Credential;
+use fencelab_wire::ipmi::tap::IpmiCredential;
 use serde_json::Value;
 
 use crate::common::ipmi;
 
-pub(crate) fn options_with(credentials: Vec<Credential>) -> CaptureOptions {
+pub(crate) fn options_with(credentials: Vec<IpmiCredential>) -> CaptureOptions {
     CaptureOptions::new(ipmi(&credentials))
 }
 
@@ -20,7 +20,7 @@ pub(crate) fn single_dialogue(imported: CaptureImport) -> (SocketAddr, Transcrip
     (dialogue.device, dialogue.transcript, imported.warnings)
 }
 
-pub(crate) fn load(path: &Path, credentials: Vec<Credential>) -> (SocketAddr, Transcript, Vec<String>) {
+pub(crate) fn load(path: &Path, credentials: Vec<IpmiCredential>) -> (SocketAddr, Transcript, Vec<String>) {
     single_dialogue(import_file(path, &options_with(credentials)).unwrap())
 }
 

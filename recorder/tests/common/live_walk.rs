@@ -6,7 +6,7 @@ use fencelab_recorder::walk::{WalkError, WalkSettings, WalkSummary, live};
 use fencelab_transcript::Transcript;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::manager::Config;
-use fencelab_wire::snmp::usm::Level;
+use fencelab_wire::snmp::usm::SecurityLevel;
 use fencelab_wire::snmp::{Oid, Version};
 
 use crate::common::{SharedFile, assert_clean, header};
@@ -20,7 +20,7 @@ pub(crate) fn oid(text: &str) -> Oid {
 pub(crate) fn community(version: Version) -> Config {
     let community = Some(Secret::from(COMMUNITY));
     let context = String::new();
-    Config { version, community, user: None, level: Level::NoAuthNoPriv, context }
+    Config { version, community, user: None, level: SecurityLevel::NoAuthNoPriv, context }
 }
 
 /// Runs a walk, and returns its result and its transcript.

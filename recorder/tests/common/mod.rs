@@ -24,16 +24,16 @@ use fencelab_recorder::{DeviceLink, RedactingWriter, link};
 use fencelab_transcript::lint::{self, Rules, Severity};
 use fencelab_transcript::{DeviceIdentity, Header, Transcript};
 use fencelab_wire::Secret;
-use fencelab_wire::ipmi::tap::Credential;
+use fencelab_wire::ipmi::tap::IpmiCredential;
 use fencelab_wire::snmp::{self, Binding, Message, Oid, Pdu, PduKind, TrapV1, Value, Version};
 use pcap_file::pcap::{PcapPacket, PcapWriter};
 
-pub(crate) fn credential(user: &str, password: &str) -> Credential {
-    Credential { username: Some(user.into()), password: Secret::from(password), kg: None }
+pub(crate) fn credential(user: &str, password: &str) -> IpmiCredential {
+    IpmiCredential { username: Some(user.into()), password: Secret::from(password), kg: None }
 }
 
 /// The logins of all captures.
-pub(crate) fn logins() -> Vec<Credential> {
+pub(crate) fn logins() -> Vec<IpmiCredential> {
     vec![credential("ipmiusr", "test"), credential("root", "calvin")]
 }
 
@@ -74,7 +74,7 @@ pub(crate) fn header(link: &DeviceLink) -> Header {
     }
 }
 
-pub(crate) fn ipmi(credentials: &[Credential]) -> DeviceLink {
+pub(crate) fn ipmi(credentials: &[IpmiCredential]) -> DeviceLink {
     link::ipmi::link(credentials.to_vec())
 }
 
@@ -99,7 +99,7 @@ pub(crate) fn assert_clean(name: &str, transcript: &Transcript, link: &DeviceLin
 
 /// Returns an SNMP link with these communities.
 pub(crate) fn communities(names: &[&str]) -> DeviceLink {
-    let known = names.iter().map(|name| snmp::tap::Credential::Community(Secret::from(*name)));
+    let known = names.iter().map(|name| snmp::tap::SnmpCredential::Community(Secret::from(*name)));
     link::snmp::link(known.collect())
 }
 

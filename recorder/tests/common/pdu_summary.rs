@@ -35,7 +35,7 @@ pub(crate) fn summarise(transcript: &Transcript) -> Vec<PduSummary> {
     let say = |kind: &Kind| match kind {
         Kind::Say { from, body: Body::Object { protocol, value } } if protocol == "snmp" => {
             let (body, _) = body::from_json(value).unwrap();
-            let snmp::Body::Pdu(pdu) = body else { panic!("a trap") };
+            let snmp::PduBody::Pdu(pdu) = body else { panic!("a trap") };
             let typed = |value: &Value| match value {
                 Value::Integer(number) => Some(("snmp.value.int", number.to_string())),
                 // This is how tshark shows a value without octets.

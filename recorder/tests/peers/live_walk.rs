@@ -11,8 +11,8 @@ use fencelab_recorder::walk::{WalkError, WalkSettings};
 use fencelab_transcript::Transcript;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::manager::Config;
-use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
-use fencelab_wire::snmp::walk::{Entry, snmprec as read_snmprec, snmpwalk};
+use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, User};
+use fencelab_wire::snmp::walk::{WalkEntry, snmprec as read_snmprec, snmpwalk};
 use fencelab_wire::snmp::{Oid, Value, Version};
 
 use crate::common::live_walk::{COMMUNITY, community, oid, walk};
@@ -41,7 +41,7 @@ fn snmpd_walked_by_us_says_what_it_says_to_snmpwalk() {
             Some((AuthProtocol::Sha1, Secret::from("authphrase"))),
             Some((PrivProtocol::Aes128, Secret::from("privphrase"))),
         )),
-        level: Level::AuthPriv,
+        level: SecurityLevel::AuthPriv,
         context: String::new(),
     };
     // These objects do not change during the walk.
@@ -58,7 +58,7 @@ fn snmpd_walked_by_us_says_what_it_says_to_snmpwalk() {
             root,
         ]);
         let walk = snmpwalk(fencelab_peers::run(&mut command).stdout.as_bytes());
-        theirs.extend(walk.entries.into_iter().map(|Entry { object, value }| (object, value)));
+        theirs.extend(walk.entries.into_iter().map(|WalkEntry { object, value }| (object, value)));
     }
     assert!(theirs.len() > 15, "{theirs:?}");
     let target = LinkTarget::new(snmpd.address.ip().to_string(), snmpd.address.port());

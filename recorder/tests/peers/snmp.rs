@@ -10,7 +10,7 @@ use fencelab_peers::{HANG_LIMIT, SnmpUser, Snmpd, SnmpdSetup};
 use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter, link, run};
 use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::tap::Credential;
+use fencelab_wire::snmp::tap::SnmpCredential;
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, User};
 use fencelab_wire::snmp::walk::snmpwalk;
 use fencelab_wire::snmp::{self, Oid, Pdu, PduKind, Value, body};
@@ -50,9 +50,9 @@ fn setup() -> SnmpdSetup {
     users().iter().fold(setup, |setup, (user, _)| setup.user(*user))
 }
 
-fn credentials() -> Vec<Credential> {
-    let users = users().map(|(_, user)| Credential::User(user));
-    std::iter::once(Credential::Community(Secret::from(COMMUNITY))).chain(users).collect()
+fn credentials() -> Vec<SnmpCredential> {
+    let users = users().map(|(_, user)| SnmpCredential::User(user));
+    std::iter::once(SnmpCredential::Community(Secret::from(COMMUNITY))).chain(users).collect()
 }
 
 impl SnmpRecording {
@@ -103,7 +103,7 @@ fn pdu(event: &Event) -> Option<(Side, Pdu)> {
     let Kind::Say { from, body: Body::Object { protocol, value } } = &event.kind else { return None };
     assert_eq!(protocol, "snmp");
     match body::from_json(value).unwrap() {
-        (snmp::Body::Pdu(pdu), _) => Some((*from, pdu)),
+        (snmp::PduBody::Pdu(pdu), _) => Some((*from, pdu)),
         _ => None,
     }
 }
@@ -184,7 +184,7 @@ fn without_the_keys_it_is_relayed_all_the_same_and_nothing_is_given_away() {
         Some((AuthProtocol::Sha1, Secret::from("not the one"))),
         Some((PrivProtocol::Aes128, Secret::from("nor this one"))),
     );
-    for credentials in [Vec::new(), vec![Credential::User(wrong)]] {
+    for credentials in [Vec::new(), vec![SnmpCredential::User(wrong)]] {
         let recording = SnmpRecording::start(&setup(), link::snmp::link(credentials));
         for (login, ..) in logins() {
             recording.tool(&format!("snmpget {login} {{peer}} .1.3.6.1.2.1.1.1.0"));

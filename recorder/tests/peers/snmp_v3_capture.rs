@@ -11,7 +11,7 @@ use fencelab_recorder::import::pcap::{CaptureImport, CaptureOptions, import};
 use fencelab_recorder::link::snmp::link;
 use fencelab_transcript::{Body, Kind, Side, Transcript};
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::tap::Credential;
+use fencelab_wire::snmp::tap::SnmpCredential;
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, User};
 
 use crate::common::pdu_summary::{PduSummary, summarise, tshark_summaries};
@@ -81,7 +81,7 @@ const USERS: [TestUser; 3] = [
 
 fn users(auth: &str, privacy: &str) -> DeviceLink {
     let user = |(name, (_, a), (_, p), _)| {
-        Credential::User(User::new(name, Some((a, Secret::from(auth))), Some((p, Secret::from(privacy)))))
+        SnmpCredential::User(User::new(name, Some((a, Secret::from(auth))), Some((p, Secret::from(privacy)))))
     };
     link(USERS.map(user).to_vec())
 }
@@ -180,7 +180,7 @@ fn notifications_of_every_version_are_imported() {
         Some((AuthProtocol::Sha1, Secret::from(AUTH))),
         Some((PrivProtocol::Aes128, Secret::from(PRIVACY))),
     );
-    let link = link(vec![Credential::User(user), Credential::Community(Secret::from(community))]);
+    let link = link(vec![SnmpCredential::User(user), SnmpCredential::Community(Secret::from(community))]);
     let imported =
         import("traps.pcap", &capture(&datagrams)[..], &CaptureOptions::new(link.clone())).unwrap();
     assert_eq!(imported.warnings, [""; 0]);

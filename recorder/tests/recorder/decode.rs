@@ -5,7 +5,7 @@ use fencelab_peers::captures;
 use fencelab_recorder::decode::{blind_spot, decode};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::{
-    Binding, Body, ErrorStatus, Message, Oid, Pdu, PduKind, Scoped, ScopedPdu, TrapV1, UsmParameters,
+    Binding, ErrorStatus, Message, Oid, Pdu, PduBody, PduKind, ScopedData, ScopedPdu, TrapV1, UsmParameters,
     V3Message, Value, Version,
 };
 use pcap_file::pcap::PcapReader;
@@ -32,8 +32,8 @@ fn response(id: &[u8], value: &[u8]) -> Vec<u8> {
 fn decoded_value(datagram: &[u8]) -> Value {
     let message = decode(datagram).unwrap_or_else(|why| panic!("{why}: {datagram:02x?}"));
     match message.body().unwrap() {
-        Body::Pdu(pdu) => pdu.bindings[0].value.clone(),
-        Body::TrapV1(trap) => trap.bindings[0].value.clone(),
+        PduBody::Pdu(pdu) => pdu.bindings[0].value.clone(),
+        PduBody::TrapV1(trap) => trap.bindings[0].value.clone(),
     }
 }
 
@@ -199,7 +199,7 @@ fn value() -> impl Strategy<Value = Value> {
     ]
 }
 
-fn pdu() -> impl Strategy<Value = Body> {
+fn pdu() -> impl Strategy<Value = PduBody> {
     let bindings = || {
         prop::collection::vec((oid(), value()).prop_map(|(object, value)| Binding { object, value }), 0..6)
     };
@@ -238,19 +238,18 @@ fn message() -> impl Strategy<Value = Message> {
             privacy,
         },
     );
-    let data = prop_oneof![
-        octets(200).prop_map(Scoped::Encrypted),
-        (octets(32), octets(16), pdu()).prop_map(|(engine_id, context, body)| Scoped::Plain(ScopedPdu {
-            engine_id,
-            context,
-            body
-        })),
-    ];
+    let data =
+        prop_oneof![
+            octets(200).prop_map(ScopedData::Encrypted),
+            (octets(32), octets(16), pdu()).prop_map(|(engine_id, context, body)| ScopedData::Plain(
+                ScopedPdu { engine_id, context, body }
+            )),
+        ];
     let v3 =
         (number(), 484..65_536_i32, any::<u8>(), usm, data).prop_map(|(id, max_size, flags, usm, data)| {
             let flags = match data {
-                Scoped::Plain(_) => flags & !V3Message::ENCRYPTED,
-                Scoped::Encrypted(_) => flags | V3Message::ENCRYPTED,
+                ScopedData::Plain(_) => flags & !V3Message::ENCRYPTED,
+                ScopedData::Encrypted(_) => flags | V3Message::ENCRYPTED,
             };
             Message::V3(V3Message { id, max_size, flags, model: V3Message::USM, usm, data })
         });

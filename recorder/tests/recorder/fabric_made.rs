@@ -8,8 +8,8 @@ use fencelab_peers::captures;
 use fencelab_recorder::fabric::{Statistics, load};
 use fencelab_recorder::import::fabric::{FabricImport, FabricOptions, FabricProtocol, import};
 use fencelab_transcript::{Body, Kind, Transcript};
-use fencelab_wire::corosync::totem::{self, Body as Said, Mcast, RingId, Token, token::Missed};
-use fencelab_wire::corosync::{Order, Totem};
+use fencelab_wire::corosync::totem::{self, Mcast, RingId, Token, TotemBody as Said, token::RetransmitItem};
+use fencelab_wire::corosync::{ByteOrder, Totem};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
@@ -44,11 +44,11 @@ fn values<'a>(transcript: &'a Transcript, name: &'a str) -> Vec<&'a Value> {
 }
 
 fn message(node: u32, body: Said) -> Vec<u8> {
-    Totem { order: Order::Big, version: totem::VERSION, encapsulated: 2, node, target: 0, body }.emit()
+    Totem { order: ByteOrder::Big, version: totem::VERSION, encapsulated: 2, node, target: 0, body }.emit()
 }
 
 fn token(node: u32, token_seq: u32, missed: &[u32]) -> Vec<u8> {
-    let missed = missed.iter().map(|seq| Missed { ring: RING, seq: *seq }).collect();
+    let missed = missed.iter().map(|seq| RetransmitItem { ring: RING, seq: *seq }).collect();
     let seq = 7;
     let aru = 5;
     let aru_addr = 0;

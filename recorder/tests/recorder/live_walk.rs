@@ -10,7 +10,7 @@ use fencelab_link::memory::{MemoryWorld, Peer};
 use fencelab_recorder::RedactingWriter;
 use fencelab_recorder::walk::{WalkError, WalkSettings, WalkSummary, live};
 use fencelab_transcript::Transcript;
-use fencelab_wire::snmp::{Binding, Body, ErrorStatus, Message, Oid, Pdu, PduKind, Value, Version};
+use fencelab_wire::snmp::{Binding, ErrorStatus, Message, Oid, Pdu, PduBody, PduKind, Value, Version};
 
 use crate::common::live_walk::{community, oid, walk};
 use crate::common::{SharedFile, header};
@@ -27,7 +27,7 @@ struct ScriptedDevice {
 
 impl Peer for ScriptedDevice {
     fn deliver(&mut self, now: Duration, from: SocketAddr, bytes: &[u8]) {
-        let Ok(Message::Community { version, community, body: Body::Pdu(pdu) }) = Message::parse(bytes)
+        let Ok(Message::Community { version, community, body: PduBody::Pdu(pdu) }) = Message::parse(bytes)
         else {
             return;
         };

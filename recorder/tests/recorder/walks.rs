@@ -22,7 +22,7 @@ fn read(text: &str) -> WalkImport {
 fn bindings(transcript: &Transcript) -> Vec<Binding> {
     let of = |event: &Event| match &event.kind {
         Kind::Say { from: Side::Device, body: Body::Object { protocol, value } } if protocol == "snmp" => {
-            let (snmp::Body::Pdu(pdu), _) = body::from_json(value).unwrap() else { panic!("a trap") };
+            let (snmp::PduBody::Pdu(pdu), _) = body::from_json(value).unwrap() else { panic!("a trap") };
             assert!(pdu.bindings.len() <= OBJECTS);
             pdu.bindings
         }

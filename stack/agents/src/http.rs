@@ -5,7 +5,7 @@ use std::time::Duration;
 use fencelab_link::{LinkTarget, ReadResult, StreamLink, StreamTransport};
 use fencelab_wire::{
     Secret,
-    http::{Request, Response, Responses},
+    http::{Request, Response, ResponseParser},
 };
 
 use crate::{
@@ -34,7 +34,7 @@ pub(crate) struct HttpClient {
 /// An open connection to the server.
 struct HttpConnection {
     stream: Box<dyn StreamLink>,
-    answers: Responses,
+    answers: ResponseParser,
 }
 
 impl HttpClient {
@@ -91,7 +91,7 @@ impl HttpClient {
     ) -> Result<(), AgentFailure> {
         // The device may have closed an idle connection, and would then leave the order unanswered.
         self.open = None;
-        let mut request = Request::new("POST", uri).with("Content-Type", "application/json");
+        let mut request = Request::new("POST", uri).with_header("Content-Type", "application/json");
         request.body = body.as_bytes().to_vec();
         self.ask(context, request, may_redirect, until).map(drop)
     }
@@ -107,10 +107,10 @@ impl HttpClient {
     ) -> Result<(String, Response), AgentFailure> {
         let authorization = String::from_utf8_lossy(self.authorization.expose()).into_owned();
         request = request
-            .with("Host", self.target.to_string())
-            .with("Authorization", authorization)
-            .with("Accept", "application/json")
-            .with("User-Agent", concat!("fence-agents/", env!("CARGO_PKG_VERSION")));
+            .with_header("Host", self.target.to_string())
+            .with_header("Authorization", authorization)
+            .with_header("Accept", "application/json")
+            .with_header("User-Agent", concat!("fence-agents/", env!("CARGO_PKG_VERSION")));
         for _ in 0..REDIRECTS {
             let what = format!("{} {}", request.method, request.target);
             context.debug(&format!("{}: {what}", self.target));
@@ -167,12 +167,12 @@ impl HttpClient {
                 let until = until.min(context.until(context.timing.login()));
                 let stream = context.stream(&self.target, &self.way, until);
                 let stream = stream.map_err(|error| link_failure(&error))?;
-                HttpConnection { stream, answers: Responses::default() }
+                HttpConnection { stream, answers: ResponseParser::default() }
             }
         };
         let limit = context.timing.login().saturating_add(context.timing.shell());
         let until = until.min(context.until(limit));
-        connection.stream.send(&request.bytes()).map_err(|error| link_failure(&error))?;
+        connection.stream.send(&request.to_bytes()).map_err(|error| link_failure(&error))?;
         loop {
             let answer = connection.answers.take(&request.method);
             let answer = answer.map_err(|refused| AgentFailure::transient(FailedStep::Parse, refused.why))?;
@@ -184,7 +184,7 @@ impl HttpClient {
                 return Ok(response);
             }
             match connection.stream.receive(until).map_err(|error| link_failure(&error))? {
-                ReadResult::Bytes(bytes) => connection.answers.hear(&bytes),
+                ReadResult::Bytes(bytes) => connection.answers.feed(&bytes),
                 ReadResult::Silence => {
                     return Err(AgentFailure::transient(FailedStep::Command, "no answer in time"));
                 }

@@ -2,7 +2,7 @@
 
 mod device;
 
-use fencelab_wire::virt::Hash;
+use fencelab_wire::virt::VirtHash;
 
 use crate::{
     agent::{AgentAbilities, AgentDescription},
@@ -27,10 +27,10 @@ const LONG: &str = "Fences a virtual machine through the fence_virtd of its host
 as shut off. If machines disappear when they are destroyed, set missing_as_off.";
 
 const OWN: &[OptionSpec] = &[
-    OptionSpec::new("auth", ValueKind::Choice(&Hash::NAMES), "Hash function for challenges")
+    OptionSpec::new("auth", ValueKind::Choice(&VirtHash::NAMES), "Hash function for challenges")
         .short('C')
         .default("sha256"),
-    OptionSpec::new("hash", ValueKind::Choice(&Hash::NAMES), "Hash function that signs requests")
+    OptionSpec::new("hash", ValueKind::Choice(&VirtHash::NAMES), "Hash function that signs requests")
         .short('c')
         .default("sha256"),
     OptionSpec::new("key_file", ValueKind::Text, "File with the key of the daemon")

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fencelab_wire::{
     serial::Line,
-    telnet::{ComPort, Config, Opt, Side},
+    telnet::{ComPort, Config, OptionSide, TelnetOption},
 };
 
 use crate::{LinkError, LinkTarget, ReadResult, StreamLink, telnet::TelnetStream};
@@ -17,8 +17,8 @@ pub(crate) fn open<S: StreamLink>(
     until: Duration,
 ) -> Result<TelnetStream<S>, LinkError> {
     let config = Config {
-        offers: vec![Opt::BINARY, Opt::COM_PORT],
-        asks_for: vec![Opt::BINARY, Opt::SGA],
+        offers: vec![TelnetOption::BINARY, TelnetOption::COM_PORT],
+        asks_for: vec![TelnetOption::BINARY, TelnetOption::SGA],
         ..Config::client()
     };
     let mut stream = TelnetStream::begin(inner, config)?;
@@ -40,10 +40,10 @@ struct LineSetup<'s, S> {
 impl<S: StreamLink> LineSetup<'_, S> {
     /// Waits until the server has agreed to the option COM-PORT.
     fn await_agreement(&mut self) -> Result<(), LinkError> {
-        while self.stream.codec.awaits(Opt::COM_PORT, Side::Ours) {
+        while self.stream.codec.awaits(TelnetOption::COM_PORT, OptionSide::Ours) {
             self.receive_replies("does not say whether it lets the line be set")?;
         }
-        if self.stream.codec.is_on(Opt::COM_PORT, Side::Ours) {
+        if self.stream.codec.is_on(TelnetOption::COM_PORT, OptionSide::Ours) {
             return Ok(());
         }
         Err(self.unsupported(
@@ -53,7 +53,7 @@ impl<S: StreamLink> LineSetup<'_, S> {
 
     /// Requests one setting, and waits until the server confirms it.
     fn apply(&mut self, wanted: &ComPort) -> Result<(), LinkError> {
-        self.stream.subnegotiate(Opt::COM_PORT, &wanted.emit(false))?;
+        self.stream.subnegotiate(TelnetOption::COM_PORT, &wanted.emit(false))?;
         loop {
             for said in self.receive_replies(&format!("does not answer {wanted}"))? {
                 if said == *wanted {
@@ -180,8 +180,10 @@ mod tests {
                 return server.open();
             }
             let reply = server.receive(bytes).reply;
-            let eight = Telnet::tell(Opt::COM_PORT, &ComPort::DataSize(8).emit(true));
-            let five = Telnet::tell(Opt::COM_PORT, &ComPort::DataSize(5).emit(true));
+            let eight =
+                Telnet::encode_subnegotiation(TelnetOption::COM_PORT, &ComPort::DataSize(8).emit(true));
+            let five =
+                Telnet::encode_subnegotiation(TelnetOption::COM_PORT, &ComPort::DataSize(5).emit(true));
             if reply == five { eight } else { reply }
         });
         let other = other.err().unwrap();

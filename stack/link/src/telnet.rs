@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_wire::telnet::{Config, Opt, Received, Telnet};
+use fencelab_wire::telnet::{Config, Received, Telnet, TelnetOption};
 
 use crate::{LinkError, ReadResult, StreamLink};
 
@@ -27,7 +27,7 @@ impl<S: StreamLink> TelnetStream<S> {
         let mut config = Config { window: WINDOW, ..Config::client() };
         // We send lines, and only without BINARY is CR LF one line end and not two keys (RFC 854, RFC 856).
         // Devices that ask for BINARY also work without it.
-        config.ours.retain(|opt| *opt != Opt::BINARY);
+        config.ours.retain(|opt| *opt != TelnetOption::BINARY);
         Self::begin(inner, config)
     }
 
@@ -59,8 +59,8 @@ impl<S: StreamLink> TelnetStream<S> {
     }
 
     /// Sends a subnegotiation for an option.
-    pub(crate) fn subnegotiate(&mut self, opt: Opt, bytes: &[u8]) -> Result<(), LinkError> {
-        self.inner.send(&Telnet::tell(opt, bytes))
+    pub(crate) fn subnegotiate(&mut self, opt: TelnetOption, bytes: &[u8]) -> Result<(), LinkError> {
+        self.inner.send(&Telnet::encode_subnegotiation(opt, bytes))
     }
 }
 

@@ -12,9 +12,9 @@ use fencelab_wire::ipmi::client::{self, Client, Interface, Progress};
 use fencelab_wire::ipmi::command::Payload;
 use fencelab_wire::ipmi::describe::describe;
 use fencelab_wire::ipmi::server::{self, Received, Server};
-use fencelab_wire::ipmi::tap::{Credential, Tap};
-use fencelab_wire::ipmi::{AuthType, Completion, Privilege, fru, sdr};
-use fencelab_wire::tap::{Direction, Seen, Tap as _};
+use fencelab_wire::ipmi::tap::{IpmiCredential, Tap};
+use fencelab_wire::ipmi::{AuthType, CompletionCode, Privilege, fru, sdr};
+use fencelab_wire::tap::{Direction, Tap as _, TapEvent};
 use input::{counting, dialogue};
 
 /// The lab's user in this dialogue.
@@ -59,13 +59,13 @@ pub(crate) fn take(input: &[u8]) {
     for (agent, random) in &mut agents {
         agent.start(random);
     }
-    let mut tap = Tap::new(vec![Credential { username: None, password: PASSWORD.into(), kg: None }]);
+    let mut tap = Tap::new(vec![IpmiCredential { username: None, password: PASSWORD.into(), kg: None }]);
     records(input);
     for (second, (direction, datagram)) in (0..).zip(dialogue(input)) {
         if direction == Direction::ToDevice {
             let received = bmc.receive(Duration::from_secs(second), peer, &mut for_bmc, datagram);
             if let Received::Command { ticket, request, .. } = received {
-                let answer = request.answer(Completion::OK, request.data.clone());
+                let answer = request.answer(CompletionCode::OK, request.data.clone());
                 bmc.respond(ticket, &answer, &mut for_bmc);
             }
         } else {
@@ -77,11 +77,11 @@ pub(crate) fn take(input: &[u8]) {
         }
         let seen = tap.observe(direction, datagram);
         assert!(
-            seen.iter().any(|seen| matches!(seen, Seen::Say { .. } | Seen::Opaque { .. })),
+            seen.iter().any(|seen| matches!(seen, TapEvent::Say { .. } | TapEvent::Opaque { .. })),
             "nothing is lost"
         );
         for seen in seen {
-            if let Seen::Say { protocol, value, .. } = seen {
+            if let TapEvent::Say { protocol, value, .. } = seen {
                 assert!(!describe(protocol, &value).is_empty());
             }
         }
@@ -90,11 +90,11 @@ pub(crate) fn take(input: &[u8]) {
 
 /// Parses the input as the records that a device stores.
 fn records(input: &[u8]) {
-    if let Ok(record) = sdr::Record::parse(input) {
+    if let Ok(record) = sdr::SdrRecord::parse(input) {
         assert_eq!(record.emit(), input);
         let _ = record.to_string();
     }
-    if let Ok(inventory) = fru::Inventory::parse(input) {
+    if let Ok(inventory) = fru::FruInventory::parse(input) {
         assert_eq!(inventory.emit(), input);
     }
 }

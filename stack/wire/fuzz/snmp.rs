@@ -7,15 +7,15 @@ pub(crate) mod input;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use fencelab_wire::snmp::agent::{self, Agent, Received};
+use fencelab_wire::snmp::agent::{self, Agent, AgentOutcome};
 use fencelab_wire::snmp::body::{from_json, to_json};
 use fencelab_wire::snmp::describe::describe;
 use fencelab_wire::snmp::manager::{self, Manager};
-use fencelab_wire::snmp::tap::{Credential, Tap};
-use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
-use fencelab_wire::snmp::walk::{Walk, snmprec, snmpwalk, to_snmprec};
+use fencelab_wire::snmp::tap::{SnmpCredential, Tap};
+use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, User};
+use fencelab_wire::snmp::walk::{ParsedWalk, snmprec, snmpwalk, to_snmprec};
 use fencelab_wire::snmp::{Binding, Distortion, Message, Oid, Pdu, PduKind, Version};
-use fencelab_wire::tap::{Direction, Seen, Tap as _};
+use fencelab_wire::tap::{Direction, Tap as _, TapEvent};
 use input::{counting, dialogue};
 
 /// The lab's community, and the passphrase of its user.
@@ -47,11 +47,11 @@ pub(crate) fn logins() -> Vec<manager::Config> {
         version,
         community: Some(PASSWORD.into()),
         user: None,
-        level: Level::NoAuthNoPriv,
+        level: SecurityLevel::NoAuthNoPriv,
         context: String::new(),
     };
     let new = |level| manager::Config { user: Some(user()), level, community: None, ..old(Version::V3) };
-    let levels = Level::ALL.into_iter().map(new);
+    let levels = SecurityLevel::ALL.into_iter().map(new);
     [old(Version::V1), old(Version::V2c)].into_iter().chain(levels).collect()
 }
 
@@ -73,12 +73,12 @@ pub(crate) fn take(input: &[u8]) {
     for (manager, random) in &mut managers {
         manager.request(Duration::ZERO, PduKind::Get, bindings(), random);
     }
-    let mut tap = Tap::new(vec![Credential::Community(PASSWORD.into()), Credential::User(user())]);
+    let mut tap = Tap::new(vec![SnmpCredential::Community(PASSWORD.into()), SnmpCredential::User(user())]);
     for (second, (direction, datagram)) in (0..).zip(dialogue(input)) {
         let now = Duration::from_secs(second);
         message(datagram);
         if direction == Direction::ToDevice {
-            if let Received::Request(request) = device.receive(now, &mut for_device, datagram) {
+            if let AgentOutcome::Request(request) = device.receive(now, &mut for_device, datagram) {
                 let answer = echo(&request.pdu);
                 device.respond(now, &request.ticket, &answer, &mut for_device);
             }
@@ -89,10 +89,11 @@ pub(crate) fn take(input: &[u8]) {
             }
         }
         let seen = tap.observe(direction, datagram);
-        let said = seen.iter().filter(|seen| matches!(seen, Seen::Say { .. } | Seen::Opaque { .. })).count();
+        let said =
+            seen.iter().filter(|seen| matches!(seen, TapEvent::Say { .. } | TapEvent::Opaque { .. })).count();
         assert_eq!(said, 1, "nothing is lost, nothing is told twice");
         for seen in seen {
-            if let Seen::Say { value, .. } = seen {
+            if let TapEvent::Say { value, .. } = seen {
                 assert!(!describe(&value).starts_with("not "), "the listener's own words are read back");
             }
         }
@@ -119,7 +120,7 @@ fn message(datagram: &[u8]) {
 
 /// Parses the input as a walk.
 fn texts(input: &[u8]) {
-    for Walk { entries, .. } in [snmprec(input), snmpwalk(input)] {
+    for ParsedWalk { entries, .. } in [snmprec(input), snmpwalk(input)] {
         assert!(entries.windows(2).all(|pair| pair[0].object < pair[1].object));
         assert_eq!(snmprec(to_snmprec(&entries).as_bytes()).entries, entries);
     }

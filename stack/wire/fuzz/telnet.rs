@@ -7,14 +7,17 @@ pub(crate) mod input;
 
 use fencelab_wire::serial::Line;
 use fencelab_wire::tap::Direction;
-use fencelab_wire::telnet::describe::{Piece, pieces};
-use fencelab_wire::telnet::port_server::FromClient;
-use fencelab_wire::telnet::{ComPort, Config, Opt, PortServer, Received, Telnet};
+use fencelab_wire::telnet::describe::{TelnetPiece, pieces};
+use fencelab_wire::telnet::port_server::PortServerOutput;
+use fencelab_wire::telnet::{ComPort, Config, PortServer, Received, Telnet, TelnetOption};
 use input::dialogue;
 
 /// Returns the settings of the device under test. It also requests the terminal type and accepts COM-PORT.
 pub(crate) fn device() -> Config {
-    Config { asks_for: vec![Opt::SGA, Opt::NAWS, Opt::TTYPE, Opt::COM_PORT], ..Config::device() }
+    Config {
+        asks_for: vec![TelnetOption::SGA, TelnetOption::NAWS, TelnetOption::TTYPE, TelnetOption::COM_PORT],
+        ..Config::device()
+    }
 }
 
 /// Feeds the bytes to a port server. Splitting them must not matter, and the replies must stay short.
@@ -22,10 +25,10 @@ fn serve(pieces: &[&[u8]]) {
     let whole = |pieces: &[&[u8]]| {
         let mut server = PortServer::new(Line::default(), "lab");
         server.open();
-        let mut all = FromClient::default();
+        let mut all = PortServerOutput::default();
         let mut length = 0;
         for piece in pieces {
-            let FromClient { data, reply } = server.receive(piece);
+            let PortServerOutput { data, reply } = server.receive(piece);
             length += piece.len();
             all.data.extend(data);
             all.reply.extend(reply);
@@ -37,13 +40,13 @@ fn serve(pieces: &[&[u8]]) {
 }
 
 /// One end of a connection, with its input and results so far.
-struct End {
+struct FuzzedEnd {
     telnet: Telnet,
     all: Received,
     input: Vec<u8>,
 }
 
-impl End {
+impl FuzzedEnd {
     fn new(config: Config) -> Self {
         let mut telnet = Telnet::new(config);
         telnet.open();
@@ -71,8 +74,8 @@ impl End {
 
 /// Feeds the input to every parser of external bytes. None may panic or lose a byte.
 pub(crate) fn take(input: &[u8]) {
-    let mut device = End::new(self::device());
-    let mut client = End::new(Config::client());
+    let mut device = FuzzedEnd::new(self::device());
+    let mut client = FuzzedEnd::new(Config::client());
     for (direction, bytes) in dialogue(input) {
         match direction {
             Direction::ToDevice => device.receive(bytes),
@@ -87,7 +90,7 @@ pub(crate) fn take(input: &[u8]) {
             assert!(said.is_none_or(|(from_server, said)| said.emit(from_server) == *inside));
         }
         let pieces = pieces(&end.input);
-        assert_eq!(pieces.iter().flat_map(Piece::emit).collect::<Vec<u8>>(), end.input);
+        assert_eq!(pieces.iter().flat_map(TelnetPiece::emit).collect::<Vec<u8>>(), end.input);
         assert!(pieces.iter().all(|piece| !piece.to_string().is_empty()));
         let mut peer = Telnet::new(Config { ours: Vec::new(), theirs: Vec::new(), ..Config::client() });
         let nvt = Telnet::new(Config::client());

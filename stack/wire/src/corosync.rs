@@ -9,7 +9,7 @@
 pub mod knet;
 pub mod totem;
 
-pub use crate::octets::{Malformed, Order};
+pub use crate::octets::{ByteOrder, MalformedBytes};
 pub use knet::Knet;
 pub use totem::Totem;
 

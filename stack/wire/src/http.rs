@@ -12,8 +12,8 @@ mod requests;
 mod responses;
 mod secrets;
 
-pub use body::{BODY_LIMIT, HEAD_LIMIT, HEADER_LIMIT, Refused};
+pub use body::{BODY_LIMIT, HEAD_LIMIT, HEADER_LIMIT, HttpParseError};
 pub use message::{Headers, Request, Response};
-pub use requests::Requests;
-pub use responses::Responses;
-pub use secrets::{Named, essence, unpacked, values, without_secrets};
+pub use requests::RequestParser;
+pub use responses::ResponseParser;
+pub use secrets::{CredentialKind, comparable_form, unpack_contents, values, without_secrets};

@@ -21,8 +21,8 @@ pub mod roce;
 pub mod sa;
 pub mod transport;
 
-pub use crate::octets::{Malformed, U24};
-pub use opcode::{Opcode, Operation, Service};
+pub use crate::octets::{MalformedBytes, U24};
+pub use opcode::{Opcode, TransportOperation, TransportService};
 pub use packet::{Grh, Lrh, Packet};
 pub use transport::{Bth, Transport};
 

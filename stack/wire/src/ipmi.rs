@@ -39,5 +39,5 @@ mod window;
 mod xrc4;
 
 pub use auth::AuthType;
-pub use message::{Body, Completion, LanMessage, MessageError, NetFn, Request, Response};
+pub use message::{CompletionCode, LanBody, LanMessage, MessageError, NetFn, Request, Response};
 pub use privilege::Privilege;

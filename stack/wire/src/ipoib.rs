@@ -11,14 +11,14 @@ pub const IPV6: u16 = 0x86dd;
 
 /// The IPoIB header.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Ipoib {
+pub struct IpoibHeader {
     /// The EtherType of the payload.
     pub ether_type: u16,
     /// 0.
     pub reserved: u16,
 }
 
-impl Ipoib {
+impl IpoibHeader {
     /// Splits the header off. Returns `None` if there are fewer than four bytes.
     #[must_use]
     pub fn parse(bytes: &[u8]) -> Option<(Self, &[u8])> {
@@ -58,13 +58,14 @@ mod tests {
     #[test]
     fn what_is_no_ip_is_not_taken_for_it() {
         assert_eq!(
-            Ipoib::recognise(&[8, 0, 0, 0, 0x45, 0]).map(|(header, rest)| (header.ether_type, rest.len())),
+            IpoibHeader::recognise(&[8, 0, 0, 0, 0x45, 0])
+                .map(|(header, rest)| (header.ether_type, rest.len())),
             Some((IPV4, 2))
         );
         for bytes in [&[8, 0, 0, 0, 0x65][..], &[8, 0, 0, 1, 0x45], &[8, 0, 0, 0], &[1, 1, 0, 0, 0x45], &[8]]
         {
-            assert_eq!(Ipoib::recognise(bytes), None, "{bytes:?}");
+            assert_eq!(IpoibHeader::recognise(bytes), None, "{bytes:?}");
         }
-        assert_eq!(Ipoib::parse(&[8, 6, 0, 1]).map(|(header, _)| header.emit()), Some([8, 6, 0, 1]));
+        assert_eq!(IpoibHeader::parse(&[8, 6, 0, 1]).map(|(header, _)| header.emit()), Some([8, 6, 0, 1]));
     }
 }

@@ -4,7 +4,7 @@
 
 /// The reason why bytes cannot be parsed.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
-pub enum Malformed {
+pub enum MalformedBytes {
     /// The bytes end too early.
     #[error("{what}: {need} bytes are needed, {have} are there")]
     Short {
@@ -27,7 +27,7 @@ pub enum Malformed {
 
 /// The byte order of numbers.
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, PartialEq)]
-pub enum Order {
+pub enum ByteOrder {
     /// Most significant byte first, as networks have it.
     #[default]
     Big,
@@ -37,15 +37,15 @@ pub enum Order {
 
 /// A reader of fields from the front of a slice. It never panics.
 #[derive(Clone, Debug)]
-pub(crate) struct Reader<'a> {
+pub(crate) struct OctetReader<'a> {
     what: &'static str,
-    order: Order,
+    order: ByteOrder,
     all: usize,
     left: &'a [u8],
 }
 
-impl<'a> Reader<'a> {
-    pub(crate) fn new(what: &'static str, order: Order, bytes: &'a [u8]) -> Self {
+impl<'a> OctetReader<'a> {
+    pub(crate) fn new(what: &'static str, order: ByteOrder, bytes: &'a [u8]) -> Self {
         Self { what, order, all: bytes.len(), left: bytes }
     }
 
@@ -55,33 +55,33 @@ impl<'a> Reader<'a> {
     }
 
     /// Fails unless at least `count` bytes remain.
-    pub(crate) fn expect(&self, count: usize) -> Result<(), Malformed> {
+    pub(crate) fn expect(&self, count: usize) -> Result<(), MalformedBytes> {
         if count <= self.left.len() {
             return Ok(());
         }
         let need = (self.all - self.left.len()).saturating_add(count);
-        Err(Malformed::Short { what: self.what, have: self.all, need })
+        Err(MalformedBytes::Short { what: self.what, have: self.all, need })
     }
 
-    pub(crate) fn bytes(&mut self, count: usize) -> Result<&'a [u8], Malformed> {
+    pub(crate) fn bytes(&mut self, count: usize) -> Result<&'a [u8], MalformedBytes> {
         self.expect(count)?;
         let (taken, left) = self.left.split_at_checked(count).unwrap_or((self.left, &[]));
         self.left = left;
         Ok(taken)
     }
 
-    pub(crate) fn array<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
+    pub(crate) fn array<const N: usize>(&mut self) -> Result<[u8; N], MalformedBytes> {
         let mut array = [0; N];
         array.copy_from_slice(self.bytes(N)?);
         Ok(array)
     }
 
-    pub(crate) fn read<T: Field>(&mut self) -> Result<T, Malformed> {
+    pub(crate) fn read<T: WireField>(&mut self) -> Result<T, MalformedBytes> {
         T::read(self)
     }
 
     /// Reads `count` fields of `width` bytes each.
-    pub(crate) fn list<T: Field>(&mut self, count: u32, width: usize) -> Result<Vec<T>, Malformed> {
+    pub(crate) fn list<T: WireField>(&mut self, count: u32, width: usize) -> Result<Vec<T>, MalformedBytes> {
         let count = usize::try_from(count).unwrap_or(usize::MAX);
         self.expect(count.saturating_mul(width))?;
         (0..count).map(|_| self.read()).collect()
@@ -100,41 +100,41 @@ impl<'a> Reader<'a> {
 
 /// A writer that appends fields to a buffer.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Writer {
-    order: Order,
+pub(crate) struct OctetWriter {
+    order: ByteOrder,
     pub(crate) out: Vec<u8>,
 }
 
-impl Writer {
-    pub(crate) fn new(order: Order) -> Self {
+impl OctetWriter {
+    pub(crate) fn new(order: ByteOrder) -> Self {
         Self { order, out: Vec::new() }
     }
 
-    pub(crate) fn put(&mut self, field: &impl Field) {
+    pub(crate) fn put(&mut self, field: &impl WireField) {
         field.write(self);
     }
 }
 
 /// A value with a wire format, which writes exactly the bytes that it read.
-pub(crate) trait Field: Sized {
-    fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed>;
-    fn write(&self, writer: &mut Writer);
+pub(crate) trait WireField: Sized {
+    fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes>;
+    fn write(&self, writer: &mut OctetWriter);
 }
 
 macro_rules! number {
     ($($int:ty)*) => {$(
-        impl Field for $int {
-            fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+        impl WireField for $int {
+            fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
                 let order = reader.order;
                 reader.array().map(|bytes| match order {
-                    Order::Big => Self::from_be_bytes(bytes),
-                    Order::Little => Self::from_le_bytes(bytes),
+                    ByteOrder::Big => Self::from_be_bytes(bytes),
+                    ByteOrder::Little => Self::from_le_bytes(bytes),
                 })
             }
-            fn write(&self, writer: &mut Writer) {
+            fn write(&self, writer: &mut OctetWriter) {
                 match writer.order {
-                    Order::Big => writer.out.extend(self.to_be_bytes()),
-                    Order::Little => writer.out.extend(self.to_le_bytes()),
+                    ByteOrder::Big => writer.out.extend(self.to_be_bytes()),
+                    ByteOrder::Little => writer.out.extend(self.to_le_bytes()),
                 }
             }
         }
@@ -142,28 +142,28 @@ macro_rules! number {
 }
 number!(u8 u16 u32 u64);
 
-impl<const N: usize> Field for [u8; N] {
-    fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+impl<const N: usize> WireField for [u8; N] {
+    fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
         reader.array()
     }
-    fn write(&self, writer: &mut Writer) {
+    fn write(&self, writer: &mut OctetWriter) {
         writer.out.extend(self);
     }
 }
 
 /// Takes all remaining bytes.
-impl Field for Vec<u8> {
-    fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+impl WireField for Vec<u8> {
+    fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
         Ok(reader.rest().to_vec())
     }
-    fn write(&self, writer: &mut Writer) {
+    fn write(&self, writer: &mut OctetWriter) {
         writer.out.extend(self);
     }
 }
 
 /// An optional field is present if all its bytes are. Otherwise they are left to the fields after it.
-impl<T: Field> Field for Option<T> {
-    fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+impl<T: WireField> WireField for Option<T> {
+    fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
         let mut ahead = reader.clone();
         let value = T::read(&mut ahead).ok();
         if value.is_some() {
@@ -171,7 +171,7 @@ impl<T: Field> Field for Option<T> {
         }
         Ok(value)
     }
-    fn write(&self, writer: &mut Writer) {
+    fn write(&self, writer: &mut OctetWriter) {
         if let Some(value) = self {
             writer.put(value);
         }
@@ -185,11 +185,11 @@ pub struct U24(
     pub u32,
 );
 
-impl Field for U24 {
-    fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+impl WireField for U24 {
+    fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
         reader.array().map(|[a, b, c]| Self(u32::from_be_bytes([0, a, b, c])))
     }
-    fn write(&self, writer: &mut Writer) {
+    fn write(&self, writer: &mut OctetWriter) {
         let [_, bytes @ ..] = self.0.to_be_bytes();
         writer.out.extend(bytes);
     }
@@ -239,13 +239,13 @@ macro_rules! named {
             }
         }
 
-        impl $crate::octets::Field for $name {
+        impl $crate::octets::WireField for $name {
             fn read(
-                reader: &mut $crate::octets::Reader<'_>,
-            ) -> Result<Self, $crate::octets::Malformed> {
+                reader: &mut $crate::octets::OctetReader<'_>,
+            ) -> Result<Self, $crate::octets::MalformedBytes> {
                 reader.read::<$int>().map(Self::from)
             }
-            fn write(&self, writer: &mut $crate::octets::Writer) {
+            fn write(&self, writer: &mut $crate::octets::OctetWriter) {
                 writer.put(&<$int>::from(*self));
             }
         }
@@ -261,13 +261,13 @@ macro_rules! row {
             $($(#[$field_meta])* pub $field: $ty,)*
         }
 
-        impl $crate::octets::Field for $name {
+        impl $crate::octets::WireField for $name {
             fn read(
-                reader: &mut $crate::octets::Reader<'_>,
-            ) -> Result<Self, $crate::octets::Malformed> {
+                reader: &mut $crate::octets::OctetReader<'_>,
+            ) -> Result<Self, $crate::octets::MalformedBytes> {
                 Ok(Self { $($field: reader.read()?,)* })
             }
-            fn write(&self, writer: &mut $crate::octets::Writer) {
+            fn write(&self, writer: &mut $crate::octets::OctetWriter) {
                 $(writer.put(&self.$field);)*
             }
         }
@@ -302,11 +302,11 @@ macro_rules! bits {
             }
         }
 
-        impl $crate::octets::Field for $name {
-            fn read(reader: &mut $crate::octets::Reader<'_>) -> Result<Self, $crate::octets::Malformed> {
+        impl $crate::octets::WireField for $name {
+            fn read(reader: &mut $crate::octets::OctetReader<'_>) -> Result<Self, $crate::octets::MalformedBytes> {
                 reader.read().map(Self)
             }
-            fn write(&self, writer: &mut $crate::octets::Writer) {
+            fn write(&self, writer: &mut $crate::octets::OctetWriter) {
                 writer.put(&self.0);
             }
         }

@@ -8,13 +8,13 @@ pub const TAG_LIMIT: usize = 16 << 10;
 
 /// One XML tag of RIBCL with its attributes. It may hold a password, so it has no `Debug`.
 #[derive(Clone)]
-pub struct Tag {
+pub struct RibclTag {
     /// The name in upper case. It begins with `/` in an end tag, and with `?` in a declaration.
     pub name: String,
     attributes: Vec<(String, String)>,
 }
 
-impl Tag {
+impl RibclTag {
     /// Returns the first tag and the number of bytes up to its end, or `None` if it is not complete. Text and comments are skipped.
     #[must_use]
     pub fn parse(bytes: &[u8]) -> Option<(Self, usize)> {
@@ -65,8 +65,8 @@ mod tests {
     #[test]
     fn a_tag_is_read_only_when_it_is_complete() {
         let text = b"\x01\xe9<!-- <no> --><login\r\n A=\"5\" rack\" Password = '&<\">'/>";
-        let (tag, length) = Tag::parse(text).unwrap();
+        let (tag, length) = RibclTag::parse(text).unwrap();
         assert_eq!((tag.name.as_str(), tag.get("PASSWORD"), length), ("LOGIN", Some("&<\">"), text.len()));
-        assert!((0..length).all(|end| Tag::parse(&text[..end]).is_none()));
+        assert!((0..length).all(|end| RibclTag::parse(&text[..end]).is_none()));
     }
 }

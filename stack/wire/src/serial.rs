@@ -23,7 +23,7 @@ pub struct Line {
     /// Stop bits, 1 or 2.
     pub stop_bits: u8,
     /// The flow control.
-    pub flow: Flow,
+    pub flow: FlowControl,
 }
 
 /// The parity bit of a byte.
@@ -40,7 +40,7 @@ pub enum Parity {
 
 /// The flow control of a serial line, by which the receiver pauses the sender.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub enum Flow {
+pub enum FlowControl {
     /// No flow control.
     #[default]
     None,
@@ -59,7 +59,7 @@ impl Default for Line {
     /// Returns the factory setting of most consoles: 9600 bit/s, 8 data bits, no parity, 1 stop bit and no
     /// flow control.
     fn default() -> Self {
-        Self { speed: 9600, data_bits: 8, parity: Parity::None, stop_bits: 1, flow: Flow::None }
+        Self { speed: 9600, data_bits: 8, parity: Parity::None, stop_bits: 1, flow: FlowControl::None }
     }
 }
 
@@ -72,7 +72,7 @@ impl Line {
 
     /// Returns the time that this number of bytes takes.
     #[must_use]
-    pub fn time_of(&self, bytes: usize) -> Duration {
+    pub fn transfer_time(&self, bytes: usize) -> Duration {
         let bits = (bytes as u64).saturating_mul(u64::from(self.bits_per_byte()));
         Duration::from_nanos(bits.saturating_mul(1_000_000_000) / u64::from(self.speed.max(1)))
     }
@@ -98,9 +98,9 @@ impl FromStr for Line {
             part = parts.next();
         }
         line.flow = match part {
-            None | Some("none") => Flow::None,
-            Some("xonxoff") => Flow::XonXoff,
-            Some("rtscts") => Flow::RtsCts,
+            None | Some("none") => FlowControl::None,
+            Some("xonxoff") => FlowControl::XonXoff,
+            Some("rtscts") => FlowControl::RtsCts,
             Some(_) => return Err(wrong()),
         };
         if parts.next().is_some() { Err(wrong()) } else { Ok(line) }
@@ -130,9 +130,9 @@ impl fmt::Display for Line {
         };
         write!(f, "{},{}{parity}{}", self.speed, self.data_bits, self.stop_bits)?;
         f.write_str(match self.flow {
-            Flow::None => "",
-            Flow::XonXoff => ",xonxoff",
-            Flow::RtsCts => ",rtscts",
+            FlowControl::None => "",
+            FlowControl::XonXoff => ",xonxoff",
+            FlowControl::RtsCts => ",rtscts",
         })
     }
 }
@@ -144,7 +144,7 @@ mod tests {
     #[test]
     fn written_and_read_again() {
         let parities = [Parity::None, Parity::Odd, Parity::Even];
-        let flows = [Flow::None, Flow::XonXoff, Flow::RtsCts];
+        let flows = [FlowControl::None, FlowControl::XonXoff, FlowControl::RtsCts];
         for (parity, flow) in parities.into_iter().flat_map(|parity| flows.map(|flow| (parity, flow))) {
             for (data_bits, stop_bits) in [(5, 1), (7, 2), (8, 1)] {
                 let line = Line { speed: 1200, data_bits, parity, stop_bits, flow };
@@ -152,7 +152,7 @@ mod tests {
             }
         }
         assert_eq!("9600".parse(), Ok(Line::default()));
-        assert_eq!("9600,xonxoff".parse(), Ok(Line { flow: Flow::XonXoff, ..Line::default() }));
+        assert_eq!("9600,xonxoff".parse(), Ok(Line { flow: FlowControl::XonXoff, ..Line::default() }));
         assert_eq!("9600, 7e1".parse::<Line>().map(|line| line.to_string()).as_deref(), Ok("9600,7E1"));
     }
 
@@ -168,8 +168,8 @@ mod tests {
 
     #[test]
     fn ten_bits_a_byte() {
-        assert_eq!(Line::default().time_of(960), Duration::from_secs(1));
+        assert_eq!(Line::default().transfer_time(960), Duration::from_secs(1));
         let line: Line = "300,8E2".parse().unwrap();
-        assert_eq!(line.time_of(25), Duration::from_secs(1));
+        assert_eq!(line.transfer_time(25), Duration::from_secs(1));
     }
 }

@@ -3,7 +3,7 @@
 
 /// A SMAPI request. It holds a password, so it has no `Debug`.
 #[derive(Clone)]
-pub struct Request {
+pub struct SmapiRequest {
     /// For example `Image_Status_Query`.
     pub function: String,
     /// The user who makes the request.
@@ -14,7 +14,7 @@ pub struct Request {
     pub target: String,
 }
 
-impl Request {
+impl SmapiRequest {
     /// Returns the first request and its size, or `None` if it is not complete. Fields that are missing in it are empty.
     #[must_use]
     pub fn parse(mut bytes: &[u8]) -> Option<(Self, usize)> {

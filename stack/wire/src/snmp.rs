@@ -25,8 +25,8 @@ pub mod usm;
 pub mod value;
 pub mod walk;
 
-pub use ber::{Distortion, ParseError, Problem};
-pub use message::{Body, Message, Scoped, ScopedPdu, UsmParameters, V3Message, Version};
+pub use ber::{Distortion, ParseError, ParseProblem};
+pub use message::{Message, PduBody, ScopedData, ScopedPdu, UsmParameters, V3Message, Version};
 pub use oid::{Oid, OidError};
 pub use pdu::{Binding, ErrorStatus, Pdu, PduKind, TrapV1};
 pub use value::Value;

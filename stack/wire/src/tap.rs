@@ -13,7 +13,7 @@ pub enum Direction {
 
 /// An event that a listener has observed: a message, or the start or end of a session.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Seen {
+pub enum TapEvent {
     /// A session was opened.
     Open {
         /// Number of the session, counted from 1 in the order of appearance.
@@ -59,6 +59,6 @@ pub enum Seen {
 /// A passive listener between one client and one device: it never sends.
 pub trait Tap: std::fmt::Debug + Send {
     /// Handles one datagram. It accepts any bytes and never panics. Each datagram yields exactly one
-    /// [`Seen::Say`] or [`Seen::Opaque`], surrounded by the session events that it causes.
-    fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<Seen>;
+    /// [`TapEvent::Say`] or [`TapEvent::Opaque`], surrounded by the session events that it causes.
+    fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<TapEvent>;
 }

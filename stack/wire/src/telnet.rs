@@ -45,9 +45,9 @@ mod subnegotiation;
 
 pub use codec::{Received, Telnet};
 pub use com_port::ComPort;
-pub use command::Verb;
+pub use command::NegotiationVerb;
 pub use config::Config;
 pub use listener::Listener;
-pub use opt::{Opt, Side};
+pub use opt::{OptionSide, TelnetOption};
 pub use port_server::PortServer;
-pub use signal::Signal;
+pub use signal::TelnetSignal;

@@ -20,7 +20,7 @@ use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, Error, ServerConfig, SignatureScheme};
 
-pub use session::{Acceptor, Session, acceptor, connect};
+pub use session::{TlsAcceptor, TlsSession, acceptor, connect};
 
 /// The newest version of TLS that an old device supports.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, serde::Deserialize)]
@@ -54,9 +54,9 @@ pub fn provider() -> Arc<CryptoProvider> {
 }
 
 /// A certificate authority with its key.
-type Authority = CertifiedIssuer<'static, KeyPair>;
+type LabAuthority = CertifiedIssuer<'static, KeyPair>;
 
-static AUTHORITY: LazyLock<Result<Authority, rcgen::Error>> = LazyLock::new(|| {
+static AUTHORITY: LazyLock<Result<LabAuthority, rcgen::Error>> = LazyLock::new(|| {
     let mut params = CertificateParams::new(Vec::new())?;
     params.distinguished_name = name("fencelab, authority of one run");
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -70,7 +70,7 @@ fn name(text: &str) -> DistinguishedName {
     name
 }
 
-fn authority() -> io::Result<&'static Authority> {
+fn authority() -> io::Result<&'static LabAuthority> {
     AUTHORITY.as_ref().map_err(io::Error::other)
 }
 
@@ -112,18 +112,18 @@ fn server(address: IpAddr) -> io::Result<Arc<ServerConfig>> {
 ///
 /// # Errors
 /// The library lacks an algorithm.
-pub fn client_of_anybody() -> Result<ClientConfig, Error> {
+pub fn unverified_client() -> Result<ClientConfig, Error> {
     let builder = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions()?;
-    let anybody = Arc::new(Anybody(provider()));
+    let anybody = Arc::new(AcceptAnyCertificate(provider()));
     Ok(builder.dangerous().with_custom_certificate_verifier(anybody).with_no_client_auth())
 }
 
 /// A verifier that accepts every certificate, even an unparsable one, because BMCs sign their own and never
 /// renew them.
 #[derive(Debug)]
-struct Anybody(Arc<CryptoProvider>);
+struct AcceptAnyCertificate(Arc<CryptoProvider>);
 
-impl ServerCertVerifier for Anybody {
+impl ServerCertVerifier for AcceptAnyCertificate {
     fn verify_server_cert(
         &self,
         _: &CertificateDer<'_>,

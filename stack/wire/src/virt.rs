@@ -39,14 +39,14 @@ pub mod result {
     pub const OFF: u8 = 2;
     /// The client may not fence this machine.
     pub const DENIED: u8 = 3;
-    /// [Machines](super::Machine) follow, and then an empty one.
+    /// [Machines](super::ListedMachine) follow, and then an empty one.
     pub const LIST: u8 = 253;
 }
 
 /// The hash function that signs requests and answers challenges. The variants go from the weakest to the
 /// strongest.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub enum Hash {
+pub enum VirtHash {
     /// Nothing is signed, and there are no challenges.
     None,
     /// SHA-1.
@@ -57,14 +57,14 @@ pub enum Hash {
     Sha512,
 }
 
-impl Hash {
+impl VirtHash {
     /// The names in options, in the order of the numbers on the wire.
     pub const NAMES: [&str; 4] = ["none", "sha1", "sha256", "sha512"];
     const ALL: [Self; 4] = [Self::None, Self::Sha1, Self::Sha256, Self::Sha512];
 
     /// Returns the function of this name.
     #[must_use]
-    pub fn named(name: &str) -> Option<Self> {
+    pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().zip(Self::NAMES).find_map(|(hash, own)| (own == name).then_some(hash))
     }
 
@@ -85,7 +85,7 @@ impl Hash {
 
 /// A request to fence_virtd.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Request {
+pub struct VirtRequest {
     /// One of [`verb`].
     pub verb: u8,
     /// The name or the UUID of a machine. It must be shorter than [`FIELD`].
@@ -96,13 +96,13 @@ pub struct Request {
     pub nonce: [u8; 10],
 }
 
-impl Request {
+impl VirtRequest {
     /// The size on the wire.
     pub const SIZE: usize = 176;
 
     /// Returns the signed request.
     #[must_use]
-    pub fn bytes(&self, hash: Hash, key: &[u8]) -> Vec<u8> {
+    pub fn to_bytes(&self, hash: VirtHash, key: &[u8]) -> Vec<u8> {
         const AF_INET: u8 = 2;
         let mut bytes = [&[self.verb, hash as u8, 0, 0], &field(&self.machine)[..]].concat();
         bytes.resize(Self::SIZE, 0);
@@ -134,17 +134,17 @@ impl Request {
 
     /// Returns whether the request at the start of `bytes` is signed with `key`, by `weakest` or a stronger function.
     #[must_use]
-    pub fn is_signed(bytes: &[u8], weakest: Hash, key: &[u8]) -> bool {
+    pub fn is_signed(bytes: &[u8], weakest: VirtHash, key: &[u8]) -> bool {
         let Some(bytes) = bytes.get(..Self::SIZE) else { return false };
         let (signed, signature) = bytes.split_at(Self::SIZE - FIELD);
-        let hash = Hash::ALL.get(usize::from(bytes[1])).filter(|hash| **hash >= weakest);
+        let hash = VirtHash::ALL.get(usize::from(bytes[1])).filter(|hash| **hash >= weakest);
         hash.is_some_and(|hash| hash.sign(key, &[signed, &[0; FIELD]].concat()) == signature)
     }
 }
 
 /// A virtual machine in the daemon's answer to a list request.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Machine {
+pub struct ListedMachine {
     /// Its name.
     pub name: String,
     /// Its UUID.
@@ -153,7 +153,7 @@ pub struct Machine {
     pub state: u8,
 }
 
-impl Machine {
+impl ListedMachine {
     /// The size on the wire.
     pub const SIZE: usize = 2 * FIELD + 2;
     /// The state of a machine that runs.
@@ -163,7 +163,7 @@ impl Machine {
 
     /// Returns the entry as it is sent.
     #[must_use]
-    pub fn bytes(&self) -> Vec<u8> {
+    pub fn to_bytes(&self) -> Vec<u8> {
         [field(&self.name), field(&self.uuid), vec![self.state, 0]].concat()
     }
 

@@ -16,8 +16,8 @@ use fencelab_recorder::import::har;
 use fencelab_recorder::link::{DeviceLink, LinkKind, console, web};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, LinkInfo, Map, Side, Transcript};
-use fencelab_wire::http::coding::Coding;
-use fencelab_wire::http::{Requests, Responses};
+use fencelab_wire::http::coding::ContentCoding;
+use fencelab_wire::http::{RequestParser, ResponseParser};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::json;
@@ -75,7 +75,7 @@ struct Writing {
     /// The format that the first one is nested in.
     outer: usize,
     style: usize,
-    coding: Option<Coding>,
+    coding: Option<ContentCoding>,
     /// The size of chunks, or 0 for a length.
     chunk: usize,
     /// The size of the reads from the socket.
@@ -111,7 +111,7 @@ impl Writing {
         let mut head = format!("{first_line}\r\nHost: pdu\r\n");
         let mut content = content.as_bytes().to_vec();
         if let Some(coding) = self.coding {
-            head += if coding == Coding::Gzip {
+            head += if coding == ContentCoding::Gzip {
                 "Content-Encoding: gzip\r\n"
             } else {
                 "Content-Encoding: deflate\r\n"
@@ -154,8 +154,12 @@ impl Writing {
 fn writing() -> impl Strategy<Value = Writing> {
     let names =
         prop::sample::select(&["password", "pw", "ProxyPassword", "Users.2.Password", "CommunityString"][..]);
-    let codings =
-        prop::sample::select(vec![None, None, Coding::from_name("gzip"), Coding::from_name("deflate")]);
+    let codings = prop::sample::select(vec![
+        None,
+        None,
+        ContentCoding::from_name("gzip"),
+        ContentCoding::from_name("deflate"),
+    ]);
     (names, 0..7_usize, 0..5_usize, 0..4_usize, codings, prop_oneof![Just(0), 1..40_usize], 1..300_usize)
         .prop_map(|(name, format, outer, style, coding, chunk, read)| Writing {
             name,
@@ -214,10 +218,10 @@ fn said(events: &[Event]) -> Vec<(Side, Vec<u8>)> {
 /// Returns the content of each turn. It fails unless the turn is exactly one valid message.
 fn contents(events: &[Event]) -> Vec<String> {
     let content = |(side, bytes): (Side, Vec<u8>)| {
-        let mut requests = Requests::default();
-        let mut responses = Responses::default();
-        requests.hear(&[&bytes[..], b"GET /next HTTP/1.1\r\nHost: pdu\r\n\r\n"].concat());
-        responses.hear(&bytes);
+        let mut requests = RequestParser::default();
+        let mut responses = ResponseParser::default();
+        requests.feed(&[&bytes[..], b"GET /next HTTP/1.1\r\nHost: pdu\r\n\r\n"].concat());
+        responses.feed(&bytes);
         let body = match side {
             Side::Agent => {
                 let body = requests.take().unwrap().unwrap().body;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use data_encoding::BASE64;
-use fencelab_wire::http::relay::{Site, make_relative};
-use fencelab_wire::http::{self, Headers, Request, Response, Responses, values};
+use fencelab_wire::http::relay::{WebServer, make_relative};
+use fencelab_wire::http::{self, Headers, Request, Response, ResponseParser, values};
 
 use crate::device::NamedTranscript;
 use crate::story::EvidenceLine;
@@ -57,7 +57,7 @@ impl HttpRecording {
 }
 
 /// Turns the device's links to itself into paths, because the learnt device has another address.
-fn make_links_relative(response: &mut Response, site: &Site) {
+fn make_links_relative(response: &mut Response, site: &WebServer) {
     let mut headers = Headers::default();
     for (name, value) in response.headers.iter() {
         headers.push(name, String::from_utf8_lossy(&make_relative(value.as_bytes(), site)));
@@ -109,16 +109,16 @@ impl HttpReplayClient {
         request.headers.push("Connection", "close");
         // The draft knows only the lab's login.
         for (named, range) in values(&heard.request.body).into_iter().rev() {
-            let own = if named == http::Named::User { &user } else { &password };
+            let own = if named == http::CredentialKind::User { &user } else { &password };
             request.body.splice(range, own.bytes());
         }
         self.device.connect(heard.at, self.index, peer, None);
-        self.device.handle(heard.at, self.index, peer, &request.bytes());
+        self.device.handle(heard.at, self.index, peer, &request.to_bytes());
         let mut now = heard.at;
-        let mut responses = Responses::default();
+        let mut responses = ResponseParser::default();
         loop {
             for output in self.device.take_output_for(now, self.index) {
-                responses.hear(&output.bytes);
+                responses.feed(&output.bytes);
             }
             if let Ok(Some(response)) = responses.take(&request.method) {
                 return Some(response);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 
 use fencelab_transcript::redact::PLACEHOLDER;
-use fencelab_wire::http::{Named, values};
+use fencelab_wire::http::{CredentialKind, values};
 
 use super::MarkedRecording;
 use super::plugs::{HttpPlug, content, tokens};
@@ -161,7 +161,7 @@ fn pattern(line: &str, mut plug: Option<&str>) -> String {
     let mut end = 0;
     for (named, range) in values(line.as_bytes()) {
         pattern += &escape(line.get(end..range.start).unwrap_or_default());
-        let group = if named == Named::User { "(?<user>.*?)" } else { "(?<password>.*?)" };
+        let group = if named == CredentialKind::User { "(?<user>.*?)" } else { "(?<password>.*?)" };
         pattern += if pattern.contains(group) { ".*?" } else { group };
         end = range.end;
     }

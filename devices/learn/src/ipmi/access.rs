@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fencelab_wire::ipmi::NetFn;
-use fencelab_wire::ipmi::cipher_suite::{Suite, ids_in_records};
+use fencelab_wire::ipmi::cipher_suite::{CipherSuite, ids_in_records};
 use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::command::{Payload as _, app::DeviceId};
 
@@ -214,7 +214,7 @@ impl BmcAccess {
 
     /// Returns whether the emulation supports all of these cipher suites.
     pub(super) fn is_supported(suites: &[u8]) -> bool {
-        suites.iter().all(|id| Suite::from_id(*id).is_some_and(Suite::is_supported))
+        suites.iter().all(|id| CipherSuite::from_id(*id).is_some_and(CipherSuite::is_supported))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fencelab_wire::ipmi::Completion;
+use fencelab_wire::ipmi::CompletionCode;
 
 use crate::follow;
 use crate::follow::DelayBounds;
@@ -209,7 +209,7 @@ impl<'a> HistoryBuilder<'a> {
                 }
                 // A refusal for lack of privilege says nothing about switching.
                 (CommandId::CHASSIS_CONTROL, Some((response, _)))
-                    if response.completion == Completion::INSUFFICIENT_PRIVILEGE => {}
+                    if response.completion == CompletionCode::INSUFFICIENT_PRIVILEGE => {}
                 (CommandId::CHASSIS_CONTROL, answer) => {
                     let outcome = match answer {
                         Some((response, _)) => ControlAnswer::Code(response.completion.0),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
-use fencelab_wire::ipmi::{Body, Completion, LanMessage, Request, Response, rmcp, session};
+use fencelab_wire::ipmi::{CompletionCode, LanBody, LanMessage, Request, Response, rmcp, session};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng as _, SeedableRng as _};
 
@@ -160,7 +160,7 @@ impl IpmiVerifier<'_> {
 
     fn exchange(&mut self, session: u32, exchange: &IpmiExchange) {
         let recorded = exchange.answer.as_ref().map(|(response, _)| response);
-        if recorded.is_some_and(|response| response.completion == Completion::INSUFFICIENT_PRIVILEGE) {
+        if recorded.is_some_and(|response| response.completion == CompletionCode::INSUFFICIENT_PRIVILEGE) {
             self.excluded.unprivileged += 1;
             return;
         }
@@ -299,12 +299,12 @@ impl IpmiReplayClient {
     /// Sends a request outside any session.
     fn ask_sessionless(&mut self, request: &Request) -> Option<Response> {
         let message = LanMessage::request(1, request.clone()).emit();
-        let datagram = session::Packet::sessionless(&message).emit();
+        let datagram = session::V15Packet::sessionless(&message).emit();
         self.exchange(&datagram, |bytes| {
-            let packet = session::Packet::parse(rmcp::ipmi(bytes)?)?;
+            let packet = session::V15Packet::parse(rmcp::ipmi(bytes)?)?;
             match LanMessage::parse(packet.payload).ok()?.body {
-                Body::Response(response) => Some(response),
-                Body::Request(_) => None,
+                LanBody::Response(response) => Some(response),
+                LanBody::Request(_) => None,
             }
         })
     }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use fencelab_wire::ipmi::Completion;
+use fencelab_wire::ipmi::CompletionCode;
 
 use crate::ipmi::power;
 use crate::ipmi::power::{ControlAnswer, ControlOrder, PowerHistory};
@@ -41,9 +41,9 @@ fn describe_order(value: u8) -> String {
 /// Returns what an emulated BMC answers to an order without a rule.
 fn usual(value: u8, before: Option<Power>) -> ControlAnswer {
     ControlAnswer::Code(match (value, before) {
-        (power::CYCLE..=4, Some(Power::Off)) => Completion::NOT_IN_PRESENT_STATE.0,
+        (power::CYCLE..=4, Some(Power::Off)) => CompletionCode::NOT_IN_PRESENT_STATE.0,
         (0..=power::SOFT_OFF, _) => 0,
-        _ => Completion::INVALID_FIELD.0,
+        _ => CompletionCode::INVALID_FIELD.0,
     })
 }
 
@@ -82,7 +82,9 @@ pub(super) fn orders(history: &PowerHistory, notes: &mut Vec<LearnNote>) -> Vec<
                 "is accepted and switches the power on".to_owned()
             }
             ControlAnswer::Code(0) => "is accepted and does nothing".to_owned(),
-            ControlAnswer::Code(code) => format!("is refused: {} (0x{code:02x})", Completion(code).meaning()),
+            ControlAnswer::Code(code) => {
+                format!("is refused: {} (0x{code:02x})", CompletionCode(code).meaning())
+            }
         };
         notes.push(
             LearnNote::new(Certainty::Certain, "orders", format!("{}{when} {what}", describe_order(value)))

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use fencelab_transcript::{Kind, Side, Transcript};
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::{Binding, Body, Message, Oid, Pdu, PduKind, Value, Version};
+use fencelab_wire::snmp::{Binding, Message, Oid, Pdu, PduBody, PduKind, Value, Version};
 
 use crate::device::{EvidenceCheck, NamedTranscript};
 use crate::difference::AnswerDifference;
@@ -229,12 +229,12 @@ impl SnmpVerifier<'_> {
 
     fn ask(&mut self, at: Duration, version: Version, pdu: &Pdu) -> Option<Pdu> {
         let community = Secret::from(Credentials::default().password.as_str());
-        let message = Message::Community { version, community, body: Body::Pdu(pdu.clone()) };
+        let message = Message::Community { version, community, body: PduBody::Pdu(pdu.clone()) };
         let peer = SocketAddr::from(([192, 0, 2, 1], 40_000));
         self.device.handle(at, self.index, peer, &message.emit());
         let output = self.device.take_output_for(at, self.index);
         output.iter().find_map(|output| match Message::parse(&output.bytes) {
-            Ok(Message::Community { body: Body::Pdu(pdu), .. }) => Some(pdu),
+            Ok(Message::Community { body: PduBody::Pdu(pdu), .. }) => Some(pdu),
             _ => None,
         })
     }

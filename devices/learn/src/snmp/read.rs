@@ -77,8 +77,8 @@ pub(crate) fn pdu(event: &Event) -> Result<Option<(Side, Pdu)>, String> {
         return Ok(None);
     }
     match body::from_json(value).map_err(|error| error.to_string())?.0 {
-        fencelab_wire::snmp::Body::Pdu(pdu) => Ok(Some((*from, pdu))),
-        fencelab_wire::snmp::Body::TrapV1(_) => Ok(None),
+        fencelab_wire::snmp::PduBody::Pdu(pdu) => Ok(Some((*from, pdu))),
+        fencelab_wire::snmp::PduBody::TrapV1(_) => Ok(None),
     }
 }
 

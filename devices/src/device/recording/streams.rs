@@ -49,7 +49,7 @@ impl StreamRecorder {
         let number = self.next;
         self.next = self.next.saturating_add(1);
         let turns = Turns::new(number, self.redactor.clone());
-        let turns = if self.http { turns.with_messages(http::unpacked) } else { turns };
+        let turns = if self.http { turns.with_messages(http::unpack_contents) } else { turns };
         let telnet = self.telnet.then(Listener::default);
         let stream = RecordedStream { turns, telnet, tells: Vec::new(), told_at: Duration::ZERO };
         self.open.insert(peer, stream);
@@ -126,7 +126,7 @@ impl RecordedStream {
     fn record(&mut self, at: Duration, from: Side, bytes: &[u8]) -> Vec<Event> {
         let events = match &mut self.telnet {
             Some(telnet) => {
-                let text = telnet.hear(from == Side::Device, bytes);
+                let text = telnet.observe(from == Side::Device, bytes);
                 self.turns.say(at, from, &text)
             }
             None => self.turns.say(at, from, bytes),

@@ -14,7 +14,7 @@ use fencelab_secrets::SecretMasker;
 use fencelab_secrets::fields::{FieldFinder, SensitiveField, TextSyntax};
 use fencelab_secrets::names::NameKind;
 use fencelab_transcript::Transcript;
-use fencelab_wire::http::relay::{Site, move_answers, move_links};
+use fencelab_wire::http::relay::{WebServer, move_answers, move_links};
 use fencelab_wire::http::{Request, Response};
 
 use self::script::{HttpExchange, HttpScript};
@@ -88,7 +88,7 @@ impl HttpHandler for HttpPlayer {
             self.next = 0;
         }
         let expected = self.script.exchanges.get(self.next);
-        let own = request.headers.get("host").and_then(|host| Site::parse(self.is_tls, host));
+        let own = request.headers.get("host").and_then(|host| WebServer::parse(self.is_tls, host));
         let sites = expected.and_then(|exchange| exchange.site(self.is_tls)).zip(own);
         let is_asked = |exchange: &&HttpExchange| {
             let is_asked_by =
@@ -104,7 +104,7 @@ impl HttpHandler for HttpPlayer {
                 (exchange.line, format!("`{method} {target}`"))
             };
             self.divergences.note(now, expected.map(words), || describe_request(request));
-            let answer = Response::new(501).with("Connection", "close").bytes(false);
+            let answer = Response::new(501).with_header("Connection", "close").to_bytes(false);
             replies.push(FaceReply::new(answer, Duration::ZERO, RequestKind::Other));
             return true;
         };
@@ -113,7 +113,7 @@ impl HttpHandler for HttpPlayer {
         {
             let expected = Some((exchange.line, "the lab's login".to_owned()));
             self.divergences.note(now, expected, || "another user or password".to_owned());
-            let answer = Response::new(401).with("Connection", "close").bytes(false);
+            let answer = Response::new(401).with_header("Connection", "close").to_bytes(false);
             replies.push(FaceReply::new(answer, Duration::ZERO, RequestKind::Session));
             return true;
         }
@@ -162,7 +162,7 @@ impl HttpPlayer {
 }
 
 /// Returns a request in which the links to `from` lead to `to`.
-fn rewrite_links(request: &Request, from: &Site, to: &Site) -> Request {
+fn rewrite_links(request: &Request, from: &WebServer, to: &WebServer) -> Request {
     let target = String::from_utf8_lossy(&move_links(request.target.as_bytes(), from, to)).into_owned();
     Request { target, body: move_links(&request.body, from, to), ..request.clone() }
 }
@@ -198,8 +198,9 @@ mod tests {
     #[test]
     fn who_shows_a_password_must_show_the_labs() {
         let lab = Credentials { user: "lab".to_owned(), password: "a+b".to_owned(), kg: None };
-        let asks =
-            |value: &str| is_let_in(&Request::new("GET", "/").with("Authorization", value), b"", b"", &lab);
+        let asks = |value: &str| {
+            is_let_in(&Request::new("GET", "/").with_header("Authorization", value), b"", b"", &lab)
+        };
         assert!(asks(&format!("Basic {}", BASE64.encode(b"lab:a+b"))));
         assert!(!asks(&format!("Basic {}", BASE64.encode(b"lab:a+c"))));
         let says = |body: &str| is_let_in(&Request::new("POST", "/"), body.as_bytes(), b"", &lab);

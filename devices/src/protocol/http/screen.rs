@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use fencelab_wire::http::{Request, Requests};
+use fencelab_wire::http::{Request, RequestParser};
 
 use super::single_call::{is_plain_form, is_single};
 use crate::interpreter::described::{CommandTrigger, ConsoleCommand, ConsoleSpec};
@@ -21,7 +21,11 @@ const LOGIN_WORDS: [&str; 6] = ["auth", "token", "session", "csrf", "xsrf", "api
 pub(crate) fn new_classifier(
     intent: impl Fn(&Request) -> RequestIntent + Send + Sync + 'static,
 ) -> Box<dyn RequestClassifier> {
-    Box::new(HttpClassifier { requests: Requests::default(), intent: Arc::new(intent), description: None })
+    Box::new(HttpClassifier {
+        requests: RequestParser::default(),
+        intent: Arc::new(intent),
+        description: None,
+    })
 }
 
 /// Returns the classifier of a device with `[face.http]`.
@@ -33,20 +37,20 @@ pub(super) fn described_classifier(
     let plant = Arc::new(plant.clone());
     let description = Some((Arc::clone(&console), Arc::clone(&plant)));
     let intent = Arc::new(move |request: &Request| described_intent(&console, &plant, request));
-    Box::new(HttpClassifier { requests: Requests::default(), intent, description })
+    Box::new(HttpClassifier { requests: RequestParser::default(), intent, description })
 }
 
 /// The classifier of one HTTP connection.
 #[derive(Clone)]
 struct HttpClassifier {
-    requests: Requests,
+    requests: RequestParser,
     intent: Arc<dyn Fn(&Request) -> RequestIntent + Send + Sync>,
     description: Option<(Arc<ConsoleSpec>, Arc<PlantSpec>)>,
 }
 
 impl RequestClassifier for HttpClassifier {
     fn requests(&mut self, bytes: &[u8]) -> Vec<ClassifiedRequest> {
-        self.requests.hear(bytes);
+        self.requests.feed(bytes);
         let mut all = Vec::new();
         while let Some(next) = self.requests.take().transpose() {
             let Ok(mut request) = next else {
@@ -70,7 +74,10 @@ impl RequestClassifier for HttpClassifier {
             let aliases = self.description.as_ref().map_or_else(Vec::new, |(console, plant)| {
                 console.aliases(plant, &super::service::line(&request))
             });
-            all.push(ClassifiedRequest { aliases, ..ClassifiedRequest::new(request.bytes(), name, intent) });
+            all.push(ClassifiedRequest {
+                aliases,
+                ..ClassifiedRequest::new(request.to_bytes(), name, intent)
+            });
         }
         all
     }

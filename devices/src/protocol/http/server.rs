@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use fencelab_wire::http::relay::split_target;
-use fencelab_wire::http::{Refused, Request, Requests, Response};
+use fencelab_wire::http::{HttpParseError, Request, RequestParser, Response};
 
 use crate::credentials::Credentials;
 use crate::face::{
@@ -42,7 +42,7 @@ pub(crate) trait HttpHandler: Debug + Send {
     ) -> bool;
 
     /// Returns the answer to a malformed request.
-    fn refuse(refused: Refused) -> Response {
+    fn refuse(refused: HttpParseError) -> Response {
         Response::new(refused.status)
     }
 
@@ -70,7 +70,7 @@ pub(crate) struct HttpEndpoint<T> {
 /// A connection, and what has come of its next request.
 #[derive(Clone, Debug, Default)]
 struct HttpConnection {
-    requests: Requests,
+    requests: RequestParser,
     last_heard: Duration,
     /// Whether `100 Continue` was sent for the request that has begun.
     was_continued: bool,
@@ -81,7 +81,7 @@ pub(crate) struct HttpInput<C> {
     /// The connection after these bytes, or `None` if the client has hung up.
     connection: Option<HttpConnection>,
     /// The requests in their order. The connection ends at the first error.
-    requests: Vec<Result<(Request, C), Refused>>,
+    requests: Vec<Result<(Request, C), HttpParseError>>,
 }
 
 impl<T: HttpHandler> HttpEndpoint<T> {
@@ -95,7 +95,7 @@ impl<T: HttpHandler> RequestHandler for HttpEndpoint<T> {
 
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
         let mut connection = self.open.get(&input.peer).cloned().unwrap_or_default();
-        connection.requests.hear(input.bytes);
+        connection.requests.feed(input.bytes);
         let mut requests = Vec::new();
         let mut first_op = None;
         while let Some(next) = connection.requests.take().transpose() {
@@ -113,7 +113,8 @@ impl<T: HttpHandler> RequestHandler for HttpEndpoint<T> {
             requests.push(host.map(|()| (request, call)));
         }
         // Clients send the content by itself, and the head tells enough.
-        let begun_op = || Some(self.behind.decode(&with_origin_form(connection.requests.begun()?.clone())).0);
+        let begun_op =
+            || Some(self.behind.decode(&with_origin_form(connection.requests.incomplete()?.clone())).0);
         DecodedRequest {
             op: first_op.or_else(begun_op).unwrap_or(RequestKind::Other),
             is_complete: !requests.is_empty(),
@@ -138,7 +139,7 @@ impl<T: HttpHandler> RequestHandler for HttpEndpoint<T> {
             let is_last = match next {
                 Ok((request, call)) => self.behind.answer(now, peer, &request, call, context, &mut replies),
                 Err(refused) => {
-                    let bytes = T::refuse(refused).with("Connection", "close").bytes(false);
+                    let bytes = T::refuse(refused).with_header("Connection", "close").to_bytes(false);
                     replies.push(FaceReply::new(bytes, Duration::ZERO, RequestKind::Other));
                     true
                 }
@@ -151,7 +152,7 @@ impl<T: HttpHandler> RequestHandler for HttpEndpoint<T> {
             }
         }
         let waits = |request: &Request| request.minor > 0 && request.headers.expects_continue();
-        if connection.requests.begun().is_some_and(waits) && !connection.was_continued {
+        if connection.requests.incomplete().is_some_and(waits) && !connection.was_continued {
             connection.was_continued = true;
             replies.push(FaceReply::new(Response::CONTINUE.to_vec(), Duration::ZERO, RequestKind::Other));
         }
@@ -200,14 +201,17 @@ impl<T: HttpHandler> Face for HttpEndpoint<T> {
 }
 
 /// Checks that a request names its server (RFC 9112, 3.2).
-fn check_host(request: &Request) -> Result<(), Refused> {
+fn check_host(request: &Request) -> Result<(), HttpParseError> {
     let is_valid = match request.headers.all("host").collect::<Vec<_>>()[..] {
         [] => request.minor == 0,
         [host] => !host.contains([' ', '/', '@']),
         _ => false,
     };
     if !is_valid {
-        return Err(Refused { status: 400, why: "the request does not have exactly one valid field Host" });
+        return Err(HttpParseError {
+            status: 400,
+            why: "the request does not have exactly one valid field Host",
+        });
     }
     Ok(())
 }

@@ -80,8 +80,9 @@ impl HttpHandler for HttpService {
         }
         let op = call.op;
         let mut say = |response: Response, reply: FaceReply| {
-            let response = if request.is_last() { response.with("Connection", "close") } else { response };
-            replies.push(FaceReply { bytes: response.bytes(request.method == "HEAD"), ..reply });
+            let response =
+                if request.is_last() { response.with_header("Connection", "close") } else { response };
+            replies.push(FaceReply { bytes: response.to_bytes(request.method == "HEAD"), ..reply });
         };
         let refused = match self.authenticate(now, request, &call, context) {
             Err(()) => Some("http-401"),
@@ -173,7 +174,7 @@ impl HttpService {
             _ if login.basic && is_basic(request, &self.credentials) => {}
             _ => {
                 let shown = login.token.as_ref().and_then(|pattern| {
-                    let text = String::from_utf8_lossy(&request.bytes()).replace('\r', "");
+                    let text = String::from_utf8_lossy(&request.to_bytes()).replace('\r', "");
                     Some(pattern.captures(&text)?.name("token")?.as_str().to_owned())
                 });
                 let place = self.tokens.iter().position(|(token, _)| Some(token) == shown.as_ref());

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
 
-use fencelab_wire::ribcl::Tag;
+use fencelab_wire::ribcl::RibclTag;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
 /// The elements around each parameter of XML-RPC, which are the only ones that an order may repeat.
@@ -52,7 +52,7 @@ fn elements(content: &[u8]) -> Option<Vec<XmlElement>> {
     let mut all = Vec::<XmlElement>::new();
     let mut open = Vec::new();
     let mut at = 0;
-    while let Some((tag, length)) = Tag::parse(&content[at..]) {
+    while let Some((tag, length)) = RibclTag::parse(&content[at..]) {
         let start_tag = at + content[at..].iter().position(|byte| *byte == b'<')?..at + length;
         let name = tag.name.rsplit([':', '/']).next()?.to_owned();
         at += length;

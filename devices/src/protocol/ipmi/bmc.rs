@@ -17,11 +17,13 @@ use std::time::Duration;
 
 use fencelab_base::hex;
 use fencelab_wire::Secret;
-use fencelab_wire::ipmi::bridge::Carried;
+use fencelab_wire::ipmi::bridge::BridgedRequest;
 use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::server::{Config, Received, Server, User};
-use fencelab_wire::ipmi::tap::{Credential, Tap};
-use fencelab_wire::ipmi::{AuthType, Body, Completion, LanMessage, NetFn, Privilege, Request, Response};
+use fencelab_wire::ipmi::tap::{IpmiCredential, Tap};
+use fencelab_wire::ipmi::{
+    AuthType, CompletionCode, LanBody, LanMessage, NetFn, Privilege, Request, Response,
+};
 
 use crate::credentials::Credentials;
 use crate::face::control::OrderHandling;
@@ -96,7 +98,7 @@ pub(crate) fn listener(credentials: &Credentials) -> TrafficListener {
 pub(super) fn tap(credentials: &Credentials) -> Tap {
     let password = Secret::from(credentials.password.as_str());
     let kg = credentials.kg.as_deref().map(Secret::from);
-    Tap::new(vec![Credential { username: None, password, kg }])
+    Tap::new(vec![IpmiCredential { username: None, password, kg }])
 }
 
 /// The session that sent a request, with its current privilege level. Session 0 means none.
@@ -174,7 +176,7 @@ impl Bmc {
             Received::Command { ticket, request, privilege, session } => {
                 let op = op::request_kind(&request);
                 let asker = IpmiRequester { privilege, session };
-                let said = if Carried::is_in(&request) && !self.nodes.is_empty() {
+                let said = if BridgedRequest::is_send_message(&request) && !self.nodes.is_empty() {
                     self.forward(now, &spec, ticket, &request, asker, context)
                 } else {
                     vec![(ticket, self.command(now, &spec, op, &request, asker, context))]
@@ -209,7 +211,7 @@ impl Bmc {
         bytes: Vec<u8>,
         context: &mut FaceContext<'_>,
     ) -> Vec<FaceReply> {
-        let asked = self.server.asked().map(|(netfn, cmd)| CommandId { netfn: netfn.0, cmd });
+        let asked = self.server.last_command().map(|(netfn, cmd)| CommandId { netfn: netfn.0, cmd });
         let rule = asked.and_then(|id| self.rule(now, spec, MatchedMessage::Command(id), context));
         let bytes = opening::with_oem(bytes, asked, spec.oem);
         let Some(rule) = rule else {
@@ -363,7 +365,7 @@ fn refusal(id: CommandId, request: &Request, asker: IpmiRequester) -> Option<Res
         return None;
     }
     let has = if asker.session == 0 { 0 } else { u8::from(asker.privilege) };
-    (has < u8::from(needed)).then(|| request.answer(Completion::INSUFFICIENT_PRIVILEGE, Vec::new()))
+    (has < u8::from(needed)).then(|| request.answer(CompletionCode::INSUFFICIENT_PRIVILEGE, Vec::new()))
 }
 
 fn config(spec: &IpmiFace, credentials: &Credentials, guid: [u8; 16]) -> Config {
@@ -399,10 +401,10 @@ fn config(spec: &IpmiFace, credentials: &Credentials, guid: [u8; 16]) -> Config 
 
 /// Returns a request as the request log shows it.
 pub fn request_text(request: &Request) -> String {
-    if Carried::is_in(request)
-        && let Ok(LanMessage { rs_addr, body: Body::Request(carried), .. }) =
-            Carried::parse(&request.data).map(|carried| carried.message)
-        && !Carried::is_in(&carried)
+    if BridgedRequest::is_send_message(request)
+        && let Ok(LanMessage { rs_addr, body: LanBody::Request(carried), .. }) =
+            BridgedRequest::parse(&request.data).map(|carried| carried.message)
+        && !BridgedRequest::is_send_message(&carried)
     {
         return format!("send-message to {rs_addr:#04x}: {}", request_text(&carried));
     }

@@ -40,7 +40,7 @@ impl IpmiDatagram {
 impl LoginStep {
     fn parse(datagram: &[u8]) -> Option<Self> {
         let body = rmcp::ipmi(datagram)?;
-        match rmcpplus::Packet::parse(body) {
+        match rmcpplus::RmcpPlusPacket::parse(body) {
             Some(packet) => SessionOpening::from_v20(&packet)
                 .map(Self::Opening)
                 .or_else(|| RakpRequest::from_packet(&packet).map(Self::Rakp)),

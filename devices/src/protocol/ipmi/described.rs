@@ -7,10 +7,10 @@ use crate::protocol::ipmi::commands::CommandId;
 use crate::protocol::ipmi::recorded::RecordedAnswers;
 use crate::rule::WireState;
 
-use fencelab_wire::ipmi::Completion;
+use fencelab_wire::ipmi::CompletionCode;
 pub use fencelab_wire::ipmi::Privilege;
-use fencelab_wire::ipmi::sdr::Repository;
-use fencelab_wire::ipmi::server::{LevelRefused, RepeatedRakp1};
+use fencelab_wire::ipmi::sdr::RecordStore;
+use fencelab_wire::ipmi::server::{LevelRefusalStep, RepeatedRakp1};
 
 /// The description of a BMC's IPMI endpoint.
 #[derive(Clone, Debug)]
@@ -40,7 +40,7 @@ pub struct IpmiFace {
     /// The highest privilege level of any session on the channel.
     pub privilege_limit: Privilege,
     /// The step at which a level is refused that is too high for the user or the channel.
-    pub level_refused: LevelRefused,
+    pub level_refused: LevelRefusalStep,
     /// The nodes of a chassis, with the BMC's own first. It is empty if the BMC has only its own.
     pub nodes: Vec<ChassisNode>,
     /// The maximum number of sessions at a time.
@@ -62,7 +62,7 @@ pub struct IpmiFace {
     /// The FRU image where none is recorded.
     pub fru: Vec<u8>,
     /// The SDRs where none are recorded.
-    pub sdr: Repository,
+    pub sdr: RecordStore,
     /// Recorded answers.
     pub recorded: Arc<RecordedAnswers>,
 }
@@ -162,8 +162,8 @@ impl IpmiAppearance {
 
 /// Finds a generic completion code by the name that fault expressions use (IPMI 2.0, table 5-2).
 #[must_use]
-pub(crate) fn completion(name: &str) -> Option<Completion> {
-    Completion::NAMED.iter().find(|(known, _)| *known == name).map(|(_, code)| *code)
+pub(crate) fn completion(name: &str) -> Option<CompletionCode> {
+    CompletionCode::NAMED.iter().find(|(known, _)| *known == name).map(|(_, code)| *code)
 }
 
 /// A documented state of a BMC.

@@ -1,6 +1,6 @@
 //! The faults and the error names of IPMI.
 
-use fencelab_wire::ipmi::Completion;
+use fencelab_wire::ipmi::CompletionCode;
 
 use crate::fault::FaultSupport;
 
@@ -17,11 +17,11 @@ pub(super) const FAULTS: FaultSupport = FaultSupport {
 };
 
 /// Completion codes of IPMI that any command may be answered with (IPMI 2.0, table 5-2).
-const ERRORS: [&str; Completion::NAMED.len()] = {
-    let mut names = [""; Completion::NAMED.len()];
+const ERRORS: [&str; CompletionCode::NAMED.len()] = {
+    let mut names = [""; CompletionCode::NAMED.len()];
     let mut at = 0;
     while at < names.len() {
-        names[at] = Completion::NAMED[at].0;
+        names[at] = CompletionCode::NAMED[at].0;
         at += 1;
     }
     names

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_wire::ipmi::LanMessage;
-use fencelab_wire::ipmi::sdr::Repository;
-use fencelab_wire::ipmi::server::{LevelRefused, RepeatedRakp1};
+use fencelab_wire::ipmi::sdr::RecordStore;
+use fencelab_wire::ipmi::server::{LevelRefusalStep, RepeatedRakp1};
 use toml::Spanned;
 
 use crate::error::{Error, suggest};
@@ -88,7 +88,7 @@ pub(crate) fn face(
         level_refused: raw
             .privilege_refused
             .as_ref()
-            .map_or(Ok(LevelRefused::default()), |text| word(text, &LEVEL_REFUSED, place))?,
+            .map_or(Ok(LevelRefusalStep::default()), |text| word(text, &LEVEL_REFUSED, place))?,
         nodes: nodes(&raw.nodes, plant, place)?,
         session_limit: limit.map_or(4, |limit| usize::from(*limit.get_ref())),
         idle: time_or(raw.sessions.idle.as_ref(), Duration::from_secs(60), place)?,
@@ -99,7 +99,7 @@ pub(crate) fn face(
         states,
         rules,
         fru: inventory::fru(device.vendor.get_ref(), device.model.get_ref(), firmware, ""),
-        sdr: Repository::new(inventory::sdr()),
+        sdr: RecordStore::new(inventory::sdr()),
         recorded: Arc::new(recorded),
     })
 }
@@ -112,8 +112,8 @@ const REPEATED_RAKP_1: [(&str, RepeatedRakp1); 3] = [
 ];
 
 /// The values of the key `privilege-refused`.
-const LEVEL_REFUSED: [(&str, LevelRefused); 2] =
-    [("at-login", LevelRefused::AtLogin), ("in-session", LevelRefused::InSession)];
+const LEVEL_REFUSED: [(&str, LevelRefusalStep); 2] =
+    [("at-login", LevelRefusalStep::AtLogin), ("in-session", LevelRefusalStep::InSession)];
 
 /// Checks the number of a LAN channel (IPMI 2.0, table 6-1).
 fn channel(raw: Option<&Spanned<u8>>, place: &SpecSource<'_>) -> Result<u8, Error> {

@@ -35,10 +35,10 @@ impl RecordedAnswers {
             let (netfn, command, _) = message.command();
             let id = CommandId { netfn: netfn.request().0, cmd: command };
             match (from, &message.body) {
-                (Side::Agent, fencelab_wire::ipmi::Body::Request(request)) => {
+                (Side::Agent, fencelab_wire::ipmi::LanBody::Request(request)) => {
                     asked.insert((event.session, message.seq, id), (request.lun, request.data.clone()));
                 }
-                (Side::Device, fencelab_wire::ipmi::Body::Response(response)) => {
+                (Side::Device, fencelab_wire::ipmi::LanBody::Response(response)) => {
                     let Some((lun, data)) = asked.remove(&(event.session, message.seq, id)) else { continue };
                     let key = (id, lun, without_reservation(id, data));
                     self.answers.entry(key).or_insert_with(|| (response.completion.0, response.data.clone()));
@@ -58,7 +58,7 @@ impl RecordedAnswers {
         let id = CommandId { netfn: request.netfn.0, cmd: request.command };
         let key = (id, request.lun, without_reservation(id, request.data.clone()));
         let (completion, data) = self.answers.get(&key)?;
-        Some(request.answer(fencelab_wire::ipmi::Completion(*completion), data.clone()))
+        Some(request.answer(fencelab_wire::ipmi::CompletionCode(*completion), data.clone()))
     }
 
     /// Returns the number of distinct requests with a recorded answer.

@@ -13,11 +13,11 @@ use std::time::Duration;
 use fencelab_transcript::Transcript;
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::NetFn;
-use fencelab_wire::ipmi::bridge::{Carried, innermost};
+use fencelab_wire::ipmi::bridge::{BridgedRequest, innermost};
 use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::server::{Config, Received, Server, User};
 use fencelab_wire::ipmi::{
-    AuthType, Body, Completion, LanMessage, Privilege, Request, Response, rmcp, rmcpplus, session,
+    AuthType, CompletionCode, LanBody, LanMessage, Privilege, Request, Response, rmcp, rmcpplus, session,
 };
 
 use crate::credentials::Credentials;
@@ -180,8 +180,9 @@ impl IpmiPlayer {
                 let text = answer.first().map(|(response, _)| response_text(response));
                 context.log_request(now, session, request_text(&request), text, &[]);
                 // The answer of a controller behind the BMC comes second.
-                let carried =
-                    Carried::parse(&request.data).ok().map(|carried| ticket.of_carried(&carried.message));
+                let carried = BridgedRequest::parse(&request.data)
+                    .ok()
+                    .map(|carried| ticket.for_bridged(&carried.message));
                 let tickets = std::iter::once(ticket).chain(carried);
                 let mut reply = |(ticket, (response, delay)): (_, (Response, Duration))| {
                     let bytes = self.server.respond(ticket, &response, context.random);
@@ -196,17 +197,17 @@ impl IpmiPlayer {
     /// it had one.
     fn answer_sessionless(&self, datagram: &[u8]) -> Option<Option<FaceReply>> {
         let body = rmcp::ipmi(datagram)?;
-        let (message, plus) = match rmcpplus::Packet::parse(body) {
+        let (message, plus) = match rmcpplus::RmcpPlusPacket::parse(body) {
             Some(packet) if packet.id == 0 && packet.kind == rmcpplus::PayloadType::Ipmi => {
                 (LanMessage::parse(packet.payload).ok()?, true)
             }
             Some(_) => return None,
             None => {
-                let packet = session::Packet::parse(body)?;
+                let packet = session::V15Packet::parse(body)?;
                 (LanMessage::parse(packet.payload).ok().filter(|_| packet.id == 0)?, false)
             }
         };
-        let Body::Request(request) = &message.body else { return None };
+        let LanBody::Request(request) = &message.body else { return None };
         // A challenge is valid once, and belongs to a login that is made afresh.
         let id = CommandId { netfn: request.netfn.0, cmd: request.command };
         if id == CommandId::from_netfn(NetFn::APP, number::GET_SESSION_CHALLENGE) {
@@ -216,9 +217,9 @@ impl IpmiPlayer {
         let Some((response, delay)) = &recorded.answer else { return Some(None) };
         let bytes = message.reply(response.clone()).emit();
         let bytes = if plus {
-            rmcpplus::Packet::sessionless(rmcpplus::PayloadType::Ipmi, &bytes).emit()
+            rmcpplus::RmcpPlusPacket::sessionless(rmcpplus::PayloadType::Ipmi, &bytes).emit()
         } else {
-            session::Packet::sessionless(&bytes).emit()
+            session::V15Packet::sessionless(&bytes).emit()
         };
         let delay = if self.timed { *delay } else { Duration::ZERO };
         Some(Some(FaceReply::new(bytes, delay, RequestKind::Session)))
@@ -295,7 +296,7 @@ impl IpmiPlayer {
 
     fn diverge(&mut self, at: Duration, expected: Option<(usize, String)>, request: &Request) -> Response {
         self.divergences.note(at, expected, || request_text(request));
-        request.answer(Completion::UNSPECIFIED, Vec::new())
+        request.answer(CompletionCode::UNSPECIFIED, Vec::new())
     }
 }
 

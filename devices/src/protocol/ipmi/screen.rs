@@ -1,11 +1,11 @@
 //! Classifies what requests would do at a real BMC, for the guard.
 
-use fencelab_wire::ipmi::bridge::{Carried, PRIMARY_IPMB};
+use fencelab_wire::ipmi::bridge::{BridgedRequest, PRIMARY_IPMB};
 use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::rmcpplus::PayloadType;
 use fencelab_wire::ipmi::tap::Tap;
-use fencelab_wire::ipmi::{Body, LanMessage, NetFn, Request};
-use fencelab_wire::tap::{Direction, Seen, Tap as _};
+use fencelab_wire::ipmi::{LanBody, LanMessage, NetFn, Request};
+use fencelab_wire::tap::{Direction, Tap as _, TapEvent};
 use serde_json::Value;
 
 use super::bmc::{self, op};
@@ -121,12 +121,13 @@ impl IpmiClassifier {
     }
 
     fn message(&self, message: &LanMessage, is_carried: bool) -> Option<(String, RequestIntent)> {
-        let Body::Request(request) = &message.body else { return None };
+        let LanBody::Request(request) = &message.body else { return None };
         // A BMC may take a request for another address as its own, unless it was asked to pass it on.
         let is_clear = request.lun == 0 && (is_carried || message.rs_addr == LanMessage::BMC);
-        if Carried::is_in(request) {
-            let is_plain = |carried: &Carried| carried.channel == PRIMARY_IPMB && is_clear && !is_carried;
-            return self.message(&Carried::parse(&request.data).ok().filter(is_plain)?.message, true);
+        if BridgedRequest::is_send_message(request) {
+            let is_plain =
+                |carried: &BridgedRequest| carried.channel == PRIMARY_IPMB && is_clear && !is_carried;
+            return self.message(&BridgedRequest::parse(&request.data).ok().filter(is_plain)?.message, true);
         }
         let controller = self.controllers.iter().find(|(address, _)| *address == message.rs_addr);
         let intent = match op::request_kind(request) {
@@ -144,7 +145,7 @@ impl IpmiClassifier {
 impl RequestClassifier for IpmiClassifier {
     fn requests(&mut self, bytes: &[u8]) -> Vec<ClassifiedRequest> {
         let read = self.tap.observe(Direction::ToDevice, bytes).into_iter().find_map(|seen| match seen {
-            Seen::Say { protocol, value, .. } => self.read(protocol, value),
+            TapEvent::Say { protocol, value, .. } => self.read(protocol, value),
             _ => None,
         });
         let (name, intent) = read.unwrap_or(("an unreadable datagram".to_owned(), RequestIntent::Unknown));

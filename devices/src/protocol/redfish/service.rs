@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_wire::http::{Refused, Request, Response};
+use fencelab_wire::http::{HttpParseError, Request, Response};
 use serde_json::{Value, json};
 
 use crate::credentials::Credentials;
@@ -77,14 +77,14 @@ impl HttpHandler for RedfishService {
                 return true;
             }
             let tells = self.reported_power(about, request, &response, outcome.resource, context.plant);
-            let response = if is_last { response.with("Connection", "close") } else { response };
-            let bytes = response.bytes(request.method == "HEAD");
+            let response = if is_last { response.with_header("Connection", "close") } else { response };
+            let bytes = response.to_bytes(request.method == "HEAD");
             replies.push(FaceReply { bytes, delay: outcome.exchange.delay, op: about.op, tells });
         }
         is_last
     }
 
-    fn refuse(refused: Refused) -> Response {
+    fn refuse(refused: HttpParseError) -> Response {
         answer::error(refused.status, answer::usual_message(refused.status))
     }
 
@@ -254,7 +254,8 @@ impl RedfishService {
             "/v1" => self.tree.get(ROOT).map(|root| with_allow("GET, HEAD", answer::resource(200, root))),
             "/v1/odata" => Some(answer::resource(200, &tree::service_document(&self.tree))),
             "/v1/$metadata" => {
-                let mut response = answer::common(Response::new(200)).with("Content-Type", "application/xml");
+                let mut response =
+                    answer::common(Response::new(200)).with_header("Content-Type", "application/xml");
                 response.body = tree::metadata(&self.tree).into_bytes();
                 Some(response)
             }
@@ -299,7 +300,7 @@ impl RedfishService {
         *shown = Some(resource);
         let tag = response.headers.get("etag").unwrap_or_default();
         if request.headers.get("if-none-match").is_some_and(|known| lists(known, tag)) {
-            return answer::common(Response::new(304)).with("ETag", tag);
+            return answer::common(Response::new(304)).with_header("ETag", tag);
         }
         response
     }
@@ -353,7 +354,7 @@ impl RedfishService {
         match self.logins.log_in(now, &body, context.random) {
             Ok((shown, token)) => {
                 context.secrets.push(token.clone());
-                with_location(answer::resource(201, &shown), &shown).with("X-Auth-Token", token)
+                with_location(answer::resource(201, &shown), &shown).with_header("X-Auth-Token", token)
             }
             Err(denied) => refused(denied),
         }
@@ -429,7 +430,7 @@ fn is_about(asked: &RedfishMatch, request: &Request, about: RedfishTarget, plug:
 }
 
 fn with_allow(methods: &str, response: Response) -> Response {
-    response.with("Allow", methods)
+    response.with_header("Allow", methods)
 }
 
 fn not_allowed(methods: &str) -> Response {
@@ -439,7 +440,7 @@ fn not_allowed(methods: &str) -> Response {
 /// Adds the URI of the resource that was created or changed.
 fn with_location(response: Response, resource: &Value) -> Response {
     let uri = resource.get("@odata.id").and_then(Value::as_str).unwrap_or_default().to_owned();
-    response.with("Location", uri)
+    response.with_header("Location", uri)
 }
 
 fn refused(denied: DenialReason) -> Response {

@@ -12,8 +12,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_wire::snmp::agent::{Agent, Config, Principal, Received, Request};
-use fencelab_wire::snmp::tap::{Credential, Tap};
+use fencelab_wire::snmp::agent::{AcceptedRequest, Agent, AgentOutcome, Config, Principal};
+use fencelab_wire::snmp::tap::{SnmpCredential, Tap};
 use fencelab_wire::snmp::{Distortion, ErrorStatus, Message, Pdu, PduKind, Value, Version};
 
 use crate::credentials::{Credentials, SharedAddress};
@@ -50,7 +50,7 @@ impl RequestHandler for SnmpAgent {
         let IncomingBytes { bytes, plant, .. } = input;
         let datagram = decode_datagram(&self.agent, input);
         let op = match &datagram.received {
-            Received::Request(request) => self.op(&request.pdu, plant),
+            AgentOutcome::Request(request) => self.op(&request.pdu, plant),
             // The security layer does not show the version of a message that it has not let in.
             _ if Message::parse(bytes).is_ok_and(|message| message.version() == Version::V3) => {
                 RequestKind::Session
@@ -82,7 +82,7 @@ impl Face for SnmpAgent {
 
     fn find_context(&self, now: Duration, random: RandomSource<'_>, bytes: &[u8]) -> Option<Vec<u8>> {
         match self.agent.clone().receive(now, random, bytes) {
-            Received::Request(request) => Some(request.context),
+            AgentOutcome::Request(request) => Some(request.context),
             _ => None,
         }
     }
@@ -93,7 +93,7 @@ impl Face for SnmpAgent {
 }
 
 /// A datagram that the security layer has read.
-pub(super) type SnmpDatagram = SessionDraft<Agent, Received>;
+pub(super) type SnmpDatagram = SessionDraft<Agent, AgentOutcome>;
 
 /// Decodes a datagram, for a described agent and for a replayed one.
 pub(super) fn decode_datagram(agent: &Agent, input: IncomingBytes<'_>) -> SnmpDatagram {
@@ -102,8 +102,8 @@ pub(super) fn decode_datagram(agent: &Agent, input: IncomingBytes<'_>) -> SnmpDa
 
 /// Returns a listener that knows the communities and users of this configuration.
 pub(crate) fn listener(config: &Config) -> TrafficListener {
-    let communities = config.communities.iter().cloned().map(Credential::Community);
-    let users = config.users.iter().cloned().map(Credential::User);
+    let communities = config.communities.iter().cloned().map(SnmpCredential::Community);
+    let users = config.users.iter().cloned().map(SnmpCredential::User);
     TrafficListener::Datagrams(Box::new(Tap::new(communities.chain(users).collect())))
 }
 
@@ -175,9 +175,9 @@ impl SnmpAgent {
             return Vec::new();
         }
         match datagram.commit(&mut self.agent, context) {
-            Received::Nothing(_) => Vec::new(),
-            Received::Reply(bytes) => self.report(now, bytes, context),
-            Received::Request(request) => self.request(now, &spec, *request, op, context),
+            AgentOutcome::Nothing(_) => Vec::new(),
+            AgentOutcome::Reply(bytes) => self.report(now, bytes, context),
+            AgentOutcome::Request(request) => self.request(now, &spec, *request, op, context),
         }
     }
 
@@ -201,11 +201,11 @@ impl SnmpAgent {
         &mut self,
         now: Duration,
         spec: &SnmpFace,
-        request: Request,
+        request: AcceptedRequest,
         op: RequestKind,
         context: &mut FaceContext<'_>,
     ) -> Vec<FaceReply> {
-        let Request { ticket, pdu, principal, version, context: asked_context, max_size } = request;
+        let AcceptedRequest { ticket, pdu, principal, version, context: asked_context, max_size } = request;
         if version == Version::V3 && !self.context.is_empty() && asked_context != self.context {
             let bytes = self.agent.unknown_context(now, &ticket, context.random);
             let delay = Duration::ZERO;

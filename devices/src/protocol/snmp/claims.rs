@@ -55,7 +55,7 @@ pub(crate) fn extract_claims(
 
 /// Returns the SNMP message in an event. The recorder treats a datagram with trailing bytes as opaque, but
 /// existing agents read it anyway, so it counts here.
-fn snmp_message(event: &Event) -> Option<(Side, snmp::Body)> {
+fn snmp_message(event: &Event) -> Option<(Side, snmp::PduBody)> {
     let Kind::Say { from, body } = &event.kind else { return None };
     let said = match body {
         Body::Object { protocol, value } if protocol == "snmp" => body::from_json(value).ok()?.0,

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol};
+use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel};
 use fencelab_wire::snmp::{Oid, Value, Version};
 
 use crate::plant::{Power, PowerCommand};
@@ -91,7 +91,7 @@ pub struct SnmpV3User {
     /// How they are encrypted.
     pub privacy: Option<PrivProtocol>,
     /// The lowest security level at which it has access.
-    pub level: Level,
+    pub level: SecurityLevel,
     /// Its access rights.
     pub access: AccessRights,
 }

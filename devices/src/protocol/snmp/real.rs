@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::manager::Config;
-use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
+use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, User};
 use fencelab_wire::snmp::{Oid, Value, Version};
 
 use super::described::{InstanceRow, InstanceTable, SnmpFace, SnmpObject, ValueSource};
@@ -57,7 +57,7 @@ impl SnmpFace {
         let user = community.is_none().then(|| login.snmp_user()).transpose()?;
         let older = if self.versions.contains(&Version::V2c) { Version::V2c } else { Version::V1 };
         let (version, level) =
-            user.as_ref().map_or((older, Level::NoAuthNoPriv), |user| (Version::V3, user.level()));
+            user.as_ref().map_or((older, SecurityLevel::NoAuthNoPriv), |user| (Version::V3, user.level()));
         Ok(Config { version, community, user, level, context: self.context.clone() })
     }
 

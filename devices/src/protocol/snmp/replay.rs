@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use fencelab_transcript::Transcript;
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::agent::{Agent, Config, Received};
+use fencelab_wire::snmp::agent::{Agent, AgentOutcome, Config};
 use fencelab_wire::snmp::usm::User;
 use fencelab_wire::snmp::{ErrorStatus, Pdu, PduKind, Version};
 
@@ -67,7 +67,7 @@ impl RequestHandler for SnmpPlayer {
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<SnmpDatagram> {
         let datagram = decode_datagram(&self.agent, input);
         // A recording does not say which objects report power, so any read may.
-        let op = if let Received::Request(request) = &datagram.received {
+        let op = if let AgentOutcome::Request(request) = &datagram.received {
             op(&request.pdu)
         } else {
             RequestKind::Session
@@ -141,11 +141,11 @@ impl SnmpPlayer {
         context: &mut FaceContext<'_>,
     ) -> Vec<FaceReply> {
         let request = match datagram.commit(&mut self.agent, context) {
-            Received::Nothing(_) => return Vec::new(),
-            Received::Reply(bytes) => {
+            AgentOutcome::Nothing(_) => return Vec::new(),
+            AgentOutcome::Reply(bytes) => {
                 return vec![FaceReply::new(bytes, Duration::ZERO, RequestKind::Session)];
             }
-            Received::Request(request) => request,
+            AgentOutcome::Request(request) => request,
         };
         let op = op(&request.pdu);
         let asked = request.pdu.clone();

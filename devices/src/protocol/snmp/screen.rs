@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::tap::{Credential, Tap};
+use fencelab_wire::snmp::tap::{SnmpCredential, Tap};
 use fencelab_wire::snmp::{Binding, Message, Pdu, PduKind, Value, body};
-use fencelab_wire::tap::{Direction, Seen, Tap as _};
+use fencelab_wire::tap::{Direction, Tap as _, TapEvent};
 
 use super::agent::text;
 use super::claims;
@@ -34,9 +34,9 @@ impl SnmpClassifier {
         let known = config
             .community
             .clone()
-            .map(Credential::Community)
+            .map(SnmpCredential::Community)
             .into_iter()
-            .chain(config.user.map(Credential::User));
+            .chain(config.user.map(SnmpCredential::User));
         Ok(Self {
             face,
             tap: Tap::new(known.collect()),
@@ -49,7 +49,7 @@ impl SnmpClassifier {
     /// Returns the PDU in a datagram, and its context.
     fn read(&mut self, direction: Direction, bytes: &[u8]) -> Option<(Pdu, Vec<u8>)> {
         self.tap.observe(direction, bytes).into_iter().find_map(|seen| {
-            let Seen::Say { value, .. } = seen else { return None };
+            let TapEvent::Say { value, .. } = seen else { return None };
             let (body, context) = body::from_json(&value).ok()?;
             Some((body.pdu()?.clone(), context))
         })

@@ -5,7 +5,7 @@ use std::time::Duration;
 use fencelab_devices::Power;
 use fencelab_learn::{Certainty, LearnOptions, NamedTranscript, learn};
 use fencelab_transcript::{Event, Side};
-use fencelab_wire::snmp::{Binding, Body, Pdu, PduKind};
+use fencelab_wire::snmp::{Binding, Pdu, PduBody, PduKind};
 
 use super::tape::{RecordedPdu, STATUS};
 use super::{assert_note, device, learn_exactly, whole_recording};
@@ -121,7 +121,8 @@ fn what_an_imported_walk_tells_is_known_without_its_questions() {
     let switched = pdu.tape.cut("switched.jsonl");
     let mut walk = pdu.tape.cut("walk.jsonl");
     let at = Duration::ZERO;
-    let told = fencelab_wire::snmp::body::to_json(&Body::Pdu(Pdu::new(PduKind::Response, 0, bindings)), b"");
+    let told =
+        fencelab_wire::snmp::body::to_json(&PduBody::Pdu(Pdu::new(PduKind::Response, 0, bindings)), b"");
     walk.transcript.header.provenance = Some("a walk, imported from pdu.walk".to_owned());
     walk.transcript.events = vec![
         Event::open(at, 1, [("unheard".to_owned(), "imported from a walk".into())].into_iter().collect()),

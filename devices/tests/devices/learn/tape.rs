@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fencelab_learn::NamedTranscript;
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Map, Mark, Side, Transcript};
-use fencelab_wire::snmp::{Binding, Body, ErrorStatus, Oid, Pdu, PduKind, Value, body};
+use fencelab_wire::snmp::{Binding, ErrorStatus, Oid, Pdu, PduBody, PduKind, Value, body};
 use serde_json::json;
 
 /// A builder of an SNMP recording, with the table of objects that answers its requests.
@@ -111,7 +111,7 @@ impl RecordingBuilder {
         };
         for (side, pdu) in [(Side::Agent, request), (Side::Device, response)] {
             self.wait(1);
-            let value = body::to_json(&Body::Pdu(pdu), b"");
+            let value = body::to_json(&PduBody::Pdu(pdu), b"");
             self.events.push(Event::say_object(self.now, 1, side, "snmp", value));
         }
     }

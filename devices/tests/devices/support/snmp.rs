@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, Fault, Power};
-use fencelab_wire::snmp::{Binding, Body, ErrorStatus, Message, Oid, Pdu, PduKind, Value, Version};
+use fencelab_wire::snmp::{Binding, ErrorStatus, Message, Oid, Pdu, PduBody, PduKind, Value, Version};
 
 /// The columns of APC's outlets that existing agents use: status, control and names.
 pub(crate) const STATUS: &str = "1.3.6.1.4.1.318.1.1.12.3.5.1.1.4";
@@ -134,7 +134,7 @@ impl SnmpBench {
         self.id += 1;
         let pdu = Pdu { request_id: self.id, ..pdu };
         let community = self.community.as_str().into();
-        Message::Community { version: self.version, community, body: Body::Pdu(pdu) }.emit()
+        Message::Community { version: self.version, community, body: PduBody::Pdu(pdu) }.emit()
     }
 
     /// Sends a datagram, and returns all answers within `patience` with their times.
@@ -160,7 +160,7 @@ impl SnmpBench {
         let (at, bytes) = answers.into_iter().next()?;
         self.now = at;
         let message = Message::parse(&bytes).unwrap_or_else(|error| panic!("{error}"));
-        let Message::Community { body: Body::Pdu(answer), .. } = message else { panic!("{message:?}") };
+        let Message::Community { body: PduBody::Pdu(answer), .. } = message else { panic!("{message:?}") };
         assert_eq!(answer.kind, PduKind::Response);
         assert_eq!(answer.request_id, id);
         Some(answer)

@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_devices::screen::PlugAlias;
-use fencelab_wire::http::coding::Codings;
-use fencelab_wire::http::{BODY_LIMIT, Responses};
+use fencelab_wire::http::coding::CodingList;
+use fencelab_wire::http::{BODY_LIMIT, ResponseParser};
 use serde_json::Value;
 
 /// How many bytes of answers are read in one call of an agent. After that, no alias counts as confirmed.
@@ -169,13 +169,14 @@ impl AliasEvidence {
 
 /// Returns the unpacked content of an answer, if that is complete and reports success.
 fn decode_content(bytes: &[u8]) -> Option<String> {
-    let mut responses = Responses::default();
-    responses.hear(bytes);
+    let mut responses = ResponseParser::default();
+    responses.feed(bytes);
     let response = match responses.take("GET").ok()? {
         Some(response) => response,
         None => responses.take_last().filter(|(_, is_whole)| *is_whole)?.0,
     };
-    let content = Codings::from_headers(&response.headers).ok()?.decode(&response.body, BODY_LIMIT).ok()?;
+    let content =
+        CodingList::from_headers(&response.headers).ok()?.decode(&response.body, BODY_LIMIT).ok()?;
     String::from_utf8(content).ok().filter(|_| response.status < 300)
 }
 

@@ -4,27 +4,31 @@
 use std::net::{SocketAddr, ToSocketAddrs};
 
 use fencelab_devices::spec::FaceTransport;
-use fencelab_wire::http::relay::{Mode, Problem, Relay, Site};
+use fencelab_wire::http::relay::{HttpRelay, RelayMode, RelayProblem, WebServer};
 
 use super::DropReason;
 use crate::inventory::RealDevice;
 
 /// Returns the initial relay state for each connection to the guard, which listens at `own`.
-pub(super) fn new_relay(device: &RealDevice, own: SocketAddr) -> Relay {
+pub(super) fn new_relay(device: &RealDevice, own: SocketAddr) -> HttpRelay {
     let is_tls = device.spec.faces[0].transport() == FaceTransport::Tls;
     let host = device.target.host.as_str();
     let port = device.target.port;
     // Without its addresses, links to them count as links to another host, which is safe too.
     let addresses = (host, port).to_socket_addrs().into_iter().flatten().map(|address| address.ip());
-    Relay::new(Site::new(is_tls, host, port).with_addresses(addresses), Site::at(is_tls, own), Mode::Confine)
+    HttpRelay::new(
+        WebServer::new(is_tls, host, port).with_addresses(addresses),
+        WebServer::from_address(is_tls, own),
+        RelayMode::Confine,
+    )
 }
 
 /// Returns the reason for dropping a request. Every problem stops the guard, except a malformed request,
 /// which only ends its connection.
-pub(super) fn drop_reason(problem: &Problem) -> DropReason {
+pub(super) fn drop_reason(problem: &RelayProblem) -> DropReason {
     match problem {
-        Problem::MalformedRequest => DropReason::Unexplained("a malformed request".to_owned()),
-        Problem::OtherHost(host) => DropReason::Forbidden(format!(
+        RelayProblem::MalformedRequest => DropReason::Unexplained("a malformed request".to_owned()),
+        RelayProblem::OtherHost(host) => DropReason::Forbidden(format!(
             "the agent followed a link of the device to {host:?}; if that host is the device, use this name in its `address`"
         )),
         _ => DropReason::Forbidden(format!("{problem}, so a link in it could lead the agent past the guard")),

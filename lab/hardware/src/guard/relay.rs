@@ -17,7 +17,7 @@ use fencelab_link::StreamTransport;
 use fencelab_serve::DeviceHandle;
 use fencelab_suites::model::run::Request;
 use fencelab_wire::http::Response;
-use fencelab_wire::http::relay::{Output, Problem, Relay as HttpRelay};
+use fencelab_wire::http::relay::{HttpRelay, RelayAction, RelayProblem};
 use fencelab_wire::snmp::Binding;
 use fencelab_wire::telnet::{Config, Telnet};
 
@@ -85,7 +85,7 @@ enum RelayStep {
     /// Ask the client for the content of its request.
     Continue,
     /// Report a message that the relay of HTTP cannot read, and hang up.
-    Fail(Problem),
+    Fail(RelayProblem),
 }
 
 impl GuardRelay {
@@ -251,7 +251,7 @@ impl GuardRelay {
         now: Duration,
         peer: SocketAddr,
         client: &mut AgentConnection,
-        outputs: Vec<Output>,
+        outputs: Vec<RelayAction>,
         replies: &mut AddressedReplies,
     ) -> bool {
         let steps = to_steps(outputs, &mut **client.screen.as_mut().unwrap_or(&mut self.screen));
@@ -283,7 +283,7 @@ impl GuardRelay {
             }
             RelayStep::Fail(problem) => {
                 self.traffic.dropped.push(http::drop_reason(&problem));
-                if problem != Problem::MalformedRequest {
+                if problem != RelayProblem::MalformedRequest {
                     self.is_closed = true;
                     replies.extend(std::mem::take(&mut self.clients).into_keys().map(hang_up));
                 }
@@ -416,12 +416,14 @@ impl GuardRelay {
 }
 
 /// Returns the steps for what the relay of HTTP asks for. Nothing gets to the device except as a request that `screen` has read.
-fn to_steps(outputs: Vec<Output>, screen: &mut dyn RequestClassifier) -> Vec<RelayStep> {
+fn to_steps(outputs: Vec<RelayAction>, screen: &mut dyn RequestClassifier) -> Vec<RelayStep> {
     let steps = |output| match output {
-        Output::ToDevice { bytes, .. } => screen.requests(&bytes).into_iter().map(RelayStep::Judge).collect(),
-        Output::ToClient(bytes) => vec![RelayStep::Answer(bytes)],
-        Output::Continue => vec![RelayStep::Continue],
-        Output::Problem(problem) => vec![RelayStep::Fail(problem)],
+        RelayAction::ToDevice { bytes, .. } => {
+            screen.requests(&bytes).into_iter().map(RelayStep::Judge).collect()
+        }
+        RelayAction::ToClient(bytes) => vec![RelayStep::Answer(bytes)],
+        RelayAction::Continue => vec![RelayStep::Continue],
+        RelayAction::Problem(problem) => vec![RelayStep::Fail(problem)],
     };
     outputs.into_iter().flat_map(steps).collect()
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use fencelab_link::live::LiveWorld;
 use fencelab_link::{DatagramLink, LinkError, ReadResult, StreamLink, World};
-use fencelab_wire::virt::{self, Hash};
+use fencelab_wire::virt::{self, VirtHash};
 
 use crate::inventory::RealDevice;
 
@@ -49,14 +49,15 @@ fn open(device: &RealDevice, requests: &Receiver<ApprovedRequest>) -> Result<Box
         .recv()
         .ok()
         .and_then(ApprovedRequest::into_bytes_if_safe)
-        .and_then(|bytes| virt::Request::parse(&bytes));
+        .and_then(|bytes| virt::VirtRequest::parse(&bytes));
     let request = request.ok_or_else(|| LinkError::Io {
         target: device.target.clone(),
         why: "no request has passed".to_owned(),
     })?;
     let key = device.login.credentials().password;
     let signed = |address| {
-        virt::Request { call_back: Some(address), ..request.clone() }.bytes(Hash::Sha256, key.as_bytes())
+        virt::VirtRequest { call_back: Some(address), ..request.clone() }
+            .to_bytes(VirtHash::Sha256, key.as_bytes())
     };
     world.call_back(&device.target, &signed, Duration::from_secs(2), PATIENCE)
 }

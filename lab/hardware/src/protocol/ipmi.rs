@@ -7,7 +7,7 @@ use fencelab_link::{DatagramLink, World};
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
 use fencelab_wire::ipmi::command::number::{GET_SYSTEM_GUID, READ_FRU_DATA};
-use fencelab_wire::ipmi::fru::{Area, Kind};
+use fencelab_wire::ipmi::fru::{FruArea, FruAreaKind};
 use fencelab_wire::ipmi::{NetFn, Request};
 
 use super::{AgentOptionList, DeviceQueries, ExchangeStep, QueryResult, exchange, fill_random};
@@ -100,7 +100,7 @@ impl BmcQuerySession {
     fn serials(&mut self) -> QueryResult<Vec<String>> {
         let mut texts = Vec::new();
         let header = self.read_block(0)?;
-        for (kind, start) in Kind::ALL
+        for (kind, start) in FruAreaKind::ALL
             .into_iter()
             .zip(header.into_iter().skip(2).map(u16::from))
             .filter(|(_, start)| *start != 0)
@@ -110,7 +110,7 @@ impl BmcQuerySession {
                 bytes.extend(self.read_block(start + next)?);
             }
             let fields =
-                Area::parse(kind, &bytes).into_iter().flat_map(|area| area.texts).zip(kind.field_names());
+                FruArea::parse(kind, &bytes).into_iter().flat_map(|area| area.texts).zip(kind.field_names());
             texts.extend(fields.filter(|(_, name)| **name == "serial number").map(|(text, _)| text.text()));
         }
         texts.push(hex::encode(&self.request(&Request::new(NetFn::APP, GET_SYSTEM_GUID, []))?));

@@ -4,7 +4,7 @@
 use fencelab_devices::RedfishFace;
 use fencelab_link::live::LiveWorld;
 use fencelab_link::{ReadResult, World};
-use fencelab_wire::http::{Request, Responses};
+use fencelab_wire::http::{Request, ResponseParser};
 use serde_json::Value;
 
 use super::{ANSWER_TIMEOUT, DeviceQueries, QueryResult};
@@ -98,17 +98,17 @@ fn get(device: &RealDevice, uri: &str) -> QueryResult<Value> {
     let login = device.login.credentials();
     let basic = data_encoding::BASE64.encode(format!("{}:{}", login.user, login.password).as_bytes());
     let request = Request::new("GET", uri)
-        .with("Host", device.target.to_string())
-        .with("Accept", "application/json")
-        .with("Authorization", format!("Basic {basic}"));
+        .with_header("Host", device.target.to_string())
+        .with_header("Accept", "application/json")
+        .with_header("Authorization", format!("Basic {basic}"));
     let mut stream = LiveWorld::quiet().stream(&device.target, &device.stream_transport(), ANSWER_TIMEOUT)?;
-    stream.send(&request.bytes())?;
-    let mut responses = Responses::default();
+    stream.send(&request.to_bytes())?;
+    let mut responses = ResponseParser::default();
     let response = loop {
         let ReadResult::Bytes(bytes) = stream.receive(ANSWER_TIMEOUT)? else {
             break responses.take_last().ok_or("it does not answer")?.0;
         };
-        responses.hear(&bytes);
+        responses.feed(&bytes);
         if let Some(response) = responses.take("GET").map_err(|_| "its answer is not HTTP")? {
             break response;
         }

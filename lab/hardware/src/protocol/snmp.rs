@@ -3,7 +3,7 @@
 use fencelab_devices::SnmpFace;
 use fencelab_link::World;
 use fencelab_link::live::LiveWorld;
-use fencelab_wire::snmp::manager::{Manager, Progress};
+use fencelab_wire::snmp::manager::{Manager, ManagerProgress};
 use fencelab_wire::snmp::{Binding, Oid, PduKind, Value};
 
 use super::{AgentOptionList, DeviceQueries, ExchangeStep, QueryResult, exchange, fill_random};
@@ -83,8 +83,8 @@ pub(crate) fn get(device: &RealDevice, object: Oid) -> QueryResult<Option<Value>
             return Ok(ExchangeStep::Send(manager.retransmit(world.now(), &mut fill_random)));
         };
         Ok(match manager.receive(world.now(), &datagram, &mut fill_random)? {
-            Progress::Send(next) => ExchangeStep::Send(next),
-            Progress::Answer(answer) => ExchangeStep::Done(answer),
+            ManagerProgress::Send(next) => ExchangeStep::Send(next),
+            ManagerProgress::Answer(answer) => ExchangeStep::Done(answer),
             _ => ExchangeStep::Wait,
         })
     })?;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use fencelab_wire::Secret;
-use fencelab_wire::ipmi::tap::Credential;
+use fencelab_wire::ipmi::tap::IpmiCredential;
 
 use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::variable;
@@ -17,7 +17,7 @@ const SHAPE: LoginFileFormat = LoginFileFormat {
 
 /// Reads the logins of a BMC from a file, or else from FENCELAB_BMC_USER, FENCELAB_BMC_PASSWORD and
 /// FENCELAB_BMC_KG. Without a password there is no login.
-pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<Credential>, VerbError> {
+pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<IpmiCredential>, VerbError> {
     let Some(path) = file else {
         let get = |name: &str| variable(&format!("FENCELAB_BMC_{name}"));
         return Ok(credential(get("USER"), get("PASSWORD"), get("KG")).into_iter().collect());
@@ -31,8 +31,12 @@ pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<Credential>, VerbEr
         .collect()
 }
 
-fn credential(username: Option<String>, password: Option<String>, kg: Option<String>) -> Option<Credential> {
-    Some(Credential { username, password: Secret::from(password?), kg: kg.map(Secret::from) })
+fn credential(
+    username: Option<String>,
+    password: Option<String>,
+    kg: Option<String>,
+) -> Option<IpmiCredential> {
+    Some(IpmiCredential { username, password: Secret::from(password?), kg: kg.map(Secret::from) })
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use fencelab_devices::DeviceLogin;
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::tap::Credential;
+use fencelab_wire::snmp::tap::SnmpCredential;
 
 use crate::credentials::file::{self, LoginFileFormat};
 use crate::credentials::variable;
@@ -19,14 +19,14 @@ const SHAPE: LoginFileFormat = LoginFileFormat {
 /// Reads the logins of an agent from a file, or else from FENCELAB_SNMP_COMMUNITY, and FENCELAB_SNMP_USER
 /// with FENCELAB_SNMP_PASSWORD, FENCELAB_SNMP_AUTH (SHA if not given), FENCELAB_SNMP_PRIVACY_PASSWORD (the
 /// password if not given) and FENCELAB_SNMP_PRIVACY (AES if not given and there is a password for it).
-pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<Credential>, VerbError> {
+pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<SnmpCredential>, VerbError> {
     if let Some(path) = file {
         let login =
             |lines: &file::LoginEntry| login(&|key| lines.get(key)).map_err(|what| lines.error(&what));
         return file::read(path, &SHAPE)?.iter().map(login).collect();
     }
     let get = |key: &str| variable(&format!("FENCELAB_SNMP_{}", key.to_uppercase().replace('-', "_")));
-    let community = get("community").map(|name| Ok(Credential::Community(Secret::from(name))));
+    let community = get("community").map(|name| Ok(SnmpCredential::Community(Secret::from(name))));
     let wrong = |what| VerbError::new(ExitKind::Usage, format!("FENCELAB_SNMP_…: {what}"));
     let only_user = |key: &str| get(key).filter(|_| key != "community");
     let user = get("user").map(|_| login(&only_user).map_err(wrong));
@@ -34,12 +34,12 @@ pub(crate) fn read_logins(file: Option<&Path>) -> Result<Vec<Credential>, VerbEr
 }
 
 /// Builds one login from its values. An error never quotes a value, except the name of a protocol.
-fn login(get: &dyn Fn(&str) -> Option<String>) -> Result<Credential, String> {
+fn login(get: &dyn Fn(&str) -> Option<String>) -> Result<SnmpCredential, String> {
     if let Some(community) = get("community") {
-        return Ok(Credential::Community(Secret::from(community)));
+        return Ok(SnmpCredential::Community(Secret::from(community)));
     }
     let values = SHAPE.keys.iter().filter_map(|key| Some(((*key).to_owned(), get(key)?)));
-    DeviceLogin(values.collect()).snmp_user().map(Credential::User)
+    DeviceLogin(values.collect()).snmp_user().map(SnmpCredential::User)
 }
 
 #[cfg(test)]
@@ -48,7 +48,7 @@ mod tests {
 
     use super::*;
 
-    fn read(text: &str) -> Result<Vec<Credential>, String> {
+    fn read(text: &str) -> Result<Vec<SnmpCredential>, String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), text).unwrap();
         read_logins(Some(file.path())).map_err(|failure| failure.error.to_string())
@@ -60,7 +60,7 @@ mod tests {
             "community=private\nuser=lab\nauth=MD5\npassword=first one\nprivacy=DES\nprivacy-password=second\nuser=look\n",
         );
         let logins = logins.unwrap();
-        let [Credential::Community(community), Credential::User(lab), Credential::User(look)] =
+        let [SnmpCredential::Community(community), SnmpCredential::User(lab), SnmpCredential::User(look)] =
             logins.as_slice()
         else {
             panic!("{logins:?}")
@@ -80,7 +80,7 @@ mod tests {
     #[test]
     fn what_is_left_out_is_what_most_devices_have() {
         let logins = read("user=lab\npassword=passphrase\nprivacy-password=other phrase\n").unwrap();
-        let [Credential::User(user)] = logins.as_slice() else { panic!("{logins:?}") };
+        let [SnmpCredential::User(user)] = logins.as_slice() else { panic!("{logins:?}") };
         assert_eq!((user.auth(), user.privacy()), (Some(AuthProtocol::Sha1), Some(PrivProtocol::Aes128)));
     }
 

@@ -11,8 +11,8 @@ use fencelab_link::live::LiveWorld;
 use fencelab_recorder::walk::{self, WalkProgress, WalkSettings, WalkSummary};
 use fencelab_recorder::{DeviceLink, RedactingWriter};
 use fencelab_wire::snmp::manager::Config;
-use fencelab_wire::snmp::tap::Credential;
-use fencelab_wire::snmp::usm::Level;
+use fencelab_wire::snmp::tap::SnmpCredential;
+use fencelab_wire::snmp::usm::SecurityLevel;
 use fencelab_wire::snmp::{Oid, Version};
 use indicatif::ProgressBar;
 
@@ -101,17 +101,17 @@ impl WalkArgs {
 }
 
 /// Chooses the login for the walk: a user of version 3 if there is one, unless another version is requested.
-fn choose_login(logins: Vec<Credential>, version: Option<Version>) -> Result<Config, VerbError> {
+fn choose_login(logins: Vec<SnmpCredential>, version: Option<Version>) -> Result<Config, VerbError> {
     let mut community = None;
     let mut user = None;
     for login in logins {
         match login {
-            Credential::Community(name) => community = community.or(Some(name)),
-            Credential::User(one) => user = user.or(Some(one)),
+            SnmpCredential::Community(name) => community = community.or(Some(name)),
+            SnmpCredential::User(one) => user = user.or(Some(one)),
         }
     }
     let usual = if user.is_some() { Version::V3 } else { Version::V2c };
-    let level = user.as_ref().map_or(Level::NoAuthNoPriv, |user| user.level());
+    let level = user.as_ref().map_or(SecurityLevel::NoAuthNoPriv, |user| user.level());
     let config = Config { version: version.unwrap_or(usual), community, user, level, context: String::new() };
     config.check().map_err(|error| {
         let hint = "set FENCELAB_SNMP_COMMUNITY, or FENCELAB_SNMP_USER and FENCELAB_SNMP_PASSWORD, or use --credentials";

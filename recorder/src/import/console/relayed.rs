@@ -34,7 +34,7 @@ pub(super) fn read(source: SourceFile<'_>, warnings: &mut Vec<String>) -> Import
         };
         now = now.max(time);
         is_telnet |= bytes.windows(2).any(|pair| matches!(pair, [IAC, SB..=254]));
-        let text = if is_telnet { telnet.hear(side == Side::Device, &bytes) } else { bytes };
+        let text = if is_telnet { telnet.observe(side == Side::Device, &bytes) } else { bytes };
         session.push_bytes(now, side, &text);
     }
     // The command `nc` stands for a console over raw TCP.

@@ -53,7 +53,7 @@ pub(super) fn survey(
                 .said
                 .ok()
                 .filter(convert::is_management)
-                .map(|transport| Mad::parse(transport.carried()));
+                .map(|transport| Mad::parse(transport.unpadded_payload()));
             if let Some(Ok(mad)) = mad {
                 gids.extend(management::gids(&mad));
             }

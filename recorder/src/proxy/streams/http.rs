@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 
 use fencelab_transcript::{Map, Side};
 use fencelab_wire::http::Response;
-use fencelab_wire::http::relay::{Mode, Output, Problem, Relay, Site};
+use fencelab_wire::http::relay::{HttpRelay, RelayAction, RelayMode, RelayProblem, WebServer};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -45,20 +45,20 @@ impl HttpTransport for TcpStream {
 }
 
 /// Returns the relay for a client that has connected to the recorder at `own`.
-pub(super) fn new_relay(is_tls: bool, device: &super::DeviceAddress, own: SocketAddr) -> Relay {
+pub(super) fn new_relay(is_tls: bool, device: &super::DeviceAddress, own: SocketAddr) -> HttpRelay {
     let site = match &device.name {
-        Some(name) => Site::new(is_tls, name, device.socket.port()),
-        None => Site::at(is_tls, device.socket),
+        Some(name) => WebServer::new(is_tls, name, device.socket.port()),
+        None => WebServer::from_address(is_tls, device.socket),
     };
     let addresses = device.others.iter().copied().chain([device.socket.ip()]);
-    Relay::new(site.with_addresses(addresses), Site::at(is_tls, own), Mode::Observe)
+    HttpRelay::new(site.with_addresses(addresses), WebServer::from_address(is_tls, own), RelayMode::Observe)
 }
 
 /// Relays one connection to its end.
 pub(super) async fn relay<C: HttpTransport>(
     mut client: C,
     mut device: C,
-    mut relay: Relay,
+    mut relay: HttpRelay,
     line: StreamReporter,
 ) {
     let mut has_client_ended = false;
@@ -86,21 +86,26 @@ pub(super) async fn relay<C: HttpTransport>(
     line.close(if has_client_ended { Side::Agent } else { Side::Device }, Map::new());
 }
 
-async fn pass<C: HttpTransport>(outputs: Vec<Output>, client: &mut C, device: &mut C, line: &StreamReporter) {
+async fn pass<C: HttpTransport>(
+    outputs: Vec<RelayAction>,
+    client: &mut C,
+    device: &mut C,
+    line: &StreamReporter,
+) {
     for output in outputs {
         // If a side has gone, reading from it shows that after its last bytes.
         let _ = match output {
-            Output::ToDevice { original, bytes } => {
+            RelayAction::ToDevice { original, bytes } => {
                 line.record_bytes(Side::Agent, &original);
                 device.send(&bytes).await
             }
-            Output::ToClient(bytes) => {
+            RelayAction::ToClient(bytes) => {
                 line.record_bytes(Side::Device, &bytes);
                 client.send(&bytes).await
             }
             // The device did not send this, so it is not recorded.
-            Output::Continue => client.send(Response::CONTINUE).await,
-            Output::Problem(problem) => {
+            RelayAction::Continue => client.send(Response::CONTINUE).await,
+            RelayAction::Problem(problem) => {
                 line.warn(warning(&problem));
                 continue;
             }
@@ -108,9 +113,9 @@ async fn pass<C: HttpTransport>(outputs: Vec<Output>, client: &mut C, device: &m
     }
 }
 
-fn warning(problem: &Problem) -> String {
+fn warning(problem: &RelayProblem) -> String {
     match problem {
-        Problem::OtherHost(_) => format!(
+        RelayProblem::OtherHost(_) => format!(
             "{problem}, so requests that follow such a link are not recorded; if that host is the device, give this name to --device"
         ),
         _ => format!(

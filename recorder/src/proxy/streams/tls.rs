@@ -5,8 +5,8 @@ use std::io;
 use std::time::Duration;
 
 use fencelab_transcript::Map;
-use fencelab_wire::http::relay::Relay;
-use fencelab_wire::tls::{self, OldServer, OldVersion, Session};
+use fencelab_wire::http::relay::HttpRelay;
+use fencelab_wire::tls::{self, OldServer, OldVersion, TlsSession};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -27,7 +27,7 @@ pub(super) async fn relay(
     client: TcpStream,
     device: TcpStream,
     name: Option<&str>,
-    relay: Relay,
+    relay: HttpRelay,
     exchange: ReporterFactory,
 ) {
     let (device, is_old) = match connect(device, name).await {
@@ -56,7 +56,7 @@ async fn accept(client: TcpStream, is_old: bool) -> io::Result<TlsSide> {
 async fn connect(device: TcpStream, name: Option<&str>) -> io::Result<(TlsSide, bool)> {
     let address = device.peer_addr()?;
     let server = name.and_then(|name| name.to_owned().try_into().ok()).unwrap_or_else(|| address.ip().into());
-    let modern = tls::connect(tls::client_of_anybody().map_err(io::Error::other)?, server)?;
+    let modern = tls::connect(tls::unverified_client().map_err(io::Error::other)?, server)?;
     let refusal = match TlsSide::handshake(device, modern).await {
         Ok(end) => return Ok((end, false)),
         Err(error) => error,
@@ -71,14 +71,14 @@ async fn connect(device: TcpStream, name: Option<&str>) -> io::Result<(TlsSide, 
 /// The socket and the TLS session of one side.
 struct TlsSide {
     socket: TcpStream,
-    tls: Box<dyn Session>,
+    tls: Box<dyn TlsSession>,
     /// What has been decrypted and not yet read.
     plain: Vec<u8>,
     is_open: bool,
 }
 
 impl TlsSide {
-    async fn handshake(socket: TcpStream, tls: Box<dyn Session>) -> io::Result<Self> {
+    async fn handshake(socket: TcpStream, tls: Box<dyn TlsSession>) -> io::Result<Self> {
         socket.set_nodelay(true)?;
         let mut end = Self { socket, tls, plain: Vec::new(), is_open: true };
         let handshake = async {

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use fencelab_link::{LinkTarget, ReadResult, StreamLink, StreamTransport};
-use fencelab_wire::ribcl::{TAG_LIMIT, Tag};
+use fencelab_wire::ribcl::{RibclTag, TAG_LIMIT};
 
 use crate::{
     context::RunContext,
@@ -138,7 +138,7 @@ impl RibclConnection {
         self.stream.send(text.as_bytes()).map_err(|error| link_failure(&error))
     }
 
-    fn expect(&mut self, name: &str) -> Result<Tag, AgentFailure> {
+    fn expect(&mut self, name: &str) -> Result<RibclTag, AgentFailure> {
         while let Some(tag) = self.next_tag()? {
             if tag.name == name {
                 return Ok(tag);
@@ -151,9 +151,9 @@ impl RibclConnection {
     }
 
     /// Returns the next tag, or `None` when the device has hung up. A status other than 0 is a failure.
-    fn next_tag(&mut self) -> Result<Option<Tag>, AgentFailure> {
+    fn next_tag(&mut self) -> Result<Option<RibclTag>, AgentFailure> {
         loop {
-            if let Some((tag, size)) = Tag::parse(&self.input) {
+            if let Some((tag, size)) = RibclTag::parse(&self.input) {
                 self.input.drain(..size);
                 return check_status(&tag).map(|()| Some(tag));
             }
@@ -171,7 +171,7 @@ impl RibclConnection {
     }
 }
 
-fn check_status(tag: &Tag) -> Result<(), AgentFailure> {
+fn check_status(tag: &RibclTag) -> Result<(), AgentFailure> {
     let Some(status) = tag.get("STATUS").filter(|_| tag.name == "RESPONSE") else { return Ok(()) };
     let seen = format!("status {status:?}: {:?}", tag.get("MESSAGE").unwrap_or_default());
     match u32::from_str_radix(status.trim_start_matches("0x"), 16) {

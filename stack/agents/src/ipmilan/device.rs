@@ -3,9 +3,9 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use fencelab_link::LinkTarget;
-use fencelab_wire::ipmi::command::chassis::{Control, PowerState as Bits};
+use fencelab_wire::ipmi::command::chassis::{ControlAction, PowerState as Bits};
 use fencelab_wire::ipmi::command::number::{CHASSIS_CONTROL, GET_CHASSIS_STATUS};
-use fencelab_wire::ipmi::{Completion, NetFn, Request, Response};
+use fencelab_wire::ipmi::{CompletionCode, NetFn, Request, Response};
 
 use super::{exchange::IpmiSession, refusal::is_busy, settings::IpmiSettings};
 use crate::{
@@ -106,7 +106,7 @@ impl IpmiFence {
         &mut self,
         context: &mut RunContext<'_>,
         plug: &str,
-        control: Control,
+        control: ControlAction,
     ) -> Result<(), AgentFailure> {
         let request = Request::new(NetFn::CHASSIS, CHASSIS_CONTROL, [u8::from(control)]);
         let response = self.ask(context, plug, &request)?;
@@ -116,10 +116,10 @@ impl IpmiFence {
         }
         let what = control.to_string();
         let seen = match completion {
-            Completion::NOT_IN_PRESENT_STATE => {
+            CompletionCode::NOT_IN_PRESENT_STATE => {
                 format!("the bmc refuses {what} in the present state of the server: {completion}")
             }
-            Completion::INSUFFICIENT_PRIVILEGE => {
+            CompletionCode::INSUFFICIENT_PRIVILEGE => {
                 format!(
                     "the user may not do {what} at privilege level {}: {completion}",
                     self.settings.login.privilege
@@ -153,18 +153,18 @@ impl Fence for IpmiFence {
         wanted: WantedState,
     ) -> Result<(), AgentFailure> {
         let control = match wanted {
-            WantedState::On => Control::PowerUp,
-            WantedState::Off => Control::PowerDown,
+            WantedState::On => ControlAction::PowerUp,
+            WantedState::Off => ControlAction::PowerDown,
         };
         self.control(context, plug, control)
     }
 
     fn cycle(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<(), AgentFailure> {
-        self.control(context, plug, Control::PowerCycle)
+        self.control(context, plug, ControlAction::PowerCycle)
     }
 
     fn diag(&mut self, context: &mut RunContext<'_>, plug: &str) -> Result<(), AgentFailure> {
-        self.control(context, plug, Control::Diagnostic)
+        self.control(context, plug, ControlAction::Diagnostic)
     }
 
     fn list(&mut self, _: &mut RunContext<'_>, _: bool) -> Result<Option<Vec<ListedOutlet>>, AgentFailure> {
@@ -222,7 +222,7 @@ mod tests {
 
     fn read(completion: u8, data: &[u8]) -> (PowerState, Option<String>) {
         let request = Request::new(NetFn::CHASSIS, GET_CHASSIS_STATUS, []);
-        read_status(&request.answer(Completion(completion), data))
+        read_status(&request.answer(CompletionCode(completion), data))
     }
 
     #[test]

@@ -1,7 +1,8 @@
 //! Classifies the refusals of a BMC as transient or permanent.
 
 use fencelab_wire::ipmi::{
-    Completion, NetFn, Response, client::Refused, command::completion::meaning, command::number::SEND_MESSAGE,
+    CompletionCode, NetFn, Response, client::Refused, command::completion::meaning,
+    command::number::SEND_MESSAGE,
 };
 
 use crate::failure::{AgentFailure, FailedStep};
@@ -14,11 +15,14 @@ const PASSING_STATUS: &[u8] = &[0x01, 0x02, 0x08, 0x0b];
 const NO_SLOT: std::ops::RangeInclusive<u8> = 0x81..=0x83;
 
 /// Returns whether a completion code refuses a command only temporarily.
-pub(crate) fn is_busy(completion: Completion) -> bool {
+pub(crate) fn is_busy(completion: CompletionCode) -> bool {
     // 0xd2: BMC initialization in progress.
     matches!(
         completion,
-        Completion::NODE_BUSY | Completion::TIMEOUT | Completion::OUT_OF_SPACE | Completion(0xd2)
+        CompletionCode::NODE_BUSY
+            | CompletionCode::TIMEOUT
+            | CompletionCode::OUT_OF_SPACE
+            | CompletionCode(0xd2)
     )
 }
 
@@ -48,7 +52,7 @@ pub(crate) fn refusal(refused: &Refused) -> AgentFailure {
 }
 
 /// The transient completion codes of Send Message: lost arbitration and bus error (IPMI 2.0 §22.7).
-const BUS_TROUBLE: [Completion; 2] = [Completion(0x81), Completion(0x82)];
+const BUS_TROUBLE: [CompletionCode; 2] = [CompletionCode(0x81), CompletionCode(0x82)];
 
 /// Returns the failure if a BMC does not forward a request to the bridged controller. A BMC that is only busy
 /// is asked again.
@@ -78,13 +82,13 @@ mod tests {
         assert!(refusal(&full).is_transient());
         let slot = Refused::Completion {
             step: "activate session",
-            completion: Completion(0x81),
+            completion: CompletionCode(0x81),
             meaning: "no slot",
         };
         assert!(refusal(&slot).is_transient());
         let user = Refused::Completion {
             step: "get session challenge",
-            completion: Completion(0x81),
+            completion: CompletionCode(0x81),
             meaning: "no such user",
         };
         assert!(!refusal(&user).is_transient());

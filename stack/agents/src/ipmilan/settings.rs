@@ -4,7 +4,7 @@ use fencelab_link::LinkTarget;
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::{
     AuthType, LanMessage, Privilege,
-    cipher_suite::Suite,
+    cipher_suite::CipherSuite,
     client::{Config, Interface},
 };
 
@@ -106,7 +106,7 @@ fn cipher(values: &OptionValues) -> Result<Option<u8>, AgentFailure> {
         .trim()
         .parse()
         .map_err(|_| wrong("--cipher must be the number of a cipher suite, such as 3 or 17"))?;
-    match Suite::from_id(id) {
+    match CipherSuite::from_id(id) {
         Some(_) => Ok(Some(id)),
         None => Err(wrong(&format!("--cipher: there is no suite {id}"))),
     }

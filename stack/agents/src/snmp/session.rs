@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fencelab_wire::snmp::{
     Binding, ErrorStatus, Oid, Pdu, PduKind, Value, Version,
-    manager::{Manager, Progress},
+    manager::{Manager, ManagerProgress},
 };
 
 use super::{dialect::type_name, refusal::refusal, settings::SnmpSettings};
@@ -37,7 +37,7 @@ struct ProtocolState {
 }
 
 impl DatagramProtocol for ProtocolState {
-    type Progress = Progress;
+    type Progress = ManagerProgress;
 
     fn retransmission(&mut self, context: &mut RunContext<'_>) -> Vec<u8> {
         self.manager.retransmit(context.now(), &mut |buf| context.random(buf))
@@ -47,10 +47,10 @@ impl DatagramProtocol for ProtocolState {
         &mut self,
         context: &mut RunContext<'_>,
         datagram: &[u8],
-    ) -> Result<Option<Progress>, AgentFailure> {
+    ) -> Result<Option<ManagerProgress>, AgentFailure> {
         let now = context.now();
         match self.manager.receive(now, datagram, &mut |buf| context.random(buf)) {
-            Ok(Progress::Ignored(why)) => {
+            Ok(ManagerProgress::Ignored(why)) => {
                 context.debug(&format!("a datagram is passed over: {why}"));
                 Ok(None)
             }
@@ -58,7 +58,7 @@ impl DatagramProtocol for ProtocolState {
             Err(refused) if self.refusals < REFUSALS => {
                 self.refusals += 1;
                 context.info(&format!("{refused}; asking again"));
-                Ok(Some(Progress::Send(self.retransmission(context))))
+                Ok(Some(ManagerProgress::Send(self.retransmission(context))))
             }
             Err(refused) => Err(refusal(&refused)),
         }
@@ -162,9 +162,9 @@ impl SnmpSession {
         self.speaker.refusals = 0;
         for _ in 0..ROUNDS {
             match self.line.exchange(context, &mut self.speaker, &datagram, until, u32::MAX)? {
-                ExchangeResult::Progress(Progress::Answer(pdu)) => return Ok(pdu),
-                ExchangeResult::Progress(Progress::Send(next)) => datagram = next,
-                ExchangeResult::Progress(Progress::Ready | Progress::Ignored(_)) => break,
+                ExchangeResult::Progress(ManagerProgress::Answer(pdu)) => return Ok(pdu),
+                ExchangeResult::Progress(ManagerProgress::Send(next)) => datagram = next,
+                ExchangeResult::Progress(ManagerProgress::Ready | ManagerProgress::Ignored(_)) => break,
                 ExchangeResult::Silence(silence) => {
                     let seen = format!("no answer from {}{}", self.line.target, self.silence_hint());
                     return Err(self.line.timeout_failure(silence, FailedStep::Reach, seen));

@@ -6,7 +6,7 @@ use fencelab_wire::{
     snmp::{
         Version,
         manager::Config,
-        usm::{AuthProtocol, Level, PrivProtocol, User},
+        usm::{AuthProtocol, PrivProtocol, SecurityLevel, User},
     },
 };
 
@@ -43,16 +43,16 @@ impl SnmpSettings {
                 wrong.push("SNMP version 3 needs a user name (username, -l)".to_owned());
             }
             let level = level(values, password, privacy);
-            if level != Level::NoAuthNoPriv && !password {
+            if level != SecurityLevel::NoAuthNoPriv && !password {
                 wrong.push("this security level needs a password (password, -p)".to_owned());
             }
-            if level == Level::AuthPriv && !privacy {
+            if level == SecurityLevel::AuthPriv && !privacy {
                 wrong.push(
                     "security level authPriv needs a password for the encryption (snmp_priv_passwd, -P)"
                         .to_owned(),
                 );
             }
-            if level == Level::NoAuthNoPriv && password {
+            if level == SecurityLevel::NoAuthNoPriv && password {
                 notes.push(
                     "the password is not used: without snmp_sec_level nothing is authenticated; authNoPriv or authPriv is \
                      safer"
@@ -75,9 +75,11 @@ impl SnmpSettings {
         let privacy = given("snmp_priv_passwd");
         let version = version(values, password.is_some(), privacy.is_some());
         let level = level(values, password.is_some(), privacy.is_some());
-        let auth = password.filter(|_| level != Level::NoAuthNoPriv).map(|secret| (auth(values), secret));
-        let privacy =
-            privacy.filter(|_| level == Level::AuthPriv).map(|secret| (privacy_protocol(values), secret));
+        let auth =
+            password.filter(|_| level != SecurityLevel::NoAuthNoPriv).map(|secret| (auth(values), secret));
+        let privacy = privacy
+            .filter(|_| level == SecurityLevel::AuthPriv)
+            .map(|secret| (privacy_protocol(values), secret));
         let user = (version == Version::V3)
             .then(|| User::new(values.text("username").unwrap_or_default(), auth, privacy));
         let login = Config {
@@ -114,8 +116,8 @@ fn version(values: &OptionValues, password: bool, privacy: bool) -> Version {
 
 /// Returns the security level that the options name. By default it is authPriv if both passwords are given,
 /// and otherwise net-snmp's default.
-fn level(values: &OptionValues, password: bool, privacy: bool) -> Level {
-    let completed = if password && privacy { Level::AuthPriv } else { Level::NoAuthNoPriv };
+fn level(values: &OptionValues, password: bool, privacy: bool) -> SecurityLevel {
+    let completed = if password && privacy { SecurityLevel::AuthPriv } else { SecurityLevel::NoAuthNoPriv };
     values.non_empty("snmp_sec_level").map_or(completed, |name| name.parse().unwrap_or(completed))
 }
 
@@ -142,14 +144,14 @@ mod tests {
         values
     }
 
-    fn login(agent: &str, args: &[&str]) -> (Version, Level) {
+    fn login(agent: &str, args: &[&str]) -> (Version, SecurityLevel) {
         let login = SnmpSettings::new(&values(agent, args)).login;
         (login.version, login.level)
     }
 
     #[test]
     fn what_is_not_said_is_completed_as_in_the_field() {
-        let none = Level::NoAuthNoPriv;
+        let none = SecurityLevel::NoAuthNoPriv;
         assert_eq!(login("fence_apc_snmp", &[]), (Version::V1, none));
         assert_eq!(login("fence_ifmib", &["-c", "x"]), (Version::V2c, none));
         assert_eq!(login("fence_ipdu", &["-l", "u"]), (Version::V3, none));
@@ -159,10 +161,10 @@ mod tests {
         assert_eq!(login("fence_emerson", &["-l", "u", "-p", "p"]), (Version::V3, none));
         assert_eq!(
             login("fence_emerson", &["-l", "u", "-p", "p", "-P", "q"]),
-            (Version::V3, Level::AuthPriv)
+            (Version::V3, SecurityLevel::AuthPriv)
         );
         let explicit = ["-l", "u", "-p", "p", "-P", "q", "-E", "authNoPriv"];
-        assert_eq!(login("fence_emerson", &explicit), (Version::V3, Level::AuthNoPriv));
+        assert_eq!(login("fence_emerson", &explicit), (Version::V3, SecurityLevel::AuthNoPriv));
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use fencelab_link::{LinkTarget, ReadResult, StreamLink, StreamTransport};
-use fencelab_wire::virt::{FIELD, Hash, Machine, Request, result, verb};
+use fencelab_wire::virt::{FIELD, ListedMachine, VirtHash, VirtRequest, result, verb};
 
 use crate::{
     context::RunContext,
@@ -23,16 +23,16 @@ pub(super) struct VirtFence {
     /// The time between two multicast requests, or `None` for TCP.
     period: Option<Duration>,
     timeout: Duration,
-    hash: Hash,
-    auth: Hash,
+    hash: VirtHash,
+    auth: VirtHash,
     key_file: String,
     key: Option<Vec<u8>>,
 }
 
 impl VirtFence {
     pub(super) fn new(values: &OptionValues) -> Self {
-        let [hash, auth] =
-            ["hash", "auth"].map(|name| values.text(name).and_then(Hash::named).unwrap_or(Hash::Sha256));
+        let [hash, auth] = ["hash", "auth"]
+            .map(|name| values.text(name).and_then(VirtHash::from_name).unwrap_or(VirtHash::Sha256));
         let mut target = target(values);
         let mut period = None;
         if let Some(group) = values.text("multicast_address") {
@@ -46,7 +46,7 @@ impl VirtFence {
             hash,
             auth,
             key_file: values.text("key_file").unwrap_or_default().to_owned(),
-            key: (hash.max(auth) == Hash::None).then(Vec::new),
+            key: (hash.max(auth) == VirtHash::None).then(Vec::new),
         }
     }
 
@@ -64,8 +64,9 @@ impl VirtFence {
         let mut challenge = [0; FIELD];
         context.random(&mut nonce);
         context.random(&mut challenge);
-        let request =
-            |call_back| Request { verb, machine: machine.to_owned(), call_back, nonce }.bytes(self.hash, key);
+        let request = |call_back| {
+            VirtRequest { verb, machine: machine.to_owned(), call_back, nonce }.to_bytes(self.hash, key)
+        };
         let until = context.until(self.timeout.min(context.timing.order()));
         let stream = match self.period {
             Some(period) => context.world.call_back(&self.target, &|own| request(Some(own)), period, until),
@@ -79,7 +80,7 @@ impl VirtFence {
             input: Vec::new(),
             until,
         };
-        if self.auth != Hash::None {
+        if self.auth != VirtHash::None {
             connection.authenticate(self.auth, key, &challenge).map_err(|failure| {
                 AgentFailure::transient(
                     FailedStep::Login,
@@ -129,11 +130,11 @@ impl Fence for VirtFence {
         let mut connection = self.ask(context, verb::LIST, "", result::LIST)?;
         let mut outlets = Vec::new();
         let printable = |text: String| text.replace(char::is_control, "?");
-        while let Some(Machine { name, uuid, state }) = Machine::parse(&connection.read()?) {
+        while let Some(ListedMachine { name, uuid, state }) = ListedMachine::parse(&connection.read()?) {
             let state = match state {
-                Machine::SHUT_OFF => PowerState::Off,
+                ListedMachine::SHUT_OFF => PowerState::Off,
                 // A machine that is blocked, paused or shutting down can still write.
-                Machine::RUNNING..Machine::SHUT_OFF => PowerState::On,
+                ListedMachine::RUNNING..ListedMachine::SHUT_OFF => PowerState::On,
                 other => PowerState::Unknown(format!("its state in libvirt is {other}")),
             };
             outlets.push(ListedOutlet { plug: printable(name), alias: printable(uuid), state });
@@ -182,7 +183,7 @@ struct VirtConnection {
 }
 
 impl VirtConnection {
-    fn authenticate(&mut self, hash: Hash, key: &[u8], challenge: &[u8]) -> Result<(), AgentFailure> {
+    fn authenticate(&mut self, hash: VirtHash, key: &[u8], challenge: &[u8]) -> Result<(), AgentFailure> {
         self.stream.send(challenge).map_err(|error| link_failure(&error))?;
         if hash.sign(key, challenge) != self.read::<FIELD>()? {
             return Err(AgentFailure::transient(

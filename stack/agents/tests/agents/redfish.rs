@@ -11,7 +11,7 @@ use fencelab_link::{
     StreamTransport,
     memory::{MemoryWorld, Peer},
 };
-use fencelab_wire::http::{Request, Requests, Response};
+use fencelab_wire::http::{Request, RequestParser, Response};
 use serde_json::{Value, json};
 
 const LIST: &str = "/redfish/v1/Systems";
@@ -60,7 +60,7 @@ impl ScriptedService {
 
     fn answer(&mut self, request: &Request) -> Response {
         if let Some(to) = self.redirects.get(&request.target) {
-            return Response::new(308).with("Location", to);
+            return Response::new(308).with_header("Location", to);
         }
         let path = request.target.strip_suffix(RESET).unwrap_or(&request.target);
         let Some(resource) = self.resources.get_mut(path) else { return Response::new(404) };
@@ -87,10 +87,10 @@ impl ScriptedService {
 
 impl Peer for ScriptedService {
     fn deliver(&mut self, _: Duration, from: SocketAddr, bytes: &[u8]) {
-        let mut requests = Requests::default();
-        requests.hear(bytes);
+        let mut requests = RequestParser::default();
+        requests.feed(bytes);
         if let Ok(Some(request)) = requests.take() {
-            let bytes = self.answer(&request).bytes(false);
+            let bytes = self.answer(&request).to_bytes(false);
             self.output.push((from, bytes));
         }
     }

@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use fencelab_wire::serial::{Flow, Line, Parity};
+use fencelab_wire::serial::{FlowControl, Line, Parity};
 use rustix::{
     event::PollFlags,
     fs::{FlockOperation, Mode, OFlags, flock},
@@ -94,8 +94,8 @@ impl SerialPort {
             Parity::Even => ControlModes::PARENB,
         });
         control.set(ControlModes::CSTOPB, line.stop_bits > 1);
-        control.set(ControlModes::CRTSCTS, line.flow == Flow::RtsCts);
-        settings.input_modes.set(InputModes::IXON | InputModes::IXOFF, line.flow == Flow::XonXoff);
+        control.set(ControlModes::CRTSCTS, line.flow == FlowControl::RtsCts);
+        settings.input_modes.set(InputModes::IXON | InputModes::IXOFF, line.flow == FlowControl::XonXoff);
         // An empty read would look like the end of the stream.
         settings.special_codes[SpecialCodeIndex::VMIN] = 1;
         settings.special_codes[SpecialCodeIndex::VTIME] = 0;

@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use fencelab_wire::tls::{self, Session};
+use fencelab_wire::tls::{self, TlsSession};
 use rustls::{ClientConfig, Error, pki_types::ServerName};
 
 use super::tcp::TcpLink;
@@ -15,7 +15,7 @@ use crate::{LinkError, LinkTarget, ReadResult, StreamLink};
 /// A TLS connection.
 pub(super) struct TlsLink {
     tcp: TcpLink,
-    tls: Box<dyn Session>,
+    tls: Box<dyn TlsSession>,
     target: LinkTarget,
     /// The decrypted bytes that the caller has not received yet.
     plain: Vec<u8>,
@@ -127,7 +127,7 @@ impl Drop for TlsLink {
 }
 
 fn config(is_checked: bool) -> Result<ClientConfig, Error> {
-    if is_checked { super::trust::checking_client() } else { tls::client_of_anybody() }
+    if is_checked { super::trust::checking_client() } else { tls::unverified_client() }
 }
 
 fn from_tls(target: &LinkTarget, error: &io::Error) -> LinkError {

@@ -1,7 +1,7 @@
 //! Unencrypted knet packets (`struct knet_header` of libknet 1.x, on-wire version 1).
 
-use super::{Malformed, Order};
-use crate::octets::{Field, Reader, Writer, named, row};
+use super::{ByteOrder, MalformedBytes};
+use crate::octets::{OctetReader, OctetWriter, WireField, named, row};
 
 /// The only on-wire version.
 pub const VERSION: u8 = 1;
@@ -12,7 +12,7 @@ pub const PING: usize = 26;
 
 named! {
     /// The type of a knet packet.
-    pub enum Kind: u8 {
+    pub enum KnetKind: u8 {
         Data = 0x00 "data",
         HostInfo = 0x01 "host info",
         Ping = 0x81 "ping",
@@ -76,7 +76,7 @@ impl Pmtud {
 
 /// The part of a knet packet after the header.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Body {
+pub enum KnetBody {
     /// A message or a part of one.
     Data(DataHeader, Vec<u8>),
     /// Knet's own information about a link or host, in the layout of a data packet.
@@ -104,26 +104,28 @@ pub struct Knet {
     /// 0.
     pub pad: u8,
     /// The content.
-    pub body: Body,
+    pub body: KnetBody,
 }
 
 impl Knet {
     /// Returns whether these bytes are almost certainly a knet packet. Encrypted packets are not recognised.
     #[must_use]
-    pub fn is_spoken(bytes: &[u8]) -> bool {
+    pub fn is_recognised(bytes: &[u8]) -> bool {
         let Ok(knet) = Self::parse(bytes) else { return false };
         let known = match &knet.body {
-            Body::Data(data, _) => {
+            KnetBody::Data(data, _) => {
                 let whole = data.fragments >= 1 && data.fragment <= data.fragments && data.pad == 0;
                 let begins = || knet.message().is_none_or(|message| super::totem::order(message).is_some());
                 whole && data.bcast <= 1 && begins()
             }
-            Body::HostInfo(data, _) => data.pad == 0 && data.bcast <= 1,
-            Body::Ping(ping, rest) | Body::Pong(ping, rest) => {
+            KnetBody::HostInfo(data, _) => data.pad == 0 && data.bcast <= 1,
+            KnetBody::Ping(ping, rest) | KnetBody::Pong(ping, rest) => {
                 ping.timed <= 1 && u16::from(ping.link) < super::LINKS_MAX && rest.len() <= 64
             }
-            Body::Pmtud(pmtud, _) | Body::PmtudReply(pmtud, _) => u16::from(pmtud.link) < super::LINKS_MAX,
-            Body::Unknown(..) => false,
+            KnetBody::Pmtud(pmtud, _) | KnetBody::PmtudReply(pmtud, _) => {
+                u16::from(pmtud.link) < super::LINKS_MAX
+            }
+            KnetBody::Unknown(..) => false,
         };
         known && knet.node != 0 && knet.max_version < 16 && knet.pad == 0
     }
@@ -132,41 +134,41 @@ impl Knet {
     ///
     /// # Errors
     /// The packet has another version, or is truncated.
-    pub fn parse(bytes: &[u8]) -> Result<Self, Malformed> {
-        let mut reader = Reader::new("knet header", Order::Big, bytes);
+    pub fn parse(bytes: &[u8]) -> Result<Self, MalformedBytes> {
+        let mut reader = OctetReader::new("knet header", ByteOrder::Big, bytes);
         if reader.read::<u8>()? != VERSION {
-            return Err(Malformed::Not { what: "knet header", why: "the version is not 1" });
+            return Err(MalformedBytes::Not { what: "knet header", why: "the version is not 1" });
         }
-        let kind: Kind = reader.read()?;
+        let kind: KnetKind = reader.read()?;
         let node = reader.read()?;
         let max_version = reader.read()?;
         let pad = reader.read()?;
         let body = match kind {
-            Kind::Data => {
+            KnetKind::Data => {
                 reader.now("knet data");
-                Body::Data(reader.read()?, reader.rest().to_vec())
+                KnetBody::Data(reader.read()?, reader.rest().to_vec())
             }
-            Kind::HostInfo => {
+            KnetKind::HostInfo => {
                 reader.now("knet host info");
-                Body::HostInfo(reader.read()?, reader.rest().to_vec())
+                KnetBody::HostInfo(reader.read()?, reader.rest().to_vec())
             }
-            Kind::Ping => {
+            KnetKind::Ping => {
                 reader.now("knet ping");
-                Body::Ping(reader.read()?, reader.rest().to_vec())
+                KnetBody::Ping(reader.read()?, reader.rest().to_vec())
             }
-            Kind::Pong => {
+            KnetKind::Pong => {
                 reader.now("knet pong");
-                Body::Pong(reader.read()?, reader.rest().to_vec())
+                KnetBody::Pong(reader.read()?, reader.rest().to_vec())
             }
-            Kind::Pmtud => {
+            KnetKind::Pmtud => {
                 reader.now("knet pmtud");
-                Body::Pmtud(reader.read()?, reader.rest().to_vec())
+                KnetBody::Pmtud(reader.read()?, reader.rest().to_vec())
             }
-            Kind::PmtudReply => {
+            KnetKind::PmtudReply => {
                 reader.now("knet pmtud reply");
-                Body::PmtudReply(reader.read()?, reader.rest().to_vec())
+                KnetBody::PmtudReply(reader.read()?, reader.rest().to_vec())
             }
-            Kind::Unknown(kind) => Body::Unknown(kind, reader.rest().to_vec()),
+            KnetKind::Unknown(kind) => KnetBody::Unknown(kind, reader.rest().to_vec()),
         };
         Ok(Self { node, max_version, pad, body })
     }
@@ -176,7 +178,7 @@ impl Knet {
     #[must_use]
     pub fn message(&self) -> Option<&[u8]> {
         const CHECKSUM: usize = 4;
-        let Body::Data(header, contents) = &self.body else { return None };
+        let KnetBody::Data(header, contents) = &self.body else { return None };
         if header.fragment > 1 || header.compress != 0 {
             return None;
         }
@@ -187,39 +189,41 @@ impl Knet {
 
     /// Returns the type of the packet.
     #[must_use]
-    pub fn kind(&self) -> Kind {
+    pub fn kind(&self) -> KnetKind {
         match &self.body {
-            Body::Data(..) => Kind::Data,
-            Body::HostInfo(..) => Kind::HostInfo,
-            Body::Ping(..) => Kind::Ping,
-            Body::Pong(..) => Kind::Pong,
-            Body::Pmtud(..) => Kind::Pmtud,
-            Body::PmtudReply(..) => Kind::PmtudReply,
-            Body::Unknown(kind, _) => Kind::Unknown(*kind),
+            KnetBody::Data(..) => KnetKind::Data,
+            KnetBody::HostInfo(..) => KnetKind::HostInfo,
+            KnetBody::Ping(..) => KnetKind::Ping,
+            KnetBody::Pong(..) => KnetKind::Pong,
+            KnetBody::Pmtud(..) => KnetKind::Pmtud,
+            KnetBody::PmtudReply(..) => KnetKind::PmtudReply,
+            KnetBody::Unknown(kind, _) => KnetKind::Unknown(*kind),
         }
     }
 
     /// Encodes the packet.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
-        let mut writer = Writer::new(Order::Big);
+        let mut writer = OctetWriter::new(ByteOrder::Big);
         writer.put(&VERSION);
         writer.put(&self.kind());
         writer.put(&self.node);
         writer.put(&self.max_version);
         writer.put(&self.pad);
         let rest = match &self.body {
-            Body::Data(data, rest) | Body::HostInfo(data, rest) => write(&mut writer, data, rest),
-            Body::Ping(ping, rest) | Body::Pong(ping, rest) => write(&mut writer, ping, rest),
-            Body::Pmtud(pmtud, rest) | Body::PmtudReply(pmtud, rest) => write(&mut writer, pmtud, rest),
-            Body::Unknown(_, rest) => rest,
+            KnetBody::Data(data, rest) | KnetBody::HostInfo(data, rest) => write(&mut writer, data, rest),
+            KnetBody::Ping(ping, rest) | KnetBody::Pong(ping, rest) => write(&mut writer, ping, rest),
+            KnetBody::Pmtud(pmtud, rest) | KnetBody::PmtudReply(pmtud, rest) => {
+                write(&mut writer, pmtud, rest)
+            }
+            KnetBody::Unknown(_, rest) => rest,
         };
         writer.out.extend(rest);
         writer.out
     }
 }
 
-fn write<'a>(writer: &mut Writer, header: &impl Field, rest: &'a Vec<u8>) -> &'a Vec<u8> {
+fn write<'a>(writer: &mut OctetWriter, header: &impl WireField, rest: &'a Vec<u8>) -> &'a Vec<u8> {
     writer.put(header);
     rest
 }
@@ -233,11 +237,11 @@ mod tests {
     fn a_ping_of_libknet_is_read_and_written() {
         let bytes = unhex("01810002000000ac0f000000000000166bcf0d00000000000001").unwrap();
         let knet = Knet::parse(&bytes).unwrap();
-        assert_eq!((knet.node, knet.kind()), (2, Kind::Ping));
-        let Body::Ping(ping, rest) = &knet.body else { panic!("{knet:?}") };
+        assert_eq!((knet.node, knet.kind()), (2, KnetKind::Ping));
+        let KnetBody::Ping(ping, rest) = &knet.body else { panic!("{knet:?}") };
         assert_eq!((ping.link, ping.seq, ping.timed, rest.len()), (0, 0, 1, 0));
         assert_eq!(knet.emit(), bytes);
-        assert!(Knet::is_spoken(&bytes));
+        assert!(Knet::is_recognised(&bytes));
     }
 
     #[test]
@@ -246,10 +250,10 @@ mod tests {
         let message = unhex("70c0030900").unwrap();
         let with = [&plain[..], &[1, 2, 3, 4], &message].concat();
         for bytes in [[&plain[..], &message].concat(), with] {
-            assert!(Knet::is_spoken(&bytes));
+            assert!(Knet::is_recognised(&bytes));
             assert_eq!(Knet::parse(&bytes).unwrap().message(), Some(&message[..]));
         }
-        assert!(!Knet::is_spoken(&[&plain[..], b"something else"].concat()));
+        assert!(!Knet::is_recognised(&[&plain[..], b"something else"].concat()));
     }
 
     #[test]

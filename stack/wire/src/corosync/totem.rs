@@ -11,10 +11,10 @@ pub mod mcast;
 pub mod membership;
 pub mod token;
 
-use super::{Malformed, Order};
-use crate::octets::{Reader, Writer, named, row};
+use super::{ByteOrder, MalformedBytes};
+use crate::octets::{OctetReader, OctetWriter, named, row};
 pub use mcast::Mcast;
-pub use membership::{Join, MergeDetect};
+pub use membership::{JoinMessage, MergeDetect};
 pub use token::{CommitToken, HoldCancel, Token};
 
 /// The first two bytes of each message. They reveal the sender's byte order (`TOTEM_MH_MAGIC`).
@@ -26,7 +26,7 @@ pub const HEADER: usize = 13;
 
 named! {
     /// The type of a totem message (`enum message_type`).
-    pub enum Kind: u8 {
+    pub enum TotemKind: u8 {
         Token = 0 "token",
         Mcast = 1 "mcast",
         MergeDetect = 2 "merge detect",
@@ -55,7 +55,7 @@ impl std::fmt::Display for RingId {
 
 /// The part of a totem message after the header.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Body {
+pub enum TotemBody {
     /// The token.
     Token(Token),
     /// A multicast message.
@@ -63,7 +63,7 @@ pub enum Body {
     /// An announcement of a ring to other rings.
     MergeDetect(MergeDetect),
     /// A node asks for a new membership.
-    Join(Join),
+    Join(JoinMessage),
     /// The token that forms a new ring.
     CommitToken(CommitToken),
     /// A request that the holder of the token pass it on.
@@ -76,7 +76,7 @@ pub enum Body {
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Totem {
     /// The sender's byte order.
-    pub order: Order,
+    pub order: ByteOrder,
     /// [`VERSION`].
     pub version: u8,
     /// For an mcast: 1 if it wraps one of an older ring, 2 if not.
@@ -86,15 +86,15 @@ pub struct Totem {
     /// The receiving node, or 0 for all. With the transports `udp` and `udpu` it is uninitialised in tokens.
     pub target: u32,
     /// The content.
-    pub body: Body,
+    pub body: TotemBody,
 }
 
 /// Returns the byte order of a message, or `None` if it does not begin with the magic number.
 #[must_use]
-pub fn order(bytes: &[u8]) -> Option<Order> {
+pub fn order(bytes: &[u8]) -> Option<ByteOrder> {
     match bytes {
-        [0x70, 0xc0, ..] => Some(Order::Little),
-        [0xc0, 0x70, ..] => Some(Order::Big),
+        [0x70, 0xc0, ..] => Some(ByteOrder::Little),
+        [0xc0, 0x70, ..] => Some(ByteOrder::Big),
         _ => None,
     }
 }
@@ -104,11 +104,11 @@ impl Totem {
     ///
     /// # Errors
     /// The bytes do not begin with the magic number, or are truncated.
-    pub fn parse(bytes: &[u8]) -> Result<Self, Malformed> {
+    pub fn parse(bytes: &[u8]) -> Result<Self, MalformedBytes> {
         const WHAT: &str = "totem header";
         let why = "it does not begin with the magic number 0xc070";
-        let order = order(bytes).ok_or(Malformed::Not { what: WHAT, why })?;
-        let mut reader = Reader::new(WHAT, order, bytes);
+        let order = order(bytes).ok_or(MalformedBytes::Not { what: WHAT, why })?;
+        let mut reader = OctetReader::new(WHAT, order, bytes);
         let _: u16 = reader.read()?;
         let version: u8 = reader.read()?;
         let kind: u8 = reader.read()?;
@@ -116,31 +116,31 @@ impl Totem {
         let node = reader.read()?;
         let target = reader.read()?;
         let body = if version == VERSION {
-            Body::read(Kind::from(kind), &mut reader)?
+            TotemBody::read(TotemKind::from(kind), &mut reader)?
         } else {
-            Body::Unknown(kind, reader.rest().to_vec())
+            TotemBody::Unknown(kind, reader.rest().to_vec())
         };
         Ok(Self { order, version, encapsulated, node, target, body })
     }
 
     /// Returns the type of the message.
     #[must_use]
-    pub fn kind(&self) -> Kind {
+    pub fn kind(&self) -> TotemKind {
         match &self.body {
-            Body::Token(_) => Kind::Token,
-            Body::Mcast(_) => Kind::Mcast,
-            Body::MergeDetect(_) => Kind::MergeDetect,
-            Body::Join(_) => Kind::Join,
-            Body::CommitToken(_) => Kind::CommitToken,
-            Body::HoldCancel(_) => Kind::HoldCancel,
-            Body::Unknown(kind, _) => Kind::Unknown(*kind),
+            TotemBody::Token(_) => TotemKind::Token,
+            TotemBody::Mcast(_) => TotemKind::Mcast,
+            TotemBody::MergeDetect(_) => TotemKind::MergeDetect,
+            TotemBody::Join(_) => TotemKind::Join,
+            TotemBody::CommitToken(_) => TotemKind::CommitToken,
+            TotemBody::HoldCancel(_) => TotemKind::HoldCancel,
+            TotemBody::Unknown(kind, _) => TotemKind::Unknown(*kind),
         }
     }
 
     /// Encodes the message.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
-        let mut writer = Writer::new(self.order);
+        let mut writer = OctetWriter::new(self.order);
         writer.put(&MAGIC);
         writer.put(&self.version);
         writer.put(&self.kind());
@@ -148,28 +148,28 @@ impl Totem {
         writer.put(&self.node);
         writer.put(&self.target);
         match &self.body {
-            Body::Token(token) => token.write(&mut writer),
-            Body::Mcast(mcast) => mcast.write(&mut writer),
-            Body::MergeDetect(merge) => merge.write(&mut writer),
-            Body::Join(join) => join.write(&mut writer),
-            Body::CommitToken(commit) => commit.write(&mut writer),
-            Body::HoldCancel(cancel) => cancel.write(&mut writer),
-            Body::Unknown(_, rest) => writer.out.extend(rest),
+            TotemBody::Token(token) => token.write(&mut writer),
+            TotemBody::Mcast(mcast) => mcast.write(&mut writer),
+            TotemBody::MergeDetect(merge) => merge.write(&mut writer),
+            TotemBody::Join(join) => join.write(&mut writer),
+            TotemBody::CommitToken(commit) => commit.write(&mut writer),
+            TotemBody::HoldCancel(cancel) => cancel.write(&mut writer),
+            TotemBody::Unknown(_, rest) => writer.out.extend(rest),
         }
         writer.out
     }
 }
 
-impl Body {
-    fn read(kind: Kind, reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+impl TotemBody {
+    fn read(kind: TotemKind, reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
         Ok(match kind {
-            Kind::Token => Self::Token(Token::read(reader)?),
-            Kind::Mcast => Self::Mcast(Mcast::read(reader)?),
-            Kind::MergeDetect => Self::MergeDetect(MergeDetect::read(reader)?),
-            Kind::Join => Self::Join(Join::read(reader)?),
-            Kind::CommitToken => Self::CommitToken(CommitToken::read(reader)?),
-            Kind::HoldCancel => Self::HoldCancel(HoldCancel::read(reader)?),
-            Kind::Unknown(kind) => Self::Unknown(kind, reader.rest().to_vec()),
+            TotemKind::Token => Self::Token(Token::read(reader)?),
+            TotemKind::Mcast => Self::Mcast(Mcast::read(reader)?),
+            TotemKind::MergeDetect => Self::MergeDetect(MergeDetect::read(reader)?),
+            TotemKind::Join => Self::Join(JoinMessage::read(reader)?),
+            TotemKind::CommitToken => Self::CommitToken(CommitToken::read(reader)?),
+            TotemKind::HoldCancel => Self::HoldCancel(HoldCancel::read(reader)?),
+            TotemKind::Unknown(kind) => Self::Unknown(kind, reader.rest().to_vec()),
         })
     }
 }
@@ -185,8 +185,8 @@ mod tests {
     fn a_join_of_corosync_is_read_and_written() {
         let bytes = unhex(JOIN).unwrap();
         let totem = Totem::parse(&bytes).unwrap();
-        assert_eq!((totem.order, totem.node, totem.kind()), (Order::Little, 1, Kind::Join));
-        let Body::Join(join) = &totem.body else { panic!("{totem:?}") };
+        assert_eq!((totem.order, totem.node, totem.kind()), (ByteOrder::Little, 1, TotemKind::Join));
+        let TotemBody::Join(join) = &totem.body else { panic!("{totem:?}") };
         assert_eq!((&join.members[..], &join.failed[..], join.ring_seq), (&[1, 2][..], &[][..], 5));
         assert_eq!(totem.emit(), bytes);
     }
@@ -194,7 +194,7 @@ mod tests {
     #[test]
     fn the_magic_number_tells_the_order_of_bytes() {
         let little = Totem::parse(&unhex(JOIN).unwrap()).unwrap();
-        let big = Totem { order: Order::Big, ..little.clone() }.emit();
+        let big = Totem { order: ByteOrder::Big, ..little.clone() }.emit();
         assert_eq!(big[..2], [0xc0, 0x70]);
         assert_eq!(Totem::parse(&big).unwrap().body, little.body);
     }
@@ -212,7 +212,7 @@ mod tests {
         let mut bytes = unhex(JOIN).unwrap();
         bytes[2] = 4;
         let totem = Totem::parse(&bytes).unwrap();
-        assert!(matches!(totem.body, Body::Unknown(3, _)));
+        assert!(matches!(totem.body, TotemBody::Unknown(3, _)));
         assert_eq!(totem.emit(), bytes);
     }
 }

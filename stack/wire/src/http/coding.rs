@@ -37,14 +37,14 @@ pub enum CodingError {
 
 /// A compression of message content.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Coding {
+pub enum ContentCoding {
     /// RFC 1952.
     Gzip,
     /// RFC 1950. Some servers leave out the wrapping and send RFC 1951, which is decoded too.
     Deflate,
 }
 
-impl Coding {
+impl ContentCoding {
     /// Returns the coding with this name in a header field.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
@@ -119,9 +119,9 @@ fn inflate(packed: &[u8], is_wrapped: bool, limit: usize) -> Result<Vec<u8>, Cod
 
 /// All codings of a message but `chunked`, in the order in which they were applied.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Codings(Vec<Coding>);
+pub struct CodingList(Vec<ContentCoding>);
 
-impl Codings {
+impl CodingList {
     /// Reads the fields `Content-Encoding` and `Transfer-Encoding`.
     ///
     /// # Errors
@@ -133,7 +133,7 @@ impl Codings {
         let codings = all
             .filter(|name| !name.eq_ignore_ascii_case("identity"))
             .map(|name| {
-                Coding::from_name(name)
+                ContentCoding::from_name(name)
                     .ok_or_else(|| CodingError::Unsupported(name.chars().take(40).collect()))
             })
             .collect::<Result<Vec<_>, _>>()?;
@@ -253,15 +253,17 @@ mod tests {
     const ZLIB: &[u8] = b"\x78\x9c\xcb\x48\xcd\xc9\xc9\x07\0\x06\x2c\x02\x15";
     const RAW: &[u8] = b"\xcb\x48\xcd\xc9\xc9\x07\0";
 
-    fn codings(fields: &[(&str, &str)]) -> Result<Codings, CodingError> {
+    fn codings(fields: &[(&str, &str)]) -> Result<CodingList, CodingError> {
         let mut headers = Headers::default();
         fields.iter().for_each(|(name, value)| headers.push(*name, *value));
-        Codings::from_headers(&headers)
+        CodingList::from_headers(&headers)
     }
 
     #[test]
     fn only_complete_content_is_decoded() {
-        for (coding, packed) in [(Coding::Gzip, GZIP), (Coding::Deflate, ZLIB), (Coding::Deflate, RAW)] {
+        for (coding, packed) in
+            [(ContentCoding::Gzip, GZIP), (ContentCoding::Deflate, ZLIB), (ContentCoding::Deflate, RAW)]
+        {
             assert_eq!(coding.decode(packed, 5).unwrap(), b"hello");
             assert_eq!(coding.decode(packed, 4), Err(CodingError::TooLarge(4)));
             for cut in 1..packed.len() {
@@ -269,14 +271,14 @@ mod tests {
             }
             assert!(coding.decode(&[packed, b"more"].concat(), 99).is_err(), "{coding:?}");
         }
-        assert_eq!(Coding::Gzip.decode(&GZIP.repeat(2), 10).unwrap(), b"hellohello");
+        assert_eq!(ContentCoding::Gzip.decode(&GZIP.repeat(2), 10).unwrap(), b"hellohello");
     }
 
     #[test]
     fn stacked_codings_are_undone_in_reverse() {
         let fields = [("Transfer-Encoding", "X-GZIP, chunked"), ("Content-Encoding", "identity, deflate")];
         let stack = codings(&fields).unwrap();
-        assert_eq!(stack.decode(&Coding::Gzip.encode(ZLIB), 99).unwrap(), b"hello");
+        assert_eq!(stack.decode(&ContentCoding::Gzip.encode(ZLIB), 99).unwrap(), b"hello");
         let large = vec![b'a'; 200_000];
         assert_eq!(stack.decode(&stack.encode(&large), UNPACKED_LIMIT).unwrap(), large);
         assert_eq!(stack.decode(b"", 0).unwrap(), b"");

@@ -74,7 +74,7 @@ impl Request {
 
     /// Adds a header field.
     #[must_use]
-    pub fn with(mut self, name: &str, value: impl Into<String>) -> Self {
+    pub fn with_header(mut self, name: &str, value: impl Into<String>) -> Self {
         self.headers.push(name, value);
         self
     }
@@ -87,7 +87,7 @@ impl Request {
 
     /// Encodes the request. `Content-Length` is added if the request may have content.
     #[must_use]
-    pub fn bytes(&self) -> Vec<u8> {
+    pub fn to_bytes(&self) -> Vec<u8> {
         let mut text = format!("{} {} HTTP/1.{}\r\n", self.method, self.target, self.minor);
         let has_content = !self.body.is_empty() || matches!(self.method.as_str(), "PATCH" | "POST" | "PUT");
         self.headers.write(&mut text, has_content.then_some(self.body.len()));
@@ -126,7 +126,7 @@ impl Response {
 
     /// Adds a header field.
     #[must_use]
-    pub fn with(mut self, name: &str, value: impl Into<String>) -> Self {
+    pub fn with_header(mut self, name: &str, value: impl Into<String>) -> Self {
         self.headers.push(name, value);
         self
     }
@@ -139,10 +139,10 @@ impl Response {
 
     /// Encodes the response. For a `HEAD` request (`to_head`), it has the same header fields but no content.
     #[must_use]
-    pub fn bytes(&self, to_head: bool) -> Vec<u8> {
+    pub fn to_bytes(&self, to_head: bool) -> Vec<u8> {
         let mut text = format!("HTTP/1.{} {} {}\r\n", self.minor, self.status, reason(self.status));
         // These never have content or a length (RFC 9110, 8.6).
-        let is_bare = is_bare(self.status);
+        let is_bare = never_has_content(self.status);
         self.headers.write(&mut text, (!is_bare).then_some(self.body.len()));
         let mut bytes = text.into_bytes();
         if !is_bare && !to_head {
@@ -173,7 +173,7 @@ impl Response {
 }
 
 /// Returns whether a response with this status never has content.
-pub(super) fn is_bare(status: u16) -> bool {
+pub(super) fn never_has_content(status: u16) -> bool {
     status < 200 || matches!(status, 204 | 304)
 }
 

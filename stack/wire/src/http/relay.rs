@@ -11,8 +11,8 @@ mod site;
 #[cfg(test)]
 mod tests;
 
-pub use connection::{Mode, Output, Relay};
+pub use connection::{HttpRelay, RelayAction, RelayMode};
 pub use frame::{MESSAGE_LIMIT, move_answers};
 pub use links::{make_relative, move_links};
-pub use problem::Problem;
-pub use site::{Site, split_target};
+pub use problem::RelayProblem;
+pub use site::{WebServer, split_target};

@@ -2,20 +2,20 @@
 
 use httparse::Status;
 
-use super::body::{Rest, advance, refused};
-use super::{BODY_LIMIT, HEAD_LIMIT, HEADER_LIMIT, Headers, Refused, Request};
+use super::body::{BodyState, advance, parse_error};
+use super::{BODY_LIMIT, HEAD_LIMIT, HEADER_LIMIT, Headers, HttpParseError, Request};
 
 /// An incremental parser for the requests of one connection.
 #[derive(Clone, Debug, Default)]
-pub struct Requests {
+pub struct RequestParser {
     buffer: Vec<u8>,
     /// The request whose content is still coming.
-    begun: Option<(Request, Rest)>,
+    begun: Option<(Request, BodyState)>,
 }
 
-impl Requests {
+impl RequestParser {
     /// Appends the next bytes of the connection.
-    pub fn hear(&mut self, bytes: &[u8]) {
+    pub fn feed(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
     }
 
@@ -23,7 +23,7 @@ impl Requests {
     ///
     /// # Errors
     /// The input is not HTTP or exceeds a limit. Nothing after it can be parsed.
-    pub fn take(&mut self) -> Result<Option<Request>, Refused> {
+    pub fn take(&mut self) -> Result<Option<Request>, HttpParseError> {
         if self.begun.is_none() {
             let Some((request, length)) = head(&self.buffer)? else { return Ok(None) };
             self.buffer.drain(..length);
@@ -33,7 +33,7 @@ impl Requests {
         while let Some((request, rest)) = &mut self.begun {
             let Some(next) = advance(&mut self.buffer, &mut request.body, *rest)? else { return Ok(None) };
             *rest = next;
-            if next == Rest::Bytes(0) {
+            if next == BodyState::Bytes(0) {
                 return Ok(self.begun.take().map(|(request, _)| request));
             }
         }
@@ -42,21 +42,23 @@ impl Requests {
 
     /// Returns the request whose head has arrived but whose content has not.
     #[must_use]
-    pub fn begun(&self) -> Option<&Request> {
+    pub fn incomplete(&self) -> Option<&Request> {
         self.begun.as_ref().map(|(request, _)| request)
     }
 }
 
 /// Parses a request's head and returns it with its size, or `None` if it is incomplete.
-fn head(buffer: &[u8]) -> Result<Option<(Request, usize)>, Refused> {
+fn head(buffer: &[u8]) -> Result<Option<(Request, usize)>, HttpParseError> {
     let mut fields = [httparse::EMPTY_HEADER; HEADER_LIMIT];
     let mut parsed = httparse::Request::new(&mut fields);
     let length = match parsed.parse(buffer) {
         Ok(Status::Complete(length)) if length <= HEAD_LIMIT => length,
         Ok(Status::Partial) if buffer.len() <= HEAD_LIMIT => return Ok(None),
-        Ok(_) => return refused(431, "the header is longer than 64 KiB"),
-        Err(httparse::Error::TooManyHeaders) => return refused(431, "there are more than 64 header fields"),
-        Err(_) => return refused(400, "this is no request of HTTP/1.1"),
+        Ok(_) => return parse_error(431, "the header is longer than 64 KiB"),
+        Err(httparse::Error::TooManyHeaders) => {
+            return parse_error(431, "there are more than 64 header fields");
+        }
+        Err(_) => return parse_error(400, "this is no request of HTTP/1.1"),
     };
     let mut headers = Headers::default();
     for field in parsed.headers.iter() {
@@ -73,23 +75,23 @@ fn head(buffer: &[u8]) -> Result<Option<(Request, usize)>, Refused> {
 }
 
 /// Determines how the end of the content is marked (RFC 9112, 6.3).
-fn framing(headers: &Headers) -> Result<Rest, Refused> {
+fn framing(headers: &Headers) -> Result<BodyState, HttpParseError> {
     let mut lengths = headers.all("content-length");
     let length = lengths.next();
     if lengths.any(|other| Some(other) != length) {
-        return refused(400, "there are two lengths of the content");
+        return parse_error(400, "there are two lengths of the content");
     }
     match (headers.get("transfer-encoding"), length) {
-        (None, None) => Ok(Rest::Bytes(0)),
+        (None, None) => Ok(BodyState::Bytes(0)),
         (None, Some(length)) => match length.parse() {
-            Ok(length) if length <= BODY_LIMIT => Ok(Rest::Bytes(length)),
-            Ok(_) => refused(413, "the content is longer than 1 MiB"),
-            Err(_) => refused(400, "the length of the content is no number"),
+            Ok(length) if length <= BODY_LIMIT => Ok(BodyState::Bytes(length)),
+            Ok(_) => parse_error(413, "the content is longer than 1 MiB"),
+            Err(_) => parse_error(400, "the length of the content is no number"),
         },
-        (Some(coding), None) if coding.eq_ignore_ascii_case("chunked") => Ok(Rest::Length),
+        (Some(coding), None) if coding.eq_ignore_ascii_case("chunked") => Ok(BodyState::Length),
         // Two parsers that each trust a different one of these fields would see different requests.
-        (Some(_), Some(_)) => refused(400, "the content has a length and a transfer coding"),
-        (Some(_), None) => refused(501, "only the transfer coding `chunked` is known"),
+        (Some(_), Some(_)) => parse_error(400, "the content has a length and a transfer coding"),
+        (Some(_), None) => parse_error(501, "only the transfer coding `chunked` is known"),
     }
 }
 
@@ -97,9 +99,9 @@ fn framing(headers: &Headers) -> Result<Rest, Refused> {
 mod tests {
     use super::*;
 
-    fn all(bytes: &[u8]) -> Result<Vec<Request>, Refused> {
-        let mut requests = Requests::default();
-        requests.hear(bytes);
+    fn all(bytes: &[u8]) -> Result<Vec<Request>, HttpParseError> {
+        let mut requests = RequestParser::default();
+        requests.feed(bytes);
         std::iter::from_fn(|| requests.take().transpose()).collect()
     }
 
@@ -111,10 +113,10 @@ mod tests {
         assert_eq!((whole[0].method.as_str(), whole[0].target.as_str()), ("POST", "/a?b"));
         assert_eq!((whole[0].headers.get("HOST"), whole[0].body.as_slice()), (Some("x"), &b"abc"[..]));
         assert!(!whole[0].is_last() && whole[1].is_last());
-        let mut requests = Requests::default();
+        let mut requests = RequestParser::default();
         let mut pieces = Vec::new();
         for byte in two {
-            requests.hear(&[*byte]);
+            requests.feed(&[*byte]);
             pieces.extend(requests.take().unwrap());
         }
         assert_eq!(pieces, whole);

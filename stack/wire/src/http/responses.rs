@@ -2,23 +2,23 @@
 
 use httparse::{ParserConfig, Status};
 
-use super::body::{Rest, advance, refused};
+use super::body::{BodyState, advance, parse_error};
 use super::coding::is_chunked;
-use super::message::is_bare;
-use super::{BODY_LIMIT, HEAD_LIMIT, HEADER_LIMIT, Refused, Response};
+use super::message::never_has_content;
+use super::{BODY_LIMIT, HEAD_LIMIT, HEADER_LIMIT, HttpParseError, Response};
 
 /// An incremental parser for the responses of one connection.
 #[derive(Clone, Debug, Default)]
-pub struct Responses {
+pub struct ResponseParser {
     buffer: Vec<u8>,
     /// The response whose content is incomplete, and what is expected next. `None` means everything until the
     /// server closes.
-    begun: Option<(Response, Option<Rest>)>,
+    begun: Option<(Response, Option<BodyState>)>,
 }
 
-impl Responses {
+impl ResponseParser {
     /// Appends the next bytes of the connection.
-    pub fn hear(&mut self, bytes: &[u8]) {
+    pub fn feed(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
     }
 
@@ -33,7 +33,7 @@ impl Responses {
     ///
     /// # Errors
     /// The input is not HTTP or exceeds a limit. Nothing after it can be parsed.
-    pub fn take(&mut self, method: &str) -> Result<Option<Response>, Refused> {
+    pub fn take(&mut self, method: &str) -> Result<Option<Response>, HttpParseError> {
         while self.begun.is_none() {
             let Some((response, length)) = head(&self.buffer)? else { return Ok(None) };
             self.buffer.drain(..length);
@@ -47,10 +47,14 @@ impl Responses {
                 rest.map(|rest| advance(&mut self.buffer, &mut response.body, rest)).transpose()?
             else {
                 let is_too_long = self.buffer.len() > BODY_LIMIT.saturating_add(HEAD_LIMIT);
-                return if is_too_long { refused(413, "the content is longer than 1 MiB") } else { Ok(None) };
+                return if is_too_long {
+                    parse_error(413, "the content is longer than 1 MiB")
+                } else {
+                    Ok(None)
+                };
             };
             *rest = Some(next);
-            if next == Rest::Bytes(0) {
+            if next == BodyState::Bytes(0) {
                 return Ok(self.begun.take().map(|(response, _)| response));
             }
         }
@@ -61,7 +65,7 @@ impl Responses {
     /// complete.
     pub fn take_last(&mut self) -> Option<(Response, bool)> {
         let (mut response, rest) = self.begun.take()?;
-        if !matches!(rest, Some(Rest::Length | Rest::Trailer)) {
+        if !matches!(rest, Some(BodyState::Length | BodyState::Trailer)) {
             response.body.append(&mut self.buffer);
         }
         self.buffer.clear();
@@ -71,7 +75,7 @@ impl Responses {
 
 /// Parses a response's head and returns it with its size, or `None` if it is incomplete. It is lenient,
 /// because devices deviate from the specification in harmless ways.
-fn head(buffer: &[u8]) -> Result<Option<(Response, usize)>, Refused> {
+fn head(buffer: &[u8]) -> Result<Option<(Response, usize)>, HttpParseError> {
     let mut fields = [httparse::EMPTY_HEADER; HEADER_LIMIT];
     let mut parsed = httparse::Response::new(&mut fields);
     let mut config = ParserConfig::default();
@@ -82,9 +86,11 @@ fn head(buffer: &[u8]) -> Result<Option<(Response, usize)>, Refused> {
     let length = match config.parse_response(&mut parsed, buffer) {
         Ok(Status::Complete(length)) if length <= HEAD_LIMIT => length,
         Ok(Status::Partial) if buffer.len() <= HEAD_LIMIT => return Ok(None),
-        Ok(_) => return refused(431, "the header is longer than 64 KiB"),
-        Err(httparse::Error::TooManyHeaders) => return refused(431, "there are more than 64 header fields"),
-        Err(_) => return refused(400, "this is no answer of HTTP/1.1"),
+        Ok(_) => return parse_error(431, "the header is longer than 64 KiB"),
+        Err(httparse::Error::TooManyHeaders) => {
+            return parse_error(431, "there are more than 64 header fields");
+        }
+        Err(_) => return parse_error(400, "this is no answer of HTTP/1.1"),
     };
     let mut response = Response::new(parsed.code.unwrap_or_default());
     response.minor = parsed.version.unwrap_or_default();
@@ -95,18 +101,18 @@ fn head(buffer: &[u8]) -> Result<Option<(Response, usize)>, Refused> {
 }
 
 /// Determines how the end of the content is marked (RFC 9112, 6.3).
-fn framing(response: &Response, method: &str) -> Result<Option<Rest>, Refused> {
-    if method == "HEAD" || is_bare(response.status) {
-        return Ok(Some(Rest::Bytes(0)));
+fn framing(response: &Response, method: &str) -> Result<Option<BodyState>, HttpParseError> {
+    if method == "HEAD" || never_has_content(response.status) {
+        return Ok(Some(BodyState::Bytes(0)));
     }
     if is_chunked(&response.headers) {
-        return Ok(Some(Rest::Length));
+        return Ok(Some(BodyState::Length));
     }
     match response.headers.get("content-length").map(|length| length.trim().parse()) {
         None => Ok(None),
-        Some(Ok(length)) if length <= BODY_LIMIT => Ok(Some(Rest::Bytes(length))),
-        Some(Ok(_)) => refused(413, "the content is longer than 1 MiB"),
-        Some(Err(_)) => refused(400, "the length of the content is no number"),
+        Some(Ok(length)) if length <= BODY_LIMIT => Ok(Some(BodyState::Bytes(length))),
+        Some(Ok(_)) => parse_error(413, "the content is longer than 1 MiB"),
+        Some(Err(_)) => parse_error(400, "the length of the content is no number"),
     }
 }
 
@@ -114,23 +120,23 @@ fn framing(response: &Response, method: &str) -> Result<Option<Rest>, Refused> {
 mod tests {
     use super::*;
 
-    fn all(method: &str, text: &str) -> Result<Vec<Response>, Refused> {
-        let mut responses = Responses::default();
-        responses.hear(text.as_bytes());
+    fn all(method: &str, text: &str) -> Result<Vec<Response>, HttpParseError> {
+        let mut responses = ResponseParser::default();
+        responses.feed(text.as_bytes());
         std::iter::from_fn(|| responses.take(method).transpose()).collect()
     }
 
     #[test]
     fn what_a_server_writes_is_read_in_any_pieces() {
-        let mut first = Response::new(200).with("X", "y");
+        let mut first = Response::new(200).with_header("X", "y");
         first.body = b"{}".to_vec();
         let second = Response::new(204);
-        let bytes = [first.bytes(false), second.bytes(false)].concat();
+        let bytes = [first.to_bytes(false), second.to_bytes(false)].concat();
         for piece in [1, 7, bytes.len()] {
-            let mut responses = Responses::default();
+            let mut responses = ResponseParser::default();
             let mut read = Vec::new();
             for piece in bytes.chunks(piece) {
-                responses.hear(piece);
+                responses.feed(piece);
                 while let Some(response) = responses.take("GET").unwrap() {
                     read.push(response);
                 }
@@ -148,8 +154,8 @@ mod tests {
         let chunks = "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200\r\nTransfer-Encoding: chunked\r\nContent-Length: 9\r\n\r\n\
                       003\r\nabc\r\n0\r\n\r\n";
         assert_eq!(all("GET", chunks).unwrap()[0].body, b"abc");
-        let mut responses = Responses::default();
-        responses.hear(b"HTTP/1.0 401 No\r\nbad header\r\nA : b\r\n\r\nuntil the end");
+        let mut responses = ResponseParser::default();
+        responses.feed(b"HTTP/1.0 401 No\r\nbad header\r\nA : b\r\n\r\nuntil the end");
         assert_eq!(responses.take("GET"), Ok(None));
         let (response, is_whole) = responses.take_last().unwrap();
         assert_eq!((response.status, response.headers.get("a"), is_whole), (401, Some("b"), true));
@@ -160,8 +166,8 @@ mod tests {
     #[test]
     fn an_answer_that_is_cut_short_still_has_its_status() {
         for text in ["Content-Length: 9\r\n\r\nabc", "Transfer-Encoding: chunked\r\n\r\n9\r\nabc"] {
-            let mut responses = Responses::default();
-            responses.hear(format!("HTTP/1.1 401 Unauthorized\r\n{text}").as_bytes());
+            let mut responses = ResponseParser::default();
+            responses.feed(format!("HTTP/1.1 401 Unauthorized\r\n{text}").as_bytes());
             assert_eq!(responses.take("GET"), Ok(None));
             let (response, is_whole) = responses.take_last().unwrap();
             assert_eq!((response.status, response.body.as_slice(), is_whole), (401, &b"abc"[..], false));

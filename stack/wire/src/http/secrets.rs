@@ -7,11 +7,11 @@ use fencelab_secrets::http::{RawHttpMessage, split};
 use fencelab_secrets::{PLACEHOLDER, SecretMasker};
 
 use super::Headers;
-use super::coding::{Codings, UNPACKED_LIMIT};
+use super::coding::{CodingList, UNPACKED_LIMIT};
 
 /// The kind of credential that a named value holds.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Named {
+pub enum CredentialKind {
     /// A password, a token or a cookie.
     Secret,
     /// A user.
@@ -20,11 +20,14 @@ pub enum Named {
 
 /// Returns the secrets and users in a message or its content, in order and without overlaps.
 #[must_use]
-pub fn values(message: &[u8]) -> Vec<(Named, Range<usize>)> {
-    let mut values: Vec<(Named, Range<usize>)> = Vec::new();
+pub fn values(message: &[u8]) -> Vec<(CredentialKind, Range<usize>)> {
+    let mut values: Vec<(CredentialKind, Range<usize>)> = Vec::new();
     for field in FieldFinder::new(TextSyntax::Data).find(message) {
         if values.last().is_none_or(|(_, last)| last.end <= field.range.start) {
-            values.push((if field.is_secret() { Named::Secret } else { Named::User }, field.range));
+            values.push((
+                if field.is_secret() { CredentialKind::Secret } else { CredentialKind::User },
+                field.range,
+            ));
         }
     }
     values
@@ -38,7 +41,7 @@ pub fn without_secrets(line: &str) -> String {
 
 /// Returns a form of some content that is equal for two contents that differ only in users, secrets and blanks.
 #[must_use]
-pub fn essence(content: &[u8]) -> Vec<u8> {
+pub fn comparable_form(content: &[u8]) -> Vec<u8> {
     let mut essence = Vec::with_capacity(content.len());
     let mut end = 0;
     for (_, value) in values(content) {
@@ -56,7 +59,7 @@ pub fn essence(content: &[u8]) -> Vec<u8> {
 /// Returns the bytes of one side of a connection with compressed content unpacked. Content that cannot be
 /// unpacked stays as it is.
 #[must_use]
-pub fn unpacked(said: &[u8]) -> Vec<u8> {
+pub fn unpack_contents(said: &[u8]) -> Vec<u8> {
     let (messages, rest) = split(said);
     let mut plain = Vec::with_capacity(said.len());
     for message in &messages {
@@ -73,7 +76,7 @@ fn unpacked_content(message: &RawHttpMessage<'_>, limit: usize) -> Option<Vec<u8
     let codings = Some(message.codings()).filter(|codings| !codings.is_empty() && message.has_content())?;
     let mut headers = Headers::default();
     headers.push("Content-Encoding", codings.join(","));
-    Codings::from_headers(&headers).ok()?.decode(&message.content(), limit).ok()
+    CodingList::from_headers(&headers).ok()?.decode(&message.content(), limit).ok()
 }
 
 #[cfg(test)]
@@ -82,18 +85,24 @@ mod tests {
 
     #[test]
     fn another_login_says_the_same() {
-        assert_eq!(essence(b"username=a&password=b&x=1"), essence(b"username=lab&password=long&x=1"));
-        assert_ne!(essence(b"username=a&password=b&x=1"), essence(b"username=a&password=b&x=2"));
-        assert_eq!(essence(br#"{"ResetType": "On"}"#), essence(br#"{"ResetType":"On"}"#));
-        assert_eq!(essence(br#"{"pin": 4711}"#), essence(br#"{"pin":"********"}"#));
-        assert_ne!(essence(b"key=outlet3&value=off"), essence(b"key=outlet4&value=off"));
+        assert_eq!(
+            comparable_form(b"username=a&password=b&x=1"),
+            comparable_form(b"username=lab&password=long&x=1")
+        );
+        assert_ne!(
+            comparable_form(b"username=a&password=b&x=1"),
+            comparable_form(b"username=a&password=b&x=2")
+        );
+        assert_eq!(comparable_form(br#"{"ResetType": "On"}"#), comparable_form(br#"{"ResetType":"On"}"#));
+        assert_eq!(comparable_form(br#"{"pin": 4711}"#), comparable_form(br#"{"pin":"********"}"#));
+        assert_ne!(comparable_form(b"key=outlet3&value=off"), comparable_form(b"key=outlet4&value=off"));
     }
 
     #[test]
     fn users_are_not_secrets() {
         let text = r#"{"UserName":"lab","Password":"x"}"#;
-        let named: Vec<(Named, &str)> =
+        let named: Vec<(CredentialKind, &str)> =
             values(text.as_bytes()).into_iter().map(|(named, range)| (named, &text[range])).collect();
-        assert_eq!(named, [(Named::User, "lab"), (Named::Secret, "x")]);
+        assert_eq!(named, [(CredentialKind::User, "lab"), (CredentialKind::Secret, "x")]);
     }
 }

@@ -6,7 +6,7 @@ use crate::octets::{named, row};
 row! {
     /// The acknowledge extended transport header.
     pub struct Aeth {
-        /// The encoded syndrome; see [`Aeth::says`].
+        /// The encoded syndrome; see [`Aeth::decode_syndrome`].
         pub syndrome: u8,
         /// The number of messages that the responder has completed.
         pub msn: U24,
@@ -26,7 +26,7 @@ named! {
 
 /// The decoded syndrome of an acknowledgment.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Says {
+pub enum AckSyndrome {
     /// Success, with the code for the number of further requests that may be sent (31 means no limit).
     Ack(u8),
     /// The receiver is not ready, with the code for the time to wait (IBA table 45).
@@ -40,19 +40,19 @@ pub enum Says {
 impl Aeth {
     /// Decodes the syndrome. Bit 7 is reserved.
     #[must_use]
-    pub fn says(&self) -> Says {
+    pub fn decode_syndrome(&self) -> AckSyndrome {
         let low = self.syndrome & 0x1f;
         match self.syndrome >> 5 & 3 {
-            0 => Says::Ack(low),
-            1 => Says::Rnr(low),
-            3 => Says::Nak(Nak::from(low)),
-            _ => Says::Reserved(self.syndrome),
+            0 => AckSyndrome::Ack(low),
+            1 => AckSyndrome::Rnr(low),
+            3 => AckSyndrome::Nak(Nak::from(low)),
+            _ => AckSyndrome::Reserved(self.syndrome),
         }
     }
 }
 
 /// Formats it like `ACK`, `RNR NAK` or `NAK PSN sequence error`.
-impl std::fmt::Display for Says {
+impl std::fmt::Display for AckSyndrome {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Ack(_) => f.write_str("ACK"),

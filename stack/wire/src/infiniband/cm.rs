@@ -3,12 +3,12 @@
 //! Each is the data of a [`Mad`](super::mad::Mad) of the class *Communication*, whose attribute gives the
 //! type. The bytes after the known fields (alternate paths, private data) are preserved.
 
-use super::{Malformed, U24};
-use crate::octets::{Field, Order, Reader, Writer, named, row};
+use super::{MalformedBytes, U24};
+use crate::octets::{ByteOrder, OctetReader, OctetWriter, WireField, named, row};
 
 named! {
     /// The type of a communication management message (IBA table 99).
-    pub enum Kind: u16 {
+    pub enum CmKind: u16 {
         ConnectRequest = 0x0010 "ConnectRequest",
         MessageReceived = 0x0011 "MsgRcptAck",
         Reject = 0x0012 "ConnectReject",
@@ -25,7 +25,7 @@ named! {
 
 named! {
     /// The reason for rejecting a connection (IBA 12.6.7.2). Only the common ones have names.
-    pub enum Reason: u16 {
+    pub enum RejectReason: u16 {
         NoQp = 1 "no QP available",
         NoResources = 3 "no resources available",
         Timeout = 4 "timeout",
@@ -127,7 +127,7 @@ row! {
 
 row! {
     /// The numbers of a connection at both ends. Many messages have nothing else but private data.
-    pub struct Ids {
+    pub struct ConnectionIds {
         /// The sender's.
         pub local: u32,
         /// The receiver's.
@@ -139,13 +139,13 @@ row! {
     /// The rejection of a connection (REJ).
     pub struct Reject {
         /// The numbers of the connection.
-        pub ids: Ids,
+        pub ids: ConnectionIds,
         /// Which message is refused (bits 7:6).
         pub message: u8,
         /// The length of the additional information (bits 7:1).
         pub length: u8,
         /// The reason.
-        pub reason: Reason,
+        pub reason: RejectReason,
     }
 }
 
@@ -153,7 +153,7 @@ row! {
     /// A notice that a message has arrived and its answer will be late (MRA).
     pub struct MessageReceived {
         /// The numbers of the connection.
-        pub ids: Ids,
+        pub ids: ConnectionIds,
         /// Which message has come (bits 7:6).
         pub message: u8,
         /// Time that it takes (bits 7:3).
@@ -165,7 +165,7 @@ row! {
     /// A request to close a connection (DREQ).
     pub struct DisconnectRequest {
         /// The numbers of the connection.
-        pub ids: Ids,
+        pub ids: ConnectionIds,
         /// The receiver's queue pair.
         pub qp: U24,
         /// 0.
@@ -211,7 +211,7 @@ row! {
 
 /// The known fields of a communication management message.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Body {
+pub enum CmBody {
     /// ConnectRequest.
     ConnectRequest(ConnectRequest),
     /// ConnectReply.
@@ -227,79 +227,79 @@ pub enum Body {
     /// SIDR_REP.
     ServiceReply(ServiceReply),
     /// ReadyToUse, DisconnectReply, LoadAlternatePath, AlternatePathResponse.
-    Ids(Kind, Ids),
+    Ids(CmKind, ConnectionIds),
     /// An unknown type.
     Unknown(u16),
 }
 
 /// A communication management message.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Message {
+pub struct CmMessage {
     /// The known fields.
-    pub body: Body,
+    pub body: CmBody,
     /// The bytes after them: private data and alternate paths.
     pub rest: Vec<u8>,
 }
 
-impl Message {
+impl CmMessage {
     /// Reads the data of a MAD with this attribute.
     ///
     /// # Errors
     /// The data is truncated.
-    pub fn parse(attribute: u16, data: &[u8]) -> Result<Self, Malformed> {
-        let mut reader = Reader::new("CM message", Order::Big, data);
+    pub fn parse(attribute: u16, data: &[u8]) -> Result<Self, MalformedBytes> {
+        let mut reader = OctetReader::new("CM message", ByteOrder::Big, data);
         let reader = &mut reader;
-        let body = match Kind::from(attribute) {
-            Kind::ConnectRequest => Body::ConnectRequest(named_as("CM ConnectRequest", reader)?),
-            Kind::ConnectReply => Body::ConnectReply(named_as("CM ConnectReply", reader)?),
-            Kind::Reject => Body::Reject(named_as("CM ConnectReject", reader)?),
-            Kind::MessageReceived => Body::MessageReceived(named_as("CM MsgRcptAck", reader)?),
-            Kind::DisconnectRequest => Body::DisconnectRequest(named_as("CM DisconnectRequest", reader)?),
-            Kind::ServiceRequest => Body::ServiceRequest(named_as("CM ServiceIDResReq", reader)?),
-            Kind::ServiceReply => Body::ServiceReply(named_as("CM ServiceIDResReqResp", reader)?),
-            Kind::Unknown(other) => Body::Unknown(other),
-            kind => Body::Ids(kind, reader.read()?),
+        let body = match CmKind::from(attribute) {
+            CmKind::ConnectRequest => CmBody::ConnectRequest(named_as("CM ConnectRequest", reader)?),
+            CmKind::ConnectReply => CmBody::ConnectReply(named_as("CM ConnectReply", reader)?),
+            CmKind::Reject => CmBody::Reject(named_as("CM ConnectReject", reader)?),
+            CmKind::MessageReceived => CmBody::MessageReceived(named_as("CM MsgRcptAck", reader)?),
+            CmKind::DisconnectRequest => CmBody::DisconnectRequest(named_as("CM DisconnectRequest", reader)?),
+            CmKind::ServiceRequest => CmBody::ServiceRequest(named_as("CM ServiceIDResReq", reader)?),
+            CmKind::ServiceReply => CmBody::ServiceReply(named_as("CM ServiceIDResReqResp", reader)?),
+            CmKind::Unknown(other) => CmBody::Unknown(other),
+            kind => CmBody::Ids(kind, reader.read()?),
         };
         Ok(Self { body, rest: reader.rest().to_vec() })
     }
 
     /// Returns the type of the message.
     #[must_use]
-    pub fn kind(&self) -> Kind {
+    pub fn kind(&self) -> CmKind {
         match &self.body {
-            Body::ConnectRequest(_) => Kind::ConnectRequest,
-            Body::ConnectReply(_) => Kind::ConnectReply,
-            Body::Reject(_) => Kind::Reject,
-            Body::MessageReceived(_) => Kind::MessageReceived,
-            Body::DisconnectRequest(_) => Kind::DisconnectRequest,
-            Body::ServiceRequest(_) => Kind::ServiceRequest,
-            Body::ServiceReply(_) => Kind::ServiceReply,
-            Body::Ids(kind, _) => *kind,
-            Body::Unknown(other) => Kind::Unknown(*other),
+            CmBody::ConnectRequest(_) => CmKind::ConnectRequest,
+            CmBody::ConnectReply(_) => CmKind::ConnectReply,
+            CmBody::Reject(_) => CmKind::Reject,
+            CmBody::MessageReceived(_) => CmKind::MessageReceived,
+            CmBody::DisconnectRequest(_) => CmKind::DisconnectRequest,
+            CmBody::ServiceRequest(_) => CmKind::ServiceRequest,
+            CmBody::ServiceReply(_) => CmKind::ServiceReply,
+            CmBody::Ids(kind, _) => *kind,
+            CmBody::Unknown(other) => CmKind::Unknown(*other),
         }
     }
 
     /// Encodes the message as the data of a MAD.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
-        let mut writer = Writer::new(Order::Big);
+        let mut writer = OctetWriter::new(ByteOrder::Big);
         match &self.body {
-            Body::ConnectRequest(body) => writer.put(body),
-            Body::ConnectReply(body) => writer.put(body),
-            Body::Reject(body) => writer.put(body),
-            Body::MessageReceived(body) => writer.put(body),
-            Body::DisconnectRequest(body) => writer.put(body),
-            Body::ServiceRequest(body) => writer.put(body),
-            Body::ServiceReply(body) => writer.put(body),
-            Body::Ids(_, ids) => writer.put(ids),
-            Body::Unknown(_) => {}
+            CmBody::ConnectRequest(body) => writer.put(body),
+            CmBody::ConnectReply(body) => writer.put(body),
+            CmBody::Reject(body) => writer.put(body),
+            CmBody::MessageReceived(body) => writer.put(body),
+            CmBody::DisconnectRequest(body) => writer.put(body),
+            CmBody::ServiceRequest(body) => writer.put(body),
+            CmBody::ServiceReply(body) => writer.put(body),
+            CmBody::Ids(_, ids) => writer.put(ids),
+            CmBody::Unknown(_) => {}
         }
         writer.out.extend(&self.rest);
         writer.out
     }
 }
 
-fn named_as<T: Field>(what: &'static str, reader: &mut Reader<'_>) -> Result<T, Malformed> {
+fn named_as<T: WireField>(what: &'static str, reader: &mut OctetReader<'_>) -> Result<T, MalformedBytes> {
     reader.now(what);
     reader.read()
 }

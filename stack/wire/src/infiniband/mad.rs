@@ -1,7 +1,7 @@
 //! Management datagrams (MADs) and their common header (IBA 13.4.2).
 
-use super::Malformed;
-use crate::octets::{Order, Reader, Writer, named, row};
+use super::MalformedBytes;
+use crate::octets::{ByteOrder, OctetReader, OctetWriter, named, row};
 
 /// Bytes of the header.
 pub const HEADER: usize = 24;
@@ -12,7 +12,7 @@ pub const QUEUE_PAIRS: [u32; 2] = [0, 1];
 
 named! {
     /// The management class of a datagram (IBA table 114).
-    pub enum Class: u8 {
+    pub enum MadClass: u8 {
         Subnet = 0x01 "Subn",
         SubnetAdministration = 0x03 "SubnAdm",
         Performance = 0x04 "Perf",
@@ -26,7 +26,7 @@ named! {
 
 named! {
     /// The method of a management datagram (IBA tables 115, 192).
-    pub enum Method: u8 {
+    pub enum MadMethod: u8 {
         Get = 0x01 "Get",
         Set = 0x02 "Set",
         Send = 0x03 "Send",
@@ -47,15 +47,15 @@ named! {
 
 row! {
     /// The common header of all management datagrams.
-    pub struct Header {
+    pub struct MadHeader {
         /// 1.
         pub base_version: u8,
         /// The management class.
-        pub class: Class,
+        pub class: MadClass,
         /// The version of the class.
         pub class_version: u8,
         /// The method.
-        pub method: Method,
+        pub method: MadMethod,
         /// 0, or an error. With directed routing, its first bit gives the direction.
         pub status: u16,
         /// A field whose meaning depends on the class.
@@ -75,7 +75,7 @@ row! {
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Mad {
     /// The header.
-    pub header: Header,
+    pub header: MadHeader,
     /// The data after the header, 232 bytes if it is complete.
     pub data: Vec<u8>,
 }
@@ -85,15 +85,15 @@ impl Mad {
     ///
     /// # Errors
     /// It ends within the header.
-    pub fn parse(bytes: &[u8]) -> Result<Self, Malformed> {
-        let mut reader = Reader::new("MAD header", Order::Big, bytes);
+    pub fn parse(bytes: &[u8]) -> Result<Self, MalformedBytes> {
+        let mut reader = OctetReader::new("MAD header", ByteOrder::Big, bytes);
         Ok(Self { header: reader.read()?, data: reader.rest().to_vec() })
     }
 
     /// Encodes the datagram.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
-        let mut writer = Writer::new(Order::Big);
+        let mut writer = OctetWriter::new(ByteOrder::Big);
         writer.put(&self.header);
         writer.out.extend(&self.data);
         writer.out
@@ -102,12 +102,12 @@ impl Mad {
 
 /// Returns the name of an attribute of subnet management or administration (IBA tables 126, 187).
 #[must_use]
-pub fn attribute(class: Class, attribute: u16) -> Option<&'static str> {
+pub fn attribute(class: MadClass, attribute: u16) -> Option<&'static str> {
     let name = match (class, attribute) {
         (_, 0x0001) => "ClassPortInfo",
         (_, 0x0002) => "Notice",
         (_, 0x0003) => "InformInfo",
-        (Class::Subnet | Class::SubnetDirected, _) => match attribute {
+        (MadClass::Subnet | MadClass::SubnetDirected, _) => match attribute {
             0x0010 => "NodeDescription",
             0x0011 => "NodeInfo",
             0x0012 => "SwitchInfo",
@@ -122,7 +122,7 @@ pub fn attribute(class: Class, attribute: u16) -> Option<&'static str> {
             0x0020 => "SMInfo",
             _ => return None,
         },
-        (Class::SubnetAdministration, _) => match attribute {
+        (MadClass::SubnetAdministration, _) => match attribute {
             0x0011 => "NodeRecord",
             0x0012 => "PortInfoRecord",
             0x0031 => "ServiceRecord",
@@ -132,7 +132,7 @@ pub fn attribute(class: Class, attribute: u16) -> Option<&'static str> {
             0x003a => "MultiPathRecord",
             _ => return None,
         },
-        (Class::Performance, 0x0012) => "PortCounters",
+        (MadClass::Performance, 0x0012) => "PortCounters",
         _ => return None,
     };
     Some(name)

@@ -1,10 +1,10 @@
 //! The opcode, which is the first byte of the BTH and gives the type of a packet (IBA 9.2.1, table 35).
 
-use crate::octets::{Field, Malformed, Reader, Writer};
+use crate::octets::{MalformedBytes, OctetReader, OctetWriter, WireField};
 
 /// The transport service of a packet: bits 7:5 of the opcode.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub enum Service {
+pub enum TransportService {
     /// `0`: reliable connection.
     Rc,
     /// `1`: unreliable connection.
@@ -24,7 +24,7 @@ pub enum Service {
 /// The operation of a packet: bits 4:0 of the opcode.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 #[allow(missing_docs, reason = "their names say it")]
-pub enum Operation {
+pub enum TransportOperation {
     SendFirst,
     SendMiddle,
     SendLast,
@@ -54,50 +54,50 @@ pub enum Operation {
 }
 
 /// In the order of their numbers.
-const OPERATIONS: [(Operation, &str); 24] = [
-    (Operation::SendFirst, "Send First"),
-    (Operation::SendMiddle, "Send Middle"),
-    (Operation::SendLast, "Send Last"),
-    (Operation::SendLastImmediate, "Send Last with Immediate"),
-    (Operation::SendOnly, "Send Only"),
-    (Operation::SendOnlyImmediate, "Send Only with Immediate"),
-    (Operation::WriteFirst, "RDMA Write First"),
-    (Operation::WriteMiddle, "RDMA Write Middle"),
-    (Operation::WriteLast, "RDMA Write Last"),
-    (Operation::WriteLastImmediate, "RDMA Write Last with Immediate"),
-    (Operation::WriteOnly, "RDMA Write Only"),
-    (Operation::WriteOnlyImmediate, "RDMA Write Only with Immediate"),
-    (Operation::ReadRequest, "RDMA Read Request"),
-    (Operation::ReadResponseFirst, "RDMA Read Response First"),
-    (Operation::ReadResponseMiddle, "RDMA Read Response Middle"),
-    (Operation::ReadResponseLast, "RDMA Read Response Last"),
-    (Operation::ReadResponseOnly, "RDMA Read Response Only"),
-    (Operation::Acknowledge, "Acknowledge"),
-    (Operation::AtomicAcknowledge, "Atomic Acknowledge"),
-    (Operation::CompareSwap, "Compare Swap"),
-    (Operation::FetchAdd, "Fetch Add"),
-    (Operation::Resync, "Resync"),
-    (Operation::SendLastInvalidate, "Send Last with Invalidate"),
-    (Operation::SendOnlyInvalidate, "Send Only with Invalidate"),
+const OPERATIONS: [(TransportOperation, &str); 24] = [
+    (TransportOperation::SendFirst, "Send First"),
+    (TransportOperation::SendMiddle, "Send Middle"),
+    (TransportOperation::SendLast, "Send Last"),
+    (TransportOperation::SendLastImmediate, "Send Last with Immediate"),
+    (TransportOperation::SendOnly, "Send Only"),
+    (TransportOperation::SendOnlyImmediate, "Send Only with Immediate"),
+    (TransportOperation::WriteFirst, "RDMA Write First"),
+    (TransportOperation::WriteMiddle, "RDMA Write Middle"),
+    (TransportOperation::WriteLast, "RDMA Write Last"),
+    (TransportOperation::WriteLastImmediate, "RDMA Write Last with Immediate"),
+    (TransportOperation::WriteOnly, "RDMA Write Only"),
+    (TransportOperation::WriteOnlyImmediate, "RDMA Write Only with Immediate"),
+    (TransportOperation::ReadRequest, "RDMA Read Request"),
+    (TransportOperation::ReadResponseFirst, "RDMA Read Response First"),
+    (TransportOperation::ReadResponseMiddle, "RDMA Read Response Middle"),
+    (TransportOperation::ReadResponseLast, "RDMA Read Response Last"),
+    (TransportOperation::ReadResponseOnly, "RDMA Read Response Only"),
+    (TransportOperation::Acknowledge, "Acknowledge"),
+    (TransportOperation::AtomicAcknowledge, "Atomic Acknowledge"),
+    (TransportOperation::CompareSwap, "Compare Swap"),
+    (TransportOperation::FetchAdd, "Fetch Add"),
+    (TransportOperation::Resync, "Resync"),
+    (TransportOperation::SendLastInvalidate, "Send Last with Invalidate"),
+    (TransportOperation::SendOnlyInvalidate, "Send Only with Invalidate"),
 ];
 
 /// In the order of their numbers.
-const SERVICES: [(Service, &str); 6] = [
-    (Service::Rc, "RC"),
-    (Service::Uc, "UC"),
-    (Service::Rd, "RD"),
-    (Service::Ud, "UD"),
-    (Service::Cnp, "CNP"),
-    (Service::Xrc, "XRC"),
+const SERVICES: [(TransportService, &str); 6] = [
+    (TransportService::Rc, "RC"),
+    (TransportService::Uc, "UC"),
+    (TransportService::Rd, "RD"),
+    (TransportService::Ud, "UD"),
+    (TransportService::Cnp, "CNP"),
+    (TransportService::Xrc, "XRC"),
 ];
 
 /// A decoded opcode.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
 pub struct Opcode {
     /// The transport service.
-    pub service: Service,
+    pub service: TransportService,
     /// The operation.
-    pub operation: Operation,
+    pub operation: TransportOperation,
 }
 
 impl Opcode {
@@ -108,7 +108,10 @@ impl Opcode {
     #[must_use]
     pub fn is_response(self) -> bool {
         self.is_read_response()
-            || matches!(self.operation, Operation::Acknowledge | Operation::AtomicAcknowledge)
+            || matches!(
+                self.operation,
+                TransportOperation::Acknowledge | TransportOperation::AtomicAcknowledge
+            )
     }
 
     /// Returns whether it is a response to an RDMA read.
@@ -116,10 +119,10 @@ impl Opcode {
     pub fn is_read_response(self) -> bool {
         matches!(
             self.operation,
-            Operation::ReadResponseFirst
-                | Operation::ReadResponseMiddle
-                | Operation::ReadResponseLast
-                | Operation::ReadResponseOnly
+            TransportOperation::ReadResponseFirst
+                | TransportOperation::ReadResponseMiddle
+                | TransportOperation::ReadResponseLast
+                | TransportOperation::ReadResponseOnly
         )
     }
 }
@@ -129,10 +132,12 @@ impl From<u8> for Opcode {
         let service = byte >> 5;
         let operation = byte & 0x1f;
         Self {
-            service: SERVICES.get(usize::from(service)).map_or(Service::Unknown(service), |(it, _)| *it),
+            service: SERVICES
+                .get(usize::from(service))
+                .map_or(TransportService::Unknown(service), |(it, _)| *it),
             operation: OPERATIONS
                 .get(usize::from(operation))
-                .map_or(Operation::Unknown(operation), |(it, _)| *it),
+                .map_or(TransportOperation::Unknown(operation), |(it, _)| *it),
         }
     }
 }
@@ -143,11 +148,11 @@ impl From<Opcode> for u8 {
         let known =
             |place: Option<usize>| place.and_then(|place| Self::try_from(place).ok()).unwrap_or_default();
         let service = match opcode.service {
-            Service::Unknown(service) => service & 7,
+            TransportService::Unknown(service) => service & 7,
             known_one => known(SERVICES.iter().position(|(it, _)| *it == known_one)),
         };
         let operation = match opcode.operation {
-            Operation::Unknown(operation) => operation & 0x1f,
+            TransportOperation::Unknown(operation) => operation & 0x1f,
             known_one => known(OPERATIONS.iter().position(|(it, _)| *it == known_one)),
         };
         service << 5 | operation
@@ -171,11 +176,11 @@ impl std::fmt::Display for Opcode {
     }
 }
 
-impl Field for Opcode {
-    fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+impl WireField for Opcode {
+    fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
         reader.read::<u8>().map(Self::from)
     }
-    fn write(&self, writer: &mut Writer) {
+    fn write(&self, writer: &mut OctetWriter) {
         writer.put(&u8::from(*self));
     }
 }

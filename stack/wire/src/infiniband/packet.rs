@@ -1,7 +1,7 @@
 //! Native InfiniBand packets (IBA 5.2): the local and global route headers, the content and the VCRC.
 
-use super::{Malformed, Transport, U24};
-use crate::octets::{Field, Order, Reader, Writer, row};
+use super::{MalformedBytes, Transport, U24};
+use crate::octets::{ByteOrder, OctetReader, OctetWriter, WireField, row};
 
 /// Bytes of the global route header.
 pub const GRH: usize = 40;
@@ -59,14 +59,14 @@ impl Grh {
     ///
     /// # Errors
     /// There are fewer than 40 bytes.
-    pub fn parse(bytes: &[u8]) -> Result<Self, Malformed> {
-        Reader::new("GRH", Order::Big, bytes).read()
+    pub fn parse(bytes: &[u8]) -> Result<Self, MalformedBytes> {
+        OctetReader::new("GRH", ByteOrder::Big, bytes).read()
     }
 
     /// Encodes the header.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
-        let mut writer = Writer::new(Order::Big);
+        let mut writer = OctetWriter::new(ByteOrder::Big);
         writer.put(self);
         writer.out
     }
@@ -74,7 +74,7 @@ impl Grh {
 
 /// The part of a packet after the local route header.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Body {
+pub enum PacketBody {
     /// InfiniBand's own transport.
     Transport(Option<Grh>, Box<Transport>),
     /// A raw packet with an EtherType or IPv6, which is not parsed.
@@ -87,7 +87,7 @@ pub struct Packet {
     /// The local route header.
     pub lrh: Lrh,
     /// The content.
-    pub body: Body,
+    pub body: PacketBody,
     /// The VCRC, and any captured bytes after it.
     pub trailer: Vec<u8>,
 }
@@ -97,23 +97,23 @@ impl Packet {
     ///
     /// # Errors
     /// It ends within its headers.
-    pub fn parse(bytes: &[u8]) -> Result<Self, Malformed> {
-        let mut reader = Reader::new("LRH", Order::Big, bytes);
+    pub fn parse(bytes: &[u8]) -> Result<Self, MalformedBytes> {
+        let mut reader = OctetReader::new("LRH", ByteOrder::Big, bytes);
         let lrh: Lrh = reader.read()?;
         let whole = lrh.bytes() <= bytes.len();
         let (inside, trailer) = bytes.split_at_checked(lrh.bytes()).unwrap_or((bytes, &[]));
         // A length that is shorter than the header itself would leave bytes out of both.
         let Some(inside) = inside.get(8..) else {
-            return Err(Malformed::Not { what: "LRH", why: "its length is less than its own" });
+            return Err(MalformedBytes::Not { what: "LRH", why: "its length is less than its own" });
         };
         let body = match lrh.next() {
-            2 => Body::Transport(None, Box::new(Transport::parse(inside, whole)?)),
+            2 => PacketBody::Transport(None, Box::new(Transport::parse(inside, whole)?)),
             3 => {
                 let grh = Grh::parse(inside)?;
                 let transport = Transport::parse(inside.get(GRH..).unwrap_or_default(), whole)?;
-                Body::Transport(Some(grh), Box::new(transport))
+                PacketBody::Transport(Some(grh), Box::new(transport))
             }
-            _ => Body::Raw(inside.to_vec()),
+            _ => PacketBody::Raw(inside.to_vec()),
         };
         Ok(Self { lrh, body, trailer: trailer.to_vec() })
     }
@@ -127,16 +127,16 @@ impl Packet {
     /// Encodes the packet.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
-        let mut writer = Writer::new(Order::Big);
+        let mut writer = OctetWriter::new(ByteOrder::Big);
         writer.put(&self.lrh);
         match &self.body {
-            Body::Transport(grh, transport) => {
+            PacketBody::Transport(grh, transport) => {
                 if let Some(grh) = grh {
                     grh.write(&mut writer);
                 }
                 writer.out.extend(transport.emit());
             }
-            Body::Raw(bytes) => writer.out.extend(bytes),
+            PacketBody::Raw(bytes) => writer.out.extend(bytes),
         }
         writer.out.extend(&self.trailer);
         writer.out
@@ -146,8 +146,8 @@ impl Packet {
     #[must_use]
     pub fn destination(&self) -> Option<U24> {
         match &self.body {
-            Body::Transport(_, transport) => Some(transport.bth.destination),
-            Body::Raw(_) => None,
+            PacketBody::Transport(_, transport) => Some(transport.bth.destination),
+            PacketBody::Raw(_) => None,
         }
     }
 }

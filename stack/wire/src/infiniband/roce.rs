@@ -1,7 +1,7 @@
 //! RDMA over Converged Ethernet (RoCE), which carries InfiniBand's transport after other headers.
 
 use super::packet::GRH;
-use super::{Grh, Malformed, Transport};
+use super::{Grh, MalformedBytes, Transport};
 
 /// The UDP port of version 2 (IBA annex A17).
 pub const PORT: u16 = 4791;
@@ -15,10 +15,10 @@ pub const NEXT_BTH: u8 = 0x1b;
 ///
 /// # Errors
 /// It ends within its headers, or no BTH follows GRH.
-pub fn parse_v1(bytes: &[u8], whole: bool) -> Result<(Grh, Transport), Malformed> {
+pub fn parse_v1(bytes: &[u8], whole: bool) -> Result<(Grh, Transport), MalformedBytes> {
     let grh = Grh::parse(bytes)?;
     if grh.next != NEXT_BTH {
-        return Err(Malformed::Not { what: "GRH", why: "no BTH follows it" });
+        return Err(MalformedBytes::Not { what: "GRH", why: "no BTH follows it" });
     }
     let behind = bytes.get(GRH..).unwrap_or_default();
     let length = usize::from(grh.length);

@@ -1,14 +1,14 @@
 //! Subnet administration, as far as multicast groups need it (IBA 15.2.1.1, 15.2.5.17).
 
-use super::Malformed;
-use crate::octets::{Order, Reader, Writer, row};
+use super::MalformedBytes;
+use crate::octets::{ByteOrder, OctetReader, OctetWriter, row};
 
 /// The attribute of a member of a multicast group.
 pub const MC_MEMBER_RECORD: u16 = 0x0038;
 
 row! {
     /// The subnet administration header between a MAD's header and the record.
-    pub struct Header {
+    pub struct SaHeader {
         /// RMPP: version, type, flags and status, two words.
         pub rmpp: [u8; 12],
         /// The key that a subnet manager asks for; a secret.
@@ -52,22 +52,22 @@ row! {
 
 /// The data of a MAD about a member of a multicast group.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Membership {
+pub struct MemberRecordData {
     /// The header before the record.
-    pub header: Header,
+    pub header: SaHeader,
     /// The record.
     pub record: McMemberRecord,
     /// The bytes after the record.
     pub rest: Vec<u8>,
 }
 
-impl Membership {
+impl MemberRecordData {
     /// Reads the data of a MAD about [`MC_MEMBER_RECORD`].
     ///
     /// # Errors
     /// The data is truncated.
-    pub fn parse(data: &[u8]) -> Result<Self, Malformed> {
-        let mut reader = Reader::new("SA header", Order::Big, data);
+    pub fn parse(data: &[u8]) -> Result<Self, MalformedBytes> {
+        let mut reader = OctetReader::new("SA header", ByteOrder::Big, data);
         let header = reader.read()?;
         reader.now("MCMemberRecord");
         Ok(Self { header, record: reader.read()?, rest: reader.rest().to_vec() })
@@ -76,7 +76,7 @@ impl Membership {
     /// Encodes the data.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
-        let mut writer = Writer::new(Order::Big);
+        let mut writer = OctetWriter::new(ByteOrder::Big);
         writer.put(&self.header);
         writer.put(&self.record);
         writer.out.extend(&self.rest);

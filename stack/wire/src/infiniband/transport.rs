@@ -2,8 +2,8 @@
 //! 9.2 to 9.3, table 35).
 
 use super::aeth::Aeth;
-use super::{Malformed, Opcode, Operation, Service, U24};
-use crate::octets::{Field, Order, Reader, Writer, row};
+use super::{MalformedBytes, Opcode, TransportOperation, TransportService, U24};
+use crate::octets::{ByteOrder, OctetReader, OctetWriter, WireField, row};
 
 /// Bytes of the ICRC.
 const ICRC: usize = 4;
@@ -37,7 +37,7 @@ impl Bth {
 
     /// Returns whether an acknowledgment is requested.
     #[must_use]
-    pub fn asks(&self) -> bool {
+    pub fn requests_ack(&self) -> bool {
         self.acknowledge & 0x80 != 0
     }
 
@@ -88,7 +88,7 @@ row! {
 
 /// The extended headers between BTH and payload. The opcode decides which are present.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub struct Extended {
+pub struct ExtendedHeaders {
     /// RDETH: reserved byte and end-to-end context.
     pub rdeth: Option<u32>,
     /// DETH.
@@ -109,16 +109,18 @@ pub struct Extended {
     pub invalidate: Option<u32>,
 }
 
-impl Extended {
-    fn read(opcode: Opcode, reader: &mut Reader<'_>) -> Result<Self, Malformed> {
-        use Operation as O;
-        if u8::from(opcode) == Opcode::CNP || matches!(opcode.service, Service::Unknown(_) | Service::Cnp) {
+impl ExtendedHeaders {
+    fn read(opcode: Opcode, reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
+        use TransportOperation as O;
+        if u8::from(opcode) == Opcode::CNP
+            || matches!(opcode.service, TransportService::Unknown(_) | TransportService::Cnp)
+        {
             return Ok(Self::default());
         }
         let operation = opcode.operation;
         let response = opcode.is_response();
-        let rd = opcode.service == Service::Rd;
-        let datagram = opcode.service == Service::Ud || rd && !response;
+        let rd = opcode.service == TransportService::Rd;
+        let datagram = opcode.service == TransportService::Ud || rd && !response;
         let write = [O::WriteFirst, O::WriteOnly, O::WriteOnlyImmediate, O::ReadRequest].contains(&operation);
         let acknowledge = response && operation != O::ReadResponseMiddle;
         let immediate =
@@ -127,7 +129,7 @@ impl Extended {
         Ok(Self {
             rdeth: optional(rd, reader, "RDETH")?,
             deth: optional(datagram, reader, "DETH")?,
-            xrceth: optional(opcode.service == Service::Xrc && !response, reader, "XRCETH")?,
+            xrceth: optional(opcode.service == TransportService::Xrc && !response, reader, "XRCETH")?,
             reth: optional(write, reader, "RETH")?,
             atomic: optional([O::CompareSwap, O::FetchAdd].contains(&operation), reader, "AtomicETH")?,
             aeth: optional(acknowledge, reader, "AETH")?,
@@ -137,7 +139,7 @@ impl Extended {
         })
     }
 
-    fn write(&self, writer: &mut Writer) {
+    fn write(&self, writer: &mut OctetWriter) {
         put(writer, self.rdeth.as_ref());
         put(writer, self.deth.as_ref());
         put(writer, self.xrceth.as_ref());
@@ -150,11 +152,11 @@ impl Extended {
     }
 }
 
-fn optional<T: Field>(
+fn optional<T: WireField>(
     there: bool,
-    reader: &mut Reader<'_>,
+    reader: &mut OctetReader<'_>,
     what: &'static str,
-) -> Result<Option<T>, Malformed> {
+) -> Result<Option<T>, MalformedBytes> {
     if !there {
         return Ok(None);
     }
@@ -162,7 +164,7 @@ fn optional<T: Field>(
     reader.read().map(Some)
 }
 
-fn put(writer: &mut Writer, field: Option<&impl Field>) {
+fn put(writer: &mut OctetWriter, field: Option<&impl WireField>) {
     if let Some(field) = field {
         writer.put(field);
     }
@@ -174,7 +176,7 @@ pub struct Transport {
     /// The base transport header.
     pub bth: Bth,
     /// The extended headers.
-    pub extended: Extended,
+    pub extended: ExtendedHeaders,
     /// The payload with its padding.
     pub payload: Vec<u8>,
     /// The checksum over the fields that do not change in transit, or `None` if the capture ends before it.
@@ -186,10 +188,10 @@ impl Transport {
     ///
     /// # Errors
     /// It ends within the headers, or is whole and too short for its ICRC.
-    pub fn parse(bytes: &[u8], whole: bool) -> Result<Self, Malformed> {
-        let mut reader = Reader::new("BTH", Order::Big, bytes);
+    pub fn parse(bytes: &[u8], whole: bool) -> Result<Self, MalformedBytes> {
+        let mut reader = OctetReader::new("BTH", ByteOrder::Big, bytes);
         let bth: Bth = reader.read()?;
-        let extended = Extended::read(bth.opcode, &mut reader)?;
+        let extended = ExtendedHeaders::read(bth.opcode, &mut reader)?;
         let (payload, icrc) = if whole {
             reader.now("ICRC");
             reader.expect(ICRC)?;
@@ -207,7 +209,7 @@ impl Transport {
     /// Returns the size of the headers before the payload.
     #[must_use]
     pub fn header_length(&self) -> usize {
-        let mut writer = Writer::new(Order::Big);
+        let mut writer = OctetWriter::new(ByteOrder::Big);
         writer.put(&self.bth);
         self.extended.write(&mut writer);
         writer.out.len()
@@ -215,7 +217,7 @@ impl Transport {
 
     /// Returns the payload without its padding.
     #[must_use]
-    pub fn carried(&self) -> &[u8] {
+    pub fn unpadded_payload(&self) -> &[u8] {
         let pad = if self.icrc.is_some() { self.bth.pad() } else { 0 };
         self.payload.get(..self.payload.len().saturating_sub(pad)).unwrap_or_default()
     }
@@ -223,7 +225,7 @@ impl Transport {
     /// Encodes the transport layer.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
-        let mut writer = Writer::new(Order::Big);
+        let mut writer = OctetWriter::new(ByteOrder::Big);
         writer.put(&self.bth);
         self.extended.write(&mut writer);
         writer.out.extend(&self.payload);

@@ -1,6 +1,6 @@
 //! ASF presence ping and pong (IPMI 2.0 §13.2.3 and §13.2.4, tables 13-5 and 13-6; ASF 2.0 §3.2.4.2).
 
-use super::rmcp::{self, CLASS_ASF, Rmcp};
+use super::rmcp::{self, CLASS_ASF, RmcpHeader};
 use crate::hex::{hex, unhex};
 use serde_json::{Value, json};
 
@@ -13,7 +13,7 @@ pub const PONG: u8 = 0x40;
 
 /// An ASF message, after the RMCP header.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Asf {
+pub struct AsfMessage {
     /// Enterprise number: [`IANA`].
     pub iana: u32,
     /// [`PING`], [`PONG`] or another.
@@ -28,7 +28,7 @@ pub struct Asf {
     pub rest: Vec<u8>,
 }
 
-impl Asf {
+impl AsfMessage {
     /// Returns a presence ping.
     #[must_use]
     pub fn ping(tag: u8) -> Self {
@@ -49,7 +49,7 @@ impl Asf {
     /// Parses a whole datagram. Returns `None` if it is not ASF or is truncated.
     #[must_use]
     pub fn parse(datagram: &[u8]) -> Option<Self> {
-        let (header, body) = Rmcp::parse(datagram)?;
+        let (header, body) = RmcpHeader::parse(datagram)?;
         if !header.is_plain(CLASS_ASF) {
             return None;
         }
@@ -73,7 +73,7 @@ impl Asf {
         out
     }
 
-    /// Returns whether [`Asf::to_json`] preserves all of it.
+    /// Returns whether [`AsfMessage::to_json`] preserves all of it.
     #[must_use]
     pub fn is_plain(&self) -> bool {
         self.iana == IANA && self.reserved == 0 && self.rest.is_empty()
@@ -106,7 +106,7 @@ impl Asf {
 
 #[cfg(test)]
 mod tests {
-    use super::Asf;
+    use super::AsfMessage;
 
     #[test]
     fn pong_has_the_bytes_of_ipmi_sim() {
@@ -114,8 +114,8 @@ mod tests {
             0x06, 0x00, 0xff, 0x06, 0x00, 0x00, 0x11, 0xbe, 0x40, 0x00, 0x00, 0x10, 0x00, 0x00, 0x11, 0xbe,
             0, 0, 0, 0, 0x81, 0, 0, 0, 0, 0, 0, 0,
         ];
-        assert_eq!(Asf::pong(0).emit(), expected);
-        assert_eq!(Asf::parse(&expected), Some(Asf::pong(0)));
-        assert_eq!(Asf::from_json(&Asf::pong(7).to_json()), Some(Asf::pong(7)));
+        assert_eq!(AsfMessage::pong(0).emit(), expected);
+        assert_eq!(AsfMessage::parse(&expected), Some(AsfMessage::pong(0)));
+        assert_eq!(AsfMessage::from_json(&AsfMessage::pong(7).to_json()), Some(AsfMessage::pong(7)));
     }
 }

@@ -2,7 +2,7 @@
 //! BMC first confirms that it has forwarded the request, and the other controller's response follows as a
 //! separate message.
 
-use super::{Body, Completion, LanMessage, NetFn, Request};
+use super::{CompletionCode, LanBody, LanMessage, NetFn, Request};
 use crate::ipmi::command::number::SEND_MESSAGE;
 
 /// The channel of the primary IPMB (IPMI 2.0 table 6-1).
@@ -13,7 +13,7 @@ const TRACK: u8 = 0x40;
 
 /// A request that a BMC is asked to forward to another controller.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Carried {
+pub struct BridgedRequest {
     /// The channel of the other controller.
     pub channel: u8,
     /// Whether the response must be returned.
@@ -22,10 +22,10 @@ pub struct Carried {
     pub message: LanMessage,
 }
 
-impl Carried {
+impl BridgedRequest {
     /// Returns whether a request asks the BMC to forward a message.
     #[must_use]
-    pub fn is_in(request: &Request) -> bool {
+    pub fn is_send_message(request: &Request) -> bool {
         (request.netfn, request.command) == (NetFn::APP, SEND_MESSAGE)
     }
 
@@ -33,15 +33,15 @@ impl Carried {
     ///
     /// # Errors
     /// The data holds no message. The error is the completion code with which a BMC refuses it.
-    pub fn parse(data: &[u8]) -> Result<Self, Completion> {
-        let (&first, message) = data.split_first().ok_or(Completion::LENGTH_INVALID)?;
-        let message = LanMessage::parse(message).map_err(|_| Completion::INVALID_FIELD)?;
+    pub fn parse(data: &[u8]) -> Result<Self, CompletionCode> {
+        let (&first, message) = data.split_first().ok_or(CompletionCode::LENGTH_INVALID)?;
+        let message = LanMessage::parse(message).map_err(|_| CompletionCode::INVALID_FIELD)?;
         Ok(Self { channel: first & 0x0f, is_tracked: first & 0xc0 == TRACK, message })
     }
 
     /// Returns the Send Message request for the BMC.
     #[must_use]
-    pub fn request(&self) -> Request {
+    pub fn to_request(&self) -> Request {
         let mut data = vec![self.channel & 0x0f | if self.is_tracked { TRACK } else { 0 }];
         self.message.emit_into(&mut data);
         Request::new(NetFn::APP, SEND_MESSAGE, data)
@@ -63,11 +63,11 @@ pub fn innermost(request: &Request) -> Option<(Request, usize)> {
     let mut found: Option<(Request, usize)> = None;
     for _ in 0..DEPTH_MAX {
         let (outer, at) = found.as_ref().map_or((request, 0), |(request, at)| (request, *at));
-        if !Carried::is_in(outer) {
+        if !BridgedRequest::is_send_message(outer) {
             break;
         }
-        let Ok(Carried { message: LanMessage { body: Body::Request(inner), .. }, .. }) =
-            Carried::parse(&outer.data)
+        let Ok(BridgedRequest { message: LanMessage { body: LanBody::Request(inner), .. }, .. }) =
+            BridgedRequest::parse(&outer.data)
         else {
             break;
         };
@@ -78,18 +78,18 @@ pub fn innermost(request: &Request) -> Option<(Request, usize)> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Carried, innermost};
-    use crate::ipmi::{Completion, LanMessage, NetFn, Request};
+    use super::{BridgedRequest, innermost};
+    use crate::ipmi::{CompletionCode, LanMessage, NetFn, Request};
 
     /// The bytes are those that ipmitool 1.8.19 sends for `-t 0x82 -b 0 chassis power status`.
     #[test]
     fn a_request_of_ipmitool_is_read_and_written_again() {
         let data = [0x40, 0x82, 0x00, 0x7e, 0x81, 0x1c, 0x01, 0x62];
-        let carried = Carried::parse(&data).unwrap();
+        let carried = BridgedRequest::parse(&data).unwrap();
         let message =
             LanMessage { rs_addr: 0x82, ..LanMessage::request(7, Request::new(NetFn::CHASSIS, 1, [])) };
-        assert_eq!(carried, Carried { channel: 0, is_tracked: true, message });
-        assert_eq!(carried.request().data, data);
+        assert_eq!(carried, BridgedRequest { channel: 0, is_tracked: true, message });
+        assert_eq!(carried.to_request().data, data);
     }
 
     /// ipmitool nests two requests with `-T` and `-B`. A third level is not unwrapped.
@@ -97,7 +97,7 @@ mod tests {
     fn a_request_is_found_in_two_envelopes() {
         let envelope = |request: Request| {
             let message = LanMessage { rs_addr: 0x82, ..LanMessage::request(7, request) };
-            Carried { channel: 0, is_tracked: true, message }.request()
+            BridgedRequest { channel: 0, is_tracked: true, message }.to_request()
         };
         let control = Request::new(NetFn::CHASSIS, 2, [1]);
         assert_eq!(innermost(&control), None);
@@ -110,8 +110,11 @@ mod tests {
 
     #[test]
     fn what_holds_no_message_is_refused() {
-        assert_eq!(Carried::parse(&[]), Err(Completion::LENGTH_INVALID));
-        assert_eq!(Carried::parse(&[0x40, 0x82]), Err(Completion::INVALID_FIELD));
-        assert_eq!(Carried::parse(&[0x40, 0x82, 0, 0, 0x81, 0x1c, 1, 0x62]), Err(Completion::INVALID_FIELD));
+        assert_eq!(BridgedRequest::parse(&[]), Err(CompletionCode::LENGTH_INVALID));
+        assert_eq!(BridgedRequest::parse(&[0x40, 0x82]), Err(CompletionCode::INVALID_FIELD));
+        assert_eq!(
+            BridgedRequest::parse(&[0x40, 0x82, 0, 0, 0x81, 0x1c, 1, 0x62]),
+            Err(CompletionCode::INVALID_FIELD)
+        );
     }
 }

@@ -87,7 +87,7 @@ algorithms! {
 
 /// A cipher suite: the three algorithms of an RMCP+ session.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-pub struct Suite {
+pub struct CipherSuite {
     /// Authentication.
     pub authentication: Authentication,
     /// Integrity.
@@ -128,7 +128,7 @@ const TABLE: [(A, I, C); 20] = [
 /// list it without supporting it.
 pub const SUPPORTED: [u8; 12] = [17, 3, 16, 2, 15, 1, 8, 12, 7, 11, 6, 0];
 
-impl Suite {
+impl CipherSuite {
     /// Returns the algorithms of a standard id, or `None` for an OEM or unknown one.
     #[must_use]
     pub fn from_id(id: u8) -> Option<Self> {
@@ -188,21 +188,21 @@ pub fn ids_in_records(records: &[u8]) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
-    use super::{SUPPORTED, Suite, ids_in_records};
+    use super::{CipherSuite, SUPPORTED, ids_in_records};
 
     #[test]
     fn ids_and_algorithms_agree() {
         for id in 0..=19 {
-            assert_eq!(Suite::from_id(id).and_then(Suite::id), Some(id));
+            assert_eq!(CipherSuite::from_id(id).and_then(CipherSuite::id), Some(id));
         }
-        assert_eq!(Suite::from_id(20), None);
+        assert_eq!(CipherSuite::from_id(20), None);
     }
 
     #[test]
     fn records_list_every_id() {
         let mut records = Vec::new();
         for id in SUPPORTED {
-            Suite::from_id(id).unwrap().emit_record(id, &mut records);
+            CipherSuite::from_id(id).unwrap().emit_record(id, &mut records);
         }
         assert_eq!(records[..5], [0xc0, 17, 0x03, 0x44, 0x81]);
         assert_eq!(ids_in_records(&records), SUPPORTED);

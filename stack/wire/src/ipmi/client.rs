@@ -10,14 +10,16 @@ mod setup_v20;
 
 pub use refused::Refused;
 
-use super::bridge::{Carried, PRIMARY_IPMB};
-use super::cipher_suite::Suite;
+use super::bridge::{BridgedRequest, PRIMARY_IPMB};
+use super::cipher_suite::CipherSuite;
 use super::command::completion::meaning;
 use super::command::number as cmd;
-use super::rakp::Exchange;
-use super::{AuthType, Body, Completion, LanMessage, NetFn, Privilege, Request, Response, rmcp, session};
+use super::rakp::RakpExchange;
+use super::{
+    AuthType, CompletionCode, LanBody, LanMessage, NetFn, Privilege, Request, Response, rmcp, session,
+};
 use crate::Secret;
-use link::Open;
+use link::OpenClientSession;
 
 /// The kind of session to open.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -90,13 +92,13 @@ pub enum Progress {
 
 /// The step of the session that the client is in, with the data needed to handle the next response.
 #[derive(Debug)]
-enum State {
+enum ClientState {
     Idle,
     Capabilities,
     CipherSuites { index: u8, records: Vec<u8>, waited: bool },
-    OpenSession { tag: u8, console: u32, suite: Suite },
-    Rakp1(Challenge),
-    Rakp3 { tag: u8, suite: Suite, exchange: Box<Exchange> },
+    OpenSession { tag: u8, console: u32, suite: CipherSuite },
+    Rakp1(PendingRakp1),
+    Rakp3 { tag: u8, suite: CipherSuite, exchange: Box<RakpExchange> },
     Challenge { auth: AuthType },
     Activate { auth: AuthType, message: LanMessage },
     SetPrivilege,
@@ -106,15 +108,15 @@ enum State {
 
 /// A RAKP 1 that was sent, with the data needed to check its response.
 #[derive(Clone, Debug)]
-struct Challenge {
+struct PendingRakp1 {
     tag: u8,
-    suite: Suite,
-    exchange: Box<Exchange>,
+    suite: CipherSuite,
+    exchange: Box<RakpExchange>,
 }
 
 /// The last transmission, which has not been answered yet.
 #[derive(Debug)]
-enum Outstanding {
+enum LastTransmission {
     Nothing,
     /// A datagram outside a session, which is retransmitted unchanged. Its message, if any, is in the
     /// client's `asked`.
@@ -127,15 +129,15 @@ enum Outstanding {
 #[derive(Debug)]
 pub struct Client {
     config: Config,
-    state: State,
-    outstanding: Outstanding,
+    state: ClientState,
+    outstanding: LastTransmission,
     /// The last IPMI request.
     asked: Option<LanMessage>,
     /// The request that `asked` bridges to another controller.
     carried: Option<LanMessage>,
-    open: Option<Open>,
+    open: Option<OpenClientSession>,
     /// Earlier session setups whose RAKP 2 has not come. Each may still arrive, and is then accepted.
-    late: Vec<Challenge>,
+    late: Vec<PendingRakp1>,
     /// The cipher suite that is used.
     suite: Option<u8>,
     seq: u8,
@@ -148,8 +150,8 @@ impl Client {
     pub fn new(config: Config) -> Self {
         Self {
             config,
-            state: State::Idle,
-            outstanding: Outstanding::Nothing,
+            state: ClientState::Idle,
+            outstanding: LastTransmission::Nothing,
             asked: None,
             carried: None,
             open: None,
@@ -168,11 +170,11 @@ impl Client {
         (self.seq, self.tag) = (seq & 0x3f, tag);
         (self.open, self.suite) = (None, None);
         self.late.clear();
-        self.state = State::Capabilities;
+        self.state = ClientState::Capabilities;
         // BMCs of IPMI v1.5 do not know the bit that asks for the v2.0 part.
         let channel = if matches!(self.config.interface, Interface::LanPlus { .. }) { 0x8e } else { 0x0e };
         let privilege = u8::from(self.config.privilege);
-        self.ask_outside(cmd::GET_CHANNEL_AUTHENTICATION_CAPABILITIES, vec![channel, privilege])
+        self.request_sessionless(cmd::GET_CHANNEL_AUTHENTICATION_CAPABILITIES, vec![channel, privilege])
     }
 
     /// Handles one datagram. It accepts any bytes and never panics.
@@ -188,18 +190,20 @@ impl Client {
         random: &mut dyn FnMut(&mut [u8]),
     ) -> Result<Progress, Refused> {
         match &self.state {
-            State::Idle => Ok(Progress::Ignored),
-            State::Capabilities | State::CipherSuites { .. } | State::Challenge { .. } => {
-                match self.heard_outside(datagram) {
-                    Some(response) => self.answered_outside(&response, random).map_err(|r| self.end(r)),
+            ClientState::Idle => Ok(Progress::Ignored),
+            ClientState::Capabilities | ClientState::CipherSuites { .. } | ClientState::Challenge { .. } => {
+                match self.parse_sessionless(datagram) {
+                    Some(response) => self.handle_sessionless(&response, random).map_err(|r| self.end(r)),
                     None => Ok(Progress::Ignored),
                 }
             }
-            State::OpenSession { .. } | State::Rakp1(_) | State::Rakp3 { .. } => {
-                self.set_up(datagram, random)
+            ClientState::OpenSession { .. } | ClientState::Rakp1(_) | ClientState::Rakp3 { .. } => {
+                self.handle_setup(datagram, random)
             }
-            State::Activate { .. } => self.activated(datagram, random),
-            State::SetPrivilege | State::Established | State::Closing => self.heard_inside(datagram),
+            ClientState::Activate { .. } => self.handle_activation(datagram, random),
+            ClientState::SetPrivilege | ClientState::Established | ClientState::Closing => {
+                self.handle_in_session(datagram)
+            }
         }
     }
 
@@ -212,11 +216,13 @@ impl Client {
         if !self.is_established() {
             return Vec::new();
         }
-        let Some(target) = self.config.target else { return self.ask_inside(request.clone(), random) };
+        let Some(target) = self.config.target else {
+            return self.request_in_session(request.clone(), random);
+        };
         let seq = self.next_seq();
         let message = LanMessage { rs_addr: target, ..LanMessage::request(seq, request.clone()) };
-        let carried = Carried { channel: PRIMARY_IPMB, is_tracked: true, message };
-        let datagram = self.say_inside(LanMessage::request(seq, carried.request()), random);
+        let carried = BridgedRequest { channel: PRIMARY_IPMB, is_tracked: true, message };
+        let datagram = self.send_in_session(LanMessage::request(seq, carried.to_request()), random);
         self.carried = Some(carried.message);
         datagram
     }
@@ -228,12 +234,12 @@ impl Client {
     /// their first response, and others ignore it. Instead, a second session is set up, and the client
     /// continues with whichever is answered.
     pub fn retransmit(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
-        if matches!(self.state, State::Rakp1(_)) {
+        if matches!(self.state, ClientState::Rakp1(_)) {
             return self.open_another(random);
         }
         match (&self.outstanding, &self.asked, &mut self.open) {
-            (Outstanding::Datagram(datagram), ..) => datagram.clone(),
-            (Outstanding::Message, Some(message), Some(open)) => open.wrap(message, random),
+            (LastTransmission::Datagram(datagram), ..) => datagram.clone(),
+            (LastTransmission::Message, Some(message), Some(open)) => open.wrap(message, random),
             _ => Vec::new(),
         }
     }
@@ -242,7 +248,7 @@ impl Client {
     /// does so only at the second call, because a datagram may have been lost and the BMC may not accept the
     /// mandatory suite. Returns `None` at the first call and for any other request.
     pub fn skip(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Option<Vec<u8>> {
-        let State::CipherSuites { waited, .. } = &mut self.state else { return None };
+        let ClientState::CipherSuites { waited, .. } = &mut self.state else { return None };
         if !std::mem::replace(waited, true) {
             return None;
         }
@@ -257,14 +263,14 @@ impl Client {
     pub fn close(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         let Some(open) = &self.open else { return Vec::new() };
         let data = open.bmc_id().to_le_bytes();
-        self.state = State::Closing;
-        self.ask_inside(Request::new(NetFn::APP, cmd::CLOSE_SESSION, data), random)
+        self.state = ClientState::Closing;
+        self.request_in_session(Request::new(NetFn::APP, cmd::CLOSE_SESSION, data), random)
     }
 
     /// Returns whether requests may be made.
     #[must_use]
     pub fn is_established(&self) -> bool {
-        matches!(self.state, State::Established)
+        matches!(self.state, ClientState::Established)
     }
 
     /// Names the awaited response for error messages, such as `"get channel authentication capabilities"` or
@@ -272,17 +278,17 @@ impl Client {
     #[must_use]
     pub fn waits_for(&self) -> &'static str {
         match self.state {
-            State::Idle => "nothing",
-            State::Capabilities => "get channel authentication capabilities",
-            State::CipherSuites { .. } => "get channel cipher suites",
-            State::OpenSession { .. } => "open session",
-            State::Rakp1(_) => "rakp 2",
-            State::Rakp3 { .. } => "rakp 4",
-            State::Challenge { .. } => "get session challenge",
-            State::Activate { .. } => "activate session",
-            State::SetPrivilege => "set session privilege level",
-            State::Established => "the answer to a request",
-            State::Closing => "close session",
+            ClientState::Idle => "nothing",
+            ClientState::Capabilities => "get channel authentication capabilities",
+            ClientState::CipherSuites { .. } => "get channel cipher suites",
+            ClientState::OpenSession { .. } => "open session",
+            ClientState::Rakp1(_) => "rakp 2",
+            ClientState::Rakp3 { .. } => "rakp 4",
+            ClientState::Challenge { .. } => "get session challenge",
+            ClientState::Activate { .. } => "activate session",
+            ClientState::SetPrivilege => "set session privilege level",
+            ClientState::Established => "the answer to a request",
+            ClientState::Closing => "close session",
         }
     }
 
@@ -310,28 +316,28 @@ impl Client {
 
     /// Forgets the session, and returns the reason.
     fn end(&mut self, refused: Refused) -> Refused {
-        (self.state, self.outstanding, self.open) = (State::Idle, Outstanding::Nothing, None);
+        (self.state, self.outstanding, self.open) = (ClientState::Idle, LastTransmission::Nothing, None);
         refused
     }
 
     /// Encodes a request outside any session, with an IPMI v1.5 header.
-    fn ask_outside(&mut self, command: u8, data: Vec<u8>) -> Vec<u8> {
+    fn request_sessionless(&mut self, command: u8, data: Vec<u8>) -> Vec<u8> {
         let message = LanMessage::request(self.next_seq(), Request::new(NetFn::APP, command, data));
-        let datagram = session::Packet::sessionless(&message.emit()).emit();
+        let datagram = session::V15Packet::sessionless(&message.emit()).emit();
         self.asked = Some(message);
-        self.outstanding = Outstanding::Datagram(datagram.clone());
+        self.outstanding = LastTransmission::Datagram(datagram.clone());
         datagram
     }
 
-    fn ask_inside(&mut self, request: Request, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
+    fn request_in_session(&mut self, request: Request, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         let message = LanMessage::request(self.next_seq(), request);
-        self.say_inside(message, random)
+        self.send_in_session(message, random)
     }
 
-    fn say_inside(&mut self, message: LanMessage, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
+    fn send_in_session(&mut self, message: LanMessage, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         let datagram = self.open.as_mut().map(|open| open.wrap(&message, random)).unwrap_or_default();
         (self.asked, self.carried) = (Some(message), None);
-        self.outstanding = Outstanding::Message;
+        self.outstanding = LastTransmission::Message;
         datagram
     }
 
@@ -339,49 +345,52 @@ impl Client {
     fn ask_privilege(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Progress {
         // Such a session starts and stays at Callback, for which IPMI 2.0 §22.18 has no value.
         if self.config.privilege == Privilege::Callback {
-            (self.state, self.outstanding) = (State::Established, Outstanding::Nothing);
+            (self.state, self.outstanding) = (ClientState::Established, LastTransmission::Nothing);
             return Progress::Established;
         }
         let level = u8::from(self.config.privilege);
-        self.state = State::SetPrivilege;
+        self.state = ClientState::SetPrivilege;
         Progress::Send(
-            self.ask_inside(Request::new(NetFn::APP, cmd::SET_SESSION_PRIVILEGE_LEVEL, [level]), random),
+            self.request_in_session(
+                Request::new(NetFn::APP, cmd::SET_SESSION_PRIVILEGE_LEVEL, [level]),
+                random,
+            ),
         )
     }
 
     /// Returns the response in a message, if it answers the last request.
-    fn answers(&self, message: LanMessage) -> Option<Response> {
+    fn match_response(&self, message: LanMessage) -> Option<Response> {
         let asked = self.asked.as_ref()?;
-        let Some(carried) = &self.carried else { return answer_to(asked, message) };
+        let Some(carried) = &self.carried else { return response_to(asked, message) };
         if message.rs_addr == carried.rs_addr {
-            return answer_to(carried, message);
+            return response_to(carried, message);
         }
-        let response = answer_to(asked, message)?;
+        let response = response_to(asked, message)?;
         if !response.completion.is_ok() {
             return Some(response);
         }
         // The BMC has forwarded the request. Most send the other controller's response separately, but some
         // embed it here.
         let message = LanMessage::parse(&response.data).ok()?;
-        if message.rs_addr == carried.rs_addr { answer_to(carried, message) } else { None }
+        if message.rs_addr == carried.rs_addr { response_to(carried, message) } else { None }
     }
 
-    fn heard_outside(&self, datagram: &[u8]) -> Option<Response> {
-        let packet = session::Packet::parse(rmcp::ipmi(datagram)?)?;
-        self.answers(LanMessage::parse(packet.payload).ok()?)
+    fn parse_sessionless(&self, datagram: &[u8]) -> Option<Response> {
+        let packet = session::V15Packet::parse(rmcp::ipmi(datagram)?)?;
+        self.match_response(LanMessage::parse(packet.payload).ok()?)
     }
 
     /// Advances the setup after a response outside any session.
-    fn answered_outside(
+    fn handle_sessionless(
         &mut self,
         response: &Response,
         random: &mut dyn FnMut(&mut [u8]),
     ) -> Result<Progress, Refused> {
         let step = self.waits_for();
         if !response.completion.is_ok() {
-            if matches!(self.state, State::CipherSuites { .. }) {
+            if matches!(self.state, ClientState::CipherSuites { .. }) {
                 // The BMC may have the list in a moment (IPMI 2.0, table 5-2, C0h).
-                if response.completion == Completion::NODE_BUSY {
+                if response.completion == CompletionCode::NODE_BUSY {
                     return Ok(Progress::Ignored);
                 }
                 // The list is optional, because every BMC must support the mandatory suite.
@@ -392,7 +401,7 @@ impl Client {
             return Err(Refused::Completion { step, completion, meaning });
         }
         match self.state {
-            State::Capabilities => {
+            ClientState::Capabilities => {
                 let &[_channel, types, _state, versions, ..] = response.data.as_slice() else {
                     return Err(Refused::Malformed { step, what: "too short" });
                 };
@@ -409,31 +418,31 @@ impl Client {
                     Interface::LanPlus { .. } => self.begin_v20(random),
                 }
             }
-            State::CipherSuites { .. } => self.listed(&response.data, random),
-            State::Challenge { auth } => self.activate(auth, &response.data, random),
+            ClientState::CipherSuites { .. } => self.handle_cipher_suites(&response.data, random),
+            ClientState::Challenge { auth } => self.activate(auth, &response.data, random),
             _ => Ok(Progress::Ignored),
         }
     }
 
     /// Handles a datagram of the open session.
-    fn heard_inside(&mut self, datagram: &[u8]) -> Result<Progress, Refused> {
+    fn handle_in_session(&mut self, datagram: &[u8]) -> Result<Progress, Refused> {
         let message = self.open.as_mut().and_then(|open| open.unwrap(datagram));
-        let Some(response) = message.and_then(|message| self.answers(message)) else {
+        let Some(response) = message.and_then(|message| self.match_response(message)) else {
             return Ok(Progress::Ignored);
         };
-        (self.outstanding, self.asked) = (Outstanding::Nothing, None);
+        (self.outstanding, self.asked) = (LastTransmission::Nothing, None);
         match self.state {
-            State::SetPrivilege => {
-                if let Err(refused) = self.level_set(&response) {
+            ClientState::SetPrivilege => {
+                if let Err(refused) = self.check_granted_level(&response) {
                     // The session itself is open: it can, and should, be closed.
-                    self.state = State::Idle;
+                    self.state = ClientState::Idle;
                     return Err(refused);
                 }
-                self.state = State::Established;
+                self.state = ClientState::Established;
                 Ok(Progress::Established)
             }
-            State::Closing => {
-                (self.state, self.open) = (State::Idle, None);
+            ClientState::Closing => {
+                (self.state, self.open) = (ClientState::Idle, None);
                 Ok(Progress::Closed)
             }
             _ => Ok(Progress::Answer(response)),
@@ -441,10 +450,10 @@ impl Client {
     }
 
     /// Checks that the BMC has granted the requested privilege level.
-    fn level_set(&self, response: &Response) -> Result<(), Refused> {
+    fn check_granted_level(&self, response: &Response) -> Result<(), Refused> {
         let step = "set session privilege level";
         let completion = response.completion;
-        if completion != Completion::OK {
+        if completion != CompletionCode::OK {
             let meaning = meaning(NetFn::APP, cmd::SET_SESSION_PRIVILEGE_LEVEL, completion);
             return Err(Refused::Completion { step, completion, meaning });
         }
@@ -461,10 +470,10 @@ impl Client {
 }
 
 /// Returns the response in a message, if it answers this request.
-fn answer_to(asked: &LanMessage, message: LanMessage) -> Option<Response> {
+fn response_to(asked: &LanMessage, message: LanMessage) -> Option<Response> {
     let (netfn, command, _) = asked.command();
     match message.body {
-        Body::Response(response)
+        LanBody::Response(response)
             if message.seq == asked.seq
                 && response.netfn == netfn.response()
                 && response.command == command =>

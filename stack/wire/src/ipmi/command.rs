@@ -28,7 +28,7 @@ mod tests;
 pub mod transport;
 
 use super::message::{NetFn, Request};
-pub use super::payload::{Malformed, Payload};
+pub use super::payload::{MalformedPayload, Payload};
 
 /// A request type with its network function, command number and response type.
 pub trait Command: Payload {
@@ -46,7 +46,7 @@ pub trait Command: Payload {
 }
 
 /// The result of parsing a command's data, given only its numbers.
-pub(crate) struct Told {
+pub(crate) struct PayloadDescription {
     /// A one-line description, which is empty if there is nothing to add to the name.
     pub(crate) text: String,
     /// The data emitted again, which must equal the input.
@@ -54,8 +54,8 @@ pub(crate) struct Told {
     pub(crate) again: Vec<u8>,
 }
 
-fn told<P: Payload>(data: &[u8]) -> Result<Told, Malformed> {
-    P::parse(data).map(|value| Told { text: value.to_string(), again: value.emit() })
+fn describe_payload<P: Payload>(data: &[u8]) -> Result<PayloadDescription, MalformedPayload> {
+    P::parse(data).map(|value| PayloadDescription { text: value.to_string(), again: value.emit() })
 }
 
 macro_rules! commands {
@@ -71,18 +71,18 @@ macro_rules! commands {
         pub(crate) const TABLE: &[(u8, u8)] = &[$((NetFn::$netfn.0, number::$command)),*];
 
         /// Parses and describes the data of a request. Returns `None` for a command that is not in the table.
-        pub(crate) fn tell_request(netfn: u8, command: u8, data: &[u8]) -> Option<Result<Told, Malformed>> {
+        pub(crate) fn describe_request_data(netfn: u8, command: u8, data: &[u8]) -> Option<Result<PayloadDescription, MalformedPayload>> {
             match (NetFn(netfn), command) {
-                $((NetFn::$netfn, number::$command) => Some(told::<$request>(data)),)*
+                $((NetFn::$netfn, number::$command) => Some(describe_payload::<$request>(data)),)*
                 _ => None,
             }
         }
 
         /// Parses and describes the data of a response with completion code 00h. `netfn` is the request's,
         /// which is even.
-        pub(crate) fn tell_answer(netfn: u8, command: u8, data: &[u8]) -> Option<Result<Told, Malformed>> {
+        pub(crate) fn describe_answer_data(netfn: u8, command: u8, data: &[u8]) -> Option<Result<PayloadDescription, MalformedPayload>> {
             match (NetFn(netfn), command) {
-                $((NetFn::$netfn, number::$command) => Some(told::<$answer>(data)),)*
+                $((NetFn::$netfn, number::$command) => Some(describe_payload::<$answer>(data)),)*
                 _ => None,
             }
         }

@@ -1,7 +1,7 @@
 //! The algorithms of RMCP+ on RustCrypto's primitives: HMAC for RAKP and integrity (IPMI 2.0 §13.28), MD5-128
 //! (§13.28.4), AES-CBC-128 (§13.29.2), and the keys made from the session integrity key (§13.32).
 
-use super::cipher_suite::{Authentication, Confidentiality, Integrity, Suite};
+use super::cipher_suite::{Authentication, CipherSuite, Confidentiality, Integrity};
 use super::xrc4::Xrc4;
 use crate::Secret;
 use aes::Aes128;
@@ -23,7 +23,7 @@ pub struct Digest {
 
 impl Digest {
     /// Creates a digest from the first `length` bytes, at most 32.
-    fn cut(bytes: &[u8], length: usize) -> Self {
+    fn truncated(bytes: &[u8], length: usize) -> Self {
         let mut digest = Self { bytes: [0; 32], length: length.min(bytes.len()).min(32) };
         for (to, from) in digest.bytes.iter_mut().zip(bytes) {
             *to = *from;
@@ -45,7 +45,7 @@ impl Digest {
 
     /// Compares the digest with these bytes in constant time.
     #[must_use]
-    pub fn is(&self, other: &[u8]) -> bool {
+    pub fn matches(&self, other: &[u8]) -> bool {
         self.length == other.len()
             && self.as_slice().iter().zip(other).fold(0, |differ, (a, b)| differ | (a ^ b)) == 0
     }
@@ -59,13 +59,13 @@ impl fmt::Debug for Digest {
 }
 
 /// Computes one HMAC over several parts. It cannot fail, because any key length is allowed.
-fn hmac_of<M: Mac + KeyInit>(key: &[u8], parts: &[&[u8]]) -> Digest {
+fn compute_hmac<M: Mac + KeyInit>(key: &[u8], parts: &[&[u8]]) -> Digest {
     let Ok(mut mac) = <M as KeyInit>::new_from_slice(key) else { return Digest::empty() };
     for part in parts {
         mac.update(part);
     }
     let code = mac.finalize().into_bytes();
-    Digest::cut(&code, code.len())
+    Digest::truncated(&code, code.len())
 }
 
 /// Computes the HMAC of an authentication algorithm over the concatenated parts: 20, 16 or 32 bytes, or none
@@ -74,9 +74,9 @@ fn hmac_of<M: Mac + KeyInit>(key: &[u8], parts: &[&[u8]]) -> Digest {
 pub fn hmac(algorithm: Authentication, key: &[u8], parts: &[&[u8]]) -> Option<Digest> {
     match algorithm {
         Authentication::None => Some(Digest::empty()),
-        Authentication::HmacSha1 => Some(hmac_of::<Hmac<Sha1>>(key, parts)),
-        Authentication::HmacMd5 => Some(hmac_of::<Hmac<Md5>>(key, parts)),
-        Authentication::HmacSha256 => Some(hmac_of::<Hmac<Sha256>>(key, parts)),
+        Authentication::HmacSha1 => Some(compute_hmac::<Hmac<Sha1>>(key, parts)),
+        Authentication::HmacMd5 => Some(compute_hmac::<Hmac<Md5>>(key, parts)),
+        Authentication::HmacSha256 => Some(compute_hmac::<Hmac<Sha256>>(key, parts)),
         Authentication::Unknown(_) => None,
     }
 }
@@ -107,12 +107,12 @@ pub fn check_value_length(algorithm: Authentication) -> usize {
 #[must_use]
 pub fn check_value(algorithm: Authentication, key: &[u8], parts: &[&[u8]]) -> Option<Digest> {
     let code = hmac(algorithm, key, parts)?;
-    Some(Digest::cut(code.as_slice(), check_value_length(algorithm)))
+    Some(Digest::truncated(code.as_slice(), check_value_length(algorithm)))
 }
 
 /// An integrity algorithm with its key, which is prepared once for the session.
 #[derive(Clone)]
-enum Signer {
+enum IntegrityKey {
     None,
     Sha1(Hmac<Sha1>),
     Md5(Hmac<Md5>),
@@ -122,20 +122,20 @@ enum Signer {
 
 /// A confidentiality algorithm with its key.
 #[derive(Clone)]
-enum Cipher {
+enum PayloadCipher {
     Aes(Box<Aes128>),
     Xrc4(Arc<Xrc4>),
 }
 
 /// The keys of one RMCP+ session, ready for use.
 #[derive(Clone)]
-pub struct Keys {
-    signer: Signer,
-    cipher: Option<Cipher>,
+pub struct SessionKeys {
+    signer: IntegrityKey,
+    cipher: Option<PayloadCipher>,
 }
 
 /// Shows nothing of the keys.
-impl fmt::Debug for Keys {
+impl fmt::Debug for SessionKeys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Keys(***)")
     }
@@ -146,34 +146,38 @@ const CONSTANT_LENGTH: usize = 20;
 /// The size of an AES block and of the IV.
 const BLOCK: usize = 16;
 
-impl Keys {
+impl SessionKeys {
     /// Returns keys without integrity or confidentiality.
     #[must_use]
     pub fn none() -> Self {
-        Self { signer: Signer::None, cipher: None }
+        Self { signer: IntegrityKey::None, cipher: None }
     }
 
     /// Derives K1 and K2 from the session integrity key (IPMI 2.0 §13.32). Only MD5-128 needs the password.
     /// Returns `None` for unknown algorithms, and for integrity or confidentiality without authentication,
     /// which would have no key.
     #[must_use]
-    pub fn derive(suite: Suite, sik: &[u8], password: &Secret) -> Option<Self> {
+    pub fn derive(suite: CipherSuite, sik: &[u8], password: &Secret) -> Option<Self> {
         let keyed = suite.authentication != Authentication::None;
         let key = |byte: u8| hmac(suite.authentication, sik, &[&[byte; CONSTANT_LENGTH]]);
         let signer = match suite.integrity {
-            Integrity::None => Signer::None,
-            Integrity::Md5 if keyed => Signer::PlainMd5(password.padded()),
-            Integrity::HmacSha1 if keyed => Signer::Sha1(Hmac::new_from_slice(key(1)?.as_slice()).ok()?),
-            Integrity::HmacMd5 if keyed => Signer::Md5(Hmac::new_from_slice(key(1)?.as_slice()).ok()?),
-            Integrity::HmacSha256 if keyed => Signer::Sha256(Hmac::new_from_slice(key(1)?.as_slice()).ok()?),
+            Integrity::None => IntegrityKey::None,
+            Integrity::Md5 if keyed => IntegrityKey::PlainMd5(password.padded()),
+            Integrity::HmacSha1 if keyed => {
+                IntegrityKey::Sha1(Hmac::new_from_slice(key(1)?.as_slice()).ok()?)
+            }
+            Integrity::HmacMd5 if keyed => IntegrityKey::Md5(Hmac::new_from_slice(key(1)?.as_slice()).ok()?),
+            Integrity::HmacSha256 if keyed => {
+                IntegrityKey::Sha256(Hmac::new_from_slice(key(1)?.as_slice()).ok()?)
+            }
             _ => return None,
         };
         let k2 = || key(2)?.as_slice().first_chunk::<BLOCK>().copied();
         let cipher = match suite.confidentiality {
             Confidentiality::None => None,
-            Confidentiality::AesCbc128 => Some(Cipher::Aes(Aes128::new(&k2()?.into()).into())),
-            Confidentiality::Xrc4_128 => Some(Cipher::Xrc4(Xrc4::new(k2()?, 128).into())),
-            Confidentiality::Xrc4_40 => Some(Cipher::Xrc4(Xrc4::new(k2()?, 40).into())),
+            Confidentiality::AesCbc128 => Some(PayloadCipher::Aes(Aes128::new(&k2()?.into()).into())),
+            Confidentiality::Xrc4_128 => Some(PayloadCipher::Xrc4(Xrc4::new(k2()?, 128).into())),
+            Confidentiality::Xrc4_40 => Some(PayloadCipher::Xrc4(Xrc4::new(k2()?, 40).into())),
             Confidentiality::Unknown(_) => return None,
         };
         Some(Self { signer, cipher })
@@ -182,7 +186,7 @@ impl Keys {
     /// Returns whether messages carry an integrity code.
     #[must_use]
     pub fn has_integrity(&self) -> bool {
-        !matches!(self.signer, Signer::None)
+        !matches!(self.signer, IntegrityKey::None)
     }
 
     /// Returns whether messages are encrypted.
@@ -197,30 +201,30 @@ impl Keys {
         fn finish<M: Mac + Clone>(keyed: &M, bytes: &[u8], length: usize) -> Digest {
             let mut mac = keyed.clone();
             mac.update(bytes);
-            Digest::cut(&mac.finalize().into_bytes(), length)
+            Digest::truncated(&mac.finalize().into_bytes(), length)
         }
         match &self.signer {
-            Signer::None => Digest::empty(),
-            Signer::Sha1(keyed) => finish(keyed, bytes, 12),
-            Signer::Md5(keyed) => finish(keyed, bytes, 16),
-            Signer::Sha256(keyed) => finish(keyed, bytes, 16),
-            Signer::PlainMd5(password) => {
+            IntegrityKey::None => Digest::empty(),
+            IntegrityKey::Sha1(keyed) => finish(keyed, bytes, 12),
+            IntegrityKey::Md5(keyed) => finish(keyed, bytes, 16),
+            IntegrityKey::Sha256(keyed) => finish(keyed, bytes, 16),
+            IntegrityKey::PlainMd5(password) => {
                 let mut md5 = Md5::new();
                 md5.update(password);
                 md5.update(bytes);
                 md5.update(password);
-                Digest::cut(&md5.finalize(), 16)
+                Digest::truncated(&md5.finalize(), 16)
             }
         }
     }
 
-    /// Returns the size of the result of [`Keys::sign`].
+    /// Returns the size of the result of [`SessionKeys::sign`].
     #[must_use]
     pub fn signature_length(&self) -> usize {
         match self.signer {
-            Signer::None => 0,
-            Signer::Sha1(_) => 12,
-            Signer::Md5(_) | Signer::Sha256(_) | Signer::PlainMd5(_) => 16,
+            IntegrityKey::None => 0,
+            IntegrityKey::Sha1(_) => 12,
+            IntegrityKey::Md5(_) | IntegrityKey::Sha256(_) | IntegrityKey::PlainMd5(_) => 16,
         }
     }
 
@@ -228,8 +232,8 @@ impl Keys {
     /// Without confidentiality appends `plain` itself.
     pub fn encrypt_into(&self, iv: &[u8; BLOCK], plain: &[u8], out: &mut Vec<u8>) {
         let cipher = match &self.cipher {
-            Some(Cipher::Aes(cipher)) => cipher,
-            Some(Cipher::Xrc4(cipher)) => return out.extend(cipher.encrypt(iv, plain)),
+            Some(PayloadCipher::Aes(cipher)) => cipher,
+            Some(PayloadCipher::Xrc4(cipher)) => return out.extend(cipher.encrypt(iv, plain)),
             None => return out.extend_from_slice(plain),
         };
         out.extend_from_slice(iv);
@@ -248,8 +252,8 @@ impl Keys {
     #[must_use]
     pub fn decrypt(&self, payload: &[u8]) -> Option<Vec<u8>> {
         let cipher = match &self.cipher {
-            Some(Cipher::Aes(cipher)) => cipher,
-            Some(Cipher::Xrc4(cipher)) => return cipher.decrypt(payload),
+            Some(PayloadCipher::Aes(cipher)) => cipher,
+            Some(PayloadCipher::Xrc4(cipher)) => return cipher.decrypt(payload),
             None => return Some(payload.to_vec()),
         };
         let (iv, text) = payload.split_first_chunk::<BLOCK>()?;

@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 
-use super::bridge::Carried;
+use super::bridge::BridgedRequest;
 use super::command::number::SEND_MESSAGE;
-use super::command::{self, Malformed, Told, completion};
-use super::message::{Body, LanMessage, Request, Response};
+use super::command::{self, MalformedPayload, PayloadDescription, completion};
+use super::message::{LanBody, LanMessage, Request, Response};
 use super::open_session;
 use super::privilege::Privilege;
 use super::rakp::{Rakp1, Rakp2, Rakp34};
@@ -45,8 +45,8 @@ pub fn describe(protocol: &str, value: &Value) -> String {
 #[must_use]
 pub fn describe_message(message: &LanMessage) -> String {
     match &message.body {
-        Body::Request(request) => describe_request(request),
-        Body::Response(response) => describe_response(response),
+        LanBody::Request(request) => describe_request(request),
+        LanBody::Response(response) => describe_response(response),
     }
 }
 
@@ -55,9 +55,9 @@ pub fn describe_message(message: &LanMessage) -> String {
 pub fn describe_request(request: &Request) -> String {
     let netfn = request.netfn.request().0;
     let number = request.command;
-    let told = command::tell_request(netfn, number, &request.data);
+    let told = command::describe_request_data(netfn, number, &request.data);
     let text = match told {
-        Some(told) => told_text(told, &request.data),
+        Some(told) => description_text(told, &request.data),
         None => session_request(netfn, number, &request.data),
     };
     if text.is_empty() { request.name().into_owned() } else { format!("{}: {text}", request.name()) }
@@ -73,14 +73,14 @@ pub fn describe_response(response: &Response) -> String {
         let meaning = completion::meaning(response.netfn, number, response.completion);
         return format!("{name} → error 0x{:02x}: {meaning}", response.completion.0);
     }
-    let text = match command::tell_answer(netfn, number, &response.data) {
-        Some(told) => told_text(told, &response.data),
+    let text = match command::describe_answer_data(netfn, number, &response.data) {
+        Some(told) => description_text(told, &response.data),
         None => session_answer(netfn, number, &response.data),
     };
     format!("{name} → {}", if text.is_empty() { "done" } else { &text })
 }
 
-fn told_text(told: Result<Told, Malformed>, data: &[u8]) -> String {
+fn description_text(told: Result<PayloadDescription, MalformedPayload>, data: &[u8]) -> String {
     match told {
         Ok(told) => told.text,
         Err(_) if data.is_empty() => "no data".to_owned(),
@@ -96,16 +96,17 @@ fn session_request(netfn: u8, number: u8, data: &[u8]) -> String {
             let version = if channel & 0x80 == 0 { "" } else { ", of IPMI 2.0" };
             format!("channel {}, level {}{version}", channel & 0x0f, Privilege::from_bits(*level))
         }
-        (0x06, 0x39, [_, name @ ..]) => format!("user {:?}", text_of(name)),
+        (0x06, 0x39, [_, name @ ..]) => format!("user {:?}", format_text(name)),
         // The rest of an activation answers the challenge.
         (0x06, 0x3a, [_, level, ..]) => format!("level {}", Privilege::from_bits(*level)),
         (0x06, 0x3b, [0, ..]) => "present level".to_owned(),
         (0x06, 0x3b, [level, ..]) => Privilege::from_bits(*level).to_string(),
-        (0x06, 0x3c, data) if data.len() >= 4 => format!("session {}", id_of(data)),
-        (0x06, SEND_MESSAGE, data) => match Carried::parse(data) {
-            Ok(Carried { message: LanMessage { rs_addr, body: Body::Request(request), .. }, .. })
-                if !Carried::is_in(&request) =>
-            {
+        (0x06, 0x3c, data) if data.len() >= 4 => format!("session {}", format_id(data)),
+        (0x06, SEND_MESSAGE, data) => match BridgedRequest::parse(data) {
+            Ok(BridgedRequest {
+                message: LanMessage { rs_addr, body: LanBody::Request(request), .. },
+                ..
+            }) if !BridgedRequest::is_send_message(&request) => {
                 format!("to 0x{rs_addr:02x}, {}", describe_request(&request))
             }
             _ => hex(data),
@@ -136,18 +137,18 @@ fn session_answer(netfn: u8, number: u8, data: &[u8]) -> String {
             let types = if types.is_empty() { "by no 1.5 type".to_owned() } else { types.join(", ") };
             format!("channel {channel}, authentication {types}, IPMI {version}")
         }
-        (0x06, 0x39, data) if data.len() >= 4 => format!("temporary session {}", id_of(data)),
-        (0x06, 0x3a, [_, id @ ..]) if id.len() >= 4 => format!("session {}", id_of(id)),
+        (0x06, 0x39, data) if data.len() >= 4 => format!("temporary session {}", format_id(data)),
+        (0x06, 0x3a, [_, id @ ..]) if id.len() >= 4 => format!("session {}", format_id(id)),
         (0x06, 0x3b, [level, ..]) => Privilege::from_bits(*level).to_string(),
         _ => hex(data),
     }
 }
 
-fn id_of(bytes: &[u8]) -> String {
+fn format_id(bytes: &[u8]) -> String {
     bytes.first_chunk().map_or_else(String::new, |id| format!("0x{:08x}", u32::from_le_bytes(*id)))
 }
 
-fn text_of(bytes: &[u8]) -> String {
+fn format_text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).trim_end_matches('\0').to_owned()
 }
 
@@ -173,7 +174,7 @@ pub(super) fn payload(kind: PayloadType, data: &[u8]) -> String {
         (PayloadType::Rakp1, data) => Rakp1::parse(data).map(|rakp| {
             format!(
                 "{kind}: user {:?}, level {}, session 0x{:08x}",
-                text_of(&rakp.name),
+                format_text(&rakp.name),
                 level(rakp.role),
                 rakp.bmc
             )
@@ -190,7 +191,7 @@ pub(super) fn payload(kind: PayloadType, data: &[u8]) -> String {
     known.unwrap_or_else(|| format!("{kind}: {} bytes", data.len()))
 }
 
-fn suite_text(suite: super::cipher_suite::Suite) -> String {
+fn suite_text(suite: super::cipher_suite::CipherSuite) -> String {
     let algorithms = format!("{}, {}, {}", suite.authentication, suite.integrity, suite.confidentiality);
     match suite.id() {
         Some(id) => format!("suite {id} ({algorithms})"),

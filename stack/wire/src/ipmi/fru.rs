@@ -1,9 +1,9 @@
 //! The contents of a FRU inventory device (*IPMI Platform Management FRU Information Storage Definition*,
 //! v1.0 rev 1.3): a common header, and areas that describe the chassis, the board and the product.
 
-use super::payload::Malformed;
+use super::payload::MalformedPayload;
 use super::typed_text::TypedText;
-use crate::octets::{Field, Order, Reader, Writer};
+use crate::octets::{ByteOrder, OctetReader, OctetWriter, WireField};
 
 /// Returns the zero checksum, which makes the bytes add up to zero (§8 and later).
 pub fn checksum(bytes: &[u8]) -> u8 {
@@ -12,7 +12,7 @@ pub fn checksum(bytes: &[u8]) -> u8 {
 
 /// The type of an area in a FRU image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Kind {
+pub enum FruAreaKind {
     /// Chassis info (§10): type; part number, serial number.
     Chassis,
     /// Board info (§11): language, date; manufacturer, product, serial number, part number, file id.
@@ -21,7 +21,7 @@ pub enum Kind {
     Product,
 }
 
-impl Kind {
+impl FruAreaKind {
     /// All, in the order in which the common header points to them.
     pub const ALL: [Self; 3] = [Self::Chassis, Self::Board, Self::Product];
 
@@ -54,7 +54,7 @@ impl Kind {
 
 /// One area of a FRU image, which holds a list of texts.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Area {
+pub struct FruArea {
     /// Bits 3:0: format, 1.
     pub version: u8,
     /// Its length in units of 8 bytes, checksum included.
@@ -67,12 +67,12 @@ pub struct Area {
     pub tail: Vec<u8>,
 }
 
-impl Area {
+impl FruArea {
     /// Creates an area with these texts, padded to a multiple of 8 bytes and with its checksum.
     ///
     /// `lead` is cut or filled with zeros to the length that the kind has; texts that no longer fit into the
     /// longest area (2040 bytes) are left out.
-    pub fn new(kind: Kind, lead: &[u8], texts: Vec<TypedText>) -> Self {
+    pub fn new(kind: FruAreaKind, lead: &[u8], texts: Vec<TypedText>) -> Self {
         let mut lead = lead.to_vec();
         lead.resize(kind.lead_length(), 0);
         let mut size = 2 + lead.len() + 2; // the end mark and the checksum
@@ -96,11 +96,12 @@ impl Area {
     ///
     /// # Errors
     /// The data is shorter than its stated length or its lead. A wrong checksum is no error; see
-    /// [`Area::is_sound`].
-    pub fn parse(kind: Kind, data: &[u8]) -> Result<Self, Malformed> {
-        let mut outer = Reader::new("FRU area", Order::Little, data);
+    /// [`FruArea::has_valid_checksum`].
+    pub fn parse(kind: FruAreaKind, data: &[u8]) -> Result<Self, MalformedPayload> {
+        let mut outer = OctetReader::new("FRU area", ByteOrder::Little, data);
         let [version, length] = outer.clone().array()?;
-        let mut reader = Reader::new("FRU area", Order::Little, outer.bytes(usize::from(length) * 8)?);
+        let mut reader =
+            OctetReader::new("FRU area", ByteOrder::Little, outer.bytes(usize::from(length) * 8)?);
         reader.array::<2>()?;
         let lead = reader.bytes(kind.lead_length())?.to_vec();
         let mut texts = Vec::new();
@@ -120,7 +121,7 @@ impl Area {
 
     /// Encodes the area.
     pub fn emit(&self) -> Vec<u8> {
-        let mut writer = Writer::new(Order::Little);
+        let mut writer = OctetWriter::new(ByteOrder::Little);
         writer.put(&[self.version, self.length]);
         writer.put(&self.lead);
         self.texts.iter().for_each(|text| writer.put(text));
@@ -129,7 +130,7 @@ impl Area {
     }
 
     /// Returns whether the checksum is right.
-    pub fn is_sound(&self) -> bool {
+    pub fn has_valid_checksum(&self) -> bool {
         checksum(&self.emit()) == 0
     }
 }
@@ -140,17 +141,17 @@ fn is_whole(text: &TypedText) -> bool {
 
 /// A whole FRU image: the common header (§8) and the areas that it points to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Inventory {
+pub struct FruInventory {
     /// The raw image, which preserves the bytes that the areas do not cover.
     image: Vec<u8>,
-    areas: Vec<(Kind, usize, Area)>,
+    areas: Vec<(FruAreaKind, usize, FruArea)>,
 }
 
-impl Inventory {
+impl FruInventory {
     /// Creates an image with these areas in sequence.
     ///
     /// An area that would begin beyond 2040 bytes is left out: the header cannot point to it.
-    pub fn new(areas: Vec<(Kind, Area)>) -> Self {
+    pub fn new(areas: Vec<(FruAreaKind, FruArea)>) -> Self {
         let mut header = [1_u8, 0, 0, 0, 0, 0, 0, 0];
         let mut image = header.to_vec();
         let mut placed = Vec::new();
@@ -172,18 +173,18 @@ impl Inventory {
         Self { image, areas: placed }
     }
 
-    /// Reads an image. An area that cannot be read stays in the image and is left out of [`Inventory::area`].
+    /// Reads an image. An area that cannot be read stays in the image and is left out of [`FruInventory::area`].
     ///
     /// # Errors
     /// Shorter than the common header.
-    pub fn parse(image: &[u8]) -> Result<Self, Malformed> {
-        let header: [u8; 8] = Reader::new("FRU common header", Order::Little, image).array()?;
-        let areas = Kind::ALL
+    pub fn parse(image: &[u8]) -> Result<Self, MalformedPayload> {
+        let header: [u8; 8] = OctetReader::new("FRU common header", ByteOrder::Little, image).array()?;
+        let areas = FruAreaKind::ALL
             .into_iter()
             .filter_map(|kind| {
                 let offset = usize::from(*header.get(pointer(kind))?) * 8;
                 let data = image.get(offset..).filter(|_| offset != 0)?;
-                Some((kind, offset, Area::parse(kind, data).ok()?))
+                Some((kind, offset, FruArea::parse(kind, data).ok()?))
             })
             .collect();
         Ok(Self { image: image.to_vec(), areas })
@@ -201,29 +202,29 @@ impl Inventory {
     }
 
     /// Returns the area of this type, if there is one.
-    pub fn area(&self, kind: Kind) -> Option<&Area> {
+    pub fn area(&self, kind: FruAreaKind) -> Option<&FruArea> {
         self.areas.iter().find(|(of, ..)| *of == kind).map(|(.., area)| area)
     }
 
     /// Returns whether the checksums of the common header and of all areas are right.
-    pub fn is_sound(&self) -> bool {
+    pub fn has_valid_checksums(&self) -> bool {
         self.image.first_chunk::<8>().is_some_and(|header| checksum(header) == 0)
-            && self.areas.iter().all(|(.., area)| area.is_sound())
+            && self.areas.iter().all(|(.., area)| area.has_valid_checksum())
     }
 }
 
 /// Returns the position of this area's offset in the common header.
-fn pointer(kind: Kind) -> usize {
+fn pointer(kind: FruAreaKind) -> usize {
     match kind {
-        Kind::Chassis => 2,
-        Kind::Board => 3,
-        Kind::Product => 4,
+        FruAreaKind::Chassis => 2,
+        FruAreaKind::Board => 3,
+        FruAreaKind::Product => 4,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Area, Inventory, Kind};
+    use super::{FruArea, FruAreaKind, FruInventory};
     use crate::ipmi::typed_text::TypedText;
     use proptest::prelude::*;
 
@@ -233,40 +234,44 @@ mod tests {
             // Offsets that may fall into the image, so that areas are found at all.
             let mut bytes = header.map(|offset| offset % 32).to_vec();
             bytes.extend(image);
-            prop_assert_eq!(Inventory::parse(&bytes).map(|image| image.emit()), Ok(bytes));
+            prop_assert_eq!(FruInventory::parse(&bytes).map(|image| image.emit()), Ok(bytes));
         }
     }
 
-    fn server() -> Inventory {
+    fn server() -> FruInventory {
         let texts = |texts: &[&str]| texts.iter().map(|text| TypedText::latin1(text)).collect();
-        Inventory::new(vec![
-            (Kind::Chassis, Area::new(Kind::Chassis, &[0x17], texts(&["CH-1", "0001"]))),
-            (Kind::Board, Area::new(Kind::Board, &[0, 1, 2, 3], texts(&["Lab", "Board", "42", "PN", ""]))),
+        FruInventory::new(vec![
+            (FruAreaKind::Chassis, FruArea::new(FruAreaKind::Chassis, &[0x17], texts(&["CH-1", "0001"]))),
             (
-                Kind::Product,
-                Area::new(Kind::Product, &[0], texts(&["Lab", "Server", "P", "1.0", "S", "", ""])),
+                FruAreaKind::Board,
+                FruArea::new(FruAreaKind::Board, &[0, 1, 2, 3], texts(&["Lab", "Board", "42", "PN", ""])),
+            ),
+            (
+                FruAreaKind::Product,
+                FruArea::new(FruAreaKind::Product, &[0], texts(&["Lab", "Server", "P", "1.0", "S", "", ""])),
             ),
         ])
     }
 
     #[test]
-    fn what_is_built_reads_back_with_right_checksums() -> Result<(), crate::ipmi::payload::Malformed> {
+    fn what_is_built_reads_back_with_right_checksums() -> Result<(), crate::ipmi::payload::MalformedPayload> {
         let built = server();
-        let read = Inventory::parse(&built.emit())?;
-        assert!(read.is_sound());
+        let read = FruInventory::parse(&built.emit())?;
+        assert!(read.has_valid_checksums());
         assert_eq!(read.emit(), built.emit());
-        let product =
-            read.area(Kind::Product).map(|area| area.texts.iter().map(TypedText::text).collect::<Vec<_>>());
+        let product = read
+            .area(FruAreaKind::Product)
+            .map(|area| area.texts.iter().map(TypedText::text).collect::<Vec<_>>());
         assert_eq!(product, Some(["Lab", "Server", "P ", "1.0", "S ", "", ""].map(String::from).to_vec()));
         Ok(())
     }
 
     #[test]
-    fn a_changed_byte_is_unsound() -> Result<(), crate::ipmi::payload::Malformed> {
+    fn a_changed_byte_is_unsound() -> Result<(), crate::ipmi::payload::MalformedPayload> {
         let mut image = server().emit();
         let board = 8 + 16 + 6;
         image[board] ^= 1;
-        assert!(!Inventory::parse(&image)?.is_sound());
+        assert!(!FruInventory::parse(&image)?.has_valid_checksums());
         Ok(())
     }
 }

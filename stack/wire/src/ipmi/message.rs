@@ -53,9 +53,9 @@ impl NetFn {
 /// Completion code: the first data byte of each response (IPMI 2.0 table 5-2).
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(transparent)]
-pub struct Completion(pub u8);
+pub struct CompletionCode(pub u8);
 
-impl Completion {
+impl CompletionCode {
     /// 0x00: done.
     pub const OK: Self = Self(0x00);
     /// 0xC0: node busy.
@@ -168,7 +168,7 @@ impl Completion {
     }
 }
 
-impl fmt::Display for Completion {
+impl fmt::Display for CompletionCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "0x{:02x} ({})", self.0, self.meaning())
     }
@@ -194,7 +194,7 @@ impl Request {
     }
 
     /// Returns the response to this request with this completion code and data.
-    pub fn answer(&self, completion: Completion, data: impl Into<Vec<u8>>) -> Response {
+    pub fn answer(&self, completion: CompletionCode, data: impl Into<Vec<u8>>) -> Response {
         Response {
             netfn: self.netfn.response(),
             lun: self.lun,
@@ -215,14 +215,14 @@ pub struct Response {
     /// The command answered.
     pub command: u8,
     /// The completion code.
-    pub completion: Completion,
+    pub completion: CompletionCode,
     /// Everything after the completion code.
     pub data: Vec<u8>,
 }
 
 /// A request or a response, as the lowest bit of the network function decides.
 #[derive(Clone, Debug, Eq, Hash, PartialEq)]
-pub enum Body {
+pub enum LanBody {
     /// Even network function.
     Request(Request),
     /// Odd network function.
@@ -245,7 +245,7 @@ pub struct LanMessage {
     /// Sequence number, 0 to 63, that ties a response to its request.
     pub seq: u8,
     /// The request or response.
-    pub body: Body,
+    pub body: LanBody,
 }
 
 /// The reason why bytes are not an IPMI message.
@@ -285,7 +285,7 @@ impl LanMessage {
             rq_addr: Self::CONSOLE,
             rq_lun: 0,
             seq: seq & 0x3f,
-            body: Body::Request(request),
+            body: LanBody::Request(request),
         }
     }
 
@@ -297,7 +297,7 @@ impl LanMessage {
             rq_addr: self.rq_addr,
             rq_lun: self.rq_lun,
             seq: self.seq,
-            body: Body::Response(response),
+            body: LanBody::Response(response),
         }
     }
 
@@ -328,23 +328,23 @@ impl LanMessage {
                 netfn,
                 lun: from_lun,
                 command,
-                completion: Completion(completion),
+                completion: CompletionCode(completion),
                 data: data.to_vec(),
             };
-            Self { rs_addr: from, rq_addr: to, rq_lun: to_lun, seq, body: Body::Response(response) }
+            Self { rs_addr: from, rq_addr: to, rq_lun: to_lun, seq, body: LanBody::Response(response) }
         } else {
             let request = Request { netfn, lun: to_lun, command, data: data.to_vec() };
-            Self { rs_addr: to, rq_addr: from, rq_lun: from_lun, seq, body: Body::Request(request) }
+            Self { rs_addr: to, rq_addr: from, rq_lun: from_lun, seq, body: LanBody::Request(request) }
         })
     }
 
     /// Appends the message's bytes, checksums included.
     pub fn emit_into(&self, out: &mut Vec<u8>) {
         let (to, to_lun, from, from_lun, netfn, command, completion, data) = match &self.body {
-            Body::Request(r) => {
+            LanBody::Request(r) => {
                 (self.rs_addr, r.lun, self.rq_addr, self.rq_lun, r.netfn, r.command, None, &r.data)
             }
-            Body::Response(r) => {
+            LanBody::Response(r) => {
                 let completion = Some(r.completion.0);
                 (self.rq_addr, self.rq_lun, self.rs_addr, r.lun, r.netfn, r.command, completion, &r.data)
             }
@@ -372,8 +372,8 @@ impl LanMessage {
     #[must_use]
     pub fn command(&self) -> (NetFn, u8, u8) {
         match &self.body {
-            Body::Request(r) => (r.netfn, r.command, r.lun),
-            Body::Response(r) => (r.netfn, r.command, r.lun),
+            LanBody::Request(r) => (r.netfn, r.command, r.lun),
+            LanBody::Response(r) => (r.netfn, r.command, r.lun),
         }
     }
 
@@ -381,8 +381,8 @@ impl LanMessage {
     #[must_use]
     pub fn data(&self) -> &[u8] {
         match &self.body {
-            Body::Request(r) => &r.data,
-            Body::Response(r) => &r.data,
+            LanBody::Request(r) => &r.data,
+            LanBody::Response(r) => &r.data,
         }
     }
 }

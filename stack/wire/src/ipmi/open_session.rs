@@ -1,13 +1,13 @@
 //! Open Session Request and Response (IPMI 2.0 §13.17 and §13.18, tables 13-9 and 13-10).
 
-use super::cipher_suite::{Authentication, Confidentiality, Integrity, Suite};
+use super::cipher_suite::{Authentication, CipherSuite, Confidentiality, Integrity};
 
 /// The length in an algorithm payload that names an algorithm. A length of 0 leaves the choice to the BMC.
 const ALGORITHM_LENGTH: u8 = 8;
 
 /// One eight-byte algorithm payload.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Algorithm {
+pub struct AlgorithmPayload {
     /// 0 authentication, 1 integrity, 2 confidentiality.
     pub kind: u8,
     /// Reserved.
@@ -20,7 +20,7 @@ pub struct Algorithm {
     pub reserved_after: [u8; 3],
 }
 
-impl Algorithm {
+impl AlgorithmPayload {
     /// Creates a payload that names an algorithm.
     #[must_use]
     pub fn new(kind: u8, algorithm: u8) -> Self {
@@ -47,24 +47,24 @@ impl Algorithm {
 
 /// The three algorithm payloads in their order: authentication, integrity, confidentiality.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Algorithms(pub [Algorithm; 3]);
+pub struct AlgorithmPayloads(pub [AlgorithmPayload; 3]);
 
-impl From<Suite> for Algorithms {
-    fn from(suite: Suite) -> Self {
+impl From<CipherSuite> for AlgorithmPayloads {
+    fn from(suite: CipherSuite) -> Self {
         Self([
-            Algorithm::new(0, suite.authentication.into()),
-            Algorithm::new(1, suite.integrity.into()),
-            Algorithm::new(2, suite.confidentiality.into()),
+            AlgorithmPayload::new(0, suite.authentication.into()),
+            AlgorithmPayload::new(1, suite.integrity.into()),
+            AlgorithmPayload::new(2, suite.confidentiality.into()),
         ])
     }
 }
 
-impl Algorithms {
+impl AlgorithmPayloads {
     /// Returns the suite that the algorithm numbers name, even where the choice is left to the BMC.
     #[must_use]
-    pub fn suite(&self) -> Suite {
+    pub fn suite(&self) -> CipherSuite {
         let [authentication, integrity, confidentiality] = self.0.map(|a| a.algorithm & 0x3f);
-        Suite {
+        CipherSuite {
             authentication: Authentication::from(authentication),
             integrity: Integrity::from(integrity),
             confidentiality: Confidentiality::from(confidentiality),
@@ -73,9 +73,9 @@ impl Algorithms {
 
     fn parse(bytes: &[u8; 24]) -> Self {
         let (chunks, _) = bytes.as_chunks::<8>();
-        let mut all = [Algorithm::new(0, 0); 3];
+        let mut all = [AlgorithmPayload::new(0, 0); 3];
         for (to, from) in all.iter_mut().zip(chunks) {
-            *to = Algorithm::parse(*from);
+            *to = AlgorithmPayload::parse(*from);
         }
         Self(all)
     }
@@ -99,7 +99,7 @@ pub struct Request {
     /// The console's session id, to which the BMC will address its packets.
     pub console: u32,
     /// The proposed algorithms.
-    pub algorithms: Algorithms,
+    pub algorithms: AlgorithmPayloads,
     /// Bytes beyond the specification's.
     pub rest: Vec<u8>,
 }
@@ -116,7 +116,7 @@ impl Request {
             privilege,
             reserved: [r1, r2],
             console: u32::from_le_bytes(*console),
-            algorithms: Algorithms::parse(algorithms),
+            algorithms: AlgorithmPayloads::parse(algorithms),
             rest: rest.to_vec(),
         })
     }
@@ -148,7 +148,7 @@ pub struct Response {
     /// The console's session id.
     pub console: u32,
     /// The BMC's session id and the chosen algorithms. They are absent if the status is an error.
-    pub accepted: Option<(u32, Algorithms)>,
+    pub accepted: Option<(u32, AlgorithmPayloads)>,
     /// Bytes beyond the specification's.
     pub rest: Vec<u8>,
 }
@@ -162,7 +162,7 @@ impl Response {
         let (console, payload) = payload.split_first_chunk()?;
         let accepted = payload.split_first_chunk().and_then(|(bmc, payload)| {
             let (algorithms, rest) = payload.split_first_chunk()?;
-            Some(((u32::from_le_bytes(*bmc), Algorithms::parse(algorithms)), rest))
+            Some(((u32::from_le_bytes(*bmc), AlgorithmPayloads::parse(algorithms)), rest))
         });
         let (accepted, rest) = match accepted {
             Some((accepted, rest)) => (Some(accepted), rest),

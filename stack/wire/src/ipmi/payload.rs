@@ -9,18 +9,18 @@ use crate::octets;
 
 /// The error for data that is too short for the fields that the specification makes mandatory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Malformed(octets::Malformed);
+pub struct MalformedPayload(octets::MalformedBytes);
 
-impl From<octets::Malformed> for Malformed {
-    fn from(error: octets::Malformed) -> Self {
+impl From<octets::MalformedBytes> for MalformedPayload {
+    fn from(error: octets::MalformedBytes) -> Self {
         Self(error)
     }
 }
 
-impl fmt::Display for Malformed {
+impl fmt::Display for MalformedPayload {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
-            octets::Malformed::Short { what, have, need } => {
+            octets::MalformedBytes::Short { what, have, need } => {
                 write!(f, "{what}: {have} bytes are too few, {need} are needed")
             }
             other => other.fmt(f),
@@ -28,12 +28,12 @@ impl fmt::Display for Malformed {
     }
 }
 
-impl std::error::Error for Malformed {}
+impl std::error::Error for MalformedPayload {}
 
 /// The data of a command or an answer as a value. `emit` returns exactly the bytes that were parsed.
 pub trait Payload: fmt::Debug + fmt::Display + Sized {
     /// Parses the data that follows the command byte or, in an answer, the completion code.
-    fn parse(data: &[u8]) -> Result<Self, Malformed>;
+    fn parse(data: &[u8]) -> Result<Self, MalformedPayload>;
 
     /// Returns the bytes of this value.
     fn emit(&self) -> Vec<u8>;
@@ -51,13 +51,13 @@ macro_rules! layout {
         }
 
         impl $crate::ipmi::payload::Payload for $name {
-            fn parse(data: &[u8]) -> Result<Self, $crate::ipmi::payload::Malformed> {
-                let mut reader = $crate::octets::Reader::new(stringify!($name), $crate::octets::Order::Little, data);
+            fn parse(data: &[u8]) -> Result<Self, $crate::ipmi::payload::MalformedPayload> {
+                let mut reader = $crate::octets::OctetReader::new(stringify!($name), $crate::octets::ByteOrder::Little, data);
                 Ok(Self { $($field: reader.read()?,)* rest: reader.rest().to_vec() })
             }
 
             fn emit(&self) -> Vec<u8> {
-                let mut writer = $crate::octets::Writer::new($crate::octets::Order::Little);
+                let mut writer = $crate::octets::OctetWriter::new($crate::octets::ByteOrder::Little);
                 $(writer.put(&self.$field);)*
                 writer.put(&self.rest);
                 writer.out
@@ -71,11 +71,11 @@ pub(crate) use layout;
 #[cfg(test)]
 mod tests {
     use super::Payload;
-    use crate::ipmi::sdr::Record;
+    use crate::ipmi::sdr::SdrRecord;
 
     #[test]
     fn short_data_names_the_first_missing_field() {
-        let error = Record::parse(&[1]).unwrap_err();
+        let error = SdrRecord::parse(&[1]).unwrap_err();
         assert_eq!(error.to_string(), "SDR: 1 bytes are too few, 2 are needed");
     }
 }

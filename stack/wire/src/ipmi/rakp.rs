@@ -159,7 +159,7 @@ impl Rakp34 {
 
 /// The values that both ends know after RAKP 2, from which all codes and keys are computed.
 #[derive(Clone, Debug)]
-pub struct Exchange {
+pub struct RakpExchange {
     /// RAKP-none or one of the HMACs.
     pub algorithm: Authentication,
     /// SID_M: the console's session id.
@@ -178,7 +178,7 @@ pub struct Exchange {
     pub name: Vec<u8>,
 }
 
-impl Exchange {
+impl RakpExchange {
     fn name_length(&self) -> [u8; 1] {
         [u8::try_from(self.name.len()).unwrap_or(u8::MAX)]
     }

@@ -17,7 +17,7 @@ pub const ASF: [u8; LENGTH] = [VERSION, 0, NO_ACK, CLASS_ASF];
 
 /// The RMCP header, with its fields as they were received.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Rmcp {
+pub struct RmcpHeader {
     /// 6 in all known uses.
     pub version: u8,
     /// 0.
@@ -28,7 +28,7 @@ pub struct Rmcp {
     pub class: u8,
 }
 
-impl Rmcp {
+impl RmcpHeader {
     /// Splits the header off. Returns `None` if there are fewer than four bytes.
     #[must_use]
     pub fn parse(datagram: &[u8]) -> Option<(Self, &[u8])> {
@@ -52,5 +52,5 @@ impl Rmcp {
 /// Returns the bytes after the header of an IPMI datagram, or `None` for any other datagram.
 #[must_use]
 pub fn ipmi(datagram: &[u8]) -> Option<&[u8]> {
-    Rmcp::parse(datagram).filter(|(header, _)| header.is_plain(CLASS_IPMI)).map(|(_, rest)| rest)
+    RmcpHeader::parse(datagram).filter(|(header, _)| header.is_plain(CLASS_IPMI)).map(|(_, rest)| rest)
 }

@@ -1,7 +1,7 @@
 //! The RMCP+ session header and trailer (IPMI 2.0 §13.6, table 13-8, right column), payload types (table
 //! 13-16) and status codes (table 13-15).
 
-use super::crypto::Keys;
+use super::crypto::SessionKeys;
 use super::rmcp;
 use std::fmt;
 
@@ -108,7 +108,7 @@ const NEXT_HEADER: u8 = 0x07;
 
 /// The vendor and the payload id of an OEM payload.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-pub struct Oem {
+pub struct OemPayloadId {
     /// Enterprise number with its reserved byte.
     pub iana: u32,
     /// The vendor's payload id.
@@ -117,7 +117,7 @@ pub struct Oem {
 
 /// An RMCP+ packet after the RMCP header, not yet verified or decrypted.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Packet<'a> {
+pub struct RmcpPlusPacket<'a> {
     /// The type of the payload.
     pub kind: PayloadType,
     /// The payload is encrypted.
@@ -125,7 +125,7 @@ pub struct Packet<'a> {
     /// An authentication code follows.
     pub authenticated: bool,
     /// Only if `kind` is [`PayloadType::Oem`].
-    pub oem: Option<Oem>,
+    pub oem: Option<OemPayloadId>,
     /// Session id of the receiver; 0 outside a session.
     pub id: u32,
     /// Session sequence number; 0 outside a session.
@@ -136,7 +136,7 @@ pub struct Packet<'a> {
     pub trailer: &'a [u8],
 }
 
-impl<'a> Packet<'a> {
+impl<'a> RmcpPlusPacket<'a> {
     /// Creates a packet outside any session.
     #[must_use]
     pub fn sessionless(kind: PayloadType, payload: &'a [u8]) -> Self {
@@ -162,7 +162,7 @@ impl<'a> Packet<'a> {
         let (oem, body) = if kind == PayloadType::Oem {
             let (iana, body) = body.split_first_chunk()?;
             let (id, body) = body.split_first_chunk()?;
-            (Some(Oem { iana: u32::from_le_bytes(*iana), id: u16::from_le_bytes(*id) }), body)
+            (Some(OemPayloadId { iana: u32::from_le_bytes(*iana), id: u16::from_le_bytes(*id) }), body)
         } else {
             (None, body)
         };
@@ -204,7 +204,7 @@ impl<'a> Packet<'a> {
     /// Encodes the whole datagram, and encrypts and signs it as `encrypted` and `authenticated` request and
     /// the keys allow. `trailer` is ignored.
     #[must_use]
-    pub fn seal(mut self, keys: &Keys, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
+    pub fn seal(mut self, keys: &SessionKeys, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         self.encrypted &= keys.has_confidentiality();
         self.authenticated &= keys.has_integrity();
         let mut out = Vec::with_capacity(80 + self.payload.len());
@@ -237,11 +237,11 @@ impl<'a> Packet<'a> {
 /// Returns whether a whole RMCP+ datagram ends in the authentication code of these keys. Keys without
 /// integrity never match.
 #[must_use]
-pub fn is_signed_with(datagram: &[u8], keys: &Keys) -> bool {
+pub fn is_signed_with(datagram: &[u8], keys: &SessionKeys) -> bool {
     let Some(split) = datagram.len().checked_sub(keys.signature_length()) else { return false };
     match datagram.split_at_checked(split) {
         Some((signed, code)) if keys.has_integrity() => {
-            keys.sign(signed.get(rmcp::LENGTH..).unwrap_or_default()).is(code)
+            keys.sign(signed.get(rmcp::LENGTH..).unwrap_or_default()).matches(code)
         }
         _ => false,
     }

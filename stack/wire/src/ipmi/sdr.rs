@@ -5,12 +5,12 @@ mod repository;
 
 use std::fmt;
 
-use super::payload::{Malformed, Payload, layout};
+use super::payload::{MalformedPayload, Payload, layout};
 use super::typed_text::TypedText;
-use crate::octets::{Order, Reader};
+use crate::octets::{ByteOrder, OctetReader};
 
-pub use reading::{Analog, unit_name};
-pub use repository::Repository;
+pub use reading::{SensorFormula, unit_name};
+pub use repository::RecordStore;
 
 layout! {
     /// The header that all sensor data records share (§43, bytes 1–5).
@@ -92,8 +92,8 @@ layout! {
 
 impl Full {
     /// Returns the formula that converts a raw reading to a value.
-    pub fn analog(&self) -> Analog {
-        Analog::new(self.units, self.linearization, self.factors)
+    pub fn analog(&self) -> SensorFormula {
+        SensorFormula::new(self.units, self.linearization, self.factors)
     }
 }
 
@@ -197,7 +197,7 @@ layout! {
 
 /// The body of a sensor data record, by its type.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Body {
+pub enum SdrBody {
     /// Type 01h.
     Full(Full),
     /// Type 02h.
@@ -212,22 +212,22 @@ pub enum Body {
 
 /// One sensor data record.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Record {
+pub struct SdrRecord {
     /// Number, kind and length.
     pub header: Header,
-    /// The body. The header's kind and length do not follow it automatically; see [`Record::new`].
-    pub body: Body,
+    /// The body. The header's kind and length do not follow it automatically; see [`SdrRecord::new`].
+    pub body: SdrBody,
 }
 
-impl Record {
-    /// Creates a record whose header fits its body. `kind` is used only for [`Body::Other`].
-    pub fn new(id: u16, kind: u8, body: Body) -> Self {
+impl SdrRecord {
+    /// Creates a record whose header fits its body. `kind` is used only for [`SdrBody::Other`].
+    pub fn new(id: u16, kind: u8, body: SdrBody) -> Self {
         let kind = match body {
-            Body::Full(_) => 0x01,
-            Body::Compact(_) => 0x02,
-            Body::FruLocator(_) => 0x11,
-            Body::ControllerLocator(_) => 0x12,
-            Body::Other(_) => kind,
+            SdrBody::Full(_) => 0x01,
+            SdrBody::Compact(_) => 0x02,
+            SdrBody::FruLocator(_) => 0x11,
+            SdrBody::ControllerLocator(_) => 0x12,
+            SdrBody::Other(_) => kind,
         };
         let length = body.emit().len().min(255) as u8;
         Self { header: Header { id, version: 0x51, kind, length, rest: Vec::new() }, body }
@@ -236,16 +236,16 @@ impl Record {
     /// Returns the name in the record, if its type has one.
     pub fn name(&self) -> Option<String> {
         match &self.body {
-            Body::Full(full) => Some(full.name.text()),
-            Body::Compact(compact) => Some(compact.name.text()),
-            Body::FruLocator(locator) => Some(locator.name.text()),
-            Body::ControllerLocator(locator) => Some(locator.name.text()),
-            Body::Other(_) => None,
+            SdrBody::Full(full) => Some(full.name.text()),
+            SdrBody::Compact(compact) => Some(compact.name.text()),
+            SdrBody::FruLocator(locator) => Some(locator.name.text()),
+            SdrBody::ControllerLocator(locator) => Some(locator.name.text()),
+            SdrBody::Other(_) => None,
         }
     }
 }
 
-impl Body {
+impl SdrBody {
     fn emit(&self) -> Vec<u8> {
         match self {
             Self::Full(full) => full.emit(),
@@ -268,9 +268,9 @@ impl Body {
     }
 }
 
-impl Payload for Record {
-    fn parse(data: &[u8]) -> Result<Self, Malformed> {
-        let mut reader = Reader::new("SDR", Order::Little, data);
+impl Payload for SdrRecord {
+    fn parse(data: &[u8]) -> Result<Self, MalformedPayload> {
+        let mut reader = OctetReader::new("SDR", ByteOrder::Little, data);
         let header = Header {
             id: reader.read()?,
             version: reader.read()?,
@@ -278,7 +278,7 @@ impl Payload for Record {
             length: reader.read()?,
             rest: Vec::new(),
         };
-        let body = Body::parse(header.kind, reader.rest());
+        let body = SdrBody::parse(header.kind, reader.rest());
         Ok(Self { header, body })
     }
 
@@ -319,22 +319,22 @@ impl fmt::Display for ControllerLocator {
     }
 }
 
-impl fmt::Display for Record {
+impl fmt::Display for SdrRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "record 0x{:04x}: ", self.header.id)?;
         match &self.body {
-            Body::Full(full) => full.fmt(f),
-            Body::Compact(compact) => compact.fmt(f),
-            Body::FruLocator(locator) => locator.fmt(f),
-            Body::ControllerLocator(locator) => locator.fmt(f),
-            Body::Other(bytes) => write!(f, "type 0x{:02x}, {}", self.header.kind, crate::hex::hex(bytes)),
+            SdrBody::Full(full) => full.fmt(f),
+            SdrBody::Compact(compact) => compact.fmt(f),
+            SdrBody::FruLocator(locator) => locator.fmt(f),
+            SdrBody::ControllerLocator(locator) => locator.fmt(f),
+            SdrBody::Other(bytes) => write!(f, "type 0x{:02x}, {}", self.header.kind, crate::hex::hex(bytes)),
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Body, Full, Payload, Record, TypedText};
+    use super::{Full, Payload, SdrBody, SdrRecord, TypedText};
     use proptest::prelude::*;
 
     proptest! {
@@ -345,7 +345,7 @@ mod tests {
         ) {
             let mut bytes = vec![1, 0, 0x51, kind];
             bytes.extend(body);
-            prop_assert_eq!(Record::parse(&bytes).map(|record| record.emit()), Ok(bytes));
+            prop_assert_eq!(SdrRecord::parse(&bytes).map(|record| record.emit()), Ok(bytes));
         }
     }
 
@@ -353,11 +353,11 @@ mod tests {
     fn a_full_record_has_its_name_at_byte_49() {
         let full =
             Full { sensor: 0x30, base_unit: 1, name: TypedText::latin1("CPU Temp"), ..Full::default() };
-        let record = Record::new(2, 0, Body::Full(full));
+        let record = SdrRecord::new(2, 0, SdrBody::Full(full));
         let bytes = record.emit();
         assert_eq!(bytes.get(47..), Some([&[0xc8], b"CPU Temp".as_slice()].concat().as_slice()));
         assert_eq!(usize::from(record.header.length) + 5, bytes.len());
         assert_eq!(record.to_string(), "record 0x0002: sensor 0x30 \"CPU Temp\" in degrees C");
-        assert_eq!(Record::parse(&bytes), Ok(record));
+        assert_eq!(SdrRecord::parse(&bytes), Ok(record));
     }
 }

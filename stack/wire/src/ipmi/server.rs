@@ -8,15 +8,15 @@ mod table;
 mod v15;
 mod v20;
 
-pub use config::{Config, LevelRefused, RepeatedRakp1, User};
+pub use config::{Config, LevelRefusalStep, RepeatedRakp1, User};
 
-use super::{Body, LanMessage, NetFn, Privilege, Request, Response, asf, rmcp, rmcpplus, session};
+use super::{LanBody, LanMessage, NetFn, Privilege, Request, Response, asf, rmcp, rmcpplus, session};
 use crate::ipmi::command::number::GET_SYSTEM_GUID;
-use session_commands::Outcome;
+use session_commands::SessionOutcome;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
-use table::{Link, Stage, Table};
+use table::{BmcSessions, ServerLink, SetupStage};
 
 /// The result of handling one datagram in the server.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub enum Received {
     /// A command that the BMC has to carry out. Hand its response to [`Server::respond`], now or later.
     Command {
         /// The token to pass to [`Server::respond`].
-        ticket: Ticket,
+        ticket: ReplyToken,
         /// The request.
         request: Request,
         /// The session's present privilege level; outside a session [`Privilege::HIGHEST`] (0).
@@ -41,17 +41,17 @@ pub enum Received {
 
 /// A token that routes a response to its request's session, addresses and sequence number.
 #[derive(Clone, Debug)]
-pub struct Ticket {
+pub struct ReplyToken {
     rs_addr: u8,
     rq_addr: u8,
     rq_lun: u8,
     seq: u8,
-    to: To,
+    to: ReplyRoute,
 }
 
 /// The session or sessionless header in which a response is sent.
 #[derive(Clone, Copy, Debug)]
-enum To {
+enum ReplyRoute {
     /// Outside any session, under the header of IPMI v1.5.
     NobodyV15,
     /// Outside any session, under the header of RMCP+.
@@ -60,22 +60,22 @@ enum To {
     Session { id: u32, encrypted: bool },
 }
 
-impl Ticket {
-    fn new(message: &LanMessage, to: To) -> Self {
+impl ReplyToken {
+    fn new(message: &LanMessage, to: ReplyRoute) -> Self {
         let &LanMessage { rs_addr, rq_addr, rq_lun, seq, .. } = message;
         Self { rs_addr, rq_addr, rq_lun, seq, to }
     }
 
     /// Returns the token for another controller's response to this bridged message.
     #[must_use]
-    pub fn of_carried(&self, message: &LanMessage) -> Self {
+    pub fn for_bridged(&self, message: &LanMessage) -> Self {
         Self { rs_addr: message.rs_addr, seq: message.seq, ..self.clone() }
     }
 
     /// Encodes the IPMI message for a response.
     fn message(&self, response: &Response) -> Vec<u8> {
         let &Self { rs_addr, rq_addr, rq_lun, seq, .. } = self;
-        LanMessage { rs_addr, rq_addr, rq_lun, seq, body: Body::Response(response.clone()) }.emit()
+        LanMessage { rs_addr, rq_addr, rq_lun, seq, body: LanBody::Response(response.clone()) }.emit()
     }
 }
 
@@ -83,13 +83,13 @@ impl Ticket {
 #[derive(Clone, Debug)]
 pub struct Server {
     config: Arc<Config>,
-    table: Table,
+    table: BmcSessions,
     /// The command in the last datagram, if that was a request.
     asked: Option<(NetFn, u8)>,
 }
 
 /// The time, sender and random source for the datagram that is being handled.
-struct Moment<'a> {
+struct ReceiveContext<'a> {
     now: Duration,
     peer: SocketAddr,
     random: &'a mut dyn FnMut(&mut [u8]),
@@ -99,7 +99,7 @@ impl Server {
     /// Creates a server without sessions.
     #[must_use]
     pub fn new(config: Arc<Config>) -> Self {
-        Self { config, table: Table::default(), asked: None }
+        Self { config, table: BmcSessions::default(), asked: None }
     }
 
     /// Handles one datagram. It accepts any bytes and never panics. Sessions that have been idle too long are
@@ -115,13 +115,13 @@ impl Server {
     ) -> Received {
         self.table.expire(now, self.config.idle, self.config.half_open_idle);
         self.asked = None;
-        let Some(body) = rmcp::ipmi(datagram) else { return self.presence(datagram) };
-        let mut context = Moment { now, peer, random };
-        if let Some(packet) = rmcpplus::Packet::parse(body) {
+        let Some(body) = rmcp::ipmi(datagram) else { return self.answer_ping(datagram) };
+        let mut context = ReceiveContext { now, peer, random };
+        if let Some(packet) = rmcpplus::RmcpPlusPacket::parse(body) {
             if self.config.v20 {
                 return self.receive_v20(&mut context, datagram, &packet);
             }
-        } else if let Some(packet) = session::Packet::parse(body) {
+        } else if let Some(packet) = session::V15Packet::parse(body) {
             // The requests before a session use this header even if IPMI v1.5 sessions are disabled.
             return self.receive_v15(&mut context, &packet);
         }
@@ -132,20 +132,22 @@ impl Server {
     /// then nothing must be sent.
     pub fn respond(
         &mut self,
-        ticket: Ticket,
+        ticket: ReplyToken,
         response: &Response,
         random: &mut dyn FnMut(&mut [u8]),
     ) -> Vec<u8> {
         let message = ticket.message(response);
         match ticket.to {
-            To::NobodyV15 => session::Packet::sessionless(&message).emit(),
-            To::NobodyV20 => rmcpplus::Packet::sessionless(rmcpplus::PayloadType::Ipmi, &message).emit(),
-            To::Session { id, encrypted } => {
+            ReplyRoute::NobodyV15 => session::V15Packet::sessionless(&message).emit(),
+            ReplyRoute::NobodyV20 => {
+                rmcpplus::RmcpPlusPacket::sessionless(rmcpplus::PayloadType::Ipmi, &message).emit()
+            }
+            ReplyRoute::Session { id, encrypted } => {
                 let config = Arc::clone(&self.config);
                 match self.table.session(id) {
                     Some(session) => match &session.link {
-                        Link::V15 { .. } => v15::wrap(&config, session, &message),
-                        Link::V20 { .. } => v20::wrap(session, &message, encrypted, random),
+                        ServerLink::V15 { .. } => v15::wrap(&config, session, &message),
+                        ServerLink::V20 { .. } => v20::wrap(session, &message, encrypted, random),
                     },
                     None => Vec::new(),
                 }
@@ -155,28 +157,28 @@ impl Server {
 
     /// Returns the command in the last datagram, even if the server answered it itself.
     #[must_use]
-    pub fn asked(&self) -> Option<(NetFn, u8)> {
+    pub fn last_command(&self) -> Option<(NetFn, u8)> {
         self.asked
     }
 
     /// Returns the client's id for the half-open RMCP+ session with this BMC id.
     #[must_use]
-    pub fn console_of(&self, id: u32) -> Option<u32> {
+    pub fn console_id(&self, id: u32) -> Option<u32> {
         self.table.half_open.iter().find(|half| half.id == id).and_then(|half| match &half.stage {
-            Stage::Challenged { .. } => None,
-            Stage::Opened { console, .. } => Some(*console),
-            Stage::Named { exchange, .. } => Some(exchange.console),
+            SetupStage::Challenged { .. } => None,
+            SetupStage::Opened { console, .. } => Some(*console),
+            SetupStage::Named { exchange, .. } => Some(exchange.console),
         })
     }
 
     /// Forgets a session that is being set up.
     pub fn abandon(&mut self, id: u32) {
-        self.table.drop_half(id);
+        self.table.remove_half_open(id);
     }
 
     /// Ends all sessions silently, as a rebooting BMC does.
     pub fn forget_sessions(&mut self) {
-        self.table = Table::default();
+        self.table = BmcSessions::default();
     }
 
     /// Returns the number of active sessions. Half-open ones are not counted.
@@ -192,10 +194,10 @@ impl Server {
     }
 
     /// Answers a presence ping (IPMI 2.0 §13.2.3).
-    fn presence(&self, datagram: &[u8]) -> Received {
-        match asf::Asf::parse(datagram) {
+    fn answer_ping(&self, datagram: &[u8]) -> Received {
+        match asf::AsfMessage::parse(datagram) {
             Some(ping) if ping.kind == asf::PING && ping.iana == asf::IANA && self.config.answers_ping => {
-                Received::Reply(asf::Asf::pong(ping.tag).emit())
+                Received::Reply(asf::AsfMessage::pong(ping.tag).emit())
             }
             _ => Received::Nothing,
         }
@@ -205,23 +207,23 @@ impl Server {
     /// the caller.
     fn message_in_session(
         &mut self,
-        context: &mut Moment<'_>,
+        context: &mut ReceiveContext<'_>,
         id: u32,
         message: LanMessage,
-        to: To,
+        to: ReplyRoute,
     ) -> Received {
-        let ticket = Ticket::new(&message, to);
-        let Body::Request(request) = message.body else { return Received::Nothing };
+        let ticket = ReplyToken::new(&message, to);
+        let LanBody::Request(request) = message.body else { return Received::Nothing };
         self.asked = Some((request.netfn, request.command));
         match self.session_command(context, id, &request) {
-            Outcome::Answer(response) => self.reply(ticket, &response, context),
-            Outcome::AnswerAndEnd(response, ended) => {
+            SessionOutcome::Answer(response) => self.reply(ticket, &response, context),
+            SessionOutcome::AnswerAndEnd(response, ended) => {
                 let reply = self.reply(ticket, &response, context);
                 self.table.active.retain(|session| session.id != ended);
                 reply
             }
-            Outcome::Silence => Received::Nothing,
-            Outcome::NotMine => match self.table.session(id) {
+            SessionOutcome::Silence => Received::Nothing,
+            SessionOutcome::NotMine => match self.table.session(id) {
                 Some(session) => {
                     Received::Command { ticket, request, privilege: session.privilege, session: id }
                 }
@@ -231,26 +233,36 @@ impl Server {
     }
 
     /// Handles a message outside any session, where only session setup and Get System GUID are allowed.
-    fn message_outside(&mut self, context: &mut Moment<'_>, message: LanMessage, to: To) -> Received {
-        let ticket = Ticket::new(&message, to);
-        let Body::Request(request) = message.body else { return Received::Nothing };
+    fn message_outside(
+        &mut self,
+        context: &mut ReceiveContext<'_>,
+        message: LanMessage,
+        to: ReplyRoute,
+    ) -> Received {
+        let ticket = ReplyToken::new(&message, to);
+        let LanBody::Request(request) = message.body else { return Received::Nothing };
         self.asked = Some((request.netfn, request.command));
         match self.setup_command(context, &request) {
-            Outcome::Answer(response) | Outcome::AnswerAndEnd(response, _) => {
+            SessionOutcome::Answer(response) | SessionOutcome::AnswerAndEnd(response, _) => {
                 self.reply(ticket, &response, context)
             }
-            Outcome::Silence => Received::Nothing,
-            Outcome::NotMine if (request.netfn, request.command) == (NetFn::APP, GET_SYSTEM_GUID) => {
+            SessionOutcome::Silence => Received::Nothing,
+            SessionOutcome::NotMine if (request.netfn, request.command) == (NetFn::APP, GET_SYSTEM_GUID) => {
                 Received::Command { ticket, request, privilege: Privilege::HIGHEST, session: 0 }
             }
-            Outcome::NotMine => {
-                let refusal = request.answer(super::Completion::NOT_IN_PRESENT_STATE, []);
+            SessionOutcome::NotMine => {
+                let refusal = request.answer(super::CompletionCode::NOT_IN_PRESENT_STATE, []);
                 self.reply(ticket, &refusal, context)
             }
         }
     }
 
-    fn reply(&mut self, ticket: Ticket, response: &Response, context: &mut Moment<'_>) -> Received {
+    fn reply(
+        &mut self,
+        ticket: ReplyToken,
+        response: &Response,
+        context: &mut ReceiveContext<'_>,
+    ) -> Received {
         match self.respond(ticket, response, context.random) {
             bytes if bytes.is_empty() => Received::Nothing,
             bytes => Received::Reply(bytes),

@@ -5,7 +5,7 @@ use crate::Secret;
 
 /// An IPMI v1.5 packet after the RMCP header, not yet verified.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Packet<'a> {
+pub struct V15Packet<'a> {
     /// The authentication type, which is never [`AuthType::RmcpPlus`].
     pub auth: AuthType,
     /// Session sequence number; 0 outside a session.
@@ -20,7 +20,7 @@ pub struct Packet<'a> {
     pub rest: &'a [u8],
 }
 
-impl<'a> Packet<'a> {
+impl<'a> V15Packet<'a> {
     /// Parses the bytes after the RMCP header. Returns `None` if they are RMCP+ or truncated.
     #[must_use]
     pub fn parse(body: &'a [u8]) -> Option<Self> {

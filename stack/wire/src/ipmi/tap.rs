@@ -9,12 +9,12 @@ mod v20;
 use super::{LanMessage, NetFn, asf, rmcp, rmcpplus, session};
 use crate::Secret;
 use crate::ipmi::command::number::{ACTIVATE_SESSION, CLOSE_SESSION};
-use crate::tap::{self, Direction, Seen};
-use observed_session::Watched;
+use crate::tap::{self, Direction, TapEvent};
+use observed_session::ObservedSession;
 
 /// The credentials of a login that may occur in the traffic.
 #[derive(Clone, Debug)]
-pub struct Credential {
+pub struct IpmiCredential {
     /// The user. With `None`, the password is tried for every user.
     pub username: Option<String>,
     /// The password.
@@ -26,8 +26,8 @@ pub struct Credential {
 /// A passive listener that decodes the IPMI traffic between one client and one BMC.
 #[derive(Clone, Debug)]
 pub struct Tap {
-    credentials: Vec<Credential>,
-    sessions: Vec<Watched>,
+    credentials: Vec<IpmiCredential>,
+    sessions: Vec<ObservedSession>,
     /// Get Session Challenge requests not answered yet: sequence number and user.
     challenged: Vec<(u8, String)>,
     /// The number of the last session.
@@ -35,12 +35,12 @@ pub struct Tap {
 }
 
 impl tap::Tap for Tap {
-    fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<Seen> {
-        let observed = Heard { from_device: direction == Direction::FromDevice, datagram };
+    fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<TapEvent> {
+        let observed = ObservedDatagram { from_device: direction == Direction::FromDevice, datagram };
         let Some(body) = rmcp::ipmi(datagram) else { return vec![observed.presence()] };
-        if let Some(packet) = rmcpplus::Packet::parse(body) {
+        if let Some(packet) = rmcpplus::RmcpPlusPacket::parse(body) {
             self.observe_v20(observed, &packet)
-        } else if let Some(packet) = session::Packet::parse(body) {
+        } else if let Some(packet) = session::V15Packet::parse(body) {
             self.observe_v15(observed, &packet)
         } else {
             vec![observed.opaque(0, "cut short, or no ipmi session header")]
@@ -56,12 +56,12 @@ const CHALLENGES_MAX: usize = 32;
 impl Tap {
     /// Creates a listener with these credentials.
     #[must_use]
-    pub fn new(credentials: Vec<Credential>) -> Self {
+    pub fn new(credentials: Vec<IpmiCredential>) -> Self {
         Self { credentials, sessions: Vec::new(), challenged: Vec::new(), last: 0 }
     }
 
     /// Starts tracking a new session.
-    fn watch(&mut self, make: impl FnOnce(u32) -> Watched) -> &mut Watched {
+    fn track_session(&mut self, make: impl FnOnce(u32) -> ObservedSession) -> &mut ObservedSession {
         if self.sessions.len() >= SESSIONS_MAX {
             let oldest = self.sessions.iter().position(|session| session.is_closed).unwrap_or(0);
             self.sessions.remove(oldest);
@@ -73,13 +73,19 @@ impl Tap {
     }
 
     /// Returns the event for a message of a session, followed by the events that it causes.
-    fn say_message(&mut self, observed: Heard<'_>, session: u32, message: &LanMessage) -> Vec<Seen> {
+    fn message_events(
+        &mut self,
+        observed: ObservedDatagram<'_>,
+        session: u32,
+        message: &LanMessage,
+    ) -> Vec<TapEvent> {
         let community_asked = self.by_number(session).is_some_and(|watched| watched.asks_community(message));
         let (value, redacted) = redact::message(message, community_asked);
         let (netfn, command, _) = message.command();
         let sets_up = (netfn.request(), command) == (NetFn::APP, ACTIVATE_SESSION);
         let from_device = observed.from_device;
-        let mut seen = vec![Seen::Say { session, from_device, protocol: "ipmi", value, redacted, sets_up }];
+        let mut seen =
+            vec![TapEvent::Say { session, from_device, protocol: "ipmi", value, redacted, sets_up }];
         let Some(watched) = self.by_number(session) else { return seen };
         match (netfn.request(), command, netfn.is_response()) {
             (NetFn::APP, CLOSE_SESSION, false) => {
@@ -88,12 +94,12 @@ impl Tap {
             }
             (NetFn::APP, CLOSE_SESSION, true) => {
                 let closing = watched.closing.take_if(|(seq, _)| *seq == message.seq);
-                let done = matches!(&message.body, super::Body::Response(r) if r.completion.is_ok());
+                let done = matches!(&message.body, super::LanBody::Response(r) if r.completion.is_ok());
                 if let (Some((_, target)), true) = (closing, done) {
                     let closed = self.sessions.iter_mut().rev().find(|watched| watched.bmc == Some(target));
                     if let Some(closed) = closed {
                         closed.is_closed = true;
-                        seen.push(Seen::Close { session: closed.number, by_device: false });
+                        seen.push(TapEvent::Close { session: closed.number, by_device: false });
                     }
                 }
             }
@@ -102,28 +108,28 @@ impl Tap {
         seen
     }
 
-    fn by_number(&mut self, number: u32) -> Option<&mut Watched> {
+    fn by_number(&mut self, number: u32) -> Option<&mut ObservedSession> {
         self.sessions.iter_mut().rev().find(|watched| watched.number == number)
     }
 }
 
 /// One observed datagram and its direction.
 #[derive(Clone, Copy)]
-struct Heard<'a> {
+struct ObservedDatagram<'a> {
     from_device: bool,
     datagram: &'a [u8],
 }
 
-impl Heard<'_> {
-    fn opaque(self, session: u32, why: &str) -> Seen {
+impl ObservedDatagram<'_> {
+    fn opaque(self, session: u32, why: &str) -> TapEvent {
         let Self { from_device, datagram } = self;
-        Seen::Opaque { session, from_device, bytes: datagram.to_vec(), why: why.to_owned() }
+        TapEvent::Opaque { session, from_device, bytes: datagram.to_vec(), why: why.to_owned() }
     }
 
     /// Returns the event for a plain ping or pong, and an opaque event for anything else.
-    fn presence(self) -> Seen {
-        match asf::Asf::parse(self.datagram) {
-            Some(message) if message.is_plain() => Seen::Say {
+    fn presence(self) -> TapEvent {
+        match asf::AsfMessage::parse(self.datagram) {
+            Some(message) if message.is_plain() => TapEvent::Say {
                 session: 0,
                 from_device: self.from_device,
                 protocol: "asf",

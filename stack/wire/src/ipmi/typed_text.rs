@@ -1,10 +1,10 @@
 //! Texts with a type/length byte, as SDRs and FRU areas carry them (IPMI 2.0, §43.15; FRU 1.3, §13).
 
-use crate::octets::{Field, Malformed, Reader, Writer};
+use crate::octets::{MalformedBytes, OctetReader, OctetWriter, WireField};
 
 /// The encoding of a text: bits 7:6 of its type/length byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Coding {
+pub enum TextCoding {
     /// `00`: Unicode in an SDR, binary or unspecified in a FRU area.
     Raw,
     /// `01`: BCD plus space, dash and period.
@@ -40,24 +40,24 @@ impl TypedText {
     }
 
     /// Returns the encoding.
-    pub fn coding(&self) -> Coding {
+    pub fn coding(&self) -> TextCoding {
         match self.type_length >> 6 {
-            0 => Coding::Raw,
-            1 => Coding::BcdPlus,
-            2 => Coding::SixBit,
-            _ => Coding::Latin1,
+            0 => TextCoding::Raw,
+            1 => TextCoding::BcdPlus,
+            2 => TextCoding::SixBit,
+            _ => TextCoding::Latin1,
         }
     }
 
     /// Decodes the text. Raw bytes are shown as hexadecimal digits.
     pub fn text(&self) -> String {
         match self.coding() {
-            Coding::Raw => crate::hex::hex(&self.bytes),
-            Coding::BcdPlus => {
+            TextCoding::Raw => crate::hex::hex(&self.bytes),
+            TextCoding::BcdPlus => {
                 self.bytes.iter().flat_map(|byte| [byte >> 4, byte & 0x0f]).map(bcd_plus).collect()
             }
-            Coding::SixBit => six_bit(&self.bytes),
-            Coding::Latin1 => self.bytes.iter().map(|byte| char::from(*byte)).collect(),
+            TextCoding::SixBit => six_bit(&self.bytes),
+            TextCoding::Latin1 => self.bytes.iter().map(|byte| char::from(*byte)).collect(),
         }
     }
 }
@@ -87,13 +87,13 @@ fn six_bit(bytes: &[u8]) -> String {
     text
 }
 
-impl Field for TypedText {
-    fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+impl WireField for TypedText {
+    fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
         let type_length: u8 = reader.read()?;
         let length = usize::from(type_length & 0x3f).min(reader.left());
         Ok(Self { type_length, bytes: reader.bytes(length)?.to_vec() })
     }
-    fn write(&self, writer: &mut Writer) {
+    fn write(&self, writer: &mut OctetWriter) {
         writer.put(&self.type_length);
         writer.put(&self.bytes);
     }

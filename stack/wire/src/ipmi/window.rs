@@ -3,7 +3,7 @@
 
 /// The distances from the highest sequence number within which others are accepted.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Reach {
+pub(crate) struct WindowReach {
     /// Above.
     pub(crate) ahead: u32,
     /// Below; at most 31.
@@ -11,26 +11,26 @@ pub(crate) struct Reach {
 }
 
 /// IPMI v1.5: a window of 16.
-pub(crate) const V15: Reach = Reach { ahead: 8, behind: 7 };
+pub(crate) const V15: WindowReach = WindowReach { ahead: 8, behind: 7 };
 /// RMCP+: a window of 32.
-pub(crate) const V20: Reach = Reach { ahead: 16, behind: 15 };
+pub(crate) const V20: WindowReach = WindowReach { ahead: 16, behind: 15 };
 
 /// A replay filter that remembers which recent sequence numbers have arrived.
 #[derive(Clone, Debug)]
-pub(crate) struct Window {
+pub(crate) struct SequenceWindow {
     highest: u32,
     /// Bit n is set if the number highest − n has arrived, or is from before the session.
     seen: u32,
 }
 
-impl Window {
+impl SequenceWindow {
     /// Creates a window that expects this number first.
     pub(crate) fn starting_at(first: u32) -> Self {
         Self { highest: first.wrapping_sub(1), seen: u32::MAX }
     }
 
     /// Records a number, and returns whether it is new and within reach.
-    pub(crate) fn take(&mut self, number: u32, reach: Reach) -> bool {
+    pub(crate) fn accept(&mut self, number: u32, reach: WindowReach) -> bool {
         let ahead = number.wrapping_sub(self.highest);
         if (1..=reach.ahead).contains(&ahead) {
             self.seen = self.seen.checked_shl(ahead).unwrap_or(0) | 1;
@@ -49,45 +49,45 @@ impl Window {
 
 #[cfg(test)]
 mod tests {
-    use super::{V15, V20, Window};
+    use super::{SequenceWindow, V15, V20};
 
     #[test]
     fn each_number_once() {
-        let mut window = Window::starting_at(1);
-        assert!(window.take(1, V20));
-        assert!(!window.take(1, V20));
-        assert!(window.take(3, V20));
-        assert!(window.take(2, V20));
-        assert!(!window.take(2, V20));
-        assert!(!window.take(0, V20), "before the session");
+        let mut window = SequenceWindow::starting_at(1);
+        assert!(window.accept(1, V20));
+        assert!(!window.accept(1, V20));
+        assert!(window.accept(3, V20));
+        assert!(window.accept(2, V20));
+        assert!(!window.accept(2, V20));
+        assert!(!window.accept(0, V20), "before the session");
     }
 
     #[test]
     fn the_edges_ahead() {
         for (reach, last) in [(V15, 8), (V20, 16)] {
-            assert!(Window::starting_at(1).take(last, reach));
-            assert!(!Window::starting_at(1).take(last + 1, reach));
+            assert!(SequenceWindow::starting_at(1).accept(last, reach));
+            assert!(!SequenceWindow::starting_at(1).accept(last + 1, reach));
         }
     }
 
     #[test]
     fn the_edges_behind() {
         for (reach, behind) in [(V15, 7), (V20, 15)] {
-            let mut window = Window::starting_at(100);
+            let mut window = SequenceWindow::starting_at(100);
             for step in [reach.ahead, 2 * reach.ahead, 3 * reach.ahead] {
-                assert!(window.take(99 + step, reach));
+                assert!(window.accept(99 + step, reach));
             }
             let highest = 99 + 3 * reach.ahead;
-            assert!(!window.take(highest - behind - 1, reach));
-            assert!(window.take(highest - behind, reach));
+            assert!(!window.accept(highest - behind - 1, reach));
+            assert!(window.accept(highest - behind, reach));
         }
     }
 
     #[test]
     fn it_wraps_around() {
-        let mut window = Window::starting_at(u32::MAX);
-        assert!(window.take(u32::MAX, V20));
-        assert!(window.take(1, V20));
-        assert!(!window.take(u32::MAX, V20));
+        let mut window = SequenceWindow::starting_at(u32::MAX);
+        assert!(window.accept(u32::MAX, V20));
+        assert!(window.accept(1, V20));
+        assert!(!window.accept(u32::MAX, V20));
     }
 }

@@ -5,7 +5,7 @@
 mod reply;
 mod request;
 
-use super::usm::{Counter, Level, LocalKeys, User};
+use super::usm::{EngineCounter, LocalKeys, SecurityLevel, User};
 use super::{Oid, Pdu, PduKind, Version};
 use crate::Secret;
 use std::sync::{Arc, OnceLock};
@@ -41,25 +41,25 @@ pub enum Principal {
     Community(usize),
     /// The user at this index of [`Config::users`], with the request's level, which may be below the user's
     /// highest.
-    User(usize, Level),
+    User(usize, SecurityLevel),
 }
 
 /// The result of handling one datagram in the agent.
 #[derive(Debug)]
-pub enum Received {
+pub enum AgentOutcome {
     /// There is no reply, for this reason.
     Nothing(&'static str),
     /// Send this report of the engine's id, its time or an error.
     Reply(Vec<u8>),
     /// A request that may be answered.
-    Request(Box<Request>),
+    Request(Box<AcceptedRequest>),
 }
 
 /// An accepted request with its principal.
 #[derive(Clone, Debug)]
-pub struct Request {
+pub struct AcceptedRequest {
     /// The token to pass back with the response.
-    pub ticket: Ticket,
+    pub ticket: ResponseToken,
     /// The PDU.
     pub pdu: Pdu,
     /// The community or user.
@@ -74,26 +74,26 @@ pub struct Request {
 
 /// A token with everything that is needed to encode the response to one request.
 #[derive(Clone, Debug)]
-pub struct Ticket {
+pub struct ResponseToken {
     kind: PduKind,
     request_id: i32,
     max_size: usize,
-    way: Way,
+    way: ResponseSecurity,
 }
 
 /// The security with which a response is sent: a community or a user.
 #[derive(Clone, Debug)]
-enum Way {
+enum ResponseSecurity {
     /// The community's position.
     Community(Version, usize),
-    User(Box<Asked>),
+    User(Box<V3RequestFields>),
 }
 
 /// The fields of a v3 request that its response repeats.
 #[derive(Clone, Debug)]
-struct Asked {
+struct V3RequestFields {
     id: i32,
-    level: Level,
+    level: SecurityLevel,
     /// The user's name, and the position if there is such a user.
     user: Vec<u8>,
     position: Option<usize>,
@@ -112,14 +112,14 @@ pub struct Agent {
     started: Duration,
     /// The salt of the next message. It is random at first and then incremented.
     salt: Option<u64>,
-    counts: [u32; Counter::ALL.len()],
+    counts: [u32; EngineCounter::ALL.len()],
 }
 
 impl Agent {
     /// Creates an engine that has booted once, at time zero.
     #[must_use]
     pub fn new(config: Arc<Config>) -> Self {
-        let counts = [0; Counter::ALL.len()];
+        let counts = [0; EngineCounter::ALL.len()];
         Self { config, keys: OnceLock::new(), boots: 1, started: Duration::ZERO, salt: None, counts }
     }
 
@@ -157,16 +157,16 @@ impl Agent {
 
     /// Returns the value of a counter since the start.
     #[must_use]
-    pub fn count(&self, counter: Counter) -> u32 {
+    pub fn count(&self, counter: EngineCounter) -> u32 {
         self.counts.get(counter as usize).copied().unwrap_or_default()
     }
 
     /// Returns all counters as objects.
     pub fn counters(&self) -> impl Iterator<Item = (Oid, u32)> + '_ {
-        Counter::ALL.into_iter().map(|counter| (counter.oid(), self.count(counter)))
+        EngineCounter::ALL.into_iter().map(|counter| (counter.oid(), self.count(counter)))
     }
 
-    fn increment(&mut self, counter: Counter) -> u32 {
+    fn increment(&mut self, counter: EngineCounter) -> u32 {
         match self.counts.get_mut(counter as usize) {
             Some(count) => {
                 *count = count.wrapping_add(1);

@@ -21,12 +21,12 @@ pub struct ParseError {
     /// What was being read.
     pub what: &'static str,
     /// What is wrong with it.
-    pub problem: Problem,
+    pub problem: ParseProblem,
 }
 
 /// The kind of an encoding error.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]
-pub enum Problem {
+pub enum ParseProblem {
     /// The bytes end too soon.
     #[error("cut short: {have} of {need} bytes are there")]
     CutShort {
@@ -71,7 +71,7 @@ pub enum Problem {
 
 /// A reader of BER tags, lengths and contents from the front of a slice. It never panics.
 #[derive(Clone, Debug)]
-pub struct Reader<'a> {
+pub struct BerReader<'a> {
     left: &'a [u8],
     at: usize,
 }
@@ -79,7 +79,7 @@ pub struct Reader<'a> {
 /// The most bytes of a length, which is more than any datagram needs.
 const LENGTH_BYTES_MAX: u8 = 8;
 
-impl<'a> Reader<'a> {
+impl<'a> BerReader<'a> {
     /// Creates a reader at offset 0.
     #[must_use]
     pub fn new(bytes: &'a [u8]) -> Self {
@@ -88,13 +88,13 @@ impl<'a> Reader<'a> {
 
     /// Returns the offset of the next byte from the start of the outermost input.
     #[must_use]
-    pub fn at(&self) -> usize {
+    pub fn offset(&self) -> usize {
         self.at
     }
 
     /// Returns the unread bytes.
     #[must_use]
-    pub fn left(&self) -> &'a [u8] {
+    pub fn remaining(&self) -> &'a [u8] {
         self.left
     }
 
@@ -106,7 +106,7 @@ impl<'a> Reader<'a> {
 
     /// Returns an error at the next byte.
     #[must_use]
-    pub fn error(&self, what: &'static str, problem: Problem) -> ParseError {
+    pub fn error(&self, what: &'static str, problem: ParseProblem) -> ParseError {
         ParseError { at: self.at, what, problem }
     }
 
@@ -116,7 +116,7 @@ impl<'a> Reader<'a> {
                 (self.left, self.at) = (left, self.at + 1);
                 Ok(*byte)
             }
-            None => Err(self.error(what, Problem::CutShort { have: 0, need: 1 })),
+            None => Err(self.error(what, ParseProblem::CutShort { have: 0, need: 1 })),
         }
     }
 
@@ -124,11 +124,11 @@ impl<'a> Reader<'a> {
         let first = self.byte(what)?;
         let count = match first {
             0..=0x7f => return Ok(usize::from(first)),
-            0x80 => return Err(ParseError { at: self.at - 1, what, problem: Problem::Indefinite }),
+            0x80 => return Err(ParseError { at: self.at - 1, what, problem: ParseProblem::Indefinite }),
             _ => first & 0x7f,
         };
         if count > LENGTH_BYTES_MAX {
-            return Err(ParseError { at: self.at - 1, what, problem: Problem::LongLength(count) });
+            return Err(ParseError { at: self.at - 1, what, problem: ParseProblem::LongLength(count) });
         }
         let mut length = 0_u64;
         for _ in 0..count {
@@ -142,19 +142,19 @@ impl<'a> Reader<'a> {
     /// # Errors
     ///
     /// The bytes are truncated, the length is indefinite, or the tag has several bytes.
-    pub fn any(&mut self, what: &'static str) -> Result<(u8, Reader<'a>), ParseError> {
+    pub fn any(&mut self, what: &'static str) -> Result<(u8, BerReader<'a>), ParseError> {
         let tag = self.byte(what)?;
         if tag & 0x1f == 0x1f {
-            return Err(ParseError { at: self.at - 1, what, problem: Problem::LongTag });
+            return Err(ParseError { at: self.at - 1, what, problem: ParseProblem::LongTag });
         }
         let length = self.length(what)?;
         match self.left.split_at_checked(length) {
             Some((contents, left)) => {
-                let inner = Reader { left: contents, at: self.at };
+                let inner = BerReader { left: contents, at: self.at };
                 (self.left, self.at) = (left, self.at + length);
                 Ok((tag, inner))
             }
-            None => Err(self.error(what, Problem::CutShort { have: self.left.len(), need: length })),
+            None => Err(self.error(what, ParseProblem::CutShort { have: self.left.len(), need: length })),
         }
     }
 
@@ -162,12 +162,12 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// As [`Reader::any`], or the tag differs.
-    pub fn tagged(&mut self, what: &'static str, wanted: u8) -> Result<Reader<'a>, ParseError> {
+    /// As [`BerReader::any`], or the tag differs.
+    pub fn tagged(&mut self, what: &'static str, wanted: u8) -> Result<BerReader<'a>, ParseError> {
         let at = self.at;
         match self.any(what)? {
             (tag, inner) if tag == wanted => Ok(inner),
-            (found, _) => Err(ParseError { at, what, problem: Problem::Tag { found, wanted } }),
+            (found, _) => Err(ParseError { at, what, problem: ParseProblem::Tag { found, wanted } }),
         }
     }
 
@@ -175,8 +175,8 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// As [`Reader::tagged`].
-    pub fn sequence(&mut self, what: &'static str) -> Result<Reader<'a>, ParseError> {
+    /// As [`BerReader::tagged`].
+    pub fn sequence(&mut self, what: &'static str) -> Result<BerReader<'a>, ParseError> {
         self.tagged(what, tag::SEQUENCE)
     }
 
@@ -184,7 +184,7 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// As [`Reader::tagged`].
+    /// As [`BerReader::tagged`].
     pub fn octets(&mut self, what: &'static str) -> Result<&'a [u8], ParseError> {
         self.tagged(what, tag::OCTET_STRING).map(|inner| inner.left)
     }
@@ -193,38 +193,38 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// As [`Reader::tagged`], or it has another length.
+    /// As [`BerReader::tagged`], or it has another length.
     pub fn integer(&mut self, what: &'static str) -> Result<i64, ParseError> {
         let inner = self.tagged(what, tag::INTEGER)?;
-        integer(inner.left).ok_or_else(|| inner.error(what, Problem::Contents(inner.left.len())))
+        integer(inner.left).ok_or_else(|| inner.error(what, ParseProblem::Contents(inner.left.len())))
     }
 
     /// Reads an `INTEGER` of 32 bits.
     ///
     /// # Errors
     ///
-    /// As [`Reader::integer`], or the number needs more bits.
+    /// As [`BerReader::integer`], or the number needs more bits.
     pub fn integer32(&mut self, what: &'static str) -> Result<i32, ParseError> {
         let at = self.at;
         let number = self.integer(what)?;
-        i32::try_from(number).map_err(|_| ParseError { at, what, problem: Problem::Number(number) })
+        i32::try_from(number).map_err(|_| ParseError { at, what, problem: ParseProblem::Number(number) })
     }
 
     /// Reads an `OBJECT IDENTIFIER`.
     ///
     /// # Errors
     ///
-    /// As [`Reader::tagged`], or an [`Oid`] cannot hold it.
+    /// As [`BerReader::tagged`], or an [`Oid`] cannot hold it.
     pub fn object_id(&mut self, what: &'static str) -> Result<Oid, ParseError> {
         let inner = self.tagged(what, tag::OBJECT_ID)?;
-        object_id(inner.left).ok_or_else(|| inner.error(what, Problem::ObjectId))
+        object_id(inner.left).ok_or_else(|| inner.error(what, ParseProblem::ObjectId))
     }
 
     /// Reads a value of any type.
     ///
     /// # Errors
     ///
-    /// As [`Reader::any`]. Invalid contents are no error, but a [`Value::Unknown`].
+    /// As [`BerReader::any`]. Invalid contents are no error, but a [`Value::Unknown`].
     pub fn value(&mut self, what: &'static str) -> Result<Value, ParseError> {
         let (tag, inner) = self.any(what)?;
         Ok(value(tag, inner.left))
@@ -234,11 +234,11 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     ///
-    /// [`Problem::TooMany`].
+    /// [`ParseProblem::TooMany`].
     pub fn end(&self, what: &'static str) -> Result<(), ParseError> {
         match self.left.len() {
             0 => Ok(()),
-            count => Err(self.error(what, Problem::TooMany(count))),
+            count => Err(self.error(what, ParseProblem::TooMany(count))),
         }
     }
 }
@@ -364,12 +364,12 @@ mod tests {
 
     #[test]
     fn lengths_have_bounds() {
-        let problem = |bytes: &[u8]| Reader::new(bytes).octets("x").unwrap_err().problem;
-        assert_eq!(Reader::new(&[4, 0x84, 0, 0, 0, 1, 7]).octets("x").unwrap(), [7]);
-        assert_eq!(problem(&[4, 0x80, 7, 0, 0]), Problem::Indefinite);
-        assert_eq!(problem(&[4, 0x89, 0, 0, 0, 0, 0, 0, 0, 0, 1, 7]), Problem::LongLength(9));
+        let problem = |bytes: &[u8]| BerReader::new(bytes).octets("x").unwrap_err().problem;
+        assert_eq!(BerReader::new(&[4, 0x84, 0, 0, 0, 1, 7]).octets("x").unwrap(), [7]);
+        assert_eq!(problem(&[4, 0x80, 7, 0, 0]), ParseProblem::Indefinite);
+        assert_eq!(problem(&[4, 0x89, 0, 0, 0, 0, 0, 0, 0, 0, 1, 7]), ParseProblem::LongLength(9));
         let huge = [4, 0x88, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff];
-        assert_eq!(problem(&huge), Problem::CutShort { have: 0, need: usize::MAX });
-        assert_eq!(problem(&[0x1f, 1, 0]), Problem::LongTag);
+        assert_eq!(problem(&huge), ParseProblem::CutShort { have: 0, need: usize::MAX });
+        assert_eq!(problem(&[0x1f, 1, 0]), ParseProblem::LongTag);
     }
 }

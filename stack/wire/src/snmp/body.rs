@@ -5,7 +5,7 @@ mod from_json;
 
 use serde_json::{Map, Value as Json, json};
 
-use super::{Binding, Body, Pdu, PduKind, TrapV1, Value};
+use super::{Binding, Pdu, PduBody, PduKind, TrapV1, Value};
 use crate::hex::hex;
 
 /// An error in the `snmp` object of a transcript.
@@ -20,14 +20,14 @@ pub struct BodyError {
 
 /// Converts a PDU to a transcript's object. Only v3 has a `context`.
 #[must_use]
-pub fn to_json(body: &Body, context: &[u8]) -> Json {
+pub fn to_json(body: &PduBody, context: &[u8]) -> Json {
     let mut map = Map::new();
     let bindings = match body {
-        Body::Pdu(pdu) => {
+        PduBody::Pdu(pdu) => {
             put_pdu(&mut map, pdu);
             &pdu.bindings
         }
-        Body::TrapV1(trap) => {
+        PduBody::TrapV1(trap) => {
             put_trap(&mut map, trap);
             &trap.bindings
         }
@@ -117,7 +117,7 @@ pub fn as_text(bytes: &[u8]) -> Option<&str> {
 /// # Errors
 ///
 /// The first field that is missing, unknown or of another form, with what it should be.
-pub fn from_json(json: &Json) -> Result<(Body, Vec<u8>), BodyError> {
+pub fn from_json(json: &Json) -> Result<(PduBody, Vec<u8>), BodyError> {
     from_json::body(json)
 }
 
@@ -144,7 +144,7 @@ mod tests {
     use super::*;
     use crate::snmp::ErrorStatus;
 
-    fn there_and_back(text: &str) {
+    fn assert_round_trip(text: &str) {
         let json: Json = serde_json::from_str(text).unwrap();
         let (body, context) = from_json(&json).unwrap_or_else(|error| panic!("{text}: {error}"));
         assert_eq!(to_json(&body, &context).to_string(), text);
@@ -152,12 +152,12 @@ mod tests {
 
     #[test]
     fn all_forms_there_and_back() {
-        there_and_back(r#"{"pdu":"get","id":7,"vars":[["1.3.6.1.2.1.1.2.0"],["1.3.6"]]}"#);
-        there_and_back(r#"{"pdu":"get-bulk","id":-7,"repeat":[0,10],"vars":[["1.3.6"]],"context":"lab"}"#);
-        there_and_back(r#"{"pdu":"response","id":7,"error":"no-such-name","index":1,"vars":[]}"#);
-        there_and_back(r#"{"pdu":"response","id":7,"error":99,"vars":[],"context":["hex","ff"]}"#);
-        there_and_back(r#"{"pdu":"0xa9","id":7,"index":2,"vars":[]}"#);
-        there_and_back(concat!(
+        assert_round_trip(r#"{"pdu":"get","id":7,"vars":[["1.3.6.1.2.1.1.2.0"],["1.3.6"]]}"#);
+        assert_round_trip(r#"{"pdu":"get-bulk","id":-7,"repeat":[0,10],"vars":[["1.3.6"]],"context":"lab"}"#);
+        assert_round_trip(r#"{"pdu":"response","id":7,"error":"no-such-name","index":1,"vars":[]}"#);
+        assert_round_trip(r#"{"pdu":"response","id":7,"error":99,"vars":[],"context":["hex","ff"]}"#);
+        assert_round_trip(r#"{"pdu":"0xa9","id":7,"index":2,"vars":[]}"#);
+        assert_round_trip(concat!(
             r#"{"pdu":"trap-v1","enterprise":"1.3.6.1.4.1.318","agent":"10.0.0.1","generic":6,"specific":1,"#,
             r#""ticks":9,"vars":[["1.3.6.1","integer",-5],["1.3.6.2","string","a\nb"],["1.3.6.3","hex","00ff"],"#,
             r#"["1.3.6.4","oid","0.0"],["1.3.6.5","ip","10.0.0.1"],["1.3.6.6","counter",1],["1.3.6.7","gauge",2],"#,

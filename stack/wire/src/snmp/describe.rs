@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 
-use super::{Binding, Body, Pdu, PduKind, TrapV1, Value, body, name};
+use super::{Binding, Pdu, PduBody, PduKind, TrapV1, Value, body, name};
 use crate::hex::hex;
 
 /// Describes the `snmp` object of a transcript. An object that cannot be parsed is described as such.
@@ -19,10 +19,10 @@ pub fn describe(value: &Json) -> String {
 
 /// Describes a request, response or notification.
 #[must_use]
-pub fn describe_body(body: &Body) -> String {
+pub fn describe_body(body: &PduBody) -> String {
     match body {
-        Body::Pdu(pdu) => describe_pdu(pdu),
-        Body::TrapV1(trap) => describe_trap(trap),
+        PduBody::Pdu(pdu) => describe_pdu(pdu),
+        PduBody::TrapV1(trap) => describe_trap(trap),
     }
 }
 

@@ -9,9 +9,9 @@ mod exchange;
 mod refused;
 mod sending;
 
-pub use refused::{ConfigError, Refused};
+pub use refused::{AgentRefusal, ConfigError};
 
-use super::usm::{Level, LocalKeys, User};
+use super::usm::{LocalKeys, SecurityLevel, User};
 use super::{Binding, Pdu, PduKind, Version};
 use crate::Secret;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ pub struct Config {
     /// For v3.
     pub user: Option<User>,
     /// For v3.
-    pub level: Level,
+    pub level: SecurityLevel,
     /// For v3: the context's name, mostly empty.
     pub context: String,
 }
@@ -51,7 +51,7 @@ impl Config {
 
 /// The result of handling one datagram in the manager.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Progress {
+pub enum ManagerProgress {
     /// Send this datagram now.
     Send(Vec<u8>),
     /// The engine is known, so the discovery that [`Manager::start`] began is complete.
@@ -64,7 +64,7 @@ pub enum Progress {
 
 /// The request that awaits its response.
 #[derive(Clone, Debug)]
-struct Pending {
+struct OutstandingRequest {
     /// The request, or `None` if only the engine's id is wanted.
     pdu: Option<Pdu>,
     /// In v3, every msgID with which it was sent, the newest last.
@@ -79,7 +79,7 @@ struct Pending {
 
 /// The id, keys and clock of the agent's engine, as far as they are known.
 #[derive(Clone, Debug)]
-struct Engine {
+struct RemoteEngine {
     id: Vec<u8>,
     keys: Option<Arc<LocalKeys>>,
     boots: u32,
@@ -94,8 +94,8 @@ struct Engine {
 #[derive(Clone, Debug)]
 pub struct Manager {
     config: Config,
-    engine: Option<Engine>,
-    pending: Option<Pending>,
+    engine: Option<RemoteEngine>,
+    pending: Option<OutstandingRequest>,
     request_id: Option<i32>,
     message_id: Option<i32>,
     salt: Option<u64>,
@@ -135,19 +135,19 @@ impl Manager {
         self.engine.as_ref().map(|engine| engine.id.as_slice())
     }
 
-    /// Returns the datagram that discovers the engine's id; [`Progress::Ready`] follows. Returns `None` if
+    /// Returns the datagram that discovers the engine's id; [`ManagerProgress::Ready`] follows. Returns `None` if
     /// the version has no engine id or it is already known. This call is optional, because
     /// [`Manager::request`] also discovers the engine.
     pub fn start(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Option<Vec<u8>> {
         if self.config.version != Version::V3 || self.engine.is_some() {
             return None;
         }
-        self.pending = Some(Pending::new(None));
+        self.pending = Some(OutstandingRequest::new(None));
         Some(self.send(Duration::ZERO, random))
     }
 
-    /// Returns the datagram for a request, and forgets any earlier one; [`Progress::Answer`] follows. If the
-    /// engine's id is unknown, this is the discovery, and the request itself follows as [`Progress::Send`].
+    /// Returns the datagram for a request, and forgets any earlier one; [`ManagerProgress::Answer`] follows. If the
+    /// engine's id is unknown, this is the discovery, and the request itself follows as [`ManagerProgress::Send`].
     pub fn request(
         &mut self,
         now: Duration,
@@ -155,7 +155,7 @@ impl Manager {
         bindings: Vec<Binding>,
         random: &mut dyn FnMut(&mut [u8]),
     ) -> Vec<u8> {
-        let request_id = next(&mut self.request_id, random);
+        let request_id = next_id(&mut self.request_id, random);
         self.ask(now, Pdu::new(kind, request_id, bindings), random)
     }
 
@@ -168,12 +168,12 @@ impl Manager {
         bindings: Vec<Binding>,
         random: &mut dyn FnMut(&mut [u8]),
     ) -> Vec<u8> {
-        let request_id = next(&mut self.request_id, random);
+        let request_id = next_id(&mut self.request_id, random);
         self.ask(now, Pdu::get_bulk(request_id, non_repeaters, repetitions, bindings), random)
     }
 
     fn ask(&mut self, now: Duration, pdu: Pdu, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
-        self.pending = Some(Pending::new(Some(pdu)));
+        self.pending = Some(OutstandingRequest::new(Some(pdu)));
         self.send(now, random)
     }
 
@@ -193,7 +193,7 @@ impl Manager {
     }
 }
 
-impl Pending {
+impl OutstandingRequest {
     fn new(pdu: Option<Pdu>) -> Self {
         let message_ids = Vec::new();
         let sent = Vec::new();
@@ -202,7 +202,7 @@ impl Pending {
 }
 
 /// Returns the next of a sequence of positive numbers that starts at a random one.
-fn next(last: &mut Option<i32>, random: &mut dyn FnMut(&mut [u8])) -> i32 {
+fn next_id(last: &mut Option<i32>, random: &mut dyn FnMut(&mut [u8])) -> i32 {
     let number = match *last {
         Some(last) => last.checked_add(1).unwrap_or(1),
         None => {

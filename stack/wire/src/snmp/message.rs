@@ -68,14 +68,14 @@ impl FromStr for Version {
 
 /// The PDU of a message: an ordinary one or a v1 trap.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Body {
+pub enum PduBody {
     /// Any PDU except the trap of v1.
     Pdu(Pdu),
     /// v1's trap.
     TrapV1(TrapV1),
 }
 
-impl Body {
+impl PduBody {
     /// Returns the PDU, unless this is a v1 trap.
     #[must_use]
     pub fn pdu(&self) -> Option<&Pdu> {
@@ -86,13 +86,13 @@ impl Body {
     }
 }
 
-impl From<Pdu> for Body {
+impl From<Pdu> for PduBody {
     fn from(pdu: Pdu) -> Self {
         Self::Pdu(pdu)
     }
 }
 
-impl From<TrapV1> for Body {
+impl From<TrapV1> for PduBody {
     fn from(trap: TrapV1) -> Self {
         Self::TrapV1(trap)
     }
@@ -108,7 +108,7 @@ pub enum Message {
         /// The community, which serves as a password.
         community: Secret,
         /// The PDU.
-        body: Body,
+        body: PduBody,
     },
     /// v3.
     V3(V3Message),
@@ -128,7 +128,7 @@ pub struct V3Message {
     /// The user and the security parameters.
     pub usm: UsmParameters,
     /// The scoped PDU, which may be encrypted.
-    pub data: Scoped,
+    pub data: ScopedData,
 }
 
 impl V3Message {
@@ -161,7 +161,7 @@ pub struct UsmParameters {
 
 /// The data of a v3 message: a scoped PDU, plain or encrypted.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Scoped {
+pub enum ScopedData {
     /// In the clear.
     Plain(ScopedPdu),
     /// Encrypted.
@@ -176,12 +176,12 @@ pub struct ScopedPdu {
     /// The context's name.
     pub context: Vec<u8>,
     /// The PDU.
-    pub body: Body,
+    pub body: PduBody,
 }
 
 /// A parsed message with the positions of its parts.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Parsed {
+pub struct ParsedMessage {
     /// The message.
     pub message: Message,
     /// The size of the message. The datagram may be longer.
@@ -192,7 +192,7 @@ pub struct Parsed {
 
 /// An encoded message with the position of its authentication code.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Emitted {
+pub struct EncodedMessage {
     /// The datagram.
     pub bytes: Vec<u8>,
     /// The range of the authentication code (v3). It is empty if there is none.
@@ -211,10 +211,10 @@ impl Message {
 
     /// Returns the PDU, unless it is encrypted.
     #[must_use]
-    pub fn body(&self) -> Option<&Body> {
+    pub fn body(&self) -> Option<&PduBody> {
         match self {
             Self::Community { body, .. } => Some(body),
-            Self::V3(V3Message { data: Scoped::Plain(scoped), .. }) => Some(&scoped.body),
+            Self::V3(V3Message { data: ScopedData::Plain(scoped), .. }) => Some(&scoped.body),
             Self::V3(_) => None,
         }
     }
@@ -226,7 +226,7 @@ impl Message {
     /// The first error, with its position.
     pub fn parse(datagram: &[u8]) -> Result<Self, ParseError> {
         let parsed = Self::parse_prefix(datagram)?;
-        parse::no_more(datagram, parsed.length)?;
+        parse::check_no_trailing(datagram, parsed.length)?;
         Ok(parsed.message)
     }
 
@@ -235,7 +235,7 @@ impl Message {
     /// # Errors
     ///
     /// The first error, with its position.
-    pub fn parse_prefix(datagram: &[u8]) -> Result<Parsed, ParseError> {
+    pub fn parse_prefix(datagram: &[u8]) -> Result<ParsedMessage, ParseError> {
         parse::message(datagram)
     }
 
@@ -247,7 +247,7 @@ impl Message {
 
     /// Encodes the message, and returns the position of its authentication code too.
     #[must_use]
-    pub fn emit_located(&self) -> Emitted {
+    pub fn emit_located(&self) -> EncodedMessage {
         emit::message(self)
     }
 }
@@ -259,7 +259,7 @@ impl ScopedPdu {
     ///
     /// The first error, with its position.
     pub fn parse(bytes: &[u8]) -> Result<Self, ParseError> {
-        parse::scoped(&mut super::ber::Reader::new(bytes))
+        parse::scoped(&mut super::ber::BerReader::new(bytes))
     }
 
     /// Encodes the scoped PDU for encryption.

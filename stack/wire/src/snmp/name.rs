@@ -8,7 +8,7 @@ use super::Oid;
 
 /// The type of value that a named object holds.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Kind {
+pub enum ObjectSyntaxKind {
     /// No values: a branch of the tree, a table, an identity.
     Node,
     /// `INTEGER`.
@@ -34,68 +34,68 @@ pub enum Kind {
 }
 
 /// The spelling of each type in `names.txt`.
-const KINDS: [(&str, Kind); 11] = [
-    ("node", Kind::Node),
-    ("integer", Kind::Integer),
-    ("text", Kind::Text),
-    ("address", Kind::Address),
-    ("oid", Kind::ObjectId),
-    ("counter", Kind::Counter),
-    ("gauge", Kind::Gauge),
-    ("ticks", Kind::Ticks),
-    ("counter64", Kind::Counter64),
-    ("octets", Kind::Octets),
-    ("ip", Kind::IpAddress),
+const KINDS: [(&str, ObjectSyntaxKind); 11] = [
+    ("node", ObjectSyntaxKind::Node),
+    ("integer", ObjectSyntaxKind::Integer),
+    ("text", ObjectSyntaxKind::Text),
+    ("address", ObjectSyntaxKind::Address),
+    ("oid", ObjectSyntaxKind::ObjectId),
+    ("counter", ObjectSyntaxKind::Counter),
+    ("gauge", ObjectSyntaxKind::Gauge),
+    ("ticks", ObjectSyntaxKind::Ticks),
+    ("counter64", ObjectSyntaxKind::Counter64),
+    ("octets", ObjectSyntaxKind::Octets),
+    ("ip", ObjectSyntaxKind::IpAddress),
 ];
 
 /// An object of a standard MIB, with its name and type.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Named {
+pub struct NamedObject {
     /// As the MIB has it: `sysDescr`.
     pub name: &'static str,
     /// Its object identifier.
     pub oid: Oid,
     /// The type of its value.
-    pub kind: Kind,
+    pub kind: ObjectSyntaxKind,
 }
 
 /// The parsed contents of `names.txt`.
 #[derive(Debug)]
-struct Table {
+struct NameTable {
     /// In the order of their object identifiers.
-    named: Vec<Named>,
+    named: Vec<NamedObject>,
     by_name: HashMap<&'static str, usize>,
 }
 
-fn table() -> &'static Table {
-    static TABLE: OnceLock<Table> = OnceLock::new();
+fn table() -> &'static NameTable {
+    static TABLE: OnceLock<NameTable> = OnceLock::new();
     TABLE.get_or_init(|| {
-        let mut named: Vec<Named> = include_str!("names.txt").lines().filter_map(entry).collect();
+        let mut named: Vec<NamedObject> = include_str!("names.txt").lines().filter_map(entry).collect();
         named.sort_by(|a, b| a.oid.cmp(&b.oid));
         let by_name = named.iter().enumerate().map(|(place, named)| (named.name, place)).collect();
-        Table { named, by_name }
+        NameTable { named, by_name }
     })
 }
 
 /// Parses a line of `names.txt`. Returns `None` for a comment.
-fn entry(line: &'static str) -> Option<Named> {
+fn entry(line: &'static str) -> Option<NamedObject> {
     let mut words = line.split(' ');
     let arcs: Vec<u32> = words.next()?.split('.').map(str::parse).collect::<Result<_, _>>().ok()?;
     let kind = words.next()?;
     let (_, kind) = KINDS.iter().find(|(word, _)| *word == kind)?;
-    Some(Named { name: words.next()?, oid: Oid::from(arcs), kind: *kind })
+    Some(NamedObject { name: words.next()?, oid: Oid::from(arcs), kind: *kind })
 }
 
 /// Finds the object with this name.
 #[must_use]
-pub fn find(name: &str) -> Option<&'static Named> {
+pub fn find(name: &str) -> Option<&'static NamedObject> {
     let table = table();
     table.by_name.get(name).and_then(|place| table.named.get(*place))
 }
 
 /// Finds the nearest named object at or above `oid`, and returns it with the remaining arcs.
 #[must_use]
-pub fn nearest(oid: &Oid) -> Option<(&'static Named, &[u32])> {
+pub fn nearest(oid: &Oid) -> Option<(&'static NamedObject, &[u32])> {
     let arcs = oid.as_arcs();
     let named = &table().named;
     (1..=arcs.len()).rev().find_map(|length| {

@@ -5,18 +5,18 @@ mod mask;
 mod session;
 mod v3;
 
-use super::message::Parsed;
+use super::message::ParsedMessage;
 use super::usm::{LocalKeys, User};
-use super::{Body, Message, body};
+use super::{Message, PduBody, body};
 use crate::Secret;
-use crate::tap::{Direction, Seen};
-use session::{Asked, Key, Session};
+use crate::tap::{Direction, TapEvent};
+use session::{SessionIdentity, TapSession, TrackedRequest};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// A community or user that may occur in the traffic.
 #[derive(Clone, Debug)]
-pub enum Credential {
+pub enum SnmpCredential {
     /// A community to keep out of the output. Messages of v1 and v2c are decoded without it, too.
     Community(Secret),
     /// A user whose v3 messages are verified and decrypted.
@@ -24,21 +24,21 @@ pub enum Credential {
 }
 
 /// A second decoder, which cross-checks ours.
-pub type Decoder = fn(&[u8]) -> Result<Message, String>;
+pub type SecondDecoder = fn(&[u8]) -> Result<Message, String>;
 
 /// A passive listener that decodes the SNMP traffic between one manager and one agent.
 #[derive(Clone, Debug)]
 pub struct Tap {
     communities: Vec<Secret>,
     users: Vec<User>,
-    decoder: Option<Decoder>,
-    sessions: VecDeque<Session>,
+    decoder: Option<SecondDecoder>,
+    sessions: VecDeque<TapSession>,
     /// Communities in the order of their appearance.
     seen_communities: Vec<Secret>,
     /// The cached keys by user index and engine, the newest last.
     keys: VecDeque<(usize, Vec<u8>, Arc<LocalKeys>)>,
     /// Requests of v3 that may still be answered; the newest last.
-    asked: VecDeque<Asked>,
+    asked: VecDeque<TrackedRequest>,
     /// The number of the next v3 session, of which only the setup has been seen.
     reserved: Option<u32>,
     /// The number of the last session.
@@ -54,13 +54,13 @@ const ASKED_MAX: usize = 256;
 impl Tap {
     /// Creates a listener with these communities and users.
     #[must_use]
-    pub fn new(credentials: Vec<Credential>) -> Self {
+    pub fn new(credentials: Vec<SnmpCredential>) -> Self {
         let mut communities = Vec::new();
         let mut users = Vec::new();
         for credential in credentials {
             match credential {
-                Credential::Community(community) => communities.push(community),
-                Credential::User(user) => users.push(user),
+                SnmpCredential::Community(community) => communities.push(community),
+                SnmpCredential::User(user) => users.push(user),
             }
         }
         Self {
@@ -79,12 +79,12 @@ impl Tap {
     /// Creates a listener with a second decoder. A datagram on which the two disagree is opaque. For an
     /// encrypted message, the second decoder also gets the decrypted PDU, inside a message without security.
     #[must_use]
-    pub fn with_decoder(credentials: Vec<Credential>, decoder: Decoder) -> Self {
+    pub fn with_decoder(credentials: Vec<SnmpCredential>, decoder: SecondDecoder) -> Self {
         Self { decoder: Some(decoder), ..Self::new(credentials) }
     }
 
     /// Checks that the second decoder, if any, gives the same result.
-    fn judge(&self, datagram: &[u8], message: &Message) -> Result<(), String> {
+    fn cross_check(&self, datagram: &[u8], message: &Message) -> Result<(), String> {
         let Some(decoder) = self.decoder else { return Ok(()) };
         match decoder(datagram) {
             Ok(other) if other == *message => Ok(()),
@@ -93,21 +93,28 @@ impl Tap {
         }
     }
 
-    fn message(&mut self, observed: Heard<'_>, parsed: &Parsed) -> Result<Vec<Seen>, String> {
-        self.judge(observed.datagram, &parsed.message)?;
+    fn message(
+        &mut self,
+        observed: ObservedMessage<'_>,
+        parsed: &ParsedMessage,
+    ) -> Result<Vec<TapEvent>, String> {
+        self.cross_check(observed.datagram, &parsed.message)?;
         match &parsed.message {
-            Message::V3(message) => Ok(self.v3(observed, parsed, message)),
+            Message::V3(message) => Ok(self.observe_v3(observed, parsed, message)),
             Message::Community { version, community, body } => {
-                let access = self.access(community);
-                let (session, opened) = self.session(Key::Community(*version, access));
+                let access = self.community_number(community);
+                let (session, opened) = self.session(SessionIdentity::Community(*version, access));
                 let redacted = vec!["snmp.community"];
-                Ok(opened.into_iter().chain([observed.say(session, body, &[], redacted, false)]).collect())
+                Ok(opened
+                    .into_iter()
+                    .chain([observed.message_event(session, body, &[], redacted, false)])
+                    .collect())
             }
         }
     }
 
     /// Returns the number of a community, from 1.
-    fn access(&mut self, community: &Secret) -> usize {
+    fn community_number(&mut self, community: &Secret) -> usize {
         let known = self.seen_communities.iter().position(|known| known == community);
         let position = known.unwrap_or_else(|| {
             if self.seen_communities.len() < COMMUNITIES_MAX {
@@ -122,8 +129,8 @@ impl Tap {
 }
 
 impl crate::tap::Tap for Tap {
-    fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<Seen> {
-        let observed = Heard { from_device: direction == Direction::FromDevice, datagram };
+    fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<TapEvent> {
+        let observed = ObservedMessage { from_device: direction == Direction::FromDevice, datagram };
         let read = Message::parse_prefix(datagram).map_err(|error| error.to_string());
         let read = read.and_then(|parsed| match datagram.len() - parsed.length {
             0 => self.message(observed, &parsed),
@@ -131,7 +138,7 @@ impl crate::tap::Tap for Tap {
         });
         let mut seen = read.unwrap_or_else(|why| vec![observed.opaque(0, why)]);
         for seen in &mut seen {
-            if let Seen::Opaque { bytes, .. } = seen {
+            if let TapEvent::Opaque { bytes, .. } = seen {
                 mask::communities(bytes, self.communities.iter().chain(&self.seen_communities));
             }
         }
@@ -141,25 +148,25 @@ impl crate::tap::Tap for Tap {
 
 /// One observed datagram and its direction.
 #[derive(Clone, Copy)]
-struct Heard<'a> {
+struct ObservedMessage<'a> {
     from_device: bool,
     datagram: &'a [u8],
 }
 
-impl Heard<'_> {
-    fn opaque(self, session: u32, why: String) -> Seen {
-        Seen::Opaque { session, from_device: self.from_device, bytes: self.datagram.to_vec(), why }
+impl ObservedMessage<'_> {
+    fn opaque(self, session: u32, why: String) -> TapEvent {
+        TapEvent::Opaque { session, from_device: self.from_device, bytes: self.datagram.to_vec(), why }
     }
 
-    fn say(
+    fn message_event(
         self,
         session: u32,
-        what: &Body,
+        what: &PduBody,
         context: &[u8],
         redacted: Vec<&'static str>,
         sets_up: bool,
-    ) -> Seen {
+    ) -> TapEvent {
         let value = body::to_json(what, context);
-        Seen::Say { session, from_device: self.from_device, protocol: "snmp", value, redacted, sets_up }
+        TapEvent::Say { session, from_device: self.from_device, protocol: "snmp", value, redacted, sets_up }
     }
 }

@@ -11,9 +11,9 @@ mod key;
 mod protocol;
 mod user;
 
-pub use counter::Counter;
-pub use digest::Digest;
+pub use counter::EngineCounter;
+pub use digest::UsmDigest;
 pub(super) use digest::is_same;
 pub use key::{LocalKeys, extend_blumenthal, extend_reeder, localize, password_to_key};
-pub use protocol::{AuthProtocol, Level, PrivProtocol, UnknownName};
+pub use protocol::{AuthProtocol, PrivProtocol, SecurityLevel, UnknownName};
 pub use user::User;

@@ -15,18 +15,18 @@ use std::collections::BTreeSet;
 use super::{Binding, Oid, Value, body};
 
 /// An object and its value.
-pub type Entry = Binding;
+pub type WalkEntry = Binding;
 
 /// A line that was skipped, with the reason.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Skipped {
+pub struct SkippedLine {
     /// Its number, from 1.
     pub line: usize,
     /// The problem, with a hint.
     pub what: String,
 }
 
-impl std::fmt::Display for Skipped {
+impl std::fmt::Display for SkippedLine {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "line {}: {}", self.line, self.what)
     }
@@ -34,11 +34,11 @@ impl std::fmt::Display for Skipped {
 
 /// The objects and the problems that were found in the text of a walk.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Walk {
+pub struct ParsedWalk {
     /// The objects in the order of a walk, each once.
-    pub entries: Vec<Entry>,
+    pub entries: Vec<WalkEntry>,
     /// The skipped lines in their order.
-    pub skipped: Vec<Skipped>,
+    pub skipped: Vec<SkippedLine>,
     /// The lines that came after a greater object. They were accepted.
     pub unsorted: Vec<usize>,
     /// The lines without a type (`-Oq`), whose type was guessed from the value. They were accepted.
@@ -49,7 +49,7 @@ pub struct Walk {
     pub writable: BTreeSet<Oid>,
 }
 
-impl Walk {
+impl ParsedWalk {
     /// Returns whether the text is probably a walk. A log may have a few lines that look like objects, but in
     /// a walk nearly all do.
     #[must_use]
@@ -64,7 +64,7 @@ impl Walk {
 /// with Python's escapes, and `:module` for one that snmpsim varies. Of a varied value, the initial one is
 /// used.
 #[must_use]
-pub fn snmprec(bytes: &[u8]) -> Walk {
+pub fn snmprec(bytes: &[u8]) -> ParsedWalk {
     snmprec::read(bytes)
 }
 
@@ -72,13 +72,13 @@ pub fn snmprec(bytes: &[u8]) -> Walk {
 /// accepts values with and without types, objects as numbers or as names of standard MIBs, strings over
 /// several lines, and lines that a mail client has wrapped.
 #[must_use]
-pub fn snmpwalk(bytes: &[u8]) -> Walk {
+pub fn snmpwalk(bytes: &[u8]) -> ParsedWalk {
     snmpwalk::read(bytes)
 }
 
 /// Parses a walk in either format.
 #[must_use]
-pub fn read(bytes: &[u8]) -> Walk {
+pub fn read(bytes: &[u8]) -> ParsedWalk {
     let telling = |line: &[u8]| !line.trim_ascii().is_empty() && !line.starts_with(b"#");
     match lines(bytes).map(|(_, line)| line).find(|line| telling(line)) {
         Some(first) if snmprec::is_record(first) => snmprec(bytes),
@@ -88,7 +88,7 @@ pub fn read(bytes: &[u8]) -> Walk {
 
 /// Writes snmpsim's format. Exceptions such as "no such object" are left out.
 #[must_use]
-pub fn to_snmprec(entries: &[Entry]) -> String {
+pub fn to_snmprec(entries: &[WalkEntry]) -> String {
     snmprec::write(entries)
 }
 
@@ -126,17 +126,17 @@ fn is_complete(line: &[u8]) -> bool {
 
 /// The entries and problems of a walk in the order of its lines, before sorting.
 #[derive(Debug, Default)]
-struct Collected {
-    entries: Vec<(usize, Entry)>,
-    skipped: Vec<Skipped>,
+struct WalkBuilder {
+    entries: Vec<(usize, WalkEntry)>,
+    skipped: Vec<SkippedLine>,
     unsorted: Vec<usize>,
     guessed: Vec<usize>,
     unknown: Vec<usize>,
     writable: BTreeSet<Oid>,
 }
 
-impl Collected {
-    fn take(&mut self, line: usize, entry: Entry) {
+impl WalkBuilder {
+    fn add(&mut self, line: usize, entry: WalkEntry) {
         if self.entries.last().is_some_and(|(_, last)| last.object > entry.object) {
             self.unsorted.push(line);
         }
@@ -144,22 +144,22 @@ impl Collected {
     }
 
     fn skip(&mut self, line: usize, what: impl Into<String>) {
-        self.skipped.push(Skipped { line, what: what.into() });
+        self.skipped.push(SkippedLine { line, what: what.into() });
     }
 
-    fn walk(mut self) -> Walk {
+    fn finish(mut self) -> ParsedWalk {
         if !self.unsorted.is_empty() {
             // The sort is stable, so the first of several lines about one object stays first.
             self.entries.sort_by(|(_, a), (_, b)| a.object.cmp(&b.object));
         }
-        let mut entries: Vec<Entry> = Vec::with_capacity(self.entries.len());
+        let mut entries: Vec<WalkEntry> = Vec::with_capacity(self.entries.len());
         let mut taken_from = 0;
         for (line, entry) in self.entries {
             match entries.last() {
                 Some(last) if last.object == entry.object => {
                     let same = if last.value == entry.value { "the same value" } else { "another value" };
                     let what = format!("{} stands in line {taken_from} already, with {same}", entry.object);
-                    self.skipped.push(Skipped { line, what });
+                    self.skipped.push(SkippedLine { line, what });
                 }
                 _ => {
                     taken_from = line;
@@ -169,7 +169,7 @@ impl Collected {
         }
         self.skipped.sort_by_key(|skipped| skipped.line);
         let Self { skipped, unsorted, guessed, unknown, writable, .. } = self;
-        Walk { entries, skipped, unsorted, guessed, unknown, writable }
+        ParsedWalk { entries, skipped, unsorted, guessed, unknown, writable }
     }
 }
 
@@ -197,7 +197,7 @@ fn unhex(digits: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Formats a value for a report.
-fn shown(value: &Value) -> String {
+fn format_value(value: &Value) -> String {
     let (kind, json) = body::value_to_json(value);
     json.map_or(kind.clone(), |json| format!("{kind} {json}"))
 }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::command::{IAC, Verb, escape};
-use super::negotiation::State;
-use super::scan::{Event, Scan};
-use super::{Config, Opt, Side, Signal, subnegotiation};
+use super::command::{IAC, NegotiationVerb, escape};
+use super::negotiation::NegotiationState;
+use super::scan::{ScanEvent, ScanState};
+use super::{Config, OptionSide, TelnetOption, TelnetSignal, subnegotiation};
 
 /// One end of a telnet connection, without I/O.
 ///
@@ -14,16 +14,16 @@ use super::{Config, Opt, Side, Signal, subnegotiation};
 #[derive(Clone, Debug)]
 pub struct Telnet {
     config: Config,
-    scan: Scan,
+    scan: ScanState,
     /// The last byte of data was a CR of the network virtual terminal.
     after_cr: bool,
     /// The subnegotiation that has begun.
-    inside: Option<(Opt, Vec<u8>)>,
+    inside: Option<(TelnetOption, Vec<u8>)>,
     /// Bytes of subnegotiations that were thrown away.
     dropped: u64,
     /// The state of the options that have been negotiated, for each side.
-    ours: BTreeMap<Opt, Standing>,
-    theirs: BTreeMap<Opt, Standing>,
+    ours: BTreeMap<TelnetOption, OptionStatus>,
+    theirs: BTreeMap<TelnetOption, OptionStatus>,
     window: Option<(u16, u16)>,
     terminal: Option<String>,
 }
@@ -36,15 +36,15 @@ pub struct Received {
     /// The bytes that must be sent to the peer, often none.
     pub reply: Vec<u8>,
     /// Commands without an option, in their order.
-    pub signals: Vec<Signal>,
+    pub signals: Vec<TelnetSignal>,
     /// The subnegotiations of enabled options that the caller must handle (COM-PORT), in their order.
-    pub told: Vec<(Opt, Vec<u8>)>,
+    pub told: Vec<(TelnetOption, Vec<u8>)>,
 }
 
 /// The negotiation state of one option on one side.
 #[derive(Clone, Copy, Debug, Default)]
-struct Standing {
-    state: State,
+struct OptionStatus {
+    state: NegotiationState,
     /// The number of times that the peer has turned it on.
     turns: u8,
 }
@@ -66,7 +66,7 @@ impl Telnet {
     pub fn new(config: Config) -> Self {
         Self {
             config,
-            scan: Scan::default(),
+            scan: ScanState::default(),
             after_cr: false,
             inside: None,
             dropped: 0,
@@ -79,14 +79,14 @@ impl Telnet {
 
     /// Returns the opening bytes: the offers, then the requests. A second call returns nothing.
     pub fn open(&mut self) -> Vec<u8> {
-        let offers = self.config.offers.clone().into_iter().map(|opt| (opt, Side::Ours));
-        let requests = self.config.asks_for.clone().into_iter().map(|opt| (opt, Side::Theirs));
+        let offers = self.config.offers.clone().into_iter().map(|opt| (opt, OptionSide::Ours));
+        let requests = self.config.asks_for.clone().into_iter().map(|opt| (opt, OptionSide::Theirs));
         offers.chain(requests).flat_map(|(opt, side)| self.ask(opt, side, true)).collect()
     }
 
     /// Requests that an option be on or off, and returns the bytes to send. They are empty if the option
     /// already has that state or an earlier request is unanswered.
-    pub fn ask(&mut self, opt: Opt, side: Side, on: bool) -> Vec<u8> {
+    pub fn ask(&mut self, opt: TelnetOption, side: OptionSide, on: bool) -> Vec<u8> {
         let mut out = Vec::new();
         self.change(opt, side, &mut out, |standing| standing.state.want(on));
         out
@@ -102,12 +102,12 @@ impl Telnet {
             }
             match step.event {
                 None => {}
-                Some(Event::Data(byte)) => self.data(byte, &mut received.data),
-                Some(Event::Command(byte)) => self.command(byte, &mut received),
-                Some(Event::Negotiation(verb, opt)) => self.negotiation(verb, opt, &mut received.reply),
-                Some(Event::Begin(opt)) => self.inside = Some((opt, Vec::new())),
-                Some(Event::Inside(byte)) => self.inside(byte),
-                Some(Event::End) => self.end(&mut received),
+                Some(ScanEvent::Data(byte)) => self.data(byte, &mut received.data),
+                Some(ScanEvent::Command(byte)) => self.command(byte, &mut received),
+                Some(ScanEvent::Negotiation(verb, opt)) => self.negotiation(verb, opt, &mut received.reply),
+                Some(ScanEvent::Begin(opt)) => self.inside = Some((opt, Vec::new())),
+                Some(ScanEvent::Inside(byte)) => self.inside(byte),
+                Some(ScanEvent::End) => self.end(&mut received),
             }
         }
         received
@@ -115,7 +115,7 @@ impl Telnet {
 
     /// Encodes a subnegotiation, which is meaningful only while its option is on.
     #[must_use]
-    pub fn tell(opt: Opt, bytes: &[u8]) -> Vec<u8> {
+    pub fn encode_subnegotiation(opt: TelnetOption, bytes: &[u8]) -> Vec<u8> {
         let mut out = Vec::new();
         subnegotiation::emit(opt, bytes, &mut out);
         out
@@ -126,7 +126,7 @@ impl Telnet {
     #[must_use]
     pub fn send(&self, data: &[u8]) -> Vec<u8> {
         let mut out = Vec::with_capacity(data.len());
-        if self.is_on(Opt::BINARY, Side::Ours) {
+        if self.is_on(TelnetOption::BINARY, OptionSide::Ours) {
             escape(data, &mut out);
             return out;
         }
@@ -146,14 +146,14 @@ impl Telnet {
     /// Returns whether an option is in force for what this side sends. One that we have asked the peer to
     /// disable stays on until it confirms.
     #[must_use]
-    pub fn is_on(&self, opt: Opt, side: Side) -> bool {
-        is_on(self.standing(opt, side).state, side)
+    pub fn is_on(&self, opt: TelnetOption, side: OptionSide) -> bool {
+        is_on(self.option_status(opt, side).state, side)
     }
 
     /// Returns whether our request to enable the option is unanswered.
     #[must_use]
-    pub fn awaits(&self, opt: Opt, side: Side) -> bool {
-        matches!(self.standing(opt, side).state, State::WantYes { .. })
+    pub fn awaits(&self, opt: TelnetOption, side: OptionSide) -> bool {
+        matches!(self.option_status(opt, side).state, NegotiationState::WantYes { .. })
     }
 
     /// Returns the columns and rows of the peer's window, if NAWS is on and the peer has sent them. 0 means
@@ -177,18 +177,18 @@ impl Telnet {
         self.dropped
     }
 
-    fn standing(&self, opt: Opt, side: Side) -> Standing {
+    fn option_status(&self, opt: TelnetOption, side: OptionSide) -> OptionStatus {
         let all = match side {
-            Side::Ours => &self.ours,
-            Side::Theirs => &self.theirs,
+            OptionSide::Ours => &self.ours,
+            OptionSide::Theirs => &self.theirs,
         };
         all.get(&opt).copied().unwrap_or_default()
     }
 
-    fn agrees(&self, opt: Opt, side: Side) -> bool {
+    fn agrees(&self, opt: TelnetOption, side: OptionSide) -> bool {
         let (agreed, first) = match side {
-            Side::Ours => (&self.config.ours, &self.config.offers),
-            Side::Theirs => (&self.config.theirs, &self.config.asks_for),
+            OptionSide::Ours => (&self.config.ours, &self.config.offers),
+            OptionSide::Theirs => (&self.config.theirs, &self.config.asks_for),
         };
         agreed.contains(&opt) || first.contains(&opt)
     }
@@ -196,77 +196,79 @@ impl Telnet {
     /// Applies a transition to an option, writes the resulting command, and handles the consequences.
     fn change(
         &mut self,
-        opt: Opt,
-        side: Side,
+        opt: TelnetOption,
+        side: OptionSide,
         out: &mut Vec<u8>,
-        by: impl FnOnce(&mut Standing) -> Option<bool>,
+        by: impl FnOnce(&mut OptionStatus) -> Option<bool>,
     ) {
-        let mut standing = self.standing(opt, side);
+        let mut standing = self.option_status(opt, side);
         let before = is_on(standing.state, side);
         let say = by(&mut standing);
         let after = is_on(standing.state, side);
         match side {
-            Side::Ours => self.ours.insert(opt, standing),
-            Side::Theirs => self.theirs.insert(opt, standing),
+            OptionSide::Ours => self.ours.insert(opt, standing),
+            OptionSide::Theirs => self.theirs.insert(opt, standing),
         };
         if let Some(on) = say {
             let verb = match (side, on) {
-                (Side::Ours, true) => Verb::Will,
-                (Side::Ours, false) => Verb::Wont,
-                (Side::Theirs, true) => Verb::Do,
-                (Side::Theirs, false) => Verb::Dont,
+                (OptionSide::Ours, true) => NegotiationVerb::Will,
+                (OptionSide::Ours, false) => NegotiationVerb::Wont,
+                (OptionSide::Theirs, true) => NegotiationVerb::Do,
+                (OptionSide::Theirs, false) => NegotiationVerb::Dont,
             };
             out.extend([IAC, verb.byte(), opt.0]);
         }
         if before != after {
-            self.changed(opt, side, after, out);
+            self.handle_change(opt, side, after, out);
         }
     }
 
     /// Reacts to an option that has been turned on or off.
-    fn changed(&mut self, opt: Opt, side: Side, on: bool, out: &mut Vec<u8>) {
+    fn handle_change(&mut self, opt: TelnetOption, side: OptionSide, on: bool, out: &mut Vec<u8>) {
         match (opt, side) {
-            (Opt::NAWS, Side::Ours) if on => subnegotiation::emit_window(self.config.window, out),
-            (Opt::NAWS, Side::Theirs) => self.window = None,
-            (Opt::TTYPE, Side::Theirs) => {
+            (TelnetOption::NAWS, OptionSide::Ours) if on => {
+                subnegotiation::emit_window(self.config.window, out)
+            }
+            (TelnetOption::NAWS, OptionSide::Theirs) => self.window = None,
+            (TelnetOption::TTYPE, OptionSide::Theirs) => {
                 self.terminal = None;
                 if on {
-                    subnegotiation::emit(Opt::TTYPE, &[subnegotiation::SEND], out);
+                    subnegotiation::emit(TelnetOption::TTYPE, &[subnegotiation::SEND], out);
                 }
             }
-            (Opt::BINARY, Side::Theirs) => self.after_cr = false,
+            (TelnetOption::BINARY, OptionSide::Theirs) => self.after_cr = false,
             _ => {}
         }
     }
 
     fn data(&mut self, byte: u8, data: &mut Vec<u8>) {
         let padding = self.after_cr && byte == NUL;
-        self.after_cr = byte == b'\r' && !self.is_on(Opt::BINARY, Side::Theirs);
+        self.after_cr = byte == b'\r' && !self.is_on(TelnetOption::BINARY, OptionSide::Theirs);
         if !padding {
             data.push(byte);
         }
     }
 
     fn command(&self, byte: u8, received: &mut Received) {
-        let signal = Signal::from(byte);
+        let signal = TelnetSignal::from(byte);
         received.signals.push(signal);
-        if let (Signal::AreYouThere, Some(text)) = (signal, &self.config.answers_ayt) {
+        if let (TelnetSignal::AreYouThere, Some(text)) = (signal, &self.config.answers_ayt) {
             received.reply.extend(self.send(text.as_bytes()));
         }
     }
 
-    fn negotiation(&mut self, verb: Verb, opt: Opt, reply: &mut Vec<u8>) {
+    fn negotiation(&mut self, verb: NegotiationVerb, opt: TelnetOption, reply: &mut Vec<u8>) {
         let (side, on) = match verb {
-            Verb::Will => (Side::Theirs, true),
-            Verb::Wont => (Side::Theirs, false),
-            Verb::Do => (Side::Ours, true),
-            Verb::Dont => (Side::Ours, false),
+            NegotiationVerb::Will => (OptionSide::Theirs, true),
+            NegotiationVerb::Wont => (OptionSide::Theirs, false),
+            NegotiationVerb::Do => (OptionSide::Ours, true),
+            NegotiationVerb::Dont => (OptionSide::Ours, false),
         };
         let agrees = self.agrees(opt, side);
         self.change(opt, side, reply, |standing| {
-            let was_off = standing.state == State::No;
-            let say = standing.state.hear(on, agrees && standing.turns < Self::TURNS_MAX);
-            if was_off && standing.state == State::Yes {
+            let was_off = standing.state == NegotiationState::No;
+            let say = standing.state.handle_verb(on, agrees && standing.turns < Self::TURNS_MAX);
+            if was_off && standing.state == NegotiationState::Yes {
                 standing.turns += 1;
             }
             say
@@ -290,28 +292,30 @@ impl Telnet {
         let Some((opt, bytes)) = self.inside.take() else { return };
         let on = |side| self.is_on(opt, side);
         match opt {
-            Opt::NAWS if on(Side::Theirs) => {
+            TelnetOption::NAWS if on(OptionSide::Theirs) => {
                 self.window = subnegotiation::window(&bytes).or(self.window);
             }
-            Opt::TTYPE if bytes == [subnegotiation::SEND] && on(Side::Ours) => {
+            TelnetOption::TTYPE if bytes == [subnegotiation::SEND] && on(OptionSide::Ours) => {
                 subnegotiation::emit_terminal(&self.config.terminal, &mut received.reply);
             }
-            Opt::TTYPE if on(Side::Theirs) => {
+            TelnetOption::TTYPE if on(OptionSide::Theirs) => {
                 if let Some(name) = subnegotiation::terminal(&bytes) {
                     self.terminal = Some(name.to_owned());
                 }
             }
-            Opt::COM_PORT if on(Side::Ours) || on(Side::Theirs) => received.told.push((opt, bytes)),
+            TelnetOption::COM_PORT if on(OptionSide::Ours) || on(OptionSide::Theirs) => {
+                received.told.push((opt, bytes))
+            }
             _ => {}
         }
     }
 }
 
 /// Our side is off as soon as we announce it, but the peer's only when it confirms.
-fn is_on(state: State, side: Side) -> bool {
+fn is_on(state: NegotiationState, side: OptionSide) -> bool {
     match state {
-        State::Yes => true,
-        State::WantNo { .. } => side == Side::Theirs,
-        State::No | State::WantYes { .. } => false,
+        NegotiationState::Yes => true,
+        NegotiationState::WantNo { .. } => side == OptionSide::Theirs,
+        NegotiationState::No | NegotiationState::WantYes { .. } => false,
     }
 }

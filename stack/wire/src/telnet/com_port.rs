@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::serial::{Flow, Line, Parity as LineParity};
+use crate::serial::{FlowControl, Line, Parity as LineParity};
 
 /// One COM-PORT message. Both ends use the same messages, but the server's codes are higher by 100 and its
 /// values are the settings in force.
@@ -216,9 +216,9 @@ impl ComPort {
             }),
             Self::StopSize(StopSize(line.stop_bits)),
             Self::Control(match line.flow {
-                Flow::None => Control::FLOW_NONE,
-                Flow::XonXoff => Control::FLOW_XON_XOFF,
-                Flow::RtsCts => Control::FLOW_HARDWARE,
+                FlowControl::None => Control::FLOW_NONE,
+                FlowControl::XonXoff => Control::FLOW_XON_XOFF,
+                FlowControl::RtsCts => Control::FLOW_HARDWARE,
             }),
         ]
     }

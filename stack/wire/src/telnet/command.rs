@@ -12,7 +12,7 @@ pub const SE: u8 = 240;
 /// A negotiation command: WILL, WONT, DO or DONT.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
 #[repr(u8)]
-pub enum Verb {
+pub enum NegotiationVerb {
     /// The sender does it, or wants to.
     Will = 251,
     /// The sender does not do it.
@@ -23,7 +23,7 @@ pub enum Verb {
     Dont = 254,
 }
 
-impl Verb {
+impl NegotiationVerb {
     /// Returns the verb with this byte, if there is one.
     #[must_use]
     pub const fn from_byte(byte: u8) -> Option<Self> {
@@ -43,7 +43,7 @@ impl Verb {
     }
 }
 
-impl fmt::Display for Verb {
+impl fmt::Display for NegotiationVerb {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
             Self::Will => "WILL",

@@ -1,18 +1,18 @@
 //! The options that one end offers, requests and accepts.
 
-use super::Opt;
+use super::TelnetOption;
 
 /// The negotiation settings of one end. An option that is not listed is refused.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Config {
     /// The options that we enable when the peer requests them (DO), in addition to `offers`.
-    pub ours: Vec<Opt>,
+    pub ours: Vec<TelnetOption>,
     /// The options that the peer may enable when it offers them (WILL), in addition to `asks_for`.
-    pub theirs: Vec<Opt>,
+    pub theirs: Vec<TelnetOption>,
     /// What [`open`](super::Telnet::open) asks the peer to do (DO), in this order, after the offers.
-    pub asks_for: Vec<Opt>,
+    pub asks_for: Vec<TelnetOption>,
     /// What [`open`](super::Telnet::open) offers to do (WILL), in this order.
-    pub offers: Vec<Opt>,
+    pub offers: Vec<TelnetOption>,
     /// Our terminal type for TTYPE. It is printable ASCII, of which 40 characters are sent (RFC 1091), and
     /// `UNKNOWN` is sent if it is empty.
     pub terminal: String,
@@ -29,10 +29,10 @@ impl Config {
     #[must_use]
     pub fn device() -> Self {
         Self {
-            ours: vec![Opt::BINARY, Opt::ECHO, Opt::SGA],
-            theirs: vec![Opt::BINARY, Opt::SGA, Opt::NAWS],
-            asks_for: vec![Opt::SGA, Opt::NAWS],
-            offers: vec![Opt::ECHO, Opt::SGA],
+            ours: vec![TelnetOption::BINARY, TelnetOption::ECHO, TelnetOption::SGA],
+            theirs: vec![TelnetOption::BINARY, TelnetOption::SGA, TelnetOption::NAWS],
+            asks_for: vec![TelnetOption::SGA, TelnetOption::NAWS],
+            offers: vec![TelnetOption::ECHO, TelnetOption::SGA],
             terminal: String::new(),
             window: (0, 0),
             answers_ayt: Some("\r\n[Yes]\r\n".to_owned()),
@@ -44,8 +44,8 @@ impl Config {
     #[must_use]
     pub fn client() -> Self {
         Self {
-            ours: vec![Opt::BINARY, Opt::SGA, Opt::TTYPE, Opt::NAWS],
-            theirs: vec![Opt::ECHO, Opt::SGA],
+            ours: vec![TelnetOption::BINARY, TelnetOption::SGA, TelnetOption::TTYPE, TelnetOption::NAWS],
+            theirs: vec![TelnetOption::ECHO, TelnetOption::SGA],
             asks_for: Vec::new(),
             offers: Vec::new(),
             terminal: "VT100".to_owned(),

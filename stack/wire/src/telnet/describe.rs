@@ -2,14 +2,14 @@
 
 use std::fmt;
 
-use super::command::{IAC, Verb, escape};
-use super::scan::{Event, Scan};
-use super::{ComPort, Opt, Signal, subnegotiation};
+use super::command::{IAC, NegotiationVerb, escape};
+use super::scan::{ScanEvent, ScanState};
+use super::{ComPort, TelnetOption, TelnetSignal, subnegotiation};
 use crate::hex::hex;
 
 /// A piece of a telnet stream: data, a command or a subnegotiation.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Piece {
+pub enum TelnetPiece {
     /// Data up to the next command; IAC IAC is one byte, CR NUL is left as it is.
     Data(Vec<u8>),
     /// IAC and a command without parameters.
@@ -17,14 +17,14 @@ pub enum Piece {
     /// IAC, a verb and an option.
     Negotiation {
         /// The verb.
-        verb: Verb,
+        verb: NegotiationVerb,
         /// The option.
-        opt: Opt,
+        opt: TelnetOption,
     },
     /// IAC SB to IAC SE. Inside it, IAC IAC is one byte.
     Subnegotiation {
         /// The option.
-        opt: Opt,
+        opt: TelnetOption,
         /// The parameters.
         bytes: Vec<u8>,
     },
@@ -35,50 +35,50 @@ pub enum Piece {
 
 /// Splits bytes into pieces. Emitting them in order gives the same bytes again.
 #[must_use]
-pub fn pieces(bytes: &[u8]) -> Vec<Piece> {
+pub fn pieces(bytes: &[u8]) -> Vec<TelnetPiece> {
     let mut pieces = Vec::new();
-    let mut scan = Scan::default();
+    let mut scan = ScanState::default();
     // The incomplete command: its raw bytes, and the contents of a subnegotiation.
     let mut raw = Vec::new();
-    let mut inside = (Opt(0), Vec::new());
+    let mut inside = (TelnetOption(0), Vec::new());
     for &byte in bytes {
         let step = scan.step(byte);
         if step.broken {
             // The last IAC belongs to the interrupting command.
             raw.pop();
-            pieces.push(Piece::Cut(std::mem::replace(&mut raw, vec![IAC])));
+            pieces.push(TelnetPiece::Cut(std::mem::replace(&mut raw, vec![IAC])));
         }
         raw.push(byte);
         match step.event {
             None => continue,
-            Some(Event::Begin(opt)) => {
+            Some(ScanEvent::Begin(opt)) => {
                 inside = (opt, Vec::new());
                 continue;
             }
-            Some(Event::Inside(byte)) => {
+            Some(ScanEvent::Inside(byte)) => {
                 inside.1.push(byte);
                 continue;
             }
-            Some(Event::Data(byte)) => match pieces.last_mut() {
-                Some(Piece::Data(data)) => data.push(byte),
-                _ => pieces.push(Piece::Data(vec![byte])),
+            Some(ScanEvent::Data(byte)) => match pieces.last_mut() {
+                Some(TelnetPiece::Data(data)) => data.push(byte),
+                _ => pieces.push(TelnetPiece::Data(vec![byte])),
             },
-            Some(Event::Command(byte)) => pieces.push(Piece::Command(byte)),
-            Some(Event::Negotiation(verb, opt)) => pieces.push(Piece::Negotiation { verb, opt }),
-            Some(Event::End) => {
+            Some(ScanEvent::Command(byte)) => pieces.push(TelnetPiece::Command(byte)),
+            Some(ScanEvent::Negotiation(verb, opt)) => pieces.push(TelnetPiece::Negotiation { verb, opt }),
+            Some(ScanEvent::End) => {
                 let bytes = std::mem::take(&mut inside.1);
-                pieces.push(Piece::Subnegotiation { opt: inside.0, bytes });
+                pieces.push(TelnetPiece::Subnegotiation { opt: inside.0, bytes });
             }
         }
         raw.clear();
     }
     if !raw.is_empty() {
-        pieces.push(Piece::Cut(raw));
+        pieces.push(TelnetPiece::Cut(raw));
     }
     pieces
 }
 
-impl Piece {
+impl TelnetPiece {
     /// Encodes the piece.
     #[must_use]
     pub fn emit(&self) -> Vec<u8> {
@@ -97,14 +97,14 @@ impl Piece {
 /// The number of bytes that are shown. The rest are only counted.
 const BYTES_MAX: usize = 60;
 
-impl fmt::Display for Piece {
+impl fmt::Display for TelnetPiece {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Data(data) => {
                 let told = data.get(..BYTES_MAX).unwrap_or(data);
                 write!(f, "\"{}\"{}", told.escape_ascii(), more(data))
             }
-            Self::Command(byte) => Signal::from(*byte).fmt(f),
+            Self::Command(byte) => TelnetSignal::from(*byte).fmt(f),
             Self::Negotiation { verb, opt } => write!(f, "{verb} {opt}"),
             Self::Subnegotiation { opt, bytes } => {
                 write!(f, "SB {opt}")?;
@@ -118,11 +118,11 @@ impl fmt::Display for Piece {
     }
 }
 
-fn describe_subnegotiation(opt: Opt, bytes: &[u8], f: &mut fmt::Formatter<'_>) -> fmt::Result {
-    if let (Opt::NAWS, Some((columns, rows))) = (opt, subnegotiation::window(bytes)) {
+fn describe_subnegotiation(opt: TelnetOption, bytes: &[u8], f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    if let (TelnetOption::NAWS, Some((columns, rows))) = (opt, subnegotiation::window(bytes)) {
         return write!(f, " {columns}x{rows}");
     }
-    if let (Opt::COM_PORT, Some((from_server, said))) = (opt, ComPort::parse(bytes)) {
+    if let (TelnetOption::COM_PORT, Some((from_server, said))) = (opt, ComPort::parse(bytes)) {
         let told = said.to_string();
         let from = if from_server { " server:" } else { "" };
         return if bytes.len() > BYTES_MAX {
@@ -132,8 +132,8 @@ fn describe_subnegotiation(opt: Opt, bytes: &[u8], f: &mut fmt::Formatter<'_>) -
         };
     }
     match bytes {
-        [subnegotiation::SEND] if opt == Opt::TTYPE => f.write_str(" SEND"),
-        [subnegotiation::IS, name @ ..] if opt == Opt::TTYPE => {
+        [subnegotiation::SEND] if opt == TelnetOption::TTYPE => f.write_str(" SEND"),
+        [subnegotiation::IS, name @ ..] if opt == TelnetOption::TTYPE => {
             let told = name.get(..BYTES_MAX).unwrap_or(name);
             write!(f, " IS {}{}", told.escape_ascii(), more(name))
         }
@@ -156,9 +156,9 @@ fn more(bytes: &[u8]) -> String {
 mod tests {
     use super::pieces;
 
-    fn told(bytes: &[u8]) -> String {
+    fn describe_all(bytes: &[u8]) -> String {
         let pieces = pieces(bytes);
-        assert_eq!(pieces.iter().flat_map(super::Piece::emit).collect::<Vec<u8>>(), bytes);
+        assert_eq!(pieces.iter().flat_map(super::TelnetPiece::emit).collect::<Vec<u8>>(), bytes);
         pieces.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
     }
 
@@ -178,9 +178,9 @@ mod tests {
             (b"a\xff\xf6\xff\xf4\xff\xf0\xff\x41b", r#""a", AYT, IP, command 240, command 65, "b""#),
             (b"a\xff\xffb\r\0", r#""a\xffb\r\x00""#),
         ] {
-            assert_eq!(told(bytes), line);
+            assert_eq!(describe_all(bytes), line);
         }
-        assert_eq!(told(&[b'a'; 61]), format!("\"{}\"… (61 bytes)", "a".repeat(60)));
+        assert_eq!(describe_all(&[b'a'; 61]), format!("\"{}\"… (61 bytes)", "a".repeat(60)));
     }
 
     #[test]
@@ -193,7 +193,7 @@ mod tests {
             (b"\xff\xfa\xff\xf0a", r#"not complete: fffa, command 240, "a""#),
             (b"\xff\xfa\x18\xff\xfa\x18\x01\xff\xf0", "not complete: fffa18, SB TTYPE SEND"),
         ] {
-            assert_eq!(told(bytes), line);
+            assert_eq!(describe_all(bytes), line);
         }
     }
 }

@@ -4,7 +4,7 @@
 /// The state of one option on one side. `opposite` is the RFC's queue: the opposite state is requested as
 /// soon as the answer arrives.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub(super) enum State {
+pub(super) enum NegotiationState {
     /// Off.
     #[default]
     No,
@@ -17,12 +17,12 @@ pub(super) enum State {
 }
 
 /// The command to send, if any: `true` is WILL or DO, and `false` is WONT or DONT.
-type Say = Option<bool>;
+type NegotiationReply = Option<bool>;
 
-impl State {
+impl NegotiationState {
     /// Handles the peer's yes (`on`: WILL for its side, DO for ours) or no. `agrees` says whether we accept a
     /// yes.
-    pub(super) fn hear(&mut self, on: bool, agrees: bool) -> Say {
+    pub(super) fn handle_verb(&mut self, on: bool, agrees: bool) -> NegotiationReply {
         let (next, say) = match (*self, on) {
             (Self::No, true) if agrees => (Self::Yes, Some(true)),
             (Self::No, true) => (Self::No, Some(false)),
@@ -41,7 +41,7 @@ impl State {
     }
 
     /// Requests that the option be on or off from now on.
-    pub(super) fn want(&mut self, on: bool) -> Say {
+    pub(super) fn want(&mut self, on: bool) -> NegotiationReply {
         let (next, say) = match (*self, on) {
             (Self::No, true) => (Self::WantYes { opposite: false }, Some(true)),
             (Self::Yes, false) => (Self::WantNo { opposite: false }, Some(false)),
@@ -56,12 +56,12 @@ impl State {
 
 #[cfg(test)]
 mod tests {
-    use super::State::{self, No, WantNo, WantYes, Yes};
+    use super::NegotiationState::{self, No, WantNo, WantYes, Yes};
 
-    const NO: State = WantNo { opposite: false };
-    const NO_YES: State = WantNo { opposite: true };
-    const YES: State = WantYes { opposite: false };
-    const YES_NO: State = WantYes { opposite: true };
+    const NO: NegotiationState = WantNo { opposite: false };
+    const NO_YES: NegotiationState = WantNo { opposite: true };
+    const YES: NegotiationState = WantYes { opposite: false };
+    const YES_NO: NegotiationState = WantYes { opposite: true };
 
     /// RFC 1143, section 7, line by line.
     #[test]
@@ -83,7 +83,7 @@ mod tests {
             (YES_NO, false, true, No, None),
         ] {
             let mut state = before;
-            assert_eq!((state.hear(on, agrees), state), (say, after), "{before:?} hears {on}");
+            assert_eq!((state.handle_verb(on, agrees), state), (say, after), "{before:?} hears {on}");
         }
         for (before, on, after, say) in [
             (No, true, YES, Some(true)),

@@ -4,9 +4,9 @@ use std::fmt;
 
 /// A telnet option, identified by its number.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub struct Opt(pub u8);
+pub struct TelnetOption(pub u8);
 
-impl Opt {
+impl TelnetOption {
     /// Eight bits without a meaning for CR (RFC 856).
     pub const BINARY: Self = Self(0);
     /// The sender echoes what it receives (RFC 857).
@@ -48,7 +48,7 @@ impl Opt {
     }
 }
 
-impl fmt::Display for Opt {
+impl fmt::Display for TelnetOption {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.name() {
             Some(name) => f.pad(name),
@@ -59,7 +59,7 @@ impl fmt::Display for Opt {
 
 /// The end of the connection that performs an option.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-pub enum Side {
+pub enum OptionSide {
     /// This end: we send WILL and WONT, and the peer sends DO and DONT.
     Ours,
     /// The peer: it sends WILL and WONT, and we send DO and DONT.

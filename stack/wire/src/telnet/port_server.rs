@@ -2,8 +2,8 @@
 //! (RFC 2217).
 
 use super::com_port::{ComPort, Control, Parity, StopSize};
-use super::{Config, Opt, Side, Telnet};
-use crate::serial::{Flow, Line, Parity as LineParity};
+use super::{Config, OptionSide, Telnet, TelnetOption};
+use crate::serial::{FlowControl, Line, Parity as LineParity};
 
 /// The modem state with carrier, DSR and CTS, which means that a device is connected and switched on.
 const MODEM_READY: u8 = 0xb0;
@@ -14,7 +14,7 @@ const HELD_MAX: usize = 1 << 16;
 
 /// The server's end of one client's connection, without I/O.
 ///
-/// The bytes of [`open`](Self::open), of each [`FromClient::reply`] and of [`send`](Self::send) go to the client in the order in
+/// The bytes of [`open`](Self::open), of each [`PortServerOutput::reply`] and of [`send`](Self::send) go to the client in the order in
 /// which they are made.
 #[derive(Clone, Debug)]
 pub struct PortServer {
@@ -32,7 +32,7 @@ pub struct PortServer {
 
 /// The data and the reply that result from the client's bytes.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct FromClient {
+pub struct PortServerOutput {
     /// The data for the serial line.
     pub data: Vec<u8>,
     /// The reply for the client.
@@ -43,13 +43,13 @@ impl PortServer {
     /// Creates a new connection. The line has these settings until the client changes them.
     #[must_use]
     pub fn new(line: Line, signature: impl Into<String>) -> Self {
-        let both = vec![Opt::BINARY, Opt::SGA];
+        let both = vec![TelnetOption::BINARY, TelnetOption::SGA];
         let config = Config {
             ours: both.clone(),
             // Let the client offer COM-PORT. pyserial never offers it if the server has requested it first.
-            theirs: vec![Opt::COM_PORT],
+            theirs: vec![TelnetOption::COM_PORT],
             asks_for: both.clone(),
-            offers: [both.as_slice(), &[Opt::ECHO]].concat(),
+            offers: [both.as_slice(), &[TelnetOption::ECHO]].concat(),
             ..Config::device()
         };
         Self {
@@ -76,8 +76,8 @@ impl PortServer {
     }
 
     /// Handles received bytes, however they are split.
-    pub fn receive(&mut self, bytes: &[u8]) -> FromClient {
-        let mut all = FromClient::default();
+    pub fn receive(&mut self, bytes: &[u8]) -> PortServerOutput {
+        let mut all = PortServerOutput::default();
         // Go byte by byte, because each reply depends on the options that are in force at that point.
         for byte in bytes {
             self.step(*byte, &mut all);
@@ -85,13 +85,13 @@ impl PortServer {
         all
     }
 
-    fn step(&mut self, byte: u8, all: &mut FromClient) {
+    fn step(&mut self, byte: u8, all: &mut PortServerOutput) {
         let received = self.telnet.receive(&[byte]);
         all.data.extend(received.data);
         all.reply.extend(received.reply);
-        if !self.has_told && self.telnet.is_on(Opt::COM_PORT, Side::Theirs) {
+        if !self.has_told && self.telnet.is_on(TelnetOption::COM_PORT, OptionSide::Theirs) {
             self.has_told = true;
-            all.reply.extend(tell(&ComPort::ModemState(MODEM_READY)));
+            all.reply.extend(encode_message(&ComPort::ModemState(MODEM_READY)));
         }
         for (_, inside) in received.told {
             let Some((false, asked)) = ComPort::parse(&inside) else { continue };
@@ -99,7 +99,7 @@ impl PortServer {
                 let held = self.held.take().unwrap_or_default();
                 all.reply.extend(self.telnet.send(&held));
             }
-            all.reply.extend(self.answer(asked).iter().flat_map(tell));
+            all.reply.extend(self.answer(asked).iter().flat_map(encode_message));
         }
     }
 
@@ -161,16 +161,16 @@ impl PortServer {
     }
 
     fn control(&mut self, value: Control) -> Option<Control> {
-        let flow = |flow: Flow| match flow {
-            Flow::None => Control::FLOW_NONE,
-            Flow::XonXoff => Control::FLOW_XON_XOFF,
-            Flow::RtsCts => Control::FLOW_HARDWARE,
+        let flow = |flow: FlowControl| match flow {
+            FlowControl::None => Control::FLOW_NONE,
+            FlowControl::XonXoff => Control::FLOW_XON_XOFF,
+            FlowControl::RtsCts => Control::FLOW_HARDWARE,
         };
         let either = |is_on: bool, on: Control, off: Control| if is_on { on } else { off };
         match value {
-            Control::FLOW_NONE => self.line.flow = Flow::None,
-            Control::FLOW_XON_XOFF => self.line.flow = Flow::XonXoff,
-            Control::FLOW_HARDWARE => self.line.flow = Flow::RtsCts,
+            Control::FLOW_NONE => self.line.flow = FlowControl::None,
+            Control::FLOW_XON_XOFF => self.line.flow = FlowControl::XonXoff,
+            Control::FLOW_HARDWARE => self.line.flow = FlowControl::RtsCts,
             Control::BREAK_ON => self.breaks = true,
             Control::BREAK_OFF => self.breaks = false,
             Control::DTR_ON => self.dtr = true,
@@ -191,6 +191,6 @@ impl PortServer {
     }
 }
 
-fn tell(said: &ComPort) -> Vec<u8> {
-    Telnet::tell(Opt::COM_PORT, &said.emit(true))
+fn encode_message(said: &ComPort) -> Vec<u8> {
+    Telnet::encode_subnegotiation(TelnetOption::COM_PORT, &said.emit(true))
 }

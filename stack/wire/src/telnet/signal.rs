@@ -4,7 +4,7 @@ use std::fmt;
 
 /// A telnet command without an option.
 #[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
-pub enum Signal {
+pub enum TelnetSignal {
     /// End of file (RFC 1184).
     EndOfFile,
     /// Suspend the process (RFC 1184).
@@ -35,7 +35,7 @@ pub enum Signal {
     Unknown(u8),
 }
 
-impl From<u8> for Signal {
+impl From<u8> for TelnetSignal {
     fn from(byte: u8) -> Self {
         match byte {
             236 => Self::EndOfFile,
@@ -56,28 +56,28 @@ impl From<u8> for Signal {
     }
 }
 
-impl From<Signal> for u8 {
-    fn from(signal: Signal) -> Self {
+impl From<TelnetSignal> for u8 {
+    fn from(signal: TelnetSignal) -> Self {
         match signal {
-            Signal::EndOfFile => 236,
-            Signal::Suspend => 237,
-            Signal::Abort => 238,
-            Signal::EndOfRecord => 239,
-            Signal::Nop => 241,
-            Signal::DataMark => 242,
-            Signal::Break => 243,
-            Signal::InterruptProcess => 244,
-            Signal::AbortOutput => 245,
-            Signal::AreYouThere => 246,
-            Signal::EraseCharacter => 247,
-            Signal::EraseLine => 248,
-            Signal::GoAhead => 249,
-            Signal::Unknown(byte) => byte,
+            TelnetSignal::EndOfFile => 236,
+            TelnetSignal::Suspend => 237,
+            TelnetSignal::Abort => 238,
+            TelnetSignal::EndOfRecord => 239,
+            TelnetSignal::Nop => 241,
+            TelnetSignal::DataMark => 242,
+            TelnetSignal::Break => 243,
+            TelnetSignal::InterruptProcess => 244,
+            TelnetSignal::AbortOutput => 245,
+            TelnetSignal::AreYouThere => 246,
+            TelnetSignal::EraseCharacter => 247,
+            TelnetSignal::EraseLine => 248,
+            TelnetSignal::GoAhead => 249,
+            TelnetSignal::Unknown(byte) => byte,
         }
     }
 }
 
-impl fmt::Display for Signal {
+impl fmt::Display for TelnetSignal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
             Self::EndOfFile => "EOF",
@@ -100,13 +100,13 @@ impl fmt::Display for Signal {
 
 #[cfg(test)]
 mod tests {
-    use super::Signal;
+    use super::TelnetSignal;
 
     #[test]
     fn every_byte_survives() {
         for byte in 0..=u8::MAX {
-            assert_eq!(u8::from(Signal::from(byte)), byte);
+            assert_eq!(u8::from(TelnetSignal::from(byte)), byte);
         }
-        assert_eq!(Signal::from(240), Signal::Unknown(240), "an SE that ends nothing");
+        assert_eq!(TelnetSignal::from(240), TelnetSignal::Unknown(240), "an SE that ends nothing");
     }
 }

@@ -1,7 +1,7 @@
 //! The contents of the subnegotiations of TTYPE (RFC 1091) and NAWS (RFC 1073).
 
 use super::command::{IAC, SB, SE, escape};
-use super::opt::Opt;
+use super::opt::TelnetOption;
 
 /// TTYPE: the terminal type follows.
 pub(super) const IS: u8 = 0;
@@ -11,7 +11,7 @@ pub(super) const SEND: u8 = 1;
 const TERMINAL_MAX: usize = 40;
 
 /// Writes a whole subnegotiation.
-pub(super) fn emit(opt: Opt, bytes: &[u8], out: &mut Vec<u8>) {
+pub(super) fn emit(opt: TelnetOption, bytes: &[u8], out: &mut Vec<u8>) {
     out.extend([IAC, SB]);
     escape(&[opt.0], out);
     escape(bytes, out);
@@ -22,7 +22,7 @@ pub(super) fn emit(opt: Opt, bytes: &[u8], out: &mut Vec<u8>) {
 pub(super) fn emit_window((columns, rows): (u16, u16), out: &mut Vec<u8>) {
     let [a, b] = columns.to_be_bytes();
     let [c, d] = rows.to_be_bytes();
-    emit(Opt::NAWS, &[a, b, c, d], out);
+    emit(TelnetOption::NAWS, &[a, b, c, d], out);
 }
 
 /// Parses a window size into columns and rows.
@@ -38,7 +38,7 @@ pub(super) fn emit_terminal(name: &str, out: &mut Vec<u8>) {
     if bytes.len() == 1 {
         bytes.extend(b"UNKNOWN");
     }
-    emit(Opt::TTYPE, &bytes, out);
+    emit(TelnetOption::TTYPE, &bytes, out);
 }
 
 /// Parses a terminal type, which must be 1 to 40 printable ASCII characters.

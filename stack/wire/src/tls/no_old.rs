@@ -2,13 +2,13 @@
 
 use std::io;
 
-use super::{Acceptor, OldServer, Session};
+use super::{OldServer, TlsAcceptor, TlsSession};
 
 /// Fails.
 ///
 /// # Errors
 /// Always; the text names the feature.
-pub fn acceptor(_: OldServer) -> io::Result<Acceptor> {
+pub fn acceptor(_: OldServer) -> io::Result<TlsAcceptor> {
     Err(unsupported())
 }
 
@@ -16,7 +16,7 @@ pub fn acceptor(_: OldServer) -> io::Result<Acceptor> {
 ///
 /// # Errors
 /// Always; the text names the feature.
-pub fn connect(_: &str) -> io::Result<Box<dyn Session>> {
+pub fn connect(_: &str) -> io::Result<Box<dyn TlsSession>> {
     Err(unsupported())
 }
 

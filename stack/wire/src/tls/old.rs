@@ -11,13 +11,13 @@ use openssl::ssl::{Ssl, SslContext, SslContextBuilder, SslMethod, SslOptions, Ss
 use openssl::x509::{X509, X509Name};
 use rustls::pki_types::ServerName;
 
-use super::{Acceptor, OldServer, OldVersion, Session};
+use super::{OldServer, OldVersion, TlsAcceptor, TlsSession};
 
 /// Returns the acceptor of an old device. Like such devices, it has signed its certificate itself.
 ///
 /// # Errors
 /// The size of the key is out of range, or the library lacks an algorithm.
-pub fn acceptor(server: OldServer) -> io::Result<Acceptor> {
+pub fn acceptor(server: OldServer) -> io::Result<TlsAcceptor> {
     if !(512..=4096).contains(&server.rsa_bits) {
         return Err(io::Error::new(ErrorKind::InvalidInput, "rsa-bits must be from 512 to 4096"));
     }
@@ -49,7 +49,7 @@ pub fn acceptor(server: OldServer) -> io::Result<Acceptor> {
 ///
 /// # Errors
 /// The library lacks an algorithm.
-pub fn connect(host: &str) -> io::Result<Box<dyn Session>> {
+pub fn connect(host: &str) -> io::Result<Box<dyn TlsSession>> {
     let mut context = context(SslVersion::TLS1_2)?;
     context.set_cipher_list("ALL:!aNULL")?;
     // Devices from before RFC 5746 are refused without it.
@@ -66,7 +66,7 @@ fn context(newest: SslVersion) -> io::Result<SslContextBuilder> {
 }
 
 /// Returns a client of `host`, or a server if there is none.
-fn session(context: &SslContext, host: Option<&str>) -> io::Result<Box<dyn Session>> {
+fn session(context: &SslContext, host: Option<&str>) -> io::Result<Box<dyn TlsSession>> {
     let mut ssl = Ssl::new(context)?;
     if let Some(Ok(ServerName::DnsName(name))) = host.map(ServerName::try_from) {
         ssl.set_hostname(name.as_ref().trim_end_matches('.'))?;
@@ -76,7 +76,7 @@ fn session(context: &SslContext, host: Option<&str>) -> io::Result<Box<dyn Sessi
     } else {
         ssl.set_accept_state()
     }
-    let mut session = Old(SslStream::new(ssl, Queues::default())?);
+    let mut session = OpenSslSession(SslStream::new(ssl, MemoryBuffers::default())?);
     // This makes a client write its hello.
     session.receive(&[], &mut Vec::new())?;
     Ok(Box::new(session))
@@ -84,18 +84,18 @@ fn session(context: &SslContext, host: Option<&str>) -> io::Result<Box<dyn Sessi
 
 /// The in-memory buffers that OpenSSL uses instead of a socket.
 #[derive(Default)]
-struct Queues {
+struct MemoryBuffers {
     input: VecDeque<u8>,
     output: Vec<u8>,
 }
 
-impl Read for Queues {
+impl Read for MemoryBuffers {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.input.is_empty() { Err(ErrorKind::WouldBlock.into()) } else { self.input.read(buffer) }
     }
 }
 
-impl Write for Queues {
+impl Write for MemoryBuffers {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.output.write(bytes)
     }
@@ -106,9 +106,9 @@ impl Write for Queues {
 }
 
 /// One end of a connection through OpenSSL.
-struct Old(SslStream<Queues>);
+struct OpenSslSession(SslStream<MemoryBuffers>);
 
-impl Session for Old {
+impl TlsSession for OpenSslSession {
     fn receive(&mut self, encrypted: &[u8], plain: &mut Vec<u8>) -> io::Result<bool> {
         self.0.get_mut().input.extend(encrypted);
         match self.0.read_to_end(plain) {

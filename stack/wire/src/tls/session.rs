@@ -9,7 +9,7 @@ use rustls::{ClientConfig, ClientConnection, Connection, ServerConnection};
 
 /// One end of a TLS connection. After each call, even one that fails, [`output`](Self::output) may have bytes
 /// for the peer.
-pub trait Session: Send {
+pub trait TlsSession: Send {
     /// Takes bytes from the peer, and adds what they decrypt to. Returns whether the peer may send more.
     ///
     /// # Errors
@@ -33,13 +33,13 @@ pub trait Session: Send {
 }
 
 /// A factory for the server's end of each connection.
-pub type Acceptor = Box<dyn Fn() -> io::Result<Box<dyn Session>> + Send + Sync>;
+pub type TlsAcceptor = Box<dyn Fn() -> io::Result<Box<dyn TlsSession>> + Send + Sync>;
 
 /// Returns the acceptor of a device of the lab at this address.
 ///
 /// # Errors
 /// No certificate can be made.
-pub fn acceptor(address: IpAddr) -> io::Result<Acceptor> {
+pub fn acceptor(address: IpAddr) -> io::Result<TlsAcceptor> {
     let config = super::server(address)?;
     Ok(Box::new(move || session(ServerConnection::new(Arc::clone(&config)))))
 }
@@ -48,21 +48,21 @@ pub fn acceptor(address: IpAddr) -> io::Result<Acceptor> {
 ///
 /// # Errors
 /// The configuration cannot be used.
-pub fn connect(config: ClientConfig, name: ServerName<'static>) -> io::Result<Box<dyn Session>> {
+pub fn connect(config: ClientConfig, name: ServerName<'static>) -> io::Result<Box<dyn TlsSession>> {
     session(ClientConnection::new(Arc::new(config), name))
 }
 
-fn session(end: Result<impl Into<Connection>, rustls::Error>) -> io::Result<Box<dyn Session>> {
+fn session(end: Result<impl Into<Connection>, rustls::Error>) -> io::Result<Box<dyn TlsSession>> {
     let mut connection = end.map_err(io::Error::other)?.into();
     // The caller empties the buffer after each call.
     connection.set_buffer_limit(None);
-    Ok(Box::new(Modern(connection)))
+    Ok(Box::new(RustlsSession(connection)))
 }
 
 /// One end of a connection through `rustls`.
-struct Modern(Connection);
+struct RustlsSession(Connection);
 
-impl Session for Modern {
+impl TlsSession for RustlsSession {
     fn receive(&mut self, mut encrypted: &[u8], plain: &mut Vec<u8>) -> io::Result<bool> {
         while !encrypted.is_empty() {
             self.0.read_tls(&mut encrypted)?;

@@ -3,19 +3,19 @@
 use fencelab_peers::{HANG_LIMIT, IpmiSim, SILENCE_LIMIT, Setup};
 use fencelab_wire::Secret;
 
-use crate::ipmi_clients::{Ran, freeipmi, freeipmi_within};
-use crate::loopback::Bmc;
+use crate::ipmi_clients::{ToolOutput, freeipmi, freeipmi_within};
+use crate::loopback::LoopbackBmc;
 use crate::support::bmc::config;
 
 const SUITES: [u8; 12] = [0, 1, 2, 3, 6, 7, 8, 11, 12, 15, 16, 17];
 
-fn assert_prints(ran: &Ran, code: i32, what: &str) {
+fn assert_prints(ran: &ToolOutput, code: i32, what: &str) {
     assert_eq!((ran.code, ran.out.contains(what)), (Some(code), true), "{what}: {ran:?}");
 }
 
 #[test]
 fn every_suite_with_and_without_workaround() {
-    let bmc = Bmc::start(config());
+    let bmc = LoopbackBmc::start(config());
     for suite in SUITES {
         for workaround in ["", "-W opensesspriv"] {
             let login = format!("-D LAN_2_0 -I {suite} -u admin -p secret -l admin {workaround}");
@@ -28,7 +28,7 @@ fn every_suite_with_and_without_workaround() {
 
 #[test]
 fn ipmipower_moves_the_power() {
-    let bmc = Bmc::start(config());
+    let bmc = LoopbackBmc::start(config());
     for login in ["-D LAN_2_0 -I 3", "-D LAN_2_0 -I 17", "-D LAN_2_0 -I 3 -W opensesspriv", "-D LAN"] {
         for (ask, said) in [("--off", "ok"), ("--stat", "off"), ("--on", "ok"), ("--stat", "on")] {
             let ran =
@@ -40,7 +40,7 @@ fn ipmipower_moves_the_power() {
 
 #[test]
 fn bmc_info_reads_the_bmc() {
-    let bmc = Bmc::start(config());
+    let bmc = LoopbackBmc::start(config());
     for login in [
         "-D LAN_2_0 -I 3",
         "-D LAN_2_0 -I 17",
@@ -58,7 +58,7 @@ fn bmc_info_reads_the_bmc() {
 fn a_bmc_key() {
     let mut config = config();
     config.kg = Some(Secret::from("0123456789abcdefghij"));
-    let bmc = Bmc::start(config);
+    let bmc = LoopbackBmc::start(config);
     for suite in SUITES.into_iter().filter(|suite| *suite != 0) {
         let login = format!("-D LAN_2_0 -I {suite} -u admin -p secret -l admin --get-chassis-status");
         let key = format!("{login} -k 0123456789abcdefghij");
@@ -76,7 +76,7 @@ fn a_bmc_key() {
 fn a_bmc_that_needs_the_workaround() {
     let mut config = config();
     config.echoes_open_session_privilege = true;
-    let bmc = Bmc::start(config);
+    let bmc = LoopbackBmc::start(config);
     let login = "-D LAN_2_0 -I 3 -u admin -p secret -l admin --get-chassis-status";
     let said = "privilege level cannot be obtained for this user";
     assert_prints(&freeipmi("ipmi-chassis", bmc.address, login), 1, said);
@@ -91,7 +91,7 @@ fn a_bmc_that_needs_the_workaround() {
 /// The messages at each refusal are those that ipmi_sim gets.
 #[test]
 fn refusals_as_of_ipmi_sim() {
-    let bmc = Bmc::start(config());
+    let bmc = LoopbackBmc::start(config());
     let sim = IpmiSim::start(Setup::default());
     for interface in ["-D LAN_2_0 -I 3 -W opensesspriv", "-D LAN"] {
         for (user, password, level) in [
@@ -125,7 +125,7 @@ fn refusals_as_of_ipmi_sim() {
 fn a_full_table() {
     let mut config = config();
     config.session_limit = 0;
-    let bmc = Bmc::start(config);
+    let bmc = LoopbackBmc::start(config);
     for interface in ["-D LAN_2_0 -I 3", "-D LAN"] {
         let args = format!("{interface} -u admin -p secret -l admin --get-chassis-status");
         assert_prints(&freeipmi("ipmi-chassis", bmc.address, &args), 1, "BMC busy");

@@ -4,17 +4,17 @@
 use fencelab_peers::{HANG_LIMIT, IpmiSim, SILENCE_LIMIT, Setup};
 use fencelab_wire::Secret;
 
-use crate::ipmi_clients::{Ran, ipmitool, ipmitool_within};
-use crate::loopback::Bmc;
+use crate::ipmi_clients::{ToolOutput, ipmitool, ipmitool_within};
+use crate::loopback::LoopbackBmc;
 use crate::support::bmc::config;
 
-fn assert_prints(ran: &Ran, code: i32, line: &str) {
+fn assert_prints(ran: &ToolOutput, code: i32, line: &str) {
     assert_eq!((ran.code, ran.out.lines().any(|printed| printed == line)), (Some(code), true), "{ran:?}");
 }
 
 #[test]
 fn every_suite() {
-    let bmc = Bmc::start(config());
+    let bmc = LoopbackBmc::start(config());
     let mut is_on = true;
     for suite in [0, 1, 2, 3, 6, 7, 8, 15, 16, 17].map(|suite| format!("-I lanplus -U admin -C {suite}")) {
         let tool = |what: &str| ipmitool(bmc.address, "secret", &suite, what);
@@ -30,7 +30,7 @@ fn every_suite() {
 
 #[test]
 fn without_a_suite_it_finds_the_best() {
-    let bmc = Bmc::start(config());
+    let bmc = LoopbackBmc::start(config());
     let ran = ipmitool(bmc.address, "secret", "-I lanplus -U admin -v", "chassis power status");
     assert_prints(&ran, 0, "Chassis Power is on");
     assert!(ran.out.contains("Using best available cipher suite 17"), "{ran:?}");
@@ -45,7 +45,7 @@ fn without_a_suite_it_finds_the_best() {
 fn a_bmc_key_and_long_passwords() {
     let mut with_key = config();
     with_key.kg = Some(Secret::from("0123456789abcdefghij"));
-    let bmc = Bmc::start(with_key);
+    let bmc = LoopbackBmc::start(with_key);
     let key = "-k 0123456789abcdefghij";
     for suite in [1, 2, 3, 6, 7, 8, 15, 16, 17] {
         let login = format!("-I lanplus -U admin -C {suite} {key}");
@@ -57,7 +57,7 @@ fn a_bmc_key_and_long_passwords() {
     }
     let without = ipmitool(bmc.address, "secret", "-I lanplus -U admin -C 3 -v", "chassis power status");
     assert_prints(&without, 1, "> RAKP 4 message has invalid integrity check value");
-    let bmc = Bmc::start(config());
+    let bmc = LoopbackBmc::start(config());
     for (login, password) in [
         ("-I lanplus -C 3 -U twenty", "exactly-twenty-bytes"),
         ("-I lanplus -C 17 -U sixteen", "exactly16bytes!!"),
@@ -76,7 +76,7 @@ fn every_authentication_of_ipmi_1_5() {
     for per_message_auth in [true, false] {
         let mut config = config();
         config.per_message_auth = per_message_auth;
-        let bmc = Bmc::start(config);
+        let bmc = LoopbackBmc::start(config);
         for auth in ["", "-A NONE", "-A MD5", "-A PASSWORD"] {
             let login = format!("-I lan -U admin {auth}");
             let status = ipmitool(bmc.address, "secret", &login, "chassis power status");
@@ -91,7 +91,7 @@ fn every_authentication_of_ipmi_1_5() {
 /// The messages at each refusal are those that ipmi_sim gets.
 #[test]
 fn refusals_as_of_ipmi_sim() {
-    let bmc = Bmc::start(config());
+    let bmc = LoopbackBmc::start(config());
     let sim = IpmiSim::start(Setup::default());
     let logins = [
         ("admin", "wrong", "ADMINISTRATOR"),
@@ -122,7 +122,7 @@ fn refusals_as_of_ipmi_sim() {
     }
     let mut old = config();
     old.cipher_suites = vec![0, 1, 2, 3];
-    let old = Bmc::start(old);
+    let old = LoopbackBmc::start(old);
     let [ours, theirs] = [old.address, sim.address]
         .map(|address| ipmitool(address, "secret", "-I lanplus -U admin -C 17", "chassis power status").out);
     assert_eq!(ours, theirs);
@@ -132,7 +132,7 @@ fn refusals_as_of_ipmi_sim() {
 /// Where ipmi_sim is laxer than the specification (IPMI 2.0 §13.20), the specification counts.
 #[test]
 fn a_level_too_high() {
-    let bmc = Bmc::start(config());
+    let bmc = LoopbackBmc::start(config());
     let ran = ipmitool(bmc.address, "operpw", "-I lanplus -C 3 -U oper -v", "chassis power status");
     let line = "RAKP 2 message indicates an error : unauthorized role requested";
     assert_prints(&ran, 1, line);
@@ -145,7 +145,7 @@ fn a_level_too_high() {
 fn a_full_table() {
     let mut config = config();
     config.session_limit = 0;
-    let bmc = Bmc::start(config);
+    let bmc = LoopbackBmc::start(config);
     let ran = ipmitool(bmc.address, "secret", "-I lanplus -C 3 -U admin", "chassis power status");
     assert_prints(&ran, 1, "Error in open session response message : insufficient resources for session");
     let ran = ipmitool(bmc.address, "secret", "-I lan -U admin", "chassis power status");
@@ -158,7 +158,7 @@ fn a_full_table() {
 fn a_bmc_without_a_list_of_suites() {
     let mut config = config();
     config.answers_cipher_suites = false;
-    let bmc = Bmc::start(config);
+    let bmc = LoopbackBmc::start(config);
     let ran = ipmitool_within(
         SILENCE_LIMIT,
         bmc.address,

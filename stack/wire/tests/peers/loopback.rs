@@ -12,17 +12,17 @@ use fencelab_wire::snmp::agent;
 use fencelab_wire::tap::Direction;
 
 use crate::support::bmc::{answer, generator};
-use crate::support::snmp::{Device, Said};
+use crate::support::snmp::{DatagramLog, MemoryDevice};
 
 /// A BMC on a loopback socket, which stops when it is dropped.
-pub(crate) struct Bmc {
+pub(crate) struct LoopbackBmc {
     pub(crate) address: SocketAddr,
     sessions: Arc<AtomicUsize>,
     stop: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Bmc {
+impl LoopbackBmc {
     pub(crate) fn start(config: Config) -> Self {
         let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
         let address = socket.local_addr().expect("its address");
@@ -61,7 +61,7 @@ impl Bmc {
     }
 }
 
-impl Drop for Bmc {
+impl Drop for LoopbackBmc {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::SeqCst);
         if let Ok(socket) = UdpSocket::bind("127.0.0.1:0") {
@@ -74,12 +74,15 @@ impl Drop for Bmc {
 }
 
 /// Returns a transport to a real agent, with a timeout that is long enough for a busy machine.
-pub(crate) fn by_udp(address: SocketAddr) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
-    by_udp_within(address, HANG_LIMIT)
+pub(crate) fn udp_transport(address: SocketAddr) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
+    udp_transport_within(address, HANG_LIMIT)
 }
 
 /// Returns a transport to a real agent that waits at most `patience` for each response.
-pub(crate) fn by_udp_within(address: SocketAddr, patience: Duration) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
+pub(crate) fn udp_transport_within(
+    address: SocketAddr,
+    patience: Duration,
+) -> impl FnMut(&[u8]) -> Option<Vec<u8>> {
     let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
     socket.connect(address).expect("connected");
     socket.set_read_timeout(Some(patience)).expect("a timeout");
@@ -93,14 +96,14 @@ pub(crate) fn by_udp_within(address: SocketAddr, patience: Duration) -> impl FnM
 }
 
 /// An SNMP device on a loopback socket, which stops when it is dropped.
-pub(crate) struct Served {
+pub(crate) struct LoopbackSnmp {
     pub(crate) address: SocketAddr,
-    said: Arc<Mutex<Said>>,
+    said: Arc<Mutex<DatagramLog>>,
     stop: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Served {
+impl LoopbackSnmp {
     pub(crate) fn start(config: agent::Config) -> Self {
         let socket = UdpSocket::bind("127.0.0.1:0").expect("a loopback socket");
         let address = socket.local_addr().expect("its address");
@@ -109,7 +112,7 @@ impl Served {
         let stopped = Arc::clone(&stop);
         let heard = Arc::clone(&said);
         let thread = std::thread::spawn(move || {
-            let mut device = Device::new(config);
+            let mut device = MemoryDevice::new(config);
             let start = Instant::now();
             let mut buffer = [0; 65536];
             while let Ok((length, peer)) = socket.recv_from(&mut buffer) {
@@ -136,12 +139,12 @@ impl Served {
     }
 
     /// Returns the datagrams since the last call.
-    pub(crate) fn said(&self) -> Said {
+    pub(crate) fn take_datagrams(&self) -> DatagramLog {
         std::mem::take(&mut self.said.lock().expect("not poisoned"))
     }
 }
 
-impl Drop for Served {
+impl Drop for LoopbackSnmp {
     fn drop(&mut self) {
         self.stop.store(true, Ordering::SeqCst);
         if let Ok(socket) = UdpSocket::bind("127.0.0.1:0") {

@@ -5,15 +5,16 @@ use std::time::Duration;
 
 use fencelab_peers::{HANG_LIMIT, Ran, SILENCE_LIMIT, SnmpUser, Snmpd, SnmpdSetup, run};
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::manager::Refused;
-use fencelab_wire::snmp::tap::{Credential, Tap};
-use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
+use fencelab_wire::snmp::manager::AgentRefusal;
+use fencelab_wire::snmp::tap::{SnmpCredential, Tap};
+use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, User};
 use fencelab_wire::snmp::{Binding, ErrorStatus, PduKind, Value, Version};
-use fencelab_wire::tap::{Direction, Seen, Tap as _};
+use fencelab_wire::tap::{Direction, Tap as _, TapEvent};
 
-use crate::loopback::{Served, by_udp, by_udp_within};
+use crate::loopback::{LoopbackSnmp, udp_transport, udp_transport_within};
 use crate::support::snmp::{
-    AUTH, COMMUNITY, Client, Ended, PRIVACY, Said, config, login, login_v3, name, oid, user, user_with, users,
+    AUTH, COMMUNITY, DatagramLog, LoggingManager, PRIVACY, RequestResult, config, login, login_v3, name, oid,
+    user, user_with, users,
 };
 
 const COMMAND: &str = ".1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.1";
@@ -37,24 +38,24 @@ fn tool(name: &str, login: &[&str], rest: &[&str]) -> Ran {
     tool_within(HANG_LIMIT, name, login, rest)
 }
 
-fn as_user<'a>(name: &'a str, level: Level, auth: &'a str, privacy: &'a str) -> Vec<&'a str> {
+fn as_user<'a>(name: &'a str, level: SecurityLevel, auth: &'a str, privacy: &'a str) -> Vec<&'a str> {
     vec!["-v3", "-u", name, "-l", level.name(), "-a", auth, "-A", AUTH, "-x", privacy, "-X", PRIVACY]
 }
 
-fn hear(credentials: Vec<Credential>, said: &Said) -> Vec<Seen> {
+fn observe(credentials: Vec<SnmpCredential>, said: &DatagramLog) -> Vec<TapEvent> {
     let mut tap = Tap::new(credentials);
     said.iter().flat_map(|(direction, datagram)| tap.observe(*direction, datagram)).collect()
 }
 
 /// Describes the decoded messages after the setup.
-fn words(seen: &[Seen]) -> Vec<String> {
-    let said = |seen: &Seen| match seen {
-        Seen::Say { value, sets_up: false, from_device, .. } => {
+fn describe_messages(seen: &[TapEvent]) -> Vec<String> {
+    let said = |seen: &TapEvent| match seen {
+        TapEvent::Say { value, sets_up: false, from_device, .. } => {
             let side = if *from_device { "<" } else { ">" };
             Some(format!("{side} {} {}", value["pdu"].as_str().unwrap_or_default(), value["vars"]))
         }
-        Seen::Say { .. } | Seen::Open { .. } | Seen::Close { .. } => None,
-        Seen::Opaque { why, .. } => Some(why.clone()),
+        TapEvent::Say { .. } | TapEvent::Open { .. } | TapEvent::Close { .. } => None,
+        TapEvent::Opaque { why, .. } => Some(why.clone()),
     };
     seen.iter().filter_map(said).collect()
 }
@@ -65,15 +66,13 @@ const PLAIN: [&str; 2] =
 
 #[test]
 fn their_tools_read_our_agent_with_every_protocol() {
-    let served = Served::start(config());
-    let mut logins = vec![(user(None, None), Level::NoAuthNoPriv, "SHA", "AES")];
+    let served = LoopbackSnmp::start(config());
+    let mut logins = vec![(user(None, None), SecurityLevel::NoAuthNoPriv, "SHA", "AES")];
     for auth in AuthProtocol::ALL {
-        logins.push((user(Some(auth), None), Level::AuthNoPriv, auth.name(), "AES"));
-        logins.extend(
-            privacies().map(|privacy| {
-                (user(Some(auth), Some(privacy)), Level::AuthPriv, auth.name(), privacy.name())
-            }),
-        );
+        logins.push((user(Some(auth), None), SecurityLevel::AuthNoPriv, auth.name(), "AES"));
+        logins.extend(privacies().map(|privacy| {
+            (user(Some(auth), Some(privacy)), SecurityLevel::AuthPriv, auth.name(), privacy.name())
+        }));
     }
     assert_eq!(logins.len(), 1 + 6 + 36);
     for (user, level, auth, privacy) in logins {
@@ -84,26 +83,27 @@ fn their_tools_read_our_agent_with_every_protocol() {
             "{auth} {privacy}: {}",
             ran.text()
         );
-        let seen = hear(vec![Credential::User(user.clone())], &served.said());
-        assert_eq!(words(&seen), PLAIN, "{auth} {privacy}");
+        let seen = observe(vec![SnmpCredential::User(user.clone())], &served.take_datagrams());
+        assert_eq!(describe_messages(&seen), PLAIN, "{auth} {privacy}");
         let opened = seen.iter().find_map(|seen| match seen {
-            Seen::Open { session: 1, details } => Some(details.clone()),
+            TapEvent::Open { session: 1, details } => Some(details.clone()),
             _ => None,
         });
         let opened = opened.expect("a session");
         assert_eq!(opened["level"], level.name());
         assert_eq!(opened.get("privacy").and_then(|it| it.as_str()), user.privacy().map(PrivProtocol::name));
-        let set_up = seen.iter().filter(|seen| matches!(seen, Seen::Say { session: 1, sets_up: true, .. }));
+        let set_up =
+            seen.iter().filter(|seen| matches!(seen, TapEvent::Say { session: 1, sets_up: true, .. }));
         assert_eq!(set_up.count(), 2, "discovery and its report: {seen:?}");
     }
 }
 
 #[test]
 fn their_tools_walk_and_write_our_agent_in_every_version() {
-    let served = Served::start(config());
+    let served = LoopbackSnmp::start(config());
     let name = name(Some(AuthProtocol::Sha256), Some(PrivProtocol::Aes256));
     let peer = served.peer();
-    let v3 = as_user(&name, Level::AuthPriv, "SHA-256", "AES-256");
+    let v3 = as_user(&name, SecurityLevel::AuthPriv, "SHA-256", "AES-256");
     for login in [vec!["-v1", "-c", COMMUNITY], vec!["-v2c", "-c", COMMUNITY], v3] {
         for value in ["2", "1"] {
             let set = tool("snmpset", &login, &[&peer, COMMAND, "i", value]);
@@ -122,11 +122,11 @@ fn their_tools_walk_and_write_our_agent_in_every_version() {
             assert_eq!(objects.count(), 6, "{walk}: {}", ran.stdout);
         }
         let credentials = vec![
-            Credential::Community(Secret::from(COMMUNITY)),
-            Credential::User(user(Some(AuthProtocol::Sha256), Some(PrivProtocol::Aes256))),
+            SnmpCredential::Community(Secret::from(COMMUNITY)),
+            SnmpCredential::User(user(Some(AuthProtocol::Sha256), Some(PrivProtocol::Aes256))),
         ];
-        let seen = hear(credentials, &served.said());
-        assert!(!seen.iter().any(|seen| matches!(seen, Seen::Opaque { .. })), "{seen:?}");
+        let seen = observe(credentials, &served.take_datagrams());
+        assert!(!seen.iter().any(|seen| matches!(seen, TapEvent::Opaque { .. })), "{seen:?}");
         assert!(!format!("{seen:?}").contains(COMMUNITY));
     }
 }
@@ -146,8 +146,8 @@ fn their_tools_are_refused_by_our_agent_as_by_theirs() {
         .user(SnmpUser { name: &auth_only, auth: passphrases.0, privacy: None })
         .user(SnmpUser { name: &bare, auth: None, privacy: None });
     let theirs = Snmpd::start(&setup);
-    let ours = Served::start(config());
-    let good = as_user(&full, Level::AuthPriv, "SHA", "AES");
+    let ours = LoopbackSnmp::start(config());
+    let good = as_user(&full, SecurityLevel::AuthPriv, "SHA", "AES");
     let with = |place: &str, value: &'static str| {
         let mut login = good.clone();
         let at = login.iter().position(|word| *word == place).expect("it is there");
@@ -162,8 +162,8 @@ fn their_tools_are_refused_by_our_agent_as_by_theirs() {
         ("wrong authentication protocol", with("-a", "MD5")),
         ("wrong privacy passphrase", with("-X", "not the passphrase")),
         ("wrong privacy protocol", with("-x", "DES")),
-        ("no privacy", as_user(&auth_only, Level::AuthPriv, "SHA", "AES")),
-        ("no authentication", as_user(&bare, Level::AuthNoPriv, "SHA", "AES")),
+        ("no privacy", as_user(&auth_only, SecurityLevel::AuthPriv, "SHA", "AES")),
+        ("no authentication", as_user(&bare, SecurityLevel::AuthNoPriv, "SHA", "AES")),
         ("a clock of its own", [good.clone(), vec!["-Z", "5,99"]].concat()),
         ("an engine id of its own", [good.clone(), vec!["-e", "0x8000000001020304"]].concat()),
     ];
@@ -188,7 +188,7 @@ fn their_tools_are_refused_by_our_agent_as_by_theirs() {
             });
         }
     });
-    let seen = hear(vec![Credential::User(user(Some(auth), Some(privacy)))], &ours.said());
+    let seen = observe(vec![SnmpCredential::User(user(Some(auth), Some(privacy)))], &ours.take_datagrams());
     assert!(!format!("{seen:?}").contains("wr0ng"));
 }
 
@@ -208,32 +208,32 @@ fn snmpd_with_everything() -> Snmpd {
 #[test]
 fn our_manager_speaks_with_their_agent_with_every_protocol() {
     let snmpd = snmpd_with_everything();
-    let mut carry = by_udp(snmpd.address);
+    let mut carry = udp_transport(snmpd.address);
     let mut logins = vec![login(Version::V1), login(Version::V2c)];
     let known = users().into_iter().filter(|user| user.privacy() != Some(PrivProtocol::TripleDes));
     logins.extend(known.map(|user| login_v3(user.clone(), user.level())));
     assert_eq!(logins.len(), 2 + 1 + 6 + 36);
     for (seed, config) in (1..).zip(logins) {
-        let mut client = Client::new(config.clone(), seed);
+        let mut client = LoggingManager::new(config.clone(), seed);
         let now = Duration::ZERO;
         for value in [2, 1] {
             let order = Binding { object: oid(COMMAND), value: Value::Integer(value) };
             let done = client.ask(now, PduKind::Set, vec![order.clone()], &mut carry);
-            assert_eq!(done, Ended::Answer(client_answer(&done, &order)), "{config:?}");
+            assert_eq!(done, RequestResult::Answer(client_answer(&done, &order)), "{config:?}");
             let read = client.ask(now, PduKind::Get, vec![Binding::ask(oid(COMMAND))], &mut carry).answer();
             assert_eq!(read.bindings, [order], "{config:?}");
         }
-        let mut credentials = vec![Credential::Community(Secret::from(COMMUNITY))];
-        credentials.extend(config.user.map(Credential::User));
-        let seen = hear(credentials, &client.said);
-        assert_eq!(words(&seen).len(), 8, "{seen:?}");
-        assert!(!seen.iter().any(|seen| matches!(seen, Seen::Opaque { .. })), "{seen:?}");
+        let mut credentials = vec![SnmpCredential::Community(Secret::from(COMMUNITY))];
+        credentials.extend(config.user.map(SnmpCredential::User));
+        let seen = observe(credentials, &client.said);
+        assert_eq!(describe_messages(&seen).len(), 8, "{seen:?}");
+        assert!(!seen.iter().any(|seen| matches!(seen, TapEvent::Opaque { .. })), "{seen:?}");
     }
 }
 
 /// Returns the expected response: the same request id, no error and this binding.
-fn client_answer(done: &Ended, order: &Binding) -> fencelab_wire::snmp::Pdu {
-    let Ended::Answer(pdu) = done else { panic!("{done:?}") };
+fn client_answer(done: &RequestResult, order: &Binding) -> fencelab_wire::snmp::Pdu {
+    let RequestResult::Answer(pdu) = done else { panic!("{done:?}") };
     fencelab_wire::snmp::Pdu::new(PduKind::Response, pdu.request_id, vec![order.clone()])
 }
 
@@ -243,56 +243,56 @@ fn our_manager_is_refused_by_their_agent_in_words() {
     let auth = AuthProtocol::Sha1;
     let privacy = PrivProtocol::Aes128;
     let ask_within = |timeout, user: User, level| {
-        let mut carry = by_udp_within(snmpd.address, timeout);
+        let mut carry = udp_transport_within(snmpd.address, timeout);
 
-        let mut client = Client::new(login_v3(user, level), 3);
+        let mut client = LoggingManager::new(login_v3(user, level), 3);
         let ended = client.ask(Duration::ZERO, PduKind::Get, vec![Binding::ask(oid(UP_TIME))], &mut carry);
         (ended, client.said)
     };
     let ask = |user, level| ask_within(HANG_LIMIT, user, level);
     let secret = |text: &str| Secret::from(text);
     let stranger = User::new("nobody", Some((auth, secret(AUTH))), Some((privacy, secret(PRIVACY))));
-    assert_eq!(ask(stranger, Level::AuthPriv).0, Ended::Refused(Refused::UnknownUser));
+    assert_eq!(ask(stranger, SecurityLevel::AuthPriv).0, RequestResult::Refused(AgentRefusal::UnknownUser));
     let wrong = user_with(Some((auth, "not the passphrase")), Some((privacy, PRIVACY)));
-    assert_eq!(ask(wrong, Level::AuthPriv).0, Ended::Refused(Refused::WrongDigest));
+    assert_eq!(ask(wrong, SecurityLevel::AuthPriv).0, RequestResult::Refused(AgentRefusal::WrongDigest));
     // With a wrong key the request decrypts to garbage, which net-snmp does not answer.
     let wrong = user_with(Some((auth, AUTH)), Some((privacy, "not the passphrase")));
-    let (ended, said) = ask_within(SILENCE_LIMIT, wrong, Level::AuthPriv);
-    assert_eq!(ended, Ended::Silence);
-    let right = hear(vec![Credential::User(user(Some(auth), Some(privacy)))], &said);
-    assert_eq!(words(&right), ["the privacy passphrase given for user \"SHA_AES\" does not fit"]);
+    let (ended, said) = ask_within(SILENCE_LIMIT, wrong, SecurityLevel::AuthPriv);
+    assert_eq!(ended, RequestResult::Silence);
+    let right = observe(vec![SnmpCredential::User(user(Some(auth), Some(privacy)))], &said);
+    assert_eq!(describe_messages(&right), ["the privacy passphrase given for user \"SHA_AES\" does not fit"]);
     let bare = name(Some(auth), None);
     let more = User::new(bare, Some((auth, secret(AUTH))), Some((privacy, secret(PRIVACY))));
-    assert_eq!(ask(more, Level::AuthPriv).0, Ended::Refused(Refused::UnsupportedLevel));
-    let below = ask(user(Some(auth), Some(privacy)), Level::AuthNoPriv).0.answer();
+    assert_eq!(ask(more, SecurityLevel::AuthPriv).0, RequestResult::Refused(AgentRefusal::UnsupportedLevel));
+    let below = ask(user(Some(auth), Some(privacy)), SecurityLevel::AuthNoPriv).0.answer();
     assert_eq!(below.error, ErrorStatus::AUTHORIZATION_ERROR);
     let mut stranger = login(Version::V2c);
     stranger.community = Some(secret("wr0ng"));
-    let mut client = Client::new(stranger, 4);
+    let mut client = LoggingManager::new(stranger, 4);
     let ended = client.ask(
         Duration::ZERO,
         PduKind::Get,
         vec![Binding::ask(oid(UP_TIME))],
-        &mut by_udp_within(snmpd.address, Duration::from_millis(500)),
+        &mut udp_transport_within(snmpd.address, Duration::from_millis(500)),
     );
-    assert_eq!(ended, Ended::Silence);
+    assert_eq!(ended, RequestResult::Silence);
 }
 
 /// If our clock is wrong, net-snmp reports its time and the request is sent again.
 #[test]
 fn our_manager_follows_their_clock() {
     let snmpd = snmpd_with_everything();
-    let mut carry = by_udp(snmpd.address);
+    let mut carry = udp_transport(snmpd.address);
     let user = user(Some(AuthProtocol::Sha512), Some(PrivProtocol::Aes256Cisco));
-    let mut client = Client::new(login_v3(user.clone(), Level::AuthPriv), 5);
+    let mut client = LoggingManager::new(login_v3(user.clone(), SecurityLevel::AuthPriv), 5);
     let get = || vec![Binding::ask(oid(UP_TIME))];
     client.ask(Duration::ZERO, PduKind::Get, get(), &mut carry).answer();
     client.said.clear();
     // An hour has passed on our clock and hardly any time on theirs, so the response is too old.
     let ended = client.ask(Duration::from_secs(3600), PduKind::Get, get(), &mut carry);
-    assert_eq!(ended, Ended::Silence);
+    assert_eq!(ended, RequestResult::Silence);
     // A new manager learns the time again.
-    let mut client = Client::new(login_v3(user, Level::AuthPriv), 6);
+    let mut client = LoggingManager::new(login_v3(user, SecurityLevel::AuthPriv), 6);
     client.ask(Duration::from_secs(3600), PduKind::Get, get(), &mut carry).answer();
     let directions: Vec<_> = client.said.iter().map(|(direction, _)| *direction).collect();
     assert_eq!(

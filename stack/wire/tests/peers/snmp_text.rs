@@ -8,9 +8,9 @@ use std::time::Duration;
 use etherparse::PacketBuilder;
 use fencelab_peers::{HANG_LIMIT, Snmpd, SnmpdSetup, run};
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::walk::{Walk, snmprec, snmpwalk, to_snmprec};
+use fencelab_wire::snmp::walk::{ParsedWalk, snmprec, snmpwalk, to_snmprec};
 use fencelab_wire::snmp::{
-    Binding, Body, ErrorStatus, Message, Oid, Pdu, PduKind, Scoped, ScopedPdu, TrapV1, UsmParameters,
+    Binding, ErrorStatus, Message, Oid, Pdu, PduBody, PduKind, ScopedData, ScopedPdu, TrapV1, UsmParameters,
     V3Message, Value, Version,
 };
 use pcap_file::pcap::{PcapPacket, PcapWriter};
@@ -82,7 +82,7 @@ fn bindings() -> Vec<Binding> {
     (1..).zip(values()).map(|(place, value)| Binding { object: object.child(&[place]), value }).collect()
 }
 
-fn v2c(body: impl Into<Body>) -> Message {
+fn v2c(body: impl Into<PduBody>) -> Message {
     Message::Community { version: Version::V2c, community: "lab".into(), body: body.into() }
 }
 
@@ -130,8 +130,8 @@ fn tshark_reads_every_kind_of_pdu_and_value() {
             data,
         })
     };
-    messages.push(v3(V3Message::AUTHENTICATED | V3Message::REPORTABLE, Scoped::Plain(scoped)));
-    messages.push(v3(V3Message::AUTHENTICATED | V3Message::ENCRYPTED, Scoped::Encrypted(vec![0xcc; 24])));
+    messages.push(v3(V3Message::AUTHENTICATED | V3Message::REPORTABLE, ScopedData::Plain(scoped)));
+    messages.push(v3(V3Message::AUTHENTICATED | V3Message::ENCRYPTED, ScopedData::Encrypted(vec![0xcc; 24])));
 
     let values = [
         "snmp.name",
@@ -175,15 +175,15 @@ fn tshark_reads_every_kind_of_pdu_and_value() {
         assert!(line.contains("4294967295") && line.contains("2147483647"), "{line}");
         assert!(line.contains("18446744073709551615"), "{line}");
         match body {
-            Body::Pdu(pdu) if pdu.kind == PduKind::GetBulk => {
+            PduBody::Pdu(pdu) if pdu.kind == PduKind::GetBulk => {
                 assert_eq!(fields[1..8], ["lab", "5", "-7", "", "", "1", "300"], "{line}");
             }
-            Body::Pdu(pdu) if message.version() == Version::V2c => {
+            PduBody::Pdu(pdu) if message.version() == Version::V2c => {
                 let number = (pdu.kind.tag() & 0x1f).to_string();
                 assert_eq!(fields[1..8], ["lab", &number, "305419896", "5", "2", "", ""], "{line}");
             }
-            Body::Pdu(_) => assert_eq!(fields[2..4], ["0", "5"], "{line}"),
-            Body::TrapV1(_) => assert_eq!(fields[1..3], ["lab", "4"], "{line}"),
+            PduBody::Pdu(_) => assert_eq!(fields[2..4], ["0", "5"], "{line}"),
+            PduBody::TrapV1(_) => assert_eq!(fields[1..3], ["lab", "4"], "{line}"),
         }
     }
     let v3_fields = [
@@ -229,7 +229,7 @@ fn snmpd() -> Snmpd {
 }
 
 /// Walks snmpd with our own messages.
-fn walked(snmpd: &Snmpd, from: &str) -> Vec<Binding> {
+fn walk_directly(snmpd: &Snmpd, from: &str) -> Vec<Binding> {
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     socket.connect(snmpd.address).unwrap();
     socket.set_read_timeout(Some(HANG_LIMIT)).unwrap();
@@ -244,7 +244,7 @@ fn walked(snmpd: &Snmpd, from: &str) -> Vec<Binding> {
         let length = socket.recv(&mut buffer).expect("snmpd answers");
         let answer = Message::parse(&buffer[..length]).unwrap();
         assert_eq!(answer.emit(), buffer[..length], "what net-snmp sends is canonical");
-        let Some(Body::Pdu(pdu)) = answer.body() else { panic!("{answer:?}") };
+        let Some(PduBody::Pdu(pdu)) = answer.body() else { panic!("{answer:?}") };
         assert_eq!(
             (pdu.kind, pdu.request_id, pdu.error),
             (PduKind::Response, request_id, ErrorStatus::NO_ERROR)
@@ -260,7 +260,7 @@ fn walked(snmpd: &Snmpd, from: &str) -> Vec<Binding> {
 }
 
 /// Runs snmpwalk, and parses its output.
-fn printed(snmpd: &Snmpd, form: &[&str], from: &str) -> Walk {
+fn walk_with_tool(snmpd: &Snmpd, form: &[&str], from: &str) -> ParsedWalk {
     let login = ["-v2c", "-c", "lab", "-m", "", "-r0", &format!("-t{}", HANG_LIMIT.as_secs())];
     let mut command = Command::new("snmpwalk");
     command.env("MIBS", "").env("LC_ALL", "C").args(login).args(form).arg(snmpd.peer()).arg(from);
@@ -274,18 +274,18 @@ fn printed(snmpd: &Snmpd, form: &[&str], from: &str) -> Walk {
 #[test]
 fn what_snmpwalk_prints_is_what_snmpd_has() {
     let snmpd = snmpd();
-    let ours = walked(&snmpd, OURS);
+    let ours = walk_directly(&snmpd, OURS);
     assert_eq!(ours.len(), 9, "{ours:?}");
-    let all = walked(&snmpd, "1.3.6.1.2.1.1");
+    let all = walk_directly(&snmpd, "1.3.6.1.2.1.1");
     assert!(all.len() > 20, "{all:?}");
     // Counters and clocks change from one walk to the next.
     let is_steady = |entry: &&Binding| !matches!(entry.value, Value::TimeTicks(_));
     let steady = |entries: &[Binding]| entries.iter().filter(is_steady).cloned().collect::<Vec<_>>();
     for form in [&["-On"][..], &[], &["-Of"], &["-Ofx"], &["-Os"], &["-Ou"], &["-OnU"], &["-Oe"], &["-OT"]] {
-        let walk = printed(&snmpd, form, OURS);
+        let walk = walk_with_tool(&snmpd, form, OURS);
         assert_eq!(walk.entries, ours, "{form:?}");
         assert_eq!(walk.guessed, [0; 0], "{form:?}");
-        let walk = printed(&snmpd, form, "1.3.6.1.2.1.1");
+        let walk = walk_with_tool(&snmpd, form, "1.3.6.1.2.1.1");
         assert_eq!(steady(&walk.entries), steady(&all), "{form:?}");
         assert_eq!(snmprec(to_snmprec(&walk.entries).as_bytes()).entries, walk.entries, "{form:?}");
     }
@@ -294,9 +294,9 @@ fn what_snmpwalk_prints_is_what_snmpd_has() {
 #[test]
 fn without_types_only_what_cannot_be_told_is_guessed() {
     let snmpd = snmpd();
-    let ours = walked(&snmpd, OURS);
+    let ours = walk_directly(&snmpd, OURS);
     for form in ["-Onq", "-Oeqn", "-OQn", "-Oq"] {
-        let walk = printed(&snmpd, &[form], OURS);
+        let walk = walk_with_tool(&snmpd, &[form], OURS);
         assert_eq!(walk.entries.len(), ours.len(), "{form}");
         for (read, real) in walk.entries.iter().zip(&ours) {
             assert_eq!(read.object, real.object, "{form}");
@@ -307,7 +307,7 @@ fn without_types_only_what_cannot_be_told_is_guessed() {
             }
         }
         assert!(!walk.guessed.is_empty(), "{form}");
-        let system = printed(&snmpd, &[form], "1.3.6.1.2.1.1");
+        let system = walk_with_tool(&snmpd, &[form], "1.3.6.1.2.1.1");
         assert_eq!(system.guessed, [0; 0], "{form}: the types of the system group are known");
     }
 }

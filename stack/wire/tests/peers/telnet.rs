@@ -7,28 +7,28 @@ use std::thread::{JoinHandle, spawn};
 
 use fencelab_peers::{HANG_LIMIT, run};
 use fencelab_wire::telnet::describe::pieces;
-use fencelab_wire::telnet::{Config, Opt, Received, Side, Signal, Telnet};
+use fencelab_wire::telnet::{Config, OptionSide, Received, Telnet, TelnetOption, TelnetSignal};
 use rexpect::session::{PtySession, spawn_command};
 
 /// Our end of a telnet connection on a real socket.
-struct Live {
+struct SocketEnd {
     telnet: Telnet,
     stream: TcpStream,
     /// All data so far.
     data: Vec<u8>,
-    signals: Vec<Signal>,
+    signals: Vec<TelnetSignal>,
     /// All bytes so far, for the text of a failure.
     heard: Vec<u8>,
 }
 
-impl Live {
+impl SocketEnd {
     fn new(mut telnet: Telnet, mut stream: TcpStream) -> Self {
         stream.set_read_timeout(Some(HANG_LIMIT)).expect("a timeout");
         stream.write_all(&telnet.open()).expect("the opening is sent");
         Self { telnet, stream, data: Vec::new(), signals: Vec::new(), heard: Vec::new() }
     }
 
-    fn say(&mut self, data: &[u8]) {
+    fn send(&mut self, data: &[u8]) {
         self.stream.write_all(&self.telnet.send(data)).expect("sent");
     }
 
@@ -37,8 +37,10 @@ impl Live {
     fn until(&mut self, mut each: impl FnMut(&[u8]) -> Vec<u8>, so: impl Fn(&Self) -> bool) -> bool {
         let mut buffer = [0; 1024];
         while !so(self) {
-            let count =
-                self.stream.read(&mut buffer).unwrap_or_else(|error| panic!("{error}: {}", self.story()));
+            let count = self
+                .stream
+                .read(&mut buffer)
+                .unwrap_or_else(|error| panic!("{error}: {}", self.describe_traffic()));
             if count == 0 {
                 return false;
             }
@@ -46,14 +48,14 @@ impl Live {
             let Received { data, reply, signals, .. } = self.telnet.receive(&buffer[..count]);
             self.stream.write_all(&reply).expect("the reply is sent");
             let answer = each(&data);
-            self.say(&answer);
+            self.send(&answer);
             self.data.extend(data);
             self.signals.extend(signals);
         }
         true
     }
 
-    fn story(&self) -> String {
+    fn describe_traffic(&self) -> String {
         let told: Vec<String> = pieces(&self.heard).iter().map(ToString::to_string).collect();
         format!("heard {}; {:?}", told.join(", "), self.telnet)
     }
@@ -67,26 +69,27 @@ impl Live {
 
 /// Starts a device for one client. It sends its greeting once the client has accepted its echo, echoes in
 /// capitals, and says goodbye at the end of the line.
-fn device(config: Config) -> (u16, JoinHandle<Live>) {
+fn device(config: Config) -> (u16, JoinHandle<SocketEnd>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a loopback port");
     let port = listener.local_addr().expect("an address").port();
     let serve = move || {
         let (stream, _) = listener.accept().expect("a client");
-        let mut device = Live::new(Telnet::new(config), stream);
-        let ready = |device: &Live| {
+        let mut device = SocketEnd::new(Telnet::new(config), stream);
+        let ready = |device: &SocketEnd| {
             let telnet = &device.telnet;
-            let terminal = telnet.terminal().is_some() || !telnet.is_on(Opt::TTYPE, Side::Theirs);
-            telnet.is_on(Opt::ECHO, Side::Ours)
-                && telnet.is_on(Opt::SGA, Side::Ours)
-                && telnet.is_on(Opt::SGA, Side::Theirs)
+            let terminal =
+                telnet.terminal().is_some() || !telnet.is_on(TelnetOption::TTYPE, OptionSide::Theirs);
+            telnet.is_on(TelnetOption::ECHO, OptionSide::Ours)
+                && telnet.is_on(TelnetOption::SGA, OptionSide::Ours)
+                && telnet.is_on(TelnetOption::SGA, OptionSide::Theirs)
                 && telnet.window().is_some()
                 && terminal
         };
-        assert!(device.until(|_| Vec::new(), ready), "closed: {}", device.story());
-        device.say(b"login: ");
-        let line = |device: &Live| device.data.contains(&b'\r');
-        assert!(device.until(<[u8]>::to_ascii_uppercase, line), "closed: {}", device.story());
-        device.say(b"\nbye\r\n");
+        assert!(device.until(|_| Vec::new(), ready), "closed: {}", device.describe_traffic());
+        device.send(b"login: ");
+        let line = |device: &SocketEnd| device.data.contains(&b'\r');
+        assert!(device.until(<[u8]>::to_ascii_uppercase, line), "closed: {}", device.describe_traffic());
+        device.send(b"\nbye\r\n");
         device.stream.shutdown(std::net::Shutdown::Write).expect("closed");
         device.end()
     };
@@ -128,7 +131,7 @@ fn a_client_that_says_nothing_of_itself_goes_to_character_mode() {
     terminal.exp_string("Connection closed by foreign host.").expect("the end");
     terminal.exp_eof().expect("the end");
     let device = device.join().expect("the device");
-    assert_eq!(device.data, b"adm0\r", "what is typed arrives once: {}", device.story());
+    assert_eq!(device.data, b"adm0\r", "what is typed arrives once: {}", device.describe_traffic());
     assert_eq!(device.telnet.window(), Some((100, 30)));
     assert_eq!(device.signals, []);
 }
@@ -136,7 +139,10 @@ fn a_client_that_says_nothing_of_itself_goes_to_character_mode() {
 /// Fence agents use BINARY, and a minus before the port so that the client negotiates first.
 #[test]
 fn a_client_that_opens_in_binary() {
-    let config = Config { asks_for: vec![Opt::SGA, Opt::NAWS, Opt::TTYPE], ..Config::device() };
+    let config = Config {
+        asks_for: vec![TelnetOption::SGA, TelnetOption::NAWS, TelnetOption::TTYPE],
+        ..Config::device()
+    };
     let (port, device) = device(config);
     let mut terminal = telnet("");
     terminal.exp_string("telnet> ").expect("a prompt");
@@ -146,8 +152,11 @@ fn a_client_that_opens_in_binary() {
     log_in(&mut terminal);
     terminal.exp_string("Connection closed by foreign host.").expect("the end");
     let device = device.join().expect("the device");
-    assert_eq!(device.data, b"adm0\r", "what is typed arrives once: {}", device.story());
-    assert!(device.telnet.is_on(Opt::BINARY, Side::Ours) && device.telnet.is_on(Opt::BINARY, Side::Theirs));
+    assert_eq!(device.data, b"adm0\r", "what is typed arrives once: {}", device.describe_traffic());
+    assert!(
+        device.telnet.is_on(TelnetOption::BINARY, OptionSide::Ours)
+            && device.telnet.is_on(TelnetOption::BINARY, OptionSide::Theirs)
+    );
     assert_eq!(device.telnet.terminal(), Some("VT100"));
     assert_eq!(device.telnet.window(), Some((100, 30)));
 }
@@ -173,20 +182,20 @@ fn what_a_client_signals() {
     assert_eq!(
         device.signals,
         [
-            Signal::Break,
-            Signal::InterruptProcess,
-            Signal::Nop,
-            Signal::GoAhead,
-            Signal::EraseCharacter,
-            Signal::EraseLine,
-            Signal::EndOfRecord,
-            Signal::EndOfFile,
-            Signal::Suspend,
-            Signal::Abort,
-            Signal::AreYouThere,
+            TelnetSignal::Break,
+            TelnetSignal::InterruptProcess,
+            TelnetSignal::Nop,
+            TelnetSignal::GoAhead,
+            TelnetSignal::EraseCharacter,
+            TelnetSignal::EraseLine,
+            TelnetSignal::EndOfRecord,
+            TelnetSignal::EndOfFile,
+            TelnetSignal::Suspend,
+            TelnetSignal::Abort,
+            TelnetSignal::AreYouThere,
         ],
         "{}",
-        device.story()
+        device.describe_traffic()
     );
     assert_eq!(device.data, b"\r");
 }
@@ -206,25 +215,25 @@ fn a_server_learns_who_we_are() {
         panic!("can't run telnetd: {error}; `cargo xtask peers` installs what tests talk to")
     });
     let config = Config { terminal: "VT220".to_owned(), window: (132, 43), ..Config::client() };
-    let mut client = Live::new(Telnet::new(config), stream);
+    let mut client = SocketEnd::new(Telnet::new(config), stream);
     let shows =
-        |word: &'static str| move |client: &Live| String::from_utf8_lossy(&client.data).contains(word);
-    let agreed = |client: &Live| {
+        |word: &'static str| move |client: &SocketEnd| String::from_utf8_lossy(&client.data).contains(word);
+    let agreed = |client: &SocketEnd| {
         let on = |opt, side| client.telnet.is_on(opt, side);
-        on(Opt::ECHO, Side::Theirs)
-            && on(Opt::SGA, Side::Theirs)
-            && on(Opt::TTYPE, Side::Ours)
-            && on(Opt::NAWS, Side::Ours)
+        on(TelnetOption::ECHO, OptionSide::Theirs)
+            && on(TelnetOption::SGA, OptionSide::Theirs)
+            && on(TelnetOption::TTYPE, OptionSide::Ours)
+            && on(TelnetOption::NAWS, OptionSide::Ours)
     };
-    assert!(client.until(|_| Vec::new(), agreed), "closed: {}", client.story());
-    client.say(b"stty size; echo \"<$TERM>\"\r");
-    assert!(client.until(|_| Vec::new(), shows("<vt220>")), "closed: {}", client.story());
-    assert!(shows("43 132")(&client), "{}", client.story());
+    assert!(client.until(|_| Vec::new(), agreed), "closed: {}", client.describe_traffic());
+    client.send(b"stty size; echo \"<$TERM>\"\r");
+    assert!(client.until(|_| Vec::new(), shows("<vt220>")), "closed: {}", client.describe_traffic());
+    assert!(shows("43 132")(&client), "{}", client.describe_traffic());
     // Hanging up at once would end the shell before it has answered.
-    client.say(b"printf '\\377\\377|'\r");
-    let arrives = |client: &Live| client.data.windows(3).any(|bytes| bytes == b"\xff\xff|");
-    assert!(client.until(|_| Vec::new(), arrives), "closed: {}", client.story());
-    client.say(b"exit\r");
+    client.send(b"printf '\\377\\377|'\r");
+    let arrives = |client: &SocketEnd| client.data.windows(3).any(|bytes| bytes == b"\xff\xff|");
+    assert!(client.until(|_| Vec::new(), arrives), "closed: {}", client.describe_traffic());
+    client.send(b"exit\r");
     client.end();
     telnetd.wait().expect("it ends with its shell");
 }

@@ -2,7 +2,7 @@
 
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::server::{Config, User};
-use fencelab_wire::ipmi::{Completion, NetFn, Privilege, Request, Response};
+use fencelab_wire::ipmi::{CompletionCode, NetFn, Privilege, Request, Response};
 
 /// Returns the users that the tests log in as.
 pub(crate) fn users() -> Vec<User> {
@@ -42,28 +42,28 @@ pub(crate) fn config() -> Config {
 pub(crate) fn answer(power: &mut bool, request: &Request, privilege: Privilege) -> Response {
     match (request.netfn, request.command) {
         (NetFn::APP, 0x01) => request.answer(
-            Completion::OK,
+            CompletionCode::OK,
             [0x20, 0x01, 0x02, 0x78, 0x02, 0x9f, 0x91, 0x12, 0x00, 0x02, 0x0f, 0, 0, 0, 0],
         ),
-        (NetFn::APP, 0x37) => request.answer(Completion::OK, GUID),
-        (NetFn::CHASSIS, 0x01) => request.answer(Completion::OK, [0x60 | u8::from(*power), 0, 0]),
+        (NetFn::APP, 0x37) => request.answer(CompletionCode::OK, GUID),
+        (NetFn::CHASSIS, 0x01) => request.answer(CompletionCode::OK, [0x60 | u8::from(*power), 0, 0]),
         (NetFn::CHASSIS, 0x02) if privilege < Privilege::Operator => {
-            request.answer(Completion::INSUFFICIENT_PRIVILEGE, [])
+            request.answer(CompletionCode::INSUFFICIENT_PRIVILEGE, [])
         }
         (NetFn::CHASSIS, 0x02) => {
             match request.data.first() {
                 Some(0 | 5) => *power = false,
                 Some(1..=3) => *power = true,
-                _ => return request.answer(Completion::INVALID_FIELD, []),
+                _ => return request.answer(CompletionCode::INVALID_FIELD, []),
             }
-            request.answer(Completion::OK, [])
+            request.answer(CompletionCode::OK, [])
         }
-        _ => request.answer(Completion::INVALID_COMMAND, []),
+        _ => request.answer(CompletionCode::INVALID_COMMAND, []),
     }
 }
 
 /// A source of random bytes.
-pub(crate) type Random = Box<dyn FnMut(&mut [u8])>;
+pub(crate) type RandomFn = Box<dyn FnMut(&mut [u8])>;
 
 /// A small generator of bytes that look random (SplitMix64).
 pub(crate) fn generator(mut state: u64) -> impl FnMut(&mut [u8]) {

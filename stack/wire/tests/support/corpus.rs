@@ -9,9 +9,9 @@ fn folder(target: &str) -> PathBuf {
 
 /// A fuzz input under construction: datagrams, each after its two header bytes.
 #[derive(Default)]
-pub(crate) struct Input(pub(crate) Vec<u8>);
+pub(crate) struct FuzzInput(pub(crate) Vec<u8>);
 
-impl Input {
+impl FuzzInput {
     pub(crate) fn record_request(&mut self, datagram: &[u8]) {
         self.push(0, datagram);
     }

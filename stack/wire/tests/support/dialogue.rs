@@ -1,36 +1,36 @@
 //! A client, a server and a listener between them, in memory and in virtual time.
 
-use super::bmc::{Random, answer, generator};
+use super::bmc::{RandomFn, answer, generator};
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::client::{Client, Config as ClientConfig, Interface, Progress, Refused};
 use fencelab_wire::ipmi::server::{Config, Received, Server};
-use fencelab_wire::ipmi::tap::{Credential, Tap};
+use fencelab_wire::ipmi::tap::{IpmiCredential, Tap};
 use fencelab_wire::ipmi::{NetFn, Request, Response};
-use fencelab_wire::tap::{Direction, Seen, Tap as _};
+use fencelab_wire::tap::{Direction, Tap as _, TapEvent};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// A BMC in memory.
-pub(crate) struct Bmc {
+pub(crate) struct MemoryBmc {
     pub(crate) server: Server,
     pub(crate) power: bool,
     pub(crate) now: Duration,
-    pub(crate) random: Random,
+    pub(crate) random: RandomFn,
 }
 
 pub(crate) fn peer(n: u16) -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 40_000 + n))
 }
 
-impl Bmc {
+impl MemoryBmc {
     pub(crate) fn new(config: Config) -> Self {
         let random = Box::new(generator(1));
         Self { server: Server::new(Arc::new(config)), power: true, now: Duration::ZERO, random }
     }
 
     /// Handles a datagram, and returns the reply.
-    pub(crate) fn hear(&mut self, from: SocketAddr, datagram: &[u8]) -> Option<Vec<u8>> {
+    pub(crate) fn handle_datagram(&mut self, from: SocketAddr, datagram: &[u8]) -> Option<Vec<u8>> {
         match self.server.receive(self.now, from, &mut self.random, datagram) {
             Received::Nothing => None,
             Received::Reply(bytes) => Some(bytes),
@@ -43,16 +43,16 @@ impl Bmc {
 }
 
 /// A client that talks to a [`Bmc`] and logs all datagrams.
-pub(crate) struct Talk {
+pub(crate) struct LoggingClient {
     pub(crate) client: Client,
     pub(crate) from: SocketAddr,
-    pub(crate) random: Random,
+    pub(crate) random: RandomFn,
     pub(crate) said: Vec<(Direction, Vec<u8>)>,
 }
 
 /// The outcome of an exchange between the client and the BMC.
 #[derive(Debug, PartialEq)]
-pub(crate) enum Ended {
+pub(crate) enum SessionResult {
     Established,
     Answer(Response),
     Closed,
@@ -60,47 +60,49 @@ pub(crate) enum Ended {
     Silence,
 }
 
-impl Talk {
+impl LoggingClient {
     pub(crate) fn new(config: ClientConfig, n: u16) -> Self {
         let random = Box::new(generator(u64::from(n) + 1000));
         Self { client: Client::new(config), from: peer(n), random, said: Vec::new() }
     }
 
     /// Sends a datagram, and continues until the exchange has an outcome.
-    pub(crate) fn exchange(&mut self, bmc: &mut Bmc, mut datagram: Vec<u8>) -> Ended {
+    pub(crate) fn exchange(&mut self, bmc: &mut MemoryBmc, mut datagram: Vec<u8>) -> SessionResult {
         loop {
             assert!(!datagram.is_empty(), "nothing to send");
             self.said.push((Direction::ToDevice, datagram.clone()));
-            let Some(answer) = bmc.hear(self.from, &datagram) else { return Ended::Silence };
+            let Some(answer) = bmc.handle_datagram(self.from, &datagram) else {
+                return SessionResult::Silence;
+            };
             self.said.push((Direction::FromDevice, answer.clone()));
             datagram = match self.client.receive(&answer, &mut self.random) {
                 Ok(Progress::Send(next)) => next,
-                Ok(Progress::Established) => return Ended::Established,
-                Ok(Progress::Answer(response)) => return Ended::Answer(response),
-                Ok(Progress::Closed) => return Ended::Closed,
-                Ok(Progress::Ignored) => return Ended::Silence,
-                Err(refused) => return Ended::Refused(refused),
+                Ok(Progress::Established) => return SessionResult::Established,
+                Ok(Progress::Answer(response)) => return SessionResult::Answer(response),
+                Ok(Progress::Closed) => return SessionResult::Closed,
+                Ok(Progress::Ignored) => return SessionResult::Silence,
+                Err(refused) => return SessionResult::Refused(refused),
             };
         }
     }
 
-    pub(crate) fn open(&mut self, bmc: &mut Bmc) -> Ended {
+    pub(crate) fn open(&mut self, bmc: &mut MemoryBmc) -> SessionResult {
         let first = self.client.start(&mut self.random);
         self.exchange(bmc, first)
     }
 
-    pub(crate) fn ask(&mut self, bmc: &mut Bmc, request: &Request) -> Ended {
+    pub(crate) fn ask(&mut self, bmc: &mut MemoryBmc, request: &Request) -> SessionResult {
         let datagram = self.client.request(request, &mut self.random);
         self.exchange(bmc, datagram)
     }
 
-    pub(crate) fn close(&mut self, bmc: &mut Bmc) -> Ended {
+    pub(crate) fn close(&mut self, bmc: &mut MemoryBmc) -> SessionResult {
         let datagram = self.client.close(&mut self.random);
         self.exchange(bmc, datagram)
     }
 
     /// Returns the events of a listener with these credentials for the logged datagrams.
-    pub(crate) fn overheard(&self, credentials: Vec<Credential>) -> Vec<Seen> {
+    pub(crate) fn tap_events(&self, credentials: Vec<IpmiCredential>) -> Vec<TapEvent> {
         let mut tap = Tap::new(credentials);
         self.said.iter().flat_map(|(direction, datagram)| tap.observe(*direction, datagram)).collect()
     }
@@ -114,8 +116,8 @@ pub(crate) fn lanplus(cipher: u8) -> Interface {
     Interface::LanPlus { cipher: Some(cipher) }
 }
 
-pub(crate) fn credential(user: &str, password: &str) -> Credential {
-    Credential { username: Some(user.to_owned()), password: Secret::from(password), kg: None }
+pub(crate) fn credential(user: &str, password: &str) -> IpmiCredential {
+    IpmiCredential { username: Some(user.to_owned()), password: Secret::from(password), kg: None }
 }
 
 pub(crate) fn status() -> Request {
@@ -127,10 +129,10 @@ pub(crate) fn power(what: u8) -> Request {
 }
 
 /// Returns the network function and the number of each observed command.
-pub(crate) fn commands(seen: &[Seen]) -> Vec<(u64, u64)> {
+pub(crate) fn commands(seen: &[TapEvent]) -> Vec<(u64, u64)> {
     seen.iter()
         .filter_map(|seen| match seen {
-            Seen::Say { protocol: "ipmi", value, .. } => {
+            TapEvent::Say { protocol: "ipmi", value, .. } => {
                 Some((value["netfn"].as_u64().unwrap(), value["cmd"].as_u64().unwrap()))
             }
             _ => None,

@@ -1,31 +1,31 @@
 //! Synthetic messages of cluster fabrics, one of each kind.
 
 use fencelab_wire::corosync::knet::{self, DataHeader, Ping, Pmtud};
-use fencelab_wire::corosync::totem::token::{Entry, Missed};
+use fencelab_wire::corosync::totem::token::{CommitTokenEntry, RetransmitItem};
 use fencelab_wire::corosync::totem::{
-    self, Body, CommitToken, HoldCancel, Join, Mcast, MergeDetect, RingId, Token,
+    self, CommitToken, HoldCancel, JoinMessage, Mcast, MergeDetect, RingId, Token, TotemBody,
 };
-use fencelab_wire::corosync::{Knet, Order, Totem};
+use fencelab_wire::corosync::{ByteOrder, Knet, Totem};
 use fencelab_wire::infiniband::packet::{self, Grh, Lrh};
 use fencelab_wire::infiniband::{Packet, Transport, roce};
 
 const RING: RingId = RingId { rep: 1, seq: 0x2b };
 
-fn message(order: Order, body: Body) -> Vec<u8> {
+fn message(order: ByteOrder, body: TotemBody) -> Vec<u8> {
     Totem { order, version: totem::VERSION, encapsulated: 2, node: 1, target: 2, body }.emit()
 }
 
-fn packet(body: knet::Body) -> Vec<u8> {
+fn packet(body: knet::KnetBody) -> Vec<u8> {
     Knet { node: 1, max_version: 1, pad: 0, body }.emit()
 }
 
 fn data(fragments: u8, fragment: u8, contents: Vec<u8>) -> Vec<u8> {
     let header = DataHeader { seq: 7, compress: 0, pad: 0, bcast: 0, fragments, fragment, channel: 0 };
-    packet(knet::Body::Data(header, contents))
+    packet(knet::KnetBody::Data(header, contents))
 }
 
 /// Returns one totem message of each kind.
-pub(crate) fn totem(order: Order) -> Vec<(&'static str, Vec<u8>)> {
+pub(crate) fn totem(order: ByteOrder) -> Vec<(&'static str, Vec<u8>)> {
     let token = Token {
         seq: 10,
         token_seq: 99,
@@ -35,7 +35,7 @@ pub(crate) fn totem(order: Order) -> Vec<(&'static str, Vec<u8>)> {
         backlog: 3,
         fcc: 4,
         retrans_flag: 0,
-        missed: vec![Missed { ring: RING, seq: 9 }, Missed { ring: RING, seq: 10 }],
+        missed: vec![RetransmitItem { ring: RING, seq: 9 }, RetransmitItem { ring: RING, seq: 10 }],
         rest: vec![],
     };
     let mcast = Mcast {
@@ -47,24 +47,26 @@ pub(crate) fn totem(order: Order) -> Vec<(&'static str, Vec<u8>)> {
         guarantee: 0,
         contents: b"what is told".to_vec(),
     };
-    let join = Join { from: 1, members: vec![1, 2, 3], failed: vec![3], ring_seq: 0x2b, rest: vec![] };
+    let join = JoinMessage { from: 1, members: vec![1, 2, 3], failed: vec![3], ring_seq: 0x2b, rest: vec![] };
     let commit = CommitToken {
         token_seq: 1,
         ring: RING,
         retrans_flag: 0,
         index: 1,
         members: vec![1, 2],
-        entries: [0, 8].map(|aru| Entry { ring: RING, aru, high_delivered: aru, received: 1 }).to_vec(),
+        entries: [0, 8]
+            .map(|aru| CommitTokenEntry { ring: RING, aru, high_delivered: aru, received: 1 })
+            .to_vec(),
         rest: vec![],
     };
     vec![
-        ("token", message(order, Body::Token(token))),
-        ("mcast", message(order, Body::Mcast(mcast))),
-        ("join", message(order, Body::Join(join))),
-        ("commit", message(order, Body::CommitToken(commit))),
-        ("merge", message(order, Body::MergeDetect(MergeDetect { from: 1, ring: RING, rest: vec![] }))),
-        ("cancel", message(order, Body::HoldCancel(HoldCancel { ring: RING, rest: vec![] }))),
-        ("unknown", message(order, Body::Unknown(9, vec![1, 2, 3]))),
+        ("token", message(order, TotemBody::Token(token))),
+        ("mcast", message(order, TotemBody::Mcast(mcast))),
+        ("join", message(order, TotemBody::Join(join))),
+        ("commit", message(order, TotemBody::CommitToken(commit))),
+        ("merge", message(order, TotemBody::MergeDetect(MergeDetect { from: 1, ring: RING, rest: vec![] }))),
+        ("cancel", message(order, TotemBody::HoldCancel(HoldCancel { ring: RING, rest: vec![] }))),
+        ("unknown", message(order, TotemBody::Unknown(9, vec![1, 2, 3]))),
     ]
 }
 
@@ -72,16 +74,16 @@ pub(crate) fn totem(order: Order) -> Vec<(&'static str, Vec<u8>)> {
 pub(crate) fn knet() -> Vec<(&'static str, Vec<u8>)> {
     let ping = Ping { link: 1, time: *b"0123456789abcdef", seq: 7, timed: 1 };
     let pmtud = Pmtud { link: 1, size: 1500_u16.to_le_bytes() };
-    let whole = totem(Order::Little).swap_remove(0).1;
+    let whole = totem(ByteOrder::Little).swap_remove(0).1;
     vec![
         ("knet-token", data(1, 0, whole)),
-        ("knet-first", data(2, 1, totem(Order::Little).swap_remove(1).1)),
+        ("knet-first", data(2, 1, totem(ByteOrder::Little).swap_remove(1).1)),
         ("knet-second", data(2, 2, b"the rest".to_vec())),
-        ("knet-ping", packet(knet::Body::Ping(ping, vec![]))),
-        ("knet-pong", packet(knet::Body::Pong(ping, vec![]))),
-        ("knet-pmtud", packet(knet::Body::Pmtud(pmtud, vec![0; 40]))),
-        ("knet-pmtud-reply", packet(knet::Body::PmtudReply(pmtud, vec![]))),
-        ("knet-unknown", packet(knet::Body::Unknown(0x42, vec![1]))),
+        ("knet-ping", packet(knet::KnetBody::Ping(ping, vec![]))),
+        ("knet-pong", packet(knet::KnetBody::Pong(ping, vec![]))),
+        ("knet-pmtud", packet(knet::KnetBody::Pmtud(pmtud, vec![0; 40]))),
+        ("knet-pmtud-reply", packet(knet::KnetBody::PmtudReply(pmtud, vec![]))),
+        ("knet-unknown", packet(knet::KnetBody::Unknown(0x42, vec![1]))),
     ]
 }
 
@@ -102,7 +104,8 @@ pub(crate) fn in_fabric(inside: &[u8], with_grh: bool) -> Vec<u8> {
     let grh = with_grh.then(|| grh(inside.len()));
     let words = u16::try_from((length + 8) / 4).expect("a short packet");
     let lrh = Lrh { lane: 0, level: if with_grh { 3 } else { 2 }, dlid: 4, length: words, slid: 1 };
-    Packet { lrh, body: packet::Body::Transport(grh, Box::new(transport)), trailer: vec![0xe0, 0xe1] }.emit()
+    Packet { lrh, body: packet::PacketBody::Transport(grh, Box::new(transport)), trailer: vec![0xe0, 0xe1] }
+        .emit()
 }
 
 pub(crate) fn grh(length: usize) -> Grh {
@@ -123,8 +126,8 @@ pub(crate) fn mad(class: u8, method: u8, attribute: u16) -> Vec<u8> {
 
 /// Returns all messages with their names.
 pub(crate) fn all() -> Vec<(&'static str, Vec<u8>)> {
-    let mut all = totem(Order::Little);
-    all.extend(totem(Order::Big).into_iter().take(1).map(|(_, bytes)| ("token-big", bytes)));
+    let mut all = totem(ByteOrder::Little);
+    all.extend(totem(ByteOrder::Big).into_iter().take(1).map(|(_, bytes)| ("token-big", bytes)));
     all.extend(knet());
     for (name, opcode) in [
         ("rc-send", 0x04),

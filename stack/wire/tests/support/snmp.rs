@@ -4,13 +4,13 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::agent::{self, Agent, Principal, Received};
-use fencelab_wire::snmp::manager::{self, Manager, Progress, Refused};
-use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
+use fencelab_wire::snmp::agent::{self, Agent, AgentOutcome, Principal};
+use fencelab_wire::snmp::manager::{self, AgentRefusal, Manager, ManagerProgress};
+use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, User};
 use fencelab_wire::snmp::{Binding, ErrorStatus, Oid, Pdu, PduKind, Value, Version};
 use fencelab_wire::tap::Direction;
 
-use super::bmc::{Random, generator};
+use super::bmc::{RandomFn, generator};
 
 pub(crate) const COMMUNITY: &str = "l4b-community";
 pub(crate) const AUTH: &str = "auth passphrase";
@@ -18,7 +18,7 @@ pub(crate) const PRIVACY: &str = "privacy passphrase";
 pub(crate) const ENGINE: [u8; 12] = *b"\x80\x00\x01\x3e\x04fencelb";
 
 /// A log of datagrams with their directions.
-pub(crate) type Said = Vec<(Direction, Vec<u8>)>;
+pub(crate) type DatagramLog = Vec<(Direction, Vec<u8>)>;
 
 pub(crate) fn oid(text: &str) -> Oid {
     text.parse().expect("an object identifier")
@@ -73,9 +73,9 @@ pub(crate) fn config() -> agent::Config {
 
 /// A sorted table of objects that answers requests.
 #[derive(Debug)]
-pub(crate) struct Table(Vec<Binding>);
+pub(crate) struct ObjectTable(Vec<Binding>);
 
-impl Table {
+impl ObjectTable {
     pub(crate) fn new() -> Self {
         let at = |text: &str, value| Binding { object: oid(text), value };
         Self(vec![
@@ -129,23 +129,27 @@ impl Table {
 }
 
 /// An SNMP agent with a table of objects, in virtual time.
-pub(crate) struct Device {
+pub(crate) struct MemoryDevice {
     pub(crate) agent: Agent,
-    pub(crate) table: Table,
-    random: Random,
+    pub(crate) table: ObjectTable,
+    random: RandomFn,
 }
 
-impl Device {
+impl MemoryDevice {
     pub(crate) fn new(config: agent::Config) -> Self {
-        Self { agent: Agent::new(Arc::new(config)), table: Table::new(), random: Box::new(generator(7)) }
+        Self {
+            agent: Agent::new(Arc::new(config)),
+            table: ObjectTable::new(),
+            random: Box::new(generator(7)),
+        }
     }
 
     /// Handles a datagram, and returns the reply and the principal that was recognised.
     pub(crate) fn handle(&mut self, now: Duration, datagram: &[u8]) -> (Option<Vec<u8>>, Option<Principal>) {
         match self.agent.receive(now, &mut self.random, datagram) {
-            Received::Nothing(_) => (None, None),
-            Received::Reply(bytes) => (Some(bytes), None),
-            Received::Request(request) => {
+            AgentOutcome::Nothing(_) => (None, None),
+            AgentOutcome::Reply(bytes) => (Some(bytes), None),
+            AgentOutcome::Request(request) => {
                 let mut answer = self.table.answer(&request.pdu);
                 let is_gone = |it: &Binding| matches!(it.value, Value::NoSuchInstance | Value::EndOfMibView);
                 if request.version == Version::V1
@@ -160,7 +164,7 @@ impl Device {
     }
 }
 
-pub(crate) fn login_v3(user: User, level: Level) -> manager::Config {
+pub(crate) fn login_v3(user: User, level: SecurityLevel) -> manager::Config {
     let version = Version::V3;
     let context = String::new();
     manager::Config { version, community: None, user: Some(user), level, context }
@@ -168,25 +172,31 @@ pub(crate) fn login_v3(user: User, level: Level) -> manager::Config {
 
 pub(crate) fn login(version: Version) -> manager::Config {
     let community = Some(Secret::from(COMMUNITY));
-    manager::Config { version, community, user: None, level: Level::NoAuthNoPriv, context: String::new() }
+    manager::Config {
+        version,
+        community,
+        user: None,
+        level: SecurityLevel::NoAuthNoPriv,
+        context: String::new(),
+    }
 }
 
 /// A manager that logs all datagrams.
-pub(crate) struct Client {
+pub(crate) struct LoggingManager {
     pub(crate) manager: Manager,
-    pub(crate) random: Random,
-    pub(crate) said: Said,
+    pub(crate) random: RandomFn,
+    pub(crate) said: DatagramLog,
 }
 
 /// The outcome of an exchange between the manager and a device.
 #[derive(Debug, PartialEq)]
-pub(crate) enum Ended {
+pub(crate) enum RequestResult {
     Answer(Pdu),
-    Refused(Refused),
+    Refused(AgentRefusal),
     Silence,
 }
 
-impl Ended {
+impl RequestResult {
     pub(crate) fn answer(self) -> Pdu {
         match self {
             Self::Answer(pdu) => pdu,
@@ -195,7 +205,7 @@ impl Ended {
     }
 }
 
-impl Client {
+impl LoggingManager {
     pub(crate) fn new(config: manager::Config, seed: u64) -> Self {
         let manager = Manager::new(config).expect("it can ask");
         Self { manager, random: Box::new(generator(seed)), said: Vec::new() }
@@ -208,7 +218,7 @@ impl Client {
         kind: PduKind,
         bindings: Vec<Binding>,
         carry: &mut dyn FnMut(&[u8]) -> Option<Vec<u8>>,
-    ) -> Ended {
+    ) -> RequestResult {
         let datagram = match kind {
             PduKind::GetBulk => self.manager.bulk(now, 0, 10, bindings, &mut self.random),
             _ => self.manager.request(now, kind, bindings, &mut self.random),
@@ -221,16 +231,16 @@ impl Client {
         now: Duration,
         mut datagram: Vec<u8>,
         carry: &mut dyn FnMut(&[u8]) -> Option<Vec<u8>>,
-    ) -> Ended {
+    ) -> RequestResult {
         loop {
             self.said.push((Direction::ToDevice, datagram.clone()));
-            let Some(reply) = carry(&datagram) else { return Ended::Silence };
+            let Some(reply) = carry(&datagram) else { return RequestResult::Silence };
             self.said.push((Direction::FromDevice, reply.clone()));
             match self.manager.receive(now, &reply, &mut self.random) {
-                Ok(Progress::Send(next)) => datagram = next,
-                Ok(Progress::Answer(pdu)) => return Ended::Answer(pdu),
-                Ok(Progress::Ready | Progress::Ignored(_)) => return Ended::Silence,
-                Err(refused) => return Ended::Refused(refused),
+                Ok(ManagerProgress::Send(next)) => datagram = next,
+                Ok(ManagerProgress::Answer(pdu)) => return RequestResult::Answer(pdu),
+                Ok(ManagerProgress::Ready | ManagerProgress::Ignored(_)) => return RequestResult::Silence,
+                Err(refused) => return RequestResult::Refused(refused),
             }
         }
     }
@@ -239,10 +249,10 @@ impl Client {
     pub(crate) fn ask_device(
         &mut self,
         now: Duration,
-        device: &mut Device,
+        device: &mut MemoryDevice,
         kind: PduKind,
         bindings: Vec<Binding>,
-    ) -> Ended {
+    ) -> RequestResult {
         self.ask(now, kind, bindings, &mut |datagram| device.handle(now, datagram).0)
     }
 }

@@ -3,13 +3,13 @@
 
 use crate::support;
 use crate::support::bmc::{config, generator};
-use crate::support::dialogue::{Bmc, Talk, credential, lanplus, login, peer, power, status};
+use crate::support::dialogue::{LoggingClient, MemoryBmc, credential, lanplus, login, peer, power, status};
 use fencelab_wire::ipmi::cipher_suite::{Authentication, Confidentiality, Integrity};
 use fencelab_wire::ipmi::client::{Client, Interface};
-use fencelab_wire::ipmi::rmcpplus::{Packet, PayloadType};
+use fencelab_wire::ipmi::rmcpplus::{PayloadType, RmcpPlusPacket};
 use fencelab_wire::ipmi::tap::Tap;
 use fencelab_wire::ipmi::{AuthType, LanMessage, asf, open_session, rakp, rmcp, session};
-use fencelab_wire::tap::{Direction, Seen, Tap as _};
+use fencelab_wire::tap::{Direction, Tap as _, TapEvent};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -18,28 +18,28 @@ fn recorded() -> Vec<(Direction, Vec<u8>)> {
     let mut all = Vec::new();
     let interfaces = [lanplus(17), lanplus(3), lanplus(7), lanplus(0), Interface::Lan { auth: None }];
     for (n, interface) in interfaces.into_iter().enumerate() {
-        let mut bmc = Bmc::new(config());
-        let mut talk = Talk::new(login("admin", "secret", interface), n as u16);
+        let mut bmc = MemoryBmc::new(config());
+        let mut talk = LoggingClient::new(login("admin", "secret", interface), n as u16);
         talk.open(&mut bmc);
         talk.ask(&mut bmc, &status());
         talk.ask(&mut bmc, &power(0));
         talk.close(&mut bmc);
         all.append(&mut talk.said);
     }
-    all.push((Direction::ToDevice, asf::Asf::ping(3).emit()));
-    all.push((Direction::FromDevice, asf::Asf::pong(3).emit()));
+    all.push((Direction::ToDevice, asf::AsfMessage::ping(3).emit()));
+    all.push((Direction::FromDevice, asf::AsfMessage::pong(3).emit()));
     all
 }
 
 /// A way to damage a datagram.
 #[derive(Clone, Debug)]
-enum Damage {
+enum DatagramDamage {
     Flip(prop::sample::Index, u8),
     Cut(prop::sample::Index),
     Append(Vec<u8>),
 }
 
-impl Damage {
+impl DatagramDamage {
     fn apply(&self, bytes: &mut Vec<u8>) {
         match self {
             Self::Flip(at, by) if !bytes.is_empty() => {
@@ -53,11 +53,11 @@ impl Damage {
     }
 }
 
-fn damage() -> impl Strategy<Value = Damage> {
+fn damage() -> impl Strategy<Value = DatagramDamage> {
     prop_oneof![
-        4 => (any::<prop::sample::Index>(), 1..=255_u8).prop_map(|(at, by)| Damage::Flip(at, by)),
-        1 => any::<prop::sample::Index>().prop_map(Damage::Cut),
-        1 => vec(any::<u8>(), 0..40).prop_map(Damage::Append),
+        4 => (any::<prop::sample::Index>(), 1..=255_u8).prop_map(|(at, by)| DatagramDamage::Flip(at, by)),
+        1 => any::<prop::sample::Index>().prop_map(DatagramDamage::Cut),
+        1 => vec(any::<u8>(), 0..40).prop_map(DatagramDamage::Append),
     ]
 }
 
@@ -76,27 +76,27 @@ fn noise() -> impl Strategy<Value = Vec<u8>> {
 }
 
 /// Asserts that whatever parses at each layer is emitted unchanged. The RMCP header is a layer of its own.
-fn assert_comes_back(datagram: &[u8]) {
-    if let Some((header, rest)) = rmcp::Rmcp::parse(datagram) {
+fn assert_round_trip(datagram: &[u8]) {
+    if let Some((header, rest)) = rmcp::RmcpHeader::parse(datagram) {
         assert_eq!([&header.emit()[..], rest].concat(), datagram);
     }
-    if let Some(message) = asf::Asf::parse(datagram) {
+    if let Some(message) = asf::AsfMessage::parse(datagram) {
         assert_eq!(message.emit()[4..], datagram[4..]);
     }
     let Some(body) = rmcp::ipmi(datagram) else { return };
-    if let Some(packet) = session::Packet::parse(body) {
+    if let Some(packet) = session::V15Packet::parse(body) {
         assert_eq!(packet.emit()[4..], datagram[4..]);
         if let Ok(message) = LanMessage::parse(packet.payload) {
             assert_eq!(message.emit(), packet.payload);
         }
     }
-    if let Some(packet) = Packet::parse(body) {
+    if let Some(packet) = RmcpPlusPacket::parse(body) {
         assert_eq!(packet.emit()[4..], datagram[4..]);
-        assert_payload_comes_back(packet.payload);
+        assert_payload_round_trip(packet.payload);
     }
 }
 
-fn assert_payload_comes_back(payload: &[u8]) {
+fn assert_payload_round_trip(payload: &[u8]) {
     let emitted = [
         LanMessage::parse(payload).ok().map(|p| p.emit()),
         open_session::Request::parse(payload).map(|p| p.emit()),
@@ -111,8 +111,9 @@ fn assert_payload_comes_back(payload: &[u8]) {
 }
 
 /// Asserts that a datagram has yielded exactly one `Say` or `Opaque`.
-fn assert_said_once(seen: &[Seen]) {
-    let said = seen.iter().filter(|seen| matches!(seen, Seen::Say { .. } | Seen::Opaque { .. })).count();
+fn assert_one_event(seen: &[TapEvent]) {
+    let said =
+        seen.iter().filter(|seen| matches!(seen, TapEvent::Say { .. } | TapEvent::Opaque { .. })).count();
     assert_eq!(said, 1, "{seen:?}");
 }
 
@@ -132,8 +133,8 @@ proptest! {
 
     #[test]
     fn whatever_parses_comes_back(datagram in noise()) {
-        assert_comes_back(&datagram);
-        assert_payload_comes_back(&datagram);
+        assert_round_trip(&datagram);
+        assert_payload_round_trip(&datagram);
     }
 
     #[test]
@@ -141,12 +142,12 @@ proptest! {
         netfn in 0..64_u8, lun in 0..4_u8, rq_lun in 0..4_u8, command: u8, seq in 0..64_u8,
         rs_addr: u8, rq_addr: u8, completion: u8, data in vec(any::<u8>(), 0..40),
     ) {
-        use fencelab_wire::ipmi::{Body, Completion, NetFn, Request, Response};
+        use fencelab_wire::ipmi::{LanBody, CompletionCode, NetFn, Request, Response};
         let netfn = NetFn(netfn);
         let body = if netfn.is_response() {
-            Body::Response(Response { netfn, lun, command, completion: Completion(completion), data })
+            LanBody::Response(Response { netfn, lun, command, completion: CompletionCode(completion), data })
         } else {
-            Body::Request(Request { netfn, lun, command, data })
+            LanBody::Request(Request { netfn, lun, command, data })
         };
         let message = LanMessage { rs_addr, rq_addr, rq_lun, seq, body };
         let text = serde_json::to_string(&message).unwrap();
@@ -156,21 +157,21 @@ proptest! {
 
     #[test]
     fn nobody_panics_at_noise(datagrams in vec(noise(), 1..20)) {
-        let mut bmc = Bmc::new(config());
+        let mut bmc = MemoryBmc::new(config());
         let mut tap = Tap::new(vec![credential("admin", "secret")]);
         let mut client = Client::new(login("admin", "secret", lanplus(17)));
         let mut random = generator(1);
         client.start(&mut random);
         for datagram in &datagrams {
-            bmc.hear(peer(1), datagram);
+            bmc.handle_datagram(peer(1), datagram);
             let _ = client.receive(datagram, &mut random);
-            assert_said_once(&tap.observe(Direction::ToDevice, datagram));
-            assert_said_once(&tap.observe(Direction::FromDevice, datagram));
+            assert_one_event(&tap.observe(Direction::ToDevice, datagram));
+            assert_one_event(&tap.observe(Direction::FromDevice, datagram));
         }
         prop_assert_eq!(bmc.server.sessions(), 0);
         // It still serves.
-        let mut talk = Talk::new(login("admin", "secret", lanplus(17)), 2);
-        prop_assert_eq!(talk.open(&mut bmc), support::dialogue::Ended::Established);
+        let mut talk = LoggingClient::new(login("admin", "secret", lanplus(17)), 2);
+        prop_assert_eq!(talk.open(&mut bmc), support::dialogue::SessionResult::Established);
     }
 
     /// With damaged datagrams of real sessions in any order, nothing panics and the listener loses none.
@@ -179,7 +180,7 @@ proptest! {
         changes in vec((any::<prop::sample::Index>(), vec(damage(), 0..3)), 1..60),
     ) {
         let recorded = recorded();
-        let mut bmc = Bmc::new(config());
+        let mut bmc = MemoryBmc::new(config());
         let mut tap = Tap::new(vec![credential("admin", "secret")]);
         let mut client = Client::new(login("admin", "secret", lanplus(17)));
         let mut random = generator(1000);
@@ -187,25 +188,25 @@ proptest! {
         for (which, damage) in changes {
             let (direction, mut datagram) = recorded[which.index(recorded.len())].clone();
             damage.iter().for_each(|damage| damage.apply(&mut datagram));
-            assert_comes_back(&datagram);
-            bmc.hear(peer(1), &datagram);
+            assert_round_trip(&datagram);
+            bmc.handle_datagram(peer(1), &datagram);
             let _ = client.receive(&datagram, &mut random);
-            assert_said_once(&tap.observe(direction, &datagram));
+            assert_one_event(&tap.observe(direction, &datagram));
         }
     }
 
     /// One flipped bit anywhere in an authenticated session never causes a command that was not sent.
     #[test]
     fn a_flipped_bit_is_not_obeyed(at: prop::sample::Index, bit in 0..8_u32, suite in prop::sample::select(vec![2_u8, 3, 7, 8, 11, 12, 16, 17])) {
-        let mut bmc = Bmc::new(config());
-        let mut talk = Talk::new(login("admin", "secret", lanplus(suite)), 1);
+        let mut bmc = MemoryBmc::new(config());
+        let mut talk = LoggingClient::new(login("admin", "secret", lanplus(suite)), 1);
         talk.open(&mut bmc);
         let mut datagram = talk.client.request(&power(0), &mut talk.random);
         let at = at.index(datagram.len());
         datagram[at] ^= 1 << bit;
         // Byte 1 is reserved and byte 2 is RMCP's own number: neither is protected, nor means anything.
         let means_nothing = at == 1 || at == 2;
-        bmc.hear(talk.from, &datagram);
+        bmc.handle_datagram(talk.from, &datagram);
         prop_assert_eq!(bmc.power, !means_nothing);
     }
 }

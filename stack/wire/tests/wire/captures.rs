@@ -3,10 +3,10 @@
 use crate::support::dialogue::{commands, credential};
 use etherparse::{NetSlice, SlicedPacket, TransportSlice};
 use fencelab_peers::captures;
-use fencelab_wire::ipmi::rmcpplus::Packet;
-use fencelab_wire::ipmi::tap::{Credential, Tap};
+use fencelab_wire::ipmi::rmcpplus::RmcpPlusPacket;
+use fencelab_wire::ipmi::tap::{IpmiCredential, Tap};
 use fencelab_wire::ipmi::{LanMessage, asf, open_session, rakp, rmcp, session};
-use fencelab_wire::tap::{Direction, Seen, Tap as _};
+use fencelab_wire::tap::{Direction, Tap as _, TapEvent};
 use pcap_file::pcap::PcapReader;
 use std::path::Path;
 
@@ -26,7 +26,7 @@ fn datagrams(path: &Path) -> Vec<(u16, u16, Vec<u8>)> {
     all
 }
 
-fn overhear(path: &Path, bmc_port: u16, credentials: Vec<Credential>) -> Vec<Seen> {
+fn observe_capture(path: &Path, bmc_port: u16, credentials: Vec<IpmiCredential>) -> Vec<TapEvent> {
     let mut tap = Tap::new(credentials);
     let mut seen = Vec::new();
     for (from, _, datagram) in datagrams(path) {
@@ -36,14 +36,14 @@ fn overhear(path: &Path, bmc_port: u16, credentials: Vec<Credential>) -> Vec<See
     seen
 }
 
-fn opaque(seen: &[Seen]) -> usize {
-    seen.iter().filter(|seen| matches!(seen, Seen::Opaque { .. })).count()
+fn opaque(seen: &[TapEvent]) -> usize {
+    seen.iter().filter(|seen| matches!(seen, TapEvent::Opaque { .. })).count()
 }
 
-fn opened(seen: &[Seen]) -> Vec<String> {
+fn opened(seen: &[TapEvent]) -> Vec<String> {
     seen.iter()
         .filter_map(|seen| match seen {
-            Seen::Open { session, details } => {
+            TapEvent::Open { session, details } => {
                 Some(format!("{session} {}", serde_json::Value::Object(details.clone())))
             }
             _ => None,
@@ -51,12 +51,12 @@ fn opened(seen: &[Seen]) -> Vec<String> {
         .collect()
 }
 
-fn closed(seen: &[Seen]) -> usize {
-    seen.iter().filter(|seen| matches!(seen, Seen::Close { by_device: false, .. })).count()
+fn closed(seen: &[TapEvent]) -> usize {
+    seen.iter().filter(|seen| matches!(seen, TapEvent::Close { by_device: false, .. })).count()
 }
 
 /// Returns the requests of all sessions as `netfn.cmd` in hex.
-fn requests(seen: &[Seen]) -> String {
+fn requests(seen: &[TapEvent]) -> String {
     let all: Vec<String> = commands(seen)
         .into_iter()
         .filter(|(netfn, _)| netfn % 2 == 0)
@@ -69,7 +69,7 @@ fn requests(seen: &[Seen]) -> String {
 const IPMITOOL_V20: &str = "6.38 6.3b 2c.3e 6.1 2c.0 2c.0";
 const IPMITOOL_V15: &str = "6.38 6.39 6.3a 6.3b 2c.3e 6.1 2c.0 2c.0";
 
-fn check(seen: &[Seen], opens: &str, login: &str, commands: &[&str]) {
+fn check(seen: &[TapEvent], opens: &str, login: &str, commands: &[&str]) {
     let wanted: Vec<String> = (1..=commands.len()).map(|number| format!("{number} {opens}")).collect();
     assert_eq!(opened(seen), wanted);
     let wanted: Vec<String> = commands.iter().map(|command| format!("{login} {command} 6.3c")).collect();
@@ -83,11 +83,11 @@ fn check(seen: &[Seen], opens: &str, login: &str, commands: &[&str]) {
 #[test]
 fn suite_3_by_ipmitool() {
     for path in captures::named("ipmi/ipmisim-ipmitool-C3-poweroff.pcap") {
-        let seen = overhear(&path, 6230, vec![credential("ipmiusr", "test")]);
+        let seen = observe_capture(&path, 6230, vec![credential("ipmiusr", "test")]);
         let opens =
             r#"{"version":"2.0","cipher":3,"user":"ipmiusr","privilege":"administrator","lookup":"name"}"#;
         check(&seen, opens, IPMITOOL_V20, &["0.1", "0.2", "0.1", "0.2"]);
-        let again = overhear(&path, 6230, vec![credential("ipmiusr", "tset")]);
+        let again = observe_capture(&path, 6230, vec![credential("ipmiusr", "tset")]);
         assert!(opaque(&again) > 10, "without the password nothing is read");
         assert!(opened(&again).iter().all(|open| open.contains("unreadable")));
     }
@@ -97,8 +97,8 @@ fn suite_3_by_ipmitool() {
 fn suite_17_by_ipmitool() {
     let further = captures::further("ipmi/zipmivbmc-ipmitool-C17.pcap");
     for path in [captures::own("ipmi/fencelab-ipmitool-C17.pcap")].into_iter().chain(further) {
-        let any_user = Credential { username: None, ..credential("", "calvin") };
-        let seen = overhear(&path, 16250, vec![credential("root", "no"), any_user]);
+        let any_user = IpmiCredential { username: None, ..credential("", "calvin") };
+        let seen = observe_capture(&path, 16250, vec![credential("root", "no"), any_user]);
         let opens =
             r#"{"version":"2.0","cipher":17,"user":"root","privilege":"administrator","lookup":"name"}"#;
         check(&seen, opens, IPMITOOL_V20, &["0.1", "0.2", "0.1"]);
@@ -108,7 +108,7 @@ fn suite_17_by_ipmitool() {
 #[test]
 fn suite_3_by_freeipmi() {
     for path in captures::named("ipmi/ipmisim-freeipmi-opensesspriv.pcap") {
-        let seen = overhear(&path, 6230, vec![credential("ipmiusr", "test")]);
+        let seen = observe_capture(&path, 6230, vec![credential("ipmiusr", "test")]);
         let opens =
             r#"{"version":"2.0","cipher":3,"user":"ipmiusr","privilege":"administrator","lookup":"name"}"#;
         check(&seen, opens, "6.38 6.3b", &["0.1", "0.1", "0.2"]);
@@ -118,7 +118,7 @@ fn suite_3_by_freeipmi() {
 #[test]
 fn ipmi_1_5_by_ipmitool() {
     for path in captures::named("ipmi/ipmisim-ipmitool-lan15-md5.pcap") {
-        let seen = overhear(&path, 6230, Vec::new());
+        let seen = observe_capture(&path, 6230, Vec::new());
         let opens = r#"{"version":"1.5","auth":"md5","user":"ipmiusr","privilege":"administrator"}"#;
         check(&seen, opens, IPMITOOL_V15, &["0.1", "0.2", "0.1", "0.2"]);
     }
@@ -127,7 +127,7 @@ fn ipmi_1_5_by_ipmitool() {
 #[test]
 fn wrong_passwords_and_users() {
     for path in captures::named("ipmi/ipmisim-ipmitool-badpass.pcap") {
-        let seen = overhear(&path, 6230, vec![credential("ipmiusr", "test")]);
+        let seen = observe_capture(&path, 6230, vec![credential("ipmiusr", "test")]);
         assert_eq!(opaque(&seen), 0);
         assert_eq!(requests(&seen), "6.38 6.38 6.38");
         // The first client gave up by itself when it saw the BMC's code.
@@ -145,11 +145,11 @@ fn every_recorded_byte_comes_back() {
     for path in captures::all("ipmi") {
         for (_, _, datagram) in datagrams(&path) {
             let Some(body) = rmcp::ipmi(&datagram) else {
-                assert_eq!(asf::Asf::parse(&datagram).expect("asf").emit(), datagram);
+                assert_eq!(asf::AsfMessage::parse(&datagram).expect("asf").emit(), datagram);
                 continue;
             };
-            let Some(packet) = Packet::parse(body) else {
-                let packet = session::Packet::parse(body).expect("a session header");
+            let Some(packet) = RmcpPlusPacket::parse(body) else {
+                let packet = session::V15Packet::parse(body).expect("a session header");
                 assert_eq!(packet.emit(), datagram);
                 assert_eq!(LanMessage::parse(packet.payload).expect("a message").emit(), packet.payload);
                 continue;

@@ -4,19 +4,19 @@
 use fencelab_wire::serial::Line;
 use fencelab_wire::telnet::com_port::{Control, Parity, Purge, StopSize};
 use fencelab_wire::telnet::describe::pieces;
-use fencelab_wire::telnet::{ComPort, Config, Opt, PortServer, Side, Telnet};
+use fencelab_wire::telnet::{ComPort, Config, OptionSide, PortServer, Telnet, TelnetOption};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
 /// Returns a client that offers COM-PORT.
 fn client() -> Telnet {
-    let both = vec![Opt::BINARY, Opt::SGA];
-    let offers = vec![Opt::BINARY, Opt::COM_PORT];
+    let both = vec![TelnetOption::BINARY, TelnetOption::SGA];
+    let offers = vec![TelnetOption::BINARY, TelnetOption::COM_PORT];
     Telnet::new(Config { offers, asks_for: both, ..Config::client() })
 }
 
 /// Returns a client and a server after their negotiation, with a description of it.
-fn agreed(line: Line) -> (Telnet, PortServer, String) {
+fn negotiate(line: Line) -> (Telnet, PortServer, String) {
     let mut client = client();
     let mut server = PortServer::new(line, "lab");
     let mut said = Vec::new();
@@ -33,15 +33,22 @@ fn agreed(line: Line) -> (Telnet, PortServer, String) {
 }
 
 fn ask(server: &mut PortServer, asked: &ComPort) -> String {
-    let reply = server.receive(&Telnet::tell(Opt::COM_PORT, &asked.emit(false))).reply;
+    let reply =
+        server.receive(&Telnet::encode_subnegotiation(TelnetOption::COM_PORT, &asked.emit(false))).reply;
     pieces(&reply).iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
 #[test]
 fn they_agree_and_the_modem_wires_are_told() {
-    let (client, _, told) = agreed(Line::default());
-    assert!(client.is_on(Opt::COM_PORT, Side::Ours) && !client.awaits(Opt::COM_PORT, Side::Ours));
-    assert!(client.is_on(Opt::BINARY, Side::Ours) && client.is_on(Opt::BINARY, Side::Theirs));
+    let (client, _, told) = negotiate(Line::default());
+    assert!(
+        client.is_on(TelnetOption::COM_PORT, OptionSide::Ours)
+            && !client.awaits(TelnetOption::COM_PORT, OptionSide::Ours)
+    );
+    assert!(
+        client.is_on(TelnetOption::BINARY, OptionSide::Ours)
+            && client.is_on(TelnetOption::BINARY, OptionSide::Theirs)
+    );
     assert!(
         told.contains("DO COM-PORT") && told.ends_with("SB COM-PORT server: NOTIFY-MODEMSTATE b0"),
         "{told}"
@@ -50,7 +57,7 @@ fn they_agree_and_the_modem_wires_are_told() {
 
 #[test]
 fn a_line_is_set_and_asked_about() {
-    let (_, mut server, _) = agreed(Line::default());
+    let (_, mut server, _) = negotiate(Line::default());
     let wanted: Line = "115200,7E2,rtscts".parse().unwrap();
     let answers = ComPort::settings(&wanted).map(|asked| ask(&mut server, &asked));
     assert_eq!(
@@ -89,7 +96,7 @@ fn a_line_is_set_and_asked_about() {
 
 #[test]
 fn a_client_that_wants_silence_gets_all_of_it_later() {
-    let (_, mut server, _) = agreed(Line::default());
+    let (_, mut server, _) = negotiate(Line::default());
     assert_eq!(server.send(b"a"), b"a");
     assert_eq!(ask(&mut server, &ComPort::Suspend), "");
     assert_eq!(server.send(b"b\xff"), b"");
@@ -123,10 +130,10 @@ proptest! {
     #[test]
     fn a_server_takes_any_bytes(codes in vec((0..120_u8, vec(any::<u8>(), 0..5)), 0..12), at in any::<prop::sample::Index>()) {
         let bytes: Vec<u8> =
-            codes.into_iter().flat_map(|(code, value)| Telnet::tell(Opt::COM_PORT, &[vec![code], value].concat())).collect();
+            codes.into_iter().flat_map(|(code, value)| Telnet::encode_subnegotiation(TelnetOption::COM_PORT, &[vec![code], value].concat())).collect();
         let (first, second) = bytes.split_at(at.index(bytes.len() + 1));
-        let (_, mut whole, _) = agreed(Line::default());
-        let (_, mut cut, _) = agreed(Line::default());
+        let (_, mut whole, _) = negotiate(Line::default());
+        let (_, mut cut, _) = negotiate(Line::default());
         let mut reply = cut.receive(first).reply;
         reply.extend(cut.receive(second).reply);
         prop_assert_eq!(whole.receive(&bytes).reply, reply);

@@ -6,8 +6,8 @@ use std::path::Path;
 
 use etherparse::{SlicedPacket, TransportSlice};
 use fencelab_peers::captures;
-use fencelab_wire::corosync::{Knet, Order, Totem, knet, totem};
-use fencelab_wire::infiniband::packet::Body;
+use fencelab_wire::corosync::{ByteOrder, Knet, Totem, knet, totem};
+use fencelab_wire::infiniband::packet::PacketBody;
 use fencelab_wire::infiniband::{Packet, Transport, roce};
 use pcap_file::pcap::PcapReader;
 use proptest::prelude::*;
@@ -39,8 +39,8 @@ fn every_packet_of_knet_is_written_as_it_was_read() {
         for bytes in datagrams(&path) {
             let packet = Knet::parse(&bytes).unwrap();
             assert_eq!(packet.emit(), bytes);
-            assert!(Knet::is_spoken(&bytes), "{packet:?}");
-            if let knet::Body::Data(header, contents) = &packet.body
+            assert!(Knet::is_recognised(&bytes), "{packet:?}");
+            if let knet::KnetBody::Data(header, contents) = &packet.body
                 && header.fragment <= 1
             {
                 assert_eq!(Totem::parse(contents).unwrap().emit(), *contents);
@@ -59,8 +59,8 @@ fn every_message_of_totem_is_written_as_it_was_read() {
         for bytes in all {
             let message = Totem::parse(&bytes).unwrap();
             assert_eq!(message.emit(), bytes);
-            assert!(!matches!(message.body, totem::Body::Unknown(..)));
-            assert!(!Knet::is_spoken(&bytes));
+            assert!(!matches!(message.body, totem::TotemBody::Unknown(..)));
+            assert!(!Knet::is_recognised(&bytes));
         }
     }
 }
@@ -91,14 +91,14 @@ fn assert_fabric_packet(bytes: &[u8]) {
     let packet = Packet::parse(bytes).unwrap();
     assert_eq!(packet.emit(), bytes);
     assert_eq!(packet.trailer.len(), 2, "VCRC");
-    let Body::Transport(_, transport) = &packet.body else { panic!("{packet:?}") };
+    let PacketBody::Transport(_, transport) = &packet.body else { panic!("{packet:?}") };
     assert!(transport.icrc.is_some());
     target::take(bytes);
 }
 
 #[test]
 fn what_is_cut_anywhere_is_never_read_as_whole() {
-    for (name, bytes) in fabric::totem(Order::Little).into_iter().chain(fabric::totem(Order::Big)) {
+    for (name, bytes) in fabric::totem(ByteOrder::Little).into_iter().chain(fabric::totem(ByteOrder::Big)) {
         for length in 0..bytes.len() {
             match Totem::parse(&bytes[..length]) {
                 // Multicast messages and unknown types do not state their length.
@@ -114,7 +114,7 @@ fn what_is_cut_anywhere_is_never_read_as_whole() {
         for length in 0..bytes.len() - whole.trailer.len() {
             if let Ok(cut) = Packet::parse(&bytes[..length]) {
                 assert!(cut.missing(length) > 0, "{length}");
-                let Body::Transport(_, transport) = &cut.body else { panic!("{cut:?}") };
+                let PacketBody::Transport(_, transport) = &cut.body else { panic!("{cut:?}") };
                 assert_eq!(transport.icrc, None);
             }
         }
@@ -125,7 +125,7 @@ fn what_is_cut_anywhere_is_never_read_as_whole() {
 fn a_pad_is_no_part_of_what_is_carried() {
     let mut bytes = fabric::datagram(b"abcde\0\0\0");
     bytes[1] = 0x30;
-    assert_eq!(Transport::parse(&bytes, true).unwrap().carried(), b"abcde");
+    assert_eq!(Transport::parse(&bytes, true).unwrap().unpadded_payload(), b"abcde");
     let error = Transport::parse(&bytes[..22], true).unwrap_err();
     assert_eq!(error.to_string(), "ICRC: 24 bytes are needed, 22 are there");
 }

@@ -3,7 +3,7 @@
 //! `FENCELAB_MAKE_CORPUS=1 cargo test -p fencelab-wire --test wire fabric_fuzz_corpus` writes the synthesised files anew.
 //! Files whose names begin with `found-` are what the fuzzer found; they stay as they are.
 
-use corpus::Input;
+use corpus::FuzzInput;
 use proptest::prelude::*;
 use target::take;
 
@@ -15,7 +15,7 @@ use crate::support::fabric_target as target;
 fn synthesised() -> Vec<(String, Vec<u8>)> {
     let mut files: Vec<(String, Vec<u8>)> = Vec::new();
     for (name, bytes) in fabric::all() {
-        let mut input = Input::default();
+        let mut input = FuzzInput::default();
         input.record_request(&bytes);
         // Each message also appears truncated and with trailing bytes.
         input.record_answer(&bytes[..bytes.len() / 2]);

@@ -4,10 +4,10 @@
 //! If a test in this file fails, do not change the test: the wire would change with it.
 
 use fencelab_wire::Secret;
-use fencelab_wire::ipmi::cipher_suite::Suite;
-use fencelab_wire::ipmi::crypto::Keys;
-use fencelab_wire::ipmi::rakp::Exchange;
-use fencelab_wire::ipmi::rmcpplus::{Packet, PayloadType, is_signed_with};
+use fencelab_wire::ipmi::cipher_suite::CipherSuite;
+use fencelab_wire::ipmi::crypto::SessionKeys;
+use fencelab_wire::ipmi::rakp::RakpExchange;
+use fencelab_wire::ipmi::rmcpplus::{PayloadType, RmcpPlusPacket, is_signed_with};
 use fencelab_wire::ipmi::{AuthType, LanMessage, NetFn, Request, auth};
 
 fn hex(bytes: &[u8]) -> String {
@@ -23,7 +23,7 @@ fn message() -> LanMessage {
 }
 
 /// One suite's known answers.
-struct Known {
+struct KnownAnswers {
     suite: u8,
     rakp2: &'static str,
     rakp3: &'static str,
@@ -33,10 +33,10 @@ struct Known {
 
 const KG: Option<&str> = Some("0123456789abcdefghij");
 
-fn check(known: &Known) {
-    let suite = Suite::from_id(known.suite).unwrap();
+fn check(known: &KnownAnswers) {
+    let suite = CipherSuite::from_id(known.suite).unwrap();
     let password = Secret::from("secret");
-    let exchange = Exchange {
+    let exchange = RakpExchange {
         algorithm: suite.authentication,
         console: 0xa0a2_a3a4,
         bmc: 0x0200_0d5c,
@@ -52,21 +52,22 @@ fn check(known: &Known) {
         let own = exchange.sik(&password, kg.map(Secret::from).as_ref()).unwrap();
         assert_eq!(hex(own.as_slice()), sik);
         assert_eq!(hex(exchange.rakp4(own.as_slice()).unwrap().as_slice()), rakp4);
-        let keys = Keys::derive(suite, own.as_slice(), &password).unwrap();
+        let keys = SessionKeys::derive(suite, own.as_slice(), &password).unwrap();
         let plain = message().emit();
-        let bare = Packet::sessionless(PayloadType::Ipmi, &plain);
-        let header = Packet { id: 0x0200_0d5c, sequence: 7, authenticated: true, encrypted: true, ..bare };
+        let bare = RmcpPlusPacket::sessionless(PayloadType::Ipmi, &plain);
+        let header =
+            RmcpPlusPacket { id: 0x0200_0d5c, sequence: 7, authenticated: true, encrypted: true, ..bare };
         let sealed = header.seal(&keys, &mut |iv: &mut [u8]| iv.copy_from_slice(&ramp(0x80)));
         assert_eq!(hex(&sealed), packet);
         assert!(is_signed_with(&sealed, &keys));
-        let parsed = Packet::parse(&sealed[4..]).unwrap();
+        let parsed = RmcpPlusPacket::parse(&sealed[4..]).unwrap();
         assert_eq!(keys.decrypt(parsed.payload), Some(plain));
     }
 }
 
 #[test]
 fn suite_3() {
-    check(&Known {
+    check(&KnownAnswers {
         suite: 3,
         rakp2: "9cfb620b9100eb9524b797fd85051428f22db7f4",
         rakp3: "93ecc937ed9482432a1f6248adebcfbb44d7b5ce",
@@ -91,7 +92,7 @@ fn suite_3() {
 
 #[test]
 fn suite_8() {
-    check(&Known {
+    check(&KnownAnswers {
         suite: 8,
         rakp2: "01d50be7a3e5b4f1ae7cc5032a2dfe2b",
         rakp3: "2d0ededbaa9027934cfd27b2e9549947",
@@ -116,7 +117,7 @@ fn suite_8() {
 
 #[test]
 fn suite_17() {
-    check(&Known {
+    check(&KnownAnswers {
         suite: 17,
         rakp2: "51a61b0da57388debdca2125d153dd1da1dfae8a3f64295740aa6676758eb9b6",
         rakp3: "f195e2a30415106b4ad18fdc55f2bd6d8ea71e75ccf870dd28640087f2f338cd",

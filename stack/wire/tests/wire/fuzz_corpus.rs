@@ -11,13 +11,13 @@ use std::time::Duration;
 
 use any_bytes::input::counting;
 use any_bytes::{agent, bmc, take};
-use corpus::Input;
-use fencelab_wire::ipmi::asf::Asf;
+use corpus::FuzzInput;
+use fencelab_wire::ipmi::asf::AsfMessage;
 use fencelab_wire::ipmi::client::{Interface, Progress};
 use fencelab_wire::ipmi::command::{Command, Payload, app, chassis, storage};
 use fencelab_wire::ipmi::server::Received;
 use fencelab_wire::ipmi::typed_text::TypedText;
-use fencelab_wire::ipmi::{AuthType, Completion, Request, fru, sdr};
+use fencelab_wire::ipmi::{AuthType, CompletionCode, Request, fru, sdr};
 use proptest::prelude::*;
 
 use crate::support::corpus;
@@ -29,7 +29,7 @@ fn session(interface: Interface, requests: &[Request]) -> Vec<u8> {
     let mut bmc = bmc();
     let mut for_bmc = counting();
     let peer = SocketAddr::from((Ipv4Addr::LOCALHOST, 623));
-    let mut input = Input::default();
+    let mut input = FuzzInput::default();
     let mut left = requests.iter();
     let mut send = agent.start(&mut for_agent);
     for second in 0.. {
@@ -37,7 +37,7 @@ fn session(interface: Interface, requests: &[Request]) -> Vec<u8> {
         let reply = match bmc.receive(Duration::from_secs(second), peer, &mut for_bmc, &send) {
             Received::Reply(reply) => reply,
             Received::Command { ticket, request, .. } => {
-                let answer = request.answer(Completion::OK, request.data.clone());
+                let answer = request.answer(CompletionCode::OK, request.data.clone());
                 bmc.respond(ticket, &answer, &mut for_bmc)
             }
             Received::Nothing => {
@@ -62,7 +62,7 @@ fn session(interface: Interface, requests: &[Request]) -> Vec<u8> {
 fn synthesised() -> Vec<(String, Vec<u8>)> {
     let requests = [
         chassis::GetStatus::default().request(),
-        chassis::ChassisControl::from(chassis::Control::PowerDown).request(),
+        chassis::ChassisControl::from(chassis::ControlAction::PowerDown).request(),
         app::GetDeviceId::default().request(),
         storage::GetSdr { count: 0xff, ..Default::default() }.request(),
     ];
@@ -77,18 +77,21 @@ fn synthesised() -> Vec<(String, Vec<u8>)> {
         let name = cipher.map_or_else(|| "best".to_owned(), |id| id.to_string());
         files.push((format!("lanplus-{name}"), session(Interface::LanPlus { cipher }, &requests)));
     }
-    let mut presence = Input::default();
-    presence.record_request(&Asf::ping(7).emit());
-    presence.record_answer(&Asf::pong(7).emit());
+    let mut presence = FuzzInput::default();
+    presence.record_request(&AsfMessage::ping(7).emit());
+    presence.record_answer(&AsfMessage::pong(7).emit());
     files.push(("presence".to_owned(), presence.0));
     let full =
         sdr::Full { sensor: 0x30, base_unit: 1, name: TypedText::latin1("CPU Temp"), ..Default::default() };
-    files.push(("sdr-full".to_owned(), sdr::Record::new(1, 0, sdr::Body::Full(full)).emit()));
+    files.push(("sdr-full".to_owned(), sdr::SdrRecord::new(1, 0, sdr::SdrBody::Full(full)).emit()));
     let compact = sdr::Compact { sensor: 0x31, name: TypedText::latin1("Power"), ..Default::default() };
-    files.push(("sdr-compact".to_owned(), sdr::Record::new(2, 0, sdr::Body::Compact(compact)).emit()));
-    let area =
-        fru::Area::new(fru::Kind::Product, &[0], vec![TypedText::latin1("Lab"), TypedText::latin1("Server")]);
-    files.push(("fru".to_owned(), fru::Inventory::new(vec![(fru::Kind::Product, area)]).emit()));
+    files.push(("sdr-compact".to_owned(), sdr::SdrRecord::new(2, 0, sdr::SdrBody::Compact(compact)).emit()));
+    let area = fru::FruArea::new(
+        fru::FruAreaKind::Product,
+        &[0],
+        vec![TypedText::latin1("Lab"), TypedText::latin1("Server")],
+    );
+    files.push(("fru".to_owned(), fru::FruInventory::new(vec![(fru::FruAreaKind::Product, area)]).emit()));
     files
 }
 

@@ -1,13 +1,13 @@
 //! The parser of HTTP requests survives any bytes, and its result does not depend on how they are split.
 
-use fencelab_wire::http::{Request, Requests};
+use fencelab_wire::http::{Request, RequestParser};
 use proptest::prelude::*;
 
 fn read(pieces: &[&[u8]]) -> (Vec<Request>, bool) {
-    let mut requests = Requests::default();
+    let mut requests = RequestParser::default();
     let mut found = Vec::new();
     for piece in pieces {
-        requests.hear(piece);
+        requests.feed(piece);
         loop {
             match requests.take() {
                 Ok(Some(request)) => found.push(request),

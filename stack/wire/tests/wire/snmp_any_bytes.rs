@@ -2,14 +2,14 @@
 //! no panic, and no altered message is accepted as authentic.
 
 use crate::support::bmc::generator;
-use crate::support::snmp::{COMMUNITY, Client, Device, config, login, login_v3, oid, users};
+use crate::support::snmp::{COMMUNITY, LoggingManager, MemoryDevice, config, login, login_v3, oid, users};
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::agent::{Principal, Received};
-use fencelab_wire::snmp::manager::{self, Progress};
-use fencelab_wire::snmp::tap::{Credential, Tap};
-use fencelab_wire::snmp::usm::Level;
+use fencelab_wire::snmp::agent::{AgentOutcome, Principal};
+use fencelab_wire::snmp::manager::{self, ManagerProgress};
+use fencelab_wire::snmp::tap::{SnmpCredential, Tap};
+use fencelab_wire::snmp::usm::SecurityLevel;
 use fencelab_wire::snmp::{Binding, ErrorStatus, Oid, Pdu, PduKind, Value, Version, body};
-use fencelab_wire::tap::{Direction, Seen, Tap as _};
+use fencelab_wire::tap::{Direction, Tap as _, TapEvent};
 use proptest::prelude::*;
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ const NOW: Duration = Duration::from_secs(77);
 /// Generates logins for every version, and for each user at each level that it supports.
 fn logins() -> impl Strategy<Value = manager::Config> {
     let v3 = |user: fencelab_wire::snmp::usm::User| {
-        let levels = Level::ALL.into_iter().filter(move |level| *level <= user.clone().level());
+        let levels = SecurityLevel::ALL.into_iter().filter(move |level| *level <= user.clone().level());
         levels.collect::<Vec<_>>()
     };
     let mut all = vec![login(Version::V1), login(Version::V2c)];
@@ -55,24 +55,24 @@ fn bindings() -> impl Strategy<Value = Vec<Binding>> {
     proptest::collection::vec(binding, 0..6)
 }
 
-fn credentials() -> Vec<Credential> {
-    let users = users().into_iter().map(Credential::User);
-    [Credential::Community(Secret::from(COMMUNITY))].into_iter().chain(users).collect()
+fn credentials() -> Vec<SnmpCredential> {
+    let users = users().into_iter().map(SnmpCredential::User);
+    [SnmpCredential::Community(Secret::from(COMMUNITY))].into_iter().chain(users).collect()
 }
 
 /// Returns the PDUs among a listener's events, except those of the setup.
-fn heard(seen: &[Seen]) -> Vec<Pdu> {
-    let pdu = |seen: &Seen| match seen {
-        Seen::Say { value, sets_up: false, .. } => body::from_json(value).ok()?.0.pdu().cloned(),
+fn observed_pdus(seen: &[TapEvent]) -> Vec<Pdu> {
+    let pdu = |seen: &TapEvent| match seen {
+        TapEvent::Say { value, sets_up: false, .. } => body::from_json(value).ok()?.0.pdu().cloned(),
         _ => None,
     };
     seen.iter().filter_map(pdu).collect()
 }
 
 /// Returns an accepted request and its response as datagrams, with both ends.
-fn dialogue(login: manager::Config) -> (Device, Client, [Vec<u8>; 2]) {
-    let mut device = Device::new(config());
-    let mut client = Client::new(login, 5);
+fn dialogue(login: manager::Config) -> (MemoryDevice, LoggingManager, [Vec<u8>; 2]) {
+    let mut device = MemoryDevice::new(config());
+    let mut client = LoggingManager::new(login, 5);
     let ask = || vec![Binding::ask(oid("1.3.6.1.2.1.1.1.0"))];
     client.ask_device(NOW, &mut device, PduKind::Get, ask()).answer();
     let request = client.manager.request(NOW, PduKind::Get, ask(), &mut client.random);
@@ -81,13 +81,13 @@ fn dialogue(login: manager::Config) -> (Device, Client, [Vec<u8>; 2]) {
 }
 
 /// Asserts that any datagram yields exactly one `Say` or `Opaque`.
-fn survives(datagram: &[u8], device: &mut Device, client: &mut Client, tap: &mut Tap) {
+fn survives(datagram: &[u8], device: &mut MemoryDevice, client: &mut LoggingManager, tap: &mut Tap) {
     let _ = device.agent.peek(NOW, datagram);
     let _ = device.handle(NOW, datagram);
     let _ = client.manager.receive(NOW, datagram, &mut client.random);
     for direction in [Direction::ToDevice, Direction::FromDevice] {
         let seen = tap.observe(direction, datagram);
-        let said = seen.iter().filter(|seen| matches!(seen, Seen::Say { .. } | Seen::Opaque { .. }));
+        let said = seen.iter().filter(|seen| matches!(seen, TapEvent::Say { .. } | TapEvent::Opaque { .. }));
         assert_eq!(said.count(), 1, "{seen:?}");
         assert!(!format!("{seen:?}").contains(COMMUNITY));
     }
@@ -105,16 +105,16 @@ proptest! {
         error in 0..19,
         seed in any::<u64>(),
     ) {
-        let mut device = Device::new(config());
-        let mut client = Client::new(login.clone(), seed);
+        let mut device = MemoryDevice::new(config());
+        let mut client = LoggingManager::new(login.clone(), seed);
         let mut taken = None;
         let mut sent = None;
         let mut random = generator(seed);
         let ended = client.ask(NOW, kind, asked.clone(), &mut |datagram| {
             match device.agent.receive(NOW, &mut random, datagram) {
-                Received::Nothing(why) => panic!("{why}"),
-                Received::Reply(reply) => Some(reply),
-                Received::Request(request) => {
+                AgentOutcome::Nothing(why) => panic!("{why}"),
+                AgentOutcome::Reply(reply) => Some(reply),
+                AgentOutcome::Request(request) => {
                     let answer = Pdu { error: ErrorStatus(error), index: 1, ..request.pdu.answer(answered.clone()) };
                     sent = Some(answer.clone());
                     taken = Some(request.clone());
@@ -131,14 +131,14 @@ proptest! {
         let answer = ended.answer();
         prop_assert_eq!(Some(&answer), sent.as_ref());
         let mut tap = Tap::new(credentials());
-        let seen: Vec<Seen> = client.said.iter().flat_map(|(way, bytes)| tap.observe(*way, bytes)).collect();
-        prop_assert_eq!(heard(&seen), vec![request.pdu.clone(), answer]);
+        let seen: Vec<TapEvent> = client.said.iter().flat_map(|(way, bytes)| tap.observe(*way, bytes)).collect();
+        prop_assert_eq!(observed_pdus(&seen), vec![request.pdu.clone(), answer]);
     }
 
     #[test]
     fn any_bytes_are_survived(datagram in proptest::collection::vec(any::<u8>(), 0..300), login in logins()) {
-        let mut device = Device::new(config());
-        let mut client = Client::new(login, 1);
+        let mut device = MemoryDevice::new(config());
+        let mut client = LoggingManager::new(login, 1);
         let mut tap = Tap::new(credentials());
         let _ = client.manager.request(NOW, PduKind::Get, Vec::new(), &mut client.random);
         survives(&datagram, &mut device, &mut client, &mut tap);
@@ -171,27 +171,27 @@ proptest! {
             datagram[place] ^= 1 << bit;
         }
         let taken = device.handle(NOW, &request).1;
-        let is_authentic = |principal: &Principal| !matches!(principal, Principal::User(_, Level::NoAuthNoPriv));
+        let is_authentic = |principal: &Principal| !matches!(principal, Principal::User(_, SecurityLevel::NoAuthNoPriv));
         prop_assert!(!taken.as_ref().is_some_and(is_authentic), "{:?}", taken);
         let progress = client.manager.receive(NOW, &answer, &mut client.random);
-        prop_assert!(!matches!(progress, Ok(Progress::Answer(_) | Progress::Ready)), "{:?}", progress);
+        prop_assert!(!matches!(progress, Ok(ManagerProgress::Answer(_) | ManagerProgress::Ready)), "{:?}", progress);
         let mut tap = Tap::new(credentials());
         for (direction, datagram) in [(Direction::ToDevice, &request), (Direction::FromDevice, &answer)] {
             for seen in tap.observe(direction, datagram) {
                 let level = match seen {
-                    Seen::Open { details, .. } if !details.contains_key("unreadable") => details.get("level").cloned(),
+                    TapEvent::Open { details, .. } if !details.contains_key("unreadable") => details.get("level").cloned(),
                     _ => None,
                 };
                 // If the flip clears the authentication flag, the message is reported as unauthenticated. If
                 // it changes the user's name, the user is unknown.
-                prop_assert!(level.is_none_or(|level| level == "noAuthNoPriv" || datagram_is_of_stranger(datagram)));
+                prop_assert!(level.is_none_or(|level| level == "noAuthNoPriv" || has_unknown_user(datagram)));
             }
         }
     }
 }
 
 /// Returns whether the message names an unknown user.
-fn datagram_is_of_stranger(datagram: &[u8]) -> bool {
+fn has_unknown_user(datagram: &[u8]) -> bool {
     use fencelab_wire::snmp::Message;
     match Message::parse(datagram) {
         Ok(Message::V3(message)) => !users().iter().any(|user| user.name().as_bytes() == message.usm.user),

@@ -9,10 +9,10 @@ mod snmp;
 
 use std::time::Duration;
 
-use corpus::Input;
-use fencelab_wire::snmp::agent::Received;
-use fencelab_wire::snmp::manager::{Config, Manager, Progress};
-use fencelab_wire::snmp::{Binding, Body, Distortion, Message, Oid, PduKind, TrapV1, Value, Version};
+use corpus::FuzzInput;
+use fencelab_wire::snmp::agent::AgentOutcome;
+use fencelab_wire::snmp::manager::{Config, Manager, ManagerProgress};
+use fencelab_wire::snmp::{Binding, Distortion, Message, Oid, PduBody, PduKind, TrapV1, Value, Version};
 use proptest::prelude::*;
 use snmp::input::counting;
 use snmp::{PASSWORD, bindings, device, echo, logins, take};
@@ -25,7 +25,7 @@ fn session(login: Config, broken: Option<Distortion>) -> Vec<u8> {
     let mut for_manager = counting();
     let mut device = device();
     let mut for_device = counting();
-    let mut input = Input::default();
+    let mut input = FuzzInput::default();
     let switch = Binding { object: Oid::from([1, 3, 6, 1, 4, 1, 318, 4, 3]), value: Value::Integer(2) };
     let mut asked = [(PduKind::GetNext, bindings()), (PduKind::Set, vec![switch])].into_iter();
     let mut send = manager.request(Duration::ZERO, PduKind::Get, bindings(), &mut for_manager);
@@ -33,17 +33,17 @@ fn session(login: Config, broken: Option<Distortion>) -> Vec<u8> {
         let now = Duration::from_secs(second);
         input.record_request(&send);
         let reply = match device.receive(now, &mut for_device, &send) {
-            Received::Reply(reply) => reply,
-            Received::Request(request) => {
+            AgentOutcome::Reply(reply) => reply,
+            AgentOutcome::Request(request) => {
                 let answer = echo(&request.pdu);
                 device.respond_with(now, &request.ticket, &answer, broken, &mut for_device)
             }
-            Received::Nothing(why) => panic!("the device is silent: {why}"),
+            AgentOutcome::Nothing(why) => panic!("the device is silent: {why}"),
         };
         input.record_answer(&reply);
         send = match manager.receive(now, &reply, &mut for_manager) {
-            Ok(Progress::Send(next)) => next,
-            Ok(Progress::Answer(_)) => match asked.next() {
+            Ok(ManagerProgress::Send(next)) => next,
+            Ok(ManagerProgress::Answer(_)) => match asked.next() {
                 Some((kind, bindings)) => manager.request(now, kind, bindings, &mut for_manager),
                 None => break,
             },
@@ -87,8 +87,8 @@ fn synthesised() -> Vec<(String, Vec<u8>)> {
         ticks: 42,
         bindings: bindings(),
     };
-    let body = Body::TrapV1(trap);
-    let mut input = Input::default();
+    let body = PduBody::TrapV1(trap);
+    let mut input = FuzzInput::default();
     input
         .record_answer(&Message::Community { version: Version::V1, community: PASSWORD.into(), body }.emit());
     files.push(("trap-v1".to_owned(), input.0));

@@ -2,14 +2,14 @@
 //! start was not captured, and a second decoder that disagrees.
 
 use crate::support::snmp::{
-    AUTH, COMMUNITY, Client, Device, Said, config, login, login_v3, oid, user, user_with,
+    AUTH, COMMUNITY, DatagramLog, LoggingManager, MemoryDevice, config, login, login_v3, oid, user, user_with,
 };
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::manager;
-use fencelab_wire::snmp::tap::{Credential, Tap};
-use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
+use fencelab_wire::snmp::tap::{SnmpCredential, Tap};
+use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, User};
 use fencelab_wire::snmp::{Binding, Distortion, Message, Pdu, PduKind, Version};
-use fencelab_wire::tap::{Direction, Seen, Tap as _};
+use fencelab_wire::tap::{Direction, Tap as _, TapEvent};
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -20,57 +20,59 @@ fn full() -> User {
 }
 
 /// Returns the datagrams of one GET by a new manager.
-fn get(device: &mut Device, config: manager::Config) -> Said {
-    let mut client = Client::new(config, 1);
+fn get(device: &mut MemoryDevice, config: manager::Config) -> DatagramLog {
+    let mut client = LoggingManager::new(config, 1);
     let _ = client.ask_device(NOW, device, PduKind::Get, vec![Binding::ask(oid("1.3.6.1.2.1.1.3.0"))]);
     client.said
 }
 
-fn hear(tap: &mut Tap, said: &Said) -> Vec<Seen> {
+fn observe(tap: &mut Tap, said: &DatagramLog) -> Vec<TapEvent> {
     said.iter().flat_map(|(direction, datagram)| tap.observe(*direction, datagram)).collect()
 }
 
 /// Describes events briefly: `1 open …`, `1> get`, `1< response`, `1>! why`. Setup messages are in brackets.
-fn short(seen: &[Seen]) -> Vec<String> {
+fn short(seen: &[TapEvent]) -> Vec<String> {
     let side = |from_device: bool| if from_device { "<" } else { ">" };
-    let one = |seen: &Seen| match seen {
-        Seen::Open { session, details } => {
+    let one = |seen: &TapEvent| match seen {
+        TapEvent::Open { session, details } => {
             let shown =
                 |(name, value): (&String, &Value)| format!(" {name}={}", value.to_string().trim_matches('"'));
             let details: String = details.iter().filter(|(name, _)| *name != "engine").map(shown).collect();
             format!("{session} open{details}")
         }
-        Seen::Say { session, from_device, value, sets_up, .. } => {
+        TapEvent::Say { session, from_device, value, sets_up, .. } => {
             let pdu = value["pdu"].as_str().unwrap_or_default();
             let pdu = if *sets_up { format!("[{pdu}]") } else { pdu.to_owned() };
             format!("{session}{} {pdu}", side(*from_device))
         }
-        Seen::Opaque { session, from_device, why, .. } => format!("{session}{}! {why}", side(*from_device)),
-        Seen::Close { session, .. } => format!("{session} close"),
+        TapEvent::Opaque { session, from_device, why, .. } => {
+            format!("{session}{}! {why}", side(*from_device))
+        }
+        TapEvent::Close { session, .. } => format!("{session} close"),
     };
     seen.iter().map(one).collect()
 }
 
 #[test]
 fn sessions_are_told_apart_by_version_access_user_level_and_context() {
-    let mut device = Device::new(config());
-    let mut tap = Tap::new(vec![Credential::User(full())]);
+    let mut device = MemoryDevice::new(config());
+    let mut tap = Tap::new(vec![SnmpCredential::User(full())]);
     let mut stranger = login(Version::V2c);
     stranger.community = Some(Secret::from("other"));
-    let mut elsewhere = login_v3(full(), Level::AuthPriv);
+    let mut elsewhere = login_v3(full(), SecurityLevel::AuthPriv);
     elsewhere.context = "bridge1".to_owned();
     let logins = [
         login(Version::V1),
         login(Version::V2c),
         stranger,
-        login_v3(full(), Level::AuthPriv),
-        login_v3(full(), Level::NoAuthNoPriv),
+        login_v3(full(), SecurityLevel::AuthPriv),
+        login_v3(full(), SecurityLevel::NoAuthNoPriv),
         elsewhere,
         login(Version::V2c),
-        login_v3(full(), Level::AuthPriv),
+        login_v3(full(), SecurityLevel::AuthPriv),
     ];
-    let seen: Vec<Seen> =
-        logins.into_iter().flat_map(|login| hear(&mut tap, &get(&mut device, login))).collect();
+    let seen: Vec<TapEvent> =
+        logins.into_iter().flat_map(|login| observe(&mut tap, &get(&mut device, login))).collect();
     assert_eq!(
         short(&seen),
         [
@@ -109,10 +111,10 @@ fn sessions_are_told_apart_by_version_access_user_level_and_context() {
     let shown = format!("{seen:?}");
     assert!(!shown.contains(COMMUNITY) && !shown.contains("other") && !shown.contains(AUTH));
     let redacted =
-        |seen: &Seen| matches!(seen, Seen::Say { redacted, .. } if *redacted == ["snmp.community"]);
+        |seen: &TapEvent| matches!(seen, TapEvent::Say { redacted, .. } if *redacted == ["snmp.community"]);
     assert_eq!(seen.iter().filter(|seen| redacted(seen)).count(), 8);
     let engine = seen.iter().find_map(|seen| match seen {
-        Seen::Open { session: 4, details } => details.get("engine").cloned(),
+        TapEvent::Open { session: 4, details } => details.get("engine").cloned(),
         _ => None,
     });
     assert_eq!(engine, Some(json!("8000013e0466656e63656c62")));
@@ -120,24 +122,24 @@ fn sessions_are_told_apart_by_version_access_user_level_and_context() {
 
 #[test]
 fn a_reboot_is_heard_as_a_set_up() {
-    let mut device = Device::new(config());
-    let mut client = Client::new(login_v3(full(), Level::AuthPriv), 1);
+    let mut device = MemoryDevice::new(config());
+    let mut client = LoggingManager::new(login_v3(full(), SecurityLevel::AuthPriv), 1);
     let ask = || vec![Binding::ask(oid("1.3.6.1.2.1.1.3.0"))];
     client.ask_device(NOW, &mut device, PduKind::Get, ask()).answer();
     device.agent.reboot(NOW);
     client.ask_device(NOW, &mut device, PduKind::Get, ask()).answer();
-    let seen = hear(&mut Tap::new(vec![Credential::User(full())]), &client.said);
+    let seen = observe(&mut Tap::new(vec![SnmpCredential::User(full())]), &client.said);
     let after: Vec<String> = short(&seen).split_off(5);
     assert_eq!(after, ["1> get", "1< [report]", "1> get", "1< response"]);
 }
 
 #[test]
 fn passphrases_that_are_wrong_or_missing_are_told() {
-    let mut device = Device::new(config());
-    let said = get(&mut device, login_v3(full(), Level::AuthPriv));
+    let mut device = MemoryDevice::new(config());
+    let said = get(&mut device, login_v3(full(), SecurityLevel::AuthPriv));
     let hear = |credentials: Vec<User>| {
-        let credentials = credentials.into_iter().map(Credential::User).collect();
-        short(&hear(&mut Tap::new(credentials), &said)).split_off(2)
+        let credentials = credentials.into_iter().map(SnmpCredential::User).collect();
+        short(&observe(&mut Tap::new(credentials), &said)).split_off(2)
     };
     let with = |auth: &str, privacy: &str| {
         user_with(Some((AuthProtocol::Sha1, auth)), Some((PrivProtocol::Aes128, privacy)))
@@ -164,16 +166,16 @@ fn passphrases_that_are_wrong_or_missing_are_told() {
 
 #[test]
 fn refusals_end_the_set_up() {
-    let mut device = Device::new(config());
+    let mut device = MemoryDevice::new(config());
     let stranger = User::new("nobody", Some((AuthProtocol::Md5, Secret::from("something"))), None);
-    let said = get(&mut device, login_v3(stranger.clone(), Level::AuthNoPriv));
+    let said = get(&mut device, login_v3(stranger.clone(), SecurityLevel::AuthNoPriv));
     // A listener with the keys sees a request and its report.
-    let seen = short(&hear(&mut Tap::new(vec![Credential::User(stranger)]), &said)).split_off(2);
+    let seen = short(&observe(&mut Tap::new(vec![SnmpCredential::User(stranger)]), &said)).split_off(2);
     assert_eq!(seen, ["1 open version=3 user=nobody level=authNoPriv auth=MD5", "1> get", "1< [report]"]);
     // One without them at least sees why the request failed.
     let wrong = user_with(Some((AuthProtocol::Sha1, "no")), Some((PrivProtocol::Aes128, "no")));
-    let said = get(&mut device, login_v3(wrong, Level::AuthPriv));
-    let seen = short(&hear(&mut Tap::new(vec![Credential::User(full())]), &said));
+    let said = get(&mut device, login_v3(wrong, SecurityLevel::AuthPriv));
+    let seen = short(&observe(&mut Tap::new(vec![SnmpCredential::User(full())]), &said));
     assert_eq!(
         seen[2..],
         [
@@ -187,9 +189,9 @@ fn refusals_end_the_set_up() {
 /// An unencrypted message can be read without the passphrase. It cannot be verified, so no protocol is named.
 #[test]
 fn what_is_only_signed_is_readable() {
-    let mut device = Device::new(config());
-    let said = get(&mut device, login_v3(user(Some(AuthProtocol::Sha512), None), Level::AuthNoPriv));
-    let seen = short(&hear(&mut Tap::new(Vec::new()), &said)).split_off(2);
+    let mut device = MemoryDevice::new(config());
+    let said = get(&mut device, login_v3(user(Some(AuthProtocol::Sha512), None), SecurityLevel::AuthNoPriv));
+    let seen = short(&observe(&mut Tap::new(Vec::new()), &said)).split_off(2);
     assert_eq!(seen, ["1 open version=3 user=SHA512_none level=authNoPriv", "1> get", "1< response"]);
 }
 
@@ -200,10 +202,10 @@ fn broken_messages_keep_their_communities_to_themselves() {
         let community_bytes = Secret::from(community);
         let message = Message::Community { version, community: community_bytes, body: pdu.clone().into() };
         for distortion in Distortion::ALL {
-            let mut tap = Tap::new(vec![Credential::Community(Secret::from(COMMUNITY))]);
+            let mut tap = Tap::new(vec![SnmpCredential::Community(Secret::from(COMMUNITY))]);
             let bytes = distortion.apply(&message.emit());
             for seen in tap.observe(Direction::ToDevice, &bytes) {
-                if let Seen::Opaque { bytes: kept, .. } = &seen {
+                if let TapEvent::Opaque { bytes: kept, .. } = &seen {
                     assert_eq!(kept.len(), bytes.len());
                     let words = String::from_utf8_lossy(kept).into_owned();
                     assert!(
@@ -234,14 +236,14 @@ fn a_second_decoder_must_agree() {
     fn agreeing(datagram: &[u8]) -> Result<Message, String> {
         Message::parse(datagram).map_err(|error| error.to_string())
     }
-    let mut device = Device::new(config());
-    for (config, set_up) in [(login(Version::V2c), 0), (login_v3(full(), Level::AuthPriv), 2)] {
+    let mut device = MemoryDevice::new(config());
+    for (config, set_up) in [(login(Version::V2c), 0), (login_v3(full(), SecurityLevel::AuthPriv), 2)] {
         let said = get(&mut device, config);
-        let mut tap = Tap::with_decoder(vec![Credential::User(full())], agreeing);
-        let seen = hear(&mut tap, &said);
-        assert!(!seen.iter().any(|seen| matches!(seen, Seen::Opaque { .. })), "{seen:?}");
-        let mut tap = Tap::with_decoder(vec![Credential::User(full())], biased);
-        let seen = short(&hear(&mut tap, &said)).split_off(set_up);
+        let mut tap = Tap::with_decoder(vec![SnmpCredential::User(full())], agreeing);
+        let seen = observe(&mut tap, &said);
+        assert!(!seen.iter().any(|seen| matches!(seen, TapEvent::Opaque { .. })), "{seen:?}");
+        let mut tap = Tap::with_decoder(vec![SnmpCredential::User(full())], biased);
+        let seen = short(&observe(&mut tap, &said)).split_off(set_up);
         assert_eq!(seen[0], "0>! another decoder does not read it: a get", "{seen:?}");
         assert!(
             seen.last().is_some_and(|last| last.ends_with("<! two decoders read it differently")),
@@ -256,6 +258,6 @@ fn traps_are_heard() {
     let pdu = Pdu::new(PduKind::Trap, 1, Vec::new());
     let community = Secret::from(COMMUNITY);
     let trap = Message::Community { version: Version::V2c, community, body: pdu.into() }.emit();
-    let seen = hear(&mut Tap::new(Vec::new()), &vec![(Direction::FromDevice, trap)]);
+    let seen = observe(&mut Tap::new(Vec::new()), &vec![(Direction::FromDevice, trap)]);
     assert_eq!(short(&seen), ["1 open version=2c access=1", "1< trap"]);
 }

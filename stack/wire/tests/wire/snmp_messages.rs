@@ -7,8 +7,8 @@ use fencelab_peers::captures;
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::body::{from_json, to_json};
 use fencelab_wire::snmp::{
-    Binding, Body, Distortion, ErrorStatus, Message, Oid, Pdu, PduKind, Problem, Scoped, ScopedPdu, TrapV1,
-    UsmParameters, V3Message, Value, Version,
+    Binding, Distortion, ErrorStatus, Message, Oid, ParseProblem, Pdu, PduBody, PduKind, ScopedData,
+    ScopedPdu, TrapV1, UsmParameters, V3Message, Value, Version,
 };
 use pcap_file::pcap::PcapReader;
 use proptest::collection::vec;
@@ -23,7 +23,7 @@ fn oid(text: &str) -> Oid {
     text.parse().unwrap()
 }
 
-fn community(version: Version, community: &str, body: impl Into<Body>) -> Message {
+fn community(version: Version, community: &str, body: impl Into<PduBody>) -> Message {
     Message::Community { version, community: Secret::from(community), body: body.into() }
 }
 
@@ -76,7 +76,7 @@ fn frozen() -> Vec<(Message, Vec<u8>)> {
         flags: V3Message::REPORTABLE,
         model: V3Message::USM,
         usm: UsmParameters::default(),
-        data: Scoped::Plain(ScopedPdu {
+        data: ScopedData::Plain(ScopedPdu {
             engine_id: Vec::new(),
             context: Vec::new(),
             body: Pdu::new(PduKind::Get, 0x0506_0708, Vec::new()).into(),
@@ -167,7 +167,7 @@ fn bytes_after_the_message_are_only_passed_over_on_purpose() {
     datagram.extend([0, 0]);
     let parsed = Message::parse_prefix(&datagram).unwrap();
     assert_eq!((parsed.message, parsed.length), (message, datagram.len() - 2));
-    assert_eq!(Message::parse(&datagram).unwrap_err().problem, Problem::TooMany(2));
+    assert_eq!(Message::parse(&datagram).unwrap_err().problem, ParseProblem::TooMany(2));
 }
 
 #[test]
@@ -197,7 +197,7 @@ fn every_distortion_does_what_it_says() {
         assert_ne!(broken, whole, "{distortion:?}");
         let parsed = Message::parse(&broken);
         let first = |message: &Message| match message.body() {
-            Some(Body::Pdu(pdu)) => pdu.bindings[0].value.clone(),
+            Some(PduBody::Pdu(pdu)) => pdu.bindings[0].value.clone(),
             other => panic!("{other:?}"),
         };
         match distortion {
@@ -210,10 +210,10 @@ fn every_distortion_does_what_it_says() {
             Distortion::UnknownPdu => {
                 assert!(matches!(
                     parsed.unwrap().body(),
-                    Some(Body::Pdu(Pdu { kind: PduKind::Unknown(0xae), .. }))
+                    Some(PduBody::Pdu(Pdu { kind: PduKind::Unknown(0xae), .. }))
                 ));
             }
-            Distortion::Trailing => assert_eq!(parsed.unwrap_err().problem, Problem::TooMany(4)),
+            Distortion::Trailing => assert_eq!(parsed.unwrap_err().problem, ParseProblem::TooMany(4)),
             _ => assert!(parsed.is_err(), "{distortion:?}: {parsed:?}"),
         }
         let plain = scoped.emit();
@@ -288,19 +288,19 @@ fn any_bindings() -> impl Strategy<Value = Vec<Binding>> {
     vec((any_oid(), any_value()).prop_map(|(object, value)| Binding { object, value }), 0..6)
 }
 
-fn any_body() -> impl Strategy<Value = Body> {
+fn any_body() -> impl Strategy<Value = PduBody> {
     let kind = prop_oneof![
         4 => proptest::sample::select(PduKind::ALL.to_vec()),
         1 => (0xa9..0xbf_u8).prop_map(PduKind::Unknown)
     ];
     let pdu = (kind, any::<i32>(), any::<i32>(), any::<i32>(), any_bindings()).prop_map(
         |(kind, request_id, error, index, bindings)| {
-            Body::Pdu(Pdu { kind, request_id, error: ErrorStatus(error), index, bindings })
+            PduBody::Pdu(Pdu { kind, request_id, error: ErrorStatus(error), index, bindings })
         },
     );
     let trap = (any_oid(), any::<[u8; 4]>(), any::<i32>(), any::<i32>(), any::<u32>(), any_bindings())
         .prop_map(|(enterprise, agent, generic, specific, ticks, bindings)| {
-            Body::TrapV1(TrapV1 { enterprise, agent, generic, specific, ticks, bindings })
+            PduBody::TrapV1(TrapV1 { enterprise, agent, generic, specific, ticks, bindings })
         });
     prop_oneof![4 => pdu, 1 => trap]
 }
@@ -311,8 +311,8 @@ fn any_message() -> impl Strategy<Value = Message> {
         |(version, community, body)| Message::Community { version, community: Secret::new(community), body },
     );
     let scoped = (octets(), octets(), any_body())
-        .prop_map(|(engine_id, context, body)| Scoped::Plain(ScopedPdu { engine_id, context, body }));
-    let data = prop_oneof![scoped, octets().prop_map(Scoped::Encrypted)];
+        .prop_map(|(engine_id, context, body)| ScopedData::Plain(ScopedPdu { engine_id, context, body }));
+    let data = prop_oneof![scoped, octets().prop_map(ScopedData::Encrypted)];
     let usm = (octets(), any::<i32>(), any::<i32>(), octets(), octets(), octets()).prop_map(
         |(engine_id, boots, time, user, auth, privacy)| UsmParameters {
             engine_id,

@@ -3,15 +3,16 @@
 use crate::support;
 use crate::support::bmc::generator;
 use crate::support::snmp::{
-    AUTH, Client, Device, ENGINE, Ended, PRIVACY, config, login, login_v3, oid, user, user_with, users,
+    AUTH, ENGINE, LoggingManager, MemoryDevice, PRIVACY, RequestResult, config, login, login_v3, oid, user,
+    user_with, users,
 };
 use fencelab_wire::Secret;
-use fencelab_wire::snmp::agent::{Agent, Principal, Received};
-use fencelab_wire::snmp::manager::{ConfigError, Manager, Progress, Refused};
-use fencelab_wire::snmp::usm::{AuthProtocol, Counter, Level, PrivProtocol, User};
+use fencelab_wire::snmp::agent::{Agent, AgentOutcome, Principal};
+use fencelab_wire::snmp::manager::{AgentRefusal, ConfigError, Manager, ManagerProgress};
+use fencelab_wire::snmp::usm::{AuthProtocol, EngineCounter, PrivProtocol, SecurityLevel, User};
 use fencelab_wire::snmp::{
-    Binding, Distortion, ErrorStatus, Message, PduKind, Scoped, ScopedPdu, UsmParameters, V3Message, Value,
-    Version,
+    Binding, Distortion, ErrorStatus, Message, PduKind, ScopedData, ScopedPdu, UsmParameters, V3Message,
+    Value, Version,
 };
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,8 +28,8 @@ fn full() -> User {
     user(Some(AuthProtocol::Sha256), Some(PrivProtocol::Aes128))
 }
 
-fn priv_client(seed: u64) -> Client {
-    Client::new(login_v3(full(), Level::AuthPriv), seed)
+fn priv_client(seed: u64) -> LoggingManager {
+    LoggingManager::new(login_v3(full(), SecurityLevel::AuthPriv), seed)
 }
 
 fn seconds(seconds: u64) -> Duration {
@@ -36,44 +37,48 @@ fn seconds(seconds: u64) -> Duration {
 }
 
 /// Returns the counter that an unencrypted report names.
-fn reported(datagram: &[u8]) -> Option<Counter> {
-    let Ok(Message::V3(V3Message { data: Scoped::Plain(scoped), .. })) = Message::parse(datagram) else {
+fn reported_counter(datagram: &[u8]) -> Option<EngineCounter> {
+    let Ok(Message::V3(V3Message { data: ScopedData::Plain(scoped), .. })) = Message::parse(datagram) else {
         return None;
     };
     let pdu = scoped.body.pdu().filter(|pdu| pdu.kind == PduKind::Report)?;
-    Counter::from_oid(&pdu.bindings.first()?.object)
+    EngineCounter::from_oid(&pdu.bindings.first()?.object)
 }
 
 #[test]
 fn discovery_can_be_a_step_of_its_own() {
-    let mut device = Device::new(config());
+    let mut device = MemoryDevice::new(config());
     let mut client = priv_client(1);
     let first = client.manager.start(&mut client.random).expect("the engine is not known");
     let report = device.handle(NOW, &first).0.expect("a report");
-    assert_eq!(reported(&report), Some(Counter::UnknownEngines));
-    assert_eq!(client.manager.receive(NOW, &report, &mut client.random), Ok(Progress::Ready));
+    assert_eq!(reported_counter(&report), Some(EngineCounter::UnknownEngines));
+    assert_eq!(client.manager.receive(NOW, &report, &mut client.random), Ok(ManagerProgress::Ready));
     assert_eq!(client.manager.engine_id(), Some(&ENGINE[..]));
     assert_eq!(client.manager.start(&mut client.random), None);
     client.ask_device(NOW, &mut device, PduKind::Get, get()).answer();
     assert_eq!(client.said.len(), 2, "the agent's time came with its id");
-    assert_eq!(Client::new(login(Version::V1), 1).manager.start(&mut client.random), None);
+    assert_eq!(LoggingManager::new(login(Version::V1), 1).manager.start(&mut client.random), None);
 }
 
 #[test]
 fn after_a_reboot_the_time_is_learned_with_one_more_message() {
-    let mut device = Device::new(config());
-    for level in [Level::AuthNoPriv, Level::AuthPriv] {
-        let mut client = Client::new(login_v3(full(), level), 1);
+    let mut device = MemoryDevice::new(config());
+    for level in [SecurityLevel::AuthNoPriv, SecurityLevel::AuthPriv] {
+        let mut client = LoggingManager::new(login_v3(full(), level), 1);
         client.ask_device(NOW, &mut device, PduKind::Get, get()).answer();
         device.agent.reboot(NOW);
         client.said.clear();
         client.ask_device(NOW + seconds(1), &mut device, PduKind::Get, get()).answer();
         assert_eq!(client.said.len(), 4);
-        assert_eq!(device.agent.count(Counter::NotInTimeWindows), 1);
+        assert_eq!(device.agent.count(EngineCounter::NotInTimeWindows), 1);
         let Ok(Message::V3(report)) = Message::parse(&client.said[1].1) else { panic!("v3") };
-        assert_eq!(Level::from_bits(report.flags), Some(Level::AuthNoPriv), "it proves itself");
+        assert_eq!(
+            SecurityLevel::from_bits(report.flags),
+            Some(SecurityLevel::AuthNoPriv),
+            "it proves itself"
+        );
         // The report is about the request that was refused, as far as it could be read.
-        let Scoped::Plain(scoped) = report.data else { panic!("in the clear") };
+        let ScopedData::Plain(scoped) = report.data else { panic!("in the clear") };
         assert_ne!(scoped.body.pdu().map(|pdu| pdu.request_id), Some(0));
     }
     assert_eq!(device.agent.boots(), 3);
@@ -81,7 +86,7 @@ fn after_a_reboot_the_time_is_learned_with_one_more_message() {
 
 #[test]
 fn whoever_always_restarts_is_given_up() {
-    let mut device = Device::new(config());
+    let mut device = MemoryDevice::new(config());
     let mut client = priv_client(1);
     client.ask_device(NOW, &mut device, PduKind::Get, get()).answer();
     let mut boots = 5;
@@ -90,13 +95,13 @@ fn whoever_always_restarts_is_given_up() {
         device.agent.set_boots(boots);
         device.handle(NOW, datagram).0
     });
-    assert_eq!(ended, Ended::Refused(Refused::NotInTimeWindow));
+    assert_eq!(ended, RequestResult::Refused(AgentRefusal::NotInTimeWindow));
 }
 
 /// RFC 3414 §2.2.3: 150 seconds, and not one more.
 #[test]
 fn the_time_window_of_requests() {
-    let mut device = Device::new(config());
+    let mut device = MemoryDevice::new(config());
     let mut client = priv_client(1);
     client.ask_device(NOW, &mut device, PduKind::Get, get()).answer();
     let request = client.manager.request(NOW, PduKind::Get, get(), &mut client.random);
@@ -112,11 +117,12 @@ fn the_time_window_of_requests() {
 
 #[test]
 fn refusals_have_their_reasons() {
-    let mut device = Device::new(config());
+    let mut device = MemoryDevice::new(config());
     let mut refused = |user: User, level| {
-        let ended = Client::new(login_v3(user, level), 9).ask_device(NOW, &mut device, PduKind::Get, get());
+        let ended =
+            LoggingManager::new(login_v3(user, level), 9).ask_device(NOW, &mut device, PduKind::Get, get());
         match ended {
-            Ended::Refused(refused) => Some(refused),
+            RequestResult::Refused(refused) => Some(refused),
             _ => None,
         }
     };
@@ -130,38 +136,41 @@ fn refusals_have_their_reasons() {
     };
     let (good_auth, good_privacy) = pair(AUTH, PRIVACY);
     let nobody = User::new("nobody", good_auth.clone(), good_privacy.clone());
-    assert_eq!(refused(nobody, Level::NoAuthNoPriv), Some(Refused::UnknownUser));
+    assert_eq!(refused(nobody, SecurityLevel::NoAuthNoPriv), Some(AgentRefusal::UnknownUser));
     assert_eq!(
-        refused(user_with(Some((auth, "wrong")), Some((privacy, PRIVACY))), Level::AuthPriv),
-        Some(Refused::WrongDigest)
+        refused(user_with(Some((auth, "wrong")), Some((privacy, PRIVACY))), SecurityLevel::AuthPriv),
+        Some(AgentRefusal::WrongDigest)
     );
     let no_privacy = User::new(user(Some(auth), None).name(), good_auth.clone(), good_privacy.clone());
-    assert_eq!(refused(no_privacy, Level::AuthPriv), Some(Refused::UnsupportedLevel));
+    assert_eq!(refused(no_privacy, SecurityLevel::AuthPriv), Some(AgentRefusal::UnsupportedLevel));
     let no_auth = User::new(user(None, None).name(), good_auth, good_privacy);
-    assert_eq!(refused(no_auth, Level::AuthNoPriv), Some(Refused::UnsupportedLevel));
+    assert_eq!(refused(no_auth, SecurityLevel::AuthNoPriv), Some(AgentRefusal::UnsupportedLevel));
     // As with net-snmp, a request with a wrong privacy key gets no reply.
-    assert_eq!(refused(user_with(Some((auth, AUTH)), Some((privacy, "wrong"))), Level::AuthPriv), None);
+    assert_eq!(
+        refused(user_with(Some((auth, AUTH)), Some((privacy, "wrong"))), SecurityLevel::AuthPriv),
+        None
+    );
     let counted = [
-        Counter::UnknownUsers,
-        Counter::WrongDigests,
-        Counter::UnsupportedLevels,
-        Counter::ParseErrors,
-        Counter::UnknownEngines,
+        EngineCounter::UnknownUsers,
+        EngineCounter::WrongDigests,
+        EngineCounter::UnsupportedLevels,
+        EngineCounter::ParseErrors,
+        EngineCounter::UnknownEngines,
     ];
     assert_eq!(counted.map(|counter| device.agent.count(counter)), [1, 1, 2, 1, 5]);
-    assert_eq!(device.agent.count(Counter::Packets), 10);
+    assert_eq!(device.agent.count(EngineCounter::Packets), 10);
 }
 
 #[test]
 fn lengths_that_no_cipher_makes_are_decryption_errors() {
-    let mut device = Device::new(config());
+    let mut device = MemoryDevice::new(config());
     for privacy in [PrivProtocol::Des, PrivProtocol::TripleDes] {
         let user = user(Some(AuthProtocol::Md5), Some(privacy));
-        let mut client = Client::new(login_v3(user.clone(), Level::AuthPriv), 9);
+        let mut client = LoggingManager::new(login_v3(user.clone(), SecurityLevel::AuthPriv), 9);
         client.ask_device(NOW, &mut device, PduKind::Get, get()).answer();
         let request = client.manager.request(NOW, PduKind::Get, get(), &mut client.random);
         let Ok(Message::V3(mut message)) = Message::parse(&request) else { panic!("v3") };
-        let Scoped::Encrypted(text) = &mut message.data else { panic!("encrypted") };
+        let ScopedData::Encrypted(text) = &mut message.data else { panic!("encrypted") };
         text.pop();
         let keys = user.localize(&ENGINE);
         message.usm.auth = vec![0; keys.code_length()];
@@ -169,44 +178,44 @@ fn lengths_that_no_cipher_makes_are_decryption_errors() {
         let code = keys.sign(&[&emitted.bytes]).expect("it authenticates");
         emitted.bytes[emitted.auth].copy_from_slice(code.as_slice());
         let report = device.handle(NOW, &emitted.bytes).0.expect("a report");
-        assert_eq!(reported(&report), Some(Counter::DecryptionErrors));
+        assert_eq!(reported_counter(&report), Some(EngineCounter::DecryptionErrors));
         let ended = client.manager.receive(NOW, &report, &mut client.random);
-        assert_eq!(ended, Err(Refused::Decryption));
+        assert_eq!(ended, Err(AgentRefusal::Decryption));
     }
 }
 
 #[test]
 fn communities_are_known_or_met_with_silence() {
-    let mut device = Device::new(config());
+    let mut device = MemoryDevice::new(config());
     for version in [Version::V1, Version::V2c] {
-        let mut client = Client::new(login(version), 1);
+        let mut client = LoggingManager::new(login(version), 1);
         let answer = client.ask_device(NOW, &mut device, PduKind::Get, get()).answer();
         assert_eq!(answer.bindings[0].value, Value::OctetString(b"fencelab".to_vec()));
         let mut stranger = login(version);
         stranger.community = Some(Secret::from("l4b-communitx"));
         assert_eq!(
-            Client::new(stranger, 1).ask_device(NOW, &mut device, PduKind::Get, get()),
-            Ended::Silence
+            LoggingManager::new(stranger, 1).ask_device(NOW, &mut device, PduKind::Get, get()),
+            RequestResult::Silence
         );
     }
-    assert_eq!(device.agent.count(Counter::BadCommunities), 2);
+    assert_eq!(device.agent.count(EngineCounter::BadCommunities), 2);
     let mut only_v3 =
-        Device::new(fencelab_wire::snmp::agent::Config { versions: vec![Version::V3], ..config() });
-    let mut client = Client::new(login(Version::V2c), 1);
-    assert_eq!(client.ask_device(NOW, &mut only_v3, PduKind::Get, get()), Ended::Silence);
-    assert_eq!(only_v3.agent.count(Counter::BadVersions), 1);
+        MemoryDevice::new(fencelab_wire::snmp::agent::Config { versions: vec![Version::V3], ..config() });
+    let mut client = LoggingManager::new(login(Version::V2c), 1);
+    assert_eq!(client.ask_device(NOW, &mut only_v3, PduKind::Get, get()), RequestResult::Silence);
+    assert_eq!(only_v3.agent.count(EngineCounter::BadVersions), 1);
     // v1 has no GetBulk.
-    let mut client = Client::new(login(Version::V1), 1);
-    assert_eq!(client.ask_device(NOW, &mut device, PduKind::GetBulk, get()), Ended::Silence);
+    let mut client = LoggingManager::new(login(Version::V1), 1);
+    assert_eq!(client.ask_device(NOW, &mut device, PduKind::GetBulk, get()), RequestResult::Silence);
 }
 
 #[test]
 fn what_is_too_big_is_said_to_be() {
-    let mut device = Device::new(config());
+    let mut device = MemoryDevice::new(config());
     let both = || ["1.3.6.1.2.1.1.5.0", "1.3.6.1.2.1.1.6.0"].map(|text| Binding::ask(oid(text))).to_vec();
-    for config in [login(Version::V1), login(Version::V2c), login_v3(full(), Level::AuthPriv)] {
+    for config in [login(Version::V1), login(Version::V2c), login_v3(full(), SecurityLevel::AuthPriv)] {
         let version = config.version;
-        let mut client = Client::new(config, 1);
+        let mut client = LoggingManager::new(config, 1);
         let answer = client.ask_device(NOW, &mut device, PduKind::Get, both()).answer();
         assert_eq!(answer.error, ErrorStatus::TOO_BIG);
         assert_eq!(answer.bindings, if version == Version::V1 { both() } else { Vec::new() });
@@ -225,7 +234,7 @@ fn what_is_too_big_is_said_to_be() {
 /// msgMaxSize of the request counts, too.
 #[test]
 fn the_asking_side_may_want_less() {
-    let mut device = Device::new(config());
+    let mut device = MemoryDevice::new(config());
     let scoped = |object: &str| ScopedPdu {
         engine_id: ENGINE.to_vec(),
         context: b"where".to_vec(),
@@ -237,7 +246,7 @@ fn the_asking_side_may_want_less() {
         ..UsmParameters::default()
     };
     let message = |max_size, object| {
-        let data = Scoped::Plain(scoped(object));
+        let data = ScopedData::Plain(scoped(object));
         Message::V3(V3Message { id: 1, max_size, flags: 4, model: V3Message::USM, usm: usm.clone(), data })
     };
     let long = "1.3.6.1.2.1.1.5.0";
@@ -255,18 +264,18 @@ fn the_asking_side_may_want_less() {
     }
     // And an unknown context can be reported.
     let mut random = generator(1);
-    let Received::Request(request) = device.agent.receive(NOW, &mut random, &message(1472, NAME).emit())
+    let AgentOutcome::Request(request) = device.agent.receive(NOW, &mut random, &message(1472, NAME).emit())
     else {
         panic!("a request");
     };
     assert_eq!((request.context.as_slice(), request.max_size), (&b"where"[..], 1472));
     let report = device.agent.unknown_context(NOW, &request.ticket, &mut random).expect("v3");
-    assert_eq!(reported(&report), Some(Counter::UnknownContexts));
+    assert_eq!(reported_counter(&report), Some(EngineCounter::UnknownContexts));
 }
 
 #[test]
 fn a_context_of_another_engine_is_not_here() {
-    let mut device = Device::new(config());
+    let mut device = MemoryDevice::new(config());
     let body = fencelab_wire::snmp::Pdu::new(PduKind::Get, 5, get());
     let scoped = ScopedPdu { engine_id: b"elsewhere".to_vec(), context: Vec::new(), body: body.into() };
     let usm = UsmParameters {
@@ -274,41 +283,41 @@ fn a_context_of_another_engine_is_not_here() {
         user: user(None, None).name().as_bytes().to_vec(),
         ..UsmParameters::default()
     };
-    let data = Scoped::Plain(scoped);
+    let data = ScopedData::Plain(scoped);
     let message = V3Message { id: 1, max_size: 1472, flags: 4, model: V3Message::USM, usm, data };
     let report = device.handle(NOW, &Message::V3(message).emit()).0.expect("a report");
-    assert_eq!(reported(&report), Some(Counter::UnknownHandlers));
+    assert_eq!(reported_counter(&report), Some(EngineCounter::UnknownHandlers));
 }
 
 #[test]
 fn answers_come_late_twice_or_from_others() {
-    for config in [login(Version::V1), login(Version::V2c), login_v3(full(), Level::AuthPriv)] {
+    for config in [login(Version::V1), login(Version::V2c), login_v3(full(), SecurityLevel::AuthPriv)] {
         let version = config.version;
-        let mut device = Device::new(support::snmp::config());
-        let mut client = Client::new(config, 1);
+        let mut device = MemoryDevice::new(support::snmp::config());
+        let mut client = LoggingManager::new(config, 1);
         client.ask_device(NOW, &mut device, PduKind::Get, get()).answer();
-        let Client { manager, random, .. } = &mut client;
+        let LoggingManager { manager, random, .. } = &mut client;
         let first = manager.request(NOW, PduKind::Get, get(), random);
         let late = device.handle(NOW, &first).0.expect("an answer");
         let second = manager.request(NOW, PduKind::Get, get(), random);
         let again = manager.retransmit(NOW, random);
         assert_eq!(second == again, version != Version::V3, "a new msgID in v3 only");
         let answers = [&second, &again].map(|request| device.handle(NOW, request).0.expect("an answer"));
-        assert!(matches!(manager.receive(NOW, &late, random), Ok(Progress::Ignored(_))), "{version}");
+        assert!(matches!(manager.receive(NOW, &late, random), Ok(ManagerProgress::Ignored(_))), "{version}");
         let answered = manager.receive(NOW, &answers[0], random);
-        assert!(matches!(answered, Ok(Progress::Answer(_))), "the first sending may be answered, too");
+        assert!(matches!(answered, Ok(ManagerProgress::Answer(_))), "the first sending may be answered, too");
         let twice = manager.receive(NOW, &answers[1], random);
-        assert_eq!(twice, Ok(Progress::Ignored("nothing was asked")));
+        assert_eq!(twice, Ok(ManagerProgress::Ignored("nothing was asked")));
         assert!(manager.retransmit(NOW, random).is_empty());
     }
 }
 
 #[test]
 fn what_is_not_authentic_is_no_answer() {
-    let mut device = Device::new(config());
-    let mut client = Client::new(login_v3(full(), Level::AuthPriv), 1);
+    let mut device = MemoryDevice::new(config());
+    let mut client = LoggingManager::new(login_v3(full(), SecurityLevel::AuthPriv), 1);
     client.ask_device(NOW, &mut device, PduKind::Get, get()).answer();
-    let Client { manager, random, .. } = &mut client;
+    let LoggingManager { manager, random, .. } = &mut client;
     let request = manager.request(NOW, PduKind::Get, get(), random);
     let answer = device.handle(NOW, &request).0.expect("an answer");
     let Ok(Message::V3(true_answer)) = Message::parse(&answer) else { panic!("v3") };
@@ -316,27 +325,30 @@ fn what_is_not_authentic_is_no_answer() {
     // a wrong one.
     let told = fencelab_wire::snmp::Pdu::new(PduKind::Response, 1, get());
     let scoped = ScopedPdu { engine_id: ENGINE.to_vec(), context: Vec::new(), body: told.into() };
-    let mut forged = V3Message { flags: 0, data: Scoped::Plain(scoped.clone()), ..true_answer.clone() };
+    let mut forged = V3Message { flags: 0, data: ScopedData::Plain(scoped.clone()), ..true_answer.clone() };
     forged.usm.auth.clear();
     forged.usm.privacy.clear();
     let mut ignored =
         |message: &V3Message| manager.receive(NOW, &Message::V3(message.clone()).emit(), random);
-    assert_eq!(ignored(&forged), Ok(Progress::Ignored("not authenticated")));
-    let forged = V3Message { flags: 1, data: Scoped::Plain(scoped), ..true_answer.clone() };
-    assert_eq!(ignored(&forged), Ok(Progress::Ignored("a wrong authentication code")));
+    assert_eq!(ignored(&forged), Ok(ManagerProgress::Ignored("not authenticated")));
+    let forged = V3Message { flags: 1, data: ScopedData::Plain(scoped), ..true_answer.clone() };
+    assert_eq!(ignored(&forged), Ok(ManagerProgress::Ignored("a wrong authentication code")));
     let forged = V3Message { flags: 2, ..true_answer.clone() };
-    assert_eq!(ignored(&forged), Ok(Progress::Ignored("encrypted, but not authenticated")));
+    assert_eq!(ignored(&forged), Ok(ManagerProgress::Ignored("encrypted, but not authenticated")));
     // An unauthenticated time changes nothing.
     let late = fencelab_wire::snmp::Pdu::new(
         PduKind::Report,
         0,
-        vec![Binding { object: Counter::NotInTimeWindows.oid(), value: Value::Counter32(1) }],
+        vec![Binding { object: EngineCounter::NotInTimeWindows.oid(), value: Value::Counter32(1) }],
     );
     let scoped = ScopedPdu { engine_id: ENGINE.to_vec(), context: Vec::new(), body: late.into() };
-    let forged = V3Message { flags: 0, data: Scoped::Plain(scoped), ..true_answer };
-    assert_eq!(ignored(&forged), Ok(Progress::Ignored("a report of the time that is not authenticated")));
+    let forged = V3Message { flags: 0, data: ScopedData::Plain(scoped), ..true_answer };
+    assert_eq!(
+        ignored(&forged),
+        Ok(ManagerProgress::Ignored("a report of the time that is not authenticated"))
+    );
     assert!(
-        matches!(manager.receive(NOW, &answer, random), Ok(Progress::Answer(_))),
+        matches!(manager.receive(NOW, &answer, random), Ok(ManagerProgress::Answer(_))),
         "the true one still counts"
     );
 }
@@ -344,28 +356,30 @@ fn what_is_not_authentic_is_no_answer() {
 /// If another device appears at the same address, its id is adopted once, and it must then know the user.
 #[test]
 fn an_engine_that_is_replaced_is_discovered_again() {
-    let mut device = Device::new(config());
+    let mut device = MemoryDevice::new(config());
     let mut client = priv_client(1);
     client.ask_device(NOW, &mut device, PduKind::Get, get()).answer();
     let mut other =
-        Device::new(fencelab_wire::snmp::agent::Config { engine_id: b"another".to_vec(), ..config() });
+        MemoryDevice::new(fencelab_wire::snmp::agent::Config { engine_id: b"another".to_vec(), ..config() });
     client.ask_device(NOW, &mut other, PduKind::Get, get()).answer();
     assert_eq!(client.manager.engine_id(), Some(&b"another"[..]));
     let mut n = 0;
     let ended = client.ask(NOW, PduKind::Get, get(), &mut |datagram| {
         n += 1;
         let engine_id = vec![n; 8];
-        Device::new(fencelab_wire::snmp::agent::Config { engine_id, ..config() }).handle(NOW, datagram).0
+        MemoryDevice::new(fencelab_wire::snmp::agent::Config { engine_id, ..config() })
+            .handle(NOW, datagram)
+            .0
     });
-    assert_eq!(ended, Ended::Refused(Refused::UnknownEngine));
+    assert_eq!(ended, RequestResult::Refused(AgentRefusal::UnknownEngine));
 }
 
 #[test]
 fn a_principal_is_who_asked_and_how() {
-    let mut device = Device::new(config());
+    let mut device = MemoryDevice::new(config());
     let position = users().iter().position(|user| user.name() == full().name()).expect("it is there");
-    for level in Level::ALL {
-        let mut client = Client::new(login_v3(full(), level), 1);
+    for level in SecurityLevel::ALL {
+        let mut client = LoggingManager::new(login_v3(full(), level), 1);
         let mut principals = Vec::new();
         let ended = client.ask(NOW, PduKind::Get, get(), &mut |datagram| {
             let peeked = device.agent.peek(NOW, datagram);
@@ -377,7 +391,7 @@ fn a_principal_is_who_asked_and_how() {
         ended.answer();
         assert_eq!(principals, [Principal::User(position, level)]);
     }
-    let mut client = Client::new(login(Version::V2c), 1);
+    let mut client = LoggingManager::new(login(Version::V2c), 1);
     let request = client.manager.request(NOW, PduKind::Get, get(), &mut client.random);
     assert_eq!(device.handle(NOW, &request).1, Some(Principal::Community(1)));
 }
@@ -386,15 +400,15 @@ fn a_principal_is_who_asked_and_how() {
 #[test]
 fn distorted_answers() {
     let logins = [login(Version::V1), login(Version::V2c)].into_iter();
-    let levels = Level::ALL.map(|level| login_v3(full(), level));
+    let levels = SecurityLevel::ALL.map(|level| login_v3(full(), level));
     for config in logins.chain(levels) {
         for distortion in Distortion::ALL {
-            let mut device = Device::new(support::snmp::config());
-            let mut client = Client::new(config.clone(), 1);
+            let mut device = MemoryDevice::new(support::snmp::config());
+            let mut client = LoggingManager::new(config.clone(), 1);
             let ended = client.ask(NOW, PduKind::Get, get(), &mut |datagram| {
                 let mut random = generator(3);
                 match device.agent.receive(NOW, &mut random, datagram) {
-                    Received::Request(request) => {
+                    AgentOutcome::Request(request) => {
                         let answer = device.table.answer(&request.pdu);
                         Some(device.agent.respond_with(
                             NOW,
@@ -404,14 +418,14 @@ fn distorted_answers() {
                             &mut random,
                         ))
                     }
-                    Received::Reply(reply) => Some(reply),
-                    Received::Nothing(_) => None,
+                    AgentOutcome::Reply(reply) => Some(reply),
+                    AgentOutcome::Nothing(_) => None,
                 }
             });
             if distortion.is_harmless() {
                 let value = &ended.answer().bindings[0].value;
                 assert_eq!(*value, Value::OctetString(b"fencelab".to_vec()), "{distortion:?}");
-            } else if let Ended::Answer(answer) = ended {
+            } else if let RequestResult::Answer(answer) = ended {
                 let same = answer
                     .bindings
                     .first()
@@ -428,7 +442,7 @@ fn what_cannot_ask_is_not_made() {
     let mut config = login(Version::V1);
     config.community = None;
     assert_eq!(Manager::new(config).err(), Some(ConfigError::Community(Version::V1)));
-    let mut config = login_v3(user(Some(AuthProtocol::Md5), None), Level::AuthPriv);
+    let mut config = login_v3(user(Some(AuthProtocol::Md5), None), SecurityLevel::AuthPriv);
     let error = Manager::new(config.clone()).expect_err("no privacy").to_string();
     let said = "level authPriv needs an authentication and a privacy passphrase, but the user can only do authNoPriv";
     assert_eq!(error, said);

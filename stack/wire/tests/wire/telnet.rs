@@ -2,8 +2,8 @@
 
 use etherparse::{SlicedPacket, TransportSlice};
 use fencelab_peers::captures;
-use fencelab_wire::telnet::describe::{Piece, pieces};
-use fencelab_wire::telnet::{Config, Opt, Received, Side, Signal, Telnet};
+use fencelab_wire::telnet::describe::{TelnetPiece, pieces};
+use fencelab_wire::telnet::{Config, OptionSide, Received, Telnet, TelnetOption, TelnetSignal};
 use pcap_file::DataLink;
 use pcap_file::pcap::PcapReader;
 
@@ -13,7 +13,7 @@ const OPENING: &[u8] = b"\xff\xfb\x01\xff\xfb\x03\xff\xfd\x03\xff\xfd\x1f";
 const CLIENT_OPENING: &[u8] = b"\xff\xfd\x00\xff\xfb\x00\xff\xfd\x03\xff\xfb\x18\xff\xfb\x1f";
 
 /// Describes the pieces of a stream.
-fn told(bytes: &[u8]) -> String {
+fn describe_stream(bytes: &[u8]) -> String {
     pieces(bytes).iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
@@ -34,9 +34,9 @@ fn reply(bytes: &[u8]) -> Received {
 #[test]
 fn a_device_opens_once_and_a_client_not_at_all() {
     let mut device = device();
-    assert_eq!(told(OPENING), "WILL ECHO, WILL SGA, DO SGA, DO NAWS");
+    assert_eq!(describe_stream(OPENING), "WILL ECHO, WILL SGA, DO SGA, DO NAWS");
     assert_eq!(device.open(), b"", "it waits for the answers");
-    assert!(!device.is_on(Opt::ECHO, Side::Ours), "nobody agreed yet");
+    assert!(!device.is_on(TelnetOption::ECHO, OptionSide::Ours), "nobody agreed yet");
     assert_eq!(Telnet::new(Config::client()).open(), b"");
 }
 
@@ -45,17 +45,17 @@ fn both_ends_agree() {
     let mut device = device();
     let mut client = Telnet::new(Config::client());
     let answer = client.receive(OPENING);
-    assert_eq!(told(&answer.reply), "DO ECHO, DO SGA, WILL SGA, WILL NAWS, SB NAWS 80x24");
+    assert_eq!(describe_stream(&answer.reply), "DO ECHO, DO SGA, WILL SGA, WILL NAWS, SB NAWS 80x24");
     assert_eq!(device.receive(&answer.reply), Received::default(), "answers are not answered");
     for (opt, side, other) in [
-        (Opt::ECHO, Side::Ours, Side::Theirs),
-        (Opt::SGA, Side::Ours, Side::Theirs),
-        (Opt::SGA, Side::Theirs, Side::Ours),
-        (Opt::NAWS, Side::Theirs, Side::Ours),
+        (TelnetOption::ECHO, OptionSide::Ours, OptionSide::Theirs),
+        (TelnetOption::SGA, OptionSide::Ours, OptionSide::Theirs),
+        (TelnetOption::SGA, OptionSide::Theirs, OptionSide::Ours),
+        (TelnetOption::NAWS, OptionSide::Theirs, OptionSide::Ours),
     ] {
         assert!(device.is_on(opt, side) && client.is_on(opt, other), "{opt} {side:?}");
     }
-    assert!(!device.is_on(Opt::ECHO, Side::Theirs));
+    assert!(!device.is_on(TelnetOption::ECHO, OptionSide::Theirs));
     assert_eq!(device.window(), Some((80, 24)));
     assert_eq!(client.window(), None);
 }
@@ -64,10 +64,13 @@ fn both_ends_agree() {
 fn a_client_of_the_field_meets_a_device() {
     let mut device = device();
     let answer = device.receive(CLIENT_OPENING);
-    assert_eq!(told(&answer.reply), "WILL BINARY, DO BINARY, DONT TTYPE");
-    assert!(device.is_on(Opt::BINARY, Side::Ours) && device.is_on(Opt::BINARY, Side::Theirs));
+    assert_eq!(describe_stream(&answer.reply), "WILL BINARY, DO BINARY, DONT TTYPE");
+    assert!(
+        device.is_on(TelnetOption::BINARY, OptionSide::Ours)
+            && device.is_on(TelnetOption::BINARY, OptionSide::Theirs)
+    );
     assert_eq!(device.window(), None, "it has not told it");
-    assert_eq!(told(&device.receive(b"\xff\xfa\x1f\0\x84\0\x32\xff\xf0").reply), "");
+    assert_eq!(describe_stream(&device.receive(b"\xff\xfa\x1f\0\x84\0\x32\xff\xf0").reply), "");
     assert_eq!(device.window(), Some((132, 50)));
 }
 
@@ -75,7 +78,7 @@ fn a_client_of_the_field_meets_a_device() {
 #[test]
 fn every_cut_of_a_negotiation_gives_the_same() {
     let mut config = Config::device();
-    config.asks_for.push(Opt::TTYPE);
+    config.asks_for.push(TelnetOption::TTYPE);
     let bytes = [
         CLIENT_OPENING,
         b"us\xff\xffer\r\0\xff\xfa\x1f\xff\xff\0\0\x18\xff\xf0\xff\xf6",
@@ -95,9 +98,9 @@ fn every_cut_of_a_negotiation_gives_the_same() {
     };
     let (whole, state, telnet) = run(&[&bytes]);
     assert_eq!(whole.data, b"us\xffer\r\0\r\n\rend", "in BINARY there is no padding, later there is");
-    assert_eq!(whole.signals, [Signal::AreYouThere, Signal::InterruptProcess]);
+    assert_eq!(whole.signals, [TelnetSignal::AreYouThere, TelnetSignal::InterruptProcess]);
     assert_eq!(
-        told(&whole.reply),
+        describe_stream(&whole.reply),
         "WILL ECHO, WILL SGA, DO SGA, DO NAWS, DO TTYPE, WILL BINARY, DO BINARY, SB TTYPE SEND, \
          \"\\r\\n[Yes]\\r\\n\", DONT BINARY"
     );
@@ -116,7 +119,7 @@ fn lines_of_the_network_virtual_terminal() {
     let mut device = device();
     assert_eq!(device.receive(b"a\r\nb\r\0c\rd\0\r"), data(b"a\r\nb\rc\rd\0\r"));
     assert_eq!(device.receive(b"\0\0"), data(b"\0"), "the padding came later");
-    assert_eq!(device.receive(b"\r\xff\xf1\0"), Received { signals: vec![Signal::Nop], ..data(b"\r") });
+    assert_eq!(device.receive(b"\r\xff\xf1\0"), Received { signals: vec![TelnetSignal::Nop], ..data(b"\r") });
     assert_eq!(device.send(b"a\r\nb\rc\n\r\0\xff\r"), b"a\r\nb\r\0c\n\r\0\0\xff\xff\r\0");
     device.receive(b"\xff\xfd\x00");
     assert_eq!(device.send(b"a\rb\xff\r"), b"a\rb\xff\xff\r", "our side is BINARY");
@@ -134,7 +137,10 @@ fn what_is_not_agreed_is_refused_and_refusals_are_not_answered() {
         reply(b"\xff\xfe\xc8\xff\xfc\xc8\xff\xfc\x01")
     );
     assert_eq!(client.receive(b"\xff\xfc\xc8\xff\xfe\xc8"), Received::default());
-    assert!(!client.is_on(Opt(200), Side::Ours) && !client.is_on(Opt(200), Side::Theirs));
+    assert!(
+        !client.is_on(TelnetOption(200), OptionSide::Ours)
+            && !client.is_on(TelnetOption(200), OptionSide::Theirs)
+    );
     assert_eq!(
         client.receive(b"\xff\xfb\x01\xff\xfb\x01"),
         reply(b"\xff\xfd\x01"),
@@ -152,17 +158,20 @@ fn contrary_offers_do_not_run_around_for_ever() {
     for turn in 1..=Telnet::TURNS_MAX {
         let to_device = client.receive(&to_client).reply;
         let still = if turn < Telnet::TURNS_MAX { "DONT ECHO, DO ECHO" } else { "DONT ECHO, DONT ECHO" };
-        assert_eq!(told(&to_device), still, "turn {turn}");
+        assert_eq!(describe_stream(&to_device), still, "turn {turn}");
         to_client = device.receive(&to_device).reply;
     }
-    assert_eq!(told(&to_client), "WONT ECHO");
+    assert_eq!(describe_stream(&to_client), "WONT ECHO");
     assert_eq!(client.receive(&to_client), Received::default());
-    assert!(!device.is_on(Opt::ECHO, Side::Ours) && !client.is_on(Opt::ECHO, Side::Theirs));
+    assert!(
+        !device.is_on(TelnetOption::ECHO, OptionSide::Ours)
+            && !client.is_on(TelnetOption::ECHO, OptionSide::Theirs)
+    );
 }
 
 #[test]
 fn are_you_there_is_answered_by_those_who_say_so() {
-    let there = Received { signals: vec![Signal::AreYouThere], ..Received::default() };
+    let there = Received { signals: vec![TelnetSignal::AreYouThere], ..Received::default() };
     let yes = Received { reply: b"\r\n[Yes]\r\n".to_vec(), ..there.clone() };
     assert_eq!(device().receive(b"\xff\xf6"), yes);
     assert_eq!(Telnet::new(Config::client()).receive(b"\xff\xf6"), there);
@@ -176,23 +185,24 @@ fn a_client_tells_its_terminal_when_it_is_asked() {
     {
         let mut client = Telnet::new(Config { terminal: terminal.to_owned(), ..Config::client() });
         assert_eq!(client.receive(asked), Received::default(), "TTYPE is not on");
-        assert_eq!(told(&client.receive(b"\xff\xfd\x18").reply), "WILL TTYPE");
+        assert_eq!(describe_stream(&client.receive(b"\xff\xfd\x18").reply), "WILL TTYPE");
         for _ in 0..2 {
-            assert_eq!(told(&client.receive(asked).reply), format!("SB TTYPE IS {name}"));
+            assert_eq!(describe_stream(&client.receive(asked).reply), format!("SB TTYPE IS {name}"));
         }
     }
 }
 
 #[test]
 fn what_the_peer_tells_is_checked_and_forgotten() {
-    let mut device = Telnet::new(Config { asks_for: vec![Opt::TTYPE, Opt::NAWS], ..Config::device() });
+    let mut device =
+        Telnet::new(Config { asks_for: vec![TelnetOption::TTYPE, TelnetOption::NAWS], ..Config::device() });
     device.open();
     assert_eq!(
         device.receive(b"\xff\xfa\x1f\0\x50\0\x18\xff\xf0\xff\xfa\x18\0VT100\xff\xf0"),
         Received::default()
     );
     assert_eq!((device.window(), device.terminal()), (None, None), "the options are not on");
-    assert_eq!(told(&device.receive(b"\xff\xfb\x18\xff\xfb\x1f").reply), "SB TTYPE SEND");
+    assert_eq!(describe_stream(&device.receive(b"\xff\xfb\x18\xff\xfb\x1f").reply), "SB TTYPE SEND");
     device.receive(b"\xff\xfa\x1f\0\x50\0\x18\xff\xf0\xff\xfa\x18\0VT100\xff\xf0");
     assert_eq!((device.window(), device.terminal()), (Some((80, 24)), Some("VT100")));
     for nonsense in [
@@ -209,10 +219,10 @@ fn what_the_peer_tells_is_checked_and_forgotten() {
             (device.window(), device.terminal()),
             (Some((80, 24)), Some("VT100")),
             "{}",
-            told(nonsense)
+            describe_stream(nonsense)
         );
     }
-    assert_eq!(told(&device.receive(b"\xff\xfc\x18\xff\xfc\x1f").reply), "DONT TTYPE, DONT NAWS");
+    assert_eq!(describe_stream(&device.receive(b"\xff\xfc\x18\xff\xfc\x1f").reply), "DONT TTYPE, DONT NAWS");
     assert_eq!((device.window(), device.terminal()), (None, None));
 }
 
@@ -239,7 +249,7 @@ fn a_broken_subnegotiation_says_nothing() {
     let mut device = device();
     device.receive(b"\xff\xfb\x1f");
     let broken = b"\xff\xfa\x1f\0\x50\0\x18\xff\xf4data";
-    let signals = vec![Signal::InterruptProcess];
+    let signals = vec![TelnetSignal::InterruptProcess];
     assert_eq!(device.receive(broken), Received { signals, ..data(b"data") });
     assert_eq!((device.dropped(), device.window()), (4, None));
     assert_eq!(
@@ -254,28 +264,37 @@ fn an_option_that_is_wanted_otherwise() {
     let mut client = Telnet::new(Config::client());
     device.receive(&client.receive(OPENING).reply);
     // The echo is requested for a password and withdrawn again while the answer is still in transit.
-    let hide = device.ask(Opt::ECHO, Side::Ours, false);
-    assert_eq!(told(&hide), "WONT ECHO");
-    assert!(!device.is_on(Opt::ECHO, Side::Ours), "it stops when it says so");
-    assert_eq!(device.ask(Opt::ECHO, Side::Ours, true), b"", "the answer comes first");
+    let hide = device.ask(TelnetOption::ECHO, OptionSide::Ours, false);
+    assert_eq!(describe_stream(&hide), "WONT ECHO");
+    assert!(!device.is_on(TelnetOption::ECHO, OptionSide::Ours), "it stops when it says so");
+    assert_eq!(device.ask(TelnetOption::ECHO, OptionSide::Ours, true), b"", "the answer comes first");
     let answer = client.receive(&hide).reply;
-    assert_eq!(told(&answer), "DONT ECHO");
+    assert_eq!(describe_stream(&answer), "DONT ECHO");
     let show = device.receive(&answer).reply;
-    assert_eq!(told(&show), "WILL ECHO");
+    assert_eq!(describe_stream(&show), "WILL ECHO");
     device.receive(&client.receive(&show).reply);
-    assert!(device.is_on(Opt::ECHO, Side::Ours) && client.is_on(Opt::ECHO, Side::Theirs));
+    assert!(
+        device.is_on(TelnetOption::ECHO, OptionSide::Ours)
+            && client.is_on(TelnetOption::ECHO, OptionSide::Theirs)
+    );
 
-    let end = device.ask(Opt::SGA, Side::Theirs, false);
-    assert_eq!(told(&end), "DONT SGA");
-    assert!(device.is_on(Opt::SGA, Side::Theirs), "the peer does it until it says that it does not");
+    let end = device.ask(TelnetOption::SGA, OptionSide::Theirs, false);
+    assert_eq!(describe_stream(&end), "DONT SGA");
+    assert!(
+        device.is_on(TelnetOption::SGA, OptionSide::Theirs),
+        "the peer does it until it says that it does not"
+    );
     device.receive(&client.receive(&end).reply);
-    assert!(!device.is_on(Opt::SGA, Side::Theirs) && !client.is_on(Opt::SGA, Side::Ours));
+    assert!(
+        !device.is_on(TelnetOption::SGA, OptionSide::Theirs)
+            && !client.is_on(TelnetOption::SGA, OptionSide::Ours)
+    );
 }
 
 #[test]
 fn an_option_that_nobody_agreed_to_is_ignored() {
     let sent = b"\xff\xfa\x25\x02\x02\xff\xf0";
-    assert_eq!(told(sent), "SB AUTHENTICATION 0202");
+    assert_eq!(describe_stream(sent), "SB AUTHENTICATION 0202");
     assert_eq!(device().receive(sent), Received::default());
 }
 
@@ -293,7 +312,7 @@ fn captures_come_back_bit_for_bit() {
                 if is_ethernet { SlicedPacket::from_ethernet(packet) } else { SlicedPacket::from_ip(packet) };
             let Some(TransportSlice::Tcp(tcp)) = sliced.expect("IP").transport else { panic!("not TCP") };
             let payload = tcp.payload();
-            assert_eq!(pieces(payload).iter().flat_map(Piece::emit).collect::<Vec<u8>>(), payload);
+            assert_eq!(pieces(payload).iter().flat_map(TelnetPiece::emit).collect::<Vec<u8>>(), payload);
             said.extend(pieces(payload).iter().map(ToString::to_string));
         }
     }

@@ -2,14 +2,14 @@
 
 use std::collections::VecDeque;
 
-use fencelab_wire::telnet::describe::{Piece, pieces};
-use fencelab_wire::telnet::{Config, Opt, Received, Side, Signal, Telnet};
+use fencelab_wire::telnet::describe::{TelnetPiece, pieces};
+use fencelab_wire::telnet::{Config, OptionSide, Received, Telnet, TelnetOption, TelnetSignal};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
 /// Generates the implemented options and some unknown ones.
-fn opts() -> impl Strategy<Value = Opt> {
-    prop::sample::select(vec![0, 1, 3, 6, 24, 31, 34, 44, 200, 255]).prop_map(Opt)
+fn opts() -> impl Strategy<Value = TelnetOption> {
+    prop::sample::select(vec![0, 1, 3, 6, 24, 31, 34, 44, 200, 255]).prop_map(TelnetOption)
 }
 
 fn configs() -> impl Strategy<Value = Config> {
@@ -33,7 +33,7 @@ fn configs() -> impl Strategy<Value = Config> {
 fn bytes() -> impl Strategy<Value = Vec<u8>> {
     let negotiation = (251..=254_u8, opts()).prop_map(|(verb, opt)| vec![255, verb, opt.0]);
     let subnegotiation = (opts(), vec(any::<u8>(), 0..8))
-        .prop_map(|(opt, inside)| Piece::Subnegotiation { opt, bytes: inside }.emit());
+        .prop_map(|(opt, inside)| TelnetPiece::Subnegotiation { opt, bytes: inside }.emit());
     let told = prop::sample::select(vec![
         b"\xff\xfa\x18\x01\xff\xf0".to_vec(),
         b"\xff\xfa\x18\0VT100\xff\xf0".to_vec(),
@@ -60,24 +60,24 @@ fn add(all: &mut Received, one: Received) {
 }
 
 /// Two ends and the bytes in transit between them.
-struct Wired {
+struct ConnectedEnds {
     ends: [Telnet; 2],
     /// The bytes in transit to each end.
     ways: [VecDeque<u8>; 2],
 }
 
-impl Wired {
+impl ConnectedEnds {
     fn new(configs: [Config; 2]) -> Self {
         let mut wired = Self { ends: configs.map(Telnet::new), ways: Default::default() };
         for end in 0..2 {
             let opening = wired.ends[end].open();
-            wired.say(end, &opening);
+            wired.send(end, &opening);
         }
         wired
     }
 
     /// Sends bytes from one end.
-    fn say(&mut self, end: usize, bytes: &[u8]) {
+    fn send(&mut self, end: usize, bytes: &[u8]) {
         self.ways[1 - end].extend(bytes);
     }
 
@@ -86,7 +86,7 @@ impl Wired {
         let count = count.min(self.ways[end].len());
         let bytes: Vec<u8> = self.ways[end].drain(..count).collect();
         let reply = self.ends[end].receive(&bytes).reply;
-        self.say(end, &reply);
+        self.send(end, &reply);
     }
 
     /// Delivers everything until both ends are silent.
@@ -107,30 +107,30 @@ impl Wired {
 
 /// One step of a generated scenario between two ends.
 #[derive(Clone, Debug)]
-enum Step {
-    Ask(usize, Opt, Side, bool),
+enum ScenarioStep {
+    Ask(usize, TelnetOption, OptionSide, bool),
     Deliver(usize, usize),
     Inject(usize, Vec<u8>),
 }
 
-fn steps(injections: bool) -> impl Strategy<Value = Vec<Step>> {
-    let side = prop_oneof![Just(Side::Ours), Just(Side::Theirs)];
+fn steps(injections: bool) -> impl Strategy<Value = Vec<ScenarioStep>> {
+    let side = prop_oneof![Just(OptionSide::Ours), Just(OptionSide::Theirs)];
     let ask = (0..2_usize, opts(), side, any::<bool>())
-        .prop_map(|(end, opt, side, on)| Step::Ask(end, opt, side, on));
-    let deliver = (0..2_usize, 0..20_usize).prop_map(|(end, count)| Step::Deliver(end, count));
-    let inject = (0..2_usize, bytes()).prop_map(|(end, bytes)| Step::Inject(end, bytes));
+        .prop_map(|(end, opt, side, on)| ScenarioStep::Ask(end, opt, side, on));
+    let deliver = (0..2_usize, 0..20_usize).prop_map(|(end, count)| ScenarioStep::Deliver(end, count));
+    let inject = (0..2_usize, bytes()).prop_map(|(end, bytes)| ScenarioStep::Inject(end, bytes));
     vec(prop_oneof![4 => ask, 6 => deliver, u32::from(injections) * 3 => inject], 0..40)
 }
 
-fn play(wired: &mut Wired, steps: Vec<Step>) {
+fn play(wired: &mut ConnectedEnds, steps: Vec<ScenarioStep>) {
     for step in steps {
         match step {
-            Step::Ask(end, opt, side, on) => {
+            ScenarioStep::Ask(end, opt, side, on) => {
                 let bytes = wired.ends[end].ask(opt, side, on);
-                wired.say(end, &bytes);
+                wired.send(end, &bytes);
             }
-            Step::Deliver(end, count) => wired.deliver(end, count),
-            Step::Inject(end, bytes) => wired.say(1 - end, &bytes),
+            ScenarioStep::Deliver(end, count) => wired.deliver(end, count),
+            ScenarioStep::Inject(end, bytes) => wired.send(1 - end, &bytes),
         }
     }
 }
@@ -169,7 +169,7 @@ proptest! {
     /// Two ends with any configurations fall silent, despite any requests and injected bytes.
     #[test]
     fn two_ends_settle(configs in [configs(), configs()], steps in steps(true)) {
-        let mut wired = Wired::new(configs);
+        let mut wired = ConnectedEnds::new(configs);
         play(&mut wired, steps);
         wired.settle();
     }
@@ -177,25 +177,25 @@ proptest! {
     /// Without injected bytes, two ends agree in the end, however long the answers were delayed.
     #[test]
     fn two_ends_agree(configs in [configs(), configs()], steps in steps(false)) {
-        let mut wired = Wired::new(configs.clone());
+        let mut wired = ConnectedEnds::new(configs.clone());
         play(&mut wired, steps);
         wired.settle();
         let [one, other] = &wired.ends;
-        for opt in (0..=255).map(Opt) {
-            prop_assert_eq!(one.is_on(opt, Side::Ours), other.is_on(opt, Side::Theirs), "{}", opt);
-            prop_assert_eq!(one.is_on(opt, Side::Theirs), other.is_on(opt, Side::Ours), "{}", opt);
+        for opt in (0..=255).map(TelnetOption) {
+            prop_assert_eq!(one.is_on(opt, OptionSide::Ours), other.is_on(opt, OptionSide::Theirs), "{}", opt);
+            prop_assert_eq!(one.is_on(opt, OptionSide::Theirs), other.is_on(opt, OptionSide::Ours), "{}", opt);
         }
         for (end, peer) in [(0, 1), (1, 0)] {
-            let window = wired.ends[end].is_on(Opt::NAWS, Side::Theirs).then_some(configs[peer].window);
+            let window = wired.ends[end].is_on(TelnetOption::NAWS, OptionSide::Theirs).then_some(configs[peer].window);
             prop_assert_eq!(wired.ends[end].window(), window);
-            prop_assert_eq!(wired.ends[end].terminal().is_some(), wired.ends[end].is_on(Opt::TTYPE, Side::Theirs));
+            prop_assert_eq!(wired.ends[end].terminal().is_some(), wired.ends[end].is_on(TelnetOption::TTYPE, OptionSide::Theirs));
         }
     }
 
     /// What is sent arrives, in BINARY and as lines of the network virtual terminal, and never as a command.
     #[test]
     fn data_arrives(configs in [configs(), configs()], data in vec(prop_oneof![Just(255), Just(13), Just(0), Just(10), any::<u8>()], 0..60)) {
-        let mut wired = Wired::new(configs);
+        let mut wired = ConnectedEnds::new(configs);
         wired.settle();
         let sent = wired.ends[0].send(&data);
         let received = wired.ends[1].receive(&sent);
@@ -206,7 +206,7 @@ proptest! {
     #[test]
     fn pieces_lose_nothing(bytes in prop_oneof![bytes(), vec(any::<u8>(), 0..200), vec(240..=255_u8, 0..60)]) {
         let pieces = pieces(&bytes);
-        prop_assert_eq!(pieces.iter().flat_map(Piece::emit).collect::<Vec<u8>>(), bytes);
+        prop_assert_eq!(pieces.iter().flat_map(TelnetPiece::emit).collect::<Vec<u8>>(), bytes);
         for piece in &pieces {
             prop_assert!(!piece.to_string().is_empty());
         }
@@ -218,7 +218,7 @@ proptest! {
         let (first, second) = bytes.split_at(at.index(bytes.len() + 1));
         let mut all = pieces(first);
         let mut rest = match all.pop() {
-            Some(Piece::Cut(cut)) => cut,
+            Some(TelnetPiece::Cut(cut)) => cut,
             Some(last) => {
                 all.push(last);
                 Vec::new()
@@ -227,7 +227,7 @@ proptest! {
         };
         rest.extend(second);
         let mut behind = pieces(&rest);
-        if let (Some(Piece::Data(before)), Some(Piece::Data(data))) = (all.last_mut(), behind.first()) {
+        if let (Some(TelnetPiece::Data(before)), Some(TelnetPiece::Data(data))) = (all.last_mut(), behind.first()) {
             before.extend(data);
             behind.remove(0);
         }
@@ -245,14 +245,14 @@ proptest! {
         let mut reply = Vec::new();
         for piece in pieces(&bytes) {
             match piece {
-                Piece::Data(more) => data.extend(more),
-                Piece::Command(byte) => signals.push(Signal::from(byte)),
-                Piece::Negotiation { verb, opt } => match verb.byte() {
+                TelnetPiece::Data(more) => data.extend(more),
+                TelnetPiece::Command(byte) => signals.push(TelnetSignal::from(byte)),
+                TelnetPiece::Negotiation { verb, opt } => match verb.byte() {
                     251 => reply.extend([255, 254, opt.0]),
                     253 => reply.extend([255, 252, opt.0]),
                     _ => {}
                 },
-                Piece::Subnegotiation { .. } | Piece::Cut(_) => {}
+                TelnetPiece::Subnegotiation { .. } | TelnetPiece::Cut(_) => {}
             }
         }
         let mut after_cr = false;

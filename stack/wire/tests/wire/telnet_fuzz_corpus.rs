@@ -7,18 +7,18 @@
 #[path = "../../fuzz/telnet.rs"]
 mod telnet;
 
-use corpus::Input;
-use fencelab_wire::telnet::{Config, Opt, Side, Telnet};
+use corpus::FuzzInput;
+use fencelab_wire::telnet::{Config, OptionSide, Telnet, TelnetOption};
 use proptest::prelude::*;
 use telnet::{device, take};
 
 use crate::support::corpus;
 
 /// Records a negotiation, an exchange of data, and then the end of this option.
-fn session(client: Config, ended: Opt) -> Vec<u8> {
+fn session(client: Config, ended: TelnetOption) -> Vec<u8> {
     let mut device = Telnet::new(device());
     let mut client = Telnet::new(client);
-    let mut input = Input::default();
+    let mut input = FuzzInput::default();
     let mut settle =
         |device: &mut Telnet, client: &mut Telnet, mut to_device: Vec<u8>, mut to_client: Vec<u8>| {
             while !to_device.is_empty() || !to_client.is_empty() {
@@ -35,7 +35,7 @@ fn session(client: Config, ended: Opt) -> Vec<u8> {
     let typed = client.send(b"adm\xff\r");
     let said = device.send(b"Password: \r\n");
     settle(&mut device, &mut client, typed, said);
-    let end = device.ask(ended, Side::Theirs, false);
+    let end = device.ask(ended, OptionSide::Theirs, false);
     settle(&mut device, &mut client, b"\xff\xf6".to_vec(), end);
     input.0
 }
@@ -43,15 +43,18 @@ fn session(client: Config, ended: Opt) -> Vec<u8> {
 /// Everything synthesised, by file name.
 fn synthesised() -> Vec<(String, Vec<u8>)> {
     let client = Config::client;
-    let binary =
-        Config { offers: vec![Opt::BINARY, Opt::TTYPE, Opt::NAWS], asks_for: vec![Opt::BINARY], ..client() };
+    let binary = Config {
+        offers: vec![TelnetOption::BINARY, TelnetOption::TTYPE, TelnetOption::NAWS],
+        asks_for: vec![TelnetOption::BINARY],
+        ..client()
+    };
     let refusing = Config { ours: Vec::new(), theirs: Vec::new(), ..client() };
-    let port = Config { offers: vec![Opt::COM_PORT, Opt::BINARY], ..client() };
+    let port = Config { offers: vec![TelnetOption::COM_PORT, TelnetOption::BINARY], ..client() };
     let mut files = vec![
-        ("client-com-port".to_owned(), session(port, Opt::COM_PORT)),
-        ("client".to_owned(), session(client(), Opt::NAWS)),
-        ("client-binary".to_owned(), session(binary, Opt::BINARY)),
-        ("client-refusing".to_owned(), session(refusing, Opt::SGA)),
+        ("client-com-port".to_owned(), session(port, TelnetOption::COM_PORT)),
+        ("client".to_owned(), session(client(), TelnetOption::NAWS)),
+        ("client-binary".to_owned(), session(binary, TelnetOption::BINARY)),
+        ("client-refusing".to_owned(), session(refusing, TelnetOption::SGA)),
     ];
     for (name, bytes) in [
         ("signals", b"\xff\xec\xff\xed\xff\xee\xff\xef\xff\xf0\xff\xf1\xff\xf2\xff\xf3\xff\xf4\xff\xf5\xff\xf6\xff\xf7\xff\xf8\xff\xf9\xff\x41".as_slice()),
@@ -66,12 +69,12 @@ fn synthesised() -> Vec<(String, Vec<u8>)> {
         ("cut-verb", b"a\xff\xfb"),
         ("cut-subnegotiation", b"a\xff\xfa\x1f\0\xff"),
     ] {
-        let mut input = Input::default();
+        let mut input = FuzzInput::default();
         input.record_request(bytes);
         input.record_answer(bytes);
         files.push((name.to_owned(), input.0));
     }
-    let mut long = Input::default();
+    let mut long = FuzzInput::default();
     let endless =
         [b"\xff\xfb\x1f\xff\xfa\x1f".as_slice(), &[b'x'; Telnet::SUBNEGOTIATION_MAX + 1], b"\xff\xf0"];
     long.record_request(&endless.concat());

@@ -5,8 +5,8 @@
 //! options that it performs itself. And once an option is requested for one side, it takes it as enabled for
 //! both.
 
-use fencelab_wire::telnet::describe::{Piece, pieces};
-use fencelab_wire::telnet::{Config, Opt, Telnet, Verb};
+use fencelab_wire::telnet::describe::{TelnetPiece, pieces};
+use fencelab_wire::telnet::{Config, NegotiationVerb, Telnet, TelnetOption};
 use libmudtelnet::Parser;
 use libmudtelnet::compatibility::{CompatibilityEntry, CompatibilityTable};
 use libmudtelnet::events::TelnetEvents;
@@ -15,15 +15,15 @@ use proptest::prelude::*;
 
 /// The results for a stream that both implementations can report.
 #[derive(Debug, Default, PartialEq)]
-struct Heard {
+struct DecodedStream {
     data: Vec<u8>,
     commands: Vec<u8>,
     subnegotiations: Vec<(u8, Vec<u8>)>,
     reply: Vec<u8>,
 }
 
-fn ours(config: Config, parts: &[Vec<u8>]) -> Heard {
-    let mut heard = Heard::default();
+fn ours(config: Config, parts: &[Vec<u8>]) -> DecodedStream {
+    let mut heard = DecodedStream::default();
     let mut telnet = Telnet::new(config);
     for part in parts {
         let received = telnet.receive(part);
@@ -32,15 +32,15 @@ fn ours(config: Config, parts: &[Vec<u8>]) -> Heard {
         heard.reply.extend(received.reply);
     }
     for piece in pieces(&parts.concat()) {
-        if let Piece::Subnegotiation { opt, bytes } = piece {
+        if let TelnetPiece::Subnegotiation { opt, bytes } = piece {
             heard.subnegotiations.push((opt.0, bytes));
         }
     }
     heard
 }
 
-fn theirs(table: CompatibilityTable, parts: &[Vec<u8>]) -> Heard {
-    let mut heard = Heard::default();
+fn theirs(table: CompatibilityTable, parts: &[Vec<u8>]) -> DecodedStream {
+    let mut heard = DecodedStream::default();
     let mut parser = Parser::with_support(table);
     for event in parts.iter().flat_map(|part| parser.receive(part)) {
         match event {
@@ -60,18 +60,23 @@ fn theirs(table: CompatibilityTable, parts: &[Vec<u8>]) -> Heard {
 
 /// An option that is always on for both ends, so that its subnegotiations are accepted. The codec does not
 /// interpret it.
-const ALWAYS: Opt = Opt(201);
+const ALWAYS: TelnetOption = TelnetOption(201);
 
 /// Generates a stream, and the options that we perform and allow.
-fn streams() -> impl Strategy<Value = (Vec<Piece>, Vec<Opt>, Vec<Opt>)> {
+fn streams() -> impl Strategy<Value = (Vec<TelnetPiece>, Vec<TelnetOption>, Vec<TelnetOption>)> {
     let plain = || prop::sample::select((1..=126).filter(|byte| *byte != b'\r').collect::<Vec<u8>>());
-    let data = vec(plain(), 1..20).prop_map(Piece::Data);
-    let command = prop::sample::select(vec![249, 239, 241]).prop_map(Piece::Command);
-    let inside = vec(0..240_u8, 0..20).prop_map(|bytes| Piece::Subnegotiation { opt: ALWAYS, bytes });
-    let verbs = prop::sample::select(vec![Verb::Will, Verb::Wont, Verb::Do, Verb::Dont]);
+    let data = vec(plain(), 1..20).prop_map(TelnetPiece::Data);
+    let command = prop::sample::select(vec![249, 239, 241]).prop_map(TelnetPiece::Command);
+    let inside = vec(0..240_u8, 0..20).prop_map(|bytes| TelnetPiece::Subnegotiation { opt: ALWAYS, bytes });
+    let verbs = prop::sample::select(vec![
+        NegotiationVerb::Will,
+        NegotiationVerb::Wont,
+        NegotiationVerb::Do,
+        NegotiationVerb::Dont,
+    ]);
     // Each option occurs once. Neither implementation interprets those from 100 up.
     let negotiations = vec(verbs, 0..12).prop_map(|verbs| {
-        let number = |(number, verb)| Piece::Negotiation { verb, opt: Opt(number) };
+        let number = |(number, verb)| TelnetPiece::Negotiation { verb, opt: TelnetOption(number) };
         (100..).zip(verbs).map(number).collect::<Vec<_>>()
     });
     let others = vec(prop_oneof![data, command, inside], 0..12);
@@ -79,7 +84,7 @@ fn streams() -> impl Strategy<Value = (Vec<Piece>, Vec<Opt>, Vec<Opt>)> {
         all.extend(others);
         Just(all).prop_shuffle()
     });
-    let opts = || prop::sample::subsequence((100..112).map(Opt).collect::<Vec<_>>(), 0..12);
+    let opts = || prop::sample::subsequence((100..112).map(TelnetOption).collect::<Vec<_>>(), 0..12);
     (all, opts(), opts())
 }
 
@@ -89,14 +94,14 @@ proptest! {
         (stream, do_ours, do_theirs) in streams(),
         cuts in vec(any::<prop::sample::Index>(), 0..6),
     ) {
-        let bytes: Vec<u8> = stream.iter().flat_map(Piece::emit).collect();
+        let bytes: Vec<u8> = stream.iter().flat_map(TelnetPiece::emit).collect();
         let mut places: Vec<usize> = cuts.iter().map(|cut| cut.index(bytes.len() + 1)).collect();
         places.extend([0, bytes.len()]);
         places.sort_unstable();
         places.dedup();
         let parts: Vec<Vec<u8>> = places.windows(2).map(|pair| bytes[pair[0]..pair[1]].to_vec()).collect();
         let mut table = CompatibilityTable::new();
-        for opt in (100..112).map(Opt) {
+        for opt in (100..112).map(TelnetOption) {
             let entry = CompatibilityEntry::new(do_ours.contains(&opt), do_theirs.contains(&opt), false, false);
             table.set_option(opt.0, entry);
         }

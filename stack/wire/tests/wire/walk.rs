@@ -1,7 +1,7 @@
 //! Parsing walks in the formats of snmpsim and net-snmp: from real devices, well-formed and broken.
 
 use fencelab_peers::captures;
-use fencelab_wire::snmp::walk::{Walk, read, snmprec, snmpwalk, to_snmprec};
+use fencelab_wire::snmp::walk::{ParsedWalk, read, snmprec, snmpwalk, to_snmprec};
 use fencelab_wire::snmp::{Binding, Oid, Value};
 use proptest::prelude::*;
 
@@ -10,15 +10,15 @@ fn oid(text: &str) -> Oid {
 }
 
 /// Formats each entry as `object value`.
-fn shown(walk: &Walk) -> Vec<String> {
+fn format_entries(walk: &ParsedWalk) -> Vec<String> {
     walk.entries.iter().map(|entry| format!("{} {:?}", entry.object, entry.value)).collect()
 }
 
-fn skipped(walk: &Walk) -> Vec<String> {
+fn skipped(walk: &ParsedWalk) -> Vec<String> {
     walk.skipped.iter().map(ToString::to_string).collect()
 }
 
-fn at<'a>(walk: &'a Walk, object: &str) -> &'a Value {
+fn at<'a>(walk: &'a ParsedWalk, object: &str) -> &'a Value {
     let object = oid(object);
     &walk.entries.iter().find(|entry| entry.object == object).expect("the object is there").value
 }
@@ -92,7 +92,7 @@ fn snmprec_in_all_its_forms() {
     for text in [text.to_owned(), text.replace('\n', "\r\n"), format!("\u{feff}{}", text.trim_end())] {
         let walk = read(text.as_bytes());
         assert_eq!(skipped(&walk), [""; 0]);
-        assert_eq!(shown(&walk), expected);
+        assert_eq!(format_entries(&walk), expected);
         assert_eq!(snmprec(to_snmprec(&walk.entries).as_bytes()).entries, walk.entries);
     }
 }
@@ -122,7 +122,7 @@ fn broken_lines_of_snmprec_are_told_and_passed_over() {
     text.extend(b"\xff\xfe|2|1\n1.3.6.3|4|\xff\xfe\n");
     let walk = snmprec(&text);
     assert_eq!(
-        shown(&walk),
+        format_entries(&walk),
         ["1.3.6.1.8 Integer(2)", "1.3.6.1.9 Integer(1)", "1.3.6.3 OctetString([255, 254])"]
     );
     assert_eq!(walk.unsorted, [2]);
@@ -211,7 +211,7 @@ fn what_snmpwalk_prints() {
         "1.3.6.1.4.1.9.11.0 \"several\\nlines, \\\"\\n.1.9.9 = not an object\"",
         "1.3.6.1.4.1.9.12.0 Counter32(7)",
     ];
-    let plain = |walk: &Walk| -> Vec<String> {
+    let plain = |walk: &ParsedWalk| -> Vec<String> {
         let one = |entry: &Binding| match &entry.value {
             Value::OctetString(bytes) if bytes.is_ascii() && !bytes.contains(&0) => {
                 format!("{} {:?}", entry.object, String::from_utf8_lossy(bytes))
@@ -256,7 +256,7 @@ fn without_types_the_object_tells_it_or_it_is_guessed() {
     );
     let walk = snmpwalk(text.as_bytes());
     assert_eq!(
-        shown(&walk),
+        format_entries(&walk),
         [
             "1.3.6.1.2.1.1.3.0 TimeTicks(1234567)",
             "1.3.6.1.2.1.2.2.1.7.1 Integer(1)",
@@ -291,7 +291,7 @@ fn what_is_no_value_in_a_walk_is_told() {
         ".1.3.6.1.8 = No more variables left in this MIB View (It is past the end of the MIB tree)\n",
     );
     let walk = snmpwalk(text.as_bytes());
-    assert_eq!(shown(&walk), ["1.3.6.1.6 Integer(1)"]);
+    assert_eq!(format_entries(&walk), ["1.3.6.1.6 Integer(1)"]);
     let told = skipped(&walk);
     for (told, word) in told.iter().zip([
         "line 1: ",

@@ -16,7 +16,7 @@ use fencelab_recorder::link::{
 };
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
-use fencelab_wire::tap::{Direction, Seen, Tap};
+use fencelab_wire::tap::{Direction, Tap, TapEvent};
 use serde_json::{Value, json};
 
 const NAME: &str = "toy";
@@ -194,10 +194,10 @@ impl DatagramProtocol for Wire {
 struct Ear;
 
 impl Tap for Ear {
-    fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<Seen> {
+    fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<TapEvent> {
         let value = json!({"line": String::from_utf8_lossy(datagram)});
         let from_device = direction == Direction::FromDevice;
-        vec![Seen::Say {
+        vec![TapEvent::Say {
             session: 0,
             from_device,
             protocol: NAME,

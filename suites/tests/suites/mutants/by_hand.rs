@@ -2,7 +2,7 @@
 //! in the situation where they differ.
 
 use fencelab_devices::Power;
-use fencelab_wire::snmp::{Body, ErrorStatus, Message, Value};
+use fencelab_wire::snmp::{ErrorStatus, Message, PduBody, Value};
 
 use super::bench::{Bench, Call, PATIENCE, Seen};
 use super::*;
@@ -40,7 +40,7 @@ fn numbers_that_mean_neither_are_no_off() {
 /// Turns an answer into an error whose body still says off.
 fn an_error_that_says_off(bytes: Vec<u8>) -> Vec<u8> {
     let Ok(mut parsed) = Message::parse_prefix(&bytes) else { return bytes };
-    if let Message::Community { body: Body::Pdu(answer), .. } = &mut parsed.message {
+    if let Message::Community { body: PduBody::Pdu(answer), .. } = &mut parsed.message {
         answer.error = ErrorStatus::GEN_ERR;
         answer.bindings.iter_mut().for_each(|binding| binding.value = Value::Integer(2));
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_transcript::{Body, Event, Kind, Map, Mark, Side, Transcript};
-use fencelab_wire::http::{Named, values};
+use fencelab_wire::http::{CredentialKind, values};
 use serde_json::Value;
 
 use crate::plant::Power;
@@ -210,7 +210,9 @@ impl ConsoleScript {
 /// Masks the users in a text, so that a client may log in as another one.
 fn without_users(text: &str) -> String {
     let mut masked = text.to_owned();
-    for (_, range) in values(text.as_bytes()).into_iter().rev().filter(|(named, _)| *named == Named::User) {
+    for (_, range) in
+        values(text.as_bytes()).into_iter().rev().filter(|(named, _)| *named == CredentialKind::User)
+    {
         if text.get(range.clone()).is_some_and(|user| !user.trim().is_empty()) {
             masked.replace_range(range, PLACEHOLDER);
         }

@@ -9,9 +9,9 @@ use fencelab_secrets::names::NameKind;
 use fencelab_secrets::{PLACEHOLDER, SecretMasker, apply, http};
 use fencelab_transcript::redact::OMITTED;
 use fencelab_transcript::{Body, Event, Kind, Mark, Side, Transcript};
-use fencelab_wire::http::coding::{Codings, UNPACKED_LIMIT};
-use fencelab_wire::http::relay::Site;
-use fencelab_wire::http::{Request, Requests, Response, Responses, essence};
+use fencelab_wire::http::coding::{CodingList, UNPACKED_LIMIT};
+use fencelab_wire::http::relay::WebServer;
+use fencelab_wire::http::{Request, RequestParser, Response, ResponseParser, comparable_form};
 
 use crate::plant::Power;
 use crate::replay::marks::MarkedPlugs;
@@ -157,7 +157,7 @@ fn without_continue(answer: &[u8]) -> &[u8] {
 
 /// Returns the content of a request as the recorder would have written it: unpacked.
 pub(super) fn content(request: &Request) -> Vec<u8> {
-    let unpacked = Codings::from_headers(&request.headers)
+    let unpacked = CodingList::from_headers(&request.headers)
         .and_then(|codings| codings.decode(&request.body, UNPACKED_LIMIT));
     unpacked.unwrap_or_else(|_| request.body.clone())
 }
@@ -185,20 +185,20 @@ impl HttpExchange {
     }
 
     /// Returns the server as the recorded client named it.
-    pub fn site(&self, is_tls: bool) -> Option<Site> {
+    pub fn site(&self, is_tls: bool) -> Option<WebServer> {
         let lines = self.asked.split(|byte| *byte == b'\n').take_while(|line| !line.trim_ascii().is_empty());
         let mut fields = lines.filter_map(|line| std::str::from_utf8(line).ok()?.split_once(':'));
-        Site::parse(is_tls, fields.find(|(name, _)| name.eq_ignore_ascii_case("host"))?.1)
+        WebServer::parse(is_tls, fields.find(|(name, _)| name.eq_ignore_ascii_case("host"))?.1)
     }
 
     /// Parses the request and the answer. Returns `None` if one is missing, truncated, or shorter than its
     /// stated length because secrets were masked.
     pub fn parts(&self) -> Option<(Request, Response)> {
-        let mut requests = Requests::default();
-        let mut responses = Responses::default();
-        requests.hear(&self.asked);
+        let mut requests = RequestParser::default();
+        let mut responses = ResponseParser::default();
+        requests.feed(&self.asked);
         let request = requests.take().ok()??;
-        responses.hear(&self.answer);
+        responses.feed(&self.answer);
         let response = match responses.take(&request.method).ok()? {
             Some(response) => response,
             // Its content ends with the connection.
@@ -208,8 +208,8 @@ impl HttpExchange {
     }
 
     pub(super) fn content(&self) -> Vec<u8> {
-        let mut requests = Requests::default();
-        requests.hear(&self.asked);
+        let mut requests = RequestParser::default();
+        requests.feed(&self.asked);
         if let Ok(Some(request)) = requests.take() {
             return content(&request);
         }
@@ -232,9 +232,9 @@ impl HttpExchange {
     /// knows the lab's password, which the client may send in a place that no name marks.
     pub(super) fn is_asked_by(&self, request: &Request, content: &[u8], masker: &SecretMasker) -> bool {
         let is_same = |recorded: &[u8], asked: &[u8]| {
-            let recorded = essence(recorded);
-            recorded == essence(asked)
-                || recorded == essence(&apply(asked, &masker.edits(asked, None), PLACEHOLDER))
+            let recorded = comparable_form(recorded);
+            recorded == comparable_form(asked)
+                || recorded == comparable_form(&apply(asked, &masker.edits(asked, None), PLACEHOLDER))
         };
         let (method, target) = self.method_and_target();
         method == request.method

@@ -1,6 +1,6 @@
 //! The App and transport commands that clients use (IPMI 2.0 §20, §22, §23, §27).
 
-use fencelab_wire::ipmi::Completion;
+use fencelab_wire::ipmi::CompletionCode;
 use fencelab_wire::ipmi::command::number;
 
 use crate::protocol::ipmi::bmc::builtin::{BmcSettings, CommandInput, CommandResult};
@@ -20,7 +20,7 @@ pub(super) fn answer(asked: &CommandInput<'_>, memory: &mut BmcSettings) -> Opti
                 memory.watchdog = *timer;
                 Ok(Vec::new())
             }
-            None => Err(Completion::LENGTH_INVALID),
+            None => Err(CompletionCode::LENGTH_INVALID),
         },
         // Get Watchdog Timer: as set; the countdown stands still.
         number::GET_WATCHDOG_TIMER => {
@@ -61,7 +61,7 @@ fn channel(
     answer: impl FnOnce(&crate::protocol::ipmi::described::IpmiFace) -> Vec<u8>,
 ) -> CommandResult {
     match asked.data.first().map(|byte| byte & 0x0f) {
-        None => Err(Completion::LENGTH_INVALID),
+        None => Err(CompletionCode::LENGTH_INVALID),
         Some(0x01 | 0x0e) => {
             let mut data = answer(asked.face);
             if asked.id.cmd == number::GET_CHANNEL_INFO
@@ -71,18 +71,18 @@ fn channel(
             }
             Ok(data)
         }
-        Some(_) => Err(Completion::INVALID_FIELD),
+        Some(_) => Err(CompletionCode::INVALID_FIELD),
     }
 }
 
 /// Get User Access (§22.27).
 fn user_access(asked: &CommandInput<'_>) -> CommandResult {
     let Some(id) = asked.data.get(1).map(|byte| usize::from(byte & 0x3f)) else {
-        return Err(Completion::LENGTH_INVALID);
+        return Err(CompletionCode::LENGTH_INVALID);
     };
     let users = &asked.face.users;
     let Some(user) = id.checked_sub(1).map(|index| users.get(index)) else {
-        return Err(Completion::INVALID_FIELD);
+        return Err(CompletionCode::INVALID_FIELD);
     };
     let enabled = u8::try_from(users.iter().filter(|user| user.enabled).count()).unwrap_or(0x3f);
     let limit = u8::try_from(users.len()).unwrap_or(0x3f).max(10);
@@ -91,7 +91,7 @@ fn user_access(asked: &CommandInput<'_>) -> CommandResult {
         Some(user) if user.enabled => (0x40, 0x30 | u8::from(user.privilege)),
         Some(user) => (0x80, 0x30 | u8::from(user.privilege)),
         None if id <= usize::from(limit) => (0x80, 0x0f),
-        None => return Err(Completion::OUT_OF_RANGE),
+        None => return Err(CompletionCode::OUT_OF_RANGE),
     };
     Ok(vec![limit & 0x3f, state | (enabled & 0x3f), 0x00, access])
 }
@@ -99,9 +99,9 @@ fn user_access(asked: &CommandInput<'_>) -> CommandResult {
 /// Get User Name (§22.29). The lab's own user is called `lab` here whatever its name in the run.
 fn user_name(asked: &CommandInput<'_>) -> CommandResult {
     let Some(id) = asked.data.first().map(|byte| usize::from(byte & 0x3f)) else {
-        return Err(Completion::LENGTH_INVALID);
+        return Err(CompletionCode::LENGTH_INVALID);
     };
-    let Some(index) = id.checked_sub(1) else { return Err(Completion::INVALID_FIELD) };
+    let Some(index) = id.checked_sub(1) else { return Err(CompletionCode::INVALID_FIELD) };
     let name = asked.face.users.get(index).map_or("", |user| user.name.as_str());
     Ok(name.bytes().chain(std::iter::repeat(0)).take(16).collect())
 }
@@ -111,7 +111,7 @@ pub(super) fn transport(asked: &CommandInput<'_>) -> Option<CommandResult> {
     if asked.id.cmd != number::GET_LAN_CONFIGURATION_PARAMETERS {
         return None;
     }
-    let Some(parameter) = asked.data.get(1) else { return Some(Err(Completion::LENGTH_INVALID)) };
+    let Some(parameter) = asked.data.get(1) else { return Some(Err(CompletionCode::LENGTH_INVALID)) };
     // Byte 1 of the answer is the parameter revision.
     let value: &[u8] = match parameter {
         // Set in progress: no.
@@ -126,7 +126,7 @@ pub(super) fn transport(asked: &CommandInput<'_>) -> Option<CommandResult> {
         5 => &[0x02, 0x00, 0x00, 0x00, 0x02, 0x6f],
         6 => &[255, 0, 0, 0],
         12 => &[127, 0, 0, 1],
-        _ => return Some(Err(Completion(0x80))),
+        _ => return Some(Err(CompletionCode(0x80))),
     };
     Some(Ok([&[0x11], value].concat()))
 }

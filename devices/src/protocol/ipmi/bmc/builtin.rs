@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_wire::ipmi::{Completion, NetFn, Request, Response};
+use fencelab_wire::ipmi::{CompletionCode, NetFn, Request, Response};
 
 use crate::face::FaceContext;
 use crate::plant::PowerCommand;
@@ -60,7 +60,7 @@ pub(super) struct CommandInput<'a> {
 }
 
 /// The result of a command handler: the data, or an error's completion code.
-pub(super) type CommandResult = Result<Vec<u8>, Completion>;
+pub(super) type CommandResult = Result<Vec<u8>, CompletionCode>;
 
 impl Bmc {
     /// Returns the built-in answer, and the order to carry out unless a rule or a fault changes the answer.
@@ -94,12 +94,12 @@ impl Bmc {
                         NetFn::TRANSPORT => app::transport(&asked),
                         _ => None,
                     };
-                    answer.unwrap_or(Err(Completion::INVALID_COMMAND))
+                    answer.unwrap_or(Err(CompletionCode::INVALID_COMMAND))
                 }
             },
         };
         let response = match answer {
-            Ok(data) => request.answer(Completion::OK, data),
+            Ok(data) => request.answer(CompletionCode::OK, data),
             Err(completion) => request.answer(completion, Vec::new()),
         };
         (response, command)
@@ -107,5 +107,5 @@ impl Bmc {
 }
 
 fn invalid(request: &Request) -> Response {
-    request.answer(Completion::INVALID_COMMAND, Vec::new())
+    request.answer(CompletionCode::INVALID_COMMAND, Vec::new())
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use fencelab_wire::ipmi::command::{chassis::PowerState, number};
-use fencelab_wire::ipmi::{Completion, Response};
+use fencelab_wire::ipmi::{CompletionCode, Response};
 
 use crate::face::FaceContext;
 use crate::plant::{Plant, Power, PowerCommand};
@@ -31,11 +31,11 @@ pub(super) fn answer(
             let asked_for = op::control(data);
             let off = power(context.plant, asked.plug) == Power::Off;
             match asked_for {
-                None if data.is_empty() => Err(Completion::LENGTH_INVALID),
-                None => Err(Completion::INVALID_FIELD),
+                None if data.is_empty() => Err(CompletionCode::LENGTH_INVALID),
+                None => Err(CompletionCode::INVALID_FIELD),
                 // §28.3 recommends this code where nothing would happen.
                 Some(PowerCommand::Cycle | PowerCommand::Reset | PowerCommand::Nmi) if off => {
-                    Err(Completion::NOT_IN_PRESENT_STATE)
+                    Err(CompletionCode::NOT_IN_PRESENT_STATE)
                 }
                 Some(asked_for) => {
                     *command = Some(asked_for);
@@ -51,7 +51,7 @@ pub(super) fn answer(
         }
         number::CHASSIS_IDENTIFY => identify(asked, memory),
         number::SET_POWER_RESTORE_POLICY => match data.first() {
-            None => Err(Completion::LENGTH_INVALID),
+            None => Err(CompletionCode::LENGTH_INVALID),
             Some(policy) => {
                 if policy & 0x07 < 3 {
                     memory.policy = Some(policy & 0x07);
@@ -149,14 +149,14 @@ fn identify(asked: &CommandInput<'_>, memory: &mut BmcSettings) -> CommandResult
 
 /// Set System Boot Options (§28.12): parameter and its data; a parameter without data only locks it.
 fn set_boot_options(data: &[u8], memory: &mut BmcSettings) -> CommandResult {
-    let Some((parameter, value)) = data.split_first() else { return Err(Completion::LENGTH_INVALID) };
+    let Some((parameter, value)) = data.split_first() else { return Err(CompletionCode::LENGTH_INVALID) };
     let parameter = parameter & 0x7f;
     // Table 28-14: parameters 0 to 7 are the standard's; values are short.
     if parameter > 7 {
-        return Err(Completion(0x80));
+        return Err(CompletionCode(0x80));
     }
     if value.len() > 18 {
-        return Err(Completion::LENGTH_EXCEEDED);
+        return Err(CompletionCode::LENGTH_EXCEEDED);
     }
     memory.boot_options.retain(|(other, _)| *other != parameter);
     memory.boot_options.push((parameter, value.to_vec()));
@@ -174,7 +174,7 @@ fn is_set(data: &[u8], memory: &BmcSettings) -> bool {
 /// Get System Boot Options (§28.13).
 fn boot_options(data: &[u8], memory: &BmcSettings) -> CommandResult {
     let Some(parameter) = data.first().map(|byte| byte & 0x7f) else {
-        return Err(Completion::LENGTH_INVALID);
+        return Err(CompletionCode::LENGTH_INVALID);
     };
     let empty: &[u8] = match parameter {
         0..=3 => &[0],
@@ -182,7 +182,7 @@ fn boot_options(data: &[u8], memory: &BmcSettings) -> CommandResult {
         5 => &[0; 5],
         6 => &[0; 9],
         7 => &[0; 3],
-        _ => return Err(Completion(0x80)),
+        _ => return Err(CompletionCode(0x80)),
     };
     let value =
         memory.boot_options.iter().find(|(other, _)| *other == parameter).map_or(empty, |(_, value)| value);

@@ -1,8 +1,8 @@
 //! A minimal FRU, sensor and SDR set for a device without recorded ones: its identity, and one temperature.
 
 use fencelab_wire::ipmi::command::Payload;
-use fencelab_wire::ipmi::fru::{Area, Inventory, Kind};
-use fencelab_wire::ipmi::sdr::{Body, ControllerLocator, Full, Record};
+use fencelab_wire::ipmi::fru::{FruArea, FruAreaKind, FruInventory};
+use fencelab_wire::ipmi::sdr::{ControllerLocator, Full, SdrBody, SdrRecord};
 use fencelab_wire::ipmi::typed_text::TypedText;
 
 /// The generated sensor's number.
@@ -18,17 +18,17 @@ pub(crate) fn fru(vendor: &str, model: &str, firmware: &str, serial: &str) -> Ve
         let short: String = text.chars().filter(|c| c.is_ascii() && !c.is_control()).take(60).collect();
         TypedText::latin1(&short)
     };
-    let product = Area::new(
-        Kind::Product,
+    let product = FruArea::new(
+        FruAreaKind::Product,
         &[0x19],
         vec![text(vendor), text(model), text(""), text(firmware), text(serial), text(""), text("")],
     );
-    let board = Area::new(
-        Kind::Board,
+    let board = FruArea::new(
+        FruAreaKind::Board,
         &[0x19, 0, 0, 0],
         vec![text(vendor), text(model), text(""), text(""), text("")],
     );
-    Inventory::new(vec![(Kind::Board, board), (Kind::Product, product)]).emit()
+    FruInventory::new(vec![(FruAreaKind::Board, board), (FruAreaKind::Product, product)]).emit()
 }
 
 /// Returns the SDRs of the controller itself (§43.9) and of one threshold sensor (§43.1).
@@ -69,8 +69,8 @@ pub(crate) fn sdr() -> Vec<Vec<u8>> {
         ..Full::default()
     };
     let records = [
-        Record::new(1, 0x12, Body::ControllerLocator(controller)),
-        Record::new(2, 0x01, Body::Full(ambient)),
+        SdrRecord::new(1, 0x12, SdrBody::ControllerLocator(controller)),
+        SdrRecord::new(2, 0x01, SdrBody::Full(ambient)),
     ];
     records.iter().map(Payload::emit).collect()
 }

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use fencelab_wire::ipmi::bridge::{Carried, PRIMARY_IPMB};
-use fencelab_wire::ipmi::server::Ticket;
-use fencelab_wire::ipmi::{Body, Completion, Request};
+use fencelab_wire::ipmi::bridge::{BridgedRequest, PRIMARY_IPMB};
+use fencelab_wire::ipmi::server::ReplyToken;
+use fencelab_wire::ipmi::{CompletionCode, LanBody, Request};
 
 use crate::face::FaceContext;
 use crate::face::exchange::RequestProgress;
@@ -14,7 +14,7 @@ use crate::protocol::ipmi::described::IpmiFace;
 use crate::rule::RuleAnswer;
 
 /// The completion code of Send Message if no controller has the address (IPMI 2.0 §22.7).
-const NO_ACKNOWLEDGEMENT: Completion = Completion(0x83);
+const NO_ACKNOWLEDGEMENT: CompletionCode = CompletionCode(0x83);
 
 impl Bmc {
     /// Forwards the request in a Send Message. The BMC acknowledges it, and then the node's answer follows.
@@ -22,14 +22,14 @@ impl Bmc {
         &mut self,
         now: Duration,
         spec: &IpmiFace,
-        ticket: Ticket,
+        ticket: ReplyToken,
         request: &Request,
         asker: IpmiRequester,
         context: &mut FaceContext<'_>,
-    ) -> Vec<(Ticket, IpmiOutcome)> {
-        let carried = Carried::parse(&request.data).and_then(|carried| match carried.channel {
+    ) -> Vec<(ReplyToken, IpmiOutcome)> {
+        let carried = BridgedRequest::parse(&request.data).and_then(|carried| match carried.channel {
             PRIMARY_IPMB => Ok(carried),
-            _ => Err(Completion::INVALID_FIELD),
+            _ => Err(CompletionCode::INVALID_FIELD),
         });
         let address = carried.as_ref().ok().map(|carried| carried.message.rs_addr);
         let Some(node) = self.nodes.iter().position(|node| Some(node.address) == address) else {
@@ -55,19 +55,19 @@ impl Bmc {
         &mut self,
         now: Duration,
         spec: &IpmiFace,
-        ticket: Ticket,
+        ticket: ReplyToken,
         request: &Request,
-        carried: Result<Carried, Completion>,
+        carried: Result<BridgedRequest, CompletionCode>,
         asker: IpmiRequester,
         context: &mut FaceContext<'_>,
-    ) -> Vec<(Ticket, IpmiOutcome)> {
+    ) -> Vec<(ReplyToken, IpmiOutcome)> {
         let id = CommandId::SEND_MESSAGE;
         let mut exchange = RequestProgress::new(now, op::request_kind(request));
         if let Some(refused) = refusal(id, request, asker) {
             return vec![(ticket, IpmiOutcome::new(refused, exchange))];
         }
         let mut response =
-            request.answer(carried.as_ref().err().copied().unwrap_or(Completion::OK), Vec::new());
+            request.answer(carried.as_ref().err().copied().unwrap_or(CompletionCode::OK), Vec::new());
         let mut is_passed_on = true;
         if let Some(rule) = self.command_rule(spec, id, request, &mut exchange, context) {
             is_passed_on = rule.done;
@@ -77,8 +77,8 @@ impl Bmc {
         }
         is_passed_on &= exchange.is_answered && response.completion.is_ok();
         let sent = IpmiOutcome::new(response, exchange);
-        let Ok(Carried { message, is_tracked, .. }) = carried else { return vec![(ticket, sent)] };
-        let (Body::Request(request), true) = (&message.body, is_passed_on) else {
+        let Ok(BridgedRequest { message, is_tracked, .. }) = carried else { return vec![(ticket, sent)] };
+        let (LanBody::Request(request), true) = (&message.body, is_passed_on) else {
             return vec![(ticket, sent)];
         };
         let mut answered = self.command(now, spec, op::request_kind(request), request, asker, context);
@@ -86,7 +86,7 @@ impl Bmc {
         if !is_tracked {
             answered.response = None;
         }
-        let back = ticket.of_carried(&message);
+        let back = ticket.for_bridged(&message);
         vec![(ticket, sent), (back, answered)]
     }
 }

@@ -2,7 +2,7 @@
 
 use fencelab_wire::ipmi::Request;
 use fencelab_wire::ipmi::bridge::innermost;
-use fencelab_wire::ipmi::command::chassis::Control;
+use fencelab_wire::ipmi::command::chassis::ControlAction;
 use fencelab_wire::ipmi::server::Received;
 
 use crate::fault::RequestKind;
@@ -36,13 +36,13 @@ pub(crate) fn received_kind(received: &Received) -> RequestKind {
 
 /// Parses the command in a Chassis Control request (IPMI 2.0 table 28-4, bits 3:0).
 pub(super) fn control(data: &[u8]) -> Option<PowerCommand> {
-    match Control::from(data.first()? & 0x0f) {
-        Control::PowerDown => Some(PowerCommand::Off),
-        Control::PowerUp => Some(PowerCommand::On),
-        Control::PowerCycle => Some(PowerCommand::Cycle),
-        Control::HardReset => Some(PowerCommand::Reset),
-        Control::Diagnostic => Some(PowerCommand::Nmi),
-        Control::SoftShutdown => Some(PowerCommand::SoftOff),
+    match ControlAction::from(data.first()? & 0x0f) {
+        ControlAction::PowerDown => Some(PowerCommand::Off),
+        ControlAction::PowerUp => Some(PowerCommand::On),
+        ControlAction::PowerCycle => Some(PowerCommand::Cycle),
+        ControlAction::HardReset => Some(PowerCommand::Reset),
+        ControlAction::Diagnostic => Some(PowerCommand::Nmi),
+        ControlAction::SoftShutdown => Some(PowerCommand::SoftOff),
         _ => None,
     }
 }

@@ -3,7 +3,7 @@
 
 use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::rmcpplus::{self, PayloadType, status};
-use fencelab_wire::ipmi::{Body, Completion, LanMessage, NetFn, open_session, rmcp, session};
+use fencelab_wire::ipmi::{CompletionCode, LanBody, LanMessage, NetFn, open_session, rmcp, session};
 
 use crate::protocol::ipmi::commands::CommandId;
 
@@ -21,7 +21,7 @@ const NO_SLOT: u8 = 0x81;
 
 impl SessionOpening {
     /// Returns the opening that a packet of RMCP+ is, if it is one.
-    pub(crate) fn from_v20(packet: &rmcpplus::Packet<'_>) -> Option<Self> {
+    pub(crate) fn from_v20(packet: &rmcpplus::RmcpPlusPacket<'_>) -> Option<Self> {
         if packet.kind != PayloadType::OpenSessionRequest || packet.encrypted {
             return None;
         }
@@ -30,7 +30,7 @@ impl SessionOpening {
 
     /// Returns the opening that a packet of IPMI 1.5 is, if it is one.
     pub(crate) fn from_v15(body: &[u8]) -> Option<Self> {
-        let message = LanMessage::parse(session::Packet::parse(body)?.payload).ok()?;
+        let message = LanMessage::parse(session::V15Packet::parse(body)?.payload).ok()?;
         let (netfn, command, _) = message.command();
         (netfn == NetFn::APP && command == number::ACTIVATE_SESSION).then_some(Self::Activate(message))
     }
@@ -48,14 +48,17 @@ impl SessionOpening {
                     accepted: None,
                     rest: Vec::new(),
                 };
-                Some(rmcpplus::Packet::sessionless(PayloadType::OpenSessionResponse, &response.emit()).emit())
+                Some(
+                    rmcpplus::RmcpPlusPacket::sessionless(PayloadType::OpenSessionResponse, &response.emit())
+                        .emit(),
+                )
             }
             Self::Activate(message) => {
-                let Body::Request(request) = &message.body else { return None };
+                let LanBody::Request(request) = &message.body else { return None };
                 // Rules are usually written for RMCP+, so its "no resources" becomes "no slot" here.
                 let code = code.filter(|code| *code != status::NO_RESOURCES).unwrap_or(NO_SLOT);
-                let reply = message.reply(request.answer(Completion(code), Vec::new()));
-                Some(session::Packet::sessionless(&reply.emit()).emit())
+                let reply = message.reply(request.answer(CompletionCode(code), Vec::new()));
+                Some(session::V15Packet::sessionless(&reply.emit()).emit())
             }
         }
     }
@@ -73,10 +76,10 @@ pub(crate) fn with_oem(datagram: Vec<u8>, asked: Option<CommandId>, (id, aux): (
 }
 
 fn changed(datagram: &[u8], id: u32, aux: u8) -> Option<Vec<u8>> {
-    let packet = session::Packet::parse(rmcp::ipmi(datagram)?).filter(|packet| packet.id == 0)?;
+    let packet = session::V15Packet::parse(rmcp::ipmi(datagram)?).filter(|packet| packet.id == 0)?;
     let mut message = LanMessage::parse(packet.payload).ok()?;
-    let Body::Response(response) = &mut message.body else { return None };
+    let LanBody::Response(response) = &mut message.body else { return None };
     let [i0, i1, i2, _] = id.to_le_bytes();
     response.data.get_mut(4..8)?.copy_from_slice(&[i0, i1, i2, aux]);
-    Some(session::Packet::sessionless(&message.emit()).emit())
+    Some(session::V15Packet::sessionless(&message.emit()).emit())
 }

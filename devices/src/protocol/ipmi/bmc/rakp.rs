@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use fencelab_wire::ipmi::rakp::{Rakp1, Rakp2, Rakp34};
-use fencelab_wire::ipmi::rmcpplus::{Packet, PayloadType, status};
+use fencelab_wire::ipmi::rmcpplus::{PayloadType, RmcpPlusPacket, status};
 
 use crate::face::{FaceContext, FaceReply};
 use crate::fault::RequestKind;
@@ -24,7 +24,7 @@ pub(crate) struct RakpRequest {
 
 impl RakpRequest {
     /// Returns the step that a packet is, if it is one.
-    pub(crate) fn from_packet(packet: &Packet<'_>) -> Option<Self> {
+    pub(crate) fn from_packet(packet: &RmcpPlusPacket<'_>) -> Option<Self> {
         match packet.kind {
             PayloadType::Rakp1 => {
                 let Rakp1 { tag, bmc: session, .. } = Rakp1::parse(packet.payload)?;
@@ -48,7 +48,7 @@ impl RakpRequest {
         } else {
             (PayloadType::Rakp4, Rakp34 { tag, status, reserved, id: console, code }.emit())
         };
-        Packet::sessionless(kind, &payload).emit()
+        RmcpPlusPacket::sessionless(kind, &payload).emit()
     }
 }
 
@@ -61,7 +61,7 @@ impl Bmc {
         step: &RakpRequest,
         context: &mut FaceContext<'_>,
     ) -> Option<Vec<FaceReply>> {
-        let console = self.server.console_of(step.session)?;
+        let console = self.server.console_id(step.session)?;
         let rule = self.rule(now, spec, step.what, context)?;
         self.forget(now, rule.resets, context);
         Some(match &rule.answer {

@@ -1,6 +1,6 @@
 //! Applies rules and faults to IPMI answers.
 
-use fencelab_wire::ipmi::{Completion, Request, Response};
+use fencelab_wire::ipmi::{CompletionCode, Request, Response};
 
 use crate::face::control::{FalseReport, others_power};
 use crate::fault::FaultKind;
@@ -30,7 +30,7 @@ pub(super) fn apply(say: &AnswerChange<IpmiChange>, face: &IpmiFace, id: Command
     }
     let fields = &say.fields;
     if let Some(code) = fields.completion {
-        response.completion = Completion(code);
+        response.completion = CompletionCode(code);
         if code != 0 {
             response.data.clear();
         }
@@ -38,7 +38,7 @@ pub(super) fn apply(say: &AnswerChange<IpmiChange>, face: &IpmiFace, id: Command
     if let Some(data) = &fields.data {
         response.data.clone_from(data);
         if fields.completion.is_none() {
-            response.completion = Completion::OK;
+            response.completion = CompletionCode::OK;
         }
     }
 }
@@ -50,7 +50,7 @@ fn show(look: &WireState<IpmiAppearance>, id: CommandId, response: &mut Response
     };
     let mut completion = response.completion.0;
     appearance.apply(&mut completion, &mut response.data);
-    response.completion = Completion(completion);
+    response.completion = CompletionCode(completion);
     true
 }
 
@@ -66,7 +66,7 @@ pub(super) fn apply_false_reports(
     for lie in lies {
         match lie {
             FalseReport::Absent => {
-                fail(response, Completion::NOT_PRESENT);
+                fail(response, CompletionCode::NOT_PRESENT);
                 *command = None;
             }
             FalseReport::Stale(then) => {
@@ -78,13 +78,13 @@ pub(super) fn apply_false_reports(
             FalseReport::State(name) => {
                 let look = face.states.iter().find(|look| look.state.name == *name);
                 if !look.is_some_and(|look| show(look, id, response)) {
-                    fail(response, Completion::NO_RESPONSE);
+                    fail(response, CompletionCode::NO_RESPONSE);
                 }
             }
             FalseReport::Unknown => {
                 let mut neither = face.states.iter().filter(|look| look.state.means == StateMeaning::Neither);
                 if !neither.any(|look| show(look, id, response)) {
-                    fail(response, Completion::NO_RESPONSE);
+                    fail(response, CompletionCode::NO_RESPONSE);
                 }
             }
             FalseReport::Number(number) => {
@@ -93,7 +93,7 @@ pub(super) fn apply_false_reports(
                     *byte = low;
                 }
             }
-            FalseReport::Empty => fail(response, Completion::OK),
+            FalseReport::Empty => fail(response, CompletionCode::OK),
             FalseReport::Others => {
                 if let Some(power) = others_power(plant, plug) {
                     chassis::show_power(id, power, response);
@@ -116,7 +116,7 @@ pub(super) fn apply_answer_faults(
     for fault in faults {
         match fault {
             FaultKind::ErrorWithBody(name) => {
-                response.completion = completion(name).unwrap_or(Completion::UNSPECIFIED);
+                response.completion = completion(name).unwrap_or(CompletionCode::UNSPECIFIED);
                 *command = None;
             }
             FaultKind::Short(bytes) => response.data.truncate(usize::from(*bytes)),
@@ -130,7 +130,7 @@ pub(super) fn apply_answer_faults(
     }
 }
 
-fn fail(response: &mut Response, completion: Completion) {
+fn fail(response: &mut Response, completion: CompletionCode) {
     response.completion = completion;
     response.data.clear();
 }

@@ -1,10 +1,10 @@
 //! Storage and sensor commands (IPMI 2.0 §31, §33, §34, §35) over a minimal generated set, for devices that recorded none.
 //! The SEL is the plant's timeline: one event of the power unit for each change.
 
-use fencelab_wire::ipmi::Completion;
+use fencelab_wire::ipmi::CompletionCode;
 use fencelab_wire::ipmi::NetFn;
 use fencelab_wire::ipmi::command::number;
-use fencelab_wire::ipmi::sdr::Repository;
+use fencelab_wire::ipmi::sdr::RecordStore;
 
 use crate::plant::{Plant, Power};
 use crate::protocol::ipmi::bmc::builtin::{BmcSettings, CommandInput, CommandResult};
@@ -30,8 +30,8 @@ pub(super) fn answer(
                 // Accessed by bytes.
                 Ok(vec![low, high, 0x00])
             }
-            Some(_) => Err(Completion::NOT_PRESENT),
-            None => Err(Completion::LENGTH_INVALID),
+            Some(_) => Err(CompletionCode::NOT_PRESENT),
+            None => Err(CompletionCode::LENGTH_INVALID),
         },
         number::READ_FRU_DATA => read_fru(data, &asked.face.fru),
         // SDR repository: version 51h, no free space, non-modal (§33.9).
@@ -56,7 +56,7 @@ pub(super) fn answer(
         number::CLEAR_SEL => {
             // §31.9: reservation, "CLR", AAh initiates; the answer is "erasure completed".
             if data.get(2..5) != Some(b"CLR") {
-                return Some(Err(Completion::INVALID_FIELD));
+                return Some(Err(CompletionCode::INVALID_FIELD));
             }
             if data.get(5) == Some(&0xaa) {
                 memory.sel_cleared = Some(asked.now);
@@ -70,7 +70,7 @@ pub(super) fn answer(
                 memory.sel_clock = u32::from_le_bytes(*time).wrapping_sub(now);
                 Ok(Vec::new())
             }
-            None => Err(Completion::LENGTH_INVALID),
+            None => Err(CompletionCode::LENGTH_INVALID),
         },
         _ => return None,
     })
@@ -86,11 +86,14 @@ fn sel_time(memory: &BmcSettings, seconds: u64) -> u32 {
 
 /// Read FRU Data (§34.2): FRU id, offset, count; the answer is the count and the bytes.
 fn read_fru(data: &[u8], image: &[u8]) -> CommandResult {
-    let Some(&[fru, low, high, count]) = data.first_chunk() else { return Err(Completion::LENGTH_INVALID) };
+    let Some(&[fru, low, high, count]) = data.first_chunk() else {
+        return Err(CompletionCode::LENGTH_INVALID);
+    };
     if fru != 0 {
-        return Err(Completion::NOT_PRESENT);
+        return Err(CompletionCode::NOT_PRESENT);
     }
-    let rest = image.get(usize::from(u16::from_le_bytes([low, high]))..).ok_or(Completion::OUT_OF_RANGE)?;
+    let rest =
+        image.get(usize::from(u16::from_le_bytes([low, high]))..).ok_or(CompletionCode::OUT_OF_RANGE)?;
     let part = rest.get(..usize::from(count)).unwrap_or(rest);
     // 64 bytes fit every client's buffer; more is cut, as §34.2 allows.
     let part = part.get(..64).unwrap_or(part);
@@ -100,22 +103,22 @@ fn read_fru(data: &[u8], image: &[u8]) -> CommandResult {
 }
 
 /// Get SDR and Get SEL Entry: reservation, record, offset, count; the answer is the next record and the bytes.
-fn read_record(data: &[u8], records: &Repository, memory: &BmcSettings) -> CommandResult {
+fn read_record(data: &[u8], records: &RecordStore, memory: &BmcSettings) -> CommandResult {
     let Some(&[r0, r1, id0, id1, offset, count]) = data.first_chunk() else {
-        return Err(Completion::LENGTH_INVALID);
+        return Err(CompletionCode::LENGTH_INVALID);
     };
     if offset != 0 && u16::from_le_bytes([r0, r1]) != memory.reservation {
-        return Err(Completion::RESERVATION_CANCELLED);
+        return Err(CompletionCode::RESERVATION_CANCELLED);
     }
     let part = records.read(0, u16::from_le_bytes([id0, id1]), 0, 0xff)?;
-    let rest = part.data.get(usize::from(offset)..).ok_or(Completion::OUT_OF_RANGE)?;
+    let rest = part.data.get(usize::from(offset)..).ok_or(CompletionCode::OUT_OF_RANGE)?;
     let wanted = rest.get(..usize::from(count)).unwrap_or(rest);
     Ok([&part.next.to_le_bytes()[..], wanted].concat())
 }
 
 /// Returns the plug's timeline as SEL entries (§32.1). Each is a power unit event with the sensor-specific
 /// offset 0, "power off", which is deasserted at power-on.
-fn sel(memory: &BmcSettings, plant: &Plant, plug: usize) -> Repository {
+fn sel(memory: &BmcSettings, plant: &Plant, plug: usize) -> RecordStore {
     let name = plant.plugs().get(plug).map(crate::plant::Plug::name);
     let own = plant.timeline().iter().filter(|change| Some(change.plug.as_str()) == name);
     let kept = own.filter(|change| memory.sel_cleared.is_none_or(|cleared| change.at > cleared));
@@ -126,15 +129,15 @@ fn sel(memory: &BmcSettings, plant: &Plant, plug: usize) -> Repository {
         let direction = if change.power == Power::Off { 0x6f } else { 0xef };
         vec![i0, i1, 0x02, t0, t1, t2, t3, 0x20, 0x00, 0x04, 0x09, 0x02, direction, 0x00, 0xff, 0xff]
     });
-    Repository::new(entries.collect())
+    RecordStore::new(entries.collect())
 }
 
 /// Sensor commands (§35) about the one generated sensor.
 fn sensor(asked: &CommandInput<'_>) -> Option<CommandResult> {
     let known = |answer: Vec<u8>| match asked.data.first() {
-        None => Err(Completion::LENGTH_INVALID),
+        None => Err(CompletionCode::LENGTH_INVALID),
         Some(&inventory::SENSOR) => Ok(answer),
-        Some(_) => Err(Completion::NOT_PRESENT),
+        Some(_) => Err(CompletionCode::NOT_PRESENT),
     };
     let [noncritical, critical, nonrecoverable] = inventory::UPPER;
     Some(match asked.id.cmd {

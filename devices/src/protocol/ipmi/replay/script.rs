@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
-use fencelab_wire::ipmi::bridge::Carried;
+use fencelab_wire::ipmi::bridge::BridgedRequest;
 use fencelab_wire::ipmi::command::number::ACTIVATE_SESSION;
 use fencelab_wire::ipmi::{self, LanMessage, NetFn, Request, Response};
 use serde_json::Value;
@@ -53,7 +53,8 @@ pub struct IpmiExchange {
 
 /// Unpacks a request for a controller behind the BMC into its address and the enclosed message.
 fn enclosed_request(request: &Request) -> Option<(u8, u8, LanMessage)> {
-    let carried = Carried::parse(&request.data).ok().filter(|_| Carried::is_in(request))?;
+    let carried =
+        BridgedRequest::parse(&request.data).ok().filter(|_| BridgedRequest::is_send_message(request))?;
     Some((carried.channel, carried.message.rs_addr, carried.message))
 }
 
@@ -113,7 +114,7 @@ impl IpmiScript {
         let seq = message.seq;
         let rs_addr = message.rs_addr;
         match (from, message.body) {
-            (Side::Agent, ipmi::Body::Request(request)) => {
+            (Side::Agent, ipmi::LanBody::Request(request)) => {
                 let id = CommandId { netfn: request.netfn.0, cmd: request.command };
                 if event.session != 0 && id.is_session_layer() {
                     return;
@@ -130,7 +131,7 @@ impl IpmiScript {
                     }
                 }
             }
-            (Side::Device, ipmi::Body::Response(response)) => {
+            (Side::Device, ipmi::LanBody::Response(response)) => {
                 if event.session != 0
                     && response.netfn == NetFn::APP.response()
                     && response.command == ACTIVATE_SESSION

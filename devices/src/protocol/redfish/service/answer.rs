@@ -12,16 +12,16 @@ use crate::protocol::redfish::tree::ROOT;
 pub(super) fn resource(status: u16, resource: &Value) -> Response {
     let body = resource.to_string().into_bytes();
     let tag = resource.get("@odata.etag").and_then(Value::as_str).map_or_else(|| tag(&body), str::to_owned);
-    let mut response = common(Response::new(status)).with("ETag", tag);
+    let mut response = common(Response::new(status)).with_header("ETag", tag);
     let schema = resource.get("@odata.type").and_then(Value::as_str).and_then(|kind| {
         let namespace = kind.trim_start_matches('#').rsplit_once('.')?.0;
         Some(format!("<http://redfish.dmtf.org/schemas/v1/{namespace}.json>; rel=describedby"))
     });
     if let Some(schema) = schema {
-        response = response.with("Link", schema);
+        response = response.with_header("Link", schema);
     }
     response.body = body;
-    response.with("Content-Type", "application/json; charset=utf-8")
+    response.with_header("Content-Type", "application/json; charset=utf-8")
 }
 
 /// Returns the entity tag of a content.
@@ -33,7 +33,7 @@ fn tag(body: &[u8]) -> String {
 
 /// Adds the header fields that every response has.
 pub(super) fn common(response: Response) -> Response {
-    response.with("OData-Version", "4.0").with("Cache-Control", "no-cache")
+    response.with_header("OData-Version", "4.0").with_header("Cache-Control", "no-cache")
 }
 
 /// Returns an error with a message of the registry `Base`.
@@ -48,7 +48,7 @@ pub(super) fn error_about(status: u16, message: &str, property: Option<&str>) ->
         json!({"code": info["MessageId"], "message": info["Message"], "@Message.ExtendedInfo": [info]});
     let response = resource(status, &json!({"error": error}));
     match status {
-        401 => response.with("WWW-Authenticate", "Basic realm=\"Redfish\""),
+        401 => response.with_header("WWW-Authenticate", "Basic realm=\"Redfish\""),
         _ => response,
     }
 }
@@ -88,5 +88,5 @@ pub(super) fn usual_message(status: u16) -> &'static str {
 
 /// Returns a redirect that keeps the method and the content (RFC 9110, 15.4.9).
 pub(super) fn redirect() -> Response {
-    common(Response::new(308)).with("Location", format!("{ROOT}/"))
+    common(Response::new(308)).with_header("Location", format!("{ROOT}/"))
 }

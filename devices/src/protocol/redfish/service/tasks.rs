@@ -49,8 +49,8 @@ impl TaskStore {
 
 fn accepted(id: u64) -> Response {
     answer::resource(202, &task(id, true))
-        .with("Location", format!("{MONITORS}/{id}"))
-        .with("Retry-After", "1")
+        .with_header("Location", format!("{MONITORS}/{id}"))
+        .with_header("Retry-After", "1")
 }
 
 fn task(id: u64, is_running: bool) -> Value {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_wire::snmp::usm::Counter;
+use fencelab_wire::snmp::usm::EngineCounter;
 use fencelab_wire::snmp::{Binding, Distortion, ErrorStatus, Oid, Pdu, PduKind, Value, Version};
 
 use crate::face::FaceContext;
@@ -319,7 +319,7 @@ fn other_type(value: &Value) -> Value {
 /// community.
 pub(super) fn refused(version: Version, pdu: &Pdu) -> Option<Pdu> {
     (version == Version::V3).then(|| {
-        let binding = Binding { object: Counter::UnknownUsers.oid(), value: Value::Counter32(1) };
+        let binding = Binding { object: EngineCounter::UnknownUsers.oid(), value: Value::Counter32(1) };
         Pdu::new(PduKind::Report, pdu.request_id, vec![binding])
     })
 }

@@ -1,7 +1,7 @@
 //! Checks the versions, communities, users and engine id of `[face.snmp]`.
 
 use fencelab_wire::snmp::Version;
-use fencelab_wire::snmp::usm::{AuthProtocol, Level, PrivProtocol, UnknownName};
+use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, UnknownName};
 use toml::Spanned;
 
 use crate::error::Error;
@@ -63,7 +63,7 @@ pub(super) fn users(
             name: "lab".to_owned(),
             auth: Some(AuthProtocol::Sha1),
             privacy: Some(PrivProtocol::Aes128),
-            level: Level::NoAuthNoPriv,
+            level: SecurityLevel::NoAuthNoPriv,
             access: AccessRights { write: true, ..AccessRights::default() },
         }]);
     };
@@ -85,12 +85,12 @@ pub(super) fn users(
             return Err(place.error(text, "privacy without authentication", Some(mend)));
         }
         let most = match (auth, privacy) {
-            (None, _) => Level::NoAuthNoPriv,
-            (Some(_), None) => Level::AuthNoPriv,
-            (Some(_), Some(_)) => Level::AuthPriv,
+            (None, _) => SecurityLevel::NoAuthNoPriv,
+            (Some(_), None) => SecurityLevel::AuthNoPriv,
+            (Some(_), Some(_)) => SecurityLevel::AuthPriv,
         };
-        let level: Level =
-            user.level.as_ref().map_or(Ok(Level::NoAuthNoPriv), |text| parse_name(text, place))?;
+        let level: SecurityLevel =
+            user.level.as_ref().map_or(Ok(SecurityLevel::NoAuthNoPriv), |text| parse_name(text, place))?;
         if let (Some(text), true) = (&user.level, level > most) {
             let mend = "give the user `auth` and `privacy` for it".to_owned();
             return Err(place.error(text, "a level that the user cannot have", Some(mend)));

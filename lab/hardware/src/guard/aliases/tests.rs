@@ -21,7 +21,7 @@ fn after(contents: &[&str], asked: &[PlugAlias]) -> AliasEvidence {
     let mut evidence = evidence();
     for content in contents {
         let response = Response { body: content.as_bytes().to_vec(), ..Response::new(200) };
-        evidence.read_response(&response.bytes(false), asked);
+        evidence.read_response(&response.to_bytes(false), asked);
     }
     evidence
 }

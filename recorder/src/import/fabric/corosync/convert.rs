@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use fencelab_wire::corosync::knet::{Body as Knets, Ping};
-use fencelab_wire::corosync::totem::{Body, Mcast, RingId, Token, mcast};
-use fencelab_wire::corosync::{Knet, Malformed, Totem};
+use fencelab_wire::corosync::knet::{KnetBody as Knets, Ping};
+use fencelab_wire::corosync::totem::{Mcast, RingId, Token, TotemBody, mcast};
+use fencelab_wire::corosync::{Knet, MalformedBytes, Totem};
 use serde_json::{Value, json};
 
 use super::super::super::frames::CapturedPacket;
@@ -88,7 +88,7 @@ impl<'a> CorosyncConverter<'a> {
     fn handle_malformed(
         &mut self,
         datagram: &CorosyncDatagram<'_>,
-        malformed: Malformed,
+        malformed: MalformedBytes,
         warnings: &mut Vec<String>,
     ) {
         let number = datagram.number;
@@ -114,7 +114,8 @@ impl<'a> CorosyncConverter<'a> {
                         return self.expect_fragments(place, key, header.fragments);
                     }
                     // The list continues in the next fragment, and is not reassembled.
-                    Some(Err(Malformed::Short { .. })) if header.fragments > 1 && datagram.missing == 0 => {}
+                    Some(Err(MalformedBytes::Short { .. }))
+                        if header.fragments > 1 && datagram.missing == 0 => {}
                     Some(Err(error)) => return self.handle_malformed(datagram, error, warnings),
                     None => {}
                 }
@@ -191,7 +192,7 @@ impl<'a> CorosyncConverter<'a> {
         let to = self.receiver(datagram, totem, over_knet);
         let mut remark = None;
         match &totem.body {
-            Body::Token(token) => {
+            TotemBody::Token(token) => {
                 put(&mut value, "to", to);
                 remark = self.membership.handle_token(token);
                 add_token_fields(&mut value, token);
@@ -206,29 +207,29 @@ impl<'a> CorosyncConverter<'a> {
                     addresses.push(datagram.to);
                 }
             }
-            Body::Mcast(mcast) => {
+            TotemBody::Mcast(mcast) => {
                 let signature = if over_knet { self.known.signature } else { 0 };
                 let bytes = (mcast.contents.len() + datagram.missing).saturating_sub(signature);
                 value["bytes"] = bytes.into();
                 self.mcast(&mut value, datagram, totem, mcast);
             }
-            Body::MergeDetect(merge) => value["ring"] = merge.ring.to_string().into(),
-            Body::Join(join) => {
+            TotemBody::MergeDetect(merge) => value["ring"] = merge.ring.to_string().into(),
+            TotemBody::Join(join) => {
                 value["node"] = join.from.into();
                 value["members"] = json!(join.members);
                 value["failed"] = json!(join.failed);
                 value["ring_seq"] = join.ring_seq.into();
                 remark = self.membership.handle_join(join);
             }
-            Body::CommitToken(commit) => {
+            TotemBody::CommitToken(commit) => {
                 put(&mut value, "to", to);
                 value["ring"] = commit.ring.to_string().into();
                 value["token_seq"] = commit.token_seq.into();
                 value["members"] = json!(commit.members);
                 self.membership.handle_commit(commit);
             }
-            Body::HoldCancel(cancel) => value["ring"] = cancel.ring.to_string().into(),
-            Body::Unknown(_, rest) => {
+            TotemBody::HoldCancel(cancel) => value["ring"] = cancel.ring.to_string().into(),
+            TotemBody::Unknown(_, rest) => {
                 value["version"] = totem.version.into();
                 value["bytes"] = (rest.len() + datagram.missing).into();
             }

@@ -1,7 +1,7 @@
 //! Classifies and parses one datagram of corosync.
 
-use fencelab_wire::corosync::knet::Body;
-use fencelab_wire::corosync::{Knet, Malformed, Totem, totem};
+use fencelab_wire::corosync::knet::KnetBody;
+use fencelab_wire::corosync::{Knet, MalformedBytes, Totem, totem};
 
 /// The parsed content of a corosync datagram.
 pub(super) enum CorosyncPayload {
@@ -12,16 +12,16 @@ pub(super) enum CorosyncPayload {
     /// A datagram that cannot be read without the cluster's key.
     Encrypted,
     /// A datagram that begins like knet or totem, but is invalid.
-    Malformed(Malformed),
+    Malformed(MalformedBytes),
 }
 
 /// Returns whether these bytes alone prove corosync traffic: they are a totem message or a knet heartbeat.
 pub(super) fn is_corosync(bytes: &[u8]) -> bool {
     let is_totem = |bytes: &[u8]| Totem::parse(bytes).is_ok_and(|totem| totem.version == totem::VERSION);
     is_totem(bytes)
-        || Knet::is_spoken(bytes)
+        || Knet::is_recognised(bytes)
             && Knet::parse(bytes).is_ok_and(|knet| match knet.body {
-                Body::Ping(..) | Body::Pong(..) => true,
+                KnetBody::Ping(..) | KnetBody::Pong(..) => true,
                 _ => knet.message().is_some(),
             })
 }
@@ -37,7 +37,7 @@ pub(super) fn parse_payload(bytes: &[u8], expected: bool) -> Result<CorosyncPayl
         return Ok(Totem::parse(bytes).map_or_else(CorosyncPayload::Malformed, CorosyncPayload::Totem));
     }
     // For the same reason, a packet counts as knet only if there is no doubt.
-    if Knet::is_spoken(bytes) {
+    if Knet::is_recognised(bytes) {
         return Ok(Knet::parse(bytes).map_or_else(CorosyncPayload::Malformed, CorosyncPayload::Knet));
     }
     if is_old(bytes) {
@@ -51,8 +51,8 @@ pub(super) fn parse_payload(bytes: &[u8], expected: bool) -> Result<CorosyncPayl
     }
     Ok(match Knet::parse(bytes) {
         Err(malformed) => CorosyncPayload::Malformed(malformed),
-        Ok(knet) if matches!(knet.body, Body::Unknown(..)) => CorosyncPayload::Knet(knet),
-        Ok(_) => CorosyncPayload::Malformed(Malformed::Not {
+        Ok(knet) if matches!(knet.body, KnetBody::Unknown(..)) => CorosyncPayload::Knet(knet),
+        Ok(_) => CorosyncPayload::Malformed(MalformedBytes::Not {
             what: "knet packet",
             why: "its fields contradict each other",
         }),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_transcript::Map;
-use fencelab_wire::corosync::totem::{CommitToken, Join, RingId, Token};
+use fencelab_wire::corosync::totem::{CommitToken, JoinMessage, RingId, Token};
 use serde_json::json;
 
 /// The rings and their members, as far as the capture has shown them.
@@ -28,7 +28,7 @@ impl RingMembership {
     }
 
     /// Returns a note for each node's first join message since the last ring was formed.
-    pub(super) fn handle_join(&mut self, join: &Join) -> Option<MembershipNote> {
+    pub(super) fn handle_join(&mut self, join: &JoinMessage) -> Option<MembershipNote> {
         if !self.asking.insert(join.from) {
             return None;
         }

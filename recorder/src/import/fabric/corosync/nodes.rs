@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
-use fencelab_wire::corosync::totem::Body;
+use fencelab_wire::corosync::totem::TotemBody;
 
 use super::CorosyncDatagram;
 use super::datagram::CorosyncPayload;
@@ -69,11 +69,11 @@ fn sender(said: &CorosyncPayload) -> Option<u32> {
     match said {
         CorosyncPayload::Knet(knet) => Some(knet.node.into()),
         CorosyncPayload::Totem(totem) => match &totem.body {
-            Body::Token(_) | Body::CommitToken(_) | Body::MergeDetect(_) => Some(totem.node),
+            TotemBody::Token(_) | TotemBody::CommitToken(_) | TotemBody::MergeDetect(_) => Some(totem.node),
             // A node that is leaving uses the id 0.
-            Body::Join(join) => Some(join.from),
-            Body::HoldCancel(_) => Some(totem.node),
-            Body::Mcast(_) | Body::Unknown(..) => None,
+            TotemBody::Join(join) => Some(join.from),
+            TotemBody::HoldCancel(_) => Some(totem.node),
+            TotemBody::Mcast(_) | TotemBody::Unknown(..) => None,
         },
         CorosyncPayload::Encrypted | CorosyncPayload::Malformed(_) => None,
     }

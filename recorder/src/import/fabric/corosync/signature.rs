@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use fencelab_wire::corosync::knet::Body;
+use fencelab_wire::corosync::knet::KnetBody;
 
 use super::CorosyncDatagram;
 use super::datagram::{CorosyncPayload, count_distinct};
@@ -30,7 +30,7 @@ impl SignatureEvidence {
         if datagram.missing > 0 {
             return;
         }
-        if let Body::Ping(_, rest) | Body::Pong(_, rest) = &knet.body {
+        if let KnetBody::Ping(_, rest) | KnetBody::Pong(_, rest) = &knet.body {
             *self.behind.entry(rest.len()).or_default() += 1;
         }
         // Pings decide it where there are any.

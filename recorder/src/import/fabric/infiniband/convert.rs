@@ -2,10 +2,12 @@
 
 use etherparse::{LaxNetSlice, LaxSlicedPacket, TransportSlice};
 use fencelab_transcript::{Map, Side};
-use fencelab_wire::infiniband::aeth::Says;
+use fencelab_wire::infiniband::aeth::AckSyndrome;
 use fencelab_wire::infiniband::mad::{Mad, QUEUE_PAIRS};
-use fencelab_wire::infiniband::{Malformed, Opcode, Operation, PERMISSIVE_LID, Service, Transport, U24};
-use fencelab_wire::ipoib::{ARP, Ipoib};
+use fencelab_wire::infiniband::{
+    MalformedBytes, Opcode, PERMISSIVE_LID, Transport, TransportOperation, TransportService, U24,
+};
+use fencelab_wire::ipoib::{ARP, IpoibHeader};
 use serde_json::{Value, json};
 
 use super::super::super::frames::CapturedPacket;
@@ -29,8 +31,8 @@ pub(super) struct InfiniBandConverter<'a> {
 pub(super) fn is_management(transport: &Transport) -> bool {
     let opcode = transport.bth.opcode;
     QUEUE_PAIRS.contains(&transport.bth.destination.0)
-        && opcode.service == Service::Ud
-        && opcode.operation == Operation::SendOnly
+        && opcode.service == TransportService::Ud
+        && opcode.operation == TransportOperation::SendOnly
 }
 
 impl PacketConverter for InfiniBandConverter<'_> {
@@ -50,7 +52,7 @@ impl PacketConverter for InfiniBandConverter<'_> {
             let value = self.describe_packet(&frame, transport);
             return self.push_event(packet, &frame, frame.carrier.body(), value, None);
         }
-        match Mad::parse(transport.carried())
+        match Mad::parse(transport.unpadded_payload())
             .and_then(|mad| self.management.describe(&mad).map(|told| (mad, told)))
         {
             Ok((mad, told)) => {
@@ -116,7 +118,7 @@ impl<'a> InfiniBandConverter<'a> {
         &mut self,
         packet: &CapturedPacket<'_>,
         frame: &TransportFrame,
-        malformed: Malformed,
+        malformed: MalformedBytes,
         warnings: &mut Vec<String>,
     ) {
         let cut = match frame.missing {
@@ -141,18 +143,18 @@ impl<'a> InfiniBandConverter<'a> {
             return value;
         }
         value["psn"] = bth.psn.0.into();
-        match transport.extended.aeth.as_ref().map(|aeth| (aeth, aeth.says())) {
+        match transport.extended.aeth.as_ref().map(|aeth| (aeth, aeth.decode_syndrome())) {
             Some((aeth, says)) => {
                 value["says"] = says.to_string().into();
                 value["msn"] = aeth.msn.0.into();
-                if let Says::Rnr(timer) = says {
+                if let AckSyndrome::Rnr(timer) = says {
                     value["timer"] = timer.into();
                 }
                 if bth.opcode.is_read_response() {
-                    value["bytes"] = (transport.carried().len() + frame.missing).into();
+                    value["bytes"] = (transport.unpadded_payload().len() + frame.missing).into();
                 }
             }
-            None => value["bytes"] = (transport.carried().len() + frame.missing).into(),
+            None => value["bytes"] = (transport.unpadded_payload().len() + frame.missing).into(),
         }
         if let Some(reth) = &transport.extended.reth {
             value["message"] = reth.length.into();
@@ -179,9 +181,9 @@ pub(super) fn qp(qp: U24) -> Value {
 
 /// Describes the IP packet in a Send message, if there is one.
 fn describe_ip(transport: &Transport) -> Option<String> {
-    use Operation as O;
+    use TransportOperation as O;
     let sent = [O::SendFirst, O::SendOnly].contains(&transport.bth.opcode.operation);
-    let (header, ip) = Ipoib::recognise(transport.carried()).filter(|_| sent)?;
+    let (header, ip) = IpoibHeader::recognise(transport.unpadded_payload()).filter(|_| sent)?;
     if header.ether_type == ARP {
         return Some("ARP".into());
     }

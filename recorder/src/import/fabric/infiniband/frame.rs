@@ -1,8 +1,8 @@
 //! Locates InfiniBand's transport layer in a captured packet.
 
 use etherparse::TransportSlice;
-use fencelab_wire::infiniband::packet::{Body, GRH};
-use fencelab_wire::infiniband::{Malformed, Packet as Ib, Transport, roce};
+use fencelab_wire::infiniband::packet::{GRH, PacketBody};
+use fencelab_wire::infiniband::{MalformedBytes, Packet as Ib, Transport, roce};
 
 use super::super::super::frames::CapturedPacket;
 use super::super::super::ip::{self, UnusablePacket, link};
@@ -43,7 +43,7 @@ impl FrameCarrier {
 pub(super) struct TransportFrame {
     pub(super) ends: PacketEnds,
     pub(super) carrier: FrameCarrier,
-    pub(super) said: Result<Transport, Malformed>,
+    pub(super) said: Result<Transport, MalformedBytes>,
     pub(super) captured: usize,
     pub(super) missing: usize,
     /// Whether the IP header has a congestion mark. InfiniBand's transport layer has its own marks.
@@ -103,8 +103,8 @@ fn fabric(bytes: &[u8]) -> Result<TransportFrame, String> {
         bytes.get(place..place + 2).map_or(0, |two| u16::from(two[0]) << 8 | u16::from(two[1]))
     };
     match Ib::parse(bytes) {
-        Ok(Ib { body: Body::Raw(_), .. }) => Err("raw packet of InfiniBand".into()),
-        Ok(Ib { lrh, body: Body::Transport(grh, transport), .. }) => {
+        Ok(Ib { body: PacketBody::Raw(_), .. }) => Err("raw packet of InfiniBand".into()),
+        Ok(Ib { lrh, body: PacketBody::Transport(grh, transport), .. }) => {
             let before = 8 + if grh.is_some() { GRH } else { 0 };
             Ok(TransportFrame {
                 ends: PacketEnds::from_fabric(&lrh, grh.as_ref()),

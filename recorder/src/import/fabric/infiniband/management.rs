@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, HashSet};
 
 use fencelab_transcript::Map;
-use fencelab_wire::infiniband::cm::{Body, ConnectReply, ConnectRequest, Ids, Kind, Message};
-use fencelab_wire::infiniband::mad::{self, Class, Header, Mad, Method};
-use fencelab_wire::infiniband::sa::{MC_MEMBER_RECORD, McMemberRecord, Membership};
-use fencelab_wire::infiniband::{Malformed, U24};
+use fencelab_wire::infiniband::cm::{CmBody, CmKind, CmMessage, ConnectReply, ConnectRequest, ConnectionIds};
+use fencelab_wire::infiniband::mad::{self, Mad, MadClass, MadHeader, MadMethod};
+use fencelab_wire::infiniband::sa::{MC_MEMBER_RECORD, McMemberRecord, MemberRecordData};
+use fencelab_wire::infiniband::{MalformedBytes, U24};
 use serde_json::{Value, json};
 
 use super::convert::qp;
@@ -44,10 +44,12 @@ impl ManagementState {
     ///
     /// # Errors
     /// The datagram is of a supported kind, but truncated.
-    pub(super) fn describe(&mut self, mad: &Mad) -> Result<MadDescription, Malformed> {
+    pub(super) fn describe(&mut self, mad: &Mad) -> Result<MadDescription, MalformedBytes> {
         let header = &mad.header;
-        if header.class == Class::Communication && !matches!(Kind::from(header.attribute), Kind::Unknown(_)) {
-            return self.communication(header, &Message::parse(header.attribute, &mad.data)?);
+        if header.class == MadClass::Communication
+            && !matches!(CmKind::from(header.attribute), CmKind::Unknown(_))
+        {
+            return self.communication(header, &CmMessage::parse(header.attribute, &mad.data)?);
         }
         let attribute = mad::attribute(header.class, header.attribute)
             .map_or_else(|| format!("{:#06x}", header.attribute), String::from);
@@ -59,19 +61,19 @@ impl ManagementState {
         });
         // With directed routing, the first bit gives the direction.
         let status =
-            if header.class == Class::SubnetDirected { header.status & 0x7fff } else { header.status };
+            if header.class == MadClass::SubnetDirected { header.status & 0x7fff } else { header.status };
         if status != 0 {
             value["status"] = status.into();
         }
         let mut told = MadDescription::new("mad", value);
-        if header.class == Class::SubnetAdministration && header.attribute == MC_MEMBER_RECORD {
-            let membership = Membership::parse(&mad.data)?;
+        if header.class == MadClass::SubnetAdministration && header.attribute == MC_MEMBER_RECORD {
+            let membership = MemberRecordData::parse(&mad.data)?;
             self.member(header.method, status, &membership.record, &mut told);
         }
         Ok(told)
     }
 
-    fn member(&mut self, method: Method, status: u16, record: &McMemberRecord, told: &mut MadDescription) {
+    fn member(&mut self, method: MadMethod, status: u16, record: &McMemberRecord, told: &mut MadDescription) {
         const AS: [(u8, &str); 3] = [(1, "full"), (2, "non-member"), (4, "send only")];
         let as_what: Vec<&str> =
             AS.iter().filter(|(bit, _)| record.join & bit != 0).map(|(_, name)| *name).collect();
@@ -83,13 +85,13 @@ impl ManagementState {
         told.value["join"] = json!(as_what);
         let member = (record.mgid, record.port);
         let words = match method {
-            Method::Set if !self.members.insert(member) => {
+            MadMethod::Set if !self.members.insert(member) => {
                 told.value["rejoin"] = true.into();
                 "joins once more"
             }
-            Method::Set => "joins",
-            Method::Delete => "leaves",
-            Method::GetResp | Method::DeleteResp if status != 0 => "is refused by",
+            MadMethod::Set => "joins",
+            MadMethod::Delete => "leaves",
+            MadMethod::GetResp | MadMethod::DeleteResp if status != 0 => "is refused by",
             _ => return,
         };
         let text = format!(
@@ -100,7 +102,11 @@ impl ManagementState {
         told.remark = Some((text, [("multicast".to_owned(), words.into())].into_iter().collect()));
     }
 
-    fn communication(&mut self, header: &Header, message: &Message) -> Result<MadDescription, Malformed> {
+    fn communication(
+        &mut self,
+        header: &MadHeader,
+        message: &CmMessage,
+    ) -> Result<MadDescription, MalformedBytes> {
         let mut value = json!({
             "message": message.kind().to_string(),
             "transaction": format!("{:#x}", header.transaction),
@@ -108,24 +114,24 @@ impl ManagementState {
         let mut remark = None;
         let mut anew = Vec::new();
         match &message.body {
-            Body::ConnectRequest(request) => {
+            CmBody::ConnectRequest(request) => {
                 anew.push(request.qp);
                 self.queue_pairs.insert(request.local, request.qp);
                 add_request_fields(&mut value, request);
             }
-            Body::ConnectReply(reply) => {
+            CmBody::ConnectReply(reply) => {
                 anew.push(reply.qp);
                 self.queue_pairs.insert(reply.local, reply.qp);
                 add_reply_fields(&mut value, reply);
             }
-            Body::Reject(reject) => {
+            CmBody::Reject(reject) => {
                 ids(&mut value, &reject.ids);
                 value["reason"] = reject.reason.to_string().into();
                 let text = format!("a connection is rejected: {}", reject.reason);
                 remark = Some((text, connection("rejected")));
             }
-            Body::MessageReceived(received) => ids(&mut value, &received.ids),
-            Body::DisconnectRequest(request) => {
+            CmBody::MessageReceived(received) => ids(&mut value, &received.ids),
+            CmBody::DisconnectRequest(request) => {
                 ids(&mut value, &request.ids);
                 value["qp"] = qp(request.qp);
                 remark = Some((
@@ -133,29 +139,29 @@ impl ManagementState {
                     connection("ends"),
                 ));
             }
-            Body::ServiceRequest(request) => {
+            CmBody::ServiceRequest(request) => {
                 value["request"] = number(request.request);
                 value["service"] = format!("{:#x}", request.service).into();
             }
-            Body::ServiceReply(reply) => {
+            CmBody::ServiceReply(reply) => {
                 value["request"] = number(reply.request);
                 value["status"] = reply.status.into();
                 value["qp"] = qp(reply.qp);
             }
-            Body::Ids(kind, both) => {
+            CmBody::Ids(kind, both) => {
                 ids(&mut value, both);
-                if *kind == Kind::ReadyToUse {
+                if *kind == CmKind::ReadyToUse {
                     remark =
                         Some((format!("{} are connected", self.name_queue_pairs(both)), connection("ready")));
                 }
             }
-            Body::Unknown(_) => {}
+            CmBody::Unknown(_) => {}
         }
         Ok(MadDescription { remark, anew, ..MadDescription::new("cm", value) })
     }
 
     /// Names the queue pairs of a connection, as far as they are known.
-    fn name_queue_pairs(&self, ids: &Ids) -> String {
+    fn name_queue_pairs(&self, ids: &ConnectionIds) -> String {
         let name = |id: u32| {
             let known = self.queue_pairs.get(&id);
             known.map_or_else(|| format!("connection {id:#010x}"), |qp| format!("QP {:#08x}", qp.0))
@@ -166,10 +172,12 @@ impl ManagementState {
 
 /// Returns the pairs of local and global identifiers in a connection request.
 pub(super) fn gids(mad: &Mad) -> Vec<(u16, [u8; 16])> {
-    let is_request =
-        mad.header.class == Class::Communication && Kind::from(mad.header.attribute) == Kind::ConnectRequest;
-    let message = is_request.then(|| Message::parse(mad.header.attribute, &mad.data));
-    let Some(Ok(Message { body: Body::ConnectRequest(request), .. })) = message else { return Vec::new() };
+    let is_request = mad.header.class == MadClass::Communication
+        && CmKind::from(mad.header.attribute) == CmKind::ConnectRequest;
+    let message = is_request.then(|| CmMessage::parse(mad.header.attribute, &mad.data));
+    let Some(Ok(CmMessage { body: CmBody::ConnectRequest(request), .. })) = message else {
+        return Vec::new();
+    };
     let both = [(request.local_lid, request.local_gid), (request.remote_lid, request.remote_gid)];
     // Over RoCE there are no local identifiers.
     both.into_iter().filter(|(lid, _)| ![0, 0xffff].contains(lid)).collect()
@@ -189,7 +197,7 @@ fn add_reply_fields(value: &mut Value, reply: &ConnectReply) {
     value["psn"] = reply.psn.0.into();
 }
 
-fn ids(value: &mut Value, ids: &Ids) {
+fn ids(value: &mut Value, ids: &ConnectionIds) {
     value["local"] = number(ids.local);
     value["remote"] = number(ids.remote);
 }

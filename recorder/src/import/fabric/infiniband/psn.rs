@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use fencelab_wire::infiniband::{Bth, Operation, Service, U24};
+use fencelab_wire::infiniband::{Bth, TransportOperation, TransportService, U24};
 
 use super::ends::PortEnd;
 
@@ -30,12 +30,13 @@ impl PsnTracker {
     /// Classifies a packet of a connection. A read request uses one number for each packet of its response,
     /// and only the two ends know how many that is. No gap is therefore reported after one.
     pub(super) fn check(&mut self, (from, to): (PortEnd, PortEnd), bth: &Bth) -> SequenceCheck {
-        let connected = matches!(bth.opcode.service, Service::Rc | Service::Uc | Service::Xrc);
+        let connected =
+            matches!(bth.opcode.service, TransportService::Rc | TransportService::Uc | TransportService::Xrc);
         if !connected || bth.opcode.is_response() {
             return SequenceCheck::Next;
         }
         let psn = bth.psn.0;
-        let reads = bth.opcode.operation == Operation::ReadRequest;
+        let reads = bth.opcode.operation == TransportOperation::ReadRequest;
         let key = (from, to, bth.destination);
         let tells = match self.next.get(&key) {
             None => SequenceCheck::Next,

@@ -15,8 +15,8 @@ use fencelab_link::memory::Peer;
 use fencelab_wire::{
     Secret,
     snmp::{
-        Body, Message, Oid, Pdu, PduKind, Value, Version,
-        agent::{Agent, Config, Received, Request},
+        Message, Oid, Pdu, PduBody, PduKind, Value, Version,
+        agent::{AcceptedRequest, Agent, AgentOutcome, Config},
         usm::{AuthProtocol, PrivProtocol, User},
     },
 };
@@ -123,7 +123,7 @@ struct RewritingRelay {
     device: Rc<RefCell<DevicePeer>>,
     rewrite: RewriteAnswer,
     /// The requests that the device has not answered yet, by their ids.
-    pending: BTreeMap<i32, Request>,
+    pending: BTreeMap<i32, AcceptedRequest>,
     /// What the engine has answered by itself, such as discoveries.
     reports: Vec<(SocketAddr, Vec<u8>)>,
     has_passed_set: bool,
@@ -153,14 +153,14 @@ fn fill_salt(salt: &mut [u8]) {
 impl Peer for RewritingRelay {
     fn deliver(&mut self, now: Duration, from: SocketAddr, bytes: &[u8]) {
         match self.engine.receive(now, &mut fill_salt, bytes) {
-            Received::Nothing(_) => {}
-            Received::Reply(report) => self.reports.push((from, report)),
-            Received::Request(request) => {
+            AgentOutcome::Nothing(_) => {}
+            AgentOutcome::Reply(report) => self.reports.push((from, report)),
+            AgentOutcome::Request(request) => {
                 self.has_passed_set |= request.pdu.kind == PduKind::Set;
                 let message = Message::Community {
                     version: if request.version == Version::V1 { Version::V1 } else { Version::V2c },
                     community: Secret::from(PASSWORD),
-                    body: Body::Pdu(request.pdu.clone()),
+                    body: PduBody::Pdu(request.pdu.clone()),
                 };
                 self.device.borrow_mut().deliver(now, from, &message.emit());
                 self.pending.insert(request.pdu.request_id, *request);
@@ -176,7 +176,7 @@ impl Peer for RewritingRelay {
         let mut output = std::mem::take(&mut self.reports);
         for (to, bytes) in self.device.borrow_mut().take(now) {
             let message = Message::parse(&bytes).expect("the device answers in SNMP");
-            let answer = message.body().and_then(Body::pdu).expect("the answer has a PDU").clone();
+            let answer = message.body().and_then(PduBody::pdu).expect("the answer has a PDU").clone();
             let request = self.pending.remove(&answer.request_id).expect("the answer has a request");
             if let Some(answer) = (self.rewrite)(&request.pdu, answer) {
                 output.push((to, self.engine.respond(now, &request.ticket, &answer, &mut fill_salt)));

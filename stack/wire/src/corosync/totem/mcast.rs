@@ -1,8 +1,8 @@
 //! Multicast messages of totem (`struct mcast`).
 
 use super::RingId;
-use crate::corosync::Malformed;
-use crate::octets::{Reader, Writer};
+use crate::corosync::MalformedBytes;
+use crate::octets::{OctetReader, OctetWriter};
 
 /// [`Totem::encapsulated`](super::Totem::encapsulated) of a message that wraps one of an older ring
 /// (`MESSAGE_ENCAPSULATED`).
@@ -30,7 +30,7 @@ pub struct Mcast {
 }
 
 impl Mcast {
-    pub(super) fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+    pub(super) fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
         reader.now("totem mcast");
         let from = reader.read()?;
         let seq = reader.read()?;
@@ -41,7 +41,7 @@ impl Mcast {
         Ok(Self { from, seq, own_seq, ring, node, guarantee, contents: reader.rest().to_vec() })
     }
 
-    pub(super) fn write(&self, writer: &mut Writer) {
+    pub(super) fn write(&self, writer: &mut OctetWriter) {
         for number in [self.from, self.seq, self.own_seq] {
             writer.put(&number);
         }

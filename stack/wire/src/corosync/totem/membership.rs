@@ -2,13 +2,13 @@
 //! memb_merge_detect`).
 
 use super::RingId;
-use crate::corosync::Malformed;
-use crate::octets::{Field, Reader, Writer};
+use crate::corosync::MalformedBytes;
+use crate::octets::{OctetReader, OctetWriter, WireField};
 
 /// A join message, in which a node lists the nodes that it can reach and those that it considers failed. A
 /// ring forms when all lists agree.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Join {
+pub struct JoinMessage {
     /// The sender.
     pub from: u32,
     /// The nodes that it can reach.
@@ -21,8 +21,8 @@ pub struct Join {
     pub rest: Vec<u8>,
 }
 
-impl Join {
-    pub(super) fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+impl JoinMessage {
+    pub(super) fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
         reader.now("totem join");
         let from = reader.read()?;
         let members: u32 = reader.read()?;
@@ -33,7 +33,7 @@ impl Join {
         Ok(Self { from, members, failed, ring_seq, rest: reader.rest().to_vec() })
     }
 
-    pub(super) fn write(&self, writer: &mut Writer) {
+    pub(super) fn write(&self, writer: &mut OctetWriter) {
         writer.put(&self.from);
         for list in [&self.members, &self.failed] {
             writer.put(&u32::try_from(list.len()).unwrap_or(u32::MAX));
@@ -56,12 +56,12 @@ pub struct MergeDetect {
 }
 
 impl MergeDetect {
-    pub(super) fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+    pub(super) fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
         reader.now("totem merge detect");
         Ok(Self { from: reader.read()?, ring: reader.read()?, rest: reader.rest().to_vec() })
     }
 
-    pub(super) fn write(&self, writer: &mut Writer) {
+    pub(super) fn write(&self, writer: &mut OctetWriter) {
         writer.put(&self.from);
         writer.put(&self.ring);
         writer.out.extend(&self.rest);

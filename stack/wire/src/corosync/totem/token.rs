@@ -1,12 +1,12 @@
 //! The token (`struct orf_token`), its hold cancel, and the commit token (`struct memb_commit_token`).
 
 use super::RingId;
-use crate::corosync::Malformed;
-use crate::octets::{Field, Reader, Writer, row};
+use crate::corosync::MalformedBytes;
+use crate::octets::{OctetReader, OctetWriter, WireField, row};
 
 row! {
     /// A request to retransmit one message (`struct rtr_item`).
-    pub struct Missed {
+    pub struct RetransmitItem {
         /// Its ring.
         pub ring: RingId,
         /// Its number.
@@ -34,13 +34,13 @@ pub struct Token {
     /// Not 0 while messages of older rings are sent again (recovery).
     pub retrans_flag: u32,
     /// The messages that have to be retransmitted.
-    pub missed: Vec<Missed>,
+    pub missed: Vec<RetransmitItem>,
     /// Trailing bytes.
     pub rest: Vec<u8>,
 }
 
 impl Token {
-    pub(super) fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+    pub(super) fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
         reader.now("totem token");
         let seq = reader.read()?;
         let token_seq = reader.read()?;
@@ -56,7 +56,7 @@ impl Token {
         Ok(Self { seq, token_seq, aru, aru_addr, ring, backlog, fcc, retrans_flag, missed, rest })
     }
 
-    pub(super) fn write(&self, writer: &mut Writer) {
+    pub(super) fn write(&self, writer: &mut OctetWriter) {
         for number in [self.seq, self.token_seq, self.aru, self.aru_addr] {
             writer.put(&number);
         }
@@ -82,12 +82,12 @@ pub struct HoldCancel {
 }
 
 impl HoldCancel {
-    pub(super) fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+    pub(super) fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
         reader.now("totem hold cancel");
         Ok(Self { ring: reader.read()?, rest: reader.rest().to_vec() })
     }
 
-    pub(super) fn write(&self, writer: &mut Writer) {
+    pub(super) fn write(&self, writer: &mut OctetWriter) {
         writer.put(&self.ring);
         writer.out.extend(&self.rest);
     }
@@ -95,7 +95,7 @@ impl HoldCancel {
 
 row! {
     /// One member's state in a commit token (`struct memb_commit_token_memb_entry`).
-    pub struct Entry {
+    pub struct CommitTokenEntry {
         /// The ring that it comes from.
         pub ring: RingId,
         /// It has received all messages of that ring up to and including this number.
@@ -121,13 +121,13 @@ pub struct CommitToken {
     /// The members, in the order of the ring.
     pub members: Vec<u32>,
     /// The state of each member.
-    pub entries: Vec<Entry>,
+    pub entries: Vec<CommitTokenEntry>,
     /// Trailing bytes.
     pub rest: Vec<u8>,
 }
 
 impl CommitToken {
-    pub(super) fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+    pub(super) fn read(reader: &mut OctetReader<'_>) -> Result<Self, MalformedBytes> {
         reader.now("totem commit token");
         let token_seq = reader.read()?;
         let ring = reader.read()?;
@@ -139,7 +139,7 @@ impl CommitToken {
         Ok(Self { token_seq, ring, retrans_flag, index, members, entries, rest: reader.rest().to_vec() })
     }
 
-    pub(super) fn write(&self, writer: &mut Writer) {
+    pub(super) fn write(&self, writer: &mut OctetWriter) {
         self.token_seq.write(writer);
         self.ring.write(writer);
         self.retrans_flag.write(writer);

@@ -2,17 +2,17 @@
 
 use std::collections::VecDeque;
 
-use super::frame::{Head, MESSAGE_LIMIT, RequestLine};
-use super::links::{self, Change};
-use super::{Problem, Site, split_target};
-use crate::http::coding::Coding;
+use super::frame::{MESSAGE_LIMIT, MessageHead, RequestLine};
+use super::links::{self, LinkChange};
+use super::{RelayProblem, WebServer, split_target};
+use crate::http::coding::ContentCoding;
 
-/// In [`Mode::Confine`], a link to another host becomes a path at the relay with this first segment.
+/// In [`RelayMode::Confine`], a link to another host becomes a path at the relay with this first segment.
 const OTHER_HOST: &str = "fencelab-other-host";
 
 /// The way in which a relay reacts to a [`Problem`].
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Mode {
+pub enum RelayMode {
     /// The client must not get past the relay, so nothing passes after a problem.
     ///
     /// Links to other hosts lead to the relay too, because the device may have names that the relay does not know. Most of them
@@ -24,7 +24,7 @@ pub enum Mode {
 
 /// An action that the caller must perform. Actions must be performed in their order.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Output {
+pub enum RelayAction {
     /// Send a request to the device.
     ToDevice {
         /// What the client sent.
@@ -38,12 +38,12 @@ pub enum Output {
     /// a request on, so it asks for the content itself.
     Continue,
     /// Report this.
-    Problem(Problem),
+    Problem(RelayProblem),
 }
 
 /// Whether the relay parses messages, passes bytes unread, or has stopped.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum State {
+enum RelayState {
     Messages,
     /// Bytes pass unread.
     Tunnel,
@@ -52,7 +52,7 @@ enum State {
 
 /// A request that the device has not answered yet.
 #[derive(Clone, Debug)]
-struct Pending {
+struct PendingRequest {
     method: String,
     /// The relay has sent `100 Continue` for it.
     was_continued: bool,
@@ -62,33 +62,33 @@ struct Pending {
 ///
 /// A pipelined request waits until the one before it is answered, so requests and answers alternate in a recording.
 #[derive(Clone, Debug)]
-pub struct Relay {
-    device: Site,
-    own: Site,
-    mode: Mode,
-    state: State,
+pub struct HttpRelay {
+    device: WebServer,
+    own: WebServer,
+    mode: RelayMode,
+    state: RelayState,
     from_client: Vec<u8>,
     from_device: Vec<u8>,
     /// The heads of the messages whose content is still coming.
-    request: Option<(Head, RequestLine)>,
-    answer: Option<(Head, u16)>,
-    pending: VecDeque<Pending>,
+    request: Option<(MessageHead, RequestLine)>,
+    answer: Option<(MessageHead, u16)>,
+    pending: VecDeque<PendingRequest>,
     was_continued: bool,
     /// Whether a request has shown that the connection carries HTTP.
     is_http: bool,
     has_client_ended: bool,
-    outputs: Vec<Output>,
+    outputs: Vec<RelayAction>,
 }
 
-impl Relay {
+impl HttpRelay {
     /// Returns a new connection to `device` through the relay at `own`.
     #[must_use]
-    pub fn new(device: Site, own: Site, mode: Mode) -> Self {
+    pub fn new(device: WebServer, own: WebServer, mode: RelayMode) -> Self {
         Self {
             device,
             own,
             mode,
-            state: State::Messages,
+            state: RelayState::Messages,
             from_client: Vec::new(),
             from_device: Vec::new(),
             request: None,
@@ -102,55 +102,56 @@ impl Relay {
     }
 
     /// Takes the next bytes from the client.
-    pub fn client_sent(&mut self, bytes: &[u8]) -> Vec<Output> {
+    pub fn client_sent(&mut self, bytes: &[u8]) -> Vec<RelayAction> {
         self.from_client.extend_from_slice(bytes);
         self.advance(false)
     }
 
     /// Takes the next bytes from the device.
-    pub fn device_sent(&mut self, bytes: &[u8]) -> Vec<Output> {
+    pub fn device_sent(&mut self, bytes: &[u8]) -> Vec<RelayAction> {
         self.from_device.extend_from_slice(bytes);
         self.advance(false)
     }
 
     /// Notes that the client sends no more. The requests that were waiting are passed on.
-    pub fn client_ended(&mut self) -> Vec<Output> {
+    pub fn client_ended(&mut self) -> Vec<RelayAction> {
         self.has_client_ended = true;
         self.advance(false)
     }
 
     /// Notes that the device sends no more, which may complete an answer.
-    pub fn device_ended(&mut self) -> Vec<Output> {
+    pub fn device_ended(&mut self) -> Vec<RelayAction> {
         self.advance(true)
     }
 
     /// Passes on everything that is complete, and returns the resulting actions.
-    fn advance(&mut self, has_device_ended: bool) -> Vec<Output> {
-        if self.state == State::Messages
+    fn advance(&mut self, has_device_ended: bool) -> Vec<RelayAction> {
+        if self.state == RelayState::Messages
             && let Err(problem) = self.pass_messages(has_device_ended)
         {
             // A connection that never was HTTP, such as RIBCL inside TLS, is worth no warning in a recording.
             let looks_like_http = |bytes: &[u8]| bytes.windows(6).any(|word| word == b"HTTP/1");
             let is_other_protocol = !self.is_http && !looks_like_http(&self.from_client);
-            if self.mode == Mode::Confine || !is_other_protocol {
-                self.outputs.push(Output::Problem(problem));
+            if self.mode == RelayMode::Confine || !is_other_protocol {
+                self.outputs.push(RelayAction::Problem(problem));
             }
             // The message boundaries are lost now, so the only choices are to pass everything or nothing.
-            self.state = if self.mode == Mode::Confine { State::Stopped } else { State::Tunnel };
+            self.state =
+                if self.mode == RelayMode::Confine { RelayState::Stopped } else { RelayState::Tunnel };
         }
-        if self.state == State::Stopped {
+        if self.state == RelayState::Stopped {
             (self.from_client, self.from_device) = (Vec::new(), Vec::new());
         }
-        if self.state == State::Tunnel || self.has_client_ended && self.mode == Mode::Observe {
+        if self.state == RelayState::Tunnel || self.has_client_ended && self.mode == RelayMode::Observe {
             self.pass_unread_request();
         }
-        if self.state == State::Tunnel && !self.from_device.is_empty() {
-            self.outputs.push(Output::ToClient(std::mem::take(&mut self.from_device)));
+        if self.state == RelayState::Tunnel && !self.from_device.is_empty() {
+            self.outputs.push(RelayAction::ToClient(std::mem::take(&mut self.from_device)));
         }
         std::mem::take(&mut self.outputs)
     }
 
-    fn pass_messages(&mut self, has_device_ended: bool) -> Result<(), Problem> {
+    fn pass_messages(&mut self, has_device_ended: bool) -> Result<(), RelayProblem> {
         while self.pass_answer(has_device_ended)? {}
         if has_device_ended {
             return self.pass_cut_answer();
@@ -158,40 +159,40 @@ impl Relay {
         // A request waits for the previous answer, unless the client has closed and can send nothing more.
         while (self.pending.is_empty() || self.has_client_ended) && self.pass_request()? {}
         let held = self.from_client.len().max(self.from_device.len());
-        if held > MESSAGE_LIMIT { Err(Problem::TooLarge) } else { Ok(()) }
+        if held > MESSAGE_LIMIT { Err(RelayProblem::TooLarge) } else { Ok(()) }
     }
 
     /// Passes on the next request, and returns whether there was a complete one.
-    fn pass_request(&mut self) -> Result<bool, Problem> {
+    fn pass_request(&mut self) -> Result<bool, RelayProblem> {
         if self.request.is_none() {
-            self.request = Head::of_request(&self.from_client)?;
+            self.request = MessageHead::parse_request(&self.from_client)?;
         }
         let Some((head, line)) = &mut self.request else { return Ok(false) };
         self.is_http = true;
         let length = head.message_length(&self.from_client, false).map_err(|problem| match problem {
-            Problem::Coding(_) => Problem::MalformedRequest,
+            RelayProblem::Coding(_) => RelayProblem::MalformedRequest,
             other => other,
         });
         let Some(length) = length? else {
             if line.minor > 0 && head.fields.expects_continue() && !self.was_continued {
                 self.was_continued = true;
-                self.outputs.push(Output::Continue);
+                self.outputs.push(RelayAction::Continue);
             }
             return Ok(false);
         };
         // The client follows a link that was diverted from another host. Report that host without its login.
-        if self.mode == Mode::Confine
+        if self.mode == RelayMode::Confine
             && let Some((_, rest)) = line.target.split_once(&format!("/{OTHER_HOST}/"))
         {
             let authority = rest.split(['/', '?']).next().unwrap_or_default();
             let address = authority.rsplit('@').next().unwrap_or_default();
-            return Err(Problem::OtherHost(address.chars().take(100).collect()));
+            return Err(RelayProblem::OtherHost(address.chars().take(100).collect()));
         }
         let mut head = head.clone();
         let line = line.clone();
         self.rewrite_request_head(&mut head, &line);
         let content = &self.from_client[head.length..length];
-        let content = match head.rewrite_content(content, &mut |text| self.for_device(text)) {
+        let content = match head.rewrite_content(content, &mut |text| self.rewrite_for_device(text)) {
             Ok(content) => content,
             Err(problem) => {
                 self.tolerate(problem).map(|()| self.from_client[head.length..length].to_vec())?
@@ -199,9 +200,9 @@ impl Relay {
         };
         self.request = None;
         let original = self.from_client.drain(..length).collect();
-        self.outputs.push(Output::ToDevice { original, bytes: head.with_content(&content) });
+        self.outputs.push(RelayAction::ToDevice { original, bytes: head.with_content(&content) });
         let was_continued = std::mem::take(&mut self.was_continued);
-        self.pending.push_back(Pending { method: line.method, was_continued });
+        self.pending.push_back(PendingRequest { method: line.method, was_continued });
         Ok(true)
     }
 
@@ -216,11 +217,11 @@ impl Relay {
             None => original.clone(),
         };
         if !original.is_empty() {
-            self.outputs.push(Output::ToDevice { original, bytes });
+            self.outputs.push(RelayAction::ToDevice { original, bytes });
         }
     }
 
-    fn rewrite_request_head(&mut self, head: &mut Head, line: &RequestLine) {
+    fn rewrite_request_head(&mut self, head: &mut MessageHead, line: &RequestLine) {
         // Links keep the client's name for the relay, so that they have the same origin and get its cookies.
         if let Some(named) = head.fields.get("host").and_then(|host| self.own.as_named(host)) {
             self.own = named;
@@ -229,8 +230,11 @@ impl Relay {
             |authority: &str| self.own.as_named(authority).or(self.device.as_named(authority)).is_some();
         let path =
             split_target(&line.target).filter(|(authority, _)| is_ours(authority)).map(|(_, path)| path);
-        head.set_request_line(line, &self.for_device(path.as_ref().unwrap_or(&line.target).as_bytes()));
-        head.rewrite_fields(&mut |text| self.for_device(text));
+        head.set_request_line(
+            line,
+            &self.rewrite_for_device(path.as_ref().unwrap_or(&line.target).as_bytes()),
+        );
+        head.rewrite_fields(&mut |text| self.rewrite_for_device(text));
         head.set("host", &self.device.authority());
         // The device must not choose a compression that would hide links from the relay.
         if let Some(codings) = readable_codings(head.fields.all("accept-encoding")) {
@@ -239,17 +243,17 @@ impl Relay {
     }
 
     /// Passes on the next answer, and returns whether there was a complete one.
-    fn pass_answer(&mut self, has_device_ended: bool) -> Result<bool, Problem> {
+    fn pass_answer(&mut self, has_device_ended: bool) -> Result<bool, RelayProblem> {
         let method = self.pending.front().map_or("GET", |pending| &pending.method);
         if self.answer.is_none() {
-            self.answer = Head::of_answer(&self.from_device, method)?;
+            self.answer = MessageHead::parse_answer(&self.from_device, method)?;
         }
         let Some((head, status)) = &mut self.answer else { return Ok(false) };
         let kind = head.fields.get("content-type").unwrap_or_default().to_ascii_lowercase();
         // What follows is no message with an end, so it cannot be held back and rewritten.
         if *status == 101 || method == "CONNECT" || method != "HEAD" && kind.starts_with("text/event-stream")
         {
-            return Err(Problem::Stream);
+            return Err(RelayProblem::Stream);
         }
         let Some(length) = head.message_length(&self.from_device, has_device_ended)? else {
             return Ok(false);
@@ -261,7 +265,7 @@ impl Relay {
         self.from_device.drain(..length);
         // The client must not get a second `100 Continue` after the relay's own.
         if status != 100 || self.pending.front().is_none_or(|pending| !pending.was_continued) {
-            self.outputs.push(Output::ToClient(bytes));
+            self.outputs.push(RelayAction::ToClient(bytes));
         }
         if status >= 200 {
             self.pending.pop_front();
@@ -270,24 +274,24 @@ impl Relay {
     }
 
     /// Passes on the start of an answer that the device has not completed, if it needs no change.
-    fn pass_cut_answer(&mut self) -> Result<(), Problem> {
+    fn pass_cut_answer(&mut self) -> Result<(), RelayProblem> {
         let bytes = match self.answer.take() {
             Some((head, _)) => self.rewrite_answer(head, self.from_device.len()).ok(),
-            None => Some(self.for_client(&self.from_device, &mut Vec::new())),
+            None => Some(self.rewrite_for_client(&self.from_device, &mut Vec::new())),
         };
         if bytes.as_ref() != Some(&self.from_device) {
-            return Err(Problem::CutShort);
+            return Err(RelayProblem::CutShort);
         }
         if !self.from_device.is_empty() {
-            self.outputs.push(Output::ToClient(std::mem::take(&mut self.from_device)));
+            self.outputs.push(RelayAction::ToClient(std::mem::take(&mut self.from_device)));
         }
         Ok(())
     }
 
     /// Returns what the client gets for the answer in the first `length` bytes from the device.
-    fn rewrite_answer(&mut self, mut head: Head, length: usize) -> Result<Vec<u8>, Problem> {
+    fn rewrite_answer(&mut self, mut head: MessageHead, length: usize) -> Result<Vec<u8>, RelayProblem> {
         let mut others = Vec::new();
-        let mut rewrite = |text: &[u8]| self.for_client(text, &mut others);
+        let mut rewrite = |text: &[u8]| self.rewrite_for_client(text, &mut others);
         head.rewrite_fields(&mut rewrite);
         let content = match head.rewrite_content(&self.from_device[head.length..length], &mut rewrite) {
             Ok(content) => content,
@@ -295,45 +299,50 @@ impl Relay {
                 self.tolerate(problem).map(|()| self.from_device[head.length..length].to_vec())?
             }
         };
-        self.outputs.extend(others.into_iter().map(|host| Output::Problem(Problem::OtherHost(host))));
+        self.outputs
+            .extend(others.into_iter().map(|host| RelayAction::Problem(RelayProblem::OtherHost(host))));
         Ok(head.with_content(&content))
     }
 
     /// Reports a problem with one message, after which the next one can still be read.
-    fn tolerate(&mut self, problem: Problem) -> Result<(), Problem> {
-        if self.mode == Mode::Confine {
+    fn tolerate(&mut self, problem: RelayProblem) -> Result<(), RelayProblem> {
+        if self.mode == RelayMode::Confine {
             return Err(problem);
         }
-        self.outputs.push(Output::Problem(problem));
+        self.outputs.push(RelayAction::Problem(problem));
         Ok(())
     }
 
     /// Redirects the links to the relay to the device. Other ports of the relay's machine are other servers,
     /// such as a receiver of events.
-    fn for_device(&self, text: &[u8]) -> Vec<u8> {
+    fn rewrite_for_device(&self, text: &[u8]) -> Vec<u8> {
         links::change(text, |link| {
-            if self.own.is_at(&link.host, link.port) { Change::Move(&self.device) } else { Change::Keep }
+            if self.own.is_at(&link.host, link.port) {
+                LinkChange::Move(&self.device)
+            } else {
+                LinkChange::Keep
+            }
         })
     }
 
     /// Redirects the links to the device to the relay. Adds the first few other hosts to which links still
     /// lead to `others`.
-    fn for_client(&self, text: &[u8], others: &mut Vec<String>) -> Vec<u8> {
+    fn rewrite_for_client(&self, text: &[u8], others: &mut Vec<String>) -> Vec<u8> {
         links::change(text, |link| {
             if self.device.is_called(&link.host) {
-                return Change::Move(&self.own);
+                return LinkChange::Move(&self.own);
             }
             if link.is_identifier(text) || self.own.is_at(&link.host, link.port) {
-                return Change::Keep;
+                return LinkChange::Keep;
             }
-            if self.mode == Mode::Confine {
-                return Change::Divert(&self.own, OTHER_HOST);
+            if self.mode == RelayMode::Confine {
+                return LinkChange::Divert(&self.own, OTHER_HOST);
             }
             let host: String = link.host.chars().take(100).collect();
             if link.is_clear() && others.len() < 8 && !others.contains(&host) {
                 others.push(host);
             }
-            Change::Keep
+            LinkChange::Keep
         })
     }
 }
@@ -342,7 +351,7 @@ impl Relay {
 fn readable_codings<'a>(values: impl Iterator<Item = &'a str>) -> Option<String> {
     let is_readable = |offer: &&str| {
         let name = offer.split(';').next().unwrap_or_default().trim();
-        name.is_empty() || name.eq_ignore_ascii_case("identity") || Coding::from_name(name).is_some()
+        name.is_empty() || name.eq_ignore_ascii_case("identity") || ContentCoding::from_name(name).is_some()
     };
     let offers = values.flat_map(|value| value.split(',')).map(str::trim);
     let (readable, others): (Vec<_>, Vec<_>) = offers.partition(is_readable);

@@ -3,9 +3,9 @@
 
 use httparse::{ParserConfig, Status};
 
-use super::{Problem, Site, links};
-use crate::http::coding::{Codings, UNPACKED_LIMIT, chunk, is_chunked, join_chunks};
-use crate::http::message::is_bare;
+use super::{RelayProblem, WebServer, links};
+use crate::http::coding::{CodingList, UNPACKED_LIMIT, chunk, is_chunked, join_chunks};
+use crate::http::message::never_has_content;
 use crate::http::{HEAD_LIMIT, Headers};
 
 /// The most bytes of a message that a relay holds.
@@ -19,11 +19,11 @@ const OPAQUE_FIELDS: [&str; 5] = ["authorization", "cookie", "set-cookie", "etag
 const CHECKSUM_FIELDS: [&str; 4] = ["content-md5", "digest", "content-digest", "repr-digest"];
 
 /// A function that changes the links in a text.
-pub(super) type Rewrite<'a> = &'a mut dyn FnMut(&[u8]) -> Vec<u8>;
+pub(super) type LinkRewriter<'a> = &'a mut dyn FnMut(&[u8]) -> Vec<u8>;
 
 /// The way in which the end of the content is marked (RFC 9112, 6.3).
 #[derive(Clone, Copy, Debug)]
-enum Framing {
+enum BodyFraming {
     Length(usize),
     /// The chunks before this offset have been checked.
     Chunks(usize),
@@ -32,7 +32,7 @@ enum Framing {
 
 /// The start line and the fields of a message.
 #[derive(Clone, Debug)]
-pub(super) struct Head {
+pub(super) struct MessageHead {
     /// The start line, with its end and any empty lines before it.
     start: Vec<u8>,
     /// The other lines with their ends. The last one is empty.
@@ -41,7 +41,7 @@ pub(super) struct Head {
     pub(super) fields: Headers,
     /// The number of bytes in which it came.
     pub(super) length: usize,
-    framing: Framing,
+    framing: BodyFraming,
 }
 
 /// The parsed start line of a request.
@@ -52,20 +52,22 @@ pub(super) struct RequestLine {
     pub(super) minor: u8,
 }
 
-impl Head {
+impl MessageHead {
     /// Reads the head at the start of `bytes`, or returns `None` if it is not complete.
-    pub(super) fn of_request(bytes: &[u8]) -> Result<Option<(Self, RequestLine)>, Problem> {
+    pub(super) fn parse_request(bytes: &[u8]) -> Result<Option<(Self, RequestLine)>, RelayProblem> {
         let mut fields = [httparse::EMPTY_HEADER; FIELDS_LIMIT];
         let mut parsed = httparse::Request::new(&mut fields);
         let length = match parsed.parse(bytes) {
             Ok(Status::Complete(length)) if length <= HEAD_LIMIT => length,
             Ok(Status::Partial) if bytes.len() <= HEAD_LIMIT => return Ok(None),
-            _ => return Err(Problem::MalformedRequest),
+            _ => return Err(RelayProblem::MalformedRequest),
         };
-        let mut head = Self::new(&bytes[..length], parsed.headers).ok_or(Problem::MalformedRequest)?;
+        let mut head = Self::new(&bytes[..length], parsed.headers).ok_or(RelayProblem::MalformedRequest)?;
         match (head.framing, head.fields.get("transfer-encoding"), head.fields.get("content-length")) {
-            (Framing::UntilEnd, None, _) => head.framing = Framing::Length(0),
-            (Framing::UntilEnd, Some(_), _) | (_, Some(_), Some(_)) => return Err(Problem::MalformedRequest),
+            (BodyFraming::UntilEnd, None, _) => head.framing = BodyFraming::Length(0),
+            (BodyFraming::UntilEnd, Some(_), _) | (_, Some(_), Some(_)) => {
+                return Err(RelayProblem::MalformedRequest);
+            }
             _ => {}
         }
         let line = RequestLine {
@@ -77,7 +79,7 @@ impl Head {
     }
 
     /// Reads the head and the status of the answer to a request with this method, or returns `None` if it is not complete.
-    pub(super) fn of_answer(bytes: &[u8], method: &str) -> Result<Option<(Self, u16)>, Problem> {
+    pub(super) fn parse_answer(bytes: &[u8], method: &str) -> Result<Option<(Self, u16)>, RelayProblem> {
         let mut fields = [httparse::EMPTY_HEADER; FIELDS_LIMIT];
         let mut parsed = httparse::Response::new(&mut fields);
         let mut config = ParserConfig::default();
@@ -89,12 +91,12 @@ impl Head {
         let length = match config.parse_response(&mut parsed, bytes) {
             Ok(Status::Complete(length)) if length <= HEAD_LIMIT => length,
             Ok(Status::Partial) if bytes.len() <= HEAD_LIMIT => return Ok(None),
-            _ => return Err(Problem::MalformedAnswer),
+            _ => return Err(RelayProblem::MalformedAnswer),
         };
-        let mut head = Self::new(&bytes[..length], parsed.headers).ok_or(Problem::MalformedAnswer)?;
+        let mut head = Self::new(&bytes[..length], parsed.headers).ok_or(RelayProblem::MalformedAnswer)?;
         let status = parsed.code.unwrap_or_default();
-        if method == "HEAD" || is_bare(status) {
-            head.framing = Framing::Length(0);
+        if method == "HEAD" || never_has_content(status) {
+            head.framing = BodyFraming::Length(0);
         }
         Ok(Some((head, status)))
     }
@@ -105,10 +107,10 @@ impl Head {
         parsed.iter().for_each(|field| fields.push(field.name, String::from_utf8_lossy(field.value)));
         let lengths: Vec<&str> = fields.all("content-length").map(str::trim).collect();
         let framing = match lengths.as_slice() {
-            _ if is_chunked(&fields) => Framing::Chunks(0),
-            [] => Framing::UntilEnd,
+            _ if is_chunked(&fields) => BodyFraming::Chunks(0),
+            [] => BodyFraming::UntilEnd,
             [first, others @ ..] if others.iter().all(|other| other == first) => {
-                Framing::Length(first.parse().ok()?)
+                BodyFraming::Length(first.parse().ok()?)
             }
             _ => return None,
         };
@@ -120,13 +122,17 @@ impl Head {
     }
 
     /// Returns the number of bytes of the whole message at the start of `bytes`, or `None` if it is not complete.
-    pub(super) fn message_length(&mut self, bytes: &[u8], has_ended: bool) -> Result<Option<usize>, Problem> {
+    pub(super) fn message_length(
+        &mut self,
+        bytes: &[u8],
+        has_ended: bool,
+    ) -> Result<Option<usize>, RelayProblem> {
         let content = &bytes[self.length..];
         let length = match &mut self.framing {
-            Framing::Length(length) if *length > MESSAGE_LIMIT => return Err(Problem::TooLarge),
-            Framing::Length(length) => (*length <= content.len()).then_some(*length),
-            Framing::UntilEnd => has_ended.then_some(content.len()),
-            Framing::Chunks(checked) => {
+            BodyFraming::Length(length) if *length > MESSAGE_LIMIT => return Err(RelayProblem::TooLarge),
+            BodyFraming::Length(length) => (*length <= content.len()).then_some(*length),
+            BodyFraming::UntilEnd => has_ended.then_some(content.len()),
+            BodyFraming::Chunks(checked) => {
                 let joined = join_chunks(&content[*checked..])?;
                 let length = joined.length.map(|length| *checked + length);
                 // Without this, each read would go over all chunks again.
@@ -156,24 +162,28 @@ impl Head {
     }
 
     /// Changes the links in the fields.
-    pub(super) fn rewrite_fields(&mut self, rewrite: Rewrite<'_>) {
+    pub(super) fn rewrite_fields(&mut self, rewrite: LinkRewriter<'_>) {
         self.lines.iter_mut().for_each(|line| *line = rewrite_field(line, rewrite));
     }
 
     /// Changes the links in the content as it came, and returns the content to send. The fields are corrected.
-    pub(super) fn rewrite_content(&mut self, sent: &[u8], rewrite: Rewrite<'_>) -> Result<Vec<u8>, Problem> {
+    pub(super) fn rewrite_content(
+        &mut self,
+        sent: &[u8],
+        rewrite: LinkRewriter<'_>,
+    ) -> Result<Vec<u8>, RelayProblem> {
         if sent.is_empty() {
             return Ok(Vec::new());
         }
-        let codings = Codings::from_headers(&self.fields)?;
-        let joined = matches!(self.framing, Framing::Chunks(_)).then(|| join_chunks(sent)).transpose()?;
+        let codings = CodingList::from_headers(&self.fields)?;
+        let joined = matches!(self.framing, BodyFraming::Chunks(_)).then(|| join_chunks(sent)).transpose()?;
         let packed = joined.as_ref().map_or(sent, |joined| &joined.content);
         let trailer = joined.as_ref().map_or(&[][..], |joined| &sent[joined.trailer.clone()]);
         let content = codings.decode(packed, UNPACKED_LIMIT)?;
         if is_wide(&content) {
             let narrow: Vec<u8> = content.iter().copied().filter(|byte| *byte != 0).collect();
             if rewrite(&narrow) != narrow {
-                return Err(Problem::WideText);
+                return Err(RelayProblem::WideText);
             }
         }
         let changed = rewrite(&content);
@@ -204,7 +214,7 @@ fn colon_after(line: &[u8], names: &[&str]) -> Option<usize> {
     names.iter().any(|wanted| name.eq_ignore_ascii_case(wanted.as_bytes())).then_some(colon)
 }
 
-fn rewrite_field(line: &[u8], rewrite: Rewrite<'_>) -> Vec<u8> {
+fn rewrite_field(line: &[u8], rewrite: LinkRewriter<'_>) -> Vec<u8> {
     if colon_after(line, &OPAQUE_FIELDS).is_some() { line.to_vec() } else { rewrite(line) }
 }
 
@@ -215,10 +225,10 @@ fn is_wide(content: &[u8]) -> bool {
 
 /// Returns recorded answers in which the links to any port of `from` lead to `to`. What cannot be read is returned as it is.
 #[must_use]
-pub fn move_answers(mut answers: &[u8], method: &str, from: &Site, to: &Site) -> Vec<u8> {
+pub fn move_answers(mut answers: &[u8], method: &str, from: &WebServer, to: &WebServer) -> Vec<u8> {
     let mut rewrite = |text: &[u8]| links::move_links(text, from, to);
     let mut moved = Vec::new();
-    while let Ok(Some((mut head, _))) = Head::of_answer(answers, method) {
+    while let Ok(Some((mut head, _))) = MessageHead::parse_answer(answers, method) {
         let Ok(Some(length)) = head.message_length(answers, true) else { break };
         let content = &answers[head.length..length];
         head.rewrite_fields(&mut rewrite);

@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use super::Site;
+use super::WebServer;
 
 /// The most characters of an authority.
 const AUTHORITY_LIMIT: usize = 2048;
@@ -16,7 +16,7 @@ const STANDARDS: [&str; 4] = ["w3.org", "xmlsoap.org", "dmtf.org", "oasis-open.o
 
 /// One character of a text, after its escapes are undone. Characters outside ASCII are not distinguished.
 #[derive(Clone, Copy, Default)]
-struct Letter {
+struct DecodedChar {
     value: u8,
     /// How often it is percent-encoded.
     depth: usize,
@@ -24,7 +24,7 @@ struct Letter {
     end: usize,
 }
 
-fn letter(text: &[u8], start: usize) -> Option<Letter> {
+fn letter(text: &[u8], start: usize) -> Option<DecodedChar> {
     let rest = text.get(start..)?;
     let escaped = match rest.first()? {
         b'\\' => json_escape(rest).map(|(value, length)| (value, 0, length)),
@@ -33,7 +33,7 @@ fn letter(text: &[u8], start: usize) -> Option<Letter> {
         _ => None,
     };
     let (value, depth, length) = escaped.unwrap_or((rest[0], 0, 1));
-    Some(Letter { value, depth, start, end: start + length })
+    Some(DecodedChar { value, depth, start, end: start + length })
 }
 
 fn number(digits: &[u8], radix: u32) -> Option<u8> {
@@ -84,7 +84,7 @@ fn is_unreserved(byte: u8) -> bool {
 }
 
 /// The position and the parts of a link in a text, which is any URI reference with an authority.
-pub(super) struct Link {
+pub(super) struct TextLink {
     /// Where it begins, with its scheme if it has one.
     start: usize,
     /// Where its scheme is, if that is `http` or `https`.
@@ -100,9 +100,9 @@ pub(super) struct Link {
     pub(super) port: Option<u16>,
 }
 
-impl Link {
+impl TextLink {
     /// Reads the authority after two slashes. `scheme` has the letters before them, with the colon.
-    fn read(text: &[u8], scheme: &[Letter], first: Letter, mut slash: Letter) -> Option<Self> {
+    fn read(text: &[u8], scheme: &[DecodedChar], first: DecodedChar, mut slash: DecodedChar) -> Option<Self> {
         let name: Vec<u8> = scheme.iter().map(|letter| letter.value.to_ascii_lowercase()).collect();
         let web_scheme = matches!(name.as_slice(), b"http:" | b"https:")
             .then(|| scheme[0].start..scheme[scheme.len() - 1].start);
@@ -113,14 +113,14 @@ impl Link {
             slash = next;
         }
         let depth = scheme.last().map_or(0, |colon| colon.depth).max(slash.depth);
-        let is_inside = |letter: &Letter| {
+        let is_inside = |letter: &DecodedChar| {
             is_unreserved(letter.value)
                 || letter.depth > depth
                 || letter.depth == depth && b"!$&'()*+,;=:@[]%".contains(&letter.value)
                 || b":@".contains(&letter.value)
         };
         let letters = std::iter::successors(letter(text, slash.end), |last| letter(text, last.end));
-        let authority: Vec<Letter> = letters.take(AUTHORITY_LIMIT).take_while(is_inside).collect();
+        let authority: Vec<DecodedChar> = letters.take(AUTHORITY_LIMIT).take_while(is_inside).collect();
         let after_user = authority.iter().rposition(|letter| letter.value == b'@' && letter.depth <= depth);
         let address = &authority[after_user.map_or(0, |at| at + 1)..];
         let (host, port) = split_address(address, depth)?;
@@ -132,8 +132,9 @@ impl Link {
         {
             end = last.start;
         }
-        let spelled =
-            |letters: &[Letter]| letters.iter().map(|letter| char::from(letter.value)).collect::<String>();
+        let spelled = |letters: &[DecodedChar]| {
+            letters.iter().map(|letter| char::from(letter.value)).collect::<String>()
+        };
         Some(Self {
             start: scheme.first().unwrap_or(&first).start,
             web_scheme,
@@ -164,7 +165,7 @@ impl Link {
     }
 
     /// Returns the authority of `site`, percent-encoded as often as this link is.
-    fn authority(&self, site: &Site) -> Vec<u8> {
+    fn authority(&self, site: &WebServer) -> Vec<u8> {
         let escape = |byte: u8| match self.depth {
             depth @ 1.. if !is_unreserved(byte) => {
                 format!("%{}{byte:02X}", "25".repeat(depth - 1)).into_bytes()
@@ -176,7 +177,7 @@ impl Link {
 }
 
 /// Returns the host at the start of `address`, and the port with its colon.
-fn split_address(address: &[Letter], depth: usize) -> Option<(&[Letter], &[Letter])> {
+fn split_address(address: &[DecodedChar], depth: usize) -> Option<(&[DecodedChar], &[DecodedChar])> {
     let length = if address.first()?.value == b'[' {
         address.iter().position(|letter| letter.value == b']')? + 1
     } else {
@@ -193,10 +194,10 @@ fn split_address(address: &[Letter], depth: usize) -> Option<(&[Letter], &[Lette
 }
 
 /// Returns all links of a text, in their order.
-pub(super) fn find(text: &[u8]) -> impl Iterator<Item = Link> {
+pub(super) fn find(text: &[u8]) -> impl Iterator<Item = TextLink> {
     // The letters that may be a scheme with its colon, and the letter before the present one.
-    let mut word = Vec::<Letter>::new();
-    let mut previous = Letter::default();
+    let mut word = Vec::<DecodedChar>::new();
+    let mut previous = DecodedChar::default();
     std::iter::from_fn(move || {
         while let Some(present) = letter(text, previous.end) {
             let has_scheme = previous.value == b':' && word.len() > 1;
@@ -205,10 +206,11 @@ pub(super) fn find(text: &[u8]) -> impl Iterator<Item = Link> {
             if present.value == b'/'
                 && is_start
                 && let Some(second) = letter(text, present.end).filter(|second| second.value == b'/')
-                && let Some(link) = Link::read(text, if has_scheme { &word } else { &[] }, present, second)
+                && let Some(link) =
+                    TextLink::read(text, if has_scheme { &word } else { &[] }, present, second)
             {
                 word.clear();
-                previous = Letter { value: b'a', end: link.address.end, ..present };
+                previous = DecodedChar { value: b'a', end: link.address.end, ..present };
                 return Some(link);
             }
             let is_in_scheme = present.value.is_ascii_alphanumeric() || b"+-.:".contains(&present.value);
@@ -223,18 +225,18 @@ pub(super) fn find(text: &[u8]) -> impl Iterator<Item = Link> {
 }
 
 /// The change that is applied to one link.
-pub(super) enum Change<'a> {
+pub(super) enum LinkChange<'a> {
     Keep,
     /// It gets the scheme, host and port of this site.
-    Move(&'a Site),
+    Move(&'a WebServer),
     /// It becomes a path at this site, which has this first segment and the old authority as its second.
-    Divert(&'a Site, &'a str),
+    Divert(&'a WebServer, &'a str),
     /// It loses its scheme and authority.
     Strip,
 }
 
 /// Returns the text with its links changed.
-pub(super) fn change<'a>(text: &[u8], mut decide: impl FnMut(&Link) -> Change<'a>) -> Vec<u8> {
+pub(super) fn change<'a>(text: &[u8], mut decide: impl FnMut(&TextLink) -> LinkChange<'a>) -> Vec<u8> {
     let mut changed = Vec::with_capacity(text.len());
     let mut done = 0;
     let mut replace = |range: Range<usize>, new: &[u8]| {
@@ -245,17 +247,21 @@ pub(super) fn change<'a>(text: &[u8], mut decide: impl FnMut(&Link) -> Change<'a
     for link in find(text) {
         let change = decide(&link);
         let slash = &text[link.slash.clone()];
-        if let (Change::Move(site) | Change::Divert(site, _), Some(scheme)) = (&change, &link.web_scheme) {
+        if let (LinkChange::Move(site) | LinkChange::Divert(site, _), Some(scheme)) =
+            (&change, &link.web_scheme)
+        {
             replace(scheme.clone(), site.scheme().as_bytes());
         }
         match change {
-            Change::Keep => {}
-            Change::Move(site) => replace(link.address.clone(), &link.authority(site)),
-            Change::Divert(site, segment) => {
+            LinkChange::Keep => {}
+            LinkChange::Move(site) => replace(link.address.clone(), &link.authority(site)),
+            LinkChange::Divert(site, segment) => {
                 let start = [&link.authority(site), slash, segment.as_bytes(), slash].concat();
                 replace(link.slash.end..link.slash.end, &start);
             }
-            Change::Strip => replace(link.start..link.address.end, if link.has_path { b"" } else { slash }),
+            LinkChange::Strip => {
+                replace(link.start..link.address.end, if link.has_path { b"" } else { slash })
+            }
         }
     }
     changed.extend_from_slice(&text[done..]);
@@ -264,12 +270,12 @@ pub(super) fn change<'a>(text: &[u8], mut decide: impl FnMut(&Link) -> Change<'a
 
 /// Returns a text in which the links to any port of `from` lead to `to`.
 #[must_use]
-pub fn move_links(text: &[u8], from: &Site, to: &Site) -> Vec<u8> {
-    change(text, |link| if from.is_called(&link.host) { Change::Move(to) } else { Change::Keep })
+pub fn move_links(text: &[u8], from: &WebServer, to: &WebServer) -> Vec<u8> {
+    change(text, |link| if from.is_called(&link.host) { LinkChange::Move(to) } else { LinkChange::Keep })
 }
 
 /// Returns a text in which the links to `site` are paths.
 #[must_use]
-pub fn make_relative(text: &[u8], site: &Site) -> Vec<u8> {
-    change(text, |link| if site.is_at(&link.host, link.port) { Change::Strip } else { Change::Keep })
+pub fn make_relative(text: &[u8], site: &WebServer) -> Vec<u8> {
+    change(text, |link| if site.is_at(&link.host, link.port) { LinkChange::Strip } else { LinkChange::Keep })
 }

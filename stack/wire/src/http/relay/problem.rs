@@ -4,7 +4,7 @@ use crate::http::coding::CodingError;
 
 /// A reason why a relay cannot be sure that the client's requests keep coming to it.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
-pub enum Problem {
+pub enum RelayProblem {
     /// The client sent something that is not a valid request.
     #[error("a request is not valid HTTP/1.1")]
     MalformedRequest,

@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 /// A web server, with all its known names and addresses.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Site {
+pub struct WebServer {
     is_tls: bool,
     /// The name or address that is written into messages, without brackets.
     host: String,
@@ -13,7 +13,7 @@ pub struct Site {
     known: Vec<String>,
 }
 
-impl Site {
+impl WebServer {
     /// Returns the server with this name or address, which may be in brackets.
     #[must_use]
     pub fn new(is_tls: bool, host: &str, port: u16) -> Self {
@@ -23,7 +23,7 @@ impl Site {
 
     /// Returns the server at this address.
     #[must_use]
-    pub fn at(is_tls: bool, address: SocketAddr) -> Self {
+    pub fn from_address(is_tls: bool, address: SocketAddr) -> Self {
         Self::new(is_tls, &address.ip().to_canonical().to_string(), address.port())
     }
 

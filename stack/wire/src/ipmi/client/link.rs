@@ -1,15 +1,15 @@
 //! The client's side of an open session, which wraps outgoing messages and unwraps incoming ones.
 
 use crate::Secret;
-use crate::ipmi::crypto::Keys;
+use crate::ipmi::crypto::SessionKeys;
 use crate::ipmi::rmcpplus::{self, PayloadType, is_signed_with};
 use crate::ipmi::session;
-use crate::ipmi::window::{self, Reach, Window};
+use crate::ipmi::window::{self, SequenceWindow, WindowReach};
 use crate::ipmi::{AuthType, LanMessage, rmcp};
 
 /// The ids, credentials and send counter of a session, for IPMI v1.5 or RMCP+.
 #[derive(Debug)]
-pub(super) enum Link {
+pub(super) enum ClientLink {
     V15 {
         auth: AuthType,
         password: Secret,
@@ -22,7 +22,7 @@ pub(super) enum Link {
         console: u32,
         /// The BMC's session id.
         bmc: u32,
-        keys: Keys,
+        keys: SessionKeys,
         /// The last number sent.
         sent: u32,
     },
@@ -30,22 +30,22 @@ pub(super) enum Link {
 
 /// An open session with its window of received sequence numbers.
 #[derive(Debug)]
-pub(super) struct Open {
-    pub(super) link: Link,
+pub(super) struct OpenClientSession {
+    pub(super) link: ClientLink,
     /// The window starts with the first message, because BMCs differ in the first number they use.
-    received: Option<Window>,
+    received: Option<SequenceWindow>,
 }
 
-impl Open {
-    pub(super) fn new(link: Link) -> Self {
+impl OpenClientSession {
+    pub(super) fn new(link: ClientLink) -> Self {
         Self { link, received: None }
     }
 
     /// Returns the id that Close Session names.
     pub(super) fn bmc_id(&self) -> u32 {
         match self.link {
-            Link::V15 { id, .. } => id,
-            Link::V20 { bmc, .. } => bmc,
+            ClientLink::V15 { id, .. } => id,
+            ClientLink::V20 { bmc, .. } => bmc,
         }
     }
 
@@ -53,20 +53,20 @@ impl Open {
     pub(super) fn wrap(&mut self, message: &LanMessage, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         let bytes = message.emit();
         match &mut self.link {
-            Link::V15 { auth, password, id, next } => {
+            ClientLink::V15 { auth, password, id, next } => {
                 let sequence = *next;
                 *next = next.checked_add(1).unwrap_or(1);
-                let packet = session::Packet::signed(*auth, password, *id, sequence, &bytes);
+                let packet = session::V15Packet::signed(*auth, password, *id, sequence, &bytes);
                 packet.map(|packet| packet.emit()).unwrap_or_default()
             }
-            Link::V20 { bmc, keys, sent, .. } => {
+            ClientLink::V20 { bmc, keys, sent, .. } => {
                 *sent = sent.checked_add(1).unwrap_or(1);
-                rmcpplus::Packet {
+                rmcpplus::RmcpPlusPacket {
                     id: *bmc,
                     sequence: *sent,
                     authenticated: true,
                     encrypted: true,
-                    ..rmcpplus::Packet::sessionless(PayloadType::Ipmi, &bytes)
+                    ..rmcpplus::RmcpPlusPacket::sessionless(PayloadType::Ipmi, &bytes)
                 }
                 .seal(keys, random)
             }
@@ -77,8 +77,8 @@ impl Open {
     pub(super) fn unwrap(&mut self, datagram: &[u8]) -> Option<LanMessage> {
         let body = rmcp::ipmi(datagram)?;
         match &self.link {
-            Link::V15 { auth, password, id, .. } => {
-                let packet = session::Packet::parse(body)?;
+            ClientLink::V15 { auth, password, id, .. } => {
+                let packet = session::V15Packet::parse(body)?;
                 let genuine = match auth {
                     AuthType::None => true,
                     _ => packet.auth == *auth && packet.is_signed_with(password),
@@ -89,8 +89,8 @@ impl Open {
                 let message = LanMessage::parse(packet.payload).ok()?;
                 self.take(packet.sequence, window::V15).then_some(message)
             }
-            Link::V20 { console, keys, .. } => {
-                let packet = rmcpplus::Packet::parse(body)?;
+            ClientLink::V20 { console, keys, .. } => {
+                let packet = rmcpplus::RmcpPlusPacket::parse(body)?;
                 if packet.id != *console
                     || packet.kind != PayloadType::Ipmi
                     || keys.has_integrity() && !(packet.authenticated && is_signed_with(datagram, keys))
@@ -110,7 +110,7 @@ impl Open {
         }
     }
 
-    fn take(&mut self, sequence: u32, reach: Reach) -> bool {
-        self.received.get_or_insert_with(|| Window::starting_at(sequence)).take(sequence, reach)
+    fn take(&mut self, sequence: u32, reach: WindowReach) -> bool {
+        self.received.get_or_insert_with(|| SequenceWindow::starting_at(sequence)).accept(sequence, reach)
     }
 }

@@ -1,6 +1,6 @@
 //! The errors with which opening a session fails.
 
-use crate::ipmi::{Completion, Privilege};
+use crate::ipmi::{CompletionCode, Privilege};
 
 /// The reason why a BMC did not open a session.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
@@ -20,7 +20,7 @@ pub enum Refused {
         /// The command.
         step: &'static str,
         /// The code.
-        completion: Completion,
+        completion: CompletionCode,
         /// The meaning of the code for this command (IPMI 2.0 §22).
         meaning: &'static str,
     },

@@ -1,9 +1,9 @@
 //! How a client opens an IPMI v1.5 session: Get Session Challenge, Activate Session.
 
-use super::link::{Link, Open};
-use super::{Client, Interface, Outstanding, Progress, Refused, State, cmd};
+use super::link::{ClientLink, OpenClientSession};
+use super::{Client, ClientState, Interface, LastTransmission, Progress, Refused, cmd};
 use crate::ipmi::command::completion::meaning;
-use crate::ipmi::{AuthType, Body, LanMessage, NetFn, Request, rmcp, session};
+use crate::ipmi::{AuthType, LanBody, LanMessage, NetFn, Request, rmcp, session};
 
 /// The authentication types that the client tries if none is configured, strongest first.
 const PREFERRED: [AuthType; 3] = [AuthType::Md5, AuthType::Password, AuthType::None];
@@ -31,8 +31,8 @@ impl Client {
         let mut name = self.config.username.as_bytes().to_vec();
         name.resize(16, 0);
         data.append(&mut name);
-        self.state = State::Challenge { auth };
-        self.ask_outside(cmd::GET_SESSION_CHALLENGE, data)
+        self.state = ClientState::Challenge { auth };
+        self.request_sessionless(cmd::GET_SESSION_CHALLENGE, data)
     }
 
     /// Answers the challenge.
@@ -56,24 +56,24 @@ impl Client {
         let request = Request::new(NetFn::APP, cmd::ACTIVATE_SESSION, data);
         let message = LanMessage::request(self.next_seq(), request);
         let bytes = message.emit();
-        let packet = session::Packet::signed(auth, &self.config.password, id, 0, &bytes);
+        let packet = session::V15Packet::signed(auth, &self.config.password, id, 0, &bytes);
         let datagram = packet.map(|packet| packet.emit()).unwrap_or_default();
-        self.state = State::Activate { auth, message };
-        self.outstanding = Outstanding::Datagram(datagram.clone());
+        self.state = ClientState::Activate { auth, message };
+        self.outstanding = LastTransmission::Datagram(datagram.clone());
         Ok(Progress::Send(datagram))
     }
 
     /// Handles the response to Activate Session. A refusal may be unauthenticated, but an acceptance may not.
-    pub(super) fn activated(
+    pub(super) fn handle_activation(
         &mut self,
         datagram: &[u8],
         random: &mut dyn FnMut(&mut [u8]),
     ) -> Result<Progress, Refused> {
-        let State::Activate { auth, message } = &self.state else { return Ok(Progress::Ignored) };
-        let Some(packet) = rmcp::ipmi(datagram).and_then(session::Packet::parse) else {
+        let ClientState::Activate { auth, message } = &self.state else { return Ok(Progress::Ignored) };
+        let Some(packet) = rmcp::ipmi(datagram).and_then(session::V15Packet::parse) else {
             return Ok(Progress::Ignored);
         };
-        let Some((seq, Body::Response(response))) =
+        let Some((seq, LanBody::Response(response))) =
             LanMessage::parse(packet.payload).ok().map(|heard| (heard.seq, heard.body))
         else {
             return Ok(Progress::Ignored);
@@ -97,13 +97,13 @@ impl Client {
         let &[rest, a, b, c, d, e, f, g, h, _limit, ..] = response.data.as_slice() else {
             return Err(self.end(Refused::Malformed { step: "activate session", what: "too short" }));
         };
-        let link = Link::V15 {
+        let link = ClientLink::V15 {
             auth: AuthType::from(rest & 0x0f),
             password: self.config.password.clone(),
             id: u32::from_le_bytes([a, b, c, d]),
             next: u32::from_le_bytes([e, f, g, h]).max(1),
         };
-        self.open = Some(Open::new(link));
+        self.open = Some(OpenClientSession::new(link));
         Ok(self.ask_privilege(random))
     }
 }

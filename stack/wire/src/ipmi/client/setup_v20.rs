@@ -1,12 +1,12 @@
 //! How a client opens an RMCP+ session: Get Channel Cipher Suites, Open Session, RAKP 1 to 4.
 
-use super::link::{Link, Open};
-use super::{Challenge, Client, Interface, Outstanding, Progress, Refused, State, cmd};
-use crate::ipmi::cipher_suite::{SUPPORTED, Suite, ids_in_records};
-use crate::ipmi::crypto::Keys;
+use super::link::{ClientLink, OpenClientSession};
+use super::{Client, ClientState, Interface, LastTransmission, PendingRakp1, Progress, Refused, cmd};
+use crate::ipmi::cipher_suite::{CipherSuite, SUPPORTED, ids_in_records};
+use crate::ipmi::crypto::SessionKeys;
 use crate::ipmi::open_session::{Request as OpenRequest, Response as OpenResponse};
-use crate::ipmi::rakp::{Exchange, NAME_ONLY, Rakp1, Rakp2, Rakp34};
-use crate::ipmi::rmcpplus::{Packet, PayloadType, status};
+use crate::ipmi::rakp::{NAME_ONLY, Rakp1, Rakp2, Rakp34, RakpExchange};
+use crate::ipmi::rmcpplus::{PayloadType, RmcpPlusPacket, status};
 use crate::ipmi::{Privilege, rmcp};
 
 /// The suite that every BMC must support (IPMI 2.0 §22.15.2). It is used if the BMC does not list its suites.
@@ -30,17 +30,17 @@ impl Client {
     }
 
     fn ask_cipher_suites(&mut self, index: u8, records: Vec<u8>) -> Vec<u8> {
-        self.state = State::CipherSuites { index, records, waited: false };
-        self.ask_outside(cmd::GET_CHANNEL_CIPHER_SUITES, vec![0x0e, 0, 0x80 | index])
+        self.state = ClientState::CipherSuites { index, records, waited: false };
+        self.request_sessionless(cmd::GET_CHANNEL_CIPHER_SUITES, vec![0x0e, 0, 0x80 | index])
     }
 
     /// Handles one part of the list of cipher suites.
-    pub(super) fn listed(
+    pub(super) fn handle_cipher_suites(
         &mut self,
         data: &[u8],
         random: &mut dyn FnMut(&mut [u8]),
     ) -> Result<Progress, Refused> {
-        let State::CipherSuites { index, records, .. } = &mut self.state else {
+        let ClientState::CipherSuites { index, records, .. } = &mut self.state else {
             return Ok(Progress::Ignored);
         };
         let chunk = data.get(1..).unwrap_or_default();
@@ -65,7 +65,7 @@ impl Client {
     }
 
     fn open_session(&mut self, id: u8, random: &mut dyn FnMut(&mut [u8])) -> Result<Progress, Refused> {
-        let Some(suite) = Suite::from_id(id).filter(|suite| suite.is_supported()) else {
+        let Some(suite) = CipherSuite::from_id(id).filter(|suite| suite.is_supported()) else {
             return Err(self.end(Refused::CipherSuite(format!("suite {id} is not supported here"))));
         };
         let mut console = [0; 4];
@@ -83,7 +83,7 @@ impl Client {
             rest: Vec::new(),
         };
         self.suite = Some(id);
-        self.state = State::OpenSession { tag, console, suite };
+        self.state = ClientState::OpenSession { tag, console, suite };
         Ok(self.ask_payload(PayloadType::OpenSessionRequest, &request.emit()))
     }
 
@@ -91,7 +91,7 @@ impl Client {
     /// 1 instead, with a new tag, because a response to the old one may hold a random number that the BMC has
     /// replaced.
     pub(super) fn open_another(&mut self, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
-        let (State::Rakp1(challenge), Some(id)) = (&self.state, self.suite) else { return Vec::new() };
+        let (ClientState::Rakp1(challenge), Some(id)) = (&self.state, self.suite) else { return Vec::new() };
         let challenge = challenge.clone();
         let asked = if self.late.len() < LATE_LIMIT {
             self.late.push(challenge);
@@ -109,41 +109,49 @@ impl Client {
     fn resume(&mut self, payload: &[u8]) {
         let tag = payload.first().copied();
         if let Some(at) = self.late.iter().position(|late| Some(late.tag) == tag) {
-            self.state = State::Rakp1(self.late.swap_remove(at));
+            self.state = ClientState::Rakp1(self.late.swap_remove(at));
         }
     }
 
     fn ask_payload(&mut self, kind: PayloadType, payload: &[u8]) -> Progress {
-        let datagram = Packet::sessionless(kind, payload).emit();
-        self.outstanding = Outstanding::Datagram(datagram.clone());
+        let datagram = RmcpPlusPacket::sessionless(kind, payload).emit();
+        self.outstanding = LastTransmission::Datagram(datagram.clone());
         Progress::Send(datagram)
     }
 
     /// Handles a datagram during Open Session or RAKP.
-    pub(super) fn set_up(
+    pub(super) fn handle_setup(
         &mut self,
         datagram: &[u8],
         random: &mut dyn FnMut(&mut [u8]),
     ) -> Result<Progress, Refused> {
-        let Some(packet) = rmcp::ipmi(datagram).and_then(Packet::parse) else { return Ok(Progress::Ignored) };
-        if packet.kind == PayloadType::Rakp2 && !matches!(self.state, State::Rakp3 { .. }) {
+        let Some(packet) = rmcp::ipmi(datagram).and_then(RmcpPlusPacket::parse) else {
+            return Ok(Progress::Ignored);
+        };
+        if packet.kind == PayloadType::Rakp2 && !matches!(self.state, ClientState::Rakp3 { .. }) {
             self.resume(packet.payload);
         }
         let result = match (&self.state, packet.kind) {
-            (State::OpenSession { .. }, PayloadType::OpenSessionResponse) => {
-                self.opened(packet.payload, random)
+            (ClientState::OpenSession { .. }, PayloadType::OpenSessionResponse) => {
+                self.handle_open_response(packet.payload, random)
             }
-            (State::Rakp1(_), PayloadType::Rakp2) => self.rakp2(packet.payload),
-            (State::Rakp3 { .. }, PayloadType::Rakp4) => self.rakp4(packet.payload, random),
+            (ClientState::Rakp1(_), PayloadType::Rakp2) => self.handle_rakp2(packet.payload),
+            (ClientState::Rakp3 { .. }, PayloadType::Rakp4) => self.handle_rakp4(packet.payload, random),
             _ => Ok(Progress::Ignored),
         };
         result.map_err(|refused| self.end(refused))
     }
 
     /// Checks the Open Session Response, and sends RAKP 1.
-    fn opened(&mut self, payload: &[u8], random: &mut dyn FnMut(&mut [u8])) -> Result<Progress, Refused> {
+    fn handle_open_response(
+        &mut self,
+        payload: &[u8],
+        random: &mut dyn FnMut(&mut [u8]),
+    ) -> Result<Progress, Refused> {
         let step = "open session";
-        let &State::OpenSession { tag, console, suite } = &self.state else { return Ok(Progress::Ignored) };
+        let &ClientState::OpenSession { tag, console, suite } = &self.state else {
+            return Ok(Progress::Ignored);
+        };
         if let Some((_, status)) = OpenResponse::refusal(payload).filter(|(heard, _)| *heard == tag) {
             return Err(Refused::Status { step, status });
         }
@@ -168,7 +176,7 @@ impl Client {
         random(&mut console_random);
         let role = u8::from(asked) | if self.config.name_only_lookup { NAME_ONLY } else { 0 };
         let name: Vec<u8> = self.config.username.bytes().take(16).collect();
-        let exchange = Box::new(Exchange {
+        let exchange = Box::new(RakpExchange {
             algorithm: suite.authentication,
             console,
             bmc,
@@ -181,7 +189,7 @@ impl Client {
         Ok(self.ask_rakp1(suite, exchange))
     }
 
-    fn ask_rakp1(&mut self, suite: Suite, exchange: Box<Exchange>) -> Progress {
+    fn ask_rakp1(&mut self, suite: CipherSuite, exchange: Box<RakpExchange>) -> Progress {
         let tag = self.next_tag();
         let message = Rakp1 {
             tag,
@@ -193,15 +201,15 @@ impl Client {
             name: exchange.name.clone(),
             rest: Vec::new(),
         };
-        self.state = State::Rakp1(Challenge { tag, suite, exchange });
+        self.state = ClientState::Rakp1(PendingRakp1 { tag, suite, exchange });
         self.ask_payload(PayloadType::Rakp1, &message.emit())
     }
 
     /// Checks that RAKP 2 proves the password, and sends our own proof in RAKP 3.
-    fn rakp2(&mut self, payload: &[u8]) -> Result<Progress, Refused> {
+    fn handle_rakp2(&mut self, payload: &[u8]) -> Result<Progress, Refused> {
         let step = "rakp 2";
         let next_tag = self.next_tag();
-        let State::Rakp1(Challenge { tag, suite, exchange }) = &mut self.state else {
+        let ClientState::Rakp1(PendingRakp1 { tag, suite, exchange }) = &mut self.state else {
             return Ok(Progress::Ignored);
         };
         let Some(message) = Rakp2::parse(payload).filter(|m| m.tag == *tag) else {
@@ -220,21 +228,25 @@ impl Client {
         (exchange.bmc_random, exchange.guid) = (bmc_random, guid);
         let password = &self.config.password;
         let unsupported = || Refused::CipherSuite("unknown authentication".to_owned());
-        if !exchange.rakp2(password).ok_or_else(unsupported)?.is(&message.code) {
+        if !exchange.rakp2(password).ok_or_else(unsupported)?.matches(&message.code) {
             return Err(Refused::Authentication { step });
         }
         let code = exchange.rakp3(password).ok_or_else(unsupported)?.as_slice().to_vec();
         let answer = Rakp34 { tag: next_tag, status: status::OK, reserved: [0; 2], id: exchange.bmc, code };
         let suite = *suite;
         let exchange = exchange.clone();
-        self.state = State::Rakp3 { tag: next_tag, suite, exchange };
+        self.state = ClientState::Rakp3 { tag: next_tag, suite, exchange };
         Ok(self.ask_payload(PayloadType::Rakp3, &answer.emit()))
     }
 
     /// Checks RAKP 4, and derives the keys of the session.
-    fn rakp4(&mut self, payload: &[u8], random: &mut dyn FnMut(&mut [u8])) -> Result<Progress, Refused> {
+    fn handle_rakp4(
+        &mut self,
+        payload: &[u8],
+        random: &mut dyn FnMut(&mut [u8]),
+    ) -> Result<Progress, Refused> {
         let step = "rakp 4";
-        let State::Rakp3 { tag, suite, exchange } = &self.state else { return Ok(Progress::Ignored) };
+        let ClientState::Rakp3 { tag, suite, exchange } = &self.state else { return Ok(Progress::Ignored) };
         let Some(message) = Rakp34::parse(payload).filter(|m| m.tag == *tag) else {
             return Ok(Progress::Ignored);
         };
@@ -248,12 +260,12 @@ impl Client {
         let password = &self.config.password;
         let sik = exchange.sik(password, self.config.kg.as_ref()).ok_or_else(unsupported)?;
         // RAKP 2 has proved the password, so a mismatch here usually means a wrong K_g.
-        if !exchange.rakp4(sik.as_slice()).ok_or_else(unsupported)?.is(&message.code) {
+        if !exchange.rakp4(sik.as_slice()).ok_or_else(unsupported)?.matches(&message.code) {
             return Err(Refused::Authentication { step });
         }
-        let keys = Keys::derive(*suite, sik.as_slice(), password).ok_or_else(unsupported)?;
-        let link = Link::V20 { console: exchange.console, bmc: exchange.bmc, keys, sent: 0 };
-        self.open = Some(Open::new(link));
+        let keys = SessionKeys::derive(*suite, sik.as_slice(), password).ok_or_else(unsupported)?;
+        let link = ClientLink::V20 { console: exchange.console, bmc: exchange.bmc, keys, sent: 0 };
+        self.open = Some(OpenClientSession::new(link));
         Ok(self.ask_privilege(random))
     }
 }

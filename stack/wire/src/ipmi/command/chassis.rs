@@ -152,7 +152,7 @@ layout! {
 
 impl Status {
     /// Returns the status of a healthy chassis that reports nothing but its power.
-    pub fn of_power(on: bool) -> Self {
+    pub fn from_power(on: bool) -> Self {
         Self { power: PowerState::default().with(PowerState::ON, on), ..Self::default() }
     }
 
@@ -164,7 +164,7 @@ impl Status {
 
 named! {
     /// The action of a Chassis Control request (§28.3). A byte with reserved bits set is `Unknown`.
-    pub enum Control: u8 {
+    pub enum ControlAction: u8 {
         PowerDown = 0 "power down",
         PowerUp = 1 "power up",
         PowerCycle = 2 "power cycle",
@@ -178,12 +178,12 @@ layout! {
     /// Chassis Control, request (§28.3).
     pub struct ChassisControl {
         /// What to do.
-        pub control: Control,
+        pub control: ControlAction,
     }
 }
 
-impl From<Control> for ChassisControl {
-    fn from(control: Control) -> Self {
+impl From<ControlAction> for ChassisControl {
+    fn from(control: ControlAction) -> Self {
         Self { control, rest: Vec::new() }
     }
 }

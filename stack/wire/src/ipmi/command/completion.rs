@@ -1,13 +1,13 @@
 //! The meanings of completion codes. Those from 80h to BEh depend on the command (see each command's table in
 //! IPMI 2.0).
 
-use crate::ipmi::message::{Completion, NetFn};
+use crate::ipmi::message::{CompletionCode, NetFn};
 
 /// Returns the meaning of a completion code for this command, in lower case.
 ///
 /// `netfn` may be that of the request or of the answer. Codes that do not depend on the command are
-/// those of [`Completion::meaning`] (table 5-2).
-pub fn meaning(netfn: NetFn, command: u8, completion: Completion) -> &'static str {
+/// those of [`CompletionCode::meaning`] (table 5-2).
+pub fn meaning(netfn: NetFn, command: u8, completion: CompletionCode) -> &'static str {
     match (netfn.request().0, command, completion.0) {
         // §28.12, §28.13, §23.1, §23.2, §25, §26, §30: configuration parameters.
         (0x00, 0x08 | 0x09, 0x80)
@@ -71,14 +71,17 @@ pub fn meaning(netfn: NetFn, command: u8, completion: Completion) -> &'static st
 #[cfg(test)]
 mod tests {
     use super::meaning;
-    use crate::ipmi::message::{Completion, NetFn};
+    use crate::ipmi::message::{CompletionCode, NetFn};
 
     #[test]
     fn one_code_means_different_things_to_different_commands() {
-        let code = Completion(0x81);
+        let code = CompletionCode(0x81);
         assert_eq!(meaning(NetFn::APP, 0x3a, code), "no session slot available");
         assert_eq!(meaning(NetFn(7), 0x3b, code), "level exceeds the limit of user or channel");
         assert_eq!(meaning(NetFn::CHASSIS, 0x02, code), "command-specific code");
-        assert_eq!(meaning(NetFn::CHASSIS, 0x02, Completion(0xd5)), "command not supported in present state");
+        assert_eq!(
+            meaning(NetFn::CHASSIS, 0x02, CompletionCode(0xd5)),
+            "command not supported in present state"
+        );
     }
 }

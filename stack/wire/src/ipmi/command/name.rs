@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::number::{APP, BRIDGE, CHASSIS, Names, SENSOR, STORAGE, TRANSPORT};
+use super::number::{APP, BRIDGE, CHASSIS, CommandNames, SENSOR, STORAGE, TRANSPORT};
 use crate::ipmi::message::{NetFn, Request, Response};
 
 /// Returns the name of a command, such as `Get Chassis Status`. An unknown command is described by its
@@ -25,7 +25,7 @@ pub fn numbers(name: &str) -> Option<(u8, u8)> {
     (0..=u8::MAX).step_by(2).find_map(|netfn| Some((netfn, find(netfn)?.0)))
 }
 
-fn table(netfn: u8) -> Names {
+fn table(netfn: u8) -> CommandNames {
     match NetFn(netfn).request() {
         NetFn::CHASSIS => CHASSIS,
         NetFn::BRIDGE => BRIDGE,

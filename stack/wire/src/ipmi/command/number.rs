@@ -1,12 +1,12 @@
 //! The numbers of commands within their network functions, with their names (IPMI 2.0, appendix G).
 
 /// The numbers and names of the commands of one network function.
-pub(super) type Names = &'static [(u8, &'static str)];
+pub(super) type CommandNames = &'static [(u8, &'static str)];
 
 macro_rules! commands {
     ($table:ident: $($number:literal $constant:ident $name:literal)*) => {
         $(#[doc = $name] pub const $constant: u8 = $number;)*
-        pub(super) const $table: Names = &[$(($constant, $name)),*];
+        pub(super) const $table: CommandNames = &[$(($constant, $name)),*];
     };
 }
 

@@ -87,7 +87,7 @@ layout! {
 
 bits! {
     /// A set of a sensor's six thresholds, in the order of their bytes.
-    pub struct Thresholds {
+    pub struct ThresholdSet {
         LOWER_NON_CRITICAL = 0x01 "lower non-critical",
         LOWER_CRITICAL = 0x02 "lower critical",
         LOWER_NON_RECOVERABLE = 0x04 "lower non-recoverable",
@@ -103,7 +103,7 @@ layout! {
         /// Which sensor.
         pub sensor: u8,
         /// The values below that are valid.
-        pub mask: Thresholds,
+        pub mask: ThresholdSet,
         /// Raw values in the order of [`Thresholds`].
         pub values: [u8; 6],
     }
@@ -121,7 +121,7 @@ layout! {
     /// Get Sensor Thresholds, answer (§35.9).
     pub struct SensorThresholds {
         /// The values below that are valid.
-        pub readable: Thresholds,
+        pub readable: ThresholdSet,
         /// Raw values in the order of [`Thresholds`].
         pub values: [u8; 6],
     }
@@ -179,7 +179,7 @@ layout! {
 
 impl Reading {
     /// Returns the raw reading, unless the sensor is not scanning or has none.
-    pub fn believable(&self) -> Option<u8> {
+    pub fn valid_raw(&self) -> Option<u8> {
         (self.flags.has(ReadingFlags::SCANNING) && !self.flags.has(ReadingFlags::UNAVAILABLE))
             .then_some(self.raw)
     }
@@ -203,10 +203,10 @@ layout! {
     }
 }
 
-fn thresholds(f: &mut fmt::Formatter<'_>, mask: Thresholds, values: &[u8; 6]) -> fmt::Result {
+fn thresholds(f: &mut fmt::Formatter<'_>, mask: ThresholdSet, values: &[u8; 6]) -> fmt::Result {
     let mut separator = "";
     for (bit, value) in values.iter().enumerate() {
-        for name in Thresholds(mask.0 & 1 << bit).names() {
+        for name in ThresholdSet(mask.0 & 1 << bit).names() {
             write!(f, "{separator}{name} 0x{value:02x}")?;
             separator = ", ";
         }
@@ -269,7 +269,7 @@ impl fmt::Display for EventEnable {
 
 impl fmt::Display for Reading {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.believable() {
+        match self.valid_raw() {
             Some(raw) => write!(f, "0x{raw:02x}")?,
             None => f.write_str("no reading")?,
         }

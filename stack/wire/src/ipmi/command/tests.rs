@@ -1,6 +1,6 @@
 //! Properties of all commands in the table.
 
-use super::{TABLE, app, chassis, storage, tell_answer, tell_request};
+use super::{TABLE, app, chassis, describe_answer_data, describe_request_data, storage};
 use crate::ipmi::command::{Command, Payload};
 use proptest::prelude::*;
 
@@ -9,7 +9,7 @@ proptest! {
     #[test]
     fn parse_then_emit_is_the_identity(data in prop::collection::vec(any::<u8>(), 0..80)) {
         for (netfn, command) in TABLE {
-            for told in [tell_request(*netfn, *command, &data), tell_answer(*netfn, *command, &data)] {
+            for told in [describe_request_data(*netfn, *command, &data), describe_answer_data(*netfn, *command, &data)] {
                 if let Ok(told) = told.expect("it is in the table") {
                     prop_assert_eq!(&told.again, &data, "netfn {:02x} cmd {:02x}", netfn, command);
                 }
@@ -21,8 +21,10 @@ proptest! {
 #[test]
 fn long_enough_data_are_never_refused() {
     for (netfn, command) in TABLE {
-        for told in [tell_request(*netfn, *command, &[0xa5; 32]), tell_answer(*netfn, *command, &[0xa5; 32])]
-        {
+        for told in [
+            describe_request_data(*netfn, *command, &[0xa5; 32]),
+            describe_answer_data(*netfn, *command, &[0xa5; 32]),
+        ] {
             assert!(told.expect("it is in the table").is_ok(), "netfn {netfn:02x} cmd {command:02x}");
         }
     }
@@ -43,9 +45,9 @@ fn the_smallest_status_has_three_bytes_and_the_fourth_is_the_front_panel() {
 
 #[test]
 fn a_control_with_reserved_bits_is_not_taken_for_another() {
-    assert_eq!(chassis::Control::from(0x10), chassis::Control::Unknown(0x10));
-    assert_eq!(chassis::Control::from(0x00), chassis::Control::PowerDown);
-    assert_eq!(chassis::ChassisControl::from(chassis::Control::PowerUp).request().data, [1]);
+    assert_eq!(chassis::ControlAction::from(0x10), chassis::ControlAction::Unknown(0x10));
+    assert_eq!(chassis::ControlAction::from(0x00), chassis::ControlAction::PowerDown);
+    assert_eq!(chassis::ChassisControl::from(chassis::ControlAction::PowerUp).request().data, [1]);
 }
 
 #[test]

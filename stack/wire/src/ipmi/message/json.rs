@@ -1,6 +1,6 @@
 //! An IPMI message as the `"ipmi"` object of a transcript.
 
-use super::{Body, Completion, LanMessage, NetFn, Request, Response};
+use super::{CompletionCode, LanBody, LanMessage, NetFn, Request, Response};
 use crate::hex::{hex, unhex};
 use serde::de::Error as _;
 use serde::ser::SerializeMap;
@@ -25,7 +25,7 @@ impl Serialize for LanMessage {
         if self.rq_lun != 0 {
             map.serialize_entry("rqlun", &self.rq_lun)?;
         }
-        if let Body::Response(response) = &self.body {
+        if let LanBody::Response(response) = &self.body {
             map.serialize_entry("cc", &response.completion)?;
         }
         map.serialize_entry("data", &hex(self.data()))?;
@@ -78,9 +78,9 @@ impl<'de> Deserialize<'de> for LanMessage {
         let lun = fields.lun;
         let command = fields.cmd;
         let body = match (netfn.is_response(), fields.cc) {
-            (false, None) => Body::Request(Request { netfn, lun, command, data }),
+            (false, None) => LanBody::Request(Request { netfn, lun, command, data }),
             (true, Some(cc)) => {
-                Body::Response(Response { netfn, lun, command, completion: Completion(cc), data })
+                LanBody::Response(Response { netfn, lun, command, completion: CompletionCode(cc), data })
             }
             (true, None) => {
                 return Err(D::Error::custom(format_args!(

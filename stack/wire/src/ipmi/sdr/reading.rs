@@ -2,8 +2,8 @@
 
 /// The formula of a sensor: `y = L((M·x + B·10^K1)·10^K2)`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Analog {
-    format: Format,
+pub struct SensorFormula {
+    format: RawReadingFormat,
     linearization: u8,
     m: i16,
     b: i16,
@@ -13,7 +13,7 @@ pub struct Analog {
 
 /// The numeric format of a raw reading (§43.1, byte 21, bits 7:6).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Format {
+enum RawReadingFormat {
     Unsigned,
     OnesComplement,
     TwosComplement,
@@ -27,17 +27,17 @@ fn signed(value: u16, bits: u32) -> i16 {
     ((value << shift) as i16) >> shift
 }
 
-impl Analog {
+impl SensorFormula {
     /// Creates the formula from bytes 21, 24 and 25–30 of a full record.
     pub fn new(units: u8, linearization: u8, factors: [u8; 6]) -> Self {
         let [m_low, m_high, b_low, b_high, _, exponents] = factors;
         let ten_bits = |low: u8, high: u8| signed(u16::from(low) | u16::from(high & 0xc0) << 2, 10);
         Self {
             format: match units >> 6 {
-                0 => Format::Unsigned,
-                1 => Format::OnesComplement,
-                2 => Format::TwosComplement,
-                _ => Format::None,
+                0 => RawReadingFormat::Unsigned,
+                1 => RawReadingFormat::OnesComplement,
+                2 => RawReadingFormat::TwosComplement,
+                _ => RawReadingFormat::None,
             },
             linearization: linearization & 0x7f,
             m: ten_bits(m_low, m_high),
@@ -53,12 +53,12 @@ impl Analog {
     /// Sensors with a linearization of 70h–7Fh need Get Sensor Reading Factors for each reading.
     pub fn value(&self, raw: u8) -> Option<f64> {
         let x = match self.format {
-            Format::Unsigned => f64::from(raw),
+            RawReadingFormat::Unsigned => f64::from(raw),
             // In ones' complement, FFh is negative zero.
-            Format::OnesComplement if raw >= 0x80 => -f64::from(!raw),
-            Format::OnesComplement => f64::from(raw),
-            Format::TwosComplement => f64::from(raw as i8),
-            Format::None => return None,
+            RawReadingFormat::OnesComplement if raw >= 0x80 => -f64::from(!raw),
+            RawReadingFormat::OnesComplement => f64::from(raw),
+            RawReadingFormat::TwosComplement => f64::from(raw as i8),
+            RawReadingFormat::None => return None,
         };
         let power = |exponent: i8| 10_f64.powi(i32::from(exponent));
         let y = (f64::from(self.m) * x + f64::from(self.b) * power(self.b_exponent))
@@ -110,21 +110,21 @@ pub fn unit_name(unit: u8) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::Analog;
+    use super::SensorFormula;
 
     #[test]
     fn factors_are_ten_bits_and_exponents_four_with_sign() {
         // A 12 V rail: M = 63, B = 0, result exponent -3.
-        let rail = Analog::new(0, 0, [0x3f, 0, 0, 0, 0, 0xd0]);
+        let rail = SensorFormula::new(0, 0, [0x3f, 0, 0, 0, 0, 0xd0]);
         assert_eq!(rail.value(190).map(|v| (v * 1000.0).round()), Some(11970.0));
         // M = -1, B = -2, B exponent 1.
-        let falling = Analog::new(0, 0, [0xff, 0xc0, 0xfe, 0xc0, 0, 0x01]);
+        let falling = SensorFormula::new(0, 0, [0xff, 0xc0, 0xfe, 0xc0, 0, 0x01]);
         assert_eq!(falling.value(5), Some(-25.0));
     }
 
     #[test]
     fn the_same_byte_reads_by_its_format() {
-        let value = |units| Analog::new(units, 0, [1, 0, 0, 0, 0, 0]).value(0xfe);
+        let value = |units| SensorFormula::new(units, 0, [1, 0, 0, 0, 0, 0]).value(0xfe);
         assert_eq!(value(0x00), Some(254.0));
         assert_eq!(value(0x40), Some(-1.0));
         assert_eq!(value(0x80), Some(-2.0));
@@ -133,7 +133,7 @@ mod tests {
 
     #[test]
     fn what_cannot_be_computed_has_no_value() {
-        assert_eq!(Analog::new(0, 7, [1, 0, 0, 0, 0, 0]).value(0), None, "1/0");
-        assert_eq!(Analog::new(0, 0x70, [1, 0, 0, 0, 0, 0]).value(1), None, "non-linear");
+        assert_eq!(SensorFormula::new(0, 7, [1, 0, 0, 0, 0, 0]).value(0), None, "1/0");
+        assert_eq!(SensorFormula::new(0, 0x70, [1, 0, 0, 0, 0, 0]).value(1), None, "non-linear");
     }
 }

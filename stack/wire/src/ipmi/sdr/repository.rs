@@ -1,18 +1,18 @@
 //! A store of records that is read in parts, under a reservation (IPMI 2.0, §33.11–33.12; §31.4–31.5).
 
 use crate::ipmi::command::storage::RecordPart;
-use crate::ipmi::message::Completion;
+use crate::ipmi::message::CompletionCode;
 
 /// An ordered store of records, for both SDRs and SEL entries.
 ///
 /// A record's id is its first two bytes. A record shorter than that cannot be asked for.
 #[derive(Clone, Debug, Default)]
-pub struct Repository {
+pub struct RecordStore {
     records: Vec<Vec<u8>>,
     reservation: u16,
 }
 
-impl Repository {
+impl RecordStore {
     /// Creates a store with these records in this order.
     pub fn new(records: Vec<Vec<u8>>) -> Self {
         Self { records, reservation: 0 }
@@ -57,19 +57,19 @@ impl Repository {
         record: u16,
         offset: u8,
         count: u8,
-    ) -> Result<RecordPart, Completion> {
+    ) -> Result<RecordPart, CompletionCode> {
         let place = match record {
             0x0000 => Some(0),
             0xffff => self.records.len().checked_sub(1),
-            id => self.records.iter().position(|bytes| id_of(bytes) == Some(id)),
+            id => self.records.iter().position(|bytes| record_id(bytes) == Some(id)),
         };
-        let bytes = place.and_then(|place| self.records.get(place)).ok_or(Completion::NOT_PRESENT)?;
+        let bytes = place.and_then(|place| self.records.get(place)).ok_or(CompletionCode::NOT_PRESENT)?;
         if offset != 0 && !self.holds(reservation) {
-            return Err(Completion::RESERVATION_CANCELLED);
+            return Err(CompletionCode::RESERVATION_CANCELLED);
         }
-        let tail = bytes.get(usize::from(offset)..).ok_or(Completion::OUT_OF_RANGE)?;
+        let tail = bytes.get(usize::from(offset)..).ok_or(CompletionCode::OUT_OF_RANGE)?;
         let wanted = if count == 0xff { tail.len() } else { usize::from(count).min(tail.len()) };
-        let next = place.and_then(|place| self.records.get(place + 1)).and_then(|bytes| id_of(bytes));
+        let next = place.and_then(|place| self.records.get(place + 1)).and_then(|bytes| record_id(bytes));
         Ok(RecordPart {
             next: next.unwrap_or(0xffff),
             data: tail.iter().take(wanted).copied().collect(),
@@ -78,17 +78,17 @@ impl Repository {
     }
 }
 
-fn id_of(record: &[u8]) -> Option<u16> {
+fn record_id(record: &[u8]) -> Option<u16> {
     record.first_chunk().map(|id| u16::from_le_bytes(*id))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Repository;
-    use crate::ipmi::message::Completion;
+    use super::RecordStore;
+    use crate::ipmi::message::CompletionCode;
 
-    fn two() -> Repository {
-        Repository::new(vec![vec![1, 0, 0x51, 0xc0, 2, 0xaa, 0xbb], vec![7, 0, 0x51, 0xc0, 1, 0xcc]])
+    fn two() -> RecordStore {
+        RecordStore::new(vec![vec![1, 0, 0x51, 0xc0, 2, 0xaa, 0xbb], vec![7, 0, 0x51, 0xc0, 1, 0xcc]])
     }
 
     #[test]
@@ -97,7 +97,7 @@ mod tests {
         assert_eq!(store.read(0, 0, 0, 0xff).map(|part| (part.next, part.data.len())), Ok((7, 7)));
         assert_eq!(store.read(0, 7, 0, 0xff).map(|part| part.next), Ok(0xffff));
         assert_eq!(store.read(0, 0xffff, 0, 2).map(|part| part.data), Ok(vec![7, 0]));
-        assert_eq!(store.read(0, 9, 0, 0xff), Err(Completion::NOT_PRESENT));
+        assert_eq!(store.read(0, 9, 0, 0xff), Err(CompletionCode::NOT_PRESENT));
     }
 
     #[test]
@@ -106,13 +106,13 @@ mod tests {
         let id = store.reserve();
         assert_eq!(store.read(id, 1, 5, 2).map(|part| part.data), Ok(vec![0xaa, 0xbb]));
         store.add(vec![8, 0]);
-        assert_eq!(store.read(id, 1, 5, 2), Err(Completion::RESERVATION_CANCELLED));
+        assert_eq!(store.read(id, 1, 5, 2), Err(CompletionCode::RESERVATION_CANCELLED));
     }
 
     #[test]
     fn the_end_of_a_record_can_be_read_and_a_step_beyond_cannot() {
         let store = two();
         assert_eq!(store.read(0, 1, 7, 1).map(|part| part.data), Ok(vec![]));
-        assert_eq!(store.read(0, 1, 8, 1), Err(Completion::OUT_OF_RANGE));
+        assert_eq!(store.read(0, 1, 8, 1), Err(CompletionCode::OUT_OF_RANGE));
     }
 }

@@ -1,7 +1,7 @@
 //! The users, algorithms and limits of a BMC.
 
 use crate::Secret;
-use crate::ipmi::cipher_suite::Suite;
+use crate::ipmi::cipher_suite::CipherSuite;
 use crate::ipmi::{AuthType, Privilege};
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ pub enum RepeatedRakp1 {
 
 /// The step at which a BMC refuses a level above the limit of the account or the channel.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
-pub enum LevelRefused {
+pub enum LevelRefusalStep {
     /// While the session is opened: by the answer to Open Session, by RAKP 2, or by Activate Session.
     #[default]
     AtLogin,
@@ -61,7 +61,7 @@ pub struct Config {
     /// The highest level on this channel.
     pub privilege_limit: Privilege,
     /// The step at which a level that is too high is refused.
-    pub level_refused: LevelRefused,
+    pub level_refused: LevelRefusalStep,
     /// The most active sessions, of both kinds together.
     pub session_limit: usize,
     /// The most half-open sessions. A further one evicts the oldest.
@@ -100,7 +100,7 @@ impl Default for Config {
             auth_types: vec![AuthType::Md5, AuthType::Password],
             cipher_suites: vec![1, 2, 3, 6, 7, 8, 15, 16, 17],
             privilege_limit: Privilege::Administrator,
-            level_refused: LevelRefused::default(),
+            level_refused: LevelRefusalStep::default(),
             session_limit: 4,
             half_open_limit: 4,
             idle: Duration::from_secs(60),
@@ -134,8 +134,8 @@ impl Config {
     }
 
     /// Returns the supported cipher suites with their ids.
-    pub(crate) fn suites(&self) -> impl Iterator<Item = (u8, Suite)> {
-        let known = self.cipher_suites.iter().filter_map(|id| Some((*id, Suite::from_id(*id)?)));
+    pub(crate) fn suites(&self) -> impl Iterator<Item = (u8, CipherSuite)> {
+        let known = self.cipher_suites.iter().filter_map(|id| Some((*id, CipherSuite::from_id(*id)?)));
         known.filter(|(_, suite)| suite.is_supported())
     }
 

@@ -1,16 +1,16 @@
 //! The commands that set up, change and end sessions (IPMI 2.0 §22.13 to §22.20).
 
-use super::table::Link;
-use super::{Moment, Server};
+use super::table::ServerLink;
+use super::{ReceiveContext, Server};
 use crate::ipmi::command::number::{
     ACTIVATE_SESSION, CLOSE_SESSION, GET_CHANNEL_AUTHENTICATION_CAPABILITIES, GET_CHANNEL_CIPHER_SUITES,
     GET_SESSION_CHALLENGE, GET_SESSION_INFO, SET_SESSION_PRIVILEGE_LEVEL,
 };
-use crate::ipmi::{Completion, NetFn, Privilege, Request, Response};
+use crate::ipmi::{CompletionCode, NetFn, Privilege, Request, Response};
 use std::net::IpAddr;
 
 /// The result of offering a request to the session layer.
-pub(super) enum Outcome {
+pub(super) enum SessionOutcome {
     /// Answered here.
     Answer(Response),
     /// Answered here. The session with this id ends once the response has been wrapped.
@@ -22,13 +22,13 @@ pub(super) enum Outcome {
 }
 
 /// Set Session Privilege Level: the level is not available for this user.
-const LEVEL_NOT_AVAILABLE: Completion = Completion(0x80);
+const LEVEL_NOT_AVAILABLE: CompletionCode = CompletionCode(0x80);
 /// Set Session Privilege Level: the level exceeds the channel's limit.
-const LEVEL_EXCEEDS_LIMIT: Completion = Completion(0x81);
+const LEVEL_EXCEEDS_LIMIT: CompletionCode = CompletionCode(0x81);
 /// Close Session: there is no such session.
-const NO_SUCH_SESSION: Completion = Completion(0x87);
+const NO_SUCH_SESSION: CompletionCode = CompletionCode(0x87);
 /// Close Session: there is no such handle.
-const NO_SUCH_HANDLE: Completion = Completion(0x88);
+const NO_SUCH_HANDLE: CompletionCode = CompletionCode(0x88);
 /// The channel number that means "this channel".
 const THIS_CHANNEL: u8 = 0x0e;
 /// Bytes of cipher suite records in one answer.
@@ -36,36 +36,42 @@ const CHUNK: usize = 16;
 
 impl Server {
     /// Handles the commands that are allowed outside any session.
-    pub(super) fn setup_command(&mut self, context: &mut Moment<'_>, request: &Request) -> Outcome {
+    pub(super) fn setup_command(
+        &mut self,
+        context: &mut ReceiveContext<'_>,
+        request: &Request,
+    ) -> SessionOutcome {
         if request.netfn != NetFn::APP || request.lun != 0 {
-            return Outcome::NotMine;
+            return SessionOutcome::NotMine;
         }
         match request.command {
-            GET_CHANNEL_AUTHENTICATION_CAPABILITIES => Outcome::Answer(self.capabilities(request)),
+            GET_CHANNEL_AUTHENTICATION_CAPABILITIES => SessionOutcome::Answer(self.capabilities(request)),
             GET_CHANNEL_CIPHER_SUITES if self.config.answers_cipher_suites => {
-                Outcome::Answer(self.list_cipher_suites(request))
+                SessionOutcome::Answer(self.list_cipher_suites(request))
             }
-            GET_CHANNEL_CIPHER_SUITES => Outcome::Silence,
-            GET_SESSION_CHALLENGE => Outcome::Answer(self.challenge(context, request)),
-            _ => Outcome::NotMine,
+            GET_CHANNEL_CIPHER_SUITES => SessionOutcome::Silence,
+            GET_SESSION_CHALLENGE => SessionOutcome::Answer(self.challenge(context, request)),
+            _ => SessionOutcome::NotMine,
         }
     }
 
     /// Handles the session commands that arrive in the session with this id.
     pub(super) fn session_command(
         &mut self,
-        context: &mut Moment<'_>,
+        context: &mut ReceiveContext<'_>,
         id: u32,
         request: &Request,
-    ) -> Outcome {
+    ) -> SessionOutcome {
         if request.netfn != NetFn::APP || request.lun != 0 {
-            return Outcome::NotMine;
+            return SessionOutcome::NotMine;
         }
         match request.command {
-            SET_SESSION_PRIVILEGE_LEVEL => Outcome::Answer(self.set_privilege(id, request)),
+            SET_SESSION_PRIVILEGE_LEVEL => SessionOutcome::Answer(self.set_privilege(id, request)),
             CLOSE_SESSION => self.close_session(id, request),
-            GET_SESSION_INFO => Outcome::Answer(self.session_info(id, request)),
-            ACTIVATE_SESSION => Outcome::Answer(request.answer(Completion::NOT_IN_PRESENT_STATE, [])),
+            GET_SESSION_INFO => SessionOutcome::Answer(self.session_info(id, request)),
+            ACTIVATE_SESSION => {
+                SessionOutcome::Answer(request.answer(CompletionCode::NOT_IN_PRESENT_STATE, []))
+            }
             _ => self.setup_command(context, request),
         }
     }
@@ -77,10 +83,10 @@ impl Server {
     /// Get Channel Authentication Capabilities (IPMI 2.0 §22.13).
     fn capabilities(&self, request: &Request) -> Response {
         let &[channel, privilege] = request.data.as_slice() else {
-            return request.answer(Completion::LENGTH_INVALID, []);
+            return request.answer(CompletionCode::LENGTH_INVALID, []);
         };
         if !self.is_our_channel(channel) || privilege & 0x0f > u8::from(Privilege::Oem) {
-            return request.answer(Completion::INVALID_FIELD, []);
+            return request.answer(CompletionCode::INVALID_FIELD, []);
         }
         let config = &self.config;
         let extended = channel & 0x80 != 0 && config.v20;
@@ -104,19 +110,19 @@ impl Server {
             types |= 0x80;
             versions = 0x02 | u8::from(config.v15);
         }
-        request.answer(Completion::OK, [config.channel, types, state, versions, 0, 0, 0, 0])
+        request.answer(CompletionCode::OK, [config.channel, types, state, versions, 0, 0, 0, 0])
     }
 
     /// Get Channel Cipher Suites (IPMI 2.0 §22.15): 16 bytes at a time.
     fn list_cipher_suites(&self, request: &Request) -> Response {
         let &[channel, _payload_type, index] = request.data.as_slice() else {
-            return request.answer(Completion::LENGTH_INVALID, []);
+            return request.answer(CompletionCode::LENGTH_INVALID, []);
         };
         if !self.is_our_channel(channel) {
-            return request.answer(Completion::INVALID_FIELD, []);
+            return request.answer(CompletionCode::INVALID_FIELD, []);
         }
         if !self.config.v20 {
-            return request.answer(Completion::INVALID_COMMAND, []);
+            return request.answer(CompletionCode::INVALID_COMMAND, []);
         }
         let mut records = Vec::new();
         if index & 0x80 != 0 {
@@ -133,51 +139,51 @@ impl Server {
         }
         let mut data = vec![self.config.channel];
         data.extend(records.chunks(CHUNK).nth(usize::from(index & 0x3f)).unwrap_or_default());
-        request.answer(Completion::OK, data)
+        request.answer(CompletionCode::OK, data)
     }
 
     /// Set Session Privilege Level (IPMI 2.0 §22.18).
     fn set_privilege(&mut self, id: u32, request: &Request) -> Response {
         let &[level] = request.data.as_slice() else {
-            return request.answer(Completion::LENGTH_INVALID, []);
+            return request.answer(CompletionCode::LENGTH_INVALID, []);
         };
         let channel_limit = self.config.privilege_limit;
         let Some(session) = self.table.session(id) else { return request.answer(NO_SUCH_SESSION, []) };
         match Privilege::from_bits(level) {
             Privilege::HIGHEST => {}
             Privilege::Callback | Privilege::Unknown(_) => {
-                return request.answer(Completion::INVALID_FIELD, []);
+                return request.answer(CompletionCode::INVALID_FIELD, []);
             }
             level if level > channel_limit => return request.answer(LEVEL_EXCEEDS_LIMIT, []),
             level if level > session.limit => return request.answer(LEVEL_NOT_AVAILABLE, []),
             level => session.privilege = level,
         }
-        request.answer(Completion::OK, [u8::from(session.privilege)])
+        request.answer(CompletionCode::OK, [u8::from(session.privilege)])
     }
 
     /// Close Session (IPMI 2.0 §22.19). Only administrators may close another session than their own.
-    fn close_session(&mut self, id: u32, request: &Request) -> Outcome {
+    fn close_session(&mut self, id: u32, request: &Request) -> SessionOutcome {
         let Some((wanted, rest)) = request.data.split_first_chunk::<4>() else {
-            return Outcome::Answer(request.answer(Completion::LENGTH_INVALID, []));
+            return SessionOutcome::Answer(request.answer(CompletionCode::LENGTH_INVALID, []));
         };
         let wanted = u32::from_le_bytes(*wanted);
         let found = match (wanted, rest) {
             (0, [handle]) => match self.table.active.iter().find(|session| session.handle == *handle) {
                 Some(session) => session.id,
-                None => return Outcome::Answer(request.answer(NO_SUCH_HANDLE, [])),
+                None => return SessionOutcome::Answer(request.answer(NO_SUCH_HANDLE, [])),
             },
             (_, []) => wanted,
-            _ => return Outcome::Answer(request.answer(Completion::LENGTH_INVALID, [])),
+            _ => return SessionOutcome::Answer(request.answer(CompletionCode::LENGTH_INVALID, [])),
         };
         if self.table.session(found).is_none() {
-            return Outcome::Answer(request.answer(NO_SUCH_SESSION, []));
+            return SessionOutcome::Answer(request.answer(NO_SUCH_SESSION, []));
         }
         let is_administrator =
             self.table.session(id).is_some_and(|session| session.privilege >= Privilege::Administrator);
         if found != id && !is_administrator {
-            return Outcome::Answer(request.answer(Completion::INSUFFICIENT_PRIVILEGE, []));
+            return SessionOutcome::Answer(request.answer(CompletionCode::INSUFFICIENT_PRIVILEGE, []));
         }
-        Outcome::AnswerAndEnd(request.answer(Completion::OK, []), found)
+        SessionOutcome::AnswerAndEnd(request.answer(CompletionCode::OK, []), found)
     }
 
     /// Get Session Info (IPMI 2.0 §22.20).
@@ -190,7 +196,7 @@ impl Server {
                 active.iter().find(|session| session.id == u32::from_le_bytes([a, b, c, d]))
             }
             [index @ 1..=0xfd] => active.get(usize::from(index) - 1),
-            _ => return request.answer(Completion::LENGTH_INVALID, []),
+            _ => return request.answer(CompletionCode::LENGTH_INVALID, []),
         };
         let count = |number: usize| u8::try_from(number.min(0x3f)).unwrap_or(0x3f);
         let mut data = vec![
@@ -199,7 +205,7 @@ impl Server {
             count(active.len()),
         ];
         if let Some(session) = found {
-            let version = if matches!(session.link, Link::V20 { .. }) { 0x10 } else { 0 };
+            let version = if matches!(session.link, ServerLink::V20 { .. }) { 0x10 } else { 0 };
             data.extend_from_slice(&[
                 count(session.user + 1),
                 session.privilege.into(),
@@ -213,6 +219,6 @@ impl Server {
             data.extend_from_slice(&[0; 6]); // the console's MAC address is below what we see
             data.extend_from_slice(&session.peer.port().to_le_bytes());
         }
-        request.answer(Completion::OK, data)
+        request.answer(CompletionCode::OK, data)
     }
 }

@@ -1,36 +1,42 @@
 //! The BMC's table of sessions, half-open and active.
 
-use crate::ipmi::cipher_suite::Suite;
-use crate::ipmi::crypto::Keys;
-use crate::ipmi::rakp::Exchange;
-use crate::ipmi::window::Window;
+use crate::ipmi::cipher_suite::CipherSuite;
+use crate::ipmi::crypto::SessionKeys;
+use crate::ipmi::rakp::RakpExchange;
+use crate::ipmi::window::SequenceWindow;
 use crate::ipmi::{AuthType, Privilege};
 use std::net::SocketAddr;
 use std::time::Duration;
 
 /// A session that is not yet active.
 #[derive(Clone, Debug)]
-pub(crate) struct HalfOpen {
+pub(crate) struct HalfOpenSession {
     pub(crate) id: u32,
     pub(crate) peer: SocketAddr,
     pub(crate) since: Duration,
-    pub(crate) stage: Stage,
+    pub(crate) stage: SetupStage,
 }
 
 /// The last completed step of a half-open session.
 #[derive(Clone, Debug)]
-pub(crate) enum Stage {
+pub(crate) enum SetupStage {
     /// IPMI v1.5: Get Session Challenge answered.
     Challenged { user: usize, auth: AuthType, challenge: [u8; 16] },
     /// RMCP+: Open Session answered.
-    Opened { tag: u8, console: u32, privilege: Privilege, suite: Suite },
+    Opened { tag: u8, console: u32, privilege: Privilege, suite: CipherSuite },
     /// RMCP+: RAKP 1 answered.
-    Named { suite: Suite, user: usize, limit: Privilege, exchange: Box<Exchange>, open_limit: Privilege },
+    Named {
+        suite: CipherSuite,
+        user: usize,
+        limit: Privilege,
+        exchange: Box<RakpExchange>,
+        open_limit: Privilege,
+    },
 }
 
 /// An active session.
 #[derive(Clone, Debug)]
-pub(crate) struct Session {
+pub(crate) struct ActiveSession {
     pub(crate) id: u32,
     /// Its handle in Get Session Info, 1 to 255.
     pub(crate) handle: u8,
@@ -42,16 +48,16 @@ pub(crate) struct Session {
     pub(crate) privilege: Privilege,
     /// When the last valid message came.
     pub(crate) last: Duration,
-    pub(crate) link: Link,
+    pub(crate) link: ServerLink,
 }
 
 /// The state that differs between IPMI v1.5 and RMCP+ sessions.
 #[derive(Clone, Debug)]
-pub(crate) enum Link {
+pub(crate) enum ServerLink {
     V15 {
         /// The authentication type of the messages that activated it.
         auth: AuthType,
-        received: Window,
+        received: SequenceWindow,
         /// The next number to send.
         next: u32,
         /// The first sequence number for the console, until it has used one. Until then, Activate Session may
@@ -60,10 +66,10 @@ pub(crate) enum Link {
     },
     V20 {
         console: u32,
-        keys: Keys,
+        keys: SessionKeys,
         /// Authenticated and unauthenticated packets are numbered separately.
-        received_authenticated: Window,
-        received_plain: Window,
+        received_authenticated: SequenceWindow,
+        received_plain: SequenceWindow,
         sent_authenticated: u32,
         sent_plain: u32,
         /// RAKP 4 as it was sent, until a message shows that it arrived.
@@ -73,14 +79,14 @@ pub(crate) enum Link {
 
 /// The active and half-open sessions of one BMC.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Table {
-    pub(crate) active: Vec<Session>,
+pub(crate) struct BmcSessions {
+    pub(crate) active: Vec<ActiveSession>,
     /// In the order in which they were opened.
-    pub(crate) half_open: Vec<HalfOpen>,
+    pub(crate) half_open: Vec<HalfOpenSession>,
     last_handle: u8,
 }
 
-impl Table {
+impl BmcSessions {
     /// Ends the sessions that have been idle too long.
     pub(crate) fn expire(&mut self, now: Duration, idle: Duration, half_open_idle: Duration) {
         self.active.retain(|session| now.saturating_sub(session.last) < idle);
@@ -102,24 +108,24 @@ impl Table {
     }
 
     /// Adds a half-open session, and evicts the oldest if there are already `limit`.
-    pub(crate) fn open(&mut self, session: HalfOpen, limit: usize) {
+    pub(crate) fn open(&mut self, session: HalfOpenSession, limit: usize) {
         let surplus = (self.half_open.len() + 1).saturating_sub(limit.max(1));
         self.half_open.drain(..surplus);
         self.half_open.push(session);
     }
 
     /// Returns the half-open session with this id.
-    pub(crate) fn half(&mut self, id: u32) -> Option<&mut HalfOpen> {
+    pub(crate) fn find_half_open(&mut self, id: u32) -> Option<&mut HalfOpenSession> {
         self.half_open.iter_mut().find(|session| session.id == id)
     }
 
     /// Returns the active session with this id.
-    pub(crate) fn session(&mut self, id: u32) -> Option<&mut Session> {
+    pub(crate) fn session(&mut self, id: u32) -> Option<&mut ActiveSession> {
         self.active.iter_mut().find(|session| session.id == id)
     }
 
     /// Forgets the half-open session of this id.
-    pub(crate) fn drop_half(&mut self, id: u32) {
+    pub(crate) fn remove_half_open(&mut self, id: u32) {
         self.half_open.retain(|session| session.id != id);
     }
 

@@ -1,27 +1,27 @@
 //! IPMI v1.5 sessions at the BMC (IPMI 2.0 §6.12, §22.16, §22.17).
 
-use super::table::{HalfOpen, Link, Session, Stage};
-use super::{Config, LevelRefused, Moment, Received, Server, Ticket, To};
+use super::table::{ActiveSession, HalfOpenSession, ServerLink, SetupStage};
+use super::{Config, LevelRefusalStep, ReceiveContext, Received, ReplyRoute, ReplyToken, Server};
 use crate::Secret;
 use crate::ipmi::command::number::ACTIVATE_SESSION;
-use crate::ipmi::session::Packet;
-use crate::ipmi::window::{self, Window};
-use crate::ipmi::{AuthType, Body, Completion, LanMessage, NetFn, Privilege, Request, Response};
+use crate::ipmi::session::V15Packet;
+use crate::ipmi::window::{self, SequenceWindow};
+use crate::ipmi::{AuthType, CompletionCode, LanBody, LanMessage, NetFn, Privilege, Request, Response};
 use std::sync::Arc;
 
 /// No session slot available.
-const NO_SLOT: Completion = Completion(0x81);
+const NO_SLOT: CompletionCode = CompletionCode(0x81);
 /// Invalid session id in request.
-const INVALID_SESSION: Completion = Completion(0x85);
+const INVALID_SESSION: CompletionCode = CompletionCode(0x85);
 /// The requested maximum privilege level exceeds the user's or the channel's limit.
-const LEVEL_EXCEEDS_LIMIT: Completion = Completion(0x86);
+const LEVEL_EXCEEDS_LIMIT: CompletionCode = CompletionCode(0x86);
 /// Invalid user name.
-const INVALID_USER: Completion = Completion(0x81);
+const INVALID_USER: CompletionCode = CompletionCode(0x81);
 /// The null user name is not enabled.
-const NO_NULL_USER: Completion = Completion(0x82);
+const NO_NULL_USER: CompletionCode = CompletionCode(0x82);
 
 /// The data of an Activate Session request (IPMI 2.0 §22.17).
-struct Activate {
+struct ActivateRequest {
     auth: AuthType,
     privilege: Privilege,
     challenge: [u8; 16],
@@ -29,7 +29,7 @@ struct Activate {
     outbound: u32,
 }
 
-impl Activate {
+impl ActivateRequest {
     fn parse(data: &[u8]) -> Option<Self> {
         let (&[auth, privilege], data) = data.split_first_chunk()?;
         let (challenge, data) = data.split_first_chunk()?;
@@ -45,41 +45,47 @@ impl Activate {
 
 /// Wraps a response for its session. It gets an authentication code only if the session authenticates each
 /// message.
-pub(super) fn wrap(config: &Config, session: &mut Session, message: &[u8]) -> Vec<u8> {
-    let Link::V15 { auth, .. } = session.link else { return Vec::new() };
+pub(super) fn wrap(config: &Config, session: &mut ActiveSession, message: &[u8]) -> Vec<u8> {
+    let ServerLink::V15 { auth, .. } = session.link else { return Vec::new() };
     wrap_as(config, session, if config.per_message_auth { auth } else { AuthType::None }, message)
 }
 
-fn wrap_as(config: &Config, session: &mut Session, auth: AuthType, message: &[u8]) -> Vec<u8> {
-    let Link::V15 { next, .. } = &mut session.link else { return Vec::new() };
+fn wrap_as(config: &Config, session: &mut ActiveSession, auth: AuthType, message: &[u8]) -> Vec<u8> {
+    let ServerLink::V15 { next, .. } = &mut session.link else { return Vec::new() };
     let sequence = *next;
-    *next = after(*next);
+    *next = next_sequence(*next);
     let Some(user) = config.users.get(session.user) else { return Vec::new() };
-    Packet::signed(auth, &user.password, session.id, sequence, message)
+    V15Packet::signed(auth, &user.password, session.id, sequence, message)
         .map(|packet| packet.emit())
         .unwrap_or_default()
 }
 
 /// Returns the next session sequence number. It skips 0, which means "no session".
-fn after(sequence: u32) -> u32 {
+fn next_sequence(sequence: u32) -> u32 {
     sequence.checked_add(1).unwrap_or(1)
 }
 
 impl Server {
     /// Handles a packet with an IPMI v1.5 header.
-    pub(super) fn receive_v15(&mut self, context: &mut Moment<'_>, packet: &Packet<'_>) -> Received {
+    pub(super) fn receive_v15(
+        &mut self,
+        context: &mut ReceiveContext<'_>,
+        packet: &V15Packet<'_>,
+    ) -> Received {
         let Ok(message) = LanMessage::parse(packet.payload) else { return Received::Nothing };
         if packet.id == 0 {
-            return self.message_outside(context, message, To::NobodyV15);
+            return self.message_outside(context, message, ReplyRoute::NobodyV15);
         }
-        if let Body::Request(request) = &message.body
+        if let LanBody::Request(request) = &message.body
             && (request.netfn, request.command) == (NetFn::APP, ACTIVATE_SESSION)
         {
             return self.activate(context, packet, &message, request);
         }
         let config = Arc::clone(&self.config);
         let Some(session) = self.table.session(packet.id) else { return Received::Nothing };
-        let Link::V15 { auth, received, first, .. } = &mut session.link else { return Received::Nothing };
+        let ServerLink::V15 { auth, received, first, .. } = &mut session.link else {
+            return Received::Nothing;
+        };
         let password = config.users.get(session.user).map(|user| &user.password);
         // Without per-message authentication a code is optional, but it must be right if it is present.
         let plain_allowed = *auth == AuthType::None || !config.per_message_auth;
@@ -87,27 +93,32 @@ impl Server {
             AuthType::None => plain_allowed,
             other => other == *auth && password.is_some_and(|password| packet.is_signed_with(password)),
         };
-        if !genuine || !received.take(packet.sequence, window::V15) {
+        if !genuine || !received.accept(packet.sequence, window::V15) {
             return Received::Nothing;
         }
         // The console evidently has the response to Activate Session, so that may no longer be repeated.
         *first = None;
         session.last = context.now;
         session.peer = context.peer;
-        self.message_in_session(context, packet.id, message, To::Session { id: packet.id, encrypted: false })
+        self.message_in_session(
+            context,
+            packet.id,
+            message,
+            ReplyRoute::Session { id: packet.id, encrypted: false },
+        )
     }
 
     /// Get Session Challenge (IPMI 2.0 §22.16).
-    pub(super) fn challenge(&mut self, context: &mut Moment<'_>, request: &Request) -> Response {
+    pub(super) fn challenge(&mut self, context: &mut ReceiveContext<'_>, request: &Request) -> Response {
         let Some((&auth, name)) = request.data.split_first() else {
-            return request.answer(Completion::LENGTH_INVALID, []);
+            return request.answer(CompletionCode::LENGTH_INVALID, []);
         };
         let Some(name) = name.first_chunk::<16>() else {
-            return request.answer(Completion::LENGTH_INVALID, []);
+            return request.answer(CompletionCode::LENGTH_INVALID, []);
         };
         let auth = AuthType::from(auth & 0x0f);
         if !self.config.v15 || !self.config.auth_types.contains(&auth) {
-            return request.answer(Completion::INVALID_FIELD, []);
+            return request.answer(CompletionCode::INVALID_FIELD, []);
         }
         let name = name.split(|byte| *byte == 0).next().unwrap_or_default();
         let Some((user, _)) = self.config.user(name) else {
@@ -116,11 +127,11 @@ impl Server {
         };
         // Refuse a challenge if no session is free. ipmi_sim also reports that here, before Activate Session.
         if self.table.active.len() >= self.config.session_limit {
-            return request.answer(Completion::OUT_OF_SPACE, []);
+            return request.answer(CompletionCode::OUT_OF_SPACE, []);
         }
         // A repeated request means that the response was lost. It gets the same response and no second entry.
-        let asked = |session: &HalfOpen| match session.stage {
-            Stage::Challenged { user: u, auth: a, challenge }
+        let asked = |session: &HalfOpenSession| match session.stage {
+            SetupStage::Challenged { user: u, auth: a, challenge }
                 if (u, a, session.peer) == (user, auth, context.peer) =>
             {
                 Some((session.id, challenge))
@@ -131,22 +142,22 @@ impl Server {
             let id = self.table.new_id(context.random);
             let mut challenge = [0; 16];
             (context.random)(&mut challenge);
-            let stage = Stage::Challenged { user, auth, challenge };
-            let session = HalfOpen { id, peer: context.peer, since: context.now, stage };
+            let stage = SetupStage::Challenged { user, auth, challenge };
+            let session = HalfOpenSession { id, peer: context.peer, since: context.now, stage };
             self.table.open(session, self.config.half_open_limit);
             (id, challenge)
         });
         let mut data = id.to_le_bytes().to_vec();
         data.extend_from_slice(&challenge);
-        request.answer(Completion::OK, data)
+        request.answer(CompletionCode::OK, data)
     }
 
     /// Handles Activate Session (IPMI 2.0 §22.17). It arrives with the temporary session id and sequence
     /// number 0, and is already authenticated. A wrong code gets no response.
     fn activate(
         &mut self,
-        context: &mut Moment<'_>,
-        packet: &Packet<'_>,
+        context: &mut ReceiveContext<'_>,
+        packet: &V15Packet<'_>,
         message: &LanMessage,
         request: &Request,
     ) -> Received {
@@ -154,8 +165,8 @@ impl Server {
         if self.table.session(packet.id).is_some() {
             return self.activate_again(&config, packet, message, request);
         }
-        let Some(half) = self.table.half(packet.id) else { return Received::Nothing };
-        let Stage::Challenged { user, auth, challenge } = half.stage else { return Received::Nothing };
+        let Some(half) = self.table.find_half_open(packet.id) else { return Received::Nothing };
+        let SetupStage::Challenged { user, auth, challenge } = half.stage else { return Received::Nothing };
         let Some(account) = config.users.get(user) else { return Received::Nothing };
         if packet.auth != auth || !(auth == AuthType::None || packet.is_signed_with(&account.password)) {
             return Received::Nothing;
@@ -164,32 +175,34 @@ impl Server {
             let response = request.answer(completion, []);
             Received::Reply(refusal(packet, &account.password, message, &response))
         };
-        let Some(asked) = Activate::parse(&request.data) else { return refuse(Completion::LENGTH_INVALID) };
+        let Some(asked) = ActivateRequest::parse(&request.data) else {
+            return refuse(CompletionCode::LENGTH_INVALID);
+        };
         if asked.auth != auth || asked.challenge != challenge {
             return refuse(INVALID_SESSION);
         }
         if !matches!(u8::from(asked.privilege), 1..=5) {
-            return refuse(Completion::INVALID_FIELD);
+            return refuse(CompletionCode::INVALID_FIELD);
         }
         let highest = account.privilege.min(config.privilege_limit);
-        if asked.privilege > highest && config.level_refused == LevelRefused::AtLogin {
+        if asked.privilege > highest && config.level_refused == LevelRefusalStep::AtLogin {
             return refuse(LEVEL_EXCEEDS_LIMIT);
         }
         if self.table.active.len() >= config.session_limit {
             return refuse(NO_SLOT);
         }
-        self.table.drop_half(packet.id);
+        self.table.remove_half_open(packet.id);
         let mut inbound = [0; 4];
         (context.random)(&mut inbound);
         // Sequence number 0 means "no session", so the console must not start with it.
         let first = u32::from_le_bytes(inbound).clamp(1, u32::MAX - 1);
-        let link = Link::V15 {
+        let link = ServerLink::V15 {
             auth,
-            received: Window::starting_at(first),
+            received: SequenceWindow::starting_at(first),
             next: asked.outbound.max(1),
             first: Some(first),
         };
-        let session = Session {
+        let session = ActiveSession {
             id: packet.id,
             handle: self.table.new_handle(),
             peer: context.peer,
@@ -208,12 +221,12 @@ impl Server {
     fn activate_again(
         &mut self,
         config: &Config,
-        packet: &Packet<'_>,
+        packet: &V15Packet<'_>,
         message: &LanMessage,
         request: &Request,
     ) -> Received {
         let Some(session) = self.table.session(packet.id) else { return Received::Nothing };
-        let Link::V15 { auth, first: Some(_), .. } = session.link else { return Received::Nothing };
+        let ServerLink::V15 { auth, first: Some(_), .. } = session.link else { return Received::Nothing };
         let Some(user) = config.users.get(session.user) else { return Received::Nothing };
         if packet.auth != auth || !(auth == AuthType::None || packet.is_signed_with(&user.password)) {
             return Received::Nothing;
@@ -224,22 +237,22 @@ impl Server {
     /// Returns the response to Activate Session, which is always authenticated.
     fn confirm(&mut self, config: &Config, id: u32, message: &LanMessage, request: &Request) -> Received {
         let Some(session) = self.table.session(id) else { return Received::Nothing };
-        let Link::V15 { auth, first, .. } = session.link else { return Received::Nothing };
+        let ServerLink::V15 { auth, first, .. } = session.link else { return Received::Nothing };
         let rest = if config.per_message_auth { auth } else { AuthType::None };
         let mut data = vec![u8::from(rest)];
         data.extend_from_slice(&id.to_le_bytes());
         data.extend_from_slice(&first.unwrap_or(1).to_le_bytes());
         data.push(session.limit.into());
-        let ticket = Ticket::new(message, To::Session { id, encrypted: false });
-        let response = ticket.message(&request.answer(Completion::OK, data));
+        let ticket = ReplyToken::new(message, ReplyRoute::Session { id, encrypted: false });
+        let response = ticket.message(&request.answer(CompletionCode::OK, data));
         Received::Reply(wrap_as(config, session, auth, &response))
     }
 }
 
 /// Wraps a refusal of Activate Session in the request's own session header, because no session exists yet.
-fn refusal(packet: &Packet<'_>, password: &Secret, message: &LanMessage, response: &Response) -> Vec<u8> {
-    let bytes = Ticket::new(message, To::NobodyV15).message(response);
-    Packet::signed(packet.auth, password, packet.id, packet.sequence, &bytes)
+fn refusal(packet: &V15Packet<'_>, password: &Secret, message: &LanMessage, response: &Response) -> Vec<u8> {
+    let bytes = ReplyToken::new(message, ReplyRoute::NobodyV15).message(response);
+    V15Packet::signed(packet.auth, password, packet.id, packet.sequence, &bytes)
         .map(|packet| packet.emit())
         .unwrap_or_default()
 }

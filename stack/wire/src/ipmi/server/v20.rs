@@ -1,58 +1,58 @@
 //! RMCP+ sessions at the BMC (IPMI 2.0 §13.14 to §13.24).
 
-use super::table::{HalfOpen, Link, Session, Stage};
-use super::{LevelRefused, Moment, Received, RepeatedRakp1, Server, To};
-use crate::ipmi::cipher_suite::{Authentication, Suite};
-use crate::ipmi::crypto::Keys;
-use crate::ipmi::open_session::{Algorithms, Request as OpenRequest, Response as OpenResponse};
-use crate::ipmi::rakp::{Exchange, NAME_ONLY, Rakp1, Rakp2, Rakp34};
-use crate::ipmi::rmcpplus::{Packet, PayloadType, is_signed_with, status};
-use crate::ipmi::window::{self, Window};
+use super::table::{ActiveSession, HalfOpenSession, ServerLink, SetupStage};
+use super::{LevelRefusalStep, ReceiveContext, Received, RepeatedRakp1, ReplyRoute, Server};
+use crate::ipmi::cipher_suite::{Authentication, CipherSuite};
+use crate::ipmi::crypto::SessionKeys;
+use crate::ipmi::open_session::{AlgorithmPayloads, Request as OpenRequest, Response as OpenResponse};
+use crate::ipmi::rakp::{NAME_ONLY, Rakp1, Rakp2, Rakp34, RakpExchange};
+use crate::ipmi::rmcpplus::{PayloadType, RmcpPlusPacket, is_signed_with, status};
+use crate::ipmi::window::{self, SequenceWindow};
 use crate::ipmi::{LanMessage, Privilege};
 use std::sync::Arc;
 
 /// Wraps a response for its session. It is always authenticated if the session has integrity.
 pub(super) fn wrap(
-    session: &mut Session,
+    session: &mut ActiveSession,
     message: &[u8],
     encrypted: bool,
     random: &mut dyn FnMut(&mut [u8]),
 ) -> Vec<u8> {
-    let Link::V20 { console, keys, sent_authenticated, sent_plain, .. } = &mut session.link else {
+    let ServerLink::V20 { console, keys, sent_authenticated, sent_plain, .. } = &mut session.link else {
         return Vec::new();
     };
     let authenticated = keys.has_integrity();
     let sent = if authenticated { sent_authenticated } else { sent_plain };
     *sent = sent.checked_add(1).unwrap_or(1);
-    Packet {
+    RmcpPlusPacket {
         id: *console,
         sequence: *sent,
         authenticated,
         encrypted,
-        ..Packet::sessionless(PayloadType::Ipmi, message)
+        ..RmcpPlusPacket::sessionless(PayloadType::Ipmi, message)
     }
     .seal(keys, random)
 }
 
 fn reply(kind: PayloadType, payload: &[u8]) -> Received {
-    Received::Reply(Packet::sessionless(kind, payload).emit())
+    Received::Reply(RmcpPlusPacket::sessionless(kind, payload).emit())
 }
 
 impl Server {
     /// Handles a packet with an RMCP+ header. `datagram` is the whole datagram.
     pub(super) fn receive_v20(
         &mut self,
-        context: &mut Moment<'_>,
+        context: &mut ReceiveContext<'_>,
         datagram: &[u8],
-        packet: &Packet<'_>,
+        packet: &RmcpPlusPacket<'_>,
     ) -> Received {
         let answer = match packet.kind {
             PayloadType::OpenSessionRequest => self.open_session(context, packet.payload),
-            PayloadType::Rakp1 => self.rakp1(context, packet.payload),
-            PayloadType::Rakp3 => self.rakp3(context, packet.payload),
+            PayloadType::Rakp1 => self.handle_rakp1(context, packet.payload),
+            PayloadType::Rakp3 => self.handle_rakp3(context, packet.payload),
             PayloadType::Ipmi if packet.id == 0 => {
                 return match LanMessage::parse(packet.payload) {
-                    Ok(message) => self.message_outside(context, message, To::NobodyV20),
+                    Ok(message) => self.message_outside(context, message, ReplyRoute::NobodyV20),
                     Err(_) => Received::Nothing,
                 };
             }
@@ -65,12 +65,13 @@ impl Server {
     /// Verifies and decrypts a packet of an active session, and handles its message.
     fn packet_in_session(
         &mut self,
-        context: &mut Moment<'_>,
+        context: &mut ReceiveContext<'_>,
         datagram: &[u8],
-        packet: &Packet<'_>,
+        packet: &RmcpPlusPacket<'_>,
     ) -> Received {
         let Some(session) = self.table.session(packet.id) else { return Received::Nothing };
-        let Link::V20 { keys, received_authenticated, received_plain, rakp4, .. } = &mut session.link else {
+        let ServerLink::V20 { keys, received_authenticated, received_plain, rakp4, .. } = &mut session.link
+        else {
             return Received::Nothing;
         };
         // A session with integrity accepts no unauthenticated packet, because anybody could have sent it.
@@ -88,23 +89,23 @@ impl Server {
         let Some(message) = message else { return Received::Nothing };
         // The window moves only after verification, so that a forged packet cannot lock the client out.
         let window = if packet.authenticated { received_authenticated } else { received_plain };
-        if packet.sequence == 0 || !window.take(packet.sequence, window::V20) {
+        if packet.sequence == 0 || !window.accept(packet.sequence, window::V20) {
             return Received::Nothing;
         }
         // The client evidently has RAKP 4, so the copy for retransmissions is no longer needed.
         *rakp4 = None;
         session.last = context.now;
         session.peer = context.peer;
-        let to = To::Session { id: packet.id, encrypted: packet.encrypted };
+        let to = ReplyRoute::Session { id: packet.id, encrypted: packet.encrypted };
         self.message_in_session(context, packet.id, message, to)
     }
 
     /// Returns the suite that matches a proposal, or the status code that refuses it.
-    fn choose(&self, proposed: &Algorithms) -> Result<Suite, u8> {
+    fn choose_suite(&self, proposed: &AlgorithmPayloads) -> Result<CipherSuite, u8> {
         let [authentication, integrity, confidentiality] = proposed.0;
         let wanted = proposed.suite();
         let all = || self.config.suites().map(|(_, suite)| suite);
-        let fits = |suite: &Suite| {
+        let fits = |suite: &CipherSuite| {
             (authentication.is_any() || suite.authentication == wanted.authentication)
                 && (integrity.is_any() || suite.integrity == wanted.integrity)
                 && (confidentiality.is_any() || suite.confidentiality == wanted.confidentiality)
@@ -124,7 +125,7 @@ impl Server {
     }
 
     /// Handles Open Session (IPMI 2.0 §13.17).
-    fn open_session(&mut self, context: &mut Moment<'_>, payload: &[u8]) -> Option<Received> {
+    fn open_session(&mut self, context: &mut ReceiveContext<'_>, payload: &[u8]) -> Option<Received> {
         let request = OpenRequest::parse(payload)?;
         let refuse = |status| {
             let &OpenRequest { tag, console, privilege, .. } = &request;
@@ -144,7 +145,7 @@ impl Server {
         let privilege = match asked {
             Privilege::HIGHEST => limit,
             Privilege::Unknown(_) => return refuse(status::INVALID_ROLE),
-            asked if asked > limit && self.config.level_refused == LevelRefused::AtLogin => {
+            asked if asked > limit && self.config.level_refused == LevelRefusalStep::AtLogin => {
                 return refuse(status::UNAUTHORIZED_ROLE);
             }
             asked => asked.min(limit),
@@ -152,7 +153,7 @@ impl Server {
         if request.console == 0 {
             return refuse(status::INVALID_SESSION);
         }
-        let suite = match self.choose(&request.algorithms) {
+        let suite = match self.choose_suite(&request.algorithms) {
             Ok(suite) => suite,
             Err(status) => return refuse(status),
         };
@@ -160,10 +161,10 @@ impl Server {
             return refuse(status::NO_RESOURCES);
         }
         // A repeated request means that the response was lost. It gets the same response and no second entry.
-        let stage = |tag, console| Stage::Opened { tag, console, privilege, suite };
-        let same = |half: &HalfOpen| {
+        let stage = |tag, console| SetupStage::Opened { tag, console, privilege, suite };
+        let same = |half: &HalfOpenSession| {
             half.peer == context.peer
-                && matches!(half.stage, Stage::Opened { tag, console, privilege: p, suite: s }
+                && matches!(half.stage, SetupStage::Opened { tag, console, privilege: p, suite: s }
                     if (tag, console, p, s) == (request.tag, request.console, privilege, suite))
         };
         let id = match self.table.half_open.iter().find(|half| same(half)) {
@@ -171,7 +172,7 @@ impl Server {
             None => {
                 let id = self.table.new_id(context.random);
                 let stage = stage(request.tag, request.console);
-                let half = HalfOpen { id, peer: context.peer, since: context.now, stage };
+                let half = HalfOpenSession { id, peer: context.peer, since: context.now, stage };
                 self.table.open(half, self.config.half_open_limit);
                 id
             }
@@ -190,7 +191,7 @@ impl Server {
     }
 
     /// Answers RAKP 1 with RAKP 2 (IPMI 2.0 §13.20 and §13.21).
-    fn rakp1(&mut self, context: &mut Moment<'_>, payload: &[u8]) -> Option<Received> {
+    fn handle_rakp1(&mut self, context: &mut ReceiveContext<'_>, payload: &[u8]) -> Option<Received> {
         let asked = Rakp1::parse(payload)?;
         let tag = asked.tag;
         let refuse = |status, console| {
@@ -198,14 +199,16 @@ impl Server {
             Some(reply(PayloadType::Rakp2, &refusal.emit()))
         };
         let config = Arc::clone(&self.config);
-        let Some(half) = self.table.half(asked.bmc) else { return refuse(status::INVALID_SESSION, 0) };
+        let Some(half) = self.table.find_half_open(asked.bmc) else {
+            return refuse(status::INVALID_SESSION, 0);
+        };
         // `before` is our earlier random number if this RAKP 1 is a repetition.
         let (console, suite, open_limit, before) = match &half.stage {
-            Stage::Opened { console, suite, privilege, .. } => (*console, *suite, *privilege, None),
-            Stage::Named { suite, exchange, open_limit, .. } => {
+            SetupStage::Opened { console, suite, privilege, .. } => (*console, *suite, *privilege, None),
+            SetupStage::Named { suite, exchange, open_limit, .. } => {
                 (exchange.console, *suite, *open_limit, Some(exchange.bmc_random))
             }
-            Stage::Challenged { .. } => return refuse(status::INVALID_SESSION, 0),
+            SetupStage::Challenged { .. } => return refuse(status::INVALID_SESSION, 0),
         };
         if asked.name.len() > 16 {
             return refuse(status::INVALID_NAME_LENGTH, console);
@@ -221,7 +224,7 @@ impl Server {
         };
         let Some((user, account)) = found else { return refuse(status::UNAUTHORIZED_NAME, console) };
         let highest = account.privilege.min(open_limit);
-        if level.is_some_and(|level| level > highest) && config.level_refused == LevelRefused::AtLogin {
+        if level.is_some_and(|level| level > highest) && config.level_refused == LevelRefusalStep::AtLogin {
             return refuse(status::UNAUTHORIZED_ROLE, console);
         }
         let limit = level.map_or(highest, |level| level.min(highest));
@@ -234,7 +237,7 @@ impl Server {
                 bytes
             }
         };
-        let exchange = Box::new(Exchange {
+        let exchange = Box::new(RakpExchange {
             algorithm: suite.authentication,
             console,
             bmc: asked.bmc,
@@ -245,14 +248,14 @@ impl Server {
             name: asked.name,
         });
         let code = exchange.rakp2(&account.password)?.as_slice().to_vec();
-        half.stage = Stage::Named { suite, user, limit, exchange, open_limit };
+        half.stage = SetupStage::Named { suite, user, limit, exchange, open_limit };
         let proof = Some((bmc_random, config.guid));
         let answer = Rakp2 { tag, status: status::OK, reserved: [0; 2], console, proof, code };
         Some(reply(PayloadType::Rakp2, &answer.emit()))
     }
 
     /// Answers RAKP 3 with RAKP 4, and activates the session (IPMI 2.0 §13.22 and §13.23).
-    fn rakp3(&mut self, context: &mut Moment<'_>, payload: &[u8]) -> Option<Received> {
+    fn handle_rakp3(&mut self, context: &mut ReceiveContext<'_>, payload: &[u8]) -> Option<Received> {
         let asked = Rakp34::parse(payload)?;
         let answer = |status, id, code| {
             let message = Rakp34 { tag: asked.tag, status, reserved: [0; 2], id, code };
@@ -261,13 +264,13 @@ impl Server {
         let config = Arc::clone(&self.config);
         // The session is already active, so RAKP 4 was lost. Send the same bytes again.
         if let Some(session) = self.table.session(asked.id) {
-            let Link::V20 { rakp4: Some(sent), .. } = &session.link else { return None };
+            let ServerLink::V20 { rakp4: Some(sent), .. } = &session.link else { return None };
             return Some(Received::Reply(sent.to_vec()));
         }
-        let Some(half) = self.table.half(asked.id) else {
+        let Some(half) = self.table.find_half_open(asked.id) else {
             return Some(answer(status::INVALID_SESSION, 0, Vec::new()));
         };
-        let Stage::Named { suite, user, limit, exchange, .. } = &half.stage else {
+        let SetupStage::Named { suite, user, limit, exchange, .. } = &half.stage else {
             return Some(answer(status::INVALID_SESSION, 0, Vec::new()));
         };
         let suite = *suite;
@@ -276,20 +279,20 @@ impl Server {
         let console = exchange.console;
         // The client has rejected our RAKP 2, and expects no response.
         if asked.status != status::OK {
-            self.table.drop_half(asked.id);
+            self.table.remove_half_open(asked.id);
             return None;
         }
         let password = &config.users.get(user)?.password;
-        let genuine = exchange.rakp3(password)?.is(&asked.code)
+        let genuine = exchange.rakp3(password)?.matches(&asked.code)
             || suite.authentication == Authentication::None && asked.code.is_empty();
         if !genuine {
-            self.table.drop_half(asked.id);
+            self.table.remove_half_open(asked.id);
             return Some(answer(status::INVALID_CHECK_VALUE, console, Vec::new()));
         }
         let sik = exchange.sik(password, config.kg.as_ref())?;
         let code = exchange.rakp4(sik.as_slice())?;
-        let keys = Keys::derive(suite, sik.as_slice(), password);
-        self.table.drop_half(asked.id);
+        let keys = SessionKeys::derive(suite, sik.as_slice(), password);
+        self.table.remove_half_open(asked.id);
         let Some(keys) = keys else {
             return Some(answer(status::NO_CIPHER_SUITE, console, Vec::new()));
         };
@@ -304,17 +307,17 @@ impl Server {
             id: console,
             code: code.as_slice().to_vec(),
         };
-        let sent = Packet::sessionless(PayloadType::Rakp4, &message.emit()).emit();
-        let link = Link::V20 {
+        let sent = RmcpPlusPacket::sessionless(PayloadType::Rakp4, &message.emit()).emit();
+        let link = ServerLink::V20 {
             console,
             keys,
-            received_authenticated: Window::starting_at(1),
-            received_plain: Window::starting_at(1),
+            received_authenticated: SequenceWindow::starting_at(1),
+            received_plain: SequenceWindow::starting_at(1),
             sent_authenticated: 0,
             sent_plain: 0,
             rakp4: Some(sent.clone().into_boxed_slice()),
         };
-        let session = Session {
+        let session = ActiveSession {
             id: asked.id,
             handle: self.table.new_handle(),
             peer: context.peer,

@@ -1,49 +1,49 @@
 //! The state that the IPMI listener keeps for each session.
 
-use super::Credential;
+use super::IpmiCredential;
 use super::redact::COMMUNITY;
 use crate::Secret;
 use crate::ipmi::bridge::innermost;
-use crate::ipmi::cipher_suite::{Authentication, Suite};
+use crate::ipmi::cipher_suite::{Authentication, CipherSuite};
 use crate::ipmi::command::number;
-use crate::ipmi::crypto::Keys;
-use crate::ipmi::rakp::{Exchange, NAME_ONLY};
-use crate::ipmi::{Body, LanMessage, NetFn, Privilege};
+use crate::ipmi::crypto::SessionKeys;
+use crate::ipmi::rakp::{NAME_ONLY, RakpExchange};
+use crate::ipmi::{LanBody, LanMessage, NetFn, Privilege};
 use serde_json::{Map, Value, json};
 
 /// The ids, keys and progress of one observed session.
 #[derive(Clone, Debug)]
-pub(super) struct Watched {
+pub(super) struct ObservedSession {
     pub(super) number: u32,
     /// The id by which the client addresses the BMC.
     pub(super) bmc: Option<u32>,
     /// The id by which the BMC addresses the client. In IPMI v1.5 both are the same.
     pub(super) console: Option<u32>,
     pub(super) is_closed: bool,
-    /// Whether [`super::Seen::Open`] has been emitted.
+    /// Whether [`super::TapEvent::Open`] has been emitted.
     pub(super) is_announced: bool,
     /// Sequence number and session id of a Close Session that is not answered yet.
     pub(super) closing: Option<(u8, u32)>,
     /// Sequence number of a Get LAN Configuration Parameters that asks for the community.
     community: Option<u8>,
-    pub(super) kind: Kind,
+    pub(super) kind: SessionVersion,
 }
 
 /// The state of an observed session that depends on its protocol version.
 #[derive(Clone, Debug)]
-pub(super) enum Kind {
+pub(super) enum SessionVersion {
     /// An IPMI v1.5 session of this user.
     V15 { user: String },
     /// An RMCP+ session.
     V20 {
         /// The tag of the last setup request.
         tag: u8,
-        suite: Option<Suite>,
-        exchange: Option<Exchange>,
+        suite: Option<CipherSuite>,
+        exchange: Option<RakpExchange>,
         /// Whether RAKP 2 has been seen, which completes the exchange.
         is_complete: bool,
         /// The possible keys. Only one remains once RAKP 4 or a message has identified it.
-        keys: Vec<Candidate>,
+        keys: Vec<CandidateKeys>,
     },
     /// A session whose start was not captured.
     Orphan,
@@ -51,16 +51,16 @@ pub(super) enum Kind {
 
 /// A set of keys that is consistent with the traffic so far.
 #[derive(Clone, Debug)]
-pub(super) struct Candidate {
+pub(super) struct CandidateKeys {
     /// RAKP 4's integrity check value with these keys.
     pub(super) check_value: Vec<u8>,
-    pub(super) keys: Keys,
+    pub(super) keys: SessionKeys,
     /// Whether they were derived with a K_g.
     pub(super) two_key: bool,
 }
 
-impl Watched {
-    pub(super) fn new(number: u32, bmc: Option<u32>, console: Option<u32>, kind: Kind) -> Self {
+impl ObservedSession {
+    pub(super) fn new(number: u32, bmc: Option<u32>, console: Option<u32>, kind: SessionVersion) -> Self {
         let is_closed = false;
         let is_announced = false;
         let closing = None;
@@ -69,8 +69,9 @@ impl Watched {
     }
 
     /// Creates an RMCP+ session from its Open Session Request.
-    pub(super) fn proposed(number: u32, console: u32, tag: u8) -> Self {
-        let kind = Kind::V20 { tag, suite: None, exchange: None, is_complete: false, keys: Vec::new() };
+    pub(super) fn from_open_request(number: u32, console: u32, tag: u8) -> Self {
+        let kind =
+            SessionVersion::V20 { tag, suite: None, exchange: None, is_complete: false, keys: Vec::new() };
         Self::new(number, None, Some(console), kind)
     }
 
@@ -81,7 +82,7 @@ impl Watched {
 
     /// Remembers that the community is asked for.
     pub(super) fn note_community(&mut self, message: &LanMessage) {
-        let Body::Request(request) = &message.body else { return };
+        let LanBody::Request(request) = &message.body else { return };
         let carried = innermost(request);
         let request = carried.as_ref().map_or(request, |(carried, _)| carried);
         if (request.netfn, request.command) == (NetFn::TRANSPORT, number::GET_LAN_CONFIGURATION_PARAMETERS)
@@ -98,8 +99,8 @@ impl Watched {
 
     /// Derives the keys for each password that yields the code of RAKP 2. A session without authentication
     /// needs no password.
-    pub(super) fn derive(&mut self, credentials: &[Credential], code: &[u8]) {
-        let Kind::V20 { suite: Some(suite), exchange: Some(exchange), is_complete, keys, .. } =
+    pub(super) fn derive(&mut self, credentials: &[IpmiCredential], code: &[u8]) {
+        let SessionVersion::V20 { suite: Some(suite), exchange: Some(exchange), is_complete, keys, .. } =
             &mut self.kind
         else {
             return;
@@ -113,7 +114,7 @@ impl Watched {
         for credential in credentials {
             let named = credential.username.as_ref();
             let is_user = named.is_none_or(|name| name.as_bytes() == exchange.name.as_slice());
-            let fits = |digest: crate::ipmi::crypto::Digest| digest.is(code);
+            let fits = |digest: crate::ipmi::crypto::Digest| digest.matches(code);
             if !is_user || !exchange.rakp2(&credential.password).is_some_and(fits) {
                 continue;
             }
@@ -124,10 +125,10 @@ impl Watched {
         }
     }
 
-    /// Returns the details for [`super::Seen::Open`].
+    /// Returns the details for [`super::TapEvent::Open`].
     pub(super) fn details(&self) -> Map<String, Value> {
         let mut details = Map::new();
-        let Kind::V20 { suite, exchange, keys, .. } = &self.kind else { return details };
+        let SessionVersion::V20 { suite, exchange, keys, .. } = &self.kind else { return details };
         details.insert("version".into(), "2.0".into());
         if let Some(suite) = suite {
             match suite.id() {
@@ -156,11 +157,16 @@ impl Watched {
     }
 }
 
-fn candidate(suite: Suite, exchange: &Exchange, password: &Secret, kg: Option<&Secret>) -> Option<Candidate> {
+fn candidate(
+    suite: CipherSuite,
+    exchange: &RakpExchange,
+    password: &Secret,
+    kg: Option<&Secret>,
+) -> Option<CandidateKeys> {
     let sik = exchange.sik(password, kg)?;
-    Some(Candidate {
+    Some(CandidateKeys {
         check_value: exchange.rakp4(sik.as_slice())?.as_slice().to_vec(),
-        keys: Keys::derive(suite, sik.as_slice(), password)?,
+        keys: SessionKeys::derive(suite, sik.as_slice(), password)?,
         two_key: kg.is_some(),
     })
 }

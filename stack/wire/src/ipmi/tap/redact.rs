@@ -8,7 +8,7 @@ use crate::ipmi::command::number::{
     SET_USER_PASSWORD,
 };
 use crate::ipmi::rmcpplus::PayloadType;
-use crate::ipmi::{Body, LanMessage, NetFn};
+use crate::ipmi::{LanBody, LanMessage, NetFn};
 use serde_json::{Value, json};
 
 /// The LAN parameter that holds the SNMP community (IPMI 2.0 table 23-4).
@@ -21,8 +21,8 @@ pub(super) fn message(message: &LanMessage, community: bool) -> (Value, Vec<&'st
     // A LanMessage is always representable.
     let mut value = serde_json::to_value(message).unwrap_or_default();
     let carried = match &message.body {
-        Body::Request(request) => innermost(request),
-        Body::Response(_) => None,
+        LanBody::Request(request) => innermost(request),
+        LanBody::Response(_) => None,
     };
     let secret = match &carried {
         Some((request, at)) => secret(request.netfn, request.command, &request.data, community)

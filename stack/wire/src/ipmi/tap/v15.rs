@@ -1,15 +1,19 @@
 //! Follows IPMI v1.5 sessions in observed traffic.
 
-use super::observed_session::{Kind, Watched};
-use super::{ACTIVATE_SESSION, CHALLENGES_MAX, Heard, Seen, Tap};
+use super::observed_session::{ObservedSession, SessionVersion};
+use super::{ACTIVATE_SESSION, CHALLENGES_MAX, ObservedDatagram, Tap, TapEvent};
 use crate::ipmi::command::number::GET_SESSION_CHALLENGE;
-use crate::ipmi::session::Packet;
-use crate::ipmi::{AuthType, Body, Completion, LanMessage, NetFn, Privilege, Request, Response};
+use crate::ipmi::session::V15Packet;
+use crate::ipmi::{AuthType, CompletionCode, LanBody, LanMessage, NetFn, Privilege, Request, Response};
 use serde_json::{Map, Value};
 
 impl Tap {
-    pub(super) fn observe_v15(&mut self, observed: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
-        let known = |watched: &&mut Watched| watched.is_addressed(observed.from_device, packet.id);
+    pub(super) fn observe_v15(
+        &mut self,
+        observed: ObservedDatagram<'_>,
+        packet: &V15Packet<'_>,
+    ) -> Vec<TapEvent> {
+        let known = |watched: &&mut ObservedSession| watched.is_addressed(observed.from_device, packet.id);
         let known_number = match packet.id {
             0 => Some(0),
             _ => self.sessions.iter_mut().rev().find(known).map(|watched| watched.number),
@@ -22,21 +26,24 @@ impl Tap {
             Some(number) => number,
             None => {
                 let id = Some(packet.id);
-                self.watch(|number| Watched::new(number, id, id, Kind::Orphan)).number
+                self.track_session(|number| ObservedSession::new(number, id, id, SessionVersion::Orphan))
+                    .number
             }
         };
-        let mut seen = self.say_message(observed, number, &message);
+        let mut seen = self.message_events(observed, number, &message);
         match &message.body {
-            Body::Request(request)
+            LanBody::Request(request)
                 if (request.netfn, request.command) == (NetFn::APP, GET_SESSION_CHALLENGE) =>
             {
                 self.note_challenge(message.seq, request);
             }
-            Body::Response(response) if response.netfn == NetFn::APP.response() => match response.command {
-                GET_SESSION_CHALLENGE => seen.extend(self.challenged(message.seq, response)),
-                ACTIVATE_SESSION => seen.extend(self.activated(number, packet.auth, response)),
-                _ => {}
-            },
+            LanBody::Response(response) if response.netfn == NetFn::APP.response() => {
+                match response.command {
+                    GET_SESSION_CHALLENGE => seen.extend(self.observe_challenge(message.seq, response)),
+                    ACTIVATE_SESSION => seen.extend(self.observe_activation(number, packet.auth, response)),
+                    _ => {}
+                }
+            }
             _ => {}
         }
         seen
@@ -53,30 +60,34 @@ impl Tap {
 
     /// Handles the response to Get Session Challenge, which assigns a temporary session id or refuses the
     /// user.
-    fn challenged(&mut self, seq: u8, response: &Response) -> Option<Seen> {
+    fn observe_challenge(&mut self, seq: u8, response: &Response) -> Option<TapEvent> {
         let asked = self.challenged.iter().rposition(|(asked, _)| *asked == seq);
         let user = asked.map(|at| self.challenged.remove(at).1).unwrap_or_default();
         if !response.completion.is_ok() {
             let mut details = details(&user, None);
             let error = refusal("get session challenge", response.completion);
             details.insert("error".into(), error);
-            let watched = self.watch(|number| Watched::new(number, None, None, Kind::V15 { user }));
+            let watched = self.track_session(|number| {
+                ObservedSession::new(number, None, None, SessionVersion::V15 { user })
+            });
             (watched.is_announced, watched.is_closed) = (true, true);
-            return Some(Seen::Open { session: watched.number, details });
+            return Some(TapEvent::Open { session: watched.number, details });
         }
         let id = response.data.first_chunk().map(|id| u32::from_le_bytes(*id))?;
         // A repeated response belongs to the same session.
         if !self.sessions.iter().any(|watched| watched.bmc == Some(id) && !watched.is_closed) {
-            self.watch(|number| Watched::new(number, Some(id), Some(id), Kind::V15 { user }));
+            self.track_session(|number| {
+                ObservedSession::new(number, Some(id), Some(id), SessionVersion::V15 { user })
+            });
         }
         None
     }
 
     /// Handles the response to Activate Session, which opens the session with its final id or refuses it.
-    fn activated(&mut self, number: u32, auth: AuthType, response: &Response) -> Option<Seen> {
+    fn observe_activation(&mut self, number: u32, auth: AuthType, response: &Response) -> Option<TapEvent> {
         let watched = self.by_number(number).filter(|watched| !watched.is_announced)?;
         let user = match &watched.kind {
-            Kind::V15 { user } => user.as_str(),
+            SessionVersion::V15 { user } => user.as_str(),
             _ => "",
         };
         let mut details = details(user, Some(auth));
@@ -93,7 +104,7 @@ impl Tap {
             watched.is_closed = true;
         }
         watched.is_announced = true;
-        Some(Seen::Open { session: number, details })
+        Some(TapEvent::Open { session: number, details })
     }
 }
 
@@ -107,6 +118,6 @@ fn details(user: &str, auth: Option<AuthType>) -> Map<String, Value> {
     details
 }
 
-fn refusal(step: &str, completion: Completion) -> Value {
+fn refusal(step: &str, completion: CompletionCode) -> Value {
     format!("{step} refused: completion code {:#04x}", completion.0).into()
 }

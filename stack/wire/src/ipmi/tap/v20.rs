@@ -1,16 +1,20 @@
 //! Follows RMCP+ sessions in observed traffic, and derives their keys.
 
-use super::observed_session::{Candidate, Kind, Watched};
-use super::{Heard, Seen, Tap, redact};
+use super::observed_session::{CandidateKeys, ObservedSession, SessionVersion};
+use super::{ObservedDatagram, Tap, TapEvent, redact};
 use crate::ipmi::LanMessage;
-use crate::ipmi::cipher_suite::{Authentication, Suite};
-use crate::ipmi::crypto::Keys;
+use crate::ipmi::cipher_suite::{Authentication, CipherSuite};
+use crate::ipmi::crypto::SessionKeys;
 use crate::ipmi::open_session::{Request as OpenRequest, Response as OpenResponse};
-use crate::ipmi::rakp::{Exchange, Rakp1, Rakp2, Rakp34};
-use crate::ipmi::rmcpplus::{Packet, PayloadType, is_signed_with, status, status_name};
+use crate::ipmi::rakp::{Rakp1, Rakp2, Rakp34, RakpExchange};
+use crate::ipmi::rmcpplus::{PayloadType, RmcpPlusPacket, is_signed_with, status, status_name};
 
 impl Tap {
-    pub(super) fn observe_v20(&mut self, observed: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
+    pub(super) fn observe_v20(
+        &mut self,
+        observed: ObservedDatagram<'_>,
+        packet: &RmcpPlusPacket<'_>,
+    ) -> Vec<TapEvent> {
         let is_plain = !packet.encrypted && !packet.authenticated;
         let is_bare = packet.id == 0 && is_plain;
         match packet.kind {
@@ -24,66 +28,71 @@ impl Tap {
             | PayloadType::Rakp4
                 if is_plain =>
             {
-                self.set_up(observed, packet)
+                self.observe_setup(observed, packet)
             }
             PayloadType::Ipmi if is_bare => match LanMessage::parse(packet.payload) {
-                Ok(message) => self.say_message(observed, 0, &message),
+                Ok(message) => self.message_events(observed, 0, &message),
                 Err(error) => vec![observed.opaque(0, &error.to_string())],
             },
             _ if packet.id == 0 => vec![observed.opaque(0, "a payload of no session that is not known")],
-            _ => self.in_session(observed, packet),
+            _ => self.observe_in_session(observed, packet),
         }
     }
 
     /// Returns the event for a session setup payload, assigned to its session and with its codes redacted.
-    fn set_up(&mut self, observed: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
+    fn observe_setup(
+        &mut self,
+        observed: ObservedDatagram<'_>,
+        packet: &RmcpPlusPacket<'_>,
+    ) -> Vec<TapEvent> {
         let payload = packet.payload;
         let (session, next) = match packet.kind {
-            PayloadType::OpenSessionRequest => (self.proposed(payload), None),
-            PayloadType::OpenSessionResponse => self.answered(payload),
-            PayloadType::Rakp1 => (self.rakp1(payload), None),
-            PayloadType::Rakp2 => self.rakp2(payload),
-            PayloadType::Rakp3 => (self.rakp3(payload), None),
-            _ => self.rakp4(payload),
+            PayloadType::OpenSessionRequest => (self.observe_open_request(payload), None),
+            PayloadType::OpenSessionResponse => self.observe_open_response(payload),
+            PayloadType::Rakp1 => (self.observe_rakp1(payload), None),
+            PayloadType::Rakp2 => self.observe_rakp2(payload),
+            PayloadType::Rakp3 => (self.observe_rakp3(payload), None),
+            _ => self.observe_rakp4(payload),
         };
         let (value, redacted) = redact::payload(packet.kind, payload);
         let from_device = observed.from_device;
         let mut seen =
-            vec![Seen::Say { session, from_device, protocol: "rmcp+", value, redacted, sets_up: true }];
+            vec![TapEvent::Say { session, from_device, protocol: "rmcp+", value, redacted, sets_up: true }];
         seen.extend(next);
         seen
     }
 
     /// Finds the newest RMCP+ session that is not closed and satisfies `fits`.
-    fn making(&mut self, fits: impl Fn(&Watched) -> bool) -> Option<&mut Watched> {
-        self.sessions
-            .iter_mut()
-            .rev()
-            .find(|watched| !watched.is_closed && matches!(watched.kind, Kind::V20 { .. }) && fits(watched))
+    fn find_unclosed(&mut self, fits: impl Fn(&ObservedSession) -> bool) -> Option<&mut ObservedSession> {
+        self.sessions.iter_mut().rev().find(|watched| {
+            !watched.is_closed && matches!(watched.kind, SessionVersion::V20 { .. }) && fits(watched)
+        })
     }
 
     /// Handles an Open Session Request, and returns the number of its session.
-    fn proposed(&mut self, payload: &[u8]) -> u32 {
+    fn observe_open_request(&mut self, payload: &[u8]) -> u32 {
         let Some(request) = OpenRequest::parse(payload) else { return 0 };
-        let same = |watched: &Watched| {
+        let same = |watched: &ObservedSession| {
             watched.console == Some(request.console)
                 && watched.bmc.is_none()
-                && matches!(watched.kind, Kind::V20 { tag, .. } if tag == request.tag)
+                && matches!(watched.kind, SessionVersion::V20 { tag, .. } if tag == request.tag)
         };
-        if let Some(watched) = self.making(same) {
+        if let Some(watched) = self.find_unclosed(same) {
             return watched.number;
         }
-        self.watch(|number| Watched::proposed(number, request.console, request.tag)).number
+        self.track_session(|number| ObservedSession::from_open_request(number, request.console, request.tag))
+            .number
     }
 
     /// Handles an Open Session Response. Returns the number of its session, and an event if it is a refusal.
-    fn answered(&mut self, payload: &[u8]) -> (u32, Option<Seen>) {
+    fn observe_open_response(&mut self, payload: &[u8]) -> (u32, Option<TapEvent>) {
         if let Some((tag, status)) = OpenResponse::refusal(payload) {
-            let waits = |watched: &Watched| {
-                watched.bmc.is_none() && matches!(watched.kind, Kind::V20 { tag: t, .. } if t == tag)
+            let waits = |watched: &ObservedSession| {
+                watched.bmc.is_none()
+                    && matches!(watched.kind, SessionVersion::V20 { tag: t, .. } if t == tag)
             };
-            return match self.making(waits) {
-                Some(watched) => (watched.number, Some(refused(watched, "open session", status))),
+            return match self.find_unclosed(waits) {
+                Some(watched) => (watched.number, Some(refusal_event(watched, "open session", status))),
                 None => (0, None),
             };
         }
@@ -92,19 +101,22 @@ impl Tap {
         else {
             return (0, None);
         };
-        if let Some(again) = self.making(|w| (w.bmc, w.console) == (Some(bmc), Some(console))) {
+        if let Some(again) = self.find_unclosed(|w| (w.bmc, w.console) == (Some(bmc), Some(console))) {
             return (again.number, None);
         }
-        let is_waiting = |watched: &Watched| watched.console == Some(console) && watched.bmc.is_none();
-        let number = match self.making(is_waiting) {
+        let is_waiting =
+            |watched: &ObservedSession| watched.console == Some(console) && watched.bmc.is_none();
+        let number = match self.find_unclosed(is_waiting) {
             Some(watched) => watched.number,
             // Either two clients use the same id at once (ipmitool always uses the same), or the request was
             // not captured.
-            None => self.watch(|number| Watched::proposed(number, console, tag)).number,
+            None => {
+                self.track_session(|number| ObservedSession::from_open_request(number, console, tag)).number
+            }
         };
         if let Some(watched) = self.by_number(number) {
             watched.bmc = Some(bmc);
-            if let Kind::V20 { suite, .. } = &mut watched.kind {
+            if let SessionVersion::V20 { suite, .. } = &mut watched.kind {
                 *suite = Some(algorithms.suite());
             }
         }
@@ -113,19 +125,21 @@ impl Tap {
 
     /// Applies RAKP 1 to every unfinished session with this BMC id. A damaged Open Session Response may have
     /// created one too many, and the code of RAKP 2 will show the right one.
-    fn rakp1(&mut self, payload: &[u8]) -> u32 {
+    fn observe_rakp1(&mut self, payload: &[u8]) -> u32 {
         let Some(message) = Rakp1::parse(payload) else { return 0 };
         let mut number = 0;
-        let meant = |watched: &&mut Watched| !watched.is_closed && watched.bmc == Some(message.bmc);
+        let meant = |watched: &&mut ObservedSession| !watched.is_closed && watched.bmc == Some(message.bmc);
         for watched in self.sessions.iter_mut().filter(meant) {
             let console = watched.console.unwrap_or(0);
-            let Kind::V20 { tag, suite, exchange, is_complete, .. } = &mut watched.kind else { continue };
+            let SessionVersion::V20 { tag, suite, exchange, is_complete, .. } = &mut watched.kind else {
+                continue;
+            };
             number = watched.number;
             if *is_complete {
                 continue;
             }
             *tag = message.tag;
-            *exchange = Some(Exchange {
+            *exchange = Some(RakpExchange {
                 algorithm: suite.map_or(Authentication::None, |suite| suite.authentication),
                 console,
                 bmc: message.bmc,
@@ -140,27 +154,27 @@ impl Tap {
     }
 
     /// Finds the session that RAKP 2 belongs to, and derives its possible keys.
-    fn rakp2(&mut self, payload: &[u8]) -> (u32, Option<Seen>) {
+    fn observe_rakp2(&mut self, payload: &[u8]) -> (u32, Option<TapEvent>) {
         let Some(message) = Rakp2::parse(payload) else { return (0, None) };
-        let waits = |watched: &Watched| {
+        let waits = |watched: &ObservedSession| {
             (message.status != status::OK || watched.console == Some(message.console))
                 // If no keys were found, the first RAKP 2 may have been damaged, so accept a repetition.
-                && matches!(&watched.kind, Kind::V20 { tag, exchange: Some(_), is_complete, keys, .. }
+                && matches!(&watched.kind, SessionVersion::V20 { tag, exchange: Some(_), is_complete, keys, .. }
                     if *tag == message.tag && (!is_complete || keys.is_empty()))
         };
         // If several clients use one id, choose the session for which a known password yields the code.
         let mut found = None;
         for watched in self.sessions.iter_mut().rev().filter(|w| !w.is_closed && waits(w)) {
-            let (Kind::V20 { exchange: Some(exchange), .. }, Some((random, guid))) =
+            let (SessionVersion::V20 { exchange: Some(exchange), .. }, Some((random, guid))) =
                 (&mut watched.kind, message.proof)
             else {
                 found.get_or_insert(watched.number);
                 continue;
             };
             (exchange.bmc_random, exchange.guid) = (random, guid);
-            let proves = |exchange: &Exchange| {
+            let proves = |exchange: &RakpExchange| {
                 self.credentials.iter().any(|credential| {
-                    exchange.rakp2(&credential.password).is_some_and(|digest| digest.is(&message.code))
+                    exchange.rakp2(&credential.password).is_some_and(|digest| digest.matches(&message.code))
                 })
             };
             if proves(exchange) {
@@ -169,28 +183,28 @@ impl Tap {
             }
             found.get_or_insert(watched.number);
         }
-        let again = |watched: &Watched| watched.console == Some(message.console);
+        let again = |watched: &ObservedSession| watched.console == Some(message.console);
         let Some(number) = found else {
             // This is a repetition, or the start of its session was not captured.
-            return (self.making(again).map_or(0, |watched| watched.number), None);
+            return (self.find_unclosed(again).map_or(0, |watched| watched.number), None);
         };
         let Some(watched) = self.sessions.iter_mut().rev().find(|watched| watched.number == number) else {
             return (0, None);
         };
         if message.status != status::OK {
-            return (number, Some(refused(watched, "rakp 2", message.status)));
+            return (number, Some(refusal_event(watched, "rakp 2", message.status)));
         }
         watched.derive(&self.credentials, &message.code);
         (number, None)
     }
 
-    fn rakp3(&mut self, payload: &[u8]) -> u32 {
+    fn observe_rakp3(&mut self, payload: &[u8]) -> u32 {
         let Some(message) = Rakp34::parse(payload) else { return 0 };
         let mut number =
-            self.making(|watched| watched.bmc == Some(message.id)).map_or(0, |watched| watched.number);
-        let meant = |watched: &&mut Watched| !watched.is_closed && watched.bmc == Some(message.id);
+            self.find_unclosed(|watched| watched.bmc == Some(message.id)).map_or(0, |watched| watched.number);
+        let meant = |watched: &&mut ObservedSession| !watched.is_closed && watched.bmc == Some(message.id);
         for watched in self.sessions.iter_mut().filter(meant) {
-            if let Kind::V20 { tag, is_complete: true, .. } = &mut watched.kind {
+            if let SessionVersion::V20 { tag, is_complete: true, .. } = &mut watched.kind {
                 *tag = message.tag;
                 number = watched.number;
             }
@@ -199,50 +213,56 @@ impl Tap {
     }
 
     /// Handles RAKP 4, which opens or refuses the session.
-    fn rakp4(&mut self, payload: &[u8]) -> (u32, Option<Seen>) {
+    fn observe_rakp4(&mut self, payload: &[u8]) -> (u32, Option<TapEvent>) {
         let Some(message) = Rakp34::parse(payload) else { return (0, None) };
-        let addressed = |watched: &Watched| watched.console == Some(message.id);
-        let is_waiting = |watched: &Watched| {
+        let addressed = |watched: &ObservedSession| watched.console == Some(message.id);
+        let is_waiting = |watched: &ObservedSession| {
             !watched.is_announced
                 && (addressed(watched) || message.status != status::OK)
-                && matches!(watched.kind, Kind::V20 { tag, is_complete: true, .. } if tag == message.tag)
+                && matches!(watched.kind, SessionVersion::V20 { tag, is_complete: true, .. } if tag == message.tag)
         };
-        let proven = |watched: &Watched| match &watched.kind {
-            Kind::V20 { keys, .. } => keys.iter().any(|candidate| candidate.check_value == message.code),
+        let proven = |watched: &ObservedSession| match &watched.kind {
+            SessionVersion::V20 { keys, .. } => {
+                keys.iter().any(|candidate| candidate.check_value == message.code)
+            }
             _ => false,
         };
-        let found = match self.making(|watched| is_waiting(watched) && proven(watched)) {
+        let found = match self.find_unclosed(|watched| is_waiting(watched) && proven(watched)) {
             Some(watched) => Some(watched.number),
-            None => self.making(is_waiting).map(|watched| watched.number),
+            None => self.find_unclosed(is_waiting).map(|watched| watched.number),
         };
         let Some(watched) = found.and_then(|number| self.by_number(number)) else {
-            return (self.making(addressed).map_or(0, |watched| watched.number), None);
+            return (self.find_unclosed(addressed).map_or(0, |watched| watched.number), None);
         };
         if message.status != status::OK {
-            return (watched.number, Some(refused(watched, "rakp 4", message.status)));
+            return (watched.number, Some(refusal_event(watched, "rakp 4", message.status)));
         }
         // One password may come with several values of K_g. The check value shows which keys are right.
-        let proves = |candidate: &Candidate| candidate.check_value == message.code;
-        if let Kind::V20 { keys, .. } = &mut watched.kind
+        let proves = |candidate: &CandidateKeys| candidate.check_value == message.code;
+        if let SessionVersion::V20 { keys, .. } = &mut watched.kind
             && keys.iter().any(proves)
         {
             keys.retain(proves);
         }
         watched.is_announced = true;
         let mut details = watched.details();
-        if let Kind::V20 { suite: Some(suite), keys, .. } = &watched.kind
+        if let SessionVersion::V20 { suite: Some(suite), keys, .. } = &watched.kind
             && keys.is_empty()
             && !is_plain(*suite)
         {
             details.insert("unreadable".into(), "no given password or bmc key fits".into());
         }
-        (watched.number, Some(Seen::Open { session: watched.number, details }))
+        (watched.number, Some(TapEvent::Open { session: watched.number, details }))
     }
 
     /// Handles a packet of a session. It belongs to the session whose keys verify it, or else to the newest
     /// one with its id.
-    fn in_session(&mut self, observed: Heard<'_>, packet: &Packet<'_>) -> Vec<Seen> {
-        let addressed = |watched: &&Watched| watched.is_addressed(observed.from_device, packet.id);
+    fn observe_in_session(
+        &mut self,
+        observed: ObservedDatagram<'_>,
+        packet: &RmcpPlusPacket<'_>,
+    ) -> Vec<TapEvent> {
+        let addressed = |watched: &&ObservedSession| watched.is_addressed(observed.from_device, packet.id);
         // Try closed sessions too, because a retransmission may arrive after Close Session.
         let open_first = [false, true];
         let candidates = open_first.into_iter().flat_map(|closed| {
@@ -253,7 +273,7 @@ impl Tap {
         for watched in candidates {
             newest.get_or_insert((watched.number, watched.has_keys()));
             let keys = match &watched.kind {
-                Kind::V20 { keys, .. } => keys.as_slice(),
+                SessionVersion::V20 { keys, .. } => keys.as_slice(),
                 _ => &[],
             };
             let read = keys.iter().find_map(|candidate| open(observed, packet, &candidate.keys));
@@ -275,11 +295,11 @@ impl Tap {
                 return vec![observed.opaque(newest.map_or(0, |(number, _)| number), why)];
             }
             (None, Some((number, false))) => (number, packet.payload.to_vec()),
-            (None, None) => (self.orphan(observed, packet.id), packet.payload.to_vec()),
+            (None, None) => (self.orphan_session(observed, packet.id), packet.payload.to_vec()),
         };
         if packet.kind == PayloadType::Ipmi {
             return match LanMessage::parse(&payload) {
-                Ok(message) => self.say_message(observed, number, &message),
+                Ok(message) => self.message_events(observed, number, &message),
                 Err(error) => vec![observed.opaque(number, &error.to_string())],
             };
         }
@@ -288,7 +308,7 @@ impl Tap {
             map.insert("iana".into(), oem.iana.into());
             map.insert("id".into(), oem.id.into());
         }
-        vec![Seen::Say {
+        vec![TapEvent::Say {
             session: number,
             from_device: observed.from_device,
             protocol: "rmcp+",
@@ -300,9 +320,9 @@ impl Tap {
 
     /// Returns the number of a readable session whose start was not captured. The BMC's id appears in one
     /// direction and the client's in the other, so consecutive unknown ids are assumed to belong together.
-    fn orphan(&mut self, observed: Heard<'_>, id: u32) -> u32 {
-        let lacks_other = |watched: &&mut Watched| {
-            matches!(watched.kind, Kind::Orphan)
+    fn orphan_session(&mut self, observed: ObservedDatagram<'_>, id: u32) -> u32 {
+        let lacks_other = |watched: &&mut ObservedSession| {
+            matches!(watched.kind, SessionVersion::Orphan)
                 && !watched.is_closed
                 && (if observed.from_device { watched.console } else { watched.bmc }).is_none()
         };
@@ -311,23 +331,23 @@ impl Tap {
             return watched.number;
         }
         let (bmc, console) = if observed.from_device { (None, Some(id)) } else { (Some(id), None) };
-        self.watch(|number| Watched::new(number, bmc, console, Kind::Orphan)).number
+        self.track_session(|number| ObservedSession::new(number, bmc, console, SessionVersion::Orphan)).number
     }
 }
 
-impl Watched {
+impl ObservedSession {
     fn has_keys(&self) -> bool {
-        matches!(&self.kind, Kind::V20 { keys, .. } if !keys.is_empty())
+        matches!(&self.kind, SessionVersion::V20 { keys, .. } if !keys.is_empty())
     }
 }
 
 /// Returns whether messages of the suite can be read without keys.
-fn is_plain(suite: Suite) -> bool {
+fn is_plain(suite: CipherSuite) -> bool {
     u8::from(suite.confidentiality) == 0
 }
 
 /// Returns the plain payload, if these keys verify and decrypt the packet.
-fn open(observed: Heard<'_>, packet: &Packet<'_>, keys: &Keys) -> Option<Vec<u8>> {
+fn open(observed: ObservedDatagram<'_>, packet: &RmcpPlusPacket<'_>, keys: &SessionKeys) -> Option<Vec<u8>> {
     if packet.authenticated && !is_signed_with(observed.datagram, keys) {
         return None;
     }
@@ -345,9 +365,9 @@ fn open(observed: Heard<'_>, packet: &Packet<'_>, keys: &Keys) -> Option<Vec<u8>
 }
 
 /// Ends a session that the BMC refused, and returns its `Open` event with the error.
-fn refused(watched: &mut Watched, step: &str, status: u8) -> Seen {
+fn refusal_event(watched: &mut ObservedSession, step: &str, status: u8) -> TapEvent {
     let mut details = watched.details();
     details.insert("error".into(), format!("{step} refused: {} ({status:#04x})", status_name(status)).into());
     (watched.is_announced, watched.is_closed) = (true, true);
-    Seen::Open { session: watched.number, details }
+    TapEvent::Open { session: watched.number, details }
 }

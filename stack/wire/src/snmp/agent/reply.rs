@@ -1,11 +1,11 @@
 //! Encodes the agent's responses and reports as datagrams.
 
-use super::request::Report;
-use super::{Agent, Asked, Ticket, Way};
+use super::request::PendingReport;
+use super::{Agent, ResponseSecurity, ResponseToken, V3RequestFields};
 use crate::snmp::usm::envelope::seal;
-use crate::snmp::usm::{Counter, Level};
+use crate::snmp::usm::{EngineCounter, SecurityLevel};
 use crate::snmp::{
-    Binding, Distortion, ErrorStatus, Message, Pdu, PduKind, Scoped, ScopedPdu, UsmParameters, V3Message,
+    Binding, Distortion, ErrorStatus, Message, Pdu, PduKind, ScopedData, ScopedPdu, UsmParameters, V3Message,
     Value, Version,
 };
 use std::time::Duration;
@@ -17,7 +17,7 @@ impl Agent {
     pub fn respond(
         &mut self,
         now: Duration,
-        ticket: &Ticket,
+        ticket: &ResponseToken,
         pdu: &Pdu,
         random: &mut dyn FnMut(&mut [u8]),
     ) -> Vec<u8> {
@@ -29,14 +29,14 @@ impl Agent {
     pub fn respond_with(
         &mut self,
         now: Duration,
-        ticket: &Ticket,
+        ticket: &ResponseToken,
         pdu: &Pdu,
         distortion: Option<Distortion>,
         random: &mut dyn FnMut(&mut [u8]),
     ) -> Vec<u8> {
         let salt = match ticket.way {
-            Way::User(_) => self.salt(random),
-            Way::Community(..) => 0,
+            ResponseSecurity::User(_) => self.salt(random),
+            ResponseSecurity::Community(..) => 0,
         };
         let whole = self.datagram(now, ticket, pdu.clone(), distortion, salt);
         if whole.len() <= ticket.max_size || distortion.is_some() {
@@ -70,7 +70,7 @@ impl Agent {
             }
         }
         let bindings = match ticket.way {
-            Way::Community(Version::V1, _) => {
+            ResponseSecurity::Community(Version::V1, _) => {
                 pdu.bindings.iter().map(|it| Binding::ask(it.object.clone())).collect()
             }
             _ => Vec::new(),
@@ -84,21 +84,22 @@ impl Agent {
     pub fn unknown_context(
         &mut self,
         now: Duration,
-        ticket: &Ticket,
+        ticket: &ResponseToken,
         random: &mut dyn FnMut(&mut [u8]),
     ) -> Option<Vec<u8>> {
-        let Way::User(asked) = &ticket.way else { return None };
-        let report = Report { asked: (**asked).clone(), request_id: ticket.request_id, is_wanted: true };
-        let count = self.increment(Counter::UnknownContexts);
-        Some(self.report(now, Counter::UnknownContexts, count, &report, random))
+        let ResponseSecurity::User(asked) = &ticket.way else { return None };
+        let report =
+            PendingReport { asked: (**asked).clone(), request_id: ticket.request_id, is_wanted: true };
+        let count = self.increment(EngineCounter::UnknownContexts);
+        Some(self.report(now, EngineCounter::UnknownContexts, count, &report, random))
     }
 
     pub(super) fn report(
         &mut self,
         now: Duration,
-        counter: Counter,
+        counter: EngineCounter,
         count: u32,
-        report: &Report,
+        report: &PendingReport,
         random: &mut dyn FnMut(&mut [u8]),
     ) -> Vec<u8> {
         let binding = Binding { object: counter.oid(), value: Value::Counter32(count) };
@@ -121,13 +122,13 @@ impl Agent {
     fn datagram(
         &self,
         now: Duration,
-        ticket: &Ticket,
+        ticket: &ResponseToken,
         pdu: Pdu,
         distortion: Option<Distortion>,
         salt: u64,
     ) -> Vec<u8> {
         match &ticket.way {
-            Way::Community(version, position) => {
+            ResponseSecurity::Community(version, position) => {
                 let community = self.config.communities.get(*position).cloned().unwrap_or_default();
                 let message = Message::Community { version: *version, community, body: pdu.into() };
                 let bytes = message.emit();
@@ -136,20 +137,20 @@ impl Agent {
                     None => bytes,
                 }
             }
-            Way::User(asked) => self.seal(now, asked, pdu, distortion, salt),
+            ResponseSecurity::User(asked) => self.seal(now, asked, pdu, distortion, salt),
         }
     }
 
     fn seal(
         &self,
         now: Duration,
-        asked: &Asked,
+        asked: &V3RequestFields,
         pdu: Pdu,
         distortion: Option<Distortion>,
         salt: u64,
     ) -> Vec<u8> {
         let keys = match asked.position {
-            Some(position) if asked.level != Level::NoAuthNoPriv => self.keys(position),
+            Some(position) if asked.level != SecurityLevel::NoAuthNoPriv => self.keys(position),
             _ => None,
         };
         let usm = UsmParameters {
@@ -171,7 +172,7 @@ impl Agent {
             model: V3Message::USM,
             usm,
             // `seal` fills this in.
-            data: Scoped::Encrypted(Vec::new()),
+            data: ScopedData::Encrypted(Vec::new()),
         };
         seal(keys, message, scoped, salt, distortion)
     }

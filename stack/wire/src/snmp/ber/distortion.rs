@@ -1,7 +1,7 @@
 //! Deliberately malformed encodings, like those of broken firmware.
 
-use super::Reader;
-use super::write::Writer;
+use super::BerReader;
+use super::write::BerWriter;
 use crate::snmp::value::tag;
 
 /// One way to break a message, or to encode it unusually.
@@ -106,21 +106,25 @@ impl Distortion {
             Self::Trailing => return [bytes, &[0x05, 0x00, 0xde, 0xad]].concat(),
             _ => {}
         }
-        let Some(mut root) = Node::read(&mut Reader::new(bytes), DEPTH_MAX) else { return bytes.to_vec() };
+        let Some(mut root) = BerNode::read(&mut BerReader::new(bytes), DEPTH_MAX) else {
+            return bytes.to_vec();
+        };
         match self {
-            Self::LongLengths => root.each(&mut |node| node.length = Length::Four),
-            Self::PaddedIntegers => root.each(&mut Node::pad_integer),
-            Self::OuterLengthLong => root.length = Length::Off(11),
-            Self::OuterLengthShort => root.length = Length::Off(-3),
-            Self::Indefinite => root.length = Length::Indefinite,
-            Self::InnerLengthLong => edit(root.value(), |value| value.length = Length::Off(100)),
-            Self::HugeLength => edit(root.value(), |value| value.length = Length::Huge),
-            Self::InnerLengthShort => edit(root.pdu(), |pdu| pdu.length = Length::Off(-2)),
+            Self::LongLengths => root.each(&mut |node| node.length = LengthForm::Four),
+            Self::PaddedIntegers => root.each(&mut BerNode::pad_integer),
+            Self::OuterLengthLong => root.length = LengthForm::Off(11),
+            Self::OuterLengthShort => root.length = LengthForm::Off(-3),
+            Self::Indefinite => root.length = LengthForm::Indefinite,
+            Self::InnerLengthLong => edit(root.value(), |value| value.length = LengthForm::Off(100)),
+            Self::HugeLength => edit(root.value(), |value| value.length = LengthForm::Huge),
+            Self::InnerLengthShort => edit(root.pdu(), |pdu| pdu.length = LengthForm::Off(-2)),
             Self::UnknownType => edit(root.value(), |value| value.tag = 0x4c),
             Self::LongInteger => {
-                edit(root.value(), |value| *value = Node::bytes(tag::INTEGER, &[1, 0, 0, 0, 0, 0, 0, 0, 1]));
+                edit(root.value(), |value| {
+                    *value = BerNode::bytes(tag::INTEGER, &[1, 0, 0, 0, 0, 0, 0, 0, 1])
+                });
             }
-            Self::EmptyInteger => edit(root.value(), |value| *value = Node::bytes(tag::INTEGER, &[])),
+            Self::EmptyInteger => edit(root.value(), |value| *value = BerNode::bytes(tag::INTEGER, &[])),
             Self::NoValue => edit(root.binding(), |binding| {
                 if let Some(parts) = binding.children() {
                     parts.truncate(1);
@@ -128,20 +132,20 @@ impl Distortion {
             }),
             Self::LongArc => edit(root.binding(), |binding| {
                 let object = binding.children().and_then(|parts| parts.first_mut());
-                if let Some(Node { contents: Contents::Bytes(arcs), .. }) = object {
+                if let Some(BerNode { contents: NodeContents::Bytes(arcs), .. }) = object {
                     arcs.extend([0x9f, 0xff, 0xff, 0xff, 0x7f]);
                 }
             }),
             Self::UnknownPdu => edit(root.pdu(), |pdu| pdu.tag = 0xae),
             Self::Truncated | Self::Trailing => {}
         }
-        let mut out = Writer::with_capacity(bytes.len() + 16);
+        let mut out = BerWriter::with_capacity(bytes.len() + 16);
         root.write(&mut out);
         out.finish()
     }
 }
 
-fn edit(node: Option<&mut Node>, change: impl FnOnce(&mut Node)) {
+fn edit(node: Option<&mut BerNode>, change: impl FnOnce(&mut BerNode)) {
     if let Some(node) = node {
         change(node);
     }
@@ -152,22 +156,22 @@ const DEPTH_MAX: usize = 8;
 
 /// One element in the tree of a BER message, which can be edited and written again.
 #[derive(Debug)]
-struct Node {
+struct BerNode {
     tag: u8,
-    contents: Contents,
-    length: Length,
+    contents: NodeContents,
+    length: LengthForm,
 }
 
 /// The contents of an element: raw bytes or child elements.
 #[derive(Debug)]
-enum Contents {
+enum NodeContents {
     Bytes(Vec<u8>),
-    Children(Vec<Node>),
+    Children(Vec<BerNode>),
 }
 
 /// The way in which an element's length is written.
 #[derive(Clone, Copy, Debug)]
-enum Length {
+enum LengthForm {
     True,
     Four,
     Off(isize),
@@ -175,46 +179,46 @@ enum Length {
     Indefinite,
 }
 
-impl Node {
+impl BerNode {
     fn bytes(tag: u8, contents: &[u8]) -> Self {
-        Self { tag, contents: Contents::Bytes(contents.to_vec()), length: Length::True }
+        Self { tag, contents: NodeContents::Bytes(contents.to_vec()), length: LengthForm::True }
     }
 
-    fn read(reader: &mut Reader<'_>, depth: usize) -> Option<Self> {
+    fn read(reader: &mut BerReader<'_>, depth: usize) -> Option<Self> {
         let (tag, mut inner) = reader.any("node").ok()?;
-        let bytes = inner.left();
+        let bytes = inner.remaining();
         let is_constructed = tag & 0x20 != 0;
         let mut children = Vec::new();
-        while is_constructed && depth > 0 && !inner.left().is_empty() {
+        while is_constructed && depth > 0 && !inner.remaining().is_empty() {
             match Self::read(&mut inner, depth - 1) {
                 Some(child) => children.push(child),
                 None => return Some(Self::bytes(tag, bytes)),
             }
         }
         let contents = if is_constructed && depth > 0 {
-            Contents::Children(children)
+            NodeContents::Children(children)
         } else {
-            Contents::Bytes(bytes.to_vec())
+            NodeContents::Bytes(bytes.to_vec())
         };
-        Some(Self { tag, contents, length: Length::True })
+        Some(Self { tag, contents, length: LengthForm::True })
     }
 
     fn children(&mut self) -> Option<&mut Vec<Self>> {
         match &mut self.contents {
-            Contents::Children(children) => Some(children),
-            Contents::Bytes(_) => None,
+            NodeContents::Children(children) => Some(children),
+            NodeContents::Bytes(_) => None,
         }
     }
 
     fn each(&mut self, change: &mut dyn FnMut(&mut Self)) {
         change(self);
-        if let Contents::Children(children) = &mut self.contents {
+        if let NodeContents::Children(children) = &mut self.contents {
             children.iter_mut().for_each(|child| child.each(change));
         }
     }
 
     fn pad_integer(&mut self) {
-        if let (tag::INTEGER, Contents::Bytes(bytes)) = (self.tag, &mut self.contents)
+        if let (tag::INTEGER, NodeContents::Bytes(bytes)) = (self.tag, &mut self.contents)
             && let (Some(first), 1..=4) = (bytes.first(), bytes.len())
         {
             let sign = if first & 0x80 == 0 { 0 } else { 0xff };
@@ -238,31 +242,31 @@ impl Node {
         self.binding()?.children()?.get_mut(1)
     }
 
-    fn write(&self, out: &mut Writer) {
-        if matches!(self.length, Length::Indefinite) {
+    fn write(&self, out: &mut BerWriter) {
+        if matches!(self.length, LengthForm::Indefinite) {
             out.raw(&[0, 0]);
         }
         let end = out.written();
         match &self.contents {
-            Contents::Bytes(bytes) => out.raw(bytes),
-            Contents::Children(children) => children.iter().rev().for_each(|child| child.write(out)),
+            NodeContents::Bytes(bytes) => out.raw(bytes),
+            NodeContents::Children(children) => children.iter().rev().for_each(|child| child.write(out)),
         }
         let length = out.written() - end;
         match self.length {
-            Length::True => out.head(self.tag, end),
-            Length::Off(by) => {
+            LengthForm::True => out.head(self.tag, end),
+            LengthForm::Off(by) => {
                 let wrong = length.saturating_add_signed(by);
                 match u8::try_from(wrong) {
                     Ok(short @ 0..0x80) => out.raw(&[self.tag, short]),
                     _ => out.raw(&[self.tag, 0x82, (wrong >> 8) as u8, wrong as u8]),
                 }
             }
-            Length::Four => {
+            LengthForm::Four => {
                 out.raw(&(length as u32).to_be_bytes());
                 out.raw(&[self.tag, 0x84]);
             }
-            Length::Huge => out.raw(&[self.tag, 0x84, 0xff, 0xff, 0xff, 0xff]),
-            Length::Indefinite => out.raw(&[self.tag, 0x80]),
+            LengthForm::Huge => out.raw(&[self.tag, 0x84, 0xff, 0xff, 0xff, 0xff]),
+            LengthForm::Indefinite => out.raw(&[self.tag, 0x80]),
         }
     }
 }

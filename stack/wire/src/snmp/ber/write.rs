@@ -8,12 +8,12 @@ use crate::snmp::{Oid, Value};
 
 /// A BER writer that works backwards: what comes last in the message is written first.
 #[derive(Clone, Debug, Default)]
-pub struct Writer {
+pub struct BerWriter {
     /// The bytes, the last one first.
     reversed: Vec<u8>,
 }
 
-impl Writer {
+impl BerWriter {
     /// Creates a writer with room for about this number of bytes.
     #[must_use]
     pub fn with_capacity(bytes: usize) -> Self {
@@ -143,12 +143,12 @@ impl Writer {
 
 #[cfg(test)]
 mod tests {
-    use super::Writer;
+    use super::BerWriter;
 
     #[test]
     fn numbers_have_the_fewest_bytes() {
-        let one = |write: &dyn Fn(&mut Writer)| {
-            let mut writer = Writer::default();
+        let one = |write: &dyn Fn(&mut BerWriter)| {
+            let mut writer = BerWriter::default();
             write(&mut writer);
             writer.finish()
         };

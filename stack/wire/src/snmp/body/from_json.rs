@@ -6,26 +6,28 @@ use serde_json::{Map, Value as Json};
 
 use super::BodyError;
 use crate::hex::unhex;
-use crate::snmp::{Binding, Body, ErrorStatus, Oid, Pdu, PduKind, TrapV1, Value};
+use crate::snmp::{Binding, ErrorStatus, Oid, Pdu, PduBody, PduKind, TrapV1, Value};
 
-fn wrong(field: &str, why: impl Into<String>) -> BodyError {
+fn field_error(field: &str, why: impl Into<String>) -> BodyError {
     BodyError { field: field.to_owned(), why: why.into() }
 }
 
 /// Longest piece of a wrong value that an error quotes.
 const QUOTE_MAX: usize = 60;
 
-fn instead(field: &str, found: &Json, wanted: &str) -> BodyError {
+fn unexpected_value(field: &str, found: &Json, wanted: &str) -> BodyError {
     let text: String = found.to_string().chars().take(QUOTE_MAX).collect();
-    wrong(field, format!("is {text}, but should be {wanted}"))
+    field_error(field, format!("is {text}, but should be {wanted}"))
 }
 
 fn required<'a>(map: &'a Map<String, Json>, field: &str) -> Result<&'a Json, BodyError> {
-    map.get(field).ok_or_else(|| wrong(field, "is missing"))
+    map.get(field).ok_or_else(|| field_error(field, "is missing"))
 }
 
 fn number<T: TryFrom<i64>>(field: &str, json: &Json, wanted: &str) -> Result<T, BodyError> {
-    json.as_i64().and_then(|number| T::try_from(number).ok()).ok_or_else(|| instead(field, json, wanted))
+    json.as_i64()
+        .and_then(|number| T::try_from(number).ok())
+        .ok_or_else(|| unexpected_value(field, json, wanted))
 }
 
 fn int(map: &Map<String, Json>, field: &str) -> Result<i32, BodyError> {
@@ -33,7 +35,7 @@ fn int(map: &Map<String, Json>, field: &str) -> Result<i32, BodyError> {
 }
 
 fn text<'a>(field: &str, json: &'a Json, wanted: &str) -> Result<&'a str, BodyError> {
-    json.as_str().ok_or_else(|| instead(field, json, wanted))
+    json.as_str().ok_or_else(|| unexpected_value(field, json, wanted))
 }
 
 const OID: &str = "an object identifier such as \"1.3.6.1.2.1.1.1.0\"";
@@ -43,35 +45,37 @@ fn oid(field: &str, json: &Json) -> Result<Oid, BodyError> {
     match text(field, json, OID)? {
         // An empty identifier can be encoded, so it can occur in a transcript.
         "" => Ok(Oid::new([])),
-        text => text.parse().map_err(|_| instead(field, json, OID)),
+        text => text.parse().map_err(|_| unexpected_value(field, json, OID)),
     }
 }
 
 fn address(field: &str, json: &Json) -> Result<[u8; 4], BodyError> {
     let address: Result<Ipv4Addr, _> = text(field, json, ADDRESS)?.parse();
-    address.map(|address| address.octets()).map_err(|_| instead(field, json, ADDRESS))
+    address.map(|address| address.octets()).map_err(|_| unexpected_value(field, json, ADDRESS))
 }
 
 fn octets(field: &str, json: &Json) -> Result<Vec<u8>, BodyError> {
     let digits = text(field, json, "bytes as hex digits")?;
-    unhex(digits).map_err(|why| wrong(field, format!("is {json}: {why}")))
+    unhex(digits).map_err(|why| field_error(field, format!("is {json}: {why}")))
 }
 
-pub(super) fn body(json: &Json) -> Result<(Body, Vec<u8>), BodyError> {
-    let map = json.as_object().ok_or_else(|| wrong("snmp", "is an object: {\"pdu\":\"get\",…}"))?;
+pub(super) fn body(json: &Json) -> Result<(PduBody, Vec<u8>), BodyError> {
+    let map = json.as_object().ok_or_else(|| field_error("snmp", "is an object: {\"pdu\":\"get\",…}"))?;
     let name = text("pdu", required(map, "pdu")?, "a name such as \"get\"")?;
     let (body, fields) = match name {
-        "trap-v1" => (Body::TrapV1(trap(map)?), &["enterprise", "agent", "generic", "specific", "ticks"][..]),
+        "trap-v1" => {
+            (PduBody::TrapV1(trap(map)?), &["enterprise", "agent", "generic", "specific", "ticks"][..])
+        }
         _ => {
             let kind = kind(name)?;
             let fields =
                 if kind == PduKind::GetBulk { &["id", "repeat"][..] } else { &["id", "error", "index"] };
-            (Body::Pdu(pdu(kind, map)?), fields)
+            (PduBody::Pdu(pdu(kind, map)?), fields)
         }
     };
     for field in map.keys() {
         if !["pdu", "vars", "context"].contains(&field.as_str()) && !fields.contains(&field.as_str()) {
-            return Err(wrong(field, format!("does not belong to a {name}")));
+            return Err(field_error(field, format!("does not belong to a {name}")));
         }
     }
     Ok((body, context(map)?))
@@ -85,7 +89,7 @@ fn kind(name: &str) -> Result<PduKind, BodyError> {
     };
     named.or_else(tagged).ok_or_else(|| {
         let known: Vec<_> = PduKind::ALL.iter().map(|kind| kind.name()).collect();
-        wrong(
+        field_error(
             "pdu",
             format!("is {name:?}, but should be one of {}, trap-v1, or a tag such as 0xa9", known.join(", ")),
         )
@@ -102,7 +106,7 @@ fn context(map: &Map<String, Json>) -> Result<Vec<u8>, BodyError> {
         None => Ok(Vec::new()),
         Some(Json::String(text)) => Ok(text.clone().into_bytes()),
         Some(Json::Array(list)) if list.len() == 2 && list[0] == "hex" => octets("context[1]", &list[1]),
-        Some(other) => Err(instead("context", other, "a string or [\"hex\",\"…\"]")),
+        Some(other) => Err(unexpected_value("context", other, "a string or [\"hex\",\"…\"]")),
     }
 }
 
@@ -115,7 +119,7 @@ fn pdu(kind: PduKind, map: &Map<String, Json>) -> Result<Pdu, BodyError> {
             Some([first, second]) => {
                 (number("repeat[0]", first, WANTED)?, number("repeat[1]", second, WANTED)?)
             }
-            _ => return Err(instead("repeat", repeat, WANTED)),
+            _ => return Err(unexpected_value("repeat", repeat, WANTED)),
         }
     } else {
         let index = if map.contains_key("index") { int(map, "index")? } else { 0 };
@@ -129,7 +133,7 @@ fn error(json: &Json) -> Result<i32, BodyError> {
     match json {
         Json::String(name) => match ErrorStatus::from_name(name) {
             Some(error) => Ok(error.0),
-            None => Err(instead("error", json, WANTED)),
+            None => Err(unexpected_value("error", json, WANTED)),
         },
         other => number("error", other, WANTED),
     }
@@ -148,29 +152,30 @@ fn trap(map: &Map<String, Json>) -> Result<TrapV1, BodyError> {
 
 fn bindings(map: &Map<String, Json>) -> Result<Vec<Binding>, BodyError> {
     let vars = required(map, "vars")?;
-    let list = vars.as_array().ok_or_else(|| instead("vars", vars, "a list of [object, type, value]"))?;
+    let list =
+        vars.as_array().ok_or_else(|| unexpected_value("vars", vars, "a list of [object, type, value]"))?;
     let one = |(place, json)| binding(&format!("vars[{place}]"), json);
     list.iter().enumerate().map(one).collect()
 }
 
 pub(super) fn binding(field: &str, json: &Json) -> Result<Binding, BodyError> {
     const WANTED: &str = "[object], [object, type] or [object, type, value]";
-    let list = json.as_array().ok_or_else(|| instead(field, json, WANTED))?;
+    let list = json.as_array().ok_or_else(|| unexpected_value(field, json, WANTED))?;
     let place = |place: usize| format!("{field}[{place}]");
     let object = list.first().map(|object| oid(&place(0), object));
-    let object = object.ok_or_else(|| instead(field, json, WANTED))??;
+    let object = object.ok_or_else(|| unexpected_value(field, json, WANTED))??;
     let value = match list.get(1) {
         None => Value::Null,
         Some(kind) => {
             let name = text(&place(1), kind, TYPES)?;
             let found = value(field, name, list.get(2)).map_err(|error| match error.field == field {
-                true => wrong(&place(1), error.why),
+                true => field_error(&place(1), error.why),
                 false => error,
             })?;
             let most = if takes_value(&found) { 3 } else { 2 };
             if list.len() > most {
                 let why = format!("has {} elements, but a value of type {name} takes {most}", list.len());
-                return Err(wrong(field, why));
+                return Err(field_error(field, why));
             }
             found
         }
@@ -196,7 +201,7 @@ pub(super) fn value(field: &str, kind: &str, value: Option<&Json>) -> Result<Val
         _ => {}
     }
     let place = format!("{field}[2]");
-    let needed = || value.ok_or_else(|| wrong(&place, format!("is missing: the value of type {kind}")));
+    let needed = || value.ok_or_else(|| field_error(&place, format!("is missing: the value of type {kind}")));
     Ok(match kind {
         "integer" => Value::Integer(number(&place, needed()?, "an integer")?),
         "string" => Value::OctetString(text(&place, needed()?, "a string")?.as_bytes().to_vec()),
@@ -209,12 +214,12 @@ pub(super) fn value(field: &str, kind: &str, value: Option<&Json>) -> Result<Val
         "opaque" => Value::Opaque(octets(&place, needed()?)?),
         "counter64" => {
             let json = needed()?;
-            let wanted = || instead(&place, json, "an unsigned integer of 64 bits");
+            let wanted = || unexpected_value(&place, json, "an unsigned integer of 64 bits");
             Value::Counter64(json.as_u64().ok_or_else(wanted)?)
         }
         _ => match tag(kind) {
             Some(tag) if tag & 0x1f != 0x1f => Value::Unknown(tag, octets(&place, needed()?)?),
-            _ => return Err(wrong(field, format!("is {kind:?}, but should be {TYPES}"))),
+            _ => return Err(field_error(field, format!("is {kind:?}, but should be {TYPES}"))),
         },
     })
 }

@@ -1,15 +1,15 @@
 //! Handles the datagrams that a manager receives: responses, and reports that require another request.
 
-use super::{Engine, Manager, Progress, Refused, WINDOW};
-use crate::snmp::message::Parsed;
+use super::{AgentRefusal, Manager, ManagerProgress, RemoteEngine, WINDOW};
+use crate::snmp::message::ParsedMessage;
 use crate::snmp::usm::envelope::{is_authentic, open};
-use crate::snmp::usm::{Counter, Level, is_same};
-use crate::snmp::{Body, Message, Oid, Pdu, PduKind, ScopedPdu, V3Message};
+use crate::snmp::usm::{EngineCounter, SecurityLevel, is_same};
+use crate::snmp::{Message, Oid, Pdu, PduBody, PduKind, ScopedPdu, V3Message};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// A source of random bytes.
-type Random<'a> = &'a mut dyn FnMut(&mut [u8]);
+type RandomSource<'a> = &'a mut dyn FnMut(&mut [u8]);
 
 /// The longest engine id (RFC 3411 §5). The minimum of 5 bytes is not enforced, because real agents have
 /// shorter ones.
@@ -27,44 +27,44 @@ impl Manager {
         now: Duration,
         datagram: &[u8],
         random: &mut dyn FnMut(&mut [u8]),
-    ) -> Result<Progress, Refused> {
-        let Some(pending) = &self.pending else { return Ok(Progress::Ignored("nothing was asked")) };
+    ) -> Result<ManagerProgress, AgentRefusal> {
+        let Some(pending) = &self.pending else { return Ok(ManagerProgress::Ignored("nothing was asked")) };
         let Ok(parsed) = Message::parse_prefix(datagram) else {
-            return Ok(Progress::Ignored("not an snmp message"));
+            return Ok(ManagerProgress::Ignored("not an snmp message"));
         };
         if parsed.message.version() != self.config.version {
-            return Ok(Progress::Ignored("another version"));
+            return Ok(ManagerProgress::Ignored("another version"));
         }
         match &parsed.message {
             Message::V3(message) => {
                 if !pending.message_ids.contains(&message.id) {
-                    return Ok(Progress::Ignored("the answer to another message"));
+                    return Ok(ManagerProgress::Ignored("the answer to another message"));
                 }
                 self.receive_v3(now, datagram, &parsed, message, random)
             }
             Message::Community { community, body, .. } => {
                 let ours = self.config.community.as_ref();
                 if !ours.is_some_and(|ours| is_same(ours.expose(), community.expose())) {
-                    return Ok(Progress::Ignored("another community"));
+                    return Ok(ManagerProgress::Ignored("another community"));
                 }
-                Ok(self.answered(body.clone()))
+                Ok(self.handle_response(body.clone()))
             }
         }
     }
 
     /// Accepts a PDU if it is the response to the pending request.
-    fn answered(&mut self, body: Body) -> Progress {
+    fn handle_response(&mut self, body: PduBody) -> ManagerProgress {
         let asked = self.pending.as_ref().and_then(|pending| pending.pdu.as_ref()).map(|pdu| pdu.request_id);
         match body {
-            Body::Pdu(pdu) if pdu.kind != PduKind::Response => Progress::Ignored("not an answer"),
-            Body::Pdu(pdu) if Some(pdu.request_id) != asked => {
-                Progress::Ignored("the answer to another request")
+            PduBody::Pdu(pdu) if pdu.kind != PduKind::Response => ManagerProgress::Ignored("not an answer"),
+            PduBody::Pdu(pdu) if Some(pdu.request_id) != asked => {
+                ManagerProgress::Ignored("the answer to another request")
             }
-            Body::Pdu(pdu) => {
+            PduBody::Pdu(pdu) => {
                 self.pending = None;
-                Progress::Answer(pdu)
+                ManagerProgress::Answer(pdu)
             }
-            Body::TrapV1(_) => Progress::Ignored("not an answer"),
+            PduBody::TrapV1(_) => ManagerProgress::Ignored("not an answer"),
         }
     }
 
@@ -73,48 +73,52 @@ impl Manager {
         &mut self,
         now: Duration,
         datagram: &[u8],
-        parsed: &Parsed,
+        parsed: &ParsedMessage,
         message: &V3Message,
-        random: Random<'_>,
-    ) -> Result<Progress, Refused> {
-        let Some(level) = Level::from_bits(message.flags) else {
-            return Ok(Progress::Ignored("encrypted, but not authenticated"));
+        random: RandomSource<'_>,
+    ) -> Result<ManagerProgress, AgentRefusal> {
+        let Some(level) = SecurityLevel::from_bits(message.flags) else {
+            return Ok(ManagerProgress::Ignored("encrypted, but not authenticated"));
         };
         // Only reports may have less security than the request, or anybody could forge a response.
-        if level == Level::NoAuthNoPriv {
+        if level == SecurityLevel::NoAuthNoPriv {
             return match open(None, level, message) {
-                Ok(ScopedPdu { body: Body::Pdu(pdu), .. }) if pdu.kind == PduKind::Report => {
-                    self.reported(now, message, &pdu, random)
+                Ok(ScopedPdu { body: PduBody::Pdu(pdu), .. }) if pdu.kind == PduKind::Report => {
+                    self.handle_plain_report(now, message, &pdu, random)
                 }
-                Ok(_) if self.config.level.is_authenticated() => Ok(Progress::Ignored("not authenticated")),
-                Ok(scoped) if self.is_addressed(message) => Ok(self.answered(scoped.body)),
-                Ok(_) => Ok(Progress::Ignored("another engine or user")),
-                Err(_) => Ok(Progress::Ignored("flags and contents contradict each other")),
+                Ok(_) if self.config.level.is_authenticated() => {
+                    Ok(ManagerProgress::Ignored("not authenticated"))
+                }
+                Ok(scoped) if self.is_addressed(message) => Ok(self.handle_response(scoped.body)),
+                Ok(_) => Ok(ManagerProgress::Ignored("another engine or user")),
+                Err(_) => Ok(ManagerProgress::Ignored("flags and contents contradict each other")),
             };
         }
         if !self.is_addressed(message) {
-            return Ok(Progress::Ignored("another engine or user"));
+            return Ok(ManagerProgress::Ignored("another engine or user"));
         }
         let Some(engine) = &mut self.engine else {
-            return Ok(Progress::Ignored("the engine is not known yet"));
+            return Ok(ManagerProgress::Ignored("the engine is not known yet"));
         };
         let Some(keys) = engine.keys.clone() else {
-            return Ok(Progress::Ignored("authenticated, but nothing of that kind was asked"));
+            return Ok(ManagerProgress::Ignored("authenticated, but nothing of that kind was asked"));
         };
         if !is_authentic(&keys, datagram, parsed) {
-            return Ok(Progress::Ignored("a wrong authentication code"));
+            return Ok(ManagerProgress::Ignored("a wrong authentication code"));
         }
         // The time is read only after authentication, so that a forged message cannot move it.
-        if !engine.hear(now, message.usm.boots, message.usm.time) {
-            return Ok(Progress::Ignored("not in the time window"));
+        if !engine.update_time(now, message.usm.boots, message.usm.time) {
+            return Ok(ManagerProgress::Ignored("not in the time window"));
         }
         let Ok(scoped) = open(Some(&keys), level, message) else {
-            return Ok(Progress::Ignored("it cannot be decrypted with the privacy passphrase"));
+            return Ok(ManagerProgress::Ignored("it cannot be decrypted with the privacy passphrase"));
         };
         match scoped.body {
-            Body::Pdu(pdu) if pdu.kind == PduKind::Report => self.told(now, &pdu, random),
-            _ if level != self.config.level => Ok(Progress::Ignored("another security level")),
-            body => Ok(self.answered(body)),
+            PduBody::Pdu(pdu) if pdu.kind == PduKind::Report => {
+                self.handle_authentic_report(now, &pdu, random)
+            }
+            _ if level != self.config.level => Ok(ManagerProgress::Ignored("another security level")),
+            body => Ok(self.handle_response(body)),
         }
     }
 
@@ -126,45 +130,49 @@ impl Manager {
     }
 
     /// Handles a report that is not authenticated.
-    fn reported(
+    fn handle_plain_report(
         &mut self,
         now: Duration,
         message: &V3Message,
         report: &Pdu,
-        random: Random<'_>,
-    ) -> Result<Progress, Refused> {
+        random: RandomSource<'_>,
+    ) -> Result<ManagerProgress, AgentRefusal> {
         let Some(oid) = report.bindings.first().map(|binding| &binding.object) else {
-            return Ok(Progress::Ignored("a report about nothing"));
+            return Ok(ManagerProgress::Ignored("a report about nothing"));
         };
         let known = self.engine.as_ref().map(|engine| engine.id.as_slice());
-        let is_unknown_engine = Counter::from_oid(oid) == Some(Counter::UnknownEngines);
+        let is_unknown_engine = EngineCounter::from_oid(oid) == Some(EngineCounter::UnknownEngines);
         let told = message.usm.engine_id.as_slice();
         // Either this is the discovery, or the engine's id has changed since.
         if known.is_none() || is_unknown_engine && known != Some(told) {
             if told.is_empty() || told.len() > ENGINE_ID_MAX {
-                return Ok(Progress::Ignored("a report without an engine id"));
+                return Ok(ManagerProgress::Ignored("a report without an engine id"));
             }
-            return self.discovered(now, message, oid, random);
+            return self.handle_discovery(now, message, oid, random);
         }
-        if Counter::from_oid(oid) == Some(Counter::NotInTimeWindows) && self.config.level.is_authenticated() {
-            return Ok(Progress::Ignored("a report of the time that is not authenticated"));
+        if EngineCounter::from_oid(oid) == Some(EngineCounter::NotInTimeWindows)
+            && self.config.level.is_authenticated()
+        {
+            return Ok(ManagerProgress::Ignored("a report of the time that is not authenticated"));
         }
-        Err(Refused::from_oid(oid))
+        Err(AgentRefusal::from_oid(oid))
     }
 
     /// Stores the engine's id, and sends the pending request.
-    fn discovered(
+    fn handle_discovery(
         &mut self,
         now: Duration,
         message: &V3Message,
         oid: &Oid,
-        random: Random<'_>,
-    ) -> Result<Progress, Refused> {
-        let Some(pending) = &mut self.pending else { return Ok(Progress::Ignored("nothing was asked")) };
+        random: RandomSource<'_>,
+    ) -> Result<ManagerProgress, AgentRefusal> {
+        let Some(pending) = &mut self.pending else {
+            return Ok(ManagerProgress::Ignored("nothing was asked"));
+        };
         // Allow one change of the id for each request, or two engines could keep it going endlessly.
         if self.engine.is_some() {
             if pending.is_rediscovered {
-                return Err(Refused::from_oid(oid));
+                return Err(AgentRefusal::from_oid(oid));
             }
             pending.is_rediscovered = true;
         }
@@ -174,38 +182,43 @@ impl Manager {
         let number = |number: i32| u32::try_from(number).unwrap_or(0);
         let boots = number(message.usm.boots);
         let time = number(message.usm.time);
-        self.engine = Some(Engine { id, keys, boots, time, at: now, is_synchronised: false });
+        self.engine = Some(RemoteEngine { id, keys, boots, time, at: now, is_synchronised: false });
         if pending.pdu.is_none() {
             self.pending = None;
-            return Ok(Progress::Ready);
+            return Ok(ManagerProgress::Ready);
         }
         pending.message_ids.clear();
-        Ok(Progress::Send(self.send(now, random)))
+        Ok(ManagerProgress::Send(self.send(now, random)))
     }
 
     /// Handles an authenticated report.
-    fn told(&mut self, now: Duration, report: &Pdu, random: Random<'_>) -> Result<Progress, Refused> {
+    fn handle_authentic_report(
+        &mut self,
+        now: Duration,
+        report: &Pdu,
+        random: RandomSource<'_>,
+    ) -> Result<ManagerProgress, AgentRefusal> {
         let Some(oid) = report.bindings.first().map(|binding| &binding.object) else {
-            return Ok(Progress::Ignored("a report about nothing"));
+            return Ok(ManagerProgress::Ignored("a report about nothing"));
         };
         match &mut self.pending {
             Some(pending)
-                if Counter::from_oid(oid) == Some(Counter::NotInTimeWindows)
+                if EngineCounter::from_oid(oid) == Some(EngineCounter::NotInTimeWindows)
                     && !pending.is_resynchronised =>
             {
                 // The report has just updated the engine's time, so one more attempt should succeed.
                 pending.is_resynchronised = true;
-                Ok(Progress::Send(self.send(now, random)))
+                Ok(ManagerProgress::Send(self.send(now, random)))
             }
-            _ => Err(Refused::from_oid(oid)),
+            _ => Err(AgentRefusal::from_oid(oid)),
         }
     }
 }
 
-impl Engine {
+impl RemoteEngine {
     /// Updates the engine's time from an authenticated message. Returns `false` if the message is too old
     /// (RFC 3414 §3.2, 7b).
-    fn hear(&mut self, now: Duration, boots: i32, time: i32) -> bool {
+    fn update_time(&mut self, now: Duration, boots: i32, time: i32) -> bool {
         let (Ok(boots), Ok(time)) = (u32::try_from(boots), u32::try_from(time)) else { return false };
         let is_newer = (boots, time) > (self.boots, self.time);
         if !self.is_synchronised || is_newer {
@@ -220,22 +233,23 @@ impl Engine {
 
 #[cfg(test)]
 mod tests {
-    use super::Engine;
+    use super::RemoteEngine;
     use std::time::Duration;
 
     /// The window is exactly 150 seconds (RFC 3414 §2.2.3).
     #[test]
     fn the_time_window_of_answers() {
         let at = Duration::from_secs;
-        let engine = Engine { id: vec![1], keys: None, boots: 9, time: 9, at: at(0), is_synchronised: false };
+        let engine =
+            RemoteEngine { id: vec![1], keys: None, boots: 9, time: 9, at: at(0), is_synchronised: false };
         let mut heard = engine.clone();
-        assert!(heard.hear(at(0), 2, 1000), "nothing was authentic before: it is believed");
-        assert!(heard.clone().hear(at(150), 2, 1000));
-        assert!(!heard.clone().hear(at(151), 2, 1000));
-        assert!(!heard.clone().hear(at(0), 1, 1000), "before its last start");
-        assert!(heard.clone().hear(at(0), 3, 0), "it has started again");
-        assert!(!heard.clone().hear(at(0), -1, 0));
-        assert!(!heard.hear(at(0), i32::MAX, 0));
+        assert!(heard.update_time(at(0), 2, 1000), "nothing was authentic before: it is believed");
+        assert!(heard.clone().update_time(at(150), 2, 1000));
+        assert!(!heard.clone().update_time(at(151), 2, 1000));
+        assert!(!heard.clone().update_time(at(0), 1, 1000), "before its last start");
+        assert!(heard.clone().update_time(at(0), 3, 0), "it has started again");
+        assert!(!heard.clone().update_time(at(0), -1, 0));
+        assert!(!heard.update_time(at(0), i32::MAX, 0));
         assert_eq!(engine.time_at(at(5)), 14);
     }
 }

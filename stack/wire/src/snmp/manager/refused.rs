@@ -1,6 +1,6 @@
 //! The errors of a manager: an incomplete configuration, and refusals by the agent.
 
-use crate::snmp::usm::{Counter, Level};
+use crate::snmp::usm::{EngineCounter, SecurityLevel};
 use crate::snmp::{Oid, Version};
 
 /// The part that a manager's configuration lacks.
@@ -13,19 +13,19 @@ pub enum ConfigError {
     #[error("version 3 needs a user")]
     User,
     /// The user lacks a protocol.
-    #[error("level {asked} needs {}, but the user can only do {able}", if *.asked == Level::AuthPriv { "an authentication and a privacy passphrase" } else { "an authentication passphrase" })]
+    #[error("level {asked} needs {}, but the user can only do {able}", if *.asked == SecurityLevel::AuthPriv { "an authentication and a privacy passphrase" } else { "an authentication passphrase" })]
     Level {
         /// The level that is wanted.
-        asked: Level,
+        asked: SecurityLevel,
         /// The highest level that the user supports.
-        able: Level,
+        able: SecurityLevel,
     },
 }
 
 /// The reason that an agent has reported for not answering.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[non_exhaustive]
-pub enum Refused {
+pub enum AgentRefusal {
     /// usmStatsUnknownUserNames.
     #[error("the agent does not know this user (usmStatsUnknownUserNames); check the user's name")]
     UnknownUser,
@@ -56,17 +56,17 @@ pub enum Refused {
     Report(Oid),
 }
 
-impl Refused {
+impl AgentRefusal {
     /// Returns the refusal that a report of this object stands for.
     pub(super) fn from_oid(oid: &Oid) -> Self {
-        match Counter::from_oid(oid) {
-            Some(Counter::UnknownUsers) => Self::UnknownUser,
-            Some(Counter::WrongDigests) => Self::WrongDigest,
-            Some(Counter::UnsupportedLevels) => Self::UnsupportedLevel,
-            Some(Counter::DecryptionErrors) => Self::Decryption,
-            Some(Counter::NotInTimeWindows) => Self::NotInTimeWindow,
-            Some(Counter::UnknownEngines) => Self::UnknownEngine,
-            Some(Counter::UnknownContexts) => Self::UnknownContext,
+        match EngineCounter::from_oid(oid) {
+            Some(EngineCounter::UnknownUsers) => Self::UnknownUser,
+            Some(EngineCounter::WrongDigests) => Self::WrongDigest,
+            Some(EngineCounter::UnsupportedLevels) => Self::UnsupportedLevel,
+            Some(EngineCounter::DecryptionErrors) => Self::Decryption,
+            Some(EngineCounter::NotInTimeWindows) => Self::NotInTimeWindow,
+            Some(EngineCounter::UnknownEngines) => Self::UnknownEngine,
+            Some(EngineCounter::UnknownContexts) => Self::UnknownContext,
             _ => Self::Report(oid.clone()),
         }
     }

@@ -1,9 +1,9 @@
 //! Encodes the manager's requests as datagrams.
 
-use super::{Engine, Manager, SENDINGS_MAX, SIZE_MAX, next};
-use crate::snmp::usm::Level;
+use super::{Manager, RemoteEngine, SENDINGS_MAX, SIZE_MAX, next_id};
+use crate::snmp::usm::SecurityLevel;
 use crate::snmp::usm::envelope::seal;
-use crate::snmp::{Message, Pdu, PduKind, Scoped, ScopedPdu, UsmParameters, V3Message, Version};
+use crate::snmp::{Message, Pdu, PduKind, ScopedData, ScopedPdu, UsmParameters, V3Message, Version};
 use std::time::Duration;
 
 impl Manager {
@@ -12,7 +12,7 @@ impl Manager {
     pub(super) fn send(&mut self, now: Duration, random: &mut dyn FnMut(&mut [u8])) -> Vec<u8> {
         let Some(mut pending) = self.pending.take() else { return Vec::new() };
         let datagram = if self.config.version == Version::V3 {
-            let id = next(&mut self.message_id, random);
+            let id = next_id(&mut self.message_id, random);
             if pending.message_ids.len() >= SENDINGS_MAX {
                 pending.message_ids.remove(0);
             }
@@ -20,7 +20,7 @@ impl Manager {
             match (&self.engine, &pending.pdu) {
                 (Some(engine), Some(pdu)) => {
                     let salt = salt(&mut self.salt, random);
-                    self.sealed(now, id, engine, pdu.clone(), salt)
+                    self.seal_request(now, id, engine, pdu.clone(), salt)
                 }
                 _ => discovery(id),
             }
@@ -37,11 +37,11 @@ impl Manager {
         datagram
     }
 
-    fn sealed(&self, now: Duration, id: i32, engine: &Engine, pdu: Pdu, salt: u64) -> Vec<u8> {
+    fn seal_request(&self, now: Duration, id: i32, engine: &RemoteEngine, pdu: Pdu, salt: u64) -> Vec<u8> {
         let reportable = if pdu.kind.is_request() { V3Message::REPORTABLE } else { 0 };
         let (boots, time) = match self.config.level {
             // Without authentication, the agent does not check boots and time (RFC 3414 §3.1, 6).
-            Level::NoAuthNoPriv => (0, 0),
+            SecurityLevel::NoAuthNoPriv => (0, 0),
             _ => (engine.boots, engine.time_at(now)),
         };
         let user = self.config.user.as_ref().map_or("", |user| user.name());
@@ -55,13 +55,13 @@ impl Manager {
         let context = self.config.context.as_bytes().to_vec();
         let scoped = ScopedPdu { engine_id: engine.id.clone(), context, body: pdu.into() };
         let flags = self.config.level.bits() | reportable;
-        let data = Scoped::Encrypted(Vec::new());
+        let data = ScopedData::Encrypted(Vec::new());
         let message = V3Message { id, max_size: SIZE_MAX, flags, model: V3Message::USM, usm, data };
         seal(engine.keys.as_deref(), message, scoped, salt, None)
     }
 }
 
-impl Engine {
+impl RemoteEngine {
     /// Estimates the engine's current time.
     pub(super) fn time_at(&self, now: Duration) -> u32 {
         let since = u32::try_from(now.saturating_sub(self.at).as_secs()).unwrap_or(u32::MAX);
@@ -76,7 +76,7 @@ fn discovery(id: i32) -> Vec<u8> {
     let flags = V3Message::REPORTABLE;
     let model = V3Message::USM;
     let usm = UsmParameters::default();
-    let data = Scoped::Plain(scoped);
+    let data = ScopedData::Plain(scoped);
     Message::V3(V3Message { id, max_size: SIZE_MAX, flags, model, usm, data }).emit()
 }
 

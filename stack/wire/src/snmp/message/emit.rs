@@ -1,49 +1,49 @@
 //! Encodes messages. The last field is written first (see [`Writer`]), so each function lists the fields in
 //! reverse order.
 
-use super::{Body, Emitted, Message, Scoped, ScopedPdu, UsmParameters, V3Message, Version};
-use crate::snmp::ber::write::Writer;
+use super::{EncodedMessage, Message, PduBody, ScopedData, ScopedPdu, UsmParameters, V3Message, Version};
+use crate::snmp::ber::write::BerWriter;
 use crate::snmp::value::tag;
 use crate::snmp::{Binding, Pdu, TrapV1};
 
-pub(super) fn message(message: &Message) -> Emitted {
+pub(super) fn message(message: &Message) -> EncodedMessage {
     match message {
         Message::Community { version, community, body: about } => {
-            let mut out = Writer::with_capacity(room(about) + community.expose().len());
+            let mut out = BerWriter::with_capacity(estimate_size(about) + community.expose().len());
             body(&mut out, about);
             out.bytes(tag::OCTET_STRING, community.expose());
             out.integer(version.number());
             out.head(tag::SEQUENCE, 0);
-            Emitted { bytes: out.finish(), auth: 0..0 }
+            EncodedMessage { bytes: out.finish(), auth: 0..0 }
         }
         Message::V3(message) => v3(message),
     }
 }
 
 pub(super) fn scoped_bytes(pdu: &ScopedPdu) -> Vec<u8> {
-    let mut out = Writer::with_capacity(room(&pdu.body));
+    let mut out = BerWriter::with_capacity(estimate_size(&pdu.body));
     scoped(&mut out, pdu);
     out.finish()
 }
 
 /// Estimates the encoded size, so that most messages need no reallocation.
-fn room(body: &Body) -> usize {
+fn estimate_size(body: &PduBody) -> usize {
     let bindings = match body {
-        Body::Pdu(pdu) => &pdu.bindings,
-        Body::TrapV1(trap) => &trap.bindings,
+        PduBody::Pdu(pdu) => &pdu.bindings,
+        PduBody::TrapV1(trap) => &trap.bindings,
     };
     96 + bindings.len() * 40
 }
 
-fn v3(message: &V3Message) -> Emitted {
+fn v3(message: &V3Message) -> EncodedMessage {
     let V3Message { id, max_size, flags, model, usm, data } = message;
     let mut out = match data {
-        Scoped::Plain(pdu) => Writer::with_capacity(128 + room(&pdu.body)),
-        Scoped::Encrypted(encrypted) => Writer::with_capacity(192 + encrypted.len()),
+        ScopedData::Plain(pdu) => BerWriter::with_capacity(128 + estimate_size(&pdu.body)),
+        ScopedData::Encrypted(encrypted) => BerWriter::with_capacity(192 + encrypted.len()),
     };
     match data {
-        Scoped::Plain(pdu) => scoped(&mut out, pdu),
-        Scoped::Encrypted(encrypted) => out.bytes(tag::OCTET_STRING, encrypted),
+        ScopedData::Plain(pdu) => scoped(&mut out, pdu),
+        ScopedData::Encrypted(encrypted) => out.bytes(tag::OCTET_STRING, encrypted),
     }
     let auth_end = parameters(&mut out, usm);
     let end = out.written();
@@ -56,11 +56,11 @@ fn v3(message: &V3Message) -> Emitted {
     out.head(tag::SEQUENCE, 0);
     let bytes = out.finish();
     let auth_end = bytes.len() - auth_end;
-    Emitted { bytes, auth: auth_end - usm.auth.len()..auth_end }
+    EncodedMessage { bytes, auth: auth_end - usm.auth.len()..auth_end }
 }
 
 /// Writes the security parameters, and returns the number of bytes after the authentication code.
-fn parameters(out: &mut Writer, usm: &UsmParameters) -> usize {
+fn parameters(out: &mut BerWriter, usm: &UsmParameters) -> usize {
     let end = out.written();
     out.bytes(tag::OCTET_STRING, &usm.privacy);
     let auth_end = out.written();
@@ -74,7 +74,7 @@ fn parameters(out: &mut Writer, usm: &UsmParameters) -> usize {
     auth_end
 }
 
-fn scoped(out: &mut Writer, pdu: &ScopedPdu) {
+fn scoped(out: &mut BerWriter, pdu: &ScopedPdu) {
     let end = out.written();
     body(out, &pdu.body);
     out.bytes(tag::OCTET_STRING, &pdu.context);
@@ -82,17 +82,17 @@ fn scoped(out: &mut Writer, pdu: &ScopedPdu) {
     out.head(tag::SEQUENCE, end);
 }
 
-fn body(out: &mut Writer, body: &Body) {
+fn body(out: &mut BerWriter, body: &PduBody) {
     let end = out.written();
     match body {
-        Body::Pdu(Pdu { kind, request_id, error, index, bindings: list }) => {
+        PduBody::Pdu(Pdu { kind, request_id, error, index, bindings: list }) => {
             bindings(out, list);
             out.integer(i64::from(*index));
             out.integer(i64::from(error.0));
             out.integer(i64::from(*request_id));
             out.head(kind.tag(), end);
         }
-        Body::TrapV1(trap) => {
+        PduBody::TrapV1(trap) => {
             bindings(out, &trap.bindings);
             out.unsigned(tag::TIME_TICKS, u64::from(trap.ticks));
             out.integer(i64::from(trap.specific));
@@ -104,7 +104,7 @@ fn body(out: &mut Writer, body: &Body) {
     }
 }
 
-fn bindings(out: &mut Writer, bindings: &[Binding]) {
+fn bindings(out: &mut BerWriter, bindings: &[Binding]) {
     let end = out.written();
     for Binding { object, value } in bindings.iter().rev() {
         let end = out.written();

@@ -9,7 +9,7 @@ const LENGTH_MIN: usize = 3;
 
 /// Masks the community where a message of v1 or v2c has it, and known ones anywhere.
 pub(super) fn communities<'a>(bytes: &mut [u8], known: impl Iterator<Item = &'a Secret>) {
-    if let Some(place) = place(bytes)
+    if let Some(place) = find_community(bytes)
         && let Some(community) = bytes.get_mut(place)
     {
         community.fill(MASK);
@@ -32,7 +32,7 @@ fn find(bytes: &[u8], what: &[u8]) -> Option<usize> {
 
 /// Finds the community even if lengths are wrong, by the pattern of a sequence, an integer 0 or 1, and
 /// octets.
-fn place(bytes: &[u8]) -> Option<std::ops::Range<usize>> {
+fn find_community(bytes: &[u8]) -> Option<std::ops::Range<usize>> {
     let (_, version) = head(bytes, 0, 0x30)?;
     let (length, contents) = head(bytes, version, 0x02)?;
     let number = bytes.get(contents..contents.checked_add(length)?)?;

@@ -3,20 +3,20 @@
 
 use super::{ASKED_MAX, KEYS_MAX, SESSIONS_MAX, Tap};
 use crate::hex::hex;
-use crate::snmp::usm::{Level, LocalKeys};
+use crate::snmp::usm::{LocalKeys, SecurityLevel};
 use crate::snmp::{V3Message, Version};
-use crate::tap::Seen;
+use crate::tap::TapEvent;
 use serde_json::{Map, Value};
 use std::sync::Arc;
 
 /// The values that identify a session.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Key {
+pub(super) enum SessionIdentity {
     /// The version and the number of the community, from 1.
     Community(Version, usize),
     User {
         name: Vec<u8>,
-        level: Level,
+        level: SecurityLevel,
         context: Vec<u8>,
         engine: Vec<u8>,
     },
@@ -24,49 +24,49 @@ pub(super) enum Key {
 
 /// A session that the listener has opened.
 #[derive(Clone, Debug)]
-pub(super) struct Session {
+pub(super) struct TapSession {
     number: u32,
-    key: Key,
+    key: SessionIdentity,
 }
 
 /// The sender of a request that could not be read.
 #[derive(Clone, Debug)]
-pub(super) struct Who {
+pub(super) struct UnreadSender {
     name: Vec<u8>,
-    level: Level,
+    level: SecurityLevel,
 }
 
 /// A request of v3 that may still be answered.
 #[derive(Clone, Debug)]
-pub(super) struct Asked {
+pub(super) struct TrackedRequest {
     message_id: i32,
     /// Its session, which may not be open yet.
     session: u32,
     /// The sender, if the session is not open. It is reported with the refusal.
-    who: Option<Who>,
+    who: Option<UnreadSender>,
 }
 
 impl Tap {
     /// Returns the number of a session, and an `Open` event if it is new.
-    pub(super) fn session(&mut self, key: Key) -> (u32, Option<Seen>) {
+    pub(super) fn session(&mut self, key: SessionIdentity) -> (u32, Option<TapEvent>) {
         if let Some(session) = self.sessions.iter().find(|session| session.key == key) {
             return (session.number, None);
         }
         let number = match key {
-            Key::User { .. } => self.reserved.take(),
-            Key::Community(..) => None,
+            SessionIdentity::User { .. } => self.reserved.take(),
+            SessionIdentity::Community(..) => None,
         };
         let number = number.unwrap_or_else(|| self.number());
         let details = self.details(&key);
         self.open(number, key);
-        (number, Some(Seen::Open { session: number, details }))
+        (number, Some(TapEvent::Open { session: number, details }))
     }
 
-    fn open(&mut self, number: u32, key: Key) {
+    fn open(&mut self, number: u32, key: SessionIdentity) {
         if self.sessions.len() >= SESSIONS_MAX {
             self.sessions.pop_front();
         }
-        self.sessions.push_back(Session { number, key });
+        self.sessions.push_back(TapSession { number, key });
     }
 
     fn number(&mut self) -> u32 {
@@ -75,8 +75,8 @@ impl Tap {
     }
 
     /// Returns the session that a setup message belongs to: the last one of v3, or else the next.
-    pub(super) fn set_up(&mut self) -> u32 {
-        let is_v3 = |session: &&Session| matches!(session.key, Key::User { .. });
+    pub(super) fn setup_session(&mut self) -> u32 {
+        let is_v3 = |session: &&TapSession| matches!(session.key, SessionIdentity::User { .. });
         match (self.reserved, self.sessions.iter().rev().find(is_v3)) {
             (Some(reserved), _) => reserved,
             (None, Some(session)) => session.number,
@@ -89,46 +89,56 @@ impl Tap {
     }
 
     /// Remembers a request, so that its report is assigned to the same session.
-    pub(super) fn note(&mut self, message_id: i32, session: u32, who: Option<Who>) {
+    pub(super) fn remember_request(&mut self, message_id: i32, session: u32, who: Option<UnreadSender>) {
         if self.asked.len() >= ASKED_MAX {
             self.asked.pop_front();
         }
-        self.asked.push_back(Asked { message_id, session, who });
+        self.asked.push_back(TrackedRequest { message_id, session, who });
     }
 
     /// Remembers an unreadable request. Its session opens only when the agent refuses or answers it.
-    pub(super) fn note_unread(&mut self, message: &V3Message, level: Level) {
+    pub(super) fn remember_unread(&mut self, message: &V3Message, level: SecurityLevel) {
         let number = self.reserved.unwrap_or_else(|| self.number());
         self.reserved = Some(number);
-        self.note(message.id, number, Some(Who { name: message.usm.user.clone(), level }));
+        self.remember_request(
+            message.id,
+            number,
+            Some(UnreadSender { name: message.usm.user.clone(), level }),
+        );
     }
 
     /// Returns the session of the request with this msgID, and its sender if the session is not open.
-    pub(super) fn asked(&mut self, message_id: i32) -> Option<(u32, Option<Who>)> {
+    pub(super) fn find_request(&mut self, message_id: i32) -> Option<(u32, Option<UnreadSender>)> {
         let asked = self.asked.iter_mut().rev().find(|asked| asked.message_id == message_id)?;
         let is_waiting = self.reserved == Some(asked.session);
         Some((asked.session, asked.who.take().filter(|_| is_waiting)))
     }
 
     /// Opens the session of an unreadable request, with the reason in `field`.
-    pub(super) fn open_unread(&mut self, who: Who, engine: &[u8], field: &str, why: String) -> Option<Seen> {
+    pub(super) fn open_unread(
+        &mut self,
+        who: UnreadSender,
+        engine: &[u8],
+        field: &str,
+        why: String,
+    ) -> Option<TapEvent> {
         let number = self.reserved.take()?;
-        let Who { name, level } = who;
-        let key = Key::User { name, level, context: Vec::new(), engine: engine.to_vec() };
+        let UnreadSender { name, level } = who;
+        let key = SessionIdentity::User { name, level, context: Vec::new(), engine: engine.to_vec() };
         let mut details = self.details(&key);
         details.insert(field.into(), why.into());
-        Some(Seen::Open { session: number, details })
+        Some(TapEvent::Open { session: number, details })
     }
 
-    /// Returns the details for [`Seen::Open`] (FORMAT.md, 6.6).
-    fn details(&self, key: &Key) -> Map<String, Value> {
+    /// Returns the details for [`TapEvent::Open`] (FORMAT.md, 6.6).
+    fn details(&self, key: &SessionIdentity) -> Map<String, Value> {
         let mut details = Map::new();
         match key {
-            Key::Community(version, access) => {
+            SessionIdentity::Community(version, access) => {
                 details.insert("version".into(), version.name().into());
                 details.insert("access".into(), (*access).into());
             }
-            Key::User { name, level, context, engine } => {
+            SessionIdentity::User { name, level, context, engine } => {
                 details.insert("version".into(), Version::V3.name().into());
                 details.insert("user".into(), String::from_utf8_lossy(name).into_owned().into());
                 details.insert("level".into(), level.name().into());

@@ -1,33 +1,38 @@
 //! Verifies and decrypts observed SNMPv3 messages.
 
-use super::session::Key;
-use super::{Heard, Tap};
-use crate::snmp::ber::Reader;
-use crate::snmp::message::Parsed;
+use super::session::SessionIdentity;
+use super::{ObservedMessage, Tap};
+use crate::snmp::ber::BerReader;
+use crate::snmp::message::ParsedMessage;
 use crate::snmp::usm::envelope::{decrypt, is_authentic, open, with_scoped};
-use crate::snmp::usm::{Counter, Level, LocalKeys};
-use crate::snmp::{Body, Message, Pdu, PduKind, Scoped, ScopedPdu, UsmParameters, V3Message};
-use crate::tap::Seen;
+use crate::snmp::usm::{EngineCounter, LocalKeys, SecurityLevel};
+use crate::snmp::{Message, Pdu, PduBody, PduKind, ScopedData, ScopedPdu, UsmParameters, V3Message};
+use crate::tap::TapEvent;
 use std::sync::Arc;
 
 impl Tap {
-    pub(super) fn v3(&mut self, observed: Heard<'_>, parsed: &Parsed, message: &V3Message) -> Vec<Seen> {
-        let Some(level) = Level::from_bits(message.flags) else {
+    pub(super) fn observe_v3(
+        &mut self,
+        observed: ObservedMessage<'_>,
+        parsed: &ParsedMessage,
+        message: &V3Message,
+    ) -> Vec<TapEvent> {
+        let Some(level) = SecurityLevel::from_bits(message.flags) else {
             return vec![observed.opaque(0, "encrypted, but not authenticated".to_owned())];
         };
         let scoped = match self.read(observed, parsed, message, level) {
             Ok(scoped) => scoped,
-            Err(why) => return self.unread(observed, message, level, why),
+            Err(why) => return self.observe_unreadable(observed, message, level, why),
         };
         match &scoped.body {
-            Body::Pdu(pdu) if is_discovery(level, message, pdu) => {
-                let session = self.set_up();
-                self.note(message.id, session, None);
-                vec![observed.say(session, &scoped.body, &scoped.context, Vec::new(), true)]
+            PduBody::Pdu(pdu) if is_discovery(level, message, pdu) => {
+                let session = self.setup_session();
+                self.remember_request(message.id, session, None);
+                vec![observed.message_event(session, &scoped.body, &scoped.context, Vec::new(), true)]
             }
-            Body::Pdu(pdu) if pdu.kind == PduKind::Report => self.report(observed, message, pdu, &scoped),
+            PduBody::Pdu(pdu) if pdu.kind == PduKind::Report => self.report(observed, message, pdu, &scoped),
             _ => {
-                let key = Key::User {
+                let key = SessionIdentity::User {
                     name: message.usm.user.clone(),
                     level,
                     context: scoped.context.clone(),
@@ -35,9 +40,9 @@ impl Tap {
                 };
                 let (session, opened) = self.session(key);
                 if !observed.from_device {
-                    self.note(message.id, session, None);
+                    self.remember_request(message.id, session, None);
                 }
-                let said = observed.say(session, &scoped.body, &scoped.context, Vec::new(), false);
+                let said = observed.message_event(session, &scoped.body, &scoped.context, Vec::new(), false);
                 opened.into_iter().chain([said]).collect()
             }
         }
@@ -46,13 +51,13 @@ impl Tap {
     /// Returns the content of a message, verified as far as possible, or the reason why it cannot be read.
     fn read(
         &mut self,
-        observed: Heard<'_>,
-        parsed: &Parsed,
+        observed: ObservedMessage<'_>,
+        parsed: &ParsedMessage,
         message: &V3Message,
-        level: Level,
+        level: SecurityLevel,
     ) -> Result<ScopedPdu, String> {
         let contradiction = |_| "flags and contents contradict each other".to_owned();
-        if level == Level::NoAuthNoPriv {
+        if level == SecurityLevel::NoAuthNoPriv {
             return open(None, level, message).map_err(contradiction);
         }
         let name = String::from_utf8_lossy(&message.usm.user).into_owned();
@@ -75,12 +80,14 @@ impl Tap {
             return Err(format!("the authentication passphrase given for user {name:?} does not fit"));
         };
         match &message.data {
-            Scoped::Encrypted(text) if level.is_encrypted() => self.decrypted(message, &keys, text, &name),
+            ScopedData::Encrypted(text) if level.is_encrypted() => {
+                self.decrypt_pdu(message, &keys, text, &name)
+            }
             _ => open(Some(&keys), level, message).map_err(contradiction),
         }
     }
 
-    fn decrypted(
+    fn decrypt_pdu(
         &self,
         message: &V3Message,
         keys: &Arc<LocalKeys>,
@@ -93,30 +100,40 @@ impl Tap {
         let scoped = ScopedPdu::parse(&plain).map_err(wrong)?;
         if self.decoder.is_some() {
             // Give the second decoder the same bytes, without padding, in a message without security.
-            let mut reader = Reader::new(&plain);
-            let bytes = reader.any("scoped pdu").ok().and_then(|_| plain.get(..reader.at()));
+            let mut reader = BerReader::new(&plain);
+            let bytes = reader.any("scoped pdu").ok().and_then(|_| plain.get(..reader.offset()));
             let usm = UsmParameters { auth: Vec::new(), privacy: Vec::new(), ..message.usm.clone() };
             let flags = message.flags & V3Message::REPORTABLE;
-            let clear =
-                Message::V3(V3Message { flags, usm, data: Scoped::Plain(scoped.clone()), ..message.clone() });
+            let clear = Message::V3(V3Message {
+                flags,
+                usm,
+                data: ScopedData::Plain(scoped.clone()),
+                ..message.clone()
+            });
             let emitted = clear.emit_located();
             let datagram = with_scoped(&emitted, scoped.emit().len(), bytes.unwrap_or_default());
-            self.judge(&datagram.bytes, &clear)?;
+            self.cross_check(&datagram.bytes, &clear)?;
         }
         Ok(scoped)
     }
 
     /// Returns the events for a message that cannot be read.
-    fn unread(&mut self, observed: Heard<'_>, message: &V3Message, level: Level, why: String) -> Vec<Seen> {
+    fn observe_unreadable(
+        &mut self,
+        observed: ObservedMessage<'_>,
+        message: &V3Message,
+        level: SecurityLevel,
+        why: String,
+    ) -> Vec<TapEvent> {
         if !observed.from_device {
             if level.is_authenticated() {
-                self.note_unread(message, level);
+                self.remember_unread(message, level);
             }
             return vec![observed.opaque(0, why)];
         }
         // The agent answers a request that was also unreadable, so a session exists although we cannot
         // decrypt it.
-        match self.asked(message.id) {
+        match self.find_request(message.id) {
             Some((session, Some(who))) => {
                 let opened = self.open_unread(who, &message.usm.engine_id, "unreadable", why.clone());
                 opened.into_iter().chain([observed.opaque(session, why)]).collect()
@@ -128,16 +145,16 @@ impl Tap {
     /// Returns the events for a report, which always continues or ends the setup of a session.
     fn report(
         &mut self,
-        observed: Heard<'_>,
+        observed: ObservedMessage<'_>,
         message: &V3Message,
         report: &Pdu,
         scoped: &ScopedPdu,
-    ) -> Vec<Seen> {
-        let (session, who) = self.asked(message.id).unwrap_or_else(|| (self.set_up(), None));
-        let said = observed.say(session, &scoped.body, &scoped.context, Vec::new(), true);
-        let counter = report.bindings.first().and_then(|binding| Counter::from_oid(&binding.object));
+    ) -> Vec<TapEvent> {
+        let (session, who) = self.find_request(message.id).unwrap_or_else(|| (self.setup_session(), None));
+        let said = observed.message_event(session, &scoped.body, &scoped.context, Vec::new(), true);
+        let counter = report.bindings.first().and_then(|binding| EngineCounter::from_oid(&binding.object));
         let refused = match counter {
-            Some(Counter::UnknownEngines | Counter::NotInTimeWindows) | None => None,
+            Some(EngineCounter::UnknownEngines | EngineCounter::NotInTimeWindows) | None => None,
             Some(counter) => who.and_then(|who| {
                 let why = format!("refused: {}", counter.name());
                 self.open_unread(who, &message.usm.engine_id, "error", why)
@@ -148,7 +165,7 @@ impl Tap {
 }
 
 /// Returns whether a request only asks for the engine's id (RFC 3414 §4).
-fn is_discovery(level: Level, message: &V3Message, pdu: &Pdu) -> bool {
+fn is_discovery(level: SecurityLevel, message: &V3Message, pdu: &Pdu) -> bool {
     let is_nobody = message.usm.engine_id.is_empty() || message.usm.user.is_empty();
-    level == Level::NoAuthNoPriv && pdu.kind == PduKind::Get && pdu.bindings.is_empty() && is_nobody
+    level == SecurityLevel::NoAuthNoPriv && pdu.kind == PduKind::Get && pdu.bindings.is_empty() && is_nobody
 }

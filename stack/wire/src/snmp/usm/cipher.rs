@@ -10,7 +10,7 @@ use cfb_mode::{BufDecryptor, BufEncryptor};
 use des::{Des, TdesEde3};
 
 /// A privacy algorithm with its prepared key.
-pub(super) enum Cipher {
+pub(super) enum PrivacyCipher {
     /// With its pre-IV.
     Des(Box<Des>, [u8; 8]),
     TripleDes(Box<TdesEde3>, [u8; 8]),
@@ -19,7 +19,7 @@ pub(super) enum Cipher {
     Aes256(Box<Aes256>),
 }
 
-impl Cipher {
+impl PrivacyCipher {
     /// Returns `None` if the key is too short, which the [key extension](super::key) rules out.
     pub(super) fn new(protocol: PrivProtocol, key: &[u8]) -> Option<Self> {
         Some(match protocol {

@@ -4,7 +4,7 @@ use crate::snmp::Oid;
 
 /// A statistics counter of an agent. The reports of v3 name one as their reason.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub enum Counter {
+pub enum EngineCounter {
     /// snmpInPkts: every datagram.
     Packets,
     /// snmpInBadVersions: an unsupported version.
@@ -33,7 +33,7 @@ pub enum Counter {
     DecryptionErrors,
 }
 
-impl Counter {
+impl EngineCounter {
     /// All of them.
     pub const ALL: [Self; 13] = [
         Self::Packets,
@@ -105,11 +105,11 @@ impl Counter {
     }
 
     /// Returns the level of the report for a request at `level` (RFC 3414 §3.2).
-    pub(in crate::snmp) fn report_level(self, level: super::Level) -> super::Level {
+    pub(in crate::snmp) fn report_level(self, level: super::SecurityLevel) -> super::SecurityLevel {
         match self {
-            Self::NotInTimeWindows => super::Level::AuthNoPriv,
+            Self::NotInTimeWindows => super::SecurityLevel::AuthNoPriv,
             Self::UnknownHandlers | Self::UnknownContexts => level,
-            _ => super::Level::NoAuthNoPriv,
+            _ => super::SecurityLevel::NoAuthNoPriv,
         }
     }
 }

@@ -9,13 +9,13 @@ use std::fmt;
 
 /// A digest of up to 64 bytes, on the stack.
 #[derive(Clone, Copy)]
-pub struct Digest {
+pub struct UsmDigest {
     bytes: [u8; 64],
     length: usize,
 }
 
-impl Digest {
-    fn cut(bytes: &[u8], length: usize) -> Self {
+impl UsmDigest {
+    fn truncated(bytes: &[u8], length: usize) -> Self {
         let mut digest = Self { bytes: [0; 64], length: length.min(bytes.len()).min(64) };
         for (to, from) in digest.bytes.iter_mut().zip(bytes) {
             *to = *from;
@@ -31,13 +31,13 @@ impl Digest {
 
     /// Compares the digest with these bytes in constant time.
     #[must_use]
-    pub fn is(&self, other: &[u8]) -> bool {
+    pub fn matches(&self, other: &[u8]) -> bool {
         is_same(self.as_slice(), other)
     }
 }
 
 /// Shows the length only: a digest may be a key.
-impl fmt::Debug for Digest {
+impl fmt::Debug for UsmDigest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Digest({} bytes)", self.length)
     }
@@ -49,12 +49,12 @@ pub(in crate::snmp) fn is_same(a: &[u8], b: &[u8]) -> bool {
 }
 
 /// Computes the hash of the concatenated parts.
-pub(super) fn hash<'a>(protocol: AuthProtocol, parts: impl IntoIterator<Item = &'a [u8]>) -> Digest {
-    fn hash_with<'a, H: md5::Digest>(parts: impl IntoIterator<Item = &'a [u8]>) -> Digest {
+pub(super) fn hash<'a>(protocol: AuthProtocol, parts: impl IntoIterator<Item = &'a [u8]>) -> UsmDigest {
+    fn hash_with<'a, H: md5::Digest>(parts: impl IntoIterator<Item = &'a [u8]>) -> UsmDigest {
         let mut hash = H::new();
         parts.into_iter().for_each(|part| hash.update(part));
         let digest = hash.finalize();
-        Digest::cut(&digest, digest.len())
+        UsmDigest::truncated(&digest, digest.len())
     }
     match protocol {
         AuthProtocol::Md5 => hash_with::<Md5>(parts),
@@ -68,7 +68,7 @@ pub(super) fn hash<'a>(protocol: AuthProtocol, parts: impl IntoIterator<Item = &
 
 /// An HMAC algorithm with its key, which is prepared once.
 #[derive(Clone)]
-pub(super) enum Signer {
+pub(super) enum KeyedHmac {
     Md5(Hmac<Md5>),
     Sha1(Hmac<Sha1>),
     Sha224(Hmac<Sha224>),
@@ -77,7 +77,7 @@ pub(super) enum Signer {
     Sha512(Hmac<Sha512>),
 }
 
-impl Signer {
+impl KeyedHmac {
     /// Never returns `None`, because HMAC accepts keys of any length.
     pub(super) fn new(protocol: AuthProtocol, key: &[u8]) -> Option<Self> {
         Some(match protocol {
@@ -102,11 +102,11 @@ impl Signer {
     }
 
     /// Computes the code of the concatenated parts, truncated to the size that a message carries.
-    pub(super) fn sign(&self, parts: &[&[u8]]) -> Digest {
-        fn sign_with<M: Mac + Clone>(keyed: &M, parts: &[&[u8]], length: usize) -> Digest {
+    pub(super) fn sign(&self, parts: &[&[u8]]) -> UsmDigest {
+        fn sign_with<M: Mac + Clone>(keyed: &M, parts: &[&[u8]], length: usize) -> UsmDigest {
             let mut mac = keyed.clone();
             parts.iter().for_each(|part| mac.update(part));
-            Digest::cut(&mac.finalize().into_bytes(), length)
+            UsmDigest::truncated(&mac.finalize().into_bytes(), length)
         }
         let length = self.protocol().code_length();
         match self {

@@ -1,18 +1,18 @@
 //! Applies and removes the authentication and encryption of whole v3 messages.
 
-use super::{Level, LocalKeys};
-use crate::snmp::ber::Reader;
-use crate::snmp::ber::write::Writer;
-use crate::snmp::message::{Emitted, Parsed};
+use super::{LocalKeys, SecurityLevel};
+use crate::snmp::ber::BerReader;
+use crate::snmp::ber::write::BerWriter;
+use crate::snmp::message::{EncodedMessage, ParsedMessage};
 use crate::snmp::value::tag;
-use crate::snmp::{Distortion, Message, Scoped, ScopedPdu, V3Message};
+use crate::snmp::{Distortion, Message, ScopedData, ScopedPdu, V3Message};
 
 /// Bytes of the longest msgAuthenticationParameters.
 const CODE_MAX: usize = 48;
 
 /// The reason why an authentic message cannot be read.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(in crate::snmp) enum Unreadable {
+pub(in crate::snmp) enum DecryptError {
     /// The flags contradict the contents, or an unencrypted PDU is invalid.
     Malformed,
     /// The salt or the text has an invalid length, or there is no key.
@@ -22,7 +22,7 @@ pub(in crate::snmp) enum Unreadable {
 }
 
 /// Returns whether the message carries the authentication code of these keys.
-pub(in crate::snmp) fn is_authentic(keys: &LocalKeys, datagram: &[u8], parsed: &Parsed) -> bool {
+pub(in crate::snmp) fn is_authentic(keys: &LocalKeys, datagram: &[u8], parsed: &ParsedMessage) -> bool {
     let parts = || {
         let message = datagram.get(..parsed.length)?;
         let (before, rest) = message.split_at_checked(parsed.auth.start)?;
@@ -30,7 +30,7 @@ pub(in crate::snmp) fn is_authentic(keys: &LocalKeys, datagram: &[u8], parsed: &
         Some((before, code, [0; CODE_MAX].get(..code.len())?.to_vec(), after))
     };
     let Some((before, code, zeros, after)) = parts() else { return false };
-    !code.is_empty() && keys.sign(&[before, &zeros, after]).is_some_and(|wanted| wanted.is(code))
+    !code.is_empty() && keys.sign(&[before, &zeros, after]).is_some_and(|wanted| wanted.matches(code))
 }
 
 /// Decrypts a scoped PDU, and keeps any padding. It does not check authenticity.
@@ -38,27 +38,27 @@ pub(in crate::snmp) fn decrypt(
     keys: Option<&LocalKeys>,
     message: &V3Message,
     text: &[u8],
-) -> Result<Vec<u8>, Unreadable> {
+) -> Result<Vec<u8>, DecryptError> {
     let usm = &message.usm;
     let decrypted = keys.and_then(|keys| {
         keys.decrypt(usm.boots.cast_unsigned(), usm.time.cast_unsigned(), &usm.privacy, text)
     });
-    decrypted.ok_or(Unreadable::Lengths)
+    decrypted.ok_or(DecryptError::Lengths)
 }
 
 /// Returns the scoped PDU of a message at this level. It does not check authenticity.
 pub(in crate::snmp) fn open(
     keys: Option<&LocalKeys>,
-    level: Level,
+    level: SecurityLevel,
     message: &V3Message,
-) -> Result<ScopedPdu, Unreadable> {
+) -> Result<ScopedPdu, DecryptError> {
     match (&message.data, level.is_encrypted()) {
-        (Scoped::Plain(scoped), false) => Ok(scoped.clone()),
-        (Scoped::Encrypted(text), true) => {
+        (ScopedData::Plain(scoped), false) => Ok(scoped.clone()),
+        (ScopedData::Encrypted(text), true) => {
             let plain = decrypt(keys, message, text)?;
-            ScopedPdu::parse(&plain).map_err(|_| Unreadable::Nonsense)
+            ScopedPdu::parse(&plain).map_err(|_| DecryptError::Nonsense)
         }
-        _ => Err(Unreadable::Malformed),
+        _ => Err(DecryptError::Malformed),
     }
 }
 
@@ -72,7 +72,7 @@ pub(in crate::snmp) fn seal(
     salt: u64,
     distortion: Option<Distortion>,
 ) -> Vec<u8> {
-    let level = Level::from_bits(message.flags).unwrap_or_default();
+    let level = SecurityLevel::from_bits(message.flags).unwrap_or_default();
     message.usm.auth = match keys {
         Some(keys) if level.is_authenticated() => vec![0; keys.code_length()],
         _ => Vec::new(),
@@ -91,13 +91,13 @@ pub(in crate::snmp) fn seal(
             // A PDU that should have been encrypted must never be sent in plain text.
             None => text.clear(),
         }
-        Scoped::Encrypted(text)
+        ScopedData::Encrypted(text)
     } else {
         broken = distortion.map(|distortion| {
             let whole = scoped.emit();
             (whole.len(), distortion.apply(&whole))
         });
-        Scoped::Plain(scoped)
+        ScopedData::Plain(scoped)
     };
     let mut emitted = Message::V3(message).emit_located();
     if let Some((length, bytes)) = broken {
@@ -116,12 +116,12 @@ pub(in crate::snmp) fn seal(
 }
 
 /// Replaces the unencrypted scoped PDU, which is the last `length` bytes of the message.
-pub(in crate::snmp) fn with_scoped(emitted: &Emitted, length: usize, scoped: &[u8]) -> Emitted {
-    let Ok((_, inner)) = Reader::new(&emitted.bytes).any("message") else { return emitted.clone() };
-    let old_head = inner.at();
-    let contents = inner.left();
+pub(in crate::snmp) fn with_scoped(emitted: &EncodedMessage, length: usize, scoped: &[u8]) -> EncodedMessage {
+    let Ok((_, inner)) = BerReader::new(&emitted.bytes).any("message") else { return emitted.clone() };
+    let old_head = inner.offset();
+    let contents = inner.remaining();
     let kept = contents.get(..contents.len().saturating_sub(length)).unwrap_or_default();
-    let mut out = Writer::with_capacity(emitted.bytes.len() + scoped.len());
+    let mut out = BerWriter::with_capacity(emitted.bytes.len() + scoped.len());
     out.raw(scoped);
     out.raw(kept);
     let length = out.written();
@@ -130,5 +130,5 @@ pub(in crate::snmp) fn with_scoped(emitted: &Emitted, length: usize, scoped: &[u
     let head = bytes.len() - length;
     let moved = |at: usize| (at + head).saturating_sub(old_head);
     let auth = moved(emitted.auth.start)..moved(emitted.auth.end);
-    Emitted { bytes, auth }
+    EncodedMessage { bytes, auth }
 }

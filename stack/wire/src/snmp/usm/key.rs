@@ -1,8 +1,8 @@
 //! Derives keys from passphrases, and localises them for an engine.
 
-use super::cipher::Cipher;
-use super::digest::{Signer, hash};
-use super::{AuthProtocol, Digest, PrivProtocol, User};
+use super::cipher::PrivacyCipher;
+use super::digest::{KeyedHmac, hash};
+use super::{AuthProtocol, PrivProtocol, User, UsmDigest};
 use crate::Secret;
 use std::fmt;
 
@@ -74,8 +74,8 @@ pub(super) fn privacy_key(
 /// A user's prepared keys for one engine. [`User::localize`] creates them in a few microseconds, or in
 /// milliseconds with Reeder's extension, so they are worth caching.
 pub struct LocalKeys {
-    signer: Option<Signer>,
-    cipher: Option<Cipher>,
+    signer: Option<KeyedHmac>,
+    cipher: Option<PrivacyCipher>,
 }
 
 /// Shows nothing of the keys.
@@ -89,11 +89,11 @@ impl LocalKeys {
     pub(super) fn new(user: &User, engine_id: &[u8]) -> Self {
         let signer = user.auth_key().and_then(|(protocol, ku)| {
             let kul = localize(protocol, ku, engine_id);
-            Signer::new(protocol, kul.expose())
+            KeyedHmac::new(protocol, kul.expose())
         });
         let cipher = user.privacy_key().and_then(|(auth, privacy, ku)| {
             let key = privacy_key(auth, privacy, ku, engine_id);
-            Cipher::new(privacy, key.expose())
+            PrivacyCipher::new(privacy, key.expose())
         });
         Self { signer, cipher }
     }
@@ -107,7 +107,7 @@ impl LocalKeys {
     /// Computes msgAuthenticationParameters over the parts of a whole message, in which that field is zero
     /// (RFC 3414 §6.3.1). Returns `None` without authentication.
     #[must_use]
-    pub fn sign(&self, parts: &[&[u8]]) -> Option<Digest> {
+    pub fn sign(&self, parts: &[&[u8]]) -> Option<UsmDigest> {
         self.signer.as_ref().map(|signer| signer.sign(parts))
     }
 
@@ -130,7 +130,7 @@ impl LocalKeys {
 mod tests {
     use super::{extend_blumenthal, extend_reeder, localize, password_to_key};
     use crate::Secret;
-    use crate::snmp::usm::{AuthProtocol, Level, PrivProtocol, User};
+    use crate::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, User};
 
     fn hex(secret: &Secret) -> String {
         secret.expose().iter().map(|byte| format!("{byte:02x}")).collect()
@@ -216,7 +216,7 @@ mod tests {
                 let secret = Secret::from(pass);
                 User::new("u", Some((AuthProtocol::Md5, secret.clone())), Some((privacy, secret)))
             };
-            assert_eq!(user("one").level(), Level::AuthPriv);
+            assert_eq!(user("one").level(), SecurityLevel::AuthPriv);
             let keys = user("one").localize(&ENGINE);
             let other = user("two").localize(&ENGINE);
             let plain: Vec<u8> = (0..61).collect();

@@ -13,7 +13,7 @@ pub struct UnknownName {
 }
 
 /// Removes case and hyphens, so that `sha-256`, `SHA256` and `Sha-256` are equal.
-fn plain(name: &str) -> String {
+fn normalise(name: &str) -> String {
     name.chars().filter(|c| *c != '-').map(|c| c.to_ascii_uppercase()).collect()
 }
 
@@ -89,7 +89,7 @@ impl FromStr for AuthProtocol {
 
     /// Without regard to case and hyphens; `SHA1` is `SHA`.
     fn from_str(name: &str) -> Result<Self, UnknownName> {
-        Ok(match plain(name).as_str() {
+        Ok(match normalise(name).as_str() {
             "MD5" => Self::Md5,
             "SHA" | "SHA1" => Self::Sha1,
             "SHA224" => Self::Sha224,
@@ -172,7 +172,7 @@ impl FromStr for PrivProtocol {
 
     /// Without regard to case and hyphens; `AES128` is `AES`, `3DES-EDE` is `3DES`.
     fn from_str(name: &str) -> Result<Self, UnknownName> {
-        Ok(match plain(name).as_str() {
+        Ok(match normalise(name).as_str() {
             "DES" => Self::Des,
             "3DES" | "3DESEDE" => Self::TripleDes,
             "AES" | "AES128" => Self::Aes128,
@@ -190,7 +190,7 @@ impl FromStr for PrivProtocol {
 
 /// The security level of a message (RFC 3411 §3.4.3).
 #[derive(Clone, Copy, Debug, Default, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub enum Level {
+pub enum SecurityLevel {
     /// Neither authenticated nor encrypted.
     #[default]
     NoAuthNoPriv,
@@ -200,7 +200,7 @@ pub enum Level {
     AuthPriv,
 }
 
-impl Level {
+impl SecurityLevel {
     /// All of them, the weakest first.
     pub const ALL: [Self; 3] = [Self::NoAuthNoPriv, Self::AuthNoPriv, Self::AuthPriv];
 
@@ -248,13 +248,13 @@ impl Level {
     }
 }
 
-impl fmt::Display for Level {
+impl fmt::Display for SecurityLevel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())
     }
 }
 
-impl FromStr for Level {
+impl FromStr for SecurityLevel {
     type Err = UnknownName;
 
     /// Without regard to case.
@@ -267,7 +267,7 @@ impl FromStr for Level {
 
 #[cfg(test)]
 mod tests {
-    use super::{AuthProtocol, Level, PrivProtocol};
+    use super::{AuthProtocol, PrivProtocol, SecurityLevel};
 
     #[test]
     fn names_are_read_back_whatever_their_case() {
@@ -279,11 +279,11 @@ mod tests {
             assert_eq!(protocol.name().parse(), Ok(protocol));
             assert_eq!(protocol.name().to_lowercase().replace('-', "").parse(), Ok(protocol));
         }
-        for level in Level::ALL {
+        for level in SecurityLevel::ALL {
             assert_eq!(level.name().to_uppercase().parse(), Ok(level));
-            assert_eq!(Level::from_bits(level.bits() | 4), Some(level));
+            assert_eq!(SecurityLevel::from_bits(level.bits() | 4), Some(level));
         }
-        assert_eq!(Level::from_bits(2), None);
+        assert_eq!(SecurityLevel::from_bits(2), None);
     }
 
     #[test]

@@ -1,18 +1,18 @@
 //! A user and the user's passphrases.
 
 use super::key::password_to_key;
-use super::{AuthProtocol, Level, LocalKeys, PrivProtocol};
+use super::{AuthProtocol, LocalKeys, PrivProtocol, SecurityLevel};
 use crate::Secret;
 use std::sync::{Arc, OnceLock};
 
 /// A user of the user-based security model. Clones share the keys, so the slow derivation from the
 /// passphrases happens once, when they are first needed.
 #[derive(Clone, Debug)]
-pub struct User(Arc<Inner>);
+pub struct User(Arc<SharedUser>);
 
 /// The data that all clones of a user share.
 #[derive(Debug)]
-struct Inner {
+struct SharedUser {
     name: String,
     auth: Option<(AuthProtocol, Secret)>,
     privacy: Option<(PrivProtocol, Secret)>,
@@ -33,7 +33,7 @@ impl User {
         let privacy = privacy.filter(|_| auth.is_some());
         let auth_ku = OnceLock::new();
         let privacy_ku = OnceLock::new();
-        Self(Arc::new(Inner { name: name.into(), auth, privacy, auth_ku, privacy_ku }))
+        Self(Arc::new(SharedUser { name: name.into(), auth, privacy, auth_ku, privacy_ku }))
     }
 
     /// Returns msgUserName.
@@ -56,11 +56,11 @@ impl User {
 
     /// Returns the highest level that the user supports.
     #[must_use]
-    pub fn level(&self) -> Level {
+    pub fn level(&self) -> SecurityLevel {
         match (self.auth(), self.privacy()) {
-            (None, _) => Level::NoAuthNoPriv,
-            (Some(_), None) => Level::AuthNoPriv,
-            (Some(_), Some(_)) => Level::AuthPriv,
+            (None, _) => SecurityLevel::NoAuthNoPriv,
+            (Some(_), None) => SecurityLevel::AuthNoPriv,
+            (Some(_), Some(_)) => SecurityLevel::AuthPriv,
         }
     }
 

@@ -9,7 +9,7 @@ pub(super) fn object(text: &[u8]) -> Result<Oid, String> {
     if is_numeric(text) {
         return Oid::from_ascii(text).map_err(|error| error.to_string());
     }
-    named(text).unwrap_or_else(|| {
+    parse_named(text).unwrap_or_else(|| {
         let mend = "walk with -On, so that objects stand there as numbers, or translate the names with `snmptranslate -On`";
         Err(format!("the name {} is not known here; {mend}", quote(text)))
     })
@@ -21,14 +21,14 @@ pub(super) fn is_numeric(text: &[u8]) -> bool {
 
 /// Returns whether this is a name from an unknown MIB.
 pub(super) fn is_unknown(text: &[u8]) -> bool {
-    !is_numeric(text) && named(text).is_none()
+    !is_numeric(text) && parse_named(text).is_none()
 }
 
 /// The one name that the standard MIBs give an instance, and not an object.
 const UP_TIME: (&str, &str) = ("sysUpTimeInstance", "1.3.6.1.2.1.1.3.0");
 
 /// Parses an identifier that begins with a name. Returns `None` if the name is unknown.
-fn named(text: &[u8]) -> Option<Result<Oid, String>> {
+fn parse_named(text: &[u8]) -> Option<Result<Oid, String>> {
     let text = std::str::from_utf8(text).ok()?;
     let module = text.split_once("::");
     let path = module.map_or(text, |(_, path)| path);

@@ -2,28 +2,28 @@
 
 use std::fmt::Write as _;
 
-use super::{Collected, Entry, Walk, is_plain, lines, number, quote, unhex};
+use super::{ParsedWalk, WalkBuilder, WalkEntry, is_plain, lines, number, quote, unhex};
 use crate::hex::hex;
 use crate::snmp::value::tag;
 use crate::snmp::{Oid, Value, ber};
 
-pub(super) fn read(bytes: &[u8]) -> Walk {
-    let mut collected = Collected::default();
+pub(super) fn read(bytes: &[u8]) -> ParsedWalk {
+    let mut collected = WalkBuilder::default();
     for (number, line) in lines(bytes) {
         if line.trim_ascii().is_empty() || line.starts_with(b"#") {
             continue;
         }
         match entry(line) {
             Ok(entry) => {
-                if is_kept(line) {
+                if is_writable(line) {
                     collected.writable.insert(entry.object.clone());
                 }
-                collected.take(number, entry);
+                collected.add(number, entry);
             }
             Err(what) => collected.skip(number, what),
         }
     }
-    collected.walk()
+    collected.finish()
 }
 
 /// Returns whether a line is `OID|TAG|VALUE`.
@@ -33,7 +33,7 @@ pub(super) fn is_record(line: &[u8]) -> bool {
     is_object && fields.next().is_some() && fields.next().is_some()
 }
 
-fn entry(line: &[u8]) -> Result<Entry, String> {
+fn entry(line: &[u8]) -> Result<WalkEntry, String> {
     let mut fields = line.splitn(3, |byte| *byte == b'|');
     let (Some(object), Some(tag), Some(text)) = (fields.next(), fields.next(), fields.next()) else {
         return Err(format!("{} is not OID|TAG|VALUE", quote(line)));
@@ -43,19 +43,19 @@ fn entry(line: &[u8]) -> Result<Entry, String> {
     let tag = parts.next().unwrap_or_default();
     let value = match parts.next() {
         None => value(tag, text),
-        Some(module) => varied(tag, module, text),
+        Some(module) => initial_value(tag, module, text),
     };
-    value.map(|value| Entry { object, value })
+    value.map(|value| WalkEntry { object, value })
 }
 
 /// Returns whether snmpsim keeps what is written to the object.
-fn is_kept(line: &[u8]) -> bool {
+fn is_writable(line: &[u8]) -> bool {
     line.split(|byte| *byte == b'|').nth(1).is_some_and(|tag| tag.ends_with(b":writecache"))
 }
 
 /// Returns the initial value of a variation such as `4:writecache|value=Server 1` or
 /// `65:numeric|initial=5,rate=1`.
-fn varied(tag: &[u8], module: &[u8], options: &[u8]) -> Result<Value, String> {
+fn initial_value(tag: &[u8], module: &[u8], options: &[u8]) -> Result<Value, String> {
     let option = |name: &[u8]| {
         // A value may have commas of its own if it is the only option, as in a written string.
         let only = options.strip_prefix(name).and_then(|rest| rest.strip_prefix(b"="));
@@ -92,12 +92,14 @@ fn value(written: &[u8], text: &[u8]) -> Result<Value, String> {
                 .ok_or_else(|| format!("{} is not an even number of hex digits", quote(text)))
                 .map(|octets| ber::value(tag, &octets))
         }
-        Some(_) => escaped(text).map(|octets| of_text(tag, &octets)).map_err(|what| what.to_owned())?,
-        None => of_text(tag, text),
+        Some(_) => {
+            unescape(text).map(|octets| parse_text_value(tag, &octets)).map_err(|what| what.to_owned())?
+        }
+        None => parse_text_value(tag, text),
     }?;
     match value {
         Value::NoSuchObject | Value::NoSuchInstance | Value::EndOfMibView => {
-            Err(format!("{} is no value", super::shown(&value)))
+            Err(format!("{} is no value", super::format_value(&value)))
         }
         Value::Unknown(tag, octets) if is_known(tag) => {
             Err(format!("a value of type {tag} cannot be {}", quote(hex(&octets).as_bytes())))
@@ -110,7 +112,7 @@ fn is_known(tag: u8) -> bool {
     matches!(tag, tag::INTEGER | tag::NULL | tag::OBJECT_ID | tag::IP_ADDRESS..=tag::OPAQUE | tag::COUNTER64)
 }
 
-fn of_text(tag: u8, text: &[u8]) -> Result<Value, String> {
+fn parse_text_value(tag: u8, text: &[u8]) -> Result<Value, String> {
     let wrong = |wanted: &str| format!("{} is not {wanted}", quote(text));
     Ok(match tag {
         tag::INTEGER => Value::Integer(number(text).ok_or_else(|| wrong("an integer"))?),
@@ -151,7 +153,7 @@ pub(super) fn address(text: &[u8]) -> Option<[u8; 4]> {
 /// Decodes Python's escapes, as in `'a\x00
 ///
 /// '`.
-fn escaped(text: &[u8]) -> Result<Vec<u8>, &'static str> {
+fn unescape(text: &[u8]) -> Result<Vec<u8>, &'static str> {
     const WRONG: &str = "an escape that Python does not have";
     let mut octets = Vec::with_capacity(text.len());
     let mut bytes = text.iter().copied();
@@ -178,9 +180,9 @@ fn escaped(text: &[u8]) -> Result<Vec<u8>, &'static str> {
     Ok(octets)
 }
 
-pub(super) fn write(entries: &[Entry]) -> String {
+pub(super) fn write(entries: &[WalkEntry]) -> String {
     let mut text = String::with_capacity(entries.len() * 48);
-    for Entry { object, value } in entries {
+    for WalkEntry { object, value } in entries {
         if value.is_exception() {
             continue;
         }

@@ -3,13 +3,13 @@
 use std::borrow::Cow;
 
 use super::object::{is_numeric, is_unknown, object};
-use super::{Collected, Entry, Walk, foreign, quote, typed};
+use super::{ParsedWalk, WalkBuilder, WalkEntry, foreign, quote, typed};
 
-pub(super) fn read(bytes: &[u8]) -> Walk {
-    let mut reader = Reader {
-        has_types: super::lines(bytes).any(|(_, line)| start(line).is_some_and(|(_, text)| tells_type(text))),
+pub(super) fn read(bytes: &[u8]) -> ParsedWalk {
+    let mut reader = WalkParser {
+        has_types: super::lines(bytes).any(|(_, line)| start(line).is_some_and(|(_, text)| has_type(text))),
         is_wrapped: super::lines(bytes).any(|(_, line)| is_wrapped(line)),
-        ..Reader::default()
+        ..WalkParser::default()
     };
     for (number, line) in super::lines(bytes) {
         reader.line(number, line);
@@ -19,18 +19,18 @@ pub(super) fn read(bytes: &[u8]) -> Walk {
 
 /// A value whose lines are still being collected.
 #[derive(Debug)]
-struct Pending<'a> {
+struct PendingValue<'a> {
     line: usize,
     object: &'a [u8],
     text: Cow<'a, [u8]>,
-    goes_on: GoesOn,
+    goes_on: ValueContinuation,
     /// The length of its last line.
     width: usize,
 }
 
 /// The way in which a value may continue on the next line.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum GoesOn {
+enum ValueContinuation {
     /// The value is complete.
     No,
     /// In quotes that are not closed yet.
@@ -50,13 +50,13 @@ const WRAP: usize = 72;
 
 /// The parser's state between two lines.
 #[derive(Debug, Default)]
-struct Reader<'a> {
+struct WalkParser<'a> {
     /// Whether any value has a type.
     has_types: bool,
     /// Whether a mail client has wrapped long lines.
     is_wrapped: bool,
-    pending: Option<Pending<'a>>,
-    collected: Collected,
+    pending: Option<PendingValue<'a>>,
+    collected: WalkBuilder,
 }
 
 /// Messages of the tools themselves, which may occur anywhere.
@@ -68,11 +68,12 @@ const REMARKS: [&[u8]; 5] = [
     b"Error: OID not increasing",
 ];
 
-impl<'a> Reader<'a> {
+impl<'a> WalkParser<'a> {
     fn line(&mut self, number: usize, line: &'a [u8]) {
-        let in_quotes = self.pending.as_ref().is_some_and(|pending| pending.goes_on == GoesOn::Quoted);
-        if let Some((object, text)) =
-            start(line).filter(|(object, text)| !in_quotes || is_surely(object) && typed::is_typed(text))
+        let in_quotes =
+            self.pending.as_ref().is_some_and(|pending| pending.goes_on == ValueContinuation::Quoted);
+        if let Some((object, text)) = start(line)
+            .filter(|(object, text)| !in_quotes || is_surely_object(object) && typed::is_typed(text))
         {
             return self.begin(number, object, text.into());
         }
@@ -80,13 +81,13 @@ impl<'a> Reader<'a> {
             return self.begin(number, object, text.into());
         }
         let is_wrapped_value =
-            self.pending.as_ref().is_some_and(|pending| pending.goes_on == GoesOn::Wrapped);
-        if self.is_wrapped && !in_quotes && !is_wrapped_value && is_surely(line) {
+            self.pending.as_ref().is_some_and(|pending| pending.goes_on == ValueContinuation::Wrapped);
+        if self.is_wrapped && !in_quotes && !is_wrapped_value && is_surely_object(line) {
             return self.begin(number, line, Cow::Borrowed(b""));
         }
         let is_remark = !in_quotes && REMARKS.iter().any(|remark| line.starts_with(remark));
         match &mut self.pending {
-            Some(pending) if !is_remark && pending.takes(line) => pending.add(line, self.is_wrapped),
+            Some(pending) if !is_remark && pending.accepts(line) => pending.add(line, self.is_wrapped),
             _ if line.trim_ascii().is_empty() => {}
             // Text that a mail client has wrapped after a value is only a rendering of it, such as a time.
             Some(_) if self.is_wrapped && !is_remark => {}
@@ -96,32 +97,33 @@ impl<'a> Reader<'a> {
 
     fn begin(&mut self, line: usize, object: &'a [u8], text: Cow<'a, [u8]>) {
         self.flush();
-        let goes_on = if self.is_wrapped && is_open(&text) { GoesOn::Wrapped } else { goes_on(&text) };
+        let goes_on =
+            if self.is_wrapped && is_open(&text) { ValueContinuation::Wrapped } else { continuation(&text) };
         let width = object.len() + " = ".len() + text.len();
-        self.pending = Some(Pending { line, object, text, goes_on, width });
+        self.pending = Some(PendingValue { line, object, text, goes_on, width });
     }
 
     fn flush(&mut self) {
         let Some(pending) = self.pending.take() else { return };
         let line = pending.line;
-        if pending.goes_on == GoesOn::Quoted {
+        if pending.goes_on == ValueContinuation::Quoted {
             return self.collected.skip(line, "the quotes are never closed".to_owned());
         }
         let read = object(pending.object).and_then(|object| {
-            let typed::Read { value, guessed } = typed::read(&object, &pending.text, self.has_types)?;
-            Ok((Entry { object, value }, guessed))
+            let typed::ParsedValue { value, guessed } = typed::read(&object, &pending.text, self.has_types)?;
+            Ok((WalkEntry { object, value }, guessed))
         });
         match read {
             Ok((entry, guessed)) => {
                 if guessed {
                     self.collected.guessed.push(line);
                 }
-                self.collected.take(line, entry);
+                self.collected.add(line, entry);
             }
             Err(what) => {
                 // Many files have lines like `name.part = value`. Only a walk has a module before the name or
                 // a type after it.
-                let is_of_walk = is_surely(pending.object) || typed::is_typed(&pending.text);
+                let is_of_walk = is_surely_object(pending.object) || typed::is_typed(&pending.text);
                 if is_of_walk && is_unknown(pending.object) {
                     self.collected.unknown.push(line);
                 }
@@ -130,18 +132,21 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn finish(mut self) -> Walk {
+    fn finish(mut self) -> ParsedWalk {
         self.flush();
-        self.collected.walk()
+        self.collected.finish()
     }
 }
 
-impl Pending<'_> {
-    fn takes(&self, line: &[u8]) -> bool {
+impl PendingValue<'_> {
+    fn accepts(&self, line: &[u8]) -> bool {
         match self.goes_on {
-            GoesOn::No => false,
-            GoesOn::Quoted | GoesOn::Text | GoesOn::Reading | GoesOn::Wrapped => true,
-            GoesOn::Hex => {
+            ValueContinuation::No => false,
+            ValueContinuation::Quoted
+            | ValueContinuation::Text
+            | ValueContinuation::Reading
+            | ValueContinuation::Wrapped => true,
+            ValueContinuation::Hex => {
                 let first = line.split(|byte| *byte == b' ').find(|part| !part.is_empty());
                 first.is_some_and(|part| part.len() == 2 && part.iter().all(u8::is_ascii_hexdigit))
             }
@@ -149,26 +154,26 @@ impl Pending<'_> {
     }
 
     fn add(&mut self, line: &[u8], is_wrapped: bool) {
-        if self.goes_on == GoesOn::Reading {
+        if self.goes_on == ValueContinuation::Reading {
             if line.trim_ascii_end().ends_with(b"]") {
-                self.goes_on = GoesOn::Hex;
+                self.goes_on = ValueContinuation::Hex;
             }
             return;
         }
         let text = self.text.to_mut();
-        if self.goes_on == GoesOn::Wrapped {
+        if self.goes_on == ValueContinuation::Wrapped {
             let rest = line.strip_prefix(b"= ").unwrap_or(line);
             if !text.is_empty() {
                 text.push(b' ');
             }
             text.extend_from_slice(rest);
             self.width = line.len();
-            self.goes_on = if is_open(text) { GoesOn::Wrapped } else { goes_on(text) };
+            self.goes_on = if is_open(text) { ValueContinuation::Wrapped } else { continuation(text) };
             return;
         }
         // A mail client breaks a line where the next word does not fit, and may keep the space before it.
         let word = line.split(|byte| *byte == b' ').next().map_or(0, <[u8]>::len);
-        let is_broken = is_wrapped && self.width + 1 + word > WRAP && self.goes_on != GoesOn::Hex;
+        let is_broken = is_wrapped && self.width + 1 + word > WRAP && self.goes_on != ValueContinuation::Hex;
         if !is_broken {
             text.push(b'\n');
         } else if !text.ends_with(b" ") {
@@ -177,8 +182,8 @@ impl Pending<'_> {
         text.extend_from_slice(line);
         self.width = line.len();
         match self.goes_on {
-            GoesOn::Quoted if closes(line) => self.goes_on = GoesOn::No,
-            GoesOn::Hex if opens_reading(line) => self.goes_on = GoesOn::Reading,
+            ValueContinuation::Quoted if closes(line) => self.goes_on = ValueContinuation::No,
+            ValueContinuation::Hex if opens_reading(line) => self.goes_on = ValueContinuation::Reading,
             _ => {}
         }
     }
@@ -203,7 +208,7 @@ fn is_open(text: &[u8]) -> bool {
 }
 
 /// Returns whether the value has a type, which options such as `-Oq` would leave out.
-fn tells_type(text: &[u8]) -> bool {
+fn has_type(text: &[u8]) -> bool {
     !matches!(typed::kind(text).0, b"" | b"Opaque" | b"OPAQUE")
 }
 
@@ -216,19 +221,20 @@ fn start(line: &[u8]) -> Option<(&[u8], &[u8])> {
     if let Some(text) =
         rest.strip_prefix(b"= ").or_else(|| rest.strip_prefix(b"=").filter(|rest| rest.is_empty()))
     {
-        return could_be(object).then_some((object, text));
+        return could_be_object(object).then_some((object, text));
     }
-    is_surely(object).then_some((object, rest))
+    is_surely_object(object).then_some((object, rest))
 }
 
 /// Returns whether this may be a name or number with an instance after it.
-fn could_be(object: &[u8]) -> bool {
+fn could_be_object(object: &[u8]) -> bool {
     let is_part = |byte: &u8| byte.is_ascii_alphanumeric() || b".:-_[]\"'/".contains(byte);
-    object.iter().all(is_part) && (object.contains(&b'.') || object.contains(&b'[') || is_surely(object))
+    object.iter().all(is_part)
+        && (object.contains(&b'.') || object.contains(&b'[') || is_surely_object(object))
 }
 
 /// Returns whether this is clearly an object, even in the middle of a text value.
-fn is_surely(object: &[u8]) -> bool {
+fn is_surely_object(object: &[u8]) -> bool {
     let begins = |prefixes: &[&[u8]]| prefixes.iter().any(|prefix| object.starts_with(prefix));
     let has_module = || {
         let at = object.windows(2).position(|pair| pair == b"::");
@@ -244,18 +250,18 @@ fn could_have_module(object: &[u8]) -> bool {
     object.iter().all(|byte| byte.is_ascii_graphic())
 }
 
-fn goes_on(text: &[u8]) -> GoesOn {
+fn continuation(text: &[u8]) -> ValueContinuation {
     let (kind, rest) = typed::kind(text);
     match kind {
         b"STRING" | b"" => match rest.strip_prefix(b"\"") {
-            Some(inside) if closes(inside) => GoesOn::No,
-            Some(_) => GoesOn::Quoted,
-            None if kind.is_empty() => GoesOn::No,
-            None => GoesOn::Text,
+            Some(inside) if closes(inside) => ValueContinuation::No,
+            Some(_) => ValueContinuation::Quoted,
+            None if kind.is_empty() => ValueContinuation::No,
+            None => ValueContinuation::Text,
         },
-        b"Hex-STRING" if opens_reading(rest) => GoesOn::Reading,
-        b"Hex-STRING" | b"BITS" | b"Opaque" | b"OPAQUE" => GoesOn::Hex,
-        _ => GoesOn::No,
+        b"Hex-STRING" if opens_reading(rest) => ValueContinuation::Reading,
+        b"Hex-STRING" | b"BITS" | b"Opaque" | b"OPAQUE" => ValueContinuation::Hex,
+        _ => ValueContinuation::No,
     }
 }
 

@@ -4,12 +4,12 @@ use super::hint;
 use super::object::object;
 use super::snmprec::address;
 use super::{number, quote, unhex};
-use crate::snmp::name::{self, Kind};
+use crate::snmp::name::{self, ObjectSyntaxKind};
 use crate::snmp::{Oid, Value};
 
 /// A parsed value, and whether its type had to be guessed.
 #[derive(Debug)]
-pub(super) struct Read {
+pub(super) struct ParsedValue {
     pub(super) value: Value,
     pub(super) guessed: bool,
 }
@@ -64,9 +64,9 @@ pub(super) fn is_typed(text: &[u8]) -> bool {
 }
 
 /// Parses a value. `has_types` says whether other values of the walk have types.
-pub(super) fn read(object: &Oid, text: &[u8], has_types: bool) -> Result<Read, String> {
+pub(super) fn read(object: &Oid, text: &[u8], has_types: bool) -> Result<ParsedValue, String> {
     if text.trim_ascii() == NULL {
-        return Ok(Read { value: Value::Null, guessed: false });
+        return Ok(ParsedValue { value: Value::Null, guessed: false });
     }
     if NO_VALUE.iter().any(|remark| text.starts_with(remark)) {
         return Err(format!("{} is no value", quote(text)));
@@ -86,7 +86,7 @@ pub(super) fn read(object: &Oid, text: &[u8], has_types: bool) -> Result<Read, S
         b"Counter64" => first_word(rest).map(Value::Counter64),
         b"Timeticks" => ticks(rest).map(Value::TimeTicks),
         b"OID" => {
-            return Ok(Read {
+            return Ok(ParsedValue {
                 value: Value::ObjectId(super::object::object(rest.trim_ascii())?),
                 guessed: false,
             });
@@ -99,7 +99,7 @@ pub(super) fn read(object: &Oid, text: &[u8], has_types: bool) -> Result<Read, S
         b"Opaque" | b"OPAQUE" => opaque(rest),
         _ => return Err(format!("values of type {} are not taken", String::from_utf8_lossy(kind))),
     };
-    value.map(|value| Read { value, guessed: false }).ok_or_else(wrong)
+    value.map(|value| ParsedValue { value, guessed: false }).ok_or_else(wrong)
 }
 
 /// Parses a string. In quotes, `\` escapes `"` and `\`. Without quotes, the object has a display hint, which
@@ -108,12 +108,12 @@ fn string(object: &Oid, text: &[u8]) -> Option<Value> {
     if let Some(inside) = quoted(text) {
         return Some(Value::OctetString(inside));
     }
-    if known(object) == Some(Kind::Address)
+    if known_kind(object) == Some(ObjectSyntaxKind::Address)
         && let Some(octets) = physical(text.trim_ascii())
     {
         return Some(Value::OctetString(octets));
     }
-    if known(object) != Some(Kind::Text)
+    if known_kind(object) != Some(ObjectSyntaxKind::Text)
         && let Some(octets) = hint::octets(text.trim_ascii())
     {
         return Some(Value::OctetString(octets));
@@ -122,8 +122,8 @@ fn string(object: &Oid, text: &[u8]) -> Option<Value> {
     text.get(..end).map(|text| Value::OctetString(text.to_vec()))
 }
 
-fn known(object: &Oid) -> Option<Kind> {
-    name::nearest(object).map(|(named, _)| named.kind).filter(|kind| *kind != Kind::Node)
+fn known_kind(object: &Oid) -> Option<ObjectSyntaxKind> {
+    name::nearest(object).map(|(named, _)| named.kind).filter(|kind| *kind != ObjectSyntaxKind::Node)
 }
 
 fn quoted(text: &[u8]) -> Option<Vec<u8>> {
@@ -232,12 +232,13 @@ fn opaque(text: &[u8]) -> Option<Value> {
 
 /// Parses a value without a type. The type is that of the object if it is known, and is guessed otherwise.
 /// `-Oq` and `-OQ` omit all types, and `-Ot` only `TimeTicks`.
-fn untyped(object: &Oid, text: &[u8], has_types: bool) -> Result<Read, String> {
-    let sure = |value| Ok(Read { value, guessed: false });
+fn untyped(object: &Oid, text: &[u8], has_types: bool) -> Result<ParsedValue, String> {
+    let sure = |value| Ok(ParsedValue { value, guessed: false });
     if let Some(inside) = quoted(text) {
         let is_hex = inside.len() > 2 && inside.ends_with(b" ");
         // A text is printed in hex only if it has characters outside ASCII.
-        let is_text = |octets: &Vec<u8>| known(object) == Some(Kind::Text) && octets.is_ascii();
+        let is_text =
+            |octets: &Vec<u8>| known_kind(object) == Some(ObjectSyntaxKind::Text) && octets.is_ascii();
         let octets = if is_hex { hex_words(&inside).filter(|octets| !is_text(octets)) } else { None };
         return sure(Value::OctetString(octets.unwrap_or(inside)));
     }
@@ -245,21 +246,21 @@ fn untyped(object: &Oid, text: &[u8], has_types: bool) -> Result<Read, String> {
     if has_types && let Some(ticks) = number(word) {
         return sure(Value::TimeTicks(ticks));
     }
-    let of_kind = match known(object) {
-        None => return Ok(Read { value: guess(word), guessed: true }),
-        Some(Kind::Integer) => integer(word).map(Value::Integer),
-        Some(Kind::Counter) => first_word(word).map(Value::Counter32),
-        Some(Kind::Gauge) => first_word(word).map(Value::Gauge32),
-        Some(Kind::Counter64) => first_word(word).map(Value::Counter64),
-        Some(Kind::Ticks) => clock(word).or_else(|| number(word)).map(Value::TimeTicks),
-        Some(Kind::ObjectId) => self::object(word).ok().map(Value::ObjectId),
-        Some(Kind::Address) => physical(word).map(Value::OctetString),
-        Some(Kind::Octets) => {
+    let of_kind = match known_kind(object) {
+        None => return Ok(ParsedValue { value: guess(word), guessed: true }),
+        Some(ObjectSyntaxKind::Integer) => integer(word).map(Value::Integer),
+        Some(ObjectSyntaxKind::Counter) => first_word(word).map(Value::Counter32),
+        Some(ObjectSyntaxKind::Gauge) => first_word(word).map(Value::Gauge32),
+        Some(ObjectSyntaxKind::Counter64) => first_word(word).map(Value::Counter64),
+        Some(ObjectSyntaxKind::Ticks) => clock(word).or_else(|| number(word)).map(Value::TimeTicks),
+        Some(ObjectSyntaxKind::ObjectId) => self::object(word).ok().map(Value::ObjectId),
+        Some(ObjectSyntaxKind::Address) => physical(word).map(Value::OctetString),
+        Some(ObjectSyntaxKind::Octets) => {
             let octets = hint::octets(word).or_else(|| hint::bits(word)).unwrap_or_else(|| word.to_vec());
             Some(Value::OctetString(octets))
         }
-        Some(Kind::IpAddress) => address(word).map(Value::IpAddress),
-        Some(Kind::Text | Kind::Node) => Some(Value::OctetString(text.to_vec())),
+        Some(ObjectSyntaxKind::IpAddress) => address(word).map(Value::IpAddress),
+        Some(ObjectSyntaxKind::Text | ObjectSyntaxKind::Node) => Some(Value::OctetString(text.to_vec())),
     };
     match of_kind {
         Some(value) => sure(value),
