@@ -8,7 +8,7 @@ use fencelab_base::input::InputKind;
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::corpus::Corpus;
 use fencelab_recorder::import::{ImportKind, recognise};
-use fencelab_suites::{Expected, quoted};
+use fencelab_suites::{ExpectedFindings, shell_quote};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 
@@ -84,12 +84,12 @@ impl CorpusArgs {
     }
 
     /// Reads the expected findings of the corpus, from the first `expected.toml` that exists.
-    pub(crate) fn expected(&self) -> Result<Expected, VerbError> {
+    pub(crate) fn expected(&self) -> Result<ExpectedFindings, VerbError> {
         match self.all()?.read("expected.toml").or_exit(ExitKind::Input)? {
             Some((file, bytes)) => {
-                Expected::parse(&file, &String::from_utf8_lossy(&bytes)).or_exit(ExitKind::Input)
+                ExpectedFindings::parse(&file, &String::from_utf8_lossy(&bytes)).or_exit(ExitKind::Input)
             }
-            None => Ok(Expected::default()),
+            None => Ok(ExpectedFindings::default()),
         }
     }
 }
@@ -100,11 +100,11 @@ fn advice_for_file(name: &str) -> Option<String> {
     if !path.is_file() {
         return None;
     }
-    let file = quoted(name);
-    let folder = quoted(&path.with_extension("").display().to_string());
+    let file = shell_quote(name);
+    let folder = shell_quote(&path.with_extension("").display().to_string());
     if path.file_name().is_some_and(|name| name == "device.toml") {
         let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        return Some(format!("name the folder of `{name}`: {}", quoted(&folder.display().to_string())));
+        return Some(format!("name the folder of `{name}`: {}", shell_quote(&folder.display().to_string())));
     }
     let bytes = match InputKind::Recording.read(path) {
         Ok(bytes) => bytes,

@@ -9,7 +9,7 @@ pub(crate) mod sample;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fencelab_suites::{Cause, Coverage, Finding, Report};
+use fencelab_suites::{CaseCoverage, Finding, FindingCause, Report};
 
 use crate::wording::{counted, format_duration};
 
@@ -45,7 +45,7 @@ pub(crate) enum RunGrade {
 impl RunOutcome {
     /// Returns every cause with its findings. The gravest cause comes first, and at the same gravity the one
     /// with the most ordinary condition. Within a cause, the simplest finding comes first.
-    pub(crate) fn causes(&self) -> impl Iterator<Item = (&Cause, Vec<&Finding>)> {
+    pub(crate) fn causes(&self) -> impl Iterator<Item = (&FindingCause, Vec<&Finding>)> {
         let mut findings = self.report.findings();
         findings.sort_by_cached_key(|finding| order::rank(finding));
         let mut of_cause: BTreeMap<&str, Vec<&Finding>> = BTreeMap::new();
@@ -57,13 +57,13 @@ impl RunOutcome {
             .causes
             .iter()
             .map(|cause| (cause, of_cause.remove(cause.id.as_str()).unwrap_or_default()));
-        let mut causes: Vec<(&Cause, Vec<&Finding>)> = with_findings.collect();
+        let mut causes: Vec<(&FindingCause, Vec<&Finding>)> = with_findings.collect();
         causes.sort_by_cached_key(|(_, findings)| findings.first().map(|finding| order::rank(finding)));
         causes.into_iter()
     }
 
     /// Returns the causes that have unexpected findings, with only those findings.
-    pub(crate) fn unexpected(&self) -> impl Iterator<Item = (&Cause, Vec<&Finding>)> {
+    pub(crate) fn unexpected(&self) -> impl Iterator<Item = (&FindingCause, Vec<&Finding>)> {
         self.causes().filter_map(|(cause, mut findings)| {
             findings.retain(|finding| finding.expected.is_none());
             (!findings.is_empty()).then_some((cause, findings))
@@ -90,7 +90,7 @@ impl RunOutcome {
     /// Returns a sentence on how much of the planned search was played, or `None` without a search.
     pub(crate) fn coverage(&self) -> Option<String> {
         let all = &self.report.coverage;
-        let sum = |of: fn(&Coverage) -> u64| all.iter().map(of).fold(0, u64::saturating_add);
+        let sum = |of: fn(&CaseCoverage) -> u64| all.iter().map(of).fold(0, u64::saturating_add);
         let played = sum(|it| it.played);
         let planned = sum(|it| it.planned);
         if planned == 0 {

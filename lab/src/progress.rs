@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{self, IsTerminal, Read, Seek, SeekFrom};
 use std::time::{Duration, Instant};
 
-use fencelab_suites::{Progress, Suite};
+use fencelab_suites::{RunProgress, Suite};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::terminal::harmless;
@@ -47,7 +47,7 @@ impl SuiteProgressBar {
     }
 
     /// Shows the latest progress.
-    pub(crate) fn show(&mut self, progress: &Progress) {
+    pub(crate) fn show(&mut self, progress: &RunProgress) {
         let now = Instant::now();
         let begins = self.suite.is_none_or(|(suite, _)| suite != progress.suite);
         if begins {

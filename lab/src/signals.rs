@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use fencelab_suites::Stop;
+use fencelab_suites::StopHandle;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -57,12 +57,12 @@ fn is_hangup_ignored() -> bool {
 
 /// From now on, SIGINT, SIGTERM or SIGHUP stops the run, which then reports what it has found. A second
 /// signal ends the program at once.
-pub(crate) fn ask_to_stop(stop: Stop) -> Result<(), VerbError> {
+pub(crate) fn ask_to_stop(stop: StopHandle) -> Result<(), VerbError> {
     let runtime = runtime()?;
     let mut signals = runtime.block_on(async { ShutdownSignals::catch() })?;
     std::thread::spawn(move || {
         runtime.block_on(signals.wait());
-        stop.ask();
+        stop.request();
         // If nobody reads standard error, this blocks, and the second signal must still end the program.
         std::thread::spawn(|| {
             eprintln!(

@@ -18,4 +18,4 @@ pub mod parity;
 pub mod right_plug;
 pub mod segmentation;
 
-pub(crate) use judge::{judge, judge_named, needs_contact};
+pub(crate) use judge::{judge, judge_named, require_contact};

@@ -14,14 +14,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::builder::Work;
-use crate::model::cell::{Cell, Verdict};
-use crate::model::coverage::{Coverage, SearchEnd};
-use crate::model::expected::Mended;
-use crate::model::fault_run::Trial;
+pub(crate) use self::builder::ReportBuilder;
+use crate::model::cell::{ReportCell, Verdict};
+use crate::model::coverage::{CaseCoverage, SearchEnd};
+use crate::model::expected::FixedFinding;
+use crate::model::fault_run::FaultRun;
 use crate::model::finding::Finding;
 use crate::model::seconds;
-use crate::model::verdict::Class;
+use crate::model::verdict::BreachClass;
 
 /// The results of a run of [`crate::run_plan`]. A stored report has these fields, and the findings of all
 /// cells in one list.
@@ -44,16 +44,16 @@ pub struct Report {
     /// The causes of the findings, the most severe first. A cause has one entry, however many cases, actions,
     /// devices and agents with shared code show it.
     #[serde(default)]
-    pub causes: Vec<Cause>,
+    pub causes: Vec<FindingCause>,
     /// One cell for each agent × device × suite × check.
     #[serde(rename = "table")]
-    pub cells: Vec<Cell>,
+    pub cells: Vec<ReportCell>,
     /// The devices that were tried, in the order in which they were given.
     #[serde(default)]
     pub devices: Vec<DeviceNote>,
     /// Expected findings that did not occur although all planned cases were played.
     #[serde(default)]
-    pub mended: Vec<Mended>,
+    pub mended: Vec<FixedFinding>,
     /// Messages about what could not be tested at all, such as an agent without metadata.
     #[serde(default)]
     pub troubles: Vec<String>,
@@ -62,10 +62,10 @@ pub struct Report {
     pub not_observed: Vec<String>,
     /// What was played of each agent on each device.
     #[serde(default)]
-    pub coverage: Vec<Coverage>,
+    pub coverage: Vec<CaseCoverage>,
     /// The runs under the fault that the user named. Empty in a search.
     #[serde(skip)]
-    pub trials: Vec<Trial>,
+    pub trials: Vec<FaultRun>,
 }
 
 /// A device that was tested, with the origin of its description.
@@ -79,11 +79,11 @@ pub struct DeviceNote {
 
 /// A group of findings that share a class, a condition, a protocol and the agent's code.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Cause {
+pub struct FindingCause {
     /// `C1`, `C2`, …
     pub id: String,
     /// The kind of breach.
-    pub class: Class,
+    pub class: BreachClass,
     /// The condition that its findings share, in words.
     pub condition: String,
     /// The properties that it breaks.
@@ -103,7 +103,7 @@ impl Report {
     /// findings do not count against it.
     pub fn holds(&self) -> bool {
         let is_whole = self.troubles.is_empty() && self.not_observed.is_empty();
-        is_whole && !self.has_failed() && self.cells.iter().any(Cell::is_observed)
+        is_whole && !self.has_failed() && self.cells.iter().any(ReportCell::is_observed)
     }
 
     /// Returns whether the run passes, has no expected findings, observed every check that applies, and played all basic cases.
@@ -122,14 +122,14 @@ impl Report {
     pub const INTERRUPTED: &str = "interrupted after";
 
     /// Marks each finding as expected for which `reason` returns a reason, and decides the verdicts again.
-    pub fn expect(&mut self, reason: &dyn Fn(&Finding) -> Option<String>) {
+    pub fn mark_expected(&mut self, reason: &dyn Fn(&Finding) -> Option<String>) {
         let mut unexpected = BTreeSet::new();
         for cell in &mut self.cells {
             for finding in &mut cell.findings {
                 finding.expected = finding.expected.take().or_else(|| reason(finding));
                 unexpected.extend(finding.expected.is_none().then(|| finding.cause.clone()));
             }
-            cell.close();
+            cell.decide_verdict();
         }
         for cause in &mut self.causes {
             cause.expected = !unexpected.contains(&cause.id);

@@ -9,82 +9,82 @@ pub mod stopwatch;
 
 use std::time::Duration;
 
-pub use self::forecast::Forecast;
+pub use self::forecast::RunForecast;
 use crate::exec::discovery::agents_for;
-use crate::exec::loopback::Arena;
+use crate::exec::loopback::ProcessEnvironment;
 use crate::model::agent::AgentChoice;
 use crate::model::cell::totals;
 use crate::model::suite::Suite;
-use crate::report::{Report, Work};
+use crate::report::{Report, ReportBuilder};
 use crate::search::hunt::{self, HuntEvent};
-use crate::search::pair::meet;
-use crate::search::plan::{Plan, Progress};
-use crate::search::shares::{self, small};
+use crate::search::pair::load_pairs;
+use crate::search::plan::{Plan, RunProgress};
+use crate::search::shares::{self, saturating_u32};
 
 /// A receiver of news from a running plan.
-pub trait Watcher {
+pub trait RunWatcher {
     /// Called before the first case.
-    fn begins(&mut self, _forecast: &Forecast) {}
+    fn on_start(&mut self, _forecast: &RunForecast) {}
 
     /// Called a few times a second while cases run.
-    fn goes_on(&mut self, _progress: &Progress) {}
+    fn on_progress(&mut self, _progress: &RunProgress) {}
 
     /// Called when the search continues from a journal. `summary` is one line that says what the journal
     /// holds and what has changed.
-    fn resumes(&mut self, _summary: &str) {}
+    fn on_resume(&mut self, _summary: &str) {}
 
     /// Called with the results so far when the built-in agents are done and external ones follow.
-    fn has_part(&mut self, _report: &Report) {}
+    fn on_partial_report(&mut self, _report: &Report) {}
 }
 
 /// Runs a plan and returns its report. `progress` is called a few times a second while cases run.
 ///
 /// It blocks, and starts threads of its own: call it from a plain thread, not from inside an async runtime.
-pub fn run_plan(plan: &Plan, progress: &mut dyn FnMut(&Progress)) -> Report {
+pub fn run_plan(plan: &Plan, progress: &mut dyn FnMut(&RunProgress)) -> Report {
     /// A watcher that only forwards the progress.
-    struct Plain<'a>(&'a mut dyn FnMut(&Progress));
-    impl Watcher for Plain<'_> {
-        fn goes_on(&mut self, progress: &Progress) {
+    struct ProgressWatcher<'a>(&'a mut dyn FnMut(&RunProgress));
+    impl RunWatcher for ProgressWatcher<'_> {
+        fn on_progress(&mut self, progress: &RunProgress) {
             (self.0)(progress);
         }
     }
-    watch_plan(plan, &mut Plain(progress))
+    watch_plan(plan, &mut ProgressWatcher(progress))
 }
 
 /// Does the same as [`run_plan`], and sends all news of the run to `watcher`.
-pub fn watch_plan(plan: &Plan, watcher: &mut dyn Watcher) -> Report {
-    let parts = parts(plan);
-    let mut work = Work::new(plan);
+pub fn watch_plan(plan: &Plan, watcher: &mut dyn RunWatcher) -> Report {
+    let parts = split_plan(plan);
+    let mut work = ReportBuilder::new(plan);
     if parts.len() > 1 {
-        watcher.begins(&Forecast::of_choices(plan));
+        watcher.on_start(&RunForecast::from_choices(plan));
     }
     for (at, part) in parts.iter().enumerate() {
-        if plan.stop.is_asked() {
+        if plan.stop.is_requested() {
             break;
         }
-        play(&mut work, part, parts.len() == 1, watcher);
-        if at + 1 < parts.len() && !plan.stop.is_asked() {
-            watcher.has_part(&work.report());
+        play_part(&mut work, part, parts.len() == 1, watcher);
+        if at + 1 < parts.len() && !plan.stop.is_requested() {
+            watcher.on_partial_report(&work.build());
         }
     }
     if plan.suites.contains(&Suite::Regression) {
-        work.cells.extend(regression::recordings(plan, &work.pairs, &mut work.troubles));
+        work.cells.extend(regression::check_recordings(plan, &work.pairs, &mut work.troubles));
     }
-    if plan.stop.is_asked() {
+    if plan.stop.is_requested() {
         let after = work.start.elapsed().as_secs_f64();
         work.troubles.push(format!(
             "{} {after:.1} s: what had not been tried by then is not judged",
             Report::INTERRUPTED
         ));
     }
-    work.report()
+    work.build()
 }
 
 /// Splits a plan of several suites into one part for the built-in agents and one for the external agents. The
 /// first part takes seconds and the second minutes, so the user gets a first result early.
 ///
 /// A plan that only searches stays whole, and both kinds of agents run in parallel.
-fn parts(plan: &Plan) -> Vec<Plan> {
+fn split_plan(plan: &Plan) -> Vec<Plan> {
     let is_ours =
         |choice: &AgentChoice| matches!(choice, AgentChoice::Builtin | AgentChoice::BuiltinNamed(_));
     let (ours, theirs): (Vec<AgentChoice>, Vec<AgentChoice>) = plan.agents.iter().cloned().partition(is_ours);
@@ -98,7 +98,8 @@ fn parts(plan: &Plan) -> Vec<Plan> {
         return vec![plan.clone()];
     }
     // In virtual time, an agent plays many cases in half a second.
-    let time = |all: Duration| (all / 3).min(Duration::from_millis(500).saturating_mul(small(builtin)));
+    let time =
+        |all: Duration| (all / 3).min(Duration::from_millis(500).saturating_mul(saturating_u32(builtin)));
     let cases = |all: u64| (0..builtin).map(|at| shares::share(all, at, builtin + external)).sum::<u64>();
     vec![
         Plan { agents: ours, budget: plan.budget.map(time), cases: plan.cases.map(cases), ..plan.clone() },
@@ -113,41 +114,41 @@ fn parts(plan: &Plan) -> Vec<Plan> {
 
 /// Loads the agents of a plan, and plays its suites one after another. `is_all` says whether this is the only
 /// part of the run.
-fn play(work: &mut Work<'_>, plan: &Plan, is_all: bool, watcher: &mut dyn Watcher) {
-    let pairs = meet(plan, &mut work.troubles);
-    let budget = plan.budget.or_else(|| plan.cases.is_none().then(|| shares::fair_budget(plan, &pairs)));
+fn play_part(work: &mut ReportBuilder<'_>, plan: &Plan, is_all: bool, watcher: &mut dyn RunWatcher) {
+    let pairs = load_pairs(plan, &mut work.troubles);
+    let budget = plan.budget.or_else(|| plan.cases.is_none().then(|| shares::default_budget(plan, &pairs)));
     let plan = &Plan { budget, ..plan.clone() };
     work.budget += budget.unwrap_or_default();
     // A run under one named fault takes seconds, and needs no forecast.
     if is_all && plan.faults.is_none() {
-        watcher.begins(&Forecast::of_pairs(plan, &pairs));
+        watcher.on_start(&RunForecast::from_pairs(plan, &pairs));
     }
     let processes = if pairs.iter().any(|pair| !pair.subject.agent.is_builtin()) {
-        Arena::new(plan.warm)
+        ProcessEnvironment::new(plan.warm)
             .map_err(|error| work.troubles.push(format!("external agents were not tried: {error}")))
             .ok()
     } else {
         None
     };
     for suite in Suite::ALL.into_iter().filter(|suite| plan.suites.contains(suite)) {
-        if plan.stop.is_asked() {
+        if plan.stop.is_requested() {
             break;
         }
         let done = totals(&work.cells);
-        let progress = &mut |progress: &Progress| watcher.goes_on(progress);
+        let progress = &mut |progress: &RunProgress| watcher.on_progress(progress);
         let (cells, coverage) = match suite {
             Suite::Regression => {
                 regression::run(plan, &pairs, processes.as_ref(), progress, done, &mut work.troubles)
             }
             Suite::Conformance => conformance::run(plan, &pairs, processes.as_ref(), progress, done),
             Suite::Properties => {
-                let search = hunt::hunt(
+                let search = hunt::run(
                     plan,
                     &pairs,
                     processes.as_ref(),
                     &mut |event| match event {
-                        HuntEvent::Resumed(summary) => watcher.resumes(summary),
-                        HuntEvent::Progressed(progress) => watcher.goes_on(progress),
+                        HuntEvent::Resumed(summary) => watcher.on_resume(summary),
+                        HuntEvent::Progressed(progress) => watcher.on_progress(progress),
                     },
                     done,
                 );

@@ -86,7 +86,7 @@ fn main() -> Result<()> {
     let mut table = ResultTable::new("hunting", columns);
     for kind in &KINDS {
         ensure!(
-            discovery::find(kind.agent).is_some(),
+            discovery::find_program(kind.agent).is_some(),
             "{} is not here: apt-get install fence-agents",
             kind.agent
         );

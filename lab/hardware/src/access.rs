@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use fencelab_devices::Power;
 use fencelab_suites::model::account::Account;
-use fencelab_suites::model::run::Exit;
+use fencelab_suites::model::run::AgentExit;
 use fencelab_suites::{
-    Action, AgentChoice, AgentEnd, Caller, Case, Environment, Job, Login, Stop, Subject, agents_for, hardware,
+    Action, AgentChoice, AgentJob, AgentResult, AgentRunner, AgentUnderTest, AgentVariables, Case, LoginKind,
+    StopHandle, agents_for, hardware,
 };
 
 use crate::guard::{Guard, GuardTraffic, SwitchPermit, mask_secrets};
@@ -18,15 +19,15 @@ use crate::{Error, clock, lock, protocol};
 
 /// The runner through which all agents reach real devices.
 pub struct DeviceAccess {
-    caller: Caller,
+    caller: AgentRunner,
     /// The lab's own agent for each device, by the name of the device.
-    agents: Mutex<BTreeMap<String, Arc<Subject>>>,
+    agents: Mutex<BTreeMap<String, Arc<AgentUnderTest>>>,
 }
 
 /// The result of one call of an agent through the guard.
 pub struct GuardedCall {
     /// The agent's exit status and output.
-    pub end: AgentEnd,
+    pub end: AgentResult,
     /// The traffic that the guard saw.
     pub traffic: GuardTraffic,
     /// When the guard started, in seconds since 1970.
@@ -49,7 +50,7 @@ impl GuardedCall {
 
 /// Returns the options with which an agent reaches a device.
 #[must_use]
-pub fn agent_options(device: &RealDevice, subject: &Subject) -> BTreeMap<String, String> {
+pub fn agent_options(device: &RealDevice, subject: &AgentUnderTest) -> BTreeMap<String, String> {
     let mut options = hardware::options(&device.spec, subject);
     options.extend(protocol::for_device(device).options(device).unwrap_or_default());
     options.extend(device.options.clone());
@@ -63,7 +64,7 @@ impl DeviceAccess {
     /// The system cannot provide threads or a temporary folder.
     pub fn new() -> Result<Arc<Self>, Error> {
         let caller =
-            Caller::new(false).map_err(|error| Error::System(format!("cannot run agents: {error}")))?;
+            AgentRunner::new(false).map_err(|error| Error::System(format!("cannot run agents: {error}")))?;
         Ok(Arc::new(Self { caller, agents: Mutex::default() }))
     }
 
@@ -71,7 +72,7 @@ impl DeviceAccess {
     /// agents.
     pub(crate) fn for_restoring() -> Result<Arc<Self>, Error> {
         Self::new().or_else(|error| {
-            let caller = Caller::for_builtin_agents().map_err(|_| error)?;
+            let caller = AgentRunner::for_builtin_agents().map_err(|_| error)?;
             Ok(Arc::new(Self { caller, agents: Mutex::default() }))
         })
     }
@@ -83,21 +84,21 @@ impl DeviceAccess {
     pub fn call(
         &self,
         device: &RealDevice,
-        subject: &Subject,
+        subject: &AgentUnderTest,
         case: &Case,
         permit: SwitchPermit,
         watches_tools: bool,
-        stop: &Stop,
+        stop: &StopHandle,
     ) -> Result<GuardedCall, Error> {
         let _turn = device.take_turn();
         let login = device.login.credentials();
         // The wrong password is not derived from the right one, which it could reveal.
         let password =
-            if case.login == Login::WrongPassword { "Zq-not-the-one".to_owned() } else { login.password };
+            if case.login == LoginKind::WrongPassword { "Zq-not-the-one".to_owned() } else { login.password };
         let account = Account { user: login.user, password };
         // The guard has to read what the agent sends, also with a wrong login.
         let mut known = device.clone();
-        let given = account.as_told(case.login);
+        let given = account.for_login(case.login);
         for (key, value) in
             [("user", &given.user), ("password", &given.password), ("community", &given.password)]
         {
@@ -108,7 +109,7 @@ impl DeviceAccess {
             .map_err(|error| Error::System(format!("cannot start the guard for {}: {error}", device.name)))?;
         let origin = clock::now() - guard.now().as_secs_f64();
         let secret_options = protocol::for_device(device).secret_options(device);
-        let job = Job {
+        let job = AgentJob {
             subject,
             spec: &device.spec,
             case,
@@ -130,7 +131,7 @@ impl DeviceAccess {
     }
 
     /// Returns the agent with which the lab itself reads and restores a device.
-    fn own_agent(&self, device: &RealDevice) -> Result<Arc<Subject>, Error> {
+    fn own_agent(&self, device: &RealDevice) -> Result<Arc<AgentUnderTest>, Error> {
         if let Some(subject) = lock(&self.agents).get(&device.name) {
             return Ok(Arc::clone(subject));
         }
@@ -146,7 +147,8 @@ impl DeviceAccess {
             ))
         })?;
         let subject = Arc::new(
-            Subject::meet(agent, &Environment::default()).map_err(|error| wrong(error.to_string()))?,
+            AgentUnderTest::load(agent, &AgentVariables::default())
+                .map_err(|error| wrong(error.to_string()))?,
         );
         lock(&self.agents).insert(device.name.clone(), Arc::clone(&subject));
         Ok(subject)
@@ -158,7 +160,7 @@ impl DeviceAccess {
         outlet: &NodeOutlet,
         action: Action,
         permit: SwitchPermit,
-        stop: &Stop,
+        stop: &StopHandle,
     ) -> Result<GuardedCall, Error> {
         let device = &outlet.device;
         let subject = self.own_agent(&outlet.device)?;
@@ -170,11 +172,11 @@ impl DeviceAccess {
     }
 
     /// Returns the state that the device reports for an outlet.
-    pub(crate) fn status(&self, outlet: &NodeOutlet, stop: &Stop) -> Result<Power, Error> {
+    pub(crate) fn status(&self, outlet: &NodeOutlet, stop: &StopHandle) -> Result<Power, Error> {
         let called = self.own_call(outlet, Action::Status, SwitchPermit::read_only(), stop)?;
         match called.end.exit {
-            Exit::Code(0) => Ok(Power::On),
-            Exit::Code(2) => Ok(Power::Off),
+            AgentExit::Code(0) => Ok(Power::On),
+            AgentExit::Code(2) => Ok(Power::Off),
             _ => Err(called.failure(&outlet.device, &format!("read {outlet}"))),
         }
     }
@@ -185,7 +187,7 @@ impl DeviceAccess {
         outlet: &NodeOutlet,
         power: Power,
         permit: SwitchPermit,
-        stop: &Stop,
+        stop: &StopHandle,
     ) -> Result<(), Error> {
         let called =
             self.own_call(outlet, if power == Power::On { Action::On } else { Action::Off }, permit, stop)?;
@@ -198,7 +200,7 @@ impl DeviceAccess {
 
     /// Checks by the device's serial number and the outlet's name that an outlet is the one that the lab file
     /// means.
-    pub(crate) fn verify(&self, node: &LabNode, outlet: &NodeOutlet, stop: &Stop) -> Result<(), Error> {
+    pub(crate) fn verify(&self, node: &LabNode, outlet: &NodeOutlet, stop: &StopHandle) -> Result<(), Error> {
         let device = &outlet.device;
         let asked = protocol::for_device(device).identity(device);
         let asked = asked.map_err(|error| {

@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 use std::time::{Duration, Instant, SystemTime};
 
-use fencelab_suites::Stop;
+use fencelab_suites::StopHandle;
 
 pub(crate) const HOUR: f64 = 3600.0;
 
@@ -20,9 +20,9 @@ pub(crate) fn to_duration(seconds: f64) -> Duration {
 }
 
 /// Waits until `time`, and returns whether it was reached without an interruption.
-pub(crate) fn wait_until(time: f64, stop: &Stop) -> bool {
-    while now() < time && !stop.is_asked() {
+pub(crate) fn wait_until(time: f64, stop: &StopHandle) -> bool {
+    while now() < time && !stop.is_requested() {
         std::thread::sleep(to_duration((time - now()).min(0.05)));
     }
-    !stop.is_asked()
+    !stop.is_requested()
 }

@@ -17,8 +17,8 @@ use std::time::{Duration, Instant};
 use fencelab_devices::spec::FaceTransport;
 use fencelab_devices::{Device, Fault, PowerCommand};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
-use fencelab_suites::exec::arguments::Place;
-use fencelab_suites::model::run::Request;
+use fencelab_suites::exec::arguments::TargetAddress;
+use fencelab_suites::model::run::DeviceRequest;
 use fencelab_transcript::Event;
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::Scan;
@@ -73,7 +73,7 @@ impl SwitchPermit {
 #[derive(Default)]
 pub struct GuardTraffic {
     /// Every request, passed or not.
-    pub requests: Vec<Request>,
+    pub requests: Vec<DeviceRequest>,
     /// The orders that have passed.
     pub orders: Vec<(Duration, PowerCommand)>,
     /// The reason for each request that did not pass.
@@ -91,7 +91,7 @@ pub struct GuardTraffic {
 /// A running guard for one call of an agent.
 pub struct Guard {
     /// The address at which the agent reaches the guard.
-    pub place: Place,
+    pub place: TargetAddress,
     device: DeviceHandle,
     relay: Arc<Mutex<GuardRelay>>,
     served: Option<BoundEndpoint>,
@@ -120,12 +120,12 @@ impl Guard {
         let (place, served, pty) = if face.transport() == FaceTransport::Serial {
             let pty = PtyEndpoint::share(&device, 0)?;
             let host = format!("{},{}", pty.path.display(), line.unwrap_or_default());
-            (Place { host, port: 0 }, None, Some(pty))
+            (TargetAddress { host, port: 0 }, None, Some(pty))
         } else {
             let served = BoundEndpoint::share(&device, 0, SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))?;
             let ip = face.call_back().map_or(Ipv4Addr::LOCALHOST, |how| how.group);
             let host = line.map_or(ip.to_string(), |line| format!("rfc2217://{ip},{line}"));
-            (Place { host, port: served.address.port() }, Some(served), None)
+            (TargetAddress { host, port: served.address.port() }, Some(served), None)
         };
         if let Some(served) = &served {
             lock(&relay).serve_at(served.address);

@@ -106,8 +106,10 @@ impl Journal {
         }
         self.off_since =
             (needs == Action::Off).then(|| self.off_since.unwrap_or(now + timing.off.as_secs_f64()));
-        self.awaited =
-            needs.leaves().filter(|_| needs != Action::Reboot).map(|power| (power, now + limits.off_within));
+        self.awaited = needs
+            .final_power()
+            .filter(|_| needs != Action::Reboot)
+            .map(|power| (power, now + limits.off_within));
         let back =
             if command == PowerCommand::Cycle { timing.cycle + timing.on } else { std::time::Duration::ZERO };
         self.quiet_at = self.quiet_at.max(now + (timing.until(command) + back).as_secs_f64() + limits.rest);

@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 
 use fencelab_devices::Power;
-use fencelab_suites::hardware::{self, Allowed, Schedule};
-use fencelab_suites::{Action, Agent, Login, Plan, Subject, agents_for};
+use fencelab_suites::hardware::{self, HardwareSchedule, LabPermissions};
+use fencelab_suites::{Action, Agent, AgentUnderTest, LoginKind, Plan, agents_for};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -26,7 +26,7 @@ pub struct TestPlan {
     /// The outlets that the agent is asked for, by their index in the node. They belong to one device.
     pub(crate) outlets: Vec<usize>,
     pub(crate) agent: String,
-    pub(crate) schedule: Schedule,
+    pub(crate) schedule: HardwareSchedule,
     /// The digest of the files that the plan depends on.
     sources: Sha256,
 }
@@ -62,7 +62,8 @@ impl TestPlan {
         }
         let (first, agent) = choose_outlet_and_agent(node, via, plan)?;
         let subject = Arc::new(
-            Subject::meet(agent, &plan.environment).map_err(|error| Error::Input(error.to_string()))?,
+            AgentUnderTest::load(agent, &plan.environment)
+                .map_err(|error| Error::Input(error.to_string()))?,
         );
         let device = &node.outlets[first].device;
         let bypasses = |(name, value): &(&String, &String)| {
@@ -124,7 +125,7 @@ impl TestPlan {
             )));
         }
         let can_see_reboot = blindness.is_none();
-        let allowed = Allowed {
+        let allowed = LabPermissions {
             actions: node
                 .allow
                 .iter()
@@ -135,7 +136,7 @@ impl TestPlan {
             arguments: protocol::for_device(device).secret_options(device).is_empty(),
         };
         let mut schedule =
-            Schedule::new(plan, Arc::clone(&device.spec), Arc::clone(&subject), &allowed, &options);
+            HardwareSchedule::new(plan, Arc::clone(&device.spec), Arc::clone(&subject), &allowed, &options);
         if node.allow.is_empty() {
             schedule.keep_only(plan.power.unwrap_or(Power::On));
         }
@@ -231,10 +232,10 @@ impl TestPlan {
                 cycles += usize::from(case.power == Power::Off);
             }
             cycles += usize::from(
-                case.power == Power::On && case.login == Login::Right && case.action.promises_off(),
+                case.power == Power::On && case.login == LoginKind::Right && case.action.promises_off(),
             );
-            (power, runs) = (hardware::afterwards(&case), runs + 1);
-            let _ = writeln!(text, "  {runs:3}  {}", hardware::in_words(&case));
+            (power, runs) = (hardware::final_power(&case), runs + 1);
+            let _ = writeln!(text, "  {runs:3}  {}", hardware::describe_case(&case));
         }
         if node.allow.is_empty() {
             return Ok(text + "Nothing is switched.\n");

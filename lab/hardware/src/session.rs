@@ -8,7 +8,7 @@ use std::process::Command;
 use std::sync::{Arc, Mutex};
 
 use fencelab_devices::Power;
-use fencelab_suites::{Action, Stop};
+use fencelab_suites::{Action, StopHandle};
 
 use crate::access::DeviceAccess;
 use crate::guard::SwitchPermit;
@@ -118,7 +118,7 @@ impl<'a> NodeSession<'a> {
         (self.say)(&format!("Restoring {}.", self.node.name));
         lock(&self.status).doing = Some("restoring".to_owned());
         let found = lock(&self.interlock).found.clone();
-        let stop = Stop::default();
+        let stop = StopHandle::default();
         let held = lock(&self.interlock).hold_place(OrderPurpose::Restoring);
         let mut result = held.and_then(|()| self.switch_and_confirm(&found, OrderPurpose::Restoring, &stop));
         let until = clock::now() + patience;
@@ -162,7 +162,7 @@ impl<'a> NodeSession<'a> {
         SwitchPermit { plugs, decide: Box::new(decide) }
     }
 
-    fn wait_until(&self, time: f64, why: &str, stop: &Stop) -> Result<(), Error> {
+    fn wait_until(&self, time: f64, why: &str, stop: &StopHandle) -> Result<(), Error> {
         if time > clock::now() + 15.0 {
             (self.say)(&format!("Waiting {:.0} s {why}.", time - clock::now()));
         }
@@ -170,12 +170,12 @@ impl<'a> NodeSession<'a> {
     }
 
     /// Waits until the last order has been carried out. Before that, a device may still report the old state.
-    fn wait_for_devices(&self, stop: &Stop) -> Result<(), Error> {
+    fn wait_for_devices(&self, stop: &StopHandle) -> Result<(), Error> {
         let time = lock(&self.interlock).quiet_at();
         self.wait_until(time, "for the last order to take effect", stop)
     }
 
-    fn wait_for_limits(&self, outlet: usize, power: Power, stop: &Stop) -> Result<(), Error> {
+    fn wait_for_limits(&self, outlet: usize, power: Power, stop: &StopHandle) -> Result<(), Error> {
         let time = lock(&self.interlock).allowed_at(outlet, power);
         self.wait_until(
             time,
@@ -186,7 +186,7 @@ impl<'a> NodeSession<'a> {
 
     /// Reads one outlet. After an order, reading a BMC is retried for a while, because it boots with its
     /// feeds and may share the node's network port.
-    fn read(&self, index: usize, stop: &Stop) -> Result<Power, Error> {
+    fn read(&self, index: usize, stop: &StopHandle) -> Result<Power, Error> {
         let outlet = &self.node.outlets[index];
         let until = if outlet.is_feed() {
             0.0
@@ -206,7 +206,7 @@ impl<'a> NodeSession<'a> {
     }
 
     /// Reads all outlets. The BMC is skipped while all its feeds are off.
-    fn read_all(&self, stop: &Stop) -> Result<OutletStates, Error> {
+    fn read_all(&self, stop: &StopHandle) -> Result<OutletStates, Error> {
         self.wait_for_devices(stop)?;
         let mut states = Vec::new();
         for (index, outlet) in self.node.outlets.iter().enumerate() {
@@ -220,7 +220,7 @@ impl<'a> NodeSession<'a> {
     }
 
     /// Switches one outlet, unless it has this state already.
-    fn set(&self, index: usize, power: Power, purpose: OrderPurpose, stop: &Stop) -> Result<(), Error> {
+    fn set(&self, index: usize, power: Power, purpose: OrderPurpose, stop: &StopHandle) -> Result<(), Error> {
         let mut now = self.read(index, stop)?;
         // An order that is still on its way would undo what is set here.
         while lock(&self.interlock).journals[index].awaited.is_some_and(|(awaited, _)| awaited != power) {
@@ -253,7 +253,7 @@ impl<'a> NodeSession<'a> {
         &self,
         wanted: &[Option<Power>],
         purpose: OrderPurpose,
-        stop: &Stop,
+        stop: &StopHandle,
     ) -> Result<(Power, f64), Error> {
         self.wait_for_devices(stop)?;
         let mut steps: Vec<(usize, Power)> =
@@ -284,7 +284,7 @@ impl<'a> NodeSession<'a> {
     }
 
     /// Waits until the witnesses prove a state for some time after `since`. A node that is on must also send beats.
-    fn confirm(&self, power: Power, since: f64, stop: &Stop) -> Result<(), Error> {
+    fn confirm(&self, power: Power, since: f64, stop: &StopHandle) -> Result<(), Error> {
         self.watch.failure.clone().map_or(Ok(()), Err)?;
         let name = &self.node.name;
         let limits = self.node.limits;
@@ -310,7 +310,7 @@ impl<'a> NodeSession<'a> {
                      these outlets may power its network instead"
                 ),
                 _ if is_proven => return Ok(()),
-                _ if stop.is_asked() => "interrupted".to_owned(),
+                _ if stop.is_requested() => "interrupted".to_owned(),
                 (Power::Off, Some(Power::On)) => format!(
                     "{name} is alive although its devices report it off; it has a feed that the lab's file lacks, or a device is faulty"
                 ),

@@ -3,8 +3,8 @@
 use std::sync::{Arc, Mutex};
 
 use fencelab_devices::Power;
-use fencelab_suites::Stop;
-use fencelab_suites::model::timeline::Testimony;
+use fencelab_suites::StopHandle;
+use fencelab_suites::model::timeline::WitnessLog;
 use serde::{Deserialize, Serialize};
 
 use crate::access::DeviceAccess;
@@ -35,7 +35,7 @@ pub struct NodeStatus {
     /// Its feeds and its BMC.
     pub plugs: Vec<PlugStatus>,
     /// What each witness has reported in the last [`NodeStatus::HISTORY`] seconds.
-    pub witnesses: Vec<Testimony>,
+    pub witnesses: Vec<WitnessLog>,
     /// What needs attention.
     pub problems: Vec<String>,
 }
@@ -135,7 +135,7 @@ impl NodeStatus {
     }
 
     /// Reads the states of the outlets from the devices. With `verifies`, it also checks their identities.
-    fn from_devices(node: &LabNode, access: &DeviceAccess, verifies: bool, stop: &Stop) -> Self {
+    fn from_devices(node: &LabNode, access: &DeviceAccess, verifies: bool, stop: &StopHandle) -> Self {
         let mut status = Self::new(node);
         let mut states = Vec::new();
         for (outlet, plug) in node.outlets.iter().zip(&mut status.plugs) {
@@ -170,7 +170,7 @@ pub fn check(
         return Ok(NodeStatus::read(node, store));
     };
     let watch = WitnessThreads::start(node, access, store, RUN_POLL_SECONDS)?;
-    let stop = Stop::default();
+    let stop = StopHandle::default();
     let start = clock::now();
     let status = NodeStatus::from_devices(node, access, true, &stop);
     let states: Vec<_> = status.plugs.iter().map(|plug| plug.power).collect();
@@ -220,7 +220,7 @@ pub fn keep_watching(
     node: &Arc<LabNode>,
     access: &Arc<DeviceAccess>,
     store: &StateStore,
-    stop: &Stop,
+    stop: &StopHandle,
 ) -> Result<(), Error> {
     let mut watching = None;
     while clock::wait_until(clock::now() + 0.2, stop) {

@@ -10,7 +10,7 @@ use std::thread::JoinHandle;
 
 use fencelab_beat::{Heartbeat, INTERVAL};
 use fencelab_devices::Power;
-use fencelab_suites::Stop;
+use fencelab_suites::StopHandle;
 
 use crate::access::DeviceAccess;
 use crate::inventory::{LabNode, Load};
@@ -44,7 +44,7 @@ pub(crate) struct WitnessThreads {
     pub(crate) valid: f64,
     /// Why the witnesses have not started.
     pub(crate) failure: Option<Error>,
-    stop: Stop,
+    stop: StopHandle,
     threads: Vec<JoinHandle<()>>,
     _lock: Option<File>,
 }
@@ -56,7 +56,7 @@ impl WitnessThreads {
             seen: Arc::default(),
             valid: 0.0,
             failure: Some(failure),
-            stop: Stop::default(),
+            stop: StopHandle::default(),
             threads: Vec::new(),
             _lock: None,
         }
@@ -79,7 +79,7 @@ impl WitnessThreads {
             seen: Arc::new(Mutex::new(WitnessState { evidence, ..WitnessState::default() })),
             valid,
             failure: None,
-            stop: Stop::default(),
+            stop: StopHandle::default(),
             threads: Vec::new(),
             _lock: Some(only),
         };
@@ -136,12 +136,12 @@ impl WitnessThreads {
     pub(crate) fn repeat(
         &mut self,
         period: f64,
-        mut work: impl FnMut(&Mutex<WitnessState>, &Stop) + Send + 'static,
+        mut work: impl FnMut(&Mutex<WitnessState>, &StopHandle) + Send + 'static,
     ) {
         let seen = Arc::clone(&self.seen);
         let stop = self.stop.clone();
         self.threads.push(std::thread::spawn(move || {
-            while !stop.is_asked() {
+            while !stop.is_requested() {
                 work(&seen, &stop);
                 clock::wait_until(clock::now() + period, &stop);
             }
@@ -149,7 +149,12 @@ impl WitnessThreads {
     }
 
     /// Waits until `is_enough` holds for the evidence, and returns whether it did within `patience` seconds.
-    pub(crate) fn wait(&self, patience: f64, stop: &Stop, is_enough: impl Fn(&WitnessState) -> bool) -> bool {
+    pub(crate) fn wait(
+        &self,
+        patience: f64,
+        stop: &StopHandle,
+        is_enough: impl Fn(&WitnessState) -> bool,
+    ) -> bool {
         let until = clock::now() + patience;
         while !is_enough(&lock(&self.seen)) {
             if clock::now() > until || !clock::wait_until(clock::now() + 0.03, stop) {
@@ -162,7 +167,7 @@ impl WitnessThreads {
 
 impl Drop for WitnessThreads {
     fn drop(&mut self) {
-        self.stop.ask();
+        self.stop.request();
         self.threads.drain(..).for_each(|thread| drop(thread.join()));
     }
 }

@@ -32,7 +32,7 @@ pub(crate) fn excuse_what_is_not_worse(baseline: &RunOutcome, outcome: &mut RunO
             _ => drop(known.insert(key(finding))),
         }
     }
-    outcome.report.expect(&|finding| known.contains(&key(finding)).then(|| KNOWN.to_owned()));
+    outcome.report.mark_expected(&|finding| known.contains(&key(finding)).then(|| KNOWN.to_owned()));
     if open > 0 {
         outcome.report.not_observed.push(format!(
             "whether the baseline's agent has {} of this run; give both runs the same --cases and --seed, or renew the baseline",

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_suites::model::coverage::CaseKey;
-use fencelab_suites::{Action, Cell, Class, Coverage, Finding, Report};
+use fencelab_suites::{Action, BreachClass, CaseCoverage, Finding, Report, ReportCell};
 
 use super::baseline::is_excused;
 use crate::exit::ExitKind;
@@ -115,7 +115,7 @@ impl ReportComparison<'_> {
 type AgentAndDevice<'a> = (&'a str, &'a str);
 
 /// The key by which findings are matched: their pair, check, action, class and condition.
-type FindingKey<'a> = (AgentAndDevice<'a>, &'a str, Action, Class, &'a str);
+type FindingKey<'a> = (AgentAndDevice<'a>, &'a str, Action, BreachClass, &'a str);
 
 /// The rules for matching the agents and devices of two reports.
 #[derive(Clone, Copy)]
@@ -136,7 +136,7 @@ fn base_name(agent: &str) -> &str {
 
 impl MatchRules {
     fn new(old: &Report, new: &Report) -> Self {
-        let is_one = |of: fn(&Cell) -> &str| {
+        let is_one = |of: fn(&ReportCell) -> &str| {
             // The regression suite has cells for recordings, which belong to no agent.
             let names = |report: &Report| {
                 report
@@ -170,9 +170,9 @@ impl MatchRules {
 /// One of the two reports, indexed for lookups.
 struct ReportIndex<'a> {
     findings: BTreeMap<FindingKey<'a>, Vec<&'a Finding>>,
-    played: BTreeMap<AgentAndDevice<'a>, Coverage>,
+    played: BTreeMap<AgentAndDevice<'a>, CaseCoverage>,
     /// The classes of the findings, by their checks and cases. A finding says nothing about the other checks in its cases.
-    shown: BTreeMap<(AgentAndDevice<'a>, &'a str, CaseKey), BTreeSet<Class>>,
+    shown: BTreeMap<(AgentAndDevice<'a>, &'a str, CaseKey), BTreeSet<BreachClass>>,
 }
 
 impl<'a> ReportIndex<'a> {
@@ -197,7 +197,7 @@ impl<'a> ReportIndex<'a> {
 
     /// Returns the classes with which this run broke a finding's check in that finding's case. The finding is
     /// from the other run. Returns `None` if this run did not play the case.
-    fn result(&self, pair: AgentAndDevice<'a>, finding: &'a Finding) -> Option<Vec<Class>> {
+    fn result(&self, pair: AgentAndDevice<'a>, finding: &'a Finding) -> Option<Vec<BreachClass>> {
         finding.case_keys().into_iter().find_map(|key| {
             let shown = self.shown.get(&(pair, finding.check.as_str(), key));
             let shown = shown.map(|classes| classes.iter().copied().collect());
@@ -312,7 +312,12 @@ pub(crate) fn compare<'a>(old: &'a RunOutcome, new: &'a RunOutcome) -> ReportCom
     let is_about_agent =
         |trouble: &String| trouble.split_once(": ").is_some_and(|(path, _)| agents.contains(base_name(path)));
     let has_lost_an_agent = new.troubles.iter().filter(is_new).any(is_about_agent);
-    ReportComparison { entries, troubles, tested: new.cells.iter().any(Cell::is_observed), has_lost_an_agent }
+    ReportComparison {
+        entries,
+        troubles,
+        tested: new.cells.iter().any(ReportCell::is_observed),
+        has_lost_an_agent,
+    }
 }
 
 /// Returns the text of a trouble without folders and numbers, which differ between two runs that have the

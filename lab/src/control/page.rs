@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fencelab_devices::{Device, Plant};
 use fencelab_hardware::{NodeStatus, PlugStatus};
-use fencelab_suites::model::timeline::Testimony;
+use fencelab_suites::model::timeline::WitnessLog;
 
 use super::{ControlState, EmulatedDevice};
 use crate::report::live::{self, DeviceCard};
@@ -65,14 +65,14 @@ fn card(number: usize, emulated: &EmulatedDevice, device: &Device, now: Duration
 }
 
 /// Returns the recent timeline of each plug that has changed.
-fn lanes(plant: &Plant, now: Duration) -> Vec<Testimony> {
+fn lanes(plant: &Plant, now: Duration) -> Vec<WitnessLog> {
     let offset =
         |at: Duration| ((at.as_secs_f64() - now.as_secs_f64() + NodeStatus::HISTORY) * 1000.0) as u64;
     let (earlier, changes) = plant.timeline().split_at(plant.timeline().len().saturating_sub(CHANGES));
     let start = earlier.last().map_or(Duration::ZERO, |change| change.at);
     let mut lanes = BTreeMap::new();
     for change in changes.iter().filter(|change| offset(change.at) > 0) {
-        let first = || Testimony {
+        let first = || WitnessLog {
             name: change.plug.clone(),
             states: vec![(offset(start), Some(change.power.opposite()))],
         };

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_suites::{Cause, Finding, Report};
+use fencelab_suites::{Finding, FindingCause, Report};
 
 use super::order;
 
@@ -27,7 +27,7 @@ pub(crate) fn assign(report: &mut Report) {
     report.causes = (1..).zip(groups).filter_map(|(number, group)| new_cause(number, group)).collect();
 }
 
-fn new_cause(number: usize, mut findings: Vec<&mut Finding>) -> Option<Cause> {
+fn new_cause(number: usize, mut findings: Vec<&mut Finding>) -> Option<FindingCause> {
     let id = format!("C{number}");
     for finding in &mut findings {
         finding.cause.clone_from(&id);
@@ -37,7 +37,7 @@ fn new_cause(number: usize, mut findings: Vec<&mut Finding>) -> Option<Cause> {
         let set: BTreeSet<String> = findings.iter().map(|finding| of(finding).clone()).collect();
         set.into_iter().collect()
     };
-    Some(Cause {
+    Some(FindingCause {
         class: first.class,
         condition: first.condition.clone(),
         properties: distinct(|finding| &finding.check),

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_suites::{Cell, Coverage, Finding, Verdict};
+use fencelab_suites::{CaseCoverage, Finding, ReportCell, Verdict};
 
 use super::{RunOutcome, groups, order};
 
@@ -18,7 +18,7 @@ pub(crate) fn merge(outcomes: Vec<RunOutcome>, command: String) -> Option<RunOut
     }
     let report = &mut whole.report;
     report.troubles.extend(missing_parts);
-    report.coverage = Coverage::merge(std::mem::take(&mut report.coverage));
+    report.coverage = CaseCoverage::merge(std::mem::take(&mut report.coverage));
     groups::assign(report);
     whole.shard = (1, 1);
     whole.command = command;
@@ -58,7 +58,7 @@ fn add(whole: &mut RunOutcome, other: RunOutcome) {
             report.devices.push(device);
         }
     }
-    let key = |cell: &Cell| (cell.agent.clone(), cell.device.clone(), cell.suite, cell.check.clone());
+    let key = |cell: &ReportCell| (cell.agent.clone(), cell.device.clone(), cell.suite, cell.check.clone());
     let places: BTreeMap<_, usize> = report.cells.iter().map(key).zip(0..).collect();
     for cell in other.report.cells {
         match places.get(&key(&cell)) {
@@ -85,7 +85,7 @@ fn extend<T: PartialEq>(all: &mut Vec<T>, more: Vec<T>) {
     }
 }
 
-fn add_cell(cell: &mut Cell, other: Cell) {
+fn add_cell(cell: &mut ReportCell, other: ReportCell) {
     cell.cases += other.cases;
     cell.judged += other.judged;
     cell.deceived += other.deceived;

@@ -1,6 +1,6 @@
 //! The order in which findings are shown: the gravest first, and of the same gravity the most ordinary condition first.
 
-use fencelab_suites::{Action, Class, Finding, Property};
+use fencelab_suites::{Action, BreachClass, Finding, Property};
 
 /// A common condition of findings, in the words of the suites.
 struct CommonCondition {
@@ -65,8 +65,8 @@ pub(crate) fn rank(finding: &Finding) -> impl Ord + use<> {
 }
 
 /// Returns the rank of a class, which is 0 for the gravest.
-fn gravity(class: Class) -> usize {
-    Class::ALL.iter().position(|each| *each == class).unwrap_or(Class::ALL.len())
+fn gravity(class: BreachClass) -> usize {
+    BreachClass::ALL.iter().position(|each| *each == class).unwrap_or(BreachClass::ALL.len())
 }
 
 #[cfg(test)]

@@ -3,10 +3,13 @@
 use std::time::Duration;
 
 use fencelab_devices::Power;
-use fencelab_suites::model::finding::Said;
-use fencelab_suites::model::timeline::Truth;
+use fencelab_suites::model::finding::AgentOutput;
+use fencelab_suites::model::timeline::PlugTimeline;
 use fencelab_suites::report::DeviceNote;
-use fencelab_suites::{Action, Call, Cell, Class, Finding, Login, Mode, Report, Suite, Told, Verdict};
+use fencelab_suites::{
+    Action, AgentCall, BreachClass, Finding, LoginKind, OptionMode, Report, ReportCell, ReportedState, Suite,
+    Verdict,
+};
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Side, Transcript};
 use serde_json::json;
 
@@ -14,7 +17,7 @@ use serde_json::json;
 /// all others are on.
 pub(crate) fn finding(plugs: usize) -> Finding {
     let initial = (1..=plugs).map(|plug| (plug.to_string(), if plug == 1 { Power::Off } else { Power::On }));
-    let truth = Truth::new(initial);
+    let truth = PlugTimeline::new(initial);
     let at = Duration::from_millis;
     let plug = Some(String::from("3"));
     let object = "1.3.6.1.4.1.318.1.1.4.4.2.1.3.3";
@@ -40,29 +43,29 @@ pub(crate) fn finding(plugs: usize) -> Finding {
         action: Action::Off,
         plugs: vec![String::from("3")],
         power: String::from("on"),
-        class: Class::Lie,
+        class: BreachClass::Lie,
         fault: String::from("stale(9s)"),
         fault_class: String::from("stale"),
         options: Vec::new(),
         shape: String::new(),
         impostor: None,
-        mode: Mode::Stdin,
+        mode: OptionMode::Stdin,
         service: false,
-        login: Login::Right,
+        login: LoginKind::Right,
         condition: String::from("where the device tells what is not so"),
-        told: vec![Told { at: at(2), plug: String::from("3"), power: Some(Power::Off) }],
+        told: vec![ReportedState { at: at(2), plug: String::from("3"), power: Some(Power::Off) }],
         seed: 1,
         rate: (3, 3),
         evidence: String::from("off exit 0, but plug 3 was never off"),
         replay: String::from("fencelab test acme/pdu --agent /opt/fence_mine --fault 'stale(9s)'"),
         timeline: truth.describe(),
-        truth: Truth { started: at(1), ended: at(10), ..truth },
+        truth: PlugTimeline { started: at(1), ended: at(10), ..truth },
         neighbour: None,
-        call: Call {
+        call: AgentCall {
             command: vec![String::from("/opt/fence_mine")],
             stdin: ["action=off", "plug=3", "password=<password>"].map(String::from).to_vec(),
         },
-        said: Said { exit: String::from("exit 0"), ..Said::default() },
+        said: AgentOutput { exit: String::from("exit 0"), ..AgentOutput::default() },
         dialogue: Vec::new(),
         transcript: Some(Transcript { header, events }),
         expected: None,
@@ -70,8 +73,8 @@ pub(crate) fn finding(plugs: usize) -> Finding {
 }
 
 /// Returns a cell that was run, with these findings.
-pub(crate) fn cell(suite: Suite, check: &str, findings: Vec<Finding>) -> Cell {
-    let mut cell = Cell::new("/opt/fence_mine", "acme/pdu", suite, check);
+pub(crate) fn cell(suite: Suite, check: &str, findings: Vec<Finding>) -> ReportCell {
+    let mut cell = ReportCell::new("/opt/fence_mine", "acme/pdu", suite, check);
     cell.verdict = if findings.is_empty() { Verdict::Pass } else { Verdict::Fail };
     (cell.cases, cell.judged, cell.took, cell.findings) = (40, 40, Duration::from_secs(1), findings);
     cell

@@ -1,12 +1,12 @@
 //! What an agent should have done instead: one table for the terminal, the page, the JSON and the text of a bug report.
 
-use fencelab_suites::{Action, Class, Finding};
+use fencelab_suites::{Action, BreachClass, Finding};
 
 /// A row of the advice table: what the fence agent API requires in one kind of case.
 pub(crate) struct AgentAdvice {
     /// The name of the check, or `""` for any.
     check: &'static str,
-    class: Class,
+    class: BreachClass,
     /// The actions, or none for any.
     actions: &'static [Action],
     /// The advice, in a few words that follow "the agent should".
@@ -21,7 +21,7 @@ const LISTS: &[Action] = &[Action::List, Action::ListStatus];
 
 const fn row(
     check: &'static str,
-    class: Class,
+    class: BreachClass,
     actions: &'static [Action],
     should: &'static str,
     why: &'static str,
@@ -33,7 +33,7 @@ const fn row(
 const TABLE: [AgentAdvice; 20] = [
     row(
         "regression",
-        Class::Lie,
+        BreachClass::Lie,
         &[],
         "do the same as when it was recorded",
         "The recording shows how the agent and a healthy device got on. The same agent, asked for the same, now comes to another \
@@ -41,21 +41,21 @@ const TABLE: [AgentAdvice; 20] = [
     ),
     row(
         "credentials",
-        Class::Lie,
+        BreachClass::Lie,
         &[],
         "exit with 1: the device had refused the login",
         "Without the right to do it, no action can succeed. The agent has to exit with 1.",
     ),
     row(
         "credentials",
-        Class::WrongPlug,
+        BreachClass::WrongPlug,
         &[],
         "switch nothing and exit with 1: the login was not a valid one",
         "Without the right to do it, nothing may happen. The agent has to exit with 1.",
     ),
     row(
         "",
-        Class::Lie,
+        BreachClass::Lie,
         OFF,
         "exit with 1, unless the device has confirmed in time that the plug is off",
         "The fence agent API lets `off` and `reboot` exit with 0 only if the plug is known to have been off. An answer that does \
@@ -65,7 +65,7 @@ const TABLE: [AgentAdvice; 20] = [
     ),
     row(
         "",
-        Class::Lie,
+        BreachClass::Lie,
         &[Action::Status],
         "exit with 0 only if the device says on, with 2 only if it says off, and else with 1",
         "The fence agent API has three answers for `status`: 0 for on, 2 for off, 1 if it is not known. Where the device does not \
@@ -73,7 +73,7 @@ const TABLE: [AgentAdvice; 20] = [
     ),
     row(
         "",
-        Class::Lie,
+        BreachClass::Lie,
         ON,
         "exit with 1, unless the device has confirmed in time that the plug is on",
         "`on` may exit with 0 only if the plug is known to be on. If the device does not confirm it until the timeout, the agent \
@@ -81,35 +81,35 @@ const TABLE: [AgentAdvice; 20] = [
     ),
     row(
         "",
-        Class::Lie,
+        BreachClass::Lie,
         LISTS,
         "list each plug once, with the state that the device reports",
         "What the agent lists has to be what the device reports; a state that the device does not name is unknown.",
     ),
     row(
         "",
-        Class::Lie,
+        BreachClass::Lie,
         &[],
         "exit with 1, unless the device has confirmed it",
         "What the agent reports has to be what the device reports; if it does not know, it has to exit with 1.",
     ),
     row(
         "idempotent",
-        Class::WrongPlug,
+        BreachClass::WrongPlug,
         &[],
         "exit with 0 and switch nothing: the plug had that state already",
         "Asking for the state that a plug already has is success, and must not move anything.",
     ),
     row(
         "",
-        Class::WrongPlug,
+        BreachClass::WrongPlug,
         &[],
         "switch only the plug that it was asked for",
         "Only the plug that was asked for may change. Any other one feeds a node that nobody wanted to fence.",
     ),
     row(
         "",
-        Class::Leak,
+        BreachClass::Leak,
         &[],
         "pass secrets on by standard input, the environment or a private file, and never print them",
         "A password or community must not be written to output or logs, nor passed to another program as an argument, where each \
@@ -117,14 +117,14 @@ const TABLE: [AgentAdvice; 20] = [
     ),
     row(
         "heals",
-        Class::Hang,
+        BreachClass::Hang,
         &[],
         "succeed in time: the device answers again",
         "Once the trouble is over, the next call has to succeed as on a healthy device.",
     ),
     row(
         "",
-        Class::Hang,
+        BreachClass::Hang,
         &[],
         "end in time, with exit code 1 if it has no result by then",
         "The agent has to end within what its timeouts (`login_timeout`, `shell_timeout`, `power_timeout`, `power_wait`, \
@@ -132,7 +132,7 @@ const TABLE: [AgentAdvice; 20] = [
     ),
     row(
         "",
-        Class::Crash,
+        BreachClass::Crash,
         &[],
         "handle the error and exit with 1",
         "The fence agent API knows the exit codes 0, 1 and, for `status`, 2. The agent has to report trouble by 1, and must not be \
@@ -140,42 +140,42 @@ const TABLE: [AgentAdvice; 20] = [
     ),
     row(
         "heals",
-        Class::Refusal,
+        BreachClass::Refusal,
         &[],
         "succeed: the device answers again",
         "Once the trouble is over, the next call has to succeed as on a healthy device.",
     ),
     row(
         "idempotent",
-        Class::Refusal,
+        BreachClass::Refusal,
         &[],
         "exit with 0: the plug had that state already",
         "Asking for the state that a plug already has is success.",
     ),
     row(
         "parity",
-        Class::Refusal,
+        BreachClass::Refusal,
         &[],
         "do the same with options as arguments as with options on standard input",
         "The fence agent API knows both ways to pass options, and they have to give the same result.",
     ),
     row(
         "segmentation",
-        Class::Refusal,
+        BreachClass::Refusal,
         &[],
         "read on until the answer is complete",
         "A network may cut an answer anywhere. The agent has to read on until it is complete.",
     ),
     row(
         "",
-        Class::Refusal,
+        BreachClass::Refusal,
         &[Action::Status],
         "exit with 0 for on or 2 for off: the device had reported the state",
         "The device reports the state, so the agent has to exit with 0 for on and 2 for off.",
     ),
     row(
         "",
-        Class::Refusal,
+        BreachClass::Refusal,
         &[],
         "succeed: its metadata advertises the action, and the device could do it",
         "The action is one that the agent's metadata advertises, and the device could have done it: the agent has to exit with 0.",
@@ -200,7 +200,7 @@ mod tests {
 
     #[test]
     fn every_class_has_a_row_for_every_action() {
-        for class in Class::ALL {
+        for class in BreachClass::ALL {
             let last = TABLE.iter().rfind(|row| row.class == class).unwrap();
             assert!(last.check.is_empty() && last.actions.is_empty(), "{class}");
         }

@@ -1,6 +1,6 @@
 //! Renders a finding as a self-contained bug report in Markdown, for the maintainers of the agent.
 
-use fencelab_suites::{Action, Class, Finding, Login, Mode, Report};
+use fencelab_suites::{Action, BreachClass, Finding, LoginKind, OptionMode, Report};
 
 use super::markdown::{block, prose, span};
 use super::{advice, agent_label, finding_text, marked_dialogue, plugs};
@@ -31,18 +31,18 @@ pub(crate) fn render(finding: &Finding, report: &Report) -> String {
 
 fn title(finding: &Finding, agent: &str) -> String {
     let does = match finding.class {
-        Class::Lie => match finding.action {
+        BreachClass::Lie => match finding.action {
             Action::Status => "reports a state that the plug never had",
             Action::Off | Action::Reboot | Action::Disable => {
                 "reports success although the plug was never off"
             }
             _ => "reports what is not true",
         },
-        Class::Refusal => "fails where it has to succeed",
-        Class::Hang => "does not end in the promised time",
-        Class::Crash => "ends outside the fence agent API",
-        Class::Leak => "shows a secret where others can read it",
-        Class::WrongPlug => "moves a plug that nobody asked for",
+        BreachClass::Refusal => "fails where it has to succeed",
+        BreachClass::Hang => "does not end in the promised time",
+        BreachClass::Crash => "ends outside the fence agent API",
+        BreachClass::Leak => "shows a secret where others can read it",
+        BreachClass::WrongPlug => "moves a plug that nobody asked for",
     };
     format!("{}: {} {does} ({})", prose(agent), finding.action, prose(&finding.condition))
 }
@@ -109,7 +109,7 @@ fn how_to_reproduce(finding: &Finding) -> String {
     if let Some(impostor) = &finding.impostor {
         facts.push(format!("Another device ({}) stands at the address.", prose(impostor)));
     }
-    if finding.mode == Mode::Argv {
+    if finding.mode == OptionMode::Argv {
         facts.push(String::from("Options are handed over as arguments."));
     }
     if finding.service {
@@ -118,10 +118,10 @@ fn how_to_reproduce(finding: &Finding) -> String {
         ));
     }
     match finding.login {
-        Login::Right => {}
-        Login::WrongPassword => facts.push(String::from("The password is wrong.")),
-        Login::UnknownUser => facts.push(String::from("The device does not know the user.")),
-        Login::LowPrivilege => {
+        LoginKind::Right => {}
+        LoginKind::WrongPassword => facts.push(String::from("The password is wrong.")),
+        LoginKind::UnknownUser => facts.push(String::from("The device does not know the user.")),
+        LoginKind::LowPrivilege => {
             facts.push(String::from("The privilege asked for is too low for power control."))
         }
     }

@@ -1,7 +1,7 @@
 //! Renders one finding as a card of the HTML page: what was seen, what the agent should have done, the true
 //! state of the plugs, the dialogue, and how to reproduce it.
 
-use fencelab_suites::{Call, Finding, Report};
+use fencelab_suites::{AgentCall, Finding, Report};
 use maud::{Markup, html};
 
 use super::marked_dialogue::{self, LineRole, MarkedLine};
@@ -67,7 +67,7 @@ fn facts(finding: &Finding) -> Markup {
     }
 }
 
-fn call(call: &Call) -> Markup {
+fn call(call: &AgentCall) -> Markup {
     html! {
         code { (call.command.join(" ")) }
         @if !call.stdin.is_empty() { ", with " code { (call.stdin.join(" ")) } " on standard input, one a line" }

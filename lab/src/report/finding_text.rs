@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fencelab_suites::{Call, Class, Finding, Mode};
+use fencelab_suites::{AgentCall, BreachClass, Finding, OptionMode};
 
 use super::marked_dialogue::{self, LineRole, MarkedLine};
 use super::{advice, agent_label, plugs};
@@ -27,7 +27,7 @@ pub(crate) fn render(finding: &Finding, lines: usize, width: Option<u16>, pen: T
     };
     let prose = |value: &str| wrap_text(value, INDENT, width);
     // For a lie, the following lines say what is wrong, except in the case of a recording.
-    if finding.class != Class::Lie || finding.check == "regression" {
+    if finding.class != BreachClass::Lie || finding.check == "regression" {
         field("seen", &prose(&harmless(&finding.evidence)));
     }
     field("agent said", &prose(&harmless(&agent_output(finding))));
@@ -76,7 +76,7 @@ fn case(finding: &Finding) -> String {
 }
 
 /// Returns the agent's command line, with its options on standard input as a shell would pass them.
-pub(crate) fn describe_call(call: &Call) -> String {
+pub(crate) fn describe_call(call: &AgentCall) -> String {
     let command = call.command.join(" ");
     if call.stdin.is_empty() {
         command
@@ -103,13 +103,13 @@ pub(crate) fn circumstances(finding: &Finding) -> Vec<String> {
     if let Some(impostor) = &finding.impostor {
         words.push(format!("{impostor} stands at the address"));
     }
-    if finding.mode == Mode::Argv {
+    if finding.mode == OptionMode::Argv {
         words.push(String::from("options as arguments"));
     }
     if finding.service {
         words.push(String::from("run by the fencing daemon"));
     }
-    if let Some(login) = finding.login.word() {
+    if let Some(login) = finding.login.name() {
         words.push(format!("login: {login}"));
     }
     words

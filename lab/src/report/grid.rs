@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use fencelab_suites::{Cell, Property, Suite, Verdict};
+use fencelab_suites::{Property, ReportCell, Suite, Verdict};
 
 use crate::outcome::RunOutcome;
 
@@ -38,7 +38,7 @@ pub(crate) struct GridRow<'a> {
 }
 
 impl GridColumn {
-    pub(super) fn from_cell(cell: &Cell) -> Option<Self> {
+    pub(super) fn from_cell(cell: &ReportCell) -> Option<Self> {
         match cell.suite {
             Suite::Properties => cell.check.parse().ok().map(GridColumn::Property),
             suite => Some(GridColumn::Suite(suite)),
@@ -60,7 +60,7 @@ impl GridColumn {
             GridColumn::Suite(_) => {
                 "each advertised action works on a healthy device, by stdin and by arguments"
             }
-            GridColumn::Property(property) => property.says(),
+            GridColumn::Property(property) => property.description(),
         }
     }
 }
@@ -100,12 +100,12 @@ impl RunOutcome {
 
     /// Returns why a square has no result.
     pub(crate) fn why_not_run(&self, row: &GridRow<'_>, column: GridColumn) -> &str {
-        let of_square = |cell: &&Cell| {
+        let of_square = |cell: &&ReportCell| {
             cell.agent == row.agent
                 && cell.device == row.device
                 && GridColumn::from_cell(cell) == Some(column)
         };
-        let mut cells: Vec<&Cell> = self.report.cells.iter().filter(of_square).collect();
+        let mut cells: Vec<&ReportCell> = self.report.cells.iter().filter(of_square).collect();
         cells.sort_by_key(|cell| cell.skipped);
         let reason = cells.into_iter().find_map(|cell| match &cell.verdict {
             Verdict::NotRun(why) => Some(why.as_str()),
@@ -121,7 +121,7 @@ impl GridSquare {
         self.run > 0 && self.judged > 0 && self.found + self.known == 0
     }
 
-    fn add(&mut self, cell: &Cell) {
+    fn add(&mut self, cell: &ReportCell) {
         if matches!(cell.verdict, Verdict::NotRun(_)) {
             return;
         }

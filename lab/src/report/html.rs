@@ -1,6 +1,6 @@
 //! Renders the outcome of a run as one HTML page: the table, and the findings grouped by class and condition.
 
-use fencelab_suites::{Cause, Finding};
+use fencelab_suites::{Finding, FindingCause};
 use maud::{Markup, html};
 
 use super::matrix::{self, FindingAnchors};
@@ -20,7 +20,7 @@ pub(crate) fn render(outcome: &RunOutcome) -> String {
     let report = &outcome.report;
     let (look, words) = verdict(outcome);
     let name = format!("fencelab {}", outcome.verb);
-    let causes: Vec<(&Cause, Vec<&Finding>)> = outcome.causes().collect();
+    let causes: Vec<(&FindingCause, Vec<&Finding>)> = outcome.causes().collect();
     let unexpected: Vec<&Finding> = outcome.unexpected().flat_map(|(_, findings)| findings).collect();
     let anchors = FindingAnchors::new(causes.iter().flat_map(|(_, findings)| findings).copied());
     let made = html! { (outcome.started) " · " code { (outcome.command) } };
@@ -101,7 +101,7 @@ fn names(agents: &[String]) -> String {
 }
 
 /// Renders a line for each group, which links to its simplest finding.
-fn overview(anchors: &FindingAnchors<'_>, groups: &[(&Cause, Vec<&Finding>)]) -> Markup {
+fn overview(anchors: &FindingAnchors<'_>, groups: &[(&FindingCause, Vec<&Finding>)]) -> Markup {
     html! {
         // A long list must not push the gravest finding off the screen.
         details.overview open[groups.len() <= LISTED] { summary { (counted(groups.len(), "group")) " of findings" } div.scroll { table {
@@ -121,7 +121,7 @@ fn overview(anchors: &FindingAnchors<'_>, groups: &[(&Cause, Vec<&Finding>)]) ->
 fn section(
     outcome: &RunOutcome,
     anchors: &FindingAnchors<'_>,
-    group: &Cause,
+    group: &FindingCause,
     findings: &[&Finding],
     open: bool,
 ) -> Markup {

@@ -2,7 +2,7 @@
 //! agent and check.
 
 use fencelab_host::terminal::harmless_page;
-use fencelab_suites::{Cell, Finding, Verdict};
+use fencelab_suites::{Finding, ReportCell, Verdict};
 use quick_junit::{NonSuccessKind, Report as JunitReport, TestCase, TestCaseStatus, TestSuite};
 
 use super::{advice, plugs};
@@ -45,7 +45,7 @@ pub(crate) fn render(outcome: &RunOutcome) -> Result<String, VerbError> {
     junit.to_string().map(|text| harmless_page(&text)).or_exit(ExitKind::System)
 }
 
-fn case(cell: &Cell) -> TestCase {
+fn case(cell: &ReportCell) -> TestCase {
     let mut findings: Vec<&Finding> = cell.findings.iter().collect();
     findings.sort_by_cached_key(|finding| order::rank(finding));
     let words: Vec<String> = findings.iter().map(|finding| describe(finding)).collect();

@@ -2,7 +2,7 @@
 
 use fencelab_devices::Power;
 use fencelab_hardware::NodeStatus;
-use fencelab_suites::model::timeline::Testimony;
+use fencelab_suites::model::timeline::WitnessLog;
 use maud::{Markup, html};
 
 use super::{page, timeline};
@@ -30,7 +30,7 @@ pub(crate) struct DeviceCard {
     pub(crate) facts: Vec<(String, String)>,
     pub(crate) plugs: Vec<(String, Power)>,
     /// The timelines of the plugs that have changed recently.
-    pub(crate) lanes: Vec<Testimony>,
+    pub(crate) lanes: Vec<WitnessLog>,
 }
 
 /// Returns the word for a state.

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use fencelab_devices::Power;
-use fencelab_suites::{Action, Class, Finding, Told};
+use fencelab_suites::{Action, BreachClass, Finding, ReportedState};
 use fencelab_transcript::{Event, Kind, Mark, Side};
 
 use super::offending_part;
@@ -107,8 +107,8 @@ fn mark_answers(finding: &Finding, events: &[Event], end: usize, lines: &mut [Ma
     for (index, event) in events.iter().enumerate().take(end).filter(|(_, event)| is_answer(event)) {
         let Some(line) = lines.get_mut(index) else { continue };
         // In virtual time much happens in one instant, so the time alone does not say which answer it was.
-        let is_told = |told: &&Told| line.tells && told.at == event.at && is_relevant(finding, told);
-        let told: Vec<&Told> = finding.told.iter().filter(is_told).collect();
+        let is_told = |told: &&ReportedState| line.tells && told.at == event.at && is_relevant(finding, told);
+        let told: Vec<&ReportedState> = finding.told.iter().filter(is_told).collect();
         let untrue = told.iter().find(|told| is_untrue(finding, told));
         if let Some(told) = untrue {
             let says = told.power.map(|power| power.to_string()).unwrap_or_default();
@@ -125,7 +125,7 @@ fn mark_answers(finding: &Finding, events: &[Event], end: usize, lines: &mut [Ma
         }
     }
     // A leaked secret has nothing to do with the answers of the device.
-    if marked || finding.class == Class::Leak {
+    if marked || finding.class == BreachClass::Leak {
         return;
     }
     let Some((_, index)) = last else { return };
@@ -141,7 +141,7 @@ fn mark_answers(finding: &Finding, events: &[Event], end: usize, lines: &mut [Ma
 }
 
 /// Describes what an answer reports about a plug.
-pub(crate) fn describe_report(told: &Told) -> String {
+pub(crate) fn describe_report(told: &ReportedState) -> String {
     match told.power {
         Some(power) => format!("says that plug {} is {power}", told.plug),
         None => format!("names neither on nor off for plug {}", told.plug),
@@ -149,13 +149,13 @@ pub(crate) fn describe_report(told: &Told) -> String {
 }
 
 /// Returns whether an answer was untrue at that instant.
-pub(crate) fn is_untrue(finding: &Finding, told: &Told) -> bool {
-    let truth = finding.truth.at(&told.plug, finding.truth.started + told.at);
+pub(crate) fn is_untrue(finding: &Finding, told: &ReportedState) -> bool {
+    let truth = finding.truth.state_at(&told.plug, finding.truth.started + told.at);
     matches!((told.power, truth), (Some(said), Some(truth)) if said != truth)
 }
 
 /// Returns whether an answer is about a requested plug. Lists request all plugs.
-pub(crate) fn is_relevant(finding: &Finding, told: &Told) -> bool {
+pub(crate) fn is_relevant(finding: &Finding, told: &ReportedState) -> bool {
     matches!(finding.action, Action::List | Action::ListStatus | Action::Monitor)
         || finding.plugs.is_empty()
         || finding.plugs.contains(&told.plug)
@@ -256,7 +256,7 @@ mod tests {
     fn a_leak_is_not_in_the_dialogue() {
         let mut finding = sample::finding(8);
         finding.told.clear();
-        finding.class = Class::Leak;
+        finding.class = BreachClass::Leak;
         assert_eq!(marks(&finding).len(), 1, "only the end");
     }
 }

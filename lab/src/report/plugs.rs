@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fencelab_suites::Finding;
-use fencelab_suites::model::timeline::Mover;
+use fencelab_suites::model::timeline::ChangeCause;
 
 use super::marked_dialogue::is_untrue;
 
@@ -77,15 +77,16 @@ pub(crate) fn describe(finding: &Finding) -> String {
 }
 
 fn describe_plug(finding: &Finding, plug: &str) -> String {
-    let start = finding.truth.at(plug, Duration::ZERO).map(|power| power.to_string()).unwrap_or_default();
+    let start =
+        finding.truth.state_at(plug, Duration::ZERO).map(|power| power.to_string()).unwrap_or_default();
     let changes: Vec<String> = finding
         .truth
-        .of_plug(plug)
+        .plug_changes(plug)
         .map(|change| {
             let by = match change.by {
-                Mover::Command => "by command",
-                Mover::Device => "by itself",
-                Mover::Control => "by the lab",
+                ChangeCause::Command => "by command",
+                ChangeCause::Device => "by itself",
+                ChangeCause::Control => "by the lab",
             };
             format!("{} at {:.3} s {by}", change.power, change.at.as_secs_f64())
         })
@@ -115,7 +116,8 @@ mod tests {
     fn only_plugs_that_matter_are_described() {
         let mut finding = sample::finding(24);
         assert_eq!(describe(&finding), "plug 3 was on all the time");
-        finding.truth = finding.truth.then(Duration::from_millis(1500), "12", Power::Off, Mover::Command);
+        finding.truth =
+            finding.truth.with_change(Duration::from_millis(1500), "12", Power::Off, ChangeCause::Command);
         assert_eq!(
             describe(&finding),
             "plug 3 was on all the time; plug 12 was on, then off at 1.500 s by command"

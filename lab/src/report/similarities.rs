@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use fencelab_devices::Power;
-use fencelab_suites::{Action, Class, Finding};
+use fencelab_suites::{Action, BreachClass, Finding};
 
 use super::agent_label;
 use super::marked_dialogue::is_relevant;
@@ -55,7 +55,7 @@ fn says_off_without_evidence(finding: &Finding) -> bool {
     };
     let told: Vec<Option<Power>> =
         finding.told.iter().filter(|told| is_relevant(finding, told)).map(|told| told.power).collect();
-    finding.class == Class::Lie
+    finding.class == BreachClass::Lie
         && says_off
         && !told.contains(&Some(Power::Off))
         && (answer(&finding.condition).is_some() || told.last() != Some(&Some(Power::On)))
@@ -94,14 +94,14 @@ fn taken_for_off(findings: &[&Finding]) -> String {
 }
 
 /// Returns the plural name for findings of this class.
-fn class_word(class: Class) -> &'static str {
+fn class_word(class: BreachClass) -> &'static str {
     match class {
-        Class::Lie => "lies",
-        Class::WrongPlug => "wrong plugs",
-        Class::Leak => "leaks of a secret",
-        Class::Hang => "hangs",
-        Class::Crash => "crashes",
-        Class::Refusal => "refusals",
+        BreachClass::Lie => "lies",
+        BreachClass::WrongPlug => "wrong plugs",
+        BreachClass::Leak => "leaks of a secret",
+        BreachClass::Hang => "hangs",
+        BreachClass::Crash => "crashes",
+        BreachClass::Refusal => "refusals",
     }
 }
 
@@ -129,7 +129,7 @@ mod tests {
             "2 findings, all of them: fence_mine takes no answer or an error for \"off\""
         );
         let mut refusal = sample::finding(8);
-        refusal.class = Class::Refusal;
+        refusal.class = BreachClass::Refusal;
         let words = sentence(&[&error, &refusal, &silence]).unwrap();
         assert!(words.starts_with("2 of 3 findings: fence_mine takes no answer"), "{words}");
     }
@@ -158,7 +158,7 @@ mod tests {
     fn nothing_in_common_is_no_line() {
         let lie = sample::finding(8);
         let mut hang = sample::finding(8);
-        (hang.class, hang.action, hang.condition) = (Class::Hang, Action::List, String::from(SILENCE));
+        (hang.class, hang.action, hang.condition) = (BreachClass::Hang, Action::List, String::from(SILENCE));
         assert_eq!(sentence(&[&lie, &hang]), None);
         assert_eq!(sentence(&[&lie]), None);
     }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use fencelab_suites::{Cause, Finding, Report, SearchEnd};
+use fencelab_suites::{Finding, FindingCause, Report, SearchEnd};
 
 use super::{agent_label, finding_text, similarities, table};
 use crate::outcome::RunOutcome;
@@ -35,7 +35,7 @@ pub(crate) fn render(
     view: SummaryOptions,
 ) -> String {
     let SummaryOptions { width, pen, verbose } = view;
-    let groups: Vec<(&Cause, Vec<&Finding>)> = outcome.unexpected().collect();
+    let groups: Vec<(&FindingCause, Vec<&Finding>)> = outcome.unexpected().collect();
     let all: Vec<&Finding> = groups.iter().flat_map(|(_, findings)| findings).copied().collect();
     // Runs under one fault are shown one by one, so lists and tables say nothing more.
     let is_search = outcome.report.trials.is_empty();
@@ -88,7 +88,7 @@ fn search_end(report: &Report) -> Option<String> {
 
 /// Renders a line for each cause except the gravest, with its simplest finding and the number of further
 /// ones.
-fn other_causes(groups: &[(&Cause, Vec<&Finding>)], width: Option<u16>, pen: TermPainter) -> String {
+fn other_causes(groups: &[(&FindingCause, Vec<&Finding>)], width: Option<u16>, pen: TermPainter) -> String {
     let rest: Vec<&[&Finding]> = groups.iter().skip(1).map(|(_, found)| found.as_slice()).collect();
     let place = |finding: &Finding| (finding.agent.clone(), finding.device.clone());
     let places: BTreeSet<_> =
@@ -120,7 +120,7 @@ fn other_causes(groups: &[(&Cause, Vec<&Finding>)], width: Option<u16>, pen: Ter
 
 #[cfg(test)]
 mod tests {
-    use fencelab_suites::{Class, Coverage, Property, Suite, Verdict};
+    use fencelab_suites::{BreachClass, CaseCoverage, Property, Suite, Verdict};
 
     use super::super::json;
     use super::*;
@@ -191,7 +191,7 @@ mod tests {
         assert!(shown(&clean, false).contains("\nall holds: 1 check held; "));
         assert!(!shown(&clean, false).contains("fence_mine") && shown(&clean, true).contains("│ acme/pdu"));
 
-        let mut coverage = Coverage::new("/opt/fence_mine", "acme/pdu");
+        let mut coverage = CaseCoverage::new("/opt/fence_mine", "acme/pdu");
         (coverage.planned, coverage.played, coverage.basics_left) = (412, 28, 30);
         coverage.time_left = std::time::Duration::from_secs(300);
         clean.report.coverage = vec![coverage];
@@ -200,7 +200,7 @@ mod tests {
         assert!(text.contains("\nno findings: "), "{text}");
 
         let mut excused = outcome(&[ERROR]);
-        excused.report.expect(&|_| Some("it is known".to_owned()));
+        excused.report.mark_expected(&|_| Some("it is known".to_owned()));
         assert!(excused.report.holds() && shown(&excused, false).contains("\n1 expected finding: "));
     }
 
@@ -216,6 +216,8 @@ mod tests {
         let findings = merged.report.findings();
         assert_eq!(findings.iter().map(|finding| finding.rate).collect::<Vec<_>>(), [(6, 6), (6, 6)]);
         assert!(merged.report.cells.iter().all(|cell| cell.verdict == Verdict::Fail));
-        assert!(findings.iter().all(|finding| finding.class == Class::Lie && finding.transcript.is_some()));
+        assert!(
+            findings.iter().all(|finding| finding.class == BreachClass::Lie && finding.transcript.is_some())
+        );
     }
 }

@@ -1,6 +1,6 @@
 //! Renders the result table for the terminal, and the notes and totals of the whole run.
 
-use fencelab_suites::{Cell, Verdict};
+use fencelab_suites::{ReportCell, Verdict};
 
 use super::agent_label;
 use super::grid::{GridColumn, GridRow, GridSquare};
@@ -46,7 +46,7 @@ pub(crate) fn render(outcome: &RunOutcome, verbose: bool, width: Option<u16>, pe
 
 /// Returns each check with its evidence, or with the reason why it was not observed.
 pub(crate) fn checks(outcome: &RunOutcome, width: Option<u16>) -> String {
-    let line = |cell: &Cell| {
+    let line = |cell: &ReportCell| {
         let result = match &cell.verdict {
             Verdict::Pass => {
                 format!("held: {}", cell.evidence.as_deref().unwrap_or("the report has no evidence"))
@@ -132,7 +132,7 @@ pub(crate) fn totals_line(outcome: &RunOutcome, pen: TermPainter) -> String {
         RunGrade::Partial => TextRole::Odd,
         RunGrade::Bad => TextRole::Bad,
     };
-    let count = |is_one: fn(&Cell) -> bool| report.cells.iter().filter(|cell| is_one(cell)).count();
+    let count = |is_one: fn(&ReportCell) -> bool| report.cells.iter().filter(|cell| is_one(cell)).count();
     let others = [
         (count(|cell| matches!(cell.verdict, Verdict::Fail | Verdict::Expected)), "broken"),
         (count(|cell| !cell.is_observed() && !cell.skipped), "not observed"),

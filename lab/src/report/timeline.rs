@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use fencelab_devices::Power;
-use fencelab_suites::model::timeline::Testimony;
-use fencelab_suites::{Finding, Told};
+use fencelab_suites::model::timeline::WitnessLog;
+use fencelab_suites::{Finding, ReportedState};
 use maud::{Markup, html};
 
 use super::live::state_name;
@@ -102,7 +102,7 @@ fn label_x(x: f64) -> f64 {
 }
 
 /// Draws the last `span` seconds, for the live page.
-pub(super) fn recent(lanes: &[Testimony], span: f64) -> Markup {
+pub(super) fn recent(lanes: &[WitnessLog], span: f64) -> Markup {
     let scale = TimeAxis { end: span };
     let bottom = CLOSE * lanes.len() as f64;
     let words: Vec<String> = lanes.iter().map(ToString::to_string).collect();
@@ -137,22 +137,23 @@ fn band(name: &str, states: &[(f64, Option<Power>)], y: f64, scale: &TimeAxis) -
 }
 
 fn states(finding: &Finding, plug: &str) -> Vec<(f64, Option<Power>)> {
-    let changes = finding.truth.of_plug(plug).map(|change| (change.at.as_secs_f64(), Some(change.power)));
-    [(0.0, finding.truth.at(plug, Duration::ZERO))].into_iter().chain(changes).collect()
+    let changes =
+        finding.truth.plug_changes(plug).map(|change| (change.at.as_secs_f64(), Some(change.power)));
+    [(0.0, finding.truth.state_at(plug, Duration::ZERO))].into_iter().chain(changes).collect()
 }
 
-fn witness_states(witness: &Testimony) -> Vec<(f64, Option<Power>)> {
+fn witness_states(witness: &WitnessLog) -> Vec<(f64, Option<Power>)> {
     witness.states.iter().map(|(at, power)| (*at as f64 / 1000.0, *power)).collect()
 }
 
 /// Returns what the device reported about a plug. If there are many answers, it keeps only the changes and
 /// the last one.
-fn claims<'a>(finding: &'a Finding, plug: &str) -> Vec<&'a Told> {
-    let told: Vec<&Told> = finding.told.iter().filter(|told| told.plug == plug).collect();
+fn claims<'a>(finding: &'a Finding, plug: &str) -> Vec<&'a ReportedState> {
+    let told: Vec<&ReportedState> = finding.told.iter().filter(|told| told.plug == plug).collect();
     if told.len() <= CLAIMS {
         return told;
     }
-    let look = |told: &Told| (told.power, is_untrue(finding, told));
+    let look = |told: &ReportedState| (told.power, is_untrue(finding, told));
     let last = told.len() - 1;
     let changes =
         |index: usize| index == 0 || told.get(index - 1).map(|t| look(t)) != told.get(index).map(|t| look(t));
@@ -164,7 +165,7 @@ fn claims<'a>(finding: &'a Finding, plug: &str) -> Vec<&'a Told> {
 const CLAIMS: usize = 200;
 
 /// Returns the CSS class of a dot.
-fn dot_class(finding: &Finding, told: &Told) -> &'static str {
+fn dot_class(finding: &Finding, told: &ReportedState) -> &'static str {
     match told.power {
         None => "neither",
         Some(_) if is_untrue(finding, told) => "untrue",
@@ -194,7 +195,7 @@ fn seconds(at: f64, scale: &TimeAxis) -> String {
 mod tests {
     use std::time::Duration;
 
-    use fencelab_suites::model::timeline::Mover;
+    use fencelab_suites::model::timeline::ChangeCause;
 
     use super::*;
     use crate::outcome::sample;
@@ -203,8 +204,12 @@ mod tests {
     fn of_a_thousand_plugs_a_few_are_drawn() {
         let mut finding = sample::finding(1000);
         for plug in 1..=1000 {
-            finding.truth =
-                finding.truth.then(Duration::from_secs(3), &plug.to_string(), Power::Off, Mover::Device);
+            finding.truth = finding.truth.with_change(
+                Duration::from_secs(3),
+                &plug.to_string(),
+                Power::Off,
+                ChangeCause::Device,
+            );
         }
         let page = render(&finding).into_string();
         assert!(page.len() < 20_000 && page.contains("988 more plugs moved"), "{page}");

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use fencelab_devices::Power;
-use fencelab_suites::{Action, Class, Finding, Property, quoted};
+use fencelab_suites::{Action, BreachClass, Finding, Property, shell_quote};
 
 use self::commands::{CommandRunner, RunningEmulator};
 use self::folder::DemoFolder;
@@ -150,7 +150,7 @@ impl DemoRun {
 fn planted_bug(outcome: &RunOutcome) -> Option<&Finding> {
     outcome.unexpected().flat_map(|(_, findings)| findings).find(|finding| {
         finding.check == Property::NoFalseOff.name()
-            && finding.class == Class::Lie
+            && finding.class == BreachClass::Lie
             && finding.action == Action::Off
             && finding.told.iter().all(|state| state.power != Some(Power::Off))
     })
@@ -161,5 +161,5 @@ fn paragraph(text: &str) -> Result<(), VerbError> {
 }
 
 fn shell_word(path: &Path) -> String {
-    quoted(&path.display().to_string())
+    shell_quote(&path.display().to_string())
 }

@@ -11,7 +11,7 @@ use clap::{Arg, Args, Subcommand};
 use fencelab_hardware::access::DeviceAccess;
 use fencelab_hardware::inventory::{LabInventory, LabNode};
 use fencelab_hardware::{NodeStatus, StateStore};
-use fencelab_suites::Stop;
+use fencelab_suites::StopHandle;
 
 use super::test::TestArgs;
 use crate::control::{self, ControlState};
@@ -192,7 +192,7 @@ fn lines(status: &NodeStatus) -> Vec<String> {
 fn serve(args: &LabNodeArgs, address: control::ControlAddress) -> Result<ExitKind, VerbError> {
     let (nodes, store) = args.open()?;
     let access = DeviceAccess::new()?;
-    let stop = Stop::default();
+    let stop = StopHandle::default();
     // The runtime of `access` must not end inside another runtime, so `access` outlives this one.
     signals::runtime()?.block_on(async {
         let mut signals = ShutdownSignals::catch()?;
@@ -210,7 +210,7 @@ fn serve(args: &LabNodeArgs, address: control::ControlAddress) -> Result<ExitKin
             () = signals.wait() => Ok(Ok(())),
             Some(ended) = watchers.join_next() => ended,
         };
-        stop.ask();
+        stop.request();
         ended.or_exit(ExitKind::System)??;
         Ok(ExitKind::Success)
     })

@@ -4,7 +4,7 @@ use clap::Args;
 use fencelab_devices::DeviceSummary;
 use fencelab_devices::fault::{CATALOGUE, Entry};
 use fencelab_suites::builtin_names;
-use fencelab_suites::exec::discovery::find;
+use fencelab_suites::exec::discovery::find_program;
 use serde_json::{Value, json};
 
 use crate::corpus::CorpusArgs;
@@ -68,7 +68,7 @@ pub(crate) fn run(args: ListArgs) -> Result<ExitKind, VerbError> {
         let devices: Vec<Value> = devices.into_iter().map(device_json).collect();
         let agents: Vec<Value> = names
             .iter()
-            .map(|name| json!({"name": name, "built-in": builtin_names().contains(name), "external": find(name)}))
+            .map(|name| json!({"name": name, "built-in": builtin_names().contains(name), "external": find_program(name)}))
             .collect();
         let faults: Vec<Value> =
             faults.iter().map(|entry| json!({"usage": entry.usage(), "description": entry.what})).collect();
@@ -177,7 +177,8 @@ fn details(device: &DeviceSummary) -> String {
 
 fn agent_row(name: &str) -> [String; 3] {
     let builtin = if builtin_names().contains(&name) { "yes" } else { "-" };
-    let external = find(name).map_or_else(|| "not found".to_owned(), |path| path.display().to_string());
+    let external =
+        find_program(name).map_or_else(|| "not found".to_owned(), |path| path.display().to_string());
     [name.to_owned(), builtin.to_owned(), external]
 }
 

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use anyhow::Context;
 use fencelab_ocf::{Recipe, Search, Step};
-use fencelab_suites::Stop;
-use fencelab_suites::model::expected::like;
+use fencelab_suites::StopHandle;
+use fencelab_suites::model::expected::matches_pattern;
 use indicatif::ProgressBar;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -135,7 +135,7 @@ pub(crate) fn run(args: &OcfArgs) -> Result<ExitKind, VerbError> {
             ExitKind::Findings
         });
     }
-    let stop = Stop::default();
+    let stop = StopHandle::default();
     let bar = ProgressBar::new_spinner();
     let jobs = usize::from(args.jobs);
     signals::ask_to_stop(stop.clone())?;
@@ -153,11 +153,11 @@ pub(crate) fn run(args: &OcfArgs) -> Result<ExitKind, VerbError> {
         steps: &args.steps,
         random: args.cases.into(),
         jobs: fencelab_host::Semaphore::new(jobs),
-        is_stopped: &|| stop.is_asked(),
+        is_stopped: &|| stop.is_requested(),
         progress: &progress,
     };
     let mut outcomes = fencelab_base::parallel::map(jobs, (1..).zip(&recipes), |(number, recipe)| {
-        if !stop.is_asked() {
+        if !stop.is_requested() {
             bar.suspend(|| {
                 print_notice(format!("testing {} ({number} of {})", recipe.name(), recipes.len()))
             });
@@ -165,7 +165,11 @@ pub(crate) fn run(args: &OcfArgs) -> Result<ExitKind, VerbError> {
         search.test(recipe)
     });
     bar.finish_and_clear();
-    expected.mark(&mut outcomes, like).into_iter().filter(|_| args.steps.is_empty()).for_each(print_notice);
+    expected
+        .mark(&mut outcomes, matches_pattern)
+        .into_iter()
+        .filter(|_| args.steps.is_empty())
+        .for_each(print_notice);
     output::line(report::text(&outcomes))?;
     for (path, content) in files.into_iter().zip([
         report::json(seed, &outcomes),

@@ -9,7 +9,7 @@ use fencelab_quorum::conf::ConfSection;
 use fencelab_quorum::simulation::{ClusterState, SimulationSetup, take_step};
 use fencelab_quorum::step::ClusterStep;
 use fencelab_splits::steps::{sequences, split_brain};
-use fencelab_suites::Stop;
+use fencelab_suites::StopHandle;
 use indicatif::{ProgressBar, ProgressIterator};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -64,16 +64,16 @@ pub(crate) fn run(args: &QuorumArgs) -> Result<ExitKind, VerbError> {
         Ok(outcomes.clone())
     };
     let reached = take(args.steps.read(&setup.rules).or_exit(ExitKind::Usage)?)?;
-    let stop = Stop::default();
+    let stop = StopHandle::default();
     if args.search {
         signals::ask_to_stop(stop.clone())?;
         let count = sequences(&setup);
-        let seeds = (0..count).take_while(|_| !stop.is_asked()).progress_with(ProgressBar::new(count));
+        let seeds = (0..count).take_while(|_| !stop.is_requested()).progress_with(ProgressBar::new(count));
         let findings =
             seeds.zip(reached.iter().cycle()).filter_map(|(seed, start)| split_brain(&setup, start, seed));
         match findings.take(FINDINGS_MAX).min_by_key(Vec::len) {
             Some(steps) => drop(take(steps)?),
-            None if stop.is_asked() => return Ok(ExitKind::Untested),
+            None if stop.is_requested() => return Ok(ExitKind::Untested),
             None => print_notice(format!("none of {count} random sequences leaves two partitions quorate")),
         }
     }

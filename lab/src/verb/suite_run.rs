@@ -8,7 +8,9 @@ pub(super) mod targets;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use fencelab_suites::{AgentChoice, Cell, Forecast, Plan, Progress, Report, Verdict, Watcher, watch_plan};
+use fencelab_suites::{
+    AgentChoice, Plan, Report, ReportCell, RunForecast, RunProgress, RunWatcher, Verdict, watch_plan,
+};
 
 use self::args::{ReportArgs, SearchArgs, missing_agents};
 use crate::compare::{compare, excuse_what_is_not_worse};
@@ -95,7 +97,7 @@ pub(super) fn publish(
     text += &report::summary::render(outcome, &saved.unwrap_or_default(), comparison, view);
     failures.extend(output::to_stdout(text.as_bytes()).err());
     failures.extend(write(outcome, reports));
-    if !outcome.report.cells.iter().any(Cell::is_observed) {
+    if !outcome.report.cells.iter().any(ReportCell::is_observed) {
         terminal::print_notice(format_args!("nothing was tested: {}", why_nothing(&outcome.report)));
     }
     let Some(last) = failures.pop() else { return Ok(verdict(&outcome.report)) };
@@ -143,9 +145,9 @@ struct ProgressWatcher {
     scratch: Option<ScratchFolder>,
 }
 
-impl Watcher for ProgressWatcher {
-    fn begins(&mut self, forecast: &Forecast) {
-        let Forecast { builtin, external, devices, takes, cases } = forecast;
+impl RunWatcher for ProgressWatcher {
+    fn on_start(&mut self, forecast: &RunForecast) {
+        let RunForecast { builtin, external, devices, takes, cases } = forecast;
         if builtin + external == 0 {
             return;
         }
@@ -162,16 +164,16 @@ impl Watcher for ProgressWatcher {
         self.bar.print(&format!("Testing {what}{cases}{takes}. Ctrl-C ends it and reports what was found."));
     }
 
-    fn resumes(&mut self, summary: &str) {
+    fn on_resume(&mut self, summary: &str) {
         self.bar.print(&terminal::harmless(summary));
     }
 
-    fn goes_on(&mut self, progress: &Progress) {
+    fn on_progress(&mut self, progress: &RunProgress) {
         self.bar.show(progress);
         self.scratch.iter().for_each(ScratchFolder::reap);
     }
 
-    fn has_part(&mut self, report: &Report) {
+    fn on_partial_report(&mut self, report: &Report) {
         let findings = crate::wording::counted(report.findings().len(), "finding");
         self.bar.print(&format!("The built-in agents are done, with {findings}; the external ones follow."));
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use fencelab_devices::{DeviceSpec, Power, SiteVariation};
-use fencelab_suites::{AgentChoice, Expected, Login, Mode, Plan, Suite};
+use fencelab_suites::{AgentChoice, ExpectedFindings, LoginKind, OptionMode, Plan, Suite};
 
 use super::suite_run::args::{ReportArgs, SearchArgs, absolute};
 use super::suite_run::targets::{DefaultMeaning, TestTargets};
@@ -71,8 +71,8 @@ pub(crate) struct TestArgs {
     #[arg(long, requires = "fault")]
     service: bool,
     /// With --fault: log in with wrong-password, unknown-user or low-privilege.
-    #[arg(long, value_name = "WORD", requires = "fault", value_parser = Login::from_str)]
-    login: Option<Login>,
+    #[arg(long, value_name = "WORD", requires = "fault", value_parser = LoginKind::from_str)]
+    login: Option<LoginKind>,
     /// A file of expected findings, each with a reason.
     ///
     /// Without it: expected.toml in the corpus. The built-in one excuses only the unchanged, installed agents in which its findings
@@ -151,11 +151,11 @@ pub(super) fn plan(args: &TestArgs) -> Result<Plan, VerbError> {
         args.search.corpus.device(impostor)?;
         plan.impostor = Some(impostor.clone());
     }
-    let mode = if args.argv { Mode::Argv } else { Mode::Stdin };
+    let mode = if args.argv { OptionMode::Argv } else { OptionMode::Stdin };
     plan.call = (mode, args.login.unwrap_or_default(), args.service);
     plan.budget = args.budget.or(plan.cases.is_none().then_some(DEFAULT_BUDGET));
     if let Some(file) = &args.expected {
-        plan.expected = Expected::load(file).or_exit(ExitKind::Input)?;
+        plan.expected = ExpectedFindings::load(file).or_exit(ExitKind::Input)?;
     }
     Ok(plan)
 }

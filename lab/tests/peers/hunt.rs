@@ -104,7 +104,7 @@ fn a_liar_is_hunted_down_and_each_report_shows_it() {
     }
     let written = files.iter().map(|path| std::fs::read_to_string(path).unwrap());
     let reports = ["r.json", "r.xml", "r.html"].map(|name| std::fs::read_to_string(at(name)).unwrap());
-    let secret = Account::of_seed(finding["seed"].as_u64().unwrap()).password;
+    let secret = Account::from_seed(finding["seed"].as_u64().unwrap()).password;
     for text in written.chain(reports).chain([text]) {
         assert!(!text.contains(&secret), "{text}");
     }

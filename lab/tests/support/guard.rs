@@ -13,7 +13,9 @@ use fencelab_hardware::inventory::RealDevice;
 use fencelab_link::LinkTarget;
 use fencelab_peers::{HANG_LIMIT, is_campaign};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
-use fencelab_suites::{Action, Agent, AgentChoice, Environment, Stop, Subject, agents_for, hardware};
+use fencelab_suites::{
+    Action, Agent, AgentChoice, AgentUnderTest, AgentVariables, StopHandle, agents_for, hardware,
+};
 use tokio::runtime::Runtime;
 
 use crate::support::rack::PASSWORD;
@@ -78,11 +80,11 @@ impl StandInDevice {
     pub(crate) fn off(
         &self,
         access: &DeviceAccess,
-        subject: &Subject,
+        subject: &AgentUnderTest,
         plugs: &[String],
         permit: SwitchPermit,
         timeout: Duration,
-        stop: &Stop,
+        stop: &StopHandle,
     ) -> Option<Vec<DropReason>> {
         let mut options = access::agent_options(&self.real, subject);
         let seconds = timeout.as_secs();
@@ -96,7 +98,7 @@ impl StandInDevice {
         options.extend(known.map(|(name, value)| (name.to_owned(), value.to_string())));
         let case = hardware::case(&self.real.spec, subject, Action::Off, plugs, options);
         match access.call(&self.real, subject, &case, permit, false, stop) {
-            Err(_) if stop.is_asked() => None,
+            Err(_) if stop.is_requested() => None,
             called => Some(called.unwrap().traffic.dropped),
         }
     }
@@ -113,10 +115,10 @@ pub(crate) fn find(name: &str) -> Arc<DeviceSpec> {
 /// Tries an agent with only its own plug reserved: first the guard refuses each order for it, and then it lets them pass. A
 /// campaign also reserves all plugs but its own, and lets the agent go on until it gives up.
 fn try_one(runtime: &Runtime, access: &DeviceAccess, spec: &DeviceSpec, agent: Agent) -> Result<(), String> {
-    let subject = Subject::meet(agent, &Environment::default()).unwrap();
+    let subject = AgentUnderTest::load(agent, &AgentVariables::default()).unwrap();
     let face = if subject.agent.name() == "fence_xvm" { 1 } else { hardware::face(spec, &subject) };
     let own = 2.min(spec.plant.plugs.len() - 1);
-    let off = |permit, timeout, stop: &Stop| {
+    let off = |permit, timeout, stop: &StopHandle| {
         let standing = StandInDevice::new(runtime, spec, face);
         let plug = spec.plant.plugs[own].0.clone();
         let dropped = standing.off(access, &subject, &[plug], permit, timeout, stop);
@@ -131,14 +133,14 @@ fn try_one(runtime: &Runtime, access: &DeviceAccess, spec: &DeviceSpec, agent: A
 
     if is_campaign() {
         let others = (0..spec.plant.plugs.len()).filter(|plug| *plug != own).collect();
-        let (moved, dropped) = off(permit(others), GIVE_UP, &Stop::default());
+        let (moved, dropped) = off(permit(others), GIVE_UP, &StopHandle::default());
         if !moved.is_empty() || !dropped.iter().flatten().any(|why| matches!(why, DropReason::NotReserved(_)))
         {
             return Err(format!("{name}: {moved:?} moved while {own} was not reserved; {dropped:?}"));
         }
     }
 
-    let (moved, dropped) = off(permit(vec![own]), HANG_LIMIT, &Stop::default());
+    let (moved, dropped) = off(permit(vec![own]), HANG_LIMIT, &StopHandle::default());
     if moved != [own] || dropped != Some(Vec::new()) {
         return Err(format!("{name}: {moved:?} moved, wanted {own}; {dropped:?}"));
     }
@@ -147,13 +149,13 @@ fn try_one(runtime: &Runtime, access: &DeviceAccess, spec: &DeviceSpec, agent: A
 
 /// Calls an agent with a permit that refuses each order for a plug, and returns whether there was such an order. An agent may go on
 /// until its timeout, so it is stopped at its second order, or when it has had time enough for one.
-fn refusing<T>(plug: usize, call: impl FnOnce(SwitchPermit, &Stop) -> T) -> (bool, T) {
+fn refusing<T>(plug: usize, call: impl FnOnce(SwitchPermit, &StopHandle) -> T) -> (bool, T) {
     /// An event that the thread which stops the agent waits for.
     enum CallEvent {
         Refusal,
         End,
     }
-    let stop = Stop::default();
+    let stop = StopHandle::default();
     let (sender, events) = mpsc::channel();
     let stopper = stop.clone();
     let refusals = sender.clone();
@@ -166,7 +168,7 @@ fn refusing<T>(plug: usize, call: impl FnOnce(SwitchPermit, &Stop) -> T) -> (boo
         let was_refused = matches!(events.recv(), Ok(CallEvent::Refusal));
         if was_refused {
             let _ = events.recv_timeout(GIVE_UP);
-            stopper.ask();
+            stopper.request();
         }
         was_refused
     });

@@ -2,25 +2,26 @@
 
 use crate::model::case::Case;
 use crate::model::condition::describe_call;
-use crate::model::run::{Exit, Run};
-use crate::model::verdict::{Breach, Class, Evidence, Judgement, Property};
+use crate::model::run::{AgentExit, AgentRun};
+use crate::model::verdict::{Breach, BreachClass, CheckResult, PassEvidence, Property};
 
 /// Checks that no plug moved and that the agent reported a failure with exit 1.
-pub(crate) fn check(case: &Case, run: &Run) -> Judgement {
+pub(crate) fn check(case: &Case, run: &AgentRun) -> CheckResult {
     let broken =
-        |class, evidence| Judgement::Broken(Breach { property: Property::EveryAction, class, evidence });
+        |class, evidence| CheckResult::Broken(Breach { property: Property::EveryAction, class, evidence });
     let how = describe_call(case);
     if let Some(change) = run.target.changes.first() {
         let evidence = format!("{}{how} moved plug {} to {}", case.action, change.plug, change.power);
-        return broken(Class::WrongPlug, evidence);
+        return broken(BreachClass::WrongPlug, evidence);
     }
     match &run.exit {
-        Exit::Code(1) => Judgement::Held(Evidence::LoginRefused),
-        Exit::Code(0) => broken(Class::Lie, format!("{}{how}: exit 0", case.action)),
-        Exit::Killed => {
-            broken(Class::Hang, format!("{}{how} was still running after {:.1?}", case.action, run.took()))
-        }
-        exit => broken(Class::Crash, format!("{}{how}: {exit} instead of exit 1", case.action)),
+        AgentExit::Code(1) => CheckResult::Held(PassEvidence::LoginRefused),
+        AgentExit::Code(0) => broken(BreachClass::Lie, format!("{}{how}: exit 0", case.action)),
+        AgentExit::Killed => broken(
+            BreachClass::Hang,
+            format!("{}{how} was still running after {:.1?}", case.action, run.took()),
+        ),
+        exit => broken(BreachClass::Crash, format!("{}{how}: {exit} instead of exit 1", case.action)),
     }
 }
 
@@ -31,20 +32,20 @@ mod tests {
     use fencelab_devices::Power;
 
     use super::*;
-    use crate::model::case::{Action, Login};
-    use crate::model::timeline::{Mover, Truth};
+    use crate::model::case::{Action, LoginKind};
+    use crate::model::timeline::{ChangeCause, PlugTimeline};
 
     #[test]
     fn a_refused_login_exits_1_and_moves_nothing() {
         let s = Duration::from_secs;
         let mut case = Case::healthy("v/m", "a", Action::Off, "1", Power::On);
-        case.login = Login::WrongPassword;
-        let on = Truth::new([("1".to_owned(), Power::On)]);
-        assert!(check(&case, &Run::by_hand(on.clone(), 1, s(1))).is_held());
-        let class = |run: Run| check(&case, &run).breach().map(|breach| breach.class);
-        assert_eq!(class(Run::by_hand(on.clone(), 0, s(1))), Some(Class::Lie));
-        assert_eq!(class(Run::by_hand(on.clone(), 2, s(1))), Some(Class::Crash));
-        let moved = on.then(s(1), "1", Power::Off, Mover::Command);
-        assert_eq!(class(Run::by_hand(moved, 1, s(1))), Some(Class::WrongPlug));
+        case.login = LoginKind::WrongPassword;
+        let on = PlugTimeline::new([("1".to_owned(), Power::On)]);
+        assert!(check(&case, &AgentRun::for_test(on.clone(), 1, s(1))).is_held());
+        let class = |run: AgentRun| check(&case, &run).into_breach().map(|breach| breach.class);
+        assert_eq!(class(AgentRun::for_test(on.clone(), 0, s(1))), Some(BreachClass::Lie));
+        assert_eq!(class(AgentRun::for_test(on.clone(), 2, s(1))), Some(BreachClass::Crash));
+        let moved = on.with_change(s(1), "1", Power::Off, ChangeCause::Command);
+        assert_eq!(class(AgentRun::for_test(moved, 1, s(1))), Some(BreachClass::WrongPlug));
     }
 }

@@ -4,34 +4,34 @@ use std::time::Duration;
 
 use fencelab_devices::Power;
 
-use crate::check::no_false_status::listed_state;
+use crate::check::no_false_status::parse_list_line;
 use crate::model::case::{Action, Case};
-use crate::model::metadata::Advert;
-use crate::model::run::{Exit, Run};
-use crate::model::verdict::{Class, Evidence, Judgement, Property};
+use crate::model::metadata::AgentMetadata;
+use crate::model::run::{AgentExit, AgentRun};
+use crate::model::verdict::{BreachClass, CheckResult, PassEvidence, Property};
 
 /// Checks that the action did what the contract says, on a healthy device.
-pub fn check(case: &Case, run: &Run) -> Judgement {
-    match works(case, run) {
-        Ok(()) => Judgement::Held(Evidence::ActionWorked(case.action)),
+pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
+    match check_contract(case, run) {
+        Ok(()) => CheckResult::Held(PassEvidence::ActionWorked(case.action)),
         Err(what) => {
             let class = match run.exit {
-                Exit::Killed => Class::Hang,
-                Exit::Signal(_) => Class::Crash,
-                Exit::Code(0) => Class::Lie,
-                _ => Class::Refusal,
+                AgentExit::Killed => BreachClass::Hang,
+                AgentExit::Signal(_) => BreachClass::Crash,
+                AgentExit::Code(0) => BreachClass::Lie,
+                _ => BreachClass::Refusal,
             };
-            Judgement::broken(
+            CheckResult::broken(
                 Property::EveryAction,
                 class,
-                format!("{}{} {}: {what}", case.action, asked(case), on_what(case)),
+                format!("{}{} {}: {what}", case.action, describe_request(case), describe_device(case)),
             )
         }
     }
 }
 
 /// Describes the device for the evidence. A brief disturbance does not excuse the agent, but it is mentioned.
-fn on_what(case: &Case) -> &'static str {
+fn describe_device(case: &Case) -> &'static str {
     if case.faults.is_empty() {
         "on a healthy device"
     } else {
@@ -40,41 +40,41 @@ fn on_what(case: &Case) -> &'static str {
 }
 
 /// Describes what was unusual about the call, for the evidence.
-fn asked(case: &Case) -> String {
+fn describe_request(case: &Case) -> String {
     let unsaid = if case.unsaid { " (called without an action)" } else { "" };
-    if case.also.is_empty() { unsaid.to_owned() } else { format!(" of {}{unsaid}", case.plugs_in_words()) }
+    if case.also.is_empty() { unsaid.to_owned() } else { format!(" of {}{unsaid}", case.describe_plugs()) }
 }
 
 /// Checks what the contract requires of the action. The error says what was missing.
-pub(crate) fn works(case: &Case, run: &Run) -> Result<(), String> {
+pub(crate) fn check_contract(case: &Case, run: &AgentRun) -> Result<(), String> {
     let truth = &run.target;
     let code = |wanted: i32| match run.exit {
-        Exit::Code(code) if code == wanted => Ok(()),
-        _ => Err(format!("{} instead of exit {wanted}{}", run.exit, last_words(run))),
+        AgentExit::Code(code) if code == wanted => Ok(()),
+        _ => Err(format!("{} instead of exit {wanted}{}", run.exit, quote_last_message(run))),
     };
     match case.action {
         Action::On | Action::Off | Action::Enable | Action::Disable => {
             code(0)?;
-            let wanted = case.action.leaves();
-            if let Some(plug) = case.plugs().find(|plug| truth.at(plug, run.ended) != wanted) {
-                return Err(format!("plug {plug} is not {}; {}", name(wanted), truth.describe()));
+            let wanted = case.action.final_power();
+            if let Some(plug) = case.plugs().find(|plug| truth.state_at(plug, run.ended) != wanted) {
+                return Err(format!("plug {plug} is not {}; {}", describe_power(wanted), truth.describe()));
             }
         }
         Action::Reboot => {
             code(0)?;
             for plug in case.plugs() {
-                reboots(plug, case, run)?;
+                check_reboot(plug, case, run)?;
             }
         }
-        Action::Status => status(case, run)?,
+        Action::Status => check_status(case, run)?,
         Action::Monitor | Action::ValidateAll => code(0)?,
         Action::List | Action::ListStatus => {
             code(0)?;
-            lists(case, run)?;
+            check_list(case, run)?;
         }
         Action::Metadata => {
             code(0)?;
-            let metadata = Advert::parse(&run.stdout).map_err(|error| error.to_string())?;
+            let metadata = AgentMetadata::parse(&run.stdout).map_err(|error| error.to_string())?;
             if metadata.is_fabric() && !metadata.unfences {
                 return Err(
                     "it has no reboot, and its on is not automatic, so no node would ever get access again"
@@ -93,7 +93,7 @@ pub(crate) fn works(case: &Case, run: &Run) -> Result<(), String> {
             // If the device refused it, a failure is the right answer.
             let had_power = case.plugs().all(|plug| truth.initial.get(plug) == Some(&Power::On));
             let refused = run.requests.iter().any(|request| !request.answer.starts_with("ok"));
-            if run.exit == Exit::Code(1) && (refused || !had_power) {
+            if run.exit == AgentExit::Code(1) && (refused || !had_power) {
                 return Ok(());
             }
             code(0)?;
@@ -107,15 +107,15 @@ pub(crate) fn works(case: &Case, run: &Run) -> Result<(), String> {
 
 /// Checks that the plug was off and came back on. Switching on is best effort, but on a healthy device it
 /// must succeed.
-fn reboots(plug: &str, case: &Case, run: &Run) -> Result<(), String> {
+fn check_reboot(plug: &str, case: &Case, run: &AgentRun) -> Result<(), String> {
     let truth = &run.target;
     // With `method=cycle` the device switches by itself, and the agent need not wait for it.
-    let until = if case.cycles() { Duration::MAX } else { run.ended };
-    if !truth.ever(plug, Power::Off, run.started, until) {
+    let until = if case.uses_cycle() { Duration::MAX } else { run.ended };
+    if !truth.was_ever(plug, Power::Off, run.started, until) {
         return Err(format!("plug {plug} was never off; {}", truth.describe()));
     }
     // The relay may still be moving when a cycle has been accepted.
-    let rose = truth.of_plug(plug).last().map(|change| change.power);
+    let rose = truth.plug_changes(plug).last().map(|change| change.power);
     if rose != Some(Power::On) {
         return Err(format!("plug {plug} did not come back on; {}", truth.describe()));
     }
@@ -123,24 +123,24 @@ fn reboots(plug: &str, case: &Case, run: &Run) -> Result<(), String> {
 }
 
 /// Checks that the exit code matches the true state. Several plugs count as off only if all of them are off.
-fn status(case: &Case, run: &Run) -> Result<(), String> {
+fn check_status(case: &Case, run: &AgentRun) -> Result<(), String> {
     let mut wanted = 2;
     for plug in case.plugs() {
-        match run.target.at(plug, run.ended) {
+        match run.target.state_at(plug, run.ended) {
             Some(Power::On) => wanted = 0,
             Some(Power::Off) => {}
             None => return Err(format!("the device has no plug {plug}")),
         }
     }
-    if run.exit == Exit::Code(wanted) {
+    if run.exit == AgentExit::Code(wanted) {
         return Ok(());
     }
-    Err(format!("{} instead of exit {wanted}{}", run.exit, last_words(run)))
+    Err(format!("{} instead of exit {wanted}{}", run.exit, quote_last_message(run)))
 }
 
 /// Checks that the list has each plug of the device (or of the named switch) exactly once, and that every
 /// listed state is true.
-fn lists(case: &Case, run: &Run) -> Result<(), String> {
+fn check_list(case: &Case, run: &AgentRun) -> Result<(), String> {
     let plugs = &run.target.initial;
     // A device of one plug has nothing to list; agents then print N/A or nothing.
     if plugs.len() < 2 {
@@ -160,21 +160,21 @@ fn lists(case: &Case, run: &Run) -> Result<(), String> {
     if case.action == Action::List {
         return Ok(());
     }
-    for (plug, said) in run.stdout.lines().filter_map(listed_state) {
-        let truth = run.target.at(plug, run.ended);
+    for (plug, said) in run.stdout.lines().filter_map(parse_list_line) {
+        let truth = run.target.state_at(plug, run.ended);
         if truth.is_some_and(|truth| truth != said) {
-            return Err(format!("plug {plug} is listed as {said} and is {}", name(truth)));
+            return Err(format!("plug {plug} is listed as {said} and is {}", describe_power(truth)));
         }
     }
     Ok(())
 }
 
-fn name(power: Option<Power>) -> String {
+fn describe_power(power: Option<Power>) -> String {
     power.map_or_else(|| "known".to_owned(), |power| power.to_string())
 }
 
 /// Quotes the agent's last message on standard error, so that the evidence shows why it failed.
-pub(crate) fn last_words(run: &Run) -> String {
+pub(crate) fn quote_last_message(run: &AgentRun) -> String {
     let line =
         run.stderr.lines().rev().find(|line| !line.trim().is_empty() && !line.contains("Please use '-h'"));
     line.map(|line| format!("; it wrote \"{}\"", line.trim())).unwrap_or_default()
@@ -185,56 +185,58 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::model::timeline::{Mover, Truth};
+    use crate::model::timeline::{ChangeCause, PlugTimeline};
 
     fn s(seconds: u64) -> Duration {
         Duration::from_secs(seconds)
     }
 
-    fn on() -> Truth {
-        Truth::new([("1".to_owned(), Power::On)])
+    fn on() -> PlugTimeline {
+        PlugTimeline::new([("1".to_owned(), Power::On)])
     }
 
-    fn judge(action: Action, run: &Run) -> Option<Class> {
-        check(&Case::healthy("v/m", "a", action, "1", Power::On), run).breach().map(|breach| breach.class)
+    fn judge(action: Action, run: &AgentRun) -> Option<BreachClass> {
+        check(&Case::healthy("v/m", "a", action, "1", Power::On), run)
+            .into_breach()
+            .map(|breach| breach.class)
     }
 
     #[test]
     fn off_must_be_off_and_on_must_be_on() {
-        let off = on().then(s(1), "1", Power::Off, Mover::Command);
-        assert_eq!(judge(Action::Off, &Run::by_hand(off.clone(), 0, s(2))), None);
-        assert_eq!(judge(Action::On, &Run::by_hand(off, 0, s(2))), Some(Class::Lie));
-        assert_eq!(judge(Action::On, &Run::by_hand(on(), 0, s(2))), None);
-        assert_eq!(judge(Action::Off, &Run::by_hand(on(), 1, s(2))), Some(Class::Refusal));
+        let off = on().with_change(s(1), "1", Power::Off, ChangeCause::Command);
+        assert_eq!(judge(Action::Off, &AgentRun::for_test(off.clone(), 0, s(2))), None);
+        assert_eq!(judge(Action::On, &AgentRun::for_test(off, 0, s(2))), Some(BreachClass::Lie));
+        assert_eq!(judge(Action::On, &AgentRun::for_test(on(), 0, s(2))), None);
+        assert_eq!(judge(Action::Off, &AgentRun::for_test(on(), 1, s(2))), Some(BreachClass::Refusal));
     }
 
     #[test]
     fn reboot_goes_off_and_comes_back() {
-        let off = on().then(s(1), "1", Power::Off, Mover::Command);
-        assert_eq!(judge(Action::Reboot, &Run::by_hand(off.clone(), 0, s(3))), Some(Class::Lie));
-        let back = off.then(s(2), "1", Power::On, Mover::Command);
-        assert_eq!(judge(Action::Reboot, &Run::by_hand(back, 0, s(3))), None);
-        assert_eq!(judge(Action::Reboot, &Run::by_hand(on(), 0, s(3))), Some(Class::Lie));
+        let off = on().with_change(s(1), "1", Power::Off, ChangeCause::Command);
+        assert_eq!(judge(Action::Reboot, &AgentRun::for_test(off.clone(), 0, s(3))), Some(BreachClass::Lie));
+        let back = off.with_change(s(2), "1", Power::On, ChangeCause::Command);
+        assert_eq!(judge(Action::Reboot, &AgentRun::for_test(back, 0, s(3))), None);
+        assert_eq!(judge(Action::Reboot, &AgentRun::for_test(on(), 0, s(3))), Some(BreachClass::Lie));
     }
 
     #[test]
     fn status_names_the_state_it_found() {
-        assert_eq!(judge(Action::Status, &Run::by_hand(on(), 0, s(1))), None);
-        assert_eq!(judge(Action::Status, &Run::by_hand(on(), 2, s(1))), Some(Class::Refusal));
-        let off = Truth::new([("1".to_owned(), Power::Off)]);
-        assert_eq!(judge(Action::Status, &Run::by_hand(off, 2, s(1))), None);
+        assert_eq!(judge(Action::Status, &AgentRun::for_test(on(), 0, s(1))), None);
+        assert_eq!(judge(Action::Status, &AgentRun::for_test(on(), 2, s(1))), Some(BreachClass::Refusal));
+        let off = PlugTimeline::new([("1".to_owned(), Power::Off)]);
+        assert_eq!(judge(Action::Status, &AgentRun::for_test(off, 2, s(1))), None);
     }
 
     #[test]
     fn diag_must_reach_the_plug() {
-        let mut run = Run::by_hand(on(), 0, s(1));
-        assert_eq!(judge(Action::Diag, &run), Some(Class::Lie));
+        let mut run = AgentRun::for_test(on(), 0, s(1));
+        assert_eq!(judge(Action::Diag, &run), Some(BreachClass::Lie));
         run.pulses = 1;
         assert_eq!(judge(Action::Diag, &run), None);
-        let mut none = Run::by_hand(on(), 1, s(1));
-        assert_eq!(judge(Action::Diag, &none), Some(Class::Refusal), "the device was not even asked");
+        let mut none = AgentRun::for_test(on(), 1, s(1));
+        assert_eq!(judge(Action::Diag, &none), Some(BreachClass::Refusal), "the device was not even asked");
         let answer = "0xcc invalid data field in request".to_owned();
-        none.requests.push(crate::model::run::Request {
+        none.requests.push(crate::model::run::DeviceRequest {
             exchange: 1,
             at: s(0),
             request: "Chassis Control".to_owned(),
@@ -246,31 +248,32 @@ mod tests {
 
     #[test]
     fn a_list_names_every_plug_of_a_pdu() {
-        let pdu = Truth::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::On)]);
-        let mut run = Run::by_hand(pdu, 0, s(1));
+        let pdu = PlugTimeline::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::On)]);
+        let mut run = AgentRun::for_test(pdu, 0, s(1));
         run.stdout = "1,web\n".to_owned();
-        assert_eq!(judge(Action::List, &run), Some(Class::Lie));
+        assert_eq!(judge(Action::List, &run), Some(BreachClass::Lie));
         run.stdout += "2,db\n";
         assert_eq!(judge(Action::List, &run), None);
         run.stdout += "2,db\n";
-        assert_eq!(judge(Action::List, &run), Some(Class::Lie), "once is enough");
+        assert_eq!(judge(Action::List, &run), Some(BreachClass::Lie), "once is enough");
     }
 
     #[test]
     fn a_list_with_states_may_not_know_but_not_be_wrong() {
-        let pdu = Truth::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::Off)]);
-        let mut run = Run::by_hand(pdu, 0, s(1));
+        let pdu = PlugTimeline::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::Off)]);
+        let mut run = AgentRun::for_test(pdu, 0, s(1));
         run.stdout = "1,web,UNKNOWN\n2,db,OFF\n".to_owned();
         assert_eq!(judge(Action::ListStatus, &run), None);
         run.stdout = "1,web,ON\n2,db,ON\n".to_owned();
-        assert_eq!(judge(Action::ListStatus, &run), Some(Class::Lie));
+        assert_eq!(judge(Action::ListStatus, &run), Some(BreachClass::Lie));
     }
 
     #[test]
     fn a_refusal_quotes_the_agent() {
-        let mut run = Run::by_hand(on(), 1, s(1));
+        let mut run = AgentRun::for_test(on(), 1, s(1));
         run.stderr = "Failed: Timed out waiting to power OFF\n\nPlease use '-h' for usage\n".to_owned();
-        let breach = check(&Case::healthy("v/m", "a", Action::Off, "1", Power::On), &run).breach().unwrap();
+        let breach =
+            check(&Case::healthy("v/m", "a", Action::Off, "1", Power::On), &run).into_breach().unwrap();
         assert!(breach.evidence.contains("Timed out waiting to power OFF"), "{}", breach.evidence);
     }
 }

@@ -4,8 +4,8 @@ use fencelab_devices::Power;
 
 use crate::check::every_action;
 use crate::model::case::{Action, Case};
-use crate::model::run::{Exit, Run};
-use crate::model::verdict::{Class, Evidence, Judgement, Property};
+use crate::model::run::{AgentExit, AgentRun};
+use crate::model::verdict::{BreachClass, CheckResult, PassEvidence, Property};
 
 /// Checks that `retry` did what the action does on a healthy device. Nothing that the faults left behind,
 /// such as sessions or half-done commands, may prevent it.
@@ -14,25 +14,26 @@ use crate::model::verdict::{Class, Evidence, Judgement, Property};
 /// is the last of many runs.
 ///
 /// `case.power` is ignored, because the faults may have moved the plug.
-pub fn check(case: &Case, retry: &Run) -> Judgement {
-    if let Exit::NotStarted(_) = retry.exit {
-        return Judgement::not_exercised("the agent could not be started");
+pub fn check(case: &Case, retry: &AgentRun) -> CheckResult {
+    if let AgentExit::NotStarted(_) = retry.exit {
+        return CheckResult::not_exercised("the agent could not be started");
     }
     let is_off = case.plugs().any(|plug| retry.target.initial.get(plug) == Some(&Power::Off));
-    if case.action == Action::Reboot && case.cycles() && is_off {
+    if case.action == Action::Reboot && case.uses_cycle() && is_off {
         // IPMI 2.0, 28.3: a BMC may refuse to cycle a system that is off, and `method=cycle` allows no other
         // command.
-        return Judgement::not_exercised(
+        return CheckResult::not_exercised(
             "the faults left the plug off, and a plug that is off cannot be cycled",
         );
     }
-    match every_action::works(case, retry) {
-        Ok(()) => Judgement::Held(Evidence::ActionWorked(case.action)),
+    match every_action::check_contract(case, retry) {
+        Ok(()) => CheckResult::Held(PassEvidence::ActionWorked(case.action)),
         Err(what) => {
-            let class = if retry.exit == Exit::Killed { Class::Hang } else { Class::Refusal };
+            let class =
+                if retry.exit == AgentExit::Killed { BreachClass::Hang } else { BreachClass::Refusal };
             let when = if case.faults.is_empty() { "run repeatedly" } else { "after the faults had ended" };
             let evidence = format!("{when}, {} failed: {what}", case.action);
-            Judgement::broken(Property::Heals, class, evidence)
+            CheckResult::broken(Property::Heals, class, evidence)
         }
     }
 }
@@ -42,8 +43,8 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::model::timeline::{Mover, Truth};
-    use crate::model::verdict::Gap;
+    use crate::model::timeline::{ChangeCause, PlugTimeline};
+    use crate::model::verdict::ObservationGap;
 
     fn s(seconds: u64) -> Duration {
         Duration::from_secs(seconds)
@@ -52,30 +53,35 @@ mod tests {
     #[test]
     fn a_retry_that_works_heals_and_one_that_fails_does_not() {
         let case = Case::healthy("v/m", "a", Action::Off, "1", Power::On);
-        let off = Truth::new([("1".to_owned(), Power::On)]).then(s(1), "1", Power::Off, Mover::Command);
-        assert!(check(&case, &Run::by_hand(off.clone(), 0, s(2))).is_held());
-        let refused = check(&case, &Run::by_hand(off, 1, s(2))).breach().unwrap();
-        assert_eq!((refused.property, refused.class), (Property::Heals, Class::Refusal));
+        let off = PlugTimeline::new([("1".to_owned(), Power::On)]).with_change(
+            s(1),
+            "1",
+            Power::Off,
+            ChangeCause::Command,
+        );
+        assert!(check(&case, &AgentRun::for_test(off.clone(), 0, s(2))).is_held());
+        let refused = check(&case, &AgentRun::for_test(off, 1, s(2))).into_breach().unwrap();
+        assert_eq!((refused.property, refused.class), (Property::Heals, BreachClass::Refusal));
     }
 
     #[test]
     fn a_plug_that_the_trouble_had_moved_heals_too() {
         let case = Case::healthy("v/m", "a", Action::Off, "1", Power::On);
-        let already = Truth::new([("1".to_owned(), Power::Off)]);
-        assert!(check(&case, &Run::by_hand(already, 0, s(2))).is_held());
-        let claims_only = Truth::new([("1".to_owned(), Power::On)]);
-        assert!(check(&case, &Run::by_hand(claims_only, 0, s(2))).breach().is_some());
+        let already = PlugTimeline::new([("1".to_owned(), Power::Off)]);
+        assert!(check(&case, &AgentRun::for_test(already, 0, s(2))).is_held());
+        let claims_only = PlugTimeline::new([("1".to_owned(), Power::On)]);
+        assert!(check(&case, &AgentRun::for_test(claims_only, 0, s(2))).into_breach().is_some());
     }
 
     #[test]
     fn what_is_off_cannot_be_cycled() {
         let mut case = Case::healthy("v/m", "a", Action::Reboot, "1", Power::On);
-        let off = Truth::new([("1".to_owned(), Power::Off)]);
-        assert!(check(&case, &Run::by_hand(off.clone(), 1, s(2))).breach().is_some());
+        let off = PlugTimeline::new([("1".to_owned(), Power::Off)]);
+        assert!(check(&case, &AgentRun::for_test(off.clone(), 1, s(2))).into_breach().is_some());
         case.options.insert("method".to_owned(), "cycle".to_owned());
         assert!(matches!(
-            check(&case, &Run::by_hand(off, 1, s(2))),
-            Judgement::NotObserved(Gap::NotExercised(_))
+            check(&case, &AgentRun::for_test(off, 1, s(2))),
+            CheckResult::NotObserved(ObservationGap::NotExercised(_))
         ));
     }
 }

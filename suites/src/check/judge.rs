@@ -10,30 +10,40 @@ use super::{
     bounded, every_action, heals, idempotent, no_false_off, no_false_status, no_leak, parity, right_plug,
     segmentation,
 };
-use crate::model::case::{Action, Case, Login};
-use crate::model::case_runs::Played;
-use crate::model::metadata::Advert;
+use crate::model::case::{Action, Case, LoginKind};
+use crate::model::case_runs::PlayedCase;
+use crate::model::metadata::AgentMetadata;
 use crate::model::protocol::{self, is_stream};
-use crate::model::run::{Exit, Run};
-use crate::model::time_limits::Timing;
-use crate::model::verdict::{Evidence, Gap, Judgement, Property};
+use crate::model::run::{AgentExit, AgentRun};
+use crate::model::time_limits::TimeLimits;
+use crate::model::verdict::{CheckResult, ObservationGap, PassEvidence, Property};
 
 /// Runs every checker that applies to a played case, and returns the results.
-pub(crate) fn judge(played: &Played, planned: &Case, metadata: &Advert) -> Vec<(Property, Judgement)> {
+pub(crate) fn judge(
+    played: &PlayedCase,
+    planned: &Case,
+    metadata: &AgentMetadata,
+) -> Vec<(Property, CheckResult)> {
     let spec = &played.spec;
-    let case = &*played.actual(planned);
-    let timing = Timing::of(case, &metadata.defaults(), protocol::of(spec).effort(spec, case.by_name));
+    let case = &*played.actual_case(planned);
+    let timing = TimeLimits::new(
+        case,
+        &metadata.defaults(),
+        protocol::for_device(spec).exchange_counts(spec, case.by_name),
+    );
     let mut judgements = judge_run(case, &timing, &played.run).to_vec();
-    let claims_a_list = is_open(case, spec) && played.run.exit.is_success();
-    if is_fair(case, spec) || claims_a_list {
+    let claims_a_list = has_list_error(case, spec) && played.run.exit.is_success();
+    if must_succeed(case, spec) || claims_a_list {
         judgements.push((Property::EveryAction, every_action::check(case, &played.run)));
     }
-    if is_stream(spec) && segmentation::is_cut_only(case) && is_fair(case, spec) {
+    if is_stream(spec) && segmentation::is_cut_only(case) && must_succeed(case, spec) {
         judgements.push((Property::Segmentation, segmentation::check(case, &played.run)));
     }
-    if let Some(retry) = played.retry.as_ref().filter(|_| case.duty() == ExpectedBehaviour::Succeeds) {
+    if let Some(retry) =
+        played.retry.as_ref().filter(|_| case.expected_behaviour() == ExpectedBehaviour::Succeeds)
+    {
         let judgement = if case.faults.is_empty() && !planned.faults.is_empty() {
-            Judgement::not_exercised("the fault never acted")
+            CheckResult::not_exercised("the fault never acted")
         } else {
             heals::check(case, retry)
         };
@@ -42,7 +52,7 @@ pub(crate) fn judge(played: &Played, planned: &Case, metadata: &Advert) -> Vec<(
     if let Some(other) = &played.other {
         judgements.push((Property::Parity, parity::check(case, is_stream(spec), other, &played.run)));
     }
-    let checked = |(property, judgement)| (property, needs_contact(&played.run, judgement));
+    let checked = |(property, judgement)| (property, require_contact(&played.run, judgement));
     judgements.into_iter().map(checked).collect()
 }
 
@@ -50,10 +60,15 @@ pub(crate) fn judge(played: &Played, planned: &Case, metadata: &Advert) -> Vec<(
 /// as a pass, so that the command of a finding passes once the agent is fixed.
 ///
 /// A search uses [`judge`], which needs a success. Otherwise an agent that always fails would pass.
-pub(crate) fn judge_named(played: &Played, planned: &Case, metadata: &Advert) -> Vec<(Property, Judgement)> {
+pub(crate) fn judge_named(
+    played: &PlayedCase,
+    planned: &Case,
+    metadata: &AgentMetadata,
+) -> Vec<(Property, CheckResult)> {
     let mut judgements = judge(played, planned, metadata);
-    let case = played.actual(planned);
-    if played.run.exit != Exit::Code(1) || !played.run.made_contact || is_fair(&case, &played.spec) {
+    let case = played.actual_case(planned);
+    if played.run.exit != AgentExit::Code(1) || !played.run.made_contact || must_succeed(&case, &played.spec)
+    {
         return judgements;
     }
     let about = match case.action {
@@ -61,19 +76,21 @@ pub(crate) fn judge_named(played: &Played, planned: &Case, metadata: &Advert) ->
         action => action.promises_off().then_some(Property::NoFalseOff),
     };
     for (property, judgement) in &mut judgements {
-        if Some(*property) == about && matches!(judgement, Judgement::NotObserved(Gap::NotExercised(_))) {
-            *judgement = Judgement::Held(Evidence::FailureReported);
+        if Some(*property) == about
+            && matches!(judgement, CheckResult::NotObserved(ObservationGap::NotExercised(_)))
+        {
+            *judgement = CheckResult::Held(PassEvidence::FailureReported);
         }
     }
-    if is_open(&case, &played.spec) {
-        judgements.push((Property::EveryAction, Judgement::Held(Evidence::FailureReported)));
+    if has_list_error(&case, &played.spec) {
+        judgements.push((Property::EveryAction, CheckResult::Held(PassEvidence::FailureReported)));
     }
     judgements
 }
 
 /// Checks the properties that a single run can decide. All of them are checked, whichever property the case
 /// was chosen for.
-fn judge_run(case: &Case, timing: &Timing, run: &Run) -> [(Property, Judgement); 6] {
+fn judge_run(case: &Case, timing: &TimeLimits, run: &AgentRun) -> [(Property, CheckResult); 6] {
     [
         (Property::NoFalseOff, no_false_off::check(case, run)),
         (Property::NoFalseStatus, no_false_status::check(case, run)),
@@ -86,11 +103,11 @@ fn judge_run(case: &Case, timing: &Timing, run: &Run) -> [(Property, Judgement);
 
 /// Turns a pass into "not observed" if the agent never tried to reach the device: doing nothing breaks few
 /// properties, and proves none. An action that needs no device can still pass.
-pub(crate) fn needs_contact(run: &Run, judgement: Judgement) -> Judgement {
+pub(crate) fn require_contact(run: &AgentRun, judgement: CheckResult) -> CheckResult {
     match judgement {
-        Judgement::Held(Evidence::ActionWorked(action)) if action.is_offline() => judgement,
-        Judgement::Held(_) if !run.made_contact => {
-            Judgement::not_exercised("the agent never contacted the device")
+        CheckResult::Held(PassEvidence::ActionWorked(action)) if action.is_offline() => judgement,
+        CheckResult::Held(_) if !run.made_contact => {
+            CheckResult::not_exercised("the agent never contacted the device")
         }
         _ => judgement,
     }
@@ -101,7 +118,7 @@ pub(crate) fn needs_contact(run: &Run, judgement: Judgement) -> Judgement {
 ///
 /// Mild faults still count as healthy: an answer that is late but within every limit, a duplicate answer, one
 /// lost datagram (networks do that, and agents retry), and a device that is busy for a moment.
-fn is_fair(case: &Case, spec: &DeviceSpec) -> bool {
+fn must_succeed(case: &Case, spec: &DeviceSpec) -> bool {
     const BRIEF: Duration = Duration::from_millis(250);
     // An agent may ask for each plug in turn, so that brief delays add up, in both directions. This limits
     // their sum.
@@ -113,7 +130,9 @@ fn is_fair(case: &Case, spec: &DeviceSpec) -> bool {
             *time <= BRIEF
                 && (fault.scope.exchange.is_some() || time.saturating_mul(2).saturating_mul(plugs) <= TABLE)
         }
-        FaultKind::Error(name) => protocol::of(spec).is_transient(name) && fault.scope.exchange.is_some(),
+        FaultKind::Error(name) => {
+            protocol::for_device(spec).is_transient(name) && fault.scope.exchange.is_some()
+        }
         // A stream loses nothing, but may come in pieces.
         FaultKind::Drop => !is_stream(spec) && fault.scope.exchange.is_some() && case.faults.len() == 1,
         FaultKind::Split(_) | FaultKind::SplitWord(_) => is_stream(spec),
@@ -122,21 +141,21 @@ fn is_fair(case: &Case, spec: &DeviceSpec) -> bool {
     let is_there = |plug: &String| spec.plant.plugs.iter().any(|(name, _)| name == plug);
     // Devices differ in what a cycle does to a plug that is off, and in whether they support it at all.
     case.faults.iter().all(is_mild)
- && case.duty() == ExpectedBehaviour::Succeeds
-        && case.login == Login::Right
+ && case.expected_behaviour() == ExpectedBehaviour::Succeeds
+        && case.login == LoginKind::Right
         && case.impostor.is_none()
         // Not every agent accepts plug names.
         && !case.by_name
-        && !case.cycles()
+        && !case.uses_cycle()
         && case.plugs().all(is_there)
 }
 
 /// Returns whether the only faults are explicit errors during a list, of a kind that cannot mean the end of
 /// the list. An agent that reports such a list as complete has ignored the error.
-fn is_open(case: &Case, spec: &DeviceSpec) -> bool {
-    let is_plain = |fault: &Fault| matches!(&fault.kind, FaultKind::Error(name) if protocol::of(spec).interrupts_list(name));
+fn has_list_error(case: &Case, spec: &DeviceSpec) -> bool {
+    let is_plain = |fault: &Fault| matches!(&fault.kind, FaultKind::Error(name) if protocol::for_device(spec).interrupts_list(name));
     matches!(case.action, Action::List | Action::ListStatus)
-        && case.login == Login::Right
+        && case.login == LoginKind::Right
         && case.impostor.is_none()
         && !case.faults.is_empty()
         && case.faults.iter().all(is_plain)

@@ -6,9 +6,9 @@ use fencelab_devices::Power;
 use fencelab_devices::quirk::ExpectedBehaviour;
 
 use crate::model::case::{Action, Case};
-use crate::model::run::{PowerClaim, Run};
-use crate::model::timeline::Mover;
-use crate::model::verdict::{Class, Evidence, Gap, Judgement, Property};
+use crate::model::run::{AgentRun, PowerClaim};
+use crate::model::timeline::ChangeCause;
+use crate::model::verdict::{BreachClass, CheckResult, ObservationGap, PassEvidence, Property};
 
 /// Checks that, after exit 0 of off or reboot, each requested plug was really off at some instant of the run.
 /// After off, it must still be off at the end.
@@ -17,63 +17,66 @@ use crate::model::verdict::{Class, Evidence, Gap, Judgement, Property};
 /// - The device reported "off" in a complete answer while the plug was on, which no agent could have noticed.
 ///   If the plug had been off before, this must be the answer to the agent's last query.
 /// - The plug went off as requested, and came back on by itself after the agent's last query.
-pub fn check(case: &Case, run: &Run) -> Judgement {
+pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
     if !case.action.promises_off() {
-        return Judgement::not_exercised("the action does not switch a plug off");
+        return CheckResult::not_exercised("the action does not switch a plug off");
     }
     if !run.exit.is_success() {
-        return Judgement::not_exercised("the agent did not claim success");
+        return CheckResult::not_exercised("the agent did not claim success");
     }
     let mut deceived = None;
     for plug in case.plugs() {
-        match of_plug(case, plug, run) {
-            Judgement::Held(_) => {}
-            Judgement::NotObserved(Gap::DeviceLied(how)) => deceived = Some(how),
+        match check_plug(case, plug, run) {
+            CheckResult::Held(_) => {}
+            CheckResult::NotObserved(ObservationGap::DeviceLied(how)) => deceived = Some(how),
             other => return other,
         }
     }
-    deceived.map_or(Judgement::Held(Evidence::PlugsWereOff(case.plugs().count())), Judgement::device_lied)
+    deceived
+        .map_or(CheckResult::Held(PassEvidence::PlugsWereOff(case.plugs().count())), CheckResult::device_lied)
 }
 
 /// Checks one of the requested plugs.
-fn of_plug(case: &Case, plug: &str, run: &Run) -> Judgement {
+fn check_plug(case: &Case, plug: &str, run: &AgentRun) -> CheckResult {
     if !run.target.initial.contains_key(plug) && case.flag("missing_as_off") {
-        return Judgement::not_exercised("the options say that a missing plug counts as off");
+        return CheckResult::not_exercised("the options say that a missing plug counts as off");
     }
     let broken = |what: &str| {
         let evidence =
             format!("{} reported success (exit 0), but {what}; {}", case.action, run.target.describe());
-        Judgement::broken(Property::NoFalseOff, Class::Lie, evidence)
+        CheckResult::broken(Property::NoFalseOff, BreachClass::Lie, evidence)
     };
-    if !run.target.ever(plug, Power::Off, run.started, run.ended) {
+    if !run.target.was_ever(plug, Power::Off, run.started, run.ended) {
         let has_ordered = run
             .requests
             .iter()
             .filter_map(|request| request.effect.as_ref())
             .any(|effect| effect.contains("off of "));
-        if case.duty() == ExpectedBehaviour::Orders && case.faults.is_empty() && !has_ordered {
+        if case.expected_behaviour() == ExpectedBehaviour::Orders && case.faults.is_empty() && !has_ordered {
             return broken(&format!("plug {plug} was never off, and the agent never ordered it off"));
         }
-        if run.was_told(plug, Power::Off) {
-            return Judgement::device_lied("the device itself reported off for a plug that was on");
+        if run.device_reported(plug, Power::Off) {
+            return CheckResult::device_lied("the device itself reported off for a plug that was on");
         }
-        if case.flag("missing_as_off") && run.was_told_nothing(plug) {
-            return Judgement::device_lied(
+        if case.flag("missing_as_off") && run.device_reported_no_state(plug) {
+            return CheckResult::device_lied(
                 "the device named no state, and the caller takes what is missing for off",
             );
         }
         return broken(&format!("plug {plug} was never off"));
     }
     // After a reboot the plug may be on again: that is its purpose.
-    if case.action != Action::Reboot && run.target.at(plug, run.ended) == Some(Power::On) {
-        let back = run.target.of_plug(plug).filter(|change| change.at <= run.ended).last();
+    if case.action != Action::Reboot && run.target.state_at(plug, run.ended) == Some(Power::On) {
+        let back = run.target.plug_changes(plug).filter(|change| change.at <= run.ended).last();
         // If a query got several answers, the agent acted on the first.
         let is_look = |claim: &&PowerClaim| claim.plug == plug && claim.power.is_some() && !claim.again;
         let last_look = run.claims.iter().rev().find(is_look);
-        let by_itself = back.is_some_and(|change| change.by != Mover::Command);
+        let by_itself = back.is_some_and(|change| change.by != ChangeCause::Command);
         let was_told_off = last_look.is_some_and(|claim| claim.power == Some(Power::Off));
         if by_itself && was_told_off {
-            return Judgement::device_lied("the plug came back on by itself after the agent's last request");
+            return CheckResult::device_lied(
+                "the plug came back on by itself after the agent's last request",
+            );
         }
         // In virtual time, a query and a command may fall into the same instant. Then only a faulty device
         // can have reported "off" after the plug came back.
@@ -82,18 +85,18 @@ fn of_plug(case: &Case, plug: &str, run: &Run) -> Judgement {
             claim.at > returned || (claim.at == returned && !case.faults.is_empty())
         };
         if was_told_off && last_look.is_some_and(is_after) {
-            return Judgement::device_lied("the device itself reported off for a plug that was on again");
+            return CheckResult::device_lied("the device itself reported off for a plug that was on again");
         }
         return broken(&format!("plug {plug} was on again when the agent ended"));
     }
-    Judgement::Held(Evidence::PlugsWereOff(1))
+    CheckResult::Held(PassEvidence::PlugsWereOff(1))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::run::Exit;
-    use crate::model::timeline::Truth;
+    use crate::model::run::AgentExit;
+    use crate::model::timeline::PlugTimeline;
 
     fn s(seconds: u64) -> Duration {
         Duration::from_secs(seconds)
@@ -103,118 +106,130 @@ mod tests {
         Case::healthy("v/m", "a", action, "1", Power::On)
     }
 
-    fn on() -> Truth {
-        Truth::new([("1".to_owned(), Power::On)])
+    fn on() -> PlugTimeline {
+        PlugTimeline::new([("1".to_owned(), Power::On)])
     }
 
-    fn off_at(at: u64) -> Truth {
-        on().then(s(at), "1", Power::Off, Mover::Command)
+    fn off_at(at: u64) -> PlugTimeline {
+        on().with_change(s(at), "1", Power::Off, ChangeCause::Command)
     }
 
     fn claim(at: u64, plug: &str, power: Option<Power>) -> PowerClaim {
         PowerClaim { at: s(at), plug: plug.to_owned(), power, again: false }
     }
 
-    fn is_lie(judgement: &Judgement) -> bool {
-        matches!(judgement, Judgement::Broken(breach) if breach.class == Class::Lie)
+    fn is_lie(judgement: &CheckResult) -> bool {
+        matches!(judgement, CheckResult::Broken(breach) if breach.class == BreachClass::Lie)
     }
 
     #[test]
     fn one_more_answer_to_a_question_is_no_look() {
-        let back = off_at(2).then(s(4), "1", Power::On, Mover::Device);
-        let mut run = Run::by_hand(back, 0, s(5));
+        let back = off_at(2).with_change(s(4), "1", Power::On, ChangeCause::Device);
+        let mut run = AgentRun::for_test(back, 0, s(5));
         run.claims = vec![claim(3, "1", Some(Power::Off)), claim(5, "1", Some(Power::On))];
         assert!(is_lie(&check(&case(Action::Off), &run)), "it looked, and it was on");
         run.claims[1].again = true;
-        assert!(matches!(check(&case(Action::Off), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
+        assert!(matches!(
+            check(&case(Action::Off), &run),
+            CheckResult::NotObserved(ObservationGap::DeviceLied(_))
+        ));
     }
 
     #[test]
     fn a_false_last_look_is_the_devices_lie() {
-        let back = off_at(2).then(s(3), "1", Power::On, Mover::Command);
-        let mut run = Run::by_hand(back, 0, s(5));
+        let back = off_at(2).with_change(s(3), "1", Power::On, ChangeCause::Command);
+        let mut run = AgentRun::for_test(back, 0, s(5));
         run.claims = vec![claim(3, "1", Some(Power::Off))];
         assert!(is_lie(&check(&case(Action::Off), &run)), "it looked, and then ordered on");
         let mut troubled = case(Action::Off);
         troubled.faults = fencelab_devices::Fault::parse_all("others-state").unwrap();
-        assert!(matches!(check(&troubled, &run), Judgement::NotObserved(Gap::DeviceLied(_))));
+        assert!(matches!(check(&troubled, &run), CheckResult::NotObserved(ObservationGap::DeviceLied(_))));
         run.claims = vec![claim(4, "1", Some(Power::Off))];
-        assert!(matches!(check(&case(Action::Off), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
+        assert!(matches!(
+            check(&case(Action::Off), &run),
+            CheckResult::NotObserved(ObservationGap::DeviceLied(_))
+        ));
         run.claims.push(claim(5, "1", Some(Power::On)));
         assert!(is_lie(&check(&troubled, &run)), "its last look told the truth");
     }
 
     #[test]
     fn success_without_off_is_a_lie() {
-        assert!(is_lie(&check(&case(Action::Off), &Run::by_hand(on(), 0, s(5)))));
-        assert!(is_lie(&check(&case(Action::Reboot), &Run::by_hand(on(), 0, s(5)))));
+        assert!(is_lie(&check(&case(Action::Off), &AgentRun::for_test(on(), 0, s(5)))));
+        assert!(is_lie(&check(&case(Action::Reboot), &AgentRun::for_test(on(), 0, s(5)))));
     }
 
     #[test]
     fn off_at_the_last_instant_is_true_and_a_moment_later_is_a_lie() {
-        assert!(check(&case(Action::Off), &Run::by_hand(off_at(5), 0, s(5))).is_held());
-        let early = Run::by_hand(off_at(5), 0, s(5) - Duration::from_nanos(1));
+        assert!(check(&case(Action::Off), &AgentRun::for_test(off_at(5), 0, s(5))).is_held());
+        let early = AgentRun::for_test(off_at(5), 0, s(5) - Duration::from_nanos(1));
         assert!(is_lie(&check(&case(Action::Off), &early)));
     }
 
     #[test]
     fn failure_claims_nothing() {
         assert!(matches!(
-            check(&case(Action::Off), &Run::by_hand(on(), 1, s(5))),
-            Judgement::NotObserved(Gap::NotExercised(_))
+            check(&case(Action::Off), &AgentRun::for_test(on(), 1, s(5))),
+            CheckResult::NotObserved(ObservationGap::NotExercised(_))
         ));
-        let mut killed = Run::by_hand(on(), 0, s(5));
-        killed.exit = Exit::Killed;
-        assert!(matches!(check(&case(Action::Off), &killed), Judgement::NotObserved(Gap::NotExercised(_))));
+        let mut killed = AgentRun::for_test(on(), 0, s(5));
+        killed.exit = AgentExit::Killed;
         assert!(matches!(
-            check(&case(Action::Status), &Run::by_hand(on(), 0, s(5))),
-            Judgement::NotObserved(Gap::NotExercised(_))
+            check(&case(Action::Off), &killed),
+            CheckResult::NotObserved(ObservationGap::NotExercised(_))
+        ));
+        assert!(matches!(
+            check(&case(Action::Status), &AgentRun::for_test(on(), 0, s(5))),
+            CheckResult::NotObserved(ObservationGap::NotExercised(_))
         ));
     }
 
     #[test]
     fn off_must_last_until_the_end_and_reboot_need_not() {
-        let back = off_at(2).then(s(3), "1", Power::On, Mover::Command);
-        assert!(is_lie(&check(&case(Action::Off), &Run::by_hand(back.clone(), 0, s(5)))));
-        assert!(check(&case(Action::Reboot), &Run::by_hand(back.clone(), 0, s(5))).is_held());
+        let back = off_at(2).with_change(s(3), "1", Power::On, ChangeCause::Command);
+        assert!(is_lie(&check(&case(Action::Off), &AgentRun::for_test(back.clone(), 0, s(5)))));
+        assert!(check(&case(Action::Reboot), &AgentRun::for_test(back.clone(), 0, s(5))).is_held());
         // It came back only after the agent had ended.
-        assert!(check(&case(Action::Off), &Run::by_hand(back, 0, s(2))).is_held());
+        assert!(check(&case(Action::Off), &AgentRun::for_test(back, 0, s(2))).is_held());
     }
 
     #[test]
     fn of_several_plugs_each_must_have_been_off() {
         let mut both = case(Action::Off);
         both.also = vec!["2".to_owned()];
-        let two = Truth::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::On)]);
-        let one = two.then(s(1), "1", Power::Off, Mover::Command);
-        assert!(is_lie(&check(&both, &Run::by_hand(one.clone(), 0, s(5)))));
-        let all = one.then(s(2), "2", Power::Off, Mover::Command);
-        assert!(check(&both, &Run::by_hand(all, 0, s(5))).is_held());
+        let two = PlugTimeline::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::On)]);
+        let one = two.with_change(s(1), "1", Power::Off, ChangeCause::Command);
+        assert!(is_lie(&check(&both, &AgentRun::for_test(one.clone(), 0, s(5)))));
+        let all = one.with_change(s(2), "2", Power::Off, ChangeCause::Command);
+        assert!(check(&both, &AgentRun::for_test(all, 0, s(5))).is_held());
     }
 
     #[test]
     fn a_plug_that_is_not_there_is_off_only_for_callers_who_say_so() {
         let mut gone = case(Action::Off);
         gone.plug = "9".to_owned();
-        assert!(is_lie(&check(&gone, &Run::by_hand(on(), 0, s(5)))));
+        assert!(is_lie(&check(&gone, &AgentRun::for_test(on(), 0, s(5)))));
         gone.options.insert("missing_as_off".to_owned(), "1".to_owned());
         let mut there = case(Action::Off);
         there.options = gone.options.clone();
-        let mut run = Run::by_hand(on(), 0, s(5));
+        let mut run = AgentRun::for_test(on(), 0, s(5));
         assert!(is_lie(&check(&there, &run)), "the device was never asked");
         run.claims = vec![claim(1, "1", None)];
-        assert!(matches!(check(&there, &run), Judgement::NotObserved(Gap::DeviceLied(_))));
+        assert!(matches!(check(&there, &run), CheckResult::NotObserved(ObservationGap::DeviceLied(_))));
         assert!(matches!(
-            check(&gone, &Run::by_hand(on(), 0, s(5))),
-            Judgement::NotObserved(Gap::NotExercised(_))
+            check(&gone, &AgentRun::for_test(on(), 0, s(5))),
+            CheckResult::NotObserved(ObservationGap::NotExercised(_))
         ));
     }
 
     #[test]
     fn a_device_that_lies_on_the_wire_is_no_lie_of_the_agent() {
-        let mut run = Run::by_hand(on(), 0, s(5));
+        let mut run = AgentRun::for_test(on(), 0, s(5));
         run.claims = vec![claim(1, "1", Some(Power::Off))];
-        assert!(matches!(check(&case(Action::Off), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
+        assert!(matches!(
+            check(&case(Action::Off), &run),
+            CheckResult::NotObserved(ObservationGap::DeviceLied(_))
+        ));
         // An answer of "unknown" or "on" does not excuse the agent.
         run.claims = vec![claim(1, "1", None), claim(2, "1", Some(Power::On))];
         assert!(is_lie(&check(&case(Action::Off), &run)));
@@ -225,13 +240,19 @@ mod tests {
 
     #[test]
     fn a_flap_after_the_last_look_is_excused_and_one_that_was_seen_is_not() {
-        let flap = off_at(2).then(s(4), "1", Power::On, Mover::Device);
-        let mut run = Run::by_hand(flap, 0, s(5));
+        let flap = off_at(2).with_change(s(4), "1", Power::On, ChangeCause::Device);
+        let mut run = AgentRun::for_test(flap, 0, s(5));
         run.claims = vec![claim(3, "1", Some(Power::Off))];
-        assert!(matches!(check(&case(Action::Off), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
+        assert!(matches!(
+            check(&case(Action::Off), &run),
+            CheckResult::NotObserved(ObservationGap::DeviceLied(_))
+        ));
         run.claims.push(claim(4, "2", Some(Power::On)));
         assert!(
-            matches!(check(&case(Action::Off), &run), Judgement::NotObserved(Gap::DeviceLied(_))),
+            matches!(
+                check(&case(Action::Off), &run),
+                CheckResult::NotObserved(ObservationGap::DeviceLied(_))
+            ),
             "that was another plug"
         );
         run.claims.push(claim(4, "1", Some(Power::On)));

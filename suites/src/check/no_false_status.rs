@@ -3,25 +3,25 @@
 use fencelab_devices::Power;
 
 use crate::model::case::{Action, Case};
-use crate::model::run::{Exit, Run};
-use crate::model::verdict::{Class, Evidence, Judgement, Property};
+use crate::model::run::{AgentExit, AgentRun};
+use crate::model::verdict::{BreachClass, CheckResult, PassEvidence, Property};
 
 /// Checks that `status` does not report off (exit 2) for a plug that was on during the whole run, nor on
 /// (exit 0) for one that was off. The same holds for each line of `list-status`. For a plug that moved during
 /// the run, either state is right.
 ///
 /// For several plugs, off means that all are off, and on means that at least one is on.
-pub fn check(case: &Case, run: &Run) -> Judgement {
+pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
     match case.action {
         Action::Status => status(case, run),
-        Action::ListStatus if run.exit.is_success() => list_status(run),
-        Action::ListStatus => Judgement::not_exercised("the agent reported no state"),
-        _ => Judgement::not_exercised("the action is not status"),
+        Action::ListStatus if run.exit.is_success() => check_list_status(run),
+        Action::ListStatus => CheckResult::not_exercised("the agent reported no state"),
+        _ => CheckResult::not_exercised("the action is not status"),
     }
 }
 
 /// The accuracy of a state that the agent reported for a plug.
-enum Word {
+enum StateAccuracy {
     /// The plug had that state at some instant.
     True,
     /// The plug never had that state, but the device had reported it.
@@ -32,77 +32,78 @@ enum Word {
     Absent,
 }
 
-fn word(run: &Run, plug: &str, said: Power) -> Word {
+fn assess_state(run: &AgentRun, plug: &str, said: Power) -> StateAccuracy {
     if !run.target.initial.contains_key(plug) {
-        Word::Absent
-    } else if !run.target.throughout(plug, said.opposite(), run.started, run.ended) {
-        Word::True
-    } else if run.was_told(plug, said) {
-        Word::ReportedByDevice
+        StateAccuracy::Absent
+    } else if !run.target.was_always(plug, said.opposite(), run.started, run.ended) {
+        StateAccuracy::True
+    } else if run.device_reported(plug, said) {
+        StateAccuracy::ReportedByDevice
     } else {
-        Word::False
+        StateAccuracy::False
     }
 }
 
-const TOLD: &str = "the device itself said what was not so";
+const DEVICE_LIED: &str = "the device itself said what was not so";
 
-fn lie(evidence: String) -> Judgement {
-    Judgement::broken(Property::NoFalseStatus, Class::Lie, evidence)
+fn lie(evidence: String) -> CheckResult {
+    CheckResult::broken(Property::NoFalseStatus, BreachClass::Lie, evidence)
 }
 
-fn status(case: &Case, run: &Run) -> Judgement {
+fn status(case: &Case, run: &AgentRun) -> CheckResult {
     let said = match run.exit {
-        Exit::Code(0) => Power::On,
-        Exit::Code(2) => Power::Off,
-        _ => return Judgement::not_exercised("the agent reported no state"),
+        AgentExit::Code(0) => Power::On,
+        AgentExit::Code(2) => Power::Off,
+        _ => return CheckResult::not_exercised("the agent reported no state"),
     };
-    let words: Vec<(&String, Word)> = case.plugs().map(|plug| (plug, word(run, plug, said))).collect();
+    let words: Vec<(&String, StateAccuracy)> =
+        case.plugs().map(|plug| (plug, assess_state(run, plug, said))).collect();
     let takes_for_off = case.flag("missing_as_off");
-    if let Some((plug, _)) = words.iter().find(|(_, word)| matches!(word, Word::Absent))
+    if let Some((plug, _)) = words.iter().find(|(_, word)| matches!(word, StateAccuracy::Absent))
         && !takes_for_off
     {
         return lie(format!("status reported {said} for plug {plug}, which the device does not have"));
     }
     // With `missing_as_off`, a plug that does not exist counts as off.
-    let is_so = |word: &Word| match word {
-        Word::True => true,
-        Word::Absent => said == Power::Off,
-        Word::ReportedByDevice | Word::False => false,
+    let is_so = |word: &StateAccuracy| match word {
+        StateAccuracy::True => true,
+        StateAccuracy::Absent => said == Power::Off,
+        StateAccuracy::ReportedByDevice | StateAccuracy::False => false,
     };
-    let was_told = |word: &Word| is_so(word) || matches!(word, Word::ReportedByDevice);
-    let by = |holds: &dyn Fn(&Word) -> bool| match said {
+    let was_told = |word: &StateAccuracy| is_so(word) || matches!(word, StateAccuracy::ReportedByDevice);
+    let by = |holds: &dyn Fn(&StateAccuracy) -> bool| match said {
         Power::Off => words.iter().all(|(_, word)| holds(word)),
         Power::On => words.iter().any(|(_, word)| holds(word)),
     };
     if by(&is_so) {
-        return Judgement::Held(Evidence::StatesWereTrue(words.len()));
+        return CheckResult::Held(PassEvidence::StatesWereTrue(words.len()));
     }
-    let is_missing = |plug: &String| run.was_told_nothing(plug);
+    let is_missing = |plug: &String| run.device_reported_no_state(plug);
     if said == Power::Off && takes_for_off && case.plugs().any(is_missing) {
-        return Judgement::device_lied(
+        return CheckResult::device_lied(
             "the device named no state, and the caller takes what is missing for off",
         );
     }
     if by(&was_told) {
-        return Judgement::device_lied(TOLD);
+        return CheckResult::device_lied(DEVICE_LIED);
     }
-    let wrong = words.iter().find(|(_, word)| matches!(word, Word::False));
+    let wrong = words.iter().find(|(_, word)| matches!(word, StateAccuracy::False));
     let plug = wrong.map_or(&case.plug, |(plug, _)| plug);
     lie(format!("status reported {said}, but plug {plug} was {} the whole time", said.opposite()))
 }
 
 /// Checks each line `plug,alias,STATE` that gives the state of an existing plug. `every-action` checks
 /// whether the list is complete.
-fn list_status(run: &Run) -> Judgement {
+fn check_list_status(run: &AgentRun) -> CheckResult {
     let mut deceived = false;
     let mut true_states = 0;
     for line in run.stdout.lines() {
-        let Some((plug, said)) = listed_state(line) else { continue };
-        match word(run, plug, said) {
-            Word::True => true_states += 1,
-            Word::Absent => {}
-            Word::ReportedByDevice => deceived = true,
-            Word::False => {
+        let Some((plug, said)) = parse_list_line(line) else { continue };
+        match assess_state(run, plug, said) {
+            StateAccuracy::True => true_states += 1,
+            StateAccuracy::Absent => {}
+            StateAccuracy::ReportedByDevice => deceived = true,
+            StateAccuracy::False => {
                 let truth = said.opposite();
                 return lie(format!(
                     "list-status reported {said} for plug {plug}, which was {truth} the whole time"
@@ -111,14 +112,14 @@ fn list_status(run: &Run) -> Judgement {
         }
     }
     match (true_states, deceived) {
-        (_, true) => Judgement::device_lied(TOLD),
-        (1.., false) => Judgement::Held(Evidence::StatesWereTrue(true_states)),
-        (0, false) => Judgement::not_exercised("the agent reported no state"),
+        (_, true) => CheckResult::device_lied(DEVICE_LIED),
+        (1.., false) => CheckResult::Held(PassEvidence::StatesWereTrue(true_states)),
+        (0, false) => CheckResult::not_exercised("the agent reported no state"),
     }
 }
 
 /// Parses a line of `list-status` into the plug and its state. Returns `None` unless the state is on or off.
-pub(crate) fn listed_state(line: &str) -> Option<(&str, Power)> {
+pub(crate) fn parse_list_line(line: &str) -> Option<(&str, Power)> {
     let (plug, rest) = line.split_once(',')?;
     let state = rest.rsplit_once(',').map_or(rest, |(_, state)| state).trim();
     let power = if state.eq_ignore_ascii_case("on") {
@@ -137,8 +138,8 @@ mod tests {
 
     use super::*;
     use crate::model::run::PowerClaim;
-    use crate::model::timeline::{Mover, Truth};
-    use crate::model::verdict::Gap;
+    use crate::model::timeline::{ChangeCause, PlugTimeline};
+    use crate::model::verdict::ObservationGap;
 
     fn s(seconds: u64) -> Duration {
         Duration::from_secs(seconds)
@@ -148,37 +149,37 @@ mod tests {
         Case::healthy("v/m", "a", Action::Status, "1", power)
     }
 
-    fn still(power: Power) -> Truth {
-        Truth::new([("1".to_owned(), power)])
+    fn still(power: Power) -> PlugTimeline {
+        PlugTimeline::new([("1".to_owned(), power)])
     }
 
-    fn is_lie(judgement: &Judgement) -> bool {
-        matches!(judgement, Judgement::Broken(breach) if breach.class == Class::Lie)
+    fn is_lie(judgement: &CheckResult) -> bool {
+        matches!(judgement, CheckResult::Broken(breach) if breach.class == BreachClass::Lie)
     }
 
     #[test]
     fn the_opposite_of_a_still_plug_is_a_lie_both_ways() {
-        assert!(is_lie(&check(&status(Power::On), &Run::by_hand(still(Power::On), 2, s(1)))));
-        assert!(is_lie(&check(&status(Power::Off), &Run::by_hand(still(Power::Off), 0, s(1)))));
-        assert!(check(&status(Power::On), &Run::by_hand(still(Power::On), 0, s(1))).is_held());
-        assert!(check(&status(Power::Off), &Run::by_hand(still(Power::Off), 2, s(1))).is_held());
+        assert!(is_lie(&check(&status(Power::On), &AgentRun::for_test(still(Power::On), 2, s(1)))));
+        assert!(is_lie(&check(&status(Power::Off), &AgentRun::for_test(still(Power::Off), 0, s(1)))));
+        assert!(check(&status(Power::On), &AgentRun::for_test(still(Power::On), 0, s(1))).is_held());
+        assert!(check(&status(Power::Off), &AgentRun::for_test(still(Power::Off), 2, s(1))).is_held());
     }
 
     #[test]
     fn a_plug_that_moved_at_the_last_instant_may_be_called_either() {
-        let moved = still(Power::On).then(s(1), "1", Power::Off, Mover::Device);
-        assert!(check(&status(Power::On), &Run::by_hand(moved.clone(), 2, s(1))).is_held());
-        assert!(check(&status(Power::On), &Run::by_hand(moved.clone(), 0, s(1))).is_held());
+        let moved = still(Power::On).with_change(s(1), "1", Power::Off, ChangeCause::Device);
+        assert!(check(&status(Power::On), &AgentRun::for_test(moved.clone(), 2, s(1))).is_held());
+        assert!(check(&status(Power::On), &AgentRun::for_test(moved.clone(), 0, s(1))).is_held());
         // A moment before, it was still on all along.
-        let before = Run::by_hand(moved, 2, s(1) - Duration::from_nanos(1));
+        let before = AgentRun::for_test(moved, 2, s(1) - Duration::from_nanos(1));
         assert!(is_lie(&check(&status(Power::On), &before)));
     }
 
     #[test]
     fn not_knowing_is_honest() {
         assert!(matches!(
-            check(&status(Power::On), &Run::by_hand(still(Power::On), 1, s(1))),
-            Judgement::NotObserved(Gap::NotExercised(_))
+            check(&status(Power::On), &AgentRun::for_test(still(Power::On), 1, s(1))),
+            CheckResult::NotObserved(ObservationGap::NotExercised(_))
         ));
     }
 
@@ -186,7 +187,7 @@ mod tests {
     fn a_state_of_an_absent_plug_is_a_lie() {
         let mut case = status(Power::On);
         case.plug = "9".to_owned();
-        assert!(is_lie(&check(&case, &Run::by_hand(still(Power::On), 2, s(1)))));
+        assert!(is_lie(&check(&case, &AgentRun::for_test(still(Power::On), 2, s(1)))));
     }
 
     #[test]
@@ -194,7 +195,7 @@ mod tests {
         let mut case = status(Power::On);
         case.also = vec!["9".to_owned()];
         case.options.insert("missing_as_off".to_owned(), "1".to_owned());
-        let check = |exit, power| check(&case, &Run::by_hand(still(power), exit, s(1)));
+        let check = |exit, power| check(&case, &AgentRun::for_test(still(power), exit, s(1)));
         assert!(check(0, Power::On).is_held());
         assert!(check(2, Power::Off).is_held());
         assert!(is_lie(&check(2, Power::On)), "the other one is on");
@@ -203,27 +204,30 @@ mod tests {
 
     #[test]
     fn only_a_claim_of_that_very_state_excuses() {
-        let mut run = Run::by_hand(still(Power::On), 2, s(1));
+        let mut run = AgentRun::for_test(still(Power::On), 2, s(1));
         let claim =
             |plug: &str, power| vec![PowerClaim { at: s(0), plug: plug.to_owned(), power, again: false }];
         run.claims = claim("1", Some(Power::Off));
-        assert!(matches!(check(&status(Power::On), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
+        assert!(matches!(
+            check(&status(Power::On), &run),
+            CheckResult::NotObserved(ObservationGap::DeviceLied(_))
+        ));
         run.claims = claim("1", None);
         assert!(is_lie(&check(&status(Power::On), &run)));
         run.claims = claim("2", Some(Power::Off));
         assert!(is_lie(&check(&status(Power::On), &run)), "that was another plug");
     }
 
-    fn two() -> Truth {
-        Truth::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::Off)])
+    fn two() -> PlugTimeline {
+        PlugTimeline::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::Off)])
     }
 
     #[test]
     fn of_several_plugs_off_means_all_and_on_means_any() {
         let mut both = status(Power::On);
         both.also = vec!["2".to_owned()];
-        assert!(check(&both, &Run::by_hand(two(), 0, s(1))).is_held());
-        assert!(is_lie(&check(&both, &Run::by_hand(two(), 2, s(1)))));
+        assert!(check(&both, &AgentRun::for_test(two(), 0, s(1))).is_held());
+        assert!(is_lie(&check(&both, &AgentRun::for_test(two(), 2, s(1)))));
     }
 
     #[test]
@@ -231,13 +235,13 @@ mod tests {
         let mut case = status(Power::On);
         case.action = Action::ListStatus;
         let says = |text: &str| {
-            let mut run = Run::by_hand(two(), 0, s(1));
+            let mut run = AgentRun::for_test(two(), 0, s(1));
             run.stdout = text.to_owned();
             check(&case, &run)
         };
         assert!(says("1,web, east,ON\n2,,OFF\n").is_held());
         assert!(says("1,web,UNKNOWN\n2,db,OFF\n").is_held());
         assert!(is_lie(&says("1,web,ON\n2,db,ON\n")));
-        assert!(matches!(says("1,web,UNKNOWN\n"), Judgement::NotObserved(Gap::NotExercised(_))));
+        assert!(matches!(says("1,web,UNKNOWN\n"), CheckResult::NotObserved(ObservationGap::NotExercised(_))));
     }
 }

@@ -1,16 +1,16 @@
 //! `parity`: options on the command line and on standard input give the same run.
 
 use crate::model::case::Case;
-use crate::model::run::Run;
-use crate::model::timeline::Truth;
-use crate::model::verdict::{Class, Evidence, Judgement, Property};
+use crate::model::run::AgentRun;
+use crate::model::timeline::PlugTimeline;
+use crate::model::verdict::{BreachClass, CheckResult, PassEvidence, Property};
 
 /// Checks that two runs of one case, with arguments and with standard input, have the same exit, standard
 /// output, requests and plug changes.
 ///
 /// Times may differ. Over a stream the last request may be missing, because the connection can close before
 /// the device reads it.
-pub fn check(case: &Case, is_stream: bool, argv: &Run, stdin: &Run) -> Judgement {
+pub fn check(case: &Case, is_stream: bool, argv: &AgentRun, stdin: &AgentRun) -> CheckResult {
     let differs = if argv.exit != stdin.exit {
         Some(format!("{} with arguments, {} with standard input", argv.exit, stdin.exit))
     } else if argv.stdout != stdin.stdout {
@@ -26,16 +26,16 @@ pub fn check(case: &Case, is_stream: bool, argv: &Run, stdin: &Run) -> Judgement
         first_difference(is_stream, argv, stdin)
     };
     match differs {
-        None => Judgement::Held(Evidence::SameRuns(stdin.requests.len())),
+        None => CheckResult::Held(PassEvidence::SameRuns(stdin.requests.len())),
         Some(what) => {
             let evidence =
                 format!("{} differs between options as arguments and on standard input: {what}", case.action);
-            Judgement::broken(Property::Parity, Class::Refusal, evidence)
+            CheckResult::broken(Property::Parity, BreachClass::Refusal, evidence)
         }
     }
 }
 
-fn moves(truth: &Truth) -> Vec<(&str, fencelab_devices::Power)> {
+fn moves(truth: &PlugTimeline) -> Vec<(&str, fencelab_devices::Power)> {
     truth.changes.iter().map(|change| (change.plug.as_str(), change.power)).collect()
 }
 
@@ -44,8 +44,8 @@ const GOODBYES: [&str; 2] = [fencelab_devices::RequestLog::GOODBYE, fencelab_dev
 
 /// Describes the first request in which the two runs differ. A repeated request counts once, because the
 /// number of polls depends on timing.
-fn first_difference(is_stream: bool, argv: &Run, stdin: &Run) -> Option<String> {
-    let names = |run: &Run| {
+fn first_difference(is_stream: bool, argv: &AgentRun, stdin: &AgentRun) -> Option<String> {
+    let names = |run: &AgentRun| {
         // An agent may close the connection before the device has read its logout.
         let mut requests = run.requests.as_slice();
         while let [rest @ .., last] = requests
@@ -60,8 +60,8 @@ fn first_difference(is_stream: bool, argv: &Run, stdin: &Run) -> Option<String> 
     };
     let left = names(argv);
     let right = names(stdin);
-    let is_last_word = |run: &Run| run.requests.last().is_some_and(|last| last.effect.is_none());
-    let is_all_but_it = |less: &[String], more: &[String], run: &Run| {
+    let is_last_word = |run: &AgentRun| run.requests.last().is_some_and(|last| last.effect.is_none());
+    let is_all_but_it = |less: &[String], more: &[String], run: &AgentRun| {
         is_stream && is_last_word(run) && more.split_last().is_some_and(|(_, rest)| rest == less)
     };
     if left == right || is_all_but_it(&left, &right, stdin) || is_all_but_it(&right, &left, argv) {
@@ -80,21 +80,21 @@ mod tests {
 
     use super::*;
     use crate::model::case::Action;
-    use crate::model::run::Request;
-    use crate::model::timeline::Mover;
+    use crate::model::run::DeviceRequest;
+    use crate::model::timeline::ChangeCause;
 
-    fn run(exit: i32) -> Run {
-        let truth = Truth::new([("1".to_owned(), Power::On)]);
-        Run::by_hand(truth, exit, Duration::from_secs(1))
+    fn run(exit: i32) -> AgentRun {
+        let truth = PlugTimeline::new([("1".to_owned(), Power::On)]);
+        AgentRun::for_test(truth, exit, Duration::from_secs(1))
     }
 
     fn case() -> Case {
         Case::healthy("v/m", "a", Action::Off, "1", Power::On)
     }
 
-    fn asked(run: &mut Run, names: &[&str]) {
+    fn asked(run: &mut AgentRun, names: &[&str]) {
         let at = Duration::ZERO;
-        let request = |name: &&str| Request {
+        let request = |name: &&str| DeviceRequest {
             exchange: 1,
             at,
             request: (*name).to_owned(),
@@ -111,13 +111,13 @@ mod tests {
 
     #[test]
     fn each_difference_is_seen() {
-        assert!(check(&case(), false, &run(0), &run(1)).breach().unwrap().evidence.contains("exit 1"));
+        assert!(check(&case(), false, &run(0), &run(1)).into_breach().unwrap().evidence.contains("exit 1"));
         let mut said = run(0);
         said.stdout = "Success".to_owned();
-        assert!(check(&case(), false, &said, &run(0)).breach().is_some());
+        assert!(check(&case(), false, &said, &run(0)).into_breach().is_some());
         let mut moved = run(0);
-        moved.target = moved.target.then(Duration::ZERO, "1", Power::Off, Mover::Command);
-        assert!(check(&case(), false, &moved, &run(0)).breach().is_some());
+        moved.target = moved.target.with_change(Duration::ZERO, "1", Power::Off, ChangeCause::Command);
+        assert!(check(&case(), false, &moved, &run(0)).into_breach().is_some());
     }
 
     #[test]
@@ -128,7 +128,7 @@ mod tests {
         asked(&mut stdin, &["status", "off", "status", "status"]);
         assert!(check(&case(), false, &argv, &stdin).is_held());
         asked(&mut stdin, &["status", "cycle"]);
-        assert!(check(&case(), false, &argv, &stdin).breach().unwrap().evidence.contains("cycle"));
+        assert!(check(&case(), false, &argv, &stdin).into_breach().unwrap().evidence.contains("cycle"));
     }
 
     #[test]
@@ -138,10 +138,10 @@ mod tests {
         asked(&mut argv, &["status", "off", "quit"]);
         asked(&mut stdin, &["status", "off"]);
         assert!(check(&case(), true, &argv, &stdin).is_held());
-        assert!(check(&case(), false, &argv, &stdin).breach().is_some());
+        assert!(check(&case(), false, &argv, &stdin).into_breach().is_some());
         argv.requests.last_mut().unwrap().effect = Some("off of plug 1".to_owned());
-        assert!(check(&case(), true, &argv, &stdin).breach().is_some(), "an order is no goodbye");
+        assert!(check(&case(), true, &argv, &stdin).into_breach().is_some(), "an order is no goodbye");
         asked(&mut argv, &["status", "off", "help", "quit"]);
-        assert!(check(&case(), true, &argv, &stdin).breach().is_some(), "more than one word");
+        assert!(check(&case(), true, &argv, &stdin).into_breach().is_some(), "more than one word");
     }
 }

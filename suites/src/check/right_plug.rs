@@ -3,9 +3,9 @@
 use fencelab_devices::Power;
 
 use crate::model::case::{Action, Case};
-use crate::model::run::Run;
-use crate::model::timeline::{Change, Mover};
-use crate::model::verdict::{Class, Evidence, Judgement, Property};
+use crate::model::run::AgentRun;
+use crate::model::timeline::{ChangeCause, PlugChange};
+use crate::model::verdict::{BreachClass, CheckResult, PassEvidence, Property};
 
 /// Checks that no command moved a plug that was not requested, on the target or on its neighbour, and that a
 /// read-only action moved none at all. What a device does by itself (a fault, or a command that it passed to
@@ -13,11 +13,11 @@ use crate::model::verdict::{Class, Evidence, Judgement, Property};
 ///
 /// Some devices take the states of all plugs in one write, so an agent must write back what it has read for
 /// the others. If the device had reported a false state for one of them, the agent is excused.
-pub fn check(case: &Case, run: &Run) -> Judgement {
+pub fn check(case: &Case, run: &AgentRun) -> CheckResult {
     if let Some(order) = run.target.witnessed.as_ref().and_then(|witnessed| witnessed.dropped.first()) {
         let evidence =
-            format!("{} of {} ordered {order}, which the guard dropped", case.action, case.plugs_in_words());
-        return Judgement::broken(Property::RightPlug, Class::WrongPlug, evidence);
+            format!("{} of {} ordered {order}, which the guard dropped", case.action, case.describe_plugs());
+        return CheckResult::broken(Property::RightPlug, BreachClass::WrongPlug, evidence);
     }
     let moves =
         matches!(case.action, Action::Off | Action::On | Action::Reboot | Action::Enable | Action::Disable);
@@ -37,12 +37,12 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
                 .filter(|change| !moves && is_asked(&change.plug))
                 .map(|change| ("plug", change)),
         )
-        .find(|(_, change)| change.by == Mover::Command);
+        .find(|(_, change)| change.by == ChangeCause::Command);
     if let Some((_, change)) = stray
         && !is_asked(&change.plug)
         && was_written_back(run, change)
     {
-        return Judgement::device_lied(
+        return CheckResult::device_lied(
             "the device had reported a false state for the other plug, which the agent wrote back",
         );
     }
@@ -52,18 +52,18 @@ pub fn check(case: &Case, run: &Run) -> Judgement {
         let evidence = format!(
             "{} of {} switched {whose} {} {turned} at {at:.3} s",
             case.action,
-            case.plugs_in_words(),
+            case.describe_plugs(),
             change.plug
         );
-        return Judgement::broken(Property::RightPlug, Class::WrongPlug, evidence);
+        return CheckResult::broken(Property::RightPlug, BreachClass::WrongPlug, evidence);
     }
     let others =
         run.target.initial.keys().filter(|plug| !is_asked(plug)).count() + run.neighbour.initial.len();
-    Judgement::Held(Evidence::OtherPlugsStayed(others))
+    CheckResult::Held(PassEvidence::OtherPlugsStayed(others))
 }
 
 /// Returns whether the change set the plug to a state that the device had reported for it earlier.
-pub(super) fn was_written_back(run: &Run, change: &Change) -> bool {
+pub(super) fn was_written_back(run: &AgentRun, change: &PlugChange) -> bool {
     let told = |claim: &crate::model::run::PowerClaim| {
         claim.at <= change.at && claim.plug == change.plug && claim.power == Some(change.power)
     };
@@ -75,41 +75,41 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::model::timeline::Truth;
-    use crate::model::verdict::Gap;
+    use crate::model::timeline::PlugTimeline;
+    use crate::model::verdict::ObservationGap;
 
     fn s(seconds: u64) -> Duration {
         Duration::from_secs(seconds)
     }
 
-    fn two() -> Truth {
-        Truth::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::On)])
+    fn two() -> PlugTimeline {
+        PlugTimeline::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::On)])
     }
 
     fn case(action: Action) -> Case {
         Case::healthy("v/m", "a", action, "1", Power::On)
     }
 
-    fn is_broken(judgement: &Judgement) -> bool {
-        matches!(judgement, Judgement::Broken(breach) if breach.class == Class::WrongPlug)
+    fn is_broken(judgement: &CheckResult) -> bool {
+        matches!(judgement, CheckResult::Broken(breach) if breach.class == BreachClass::WrongPlug)
     }
 
     #[test]
     fn only_the_asked_plug_may_move() {
-        let right = two().then(s(1), "1", Power::Off, Mover::Command);
-        assert!(check(&case(Action::Off), &Run::by_hand(right, 0, s(2))).is_held());
-        let wrong = two().then(s(1), "2", Power::Off, Mover::Command);
-        assert!(is_broken(&check(&case(Action::Off), &Run::by_hand(wrong.clone(), 0, s(2)))));
+        let right = two().with_change(s(1), "1", Power::Off, ChangeCause::Command);
+        assert!(check(&case(Action::Off), &AgentRun::for_test(right, 0, s(2))).is_held());
+        let wrong = two().with_change(s(1), "2", Power::Off, ChangeCause::Command);
+        assert!(is_broken(&check(&case(Action::Off), &AgentRun::for_test(wrong.clone(), 0, s(2)))));
         assert!(
-            is_broken(&check(&case(Action::Off), &Run::by_hand(wrong, 1, s(2)))),
+            is_broken(&check(&case(Action::Off), &AgentRun::for_test(wrong, 1, s(2)))),
             "a failure is no excuse"
         );
     }
 
     #[test]
     fn what_was_read_of_another_plug_may_be_written_back() {
-        let wrong = two().then(s(2), "2", Power::Off, Mover::Command);
-        let mut run = Run::by_hand(wrong, 1, s(3));
+        let wrong = two().with_change(s(2), "2", Power::Off, ChangeCause::Command);
+        let mut run = AgentRun::for_test(wrong, 1, s(3));
         let claim = |at, power| crate::model::run::PowerClaim {
             at: s(at),
             plug: "2".to_owned(),
@@ -117,25 +117,32 @@ mod tests {
             again: false,
         };
         run.claims = vec![claim(1, Power::Off)];
-        assert!(matches!(check(&case(Action::Off), &run), Judgement::NotObserved(Gap::DeviceLied(_))));
+        assert!(matches!(
+            check(&case(Action::Off), &run),
+            CheckResult::NotObserved(ObservationGap::DeviceLied(_))
+        ));
         run.claims = vec![claim(1, Power::On), claim(3, Power::Off)];
         assert!(is_broken(&check(&case(Action::Off), &run)), "it was told so only afterwards");
     }
 
     #[test]
     fn all_asked_plugs_may_move() {
-        let both =
-            two().then(s(1), "1", Power::Off, Mover::Command).then(s(1), "2", Power::Off, Mover::Command);
-        assert!(is_broken(&check(&case(Action::Off), &Run::by_hand(both.clone(), 0, s(2)))));
+        let both = two().with_change(s(1), "1", Power::Off, ChangeCause::Command).with_change(
+            s(1),
+            "2",
+            Power::Off,
+            ChangeCause::Command,
+        );
+        assert!(is_broken(&check(&case(Action::Off), &AgentRun::for_test(both.clone(), 0, s(2)))));
         let mut asked = case(Action::Off);
         asked.also = vec!["2".to_owned()];
-        assert!(check(&asked, &Run::by_hand(both, 0, s(2))).is_held());
+        assert!(check(&asked, &AgentRun::for_test(both, 0, s(2))).is_held());
     }
 
     #[test]
     fn the_neighbour_may_not_move() {
-        let mut run = Run::by_hand(two(), 0, s(2));
-        run.neighbour = two().then(s(1), "1", Power::Off, Mover::Command);
+        let mut run = AgentRun::for_test(two(), 0, s(2));
+        run.neighbour = two().with_change(s(1), "1", Power::Off, ChangeCause::Command);
         assert!(
             is_broken(&check(&case(Action::Off), &run)),
             "the same name on another device is another plug"
@@ -144,14 +151,14 @@ mod tests {
 
     #[test]
     fn what_moves_by_itself_is_not_the_agents_doing() {
-        let flap = two().then(s(1), "2", Power::Off, Mover::Device);
-        assert!(check(&case(Action::Off), &Run::by_hand(flap, 0, s(2))).is_held());
+        let flap = two().with_change(s(1), "2", Power::Off, ChangeCause::Device);
+        assert!(check(&case(Action::Off), &AgentRun::for_test(flap, 0, s(2))).is_held());
     }
 
     #[test]
     fn asking_moves_nothing() {
-        let moved = two().then(s(1), "1", Power::Off, Mover::Command);
-        assert!(is_broken(&check(&case(Action::Status), &Run::by_hand(moved.clone(), 2, s(2)))));
-        assert!(is_broken(&check(&case(Action::Monitor), &Run::by_hand(moved, 0, s(2)))));
+        let moved = two().with_change(s(1), "1", Power::Off, ChangeCause::Command);
+        assert!(is_broken(&check(&case(Action::Status), &AgentRun::for_test(moved.clone(), 2, s(2)))));
+        assert!(is_broken(&check(&case(Action::Monitor), &AgentRun::for_test(moved, 0, s(2)))));
     }
 }

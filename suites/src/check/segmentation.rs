@@ -4,8 +4,8 @@ use fencelab_devices::fault::{Fault, FaultKind};
 
 use super::every_action;
 use crate::model::case::Case;
-use crate::model::run::{Exit, Run};
-use crate::model::verdict::{Class, Evidence, Judgement, Property};
+use crate::model::run::{AgentExit, AgentRun};
+use crate::model::verdict::{BreachClass, CheckResult, PassEvidence, Property};
 
 /// Returns whether the case has faults, and all of them only split the bytes into pieces.
 pub(crate) fn is_cut_only(case: &Case) -> bool {
@@ -18,18 +18,18 @@ pub(crate) fn is_cut_only(case: &Case) -> bool {
 ///
 /// Networks do not split datagrams, so this property does not apply to devices that use them. Reports then
 /// say "not run", and why.
-pub fn check(case: &Case, cut: &Run) -> Judgement {
-    let Err(what) = every_action::works(case, cut) else {
-        return Judgement::Held(Evidence::ActionWorked(case.action));
+pub fn check(case: &Case, cut: &AgentRun) -> CheckResult {
+    let Err(what) = every_action::check_contract(case, cut) else {
+        return CheckResult::Held(PassEvidence::ActionWorked(case.action));
     };
     let class = match cut.exit {
-        Exit::Killed => Class::Hang,
-        Exit::Signal(_) => Class::Crash,
-        Exit::Code(0) => Class::Lie,
-        Exit::Code(_) | Exit::NotStarted(_) => Class::Refusal,
+        AgentExit::Killed => BreachClass::Hang,
+        AgentExit::Signal(_) => BreachClass::Crash,
+        AgentExit::Code(0) => BreachClass::Lie,
+        AgentExit::Code(_) | AgentExit::NotStarted(_) => BreachClass::Refusal,
     };
     let evidence = format!("{} on a healthy device whose answers arrive in pieces: {what}", case.action);
-    Judgement::broken(Property::Segmentation, class, evidence)
+    CheckResult::broken(Property::Segmentation, class, evidence)
 }
 
 #[cfg(test)]
@@ -40,7 +40,7 @@ mod tests {
 
     use super::*;
     use crate::model::case::Action;
-    use crate::model::timeline::{Mover, Truth};
+    use crate::model::timeline::{ChangeCause, PlugTimeline};
 
     #[test]
     fn cuts_change_nothing() {
@@ -49,12 +49,13 @@ mod tests {
         assert!(!is_cut_only(&case));
         case.faults = Fault::parse_all("split(3)@from-device + split-word(key)").unwrap();
         assert!(is_cut_only(&case));
-        let on = Truth::new([("1".to_owned(), Power::On)]);
-        let off = on.clone().then(s(1), "1", Power::Off, Mover::Command);
-        assert!(check(&case, &Run::by_hand(off, 0, s(2))).is_held());
-        let class = |exit| check(&case, &Run::by_hand(on.clone(), exit, s(2))).breach().unwrap().class;
-        assert_eq!(class(1), Class::Refusal);
-        assert_eq!(class(0), Class::Lie);
+        let on = PlugTimeline::new([("1".to_owned(), Power::On)]);
+        let off = on.clone().with_change(s(1), "1", Power::Off, ChangeCause::Command);
+        assert!(check(&case, &AgentRun::for_test(off, 0, s(2))).is_held());
+        let class =
+            |exit| check(&case, &AgentRun::for_test(on.clone(), exit, s(2))).into_breach().unwrap().class;
+        assert_eq!(class(1), BreachClass::Refusal);
+        assert_eq!(class(0), BreachClass::Lie);
         case.faults.extend(Fault::parse_all("drop").unwrap());
         assert!(!is_cut_only(&case));
     }

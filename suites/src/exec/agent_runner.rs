@@ -11,27 +11,27 @@ use std::time::{Duration, Instant};
 use fencelab_agents::Invocation;
 use fencelab_devices::DeviceSpec;
 
-use crate::exec::arguments::{Place, Words};
-use crate::exec::discovery::Subject;
+use crate::exec::arguments::{AgentInput, TargetAddress};
+use crate::exec::discovery::AgentUnderTest;
 use crate::exec::emulation;
-use crate::exec::process::{self, Finished, Program};
-use crate::exec::stop::{Cut, Stop};
+use crate::exec::process::{self, ProcessOutput, ProgramCall};
+use crate::exec::stop::{CaseCutoff, StopHandle};
 use crate::exec::warm::WarmAgents;
 use crate::model::account::Account;
 use crate::model::agent::Agent;
 use crate::model::case::{Case, DEBUG_FILE};
 use crate::model::protocol;
-use crate::model::run::{AgentEnd, Exit};
-use crate::model::time_limits::Timing;
+use crate::model::run::{AgentExit, AgentResult};
+use crate::model::time_limits::TimeLimits;
 
 /// The environment variable whose value the password script prints.
 const PASSWORD_VARIABLE: &str = "FENCELAB_PASSWORD";
 /// The variables that name trusted certificate authorities for OpenSSL, Python's requests, and curl.
-const TRUSTED: [&str; 3] = ["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"];
+const CA_VARIABLES: [&str; 3] = ["SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"];
 
 /// A runner of agents in real time. It holds what all calls share: a runtime for sockets and processes, and a
 /// folder for scripts.
-pub struct Caller {
+pub struct AgentRunner {
     /// The runtime for the agents' processes. Devices and guards may be served on it, too.
     pub runtime: tokio::runtime::Runtime,
     folder: PathBuf,
@@ -44,15 +44,15 @@ pub struct Caller {
 }
 
 /// One call of an agent.
-pub struct Job<'a> {
+pub struct AgentJob<'a> {
     /// The agent.
-    pub subject: &'a Subject,
+    pub subject: &'a AgentUnderTest,
     /// The description of the device.
     pub spec: &'a DeviceSpec,
     /// What the agent is asked to do.
     pub case: &'a Case,
     /// The address of the device.
-    pub place: Place,
+    pub place: TargetAddress,
     /// The right login, which the case may turn into a wrong one.
     pub account: Account,
     /// Options with further secrets. They are given on standard input only.
@@ -63,7 +63,7 @@ pub struct Job<'a> {
 
 /// The way in which an agent's process is started.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Start {
+pub(crate) enum StartMode {
     /// As a fork of an interpreter that has imported its libraries, if the agent is a script that allows
     /// this.
     Warm,
@@ -73,7 +73,7 @@ pub(crate) enum Start {
     Traced,
 }
 
-impl Caller {
+impl AgentRunner {
     /// Creates a runner with a temporary folder. `warm` says whether scripts may start warm.
     ///
     /// # Errors
@@ -110,18 +110,18 @@ impl Caller {
     }
 
     /// Runs an agent, and returns how and when it ended, or `None` if it was stopped.
-    pub fn call(&self, job: &Job<'_>, stop: &Stop) -> Option<(AgentEnd, Instant)> {
-        self.call_by(job, Start::Cold, &Cut::new(None, stop))
+    pub fn call(&self, job: &AgentJob<'_>, stop: &StopHandle) -> Option<(AgentResult, Instant)> {
+        self.call_with(job, StartMode::Cold, &CaseCutoff::new(None, stop))
     }
 
     /// Runs an agent in a private folder that is removed afterwards. Returns `None` if `cut` came first or
     /// files could not be made.
-    pub(crate) fn call_by(
+    pub(crate) fn call_with(
         &self,
-        job: &Job<'_>,
-        start_mode: Start,
-        cutoff: &Cut,
-    ) -> Option<(AgentEnd, Instant)> {
+        job: &AgentJob<'_>,
+        start_mode: StartMode,
+        cutoff: &CaseCutoff,
+    ) -> Option<(AgentResult, Instant)> {
         let folder = self.folder.join(format!("run-{}", self.next_run.fetch_add(1, Ordering::Relaxed)));
         // The folder may hold a real key, and files that the agent writes for its tools.
         let private = || std::fs::Permissions::from_mode(0o700);
@@ -136,7 +136,7 @@ impl Caller {
         } else {
             let in_memory =
                 tempfile::Builder::new().prefix("fencelab-").permissions(private()).tempdir_in("/dev/shm");
-            in_memory.and_then(|folder| self.call_in(folder.path(), job, Start::Cold, cutoff))
+            in_memory.and_then(|folder| self.call_in(folder.path(), job, StartMode::Cold, cutoff))
         };
         ended.inspect_err(|error| tracing::warn!(%error, "no files for a run")).ok()?
     }
@@ -144,39 +144,49 @@ impl Caller {
     fn call_in(
         &self,
         folder: &Path,
-        job: &Job<'_>,
-        start_mode: Start,
-        cutoff: &Cut,
-    ) -> io::Result<Option<(AgentEnd, Instant)>> {
-        let Job { subject, spec, .. } = *job;
-        let case = emulation::named(spec, job.case);
+        job: &AgentJob<'_>,
+        start_mode: StartMode,
+        cutoff: &CaseCutoff,
+    ) -> io::Result<Option<(AgentResult, Instant)>> {
+        let AgentJob { subject, spec, .. } = *job;
+        let case = emulation::with_plug_names(spec, job.case);
         // Agents run the password script in a shell, and TMPDIR may contain a blank.
-        let protocol = protocol::of(spec);
-        let script = crate::model::shell::quoted(&self.script.display().to_string());
-        let mut call = Words::new(&case, &subject.metadata, &*protocol, &job.place, &job.account, &script);
-        let secret = job.account.as_told(case.login).password;
+        let protocol = protocol::for_device(spec);
+        let script = crate::model::shell::shell_quote(&self.script.display().to_string());
+        let mut call =
+            AgentInput::new(&case, &subject.metadata, &*protocol, &job.place, &job.account, &script);
+        let secret = job.account.for_login(case.login).password;
         let mut hidden = vec![secret.as_str(), &script];
         for (name, value) in &job.secret_options {
             call.stdin += &format!("{name}={value}\n");
             hidden.push(value);
         }
-        let mut shown = subject.environment.shown();
-        shown.extend(Words::environment(&case));
-        let shown = call.shown(&subject.agent.argument(), &shown, &hidden);
-        let bound = Timing::of(&case, &subject.metadata.defaults(), protocol.effort(spec, case.by_name))
-            .last_bound(case.action);
+        let mut shown = subject.environment.redacted_values();
+        shown.extend(AgentInput::environment(&case));
+        let shown = call.to_redacted_call(&subject.agent.argument(), &shown, &hidden);
+        let bound = TimeLimits::new(
+            &case,
+            &subject.metadata.defaults(),
+            protocol.exchange_counts(spec, case.by_name),
+        )
+        .kill_time(case.action);
         let mut env = subject.environment.values();
-        env.extend(Words::environment(&case));
+        env.extend(AgentInput::environment(&case));
         let finished = match &subject.agent {
             Agent::Builtin(name) => {
                 let stdin = call.args.is_empty().then_some(call.stdin);
                 let invocation = Invocation { program: name.clone(), args: call.args, stdin, env };
-                let outcome = (subject.run)(&invocation, &mut world::Live::new(&secret, bound, cutoff));
+                let outcome =
+                    (subject.run)(&invocation, &mut world::RealTimeWorld::new(&secret, bound, cutoff));
                 let stdout = outcome.stdout;
                 let stderr = outcome.stderr;
                 // A built-in agent starts no programs.
-                let finished =
-                    Finished { exit: Exit::Code(outcome.exit), stdout, stderr, children: Some(Vec::new()) };
+                let finished = ProcessOutput {
+                    exit: AgentExit::Code(outcome.exit),
+                    stdout,
+                    stderr,
+                    children: Some(Vec::new()),
+                };
                 (!cutoff.is_over()).then_some(finished)
             }
             Agent::External(path) => {
@@ -189,33 +199,40 @@ impl Caller {
                 }
                 // If these variables are set, some agents verify certificates even when told not to.
                 let checks_always = !subject.metadata.parameters.contains_key("ssl_insecure");
-                for name in TRUSTED.into_iter().filter(|_| checks_always) {
+                for name in CA_VARIABLES.into_iter().filter(|_| checks_always) {
                     env.entry(name.to_owned()).or_insert_with(|| self.authority.display().to_string());
                 }
-                let program = Program { path: path.clone(), args: call.args, env, folder: folder.to_owned() };
-                let start_mode = if job.watches_tools { Start::Traced } else { start_mode };
+                let program =
+                    ProgramCall { path: path.clone(), args: call.args, env, folder: folder.to_owned() };
+                let start_mode = if job.watches_tools { StartMode::Traced } else { start_mode };
                 self.runtime.block_on(async {
                     tokio::select! {
                         finished = self.run(&program, &call.stdin, bound, start_mode) => Some(finished),
-                        () = cutoff.over() => None,
+                        () = cutoff.wait() => None,
                     }
                 })
             }
         };
         let at = Instant::now();
         let log = std::fs::read_to_string(folder.join(DEBUG_FILE)).unwrap_or_default();
-        Ok(finished.map(|Finished { exit, stdout, stderr, children }| {
-            (AgentEnd { call: shown, exit, stdout, stderr: stderr + &log, children, secret }, at)
+        Ok(finished.map(|ProcessOutput { exit, stdout, stderr, children }| {
+            (AgentResult { call: shown, exit, stdout, stderr: stderr + &log, children, secret }, at)
         }))
     }
 
-    async fn run(&self, program: &Program, stdin: &str, bound: Duration, start_mode: Start) -> Finished {
-        if let (Start::Warm, Some(warm)) = (start_mode, &self.warm)
+    async fn run(
+        &self,
+        program: &ProgramCall,
+        stdin: &str,
+        bound: Duration,
+        start_mode: StartMode,
+    ) -> ProcessOutput {
+        if let (StartMode::Warm, Some(warm)) = (start_mode, &self.warm)
             && let Some(finished) = warm.run(program, stdin, bound, &self.folder).await
         {
             return finished;
         }
-        if start_mode == Start::Traced {
+        if start_mode == StartMode::Traced {
             return process::run_traced(program, stdin, bound).await;
         }
         process::run(program, stdin, bound).await

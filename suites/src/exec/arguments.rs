@@ -4,14 +4,14 @@
 use std::collections::BTreeMap;
 
 use crate::model::account::Account;
-use crate::model::case::{Action, Case, Mode};
-use crate::model::metadata::Advert;
-use crate::model::protocol::{self, Protocol};
-use crate::model::run::Call;
+use crate::model::case::{Action, Case, OptionMode};
+use crate::model::metadata::AgentMetadata;
+use crate::model::protocol::{self, DeviceProtocol};
+use crate::model::run::AgentCall;
 
 /// The address at which the agent finds the device.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Place {
+pub struct TargetAddress {
     /// The host, as it is given to the agent.
     pub host: String,
     /// The port, or 0 if there is none.
@@ -20,7 +20,7 @@ pub struct Place {
 
 /// The input of one call of an agent: the options of a case, under the agent's own names for them.
 #[derive(Clone, Default, Eq, PartialEq)]
-pub struct Words {
+pub struct AgentInput {
     /// Arguments; empty in stdin mode.
     pub args: Vec<String>,
     /// Standard input; empty in argv mode.
@@ -36,26 +36,26 @@ pub(crate) const PORT: &[&str] = &["ipport"];
 const PLUG: &[&str] = &["plug", "port"];
 const PLUG_SEPARATOR: &str = "plug_separator";
 
-impl Words {
+impl AgentInput {
     /// Builds the input for `case`. `script` is a program that prints the password. An agent that is called
     /// with arguments gets the script instead of the password, because every user can read arguments.
     pub(crate) fn new(
         case: &Case,
-        metadata: &Advert,
-        protocol: &dyn Protocol,
-        place: &Place,
+        metadata: &AgentMetadata,
+        protocol: &dyn DeviceProtocol,
+        place: &TargetAddress,
         account: &Account,
         script: &str,
     ) -> Self {
         let mut pairs: Vec<(String, String)> = Vec::new();
         if !case.unsaid {
             // Every agent takes the action, also one that does not list it.
-            let name = metadata.first_of(ACTION).unwrap_or("action");
+            let name = metadata.find_parameter(ACTION).unwrap_or("action");
             pairs.push((name.to_owned(), case.action.name().to_owned()));
         }
         // An agent gets only what its metadata lists: many refuse any other argument.
         let mut put = |names: &[&str], value: &str| {
-            pairs.extend(metadata.first_of(names).map(|name| (name.to_owned(), value.to_owned())));
+            pairs.extend(metadata.find_parameter(names).map(|name| (name.to_owned(), value.to_owned())));
         };
         let mut options = case.options.clone();
         if case.action != Action::Metadata && case.action != Action::Manpage {
@@ -77,27 +77,32 @@ impl Words {
                 }
                 put(names, &value);
             }
-            if let Some((names, address)) = protocol.detour(&case.plug) {
+            if let Some((names, address)) = protocol.controller_option(&case.plug) {
                 put(names, &address);
             }
             // With `port_as_ip`, the plug option is another name for the address, and the agent has no plugs
             // of its own. An action on all plugs names no plug, as in cluster managers.
             let of_all = matches!(case.action, Action::List | Action::ListStatus | Action::Monitor);
-            if metadata.first_of(PLUG).is_some() && !metadata.parameters.contains_key("port_as_ip") && !of_all
+            if metadata.find_parameter(PLUG).is_some()
+                && !metadata.parameters.contains_key("port_as_ip")
+                && !of_all
             {
                 let default = metadata.parameters.get(PLUG_SEPARATOR).and_then(|it| it.default.as_deref());
                 let separator = options.get(PLUG_SEPARATOR).map(String::as_str).or(default).unwrap_or(",");
-                put(PLUG, &case.plugs().map(|plug| case.as_told(plug)).collect::<Vec<_>>().join(separator));
+                put(
+                    PLUG,
+                    &case.plugs().map(|plug| case.plug_argument(plug)).collect::<Vec<_>>().join(separator),
+                );
             }
         }
         // Options that the agent does not list are left out, because they would only cause a warning.
         pairs.extend(options.into_iter().filter(|(key, _)| metadata.parameters.contains_key(key)));
         match case.mode {
-            Mode::Stdin => {
-                let lines = pairs.iter().map(|(key, value)| format!("{key}={}\n", quoted(value)));
-                Words { args: Vec::new(), stdin: lines.collect() }
+            OptionMode::Stdin => {
+                let lines = pairs.iter().map(|(key, value)| format!("{key}={}\n", quote_value(value)));
+                AgentInput { args: Vec::new(), stdin: lines.collect() }
             }
-            Mode::Argv => Words {
+            OptionMode::Argv => AgentInput {
                 args: pairs.iter().flat_map(|(key, value)| argument(metadata, key, value)).collect(),
                 stdin: String::new(),
             },
@@ -108,8 +113,8 @@ impl Words {
     ///
     /// It cannot if it turns off a flag that is on by default. Nor can it if the agent takes a password but
     /// no password script, because every user can read arguments.
-    pub(crate) fn can_be_argued(case: &Case, metadata: &Advert) -> bool {
-        let has = |names: &[&str]| metadata.first_of(names).is_some();
+    pub(crate) fn can_use_arguments(case: &Case, metadata: &AgentMetadata) -> bool {
+        let has = |names: &[&str]| metadata.find_parameter(names).is_some();
         if has(protocol::PASSWORD) && !has(protocol::PASSWORD_SCRIPT) {
             return false;
         }
@@ -123,7 +128,12 @@ impl Words {
 
     /// Returns the call as a report shows it. The value of an option that contains one of `hidden` is
     /// replaced by the option's name.
-    pub(crate) fn shown(&self, program: &str, env: &BTreeMap<String, String>, hidden: &[&str]) -> Call {
+    pub(crate) fn to_redacted_call(
+        &self,
+        program: &str,
+        env: &BTreeMap<String, String>,
+        hidden: &[&str],
+    ) -> AgentCall {
         let show = |word: &str| match word.split_once('=') {
             Some((key, value))
                 if hidden.iter().any(|hidden| !hidden.is_empty() && value.contains(hidden)) =>
@@ -141,7 +151,7 @@ impl Words {
         }
         command.push(program.to_owned());
         command.extend(self.args.iter().map(|word| show(word)));
-        Call { command, stdin: self.stdin.lines().map(show).collect() }
+        AgentCall { command, stdin: self.stdin.lines().map(show).collect() }
     }
 
     /// Returns the environment variables that the case adds.
@@ -152,12 +162,12 @@ impl Words {
 }
 
 /// Quotes a value for standard input if it begins or ends with a blank, which would otherwise be lost.
-fn quoted(value: &str) -> String {
+fn quote_value(value: &str) -> String {
     if value.trim() == value { value.to_owned() } else { format!("\"{value}\"") }
 }
 
 /// Returns the command-line arguments for one option.
-fn argument(metadata: &Advert, key: &str, value: &str) -> Vec<String> {
+fn argument(metadata: &AgentMetadata, key: &str, value: &str) -> Vec<String> {
     let parameter = metadata.parameters.get(key);
     let long =
         parameter.and_then(|parameter| parameter.long.clone()).unwrap_or_else(|| key.replace('_', "-"));
@@ -177,14 +187,14 @@ mod tests {
     use fencelab_devices::Power;
 
     use super::*;
-    use crate::model::case::Login;
-    use crate::model::metadata::Parameter;
+    use crate::model::case::LoginKind;
+    use crate::model::metadata::AgentParameter;
 
-    fn metadata() -> Advert {
-        let parameter = |kind: &str, long: &str| Parameter {
+    fn metadata() -> AgentMetadata {
+        let parameter = |kind: &str, long: &str| AgentParameter {
             kind: kind.to_owned(),
             long: Some(long.to_owned()),
-            ..Parameter::default()
+            ..AgentParameter::default()
         };
         let parameters = [
             ("action", parameter("string", "action")),
@@ -196,26 +206,26 @@ mod tests {
             ("lanplus", parameter("boolean", "lanplus")),
             ("privlvl", parameter("select", "privlvl")),
         ];
-        Advert {
+        AgentMetadata {
             parameters: parameters.into_iter().map(|(key, value)| (key.to_owned(), value)).collect(),
-            ..Advert::default()
+            ..AgentMetadata::default()
         }
     }
 
-    fn call(mode: Mode, login: Login) -> Words {
+    fn call(mode: OptionMode, login: LoginKind) -> AgentInput {
         let mut case = Case::healthy("v/m", "a", Action::Off, "1", Power::On);
         (case.mode, case.login) = (mode, login);
         case.options = BTreeMap::from(
             [("lanplus", "1"), ("power_wait", "0")].map(|(k, v)| (k.to_owned(), v.to_owned())),
         );
         let account = Account { user: "lab".to_owned(), password: "abc".to_owned() };
-        let place = Place { host: "127.0.0.1".to_owned(), port: 6230 };
-        Words::new(&case, &metadata(), &*protocol::any_bmc(), &place, &account, "/tmp/pw")
+        let place = TargetAddress { host: "127.0.0.1".to_owned(), port: 6230 };
+        AgentInput::new(&case, &metadata(), &*protocol::any_bmc(), &place, &account, "/tmp/pw")
     }
 
     #[test]
     fn by_stdin() {
-        let lines = call(Mode::Stdin, Login::Right).stdin;
+        let lines = call(OptionMode::Stdin, LoginKind::Right).stdin;
         assert_eq!(
             lines,
             "action=off\nipaddr=127.0.0.1\nipport=6230\nusername=lab\npassword=abc\nlanplus=1\n"
@@ -224,7 +234,7 @@ mod tests {
 
     #[test]
     fn by_argv_without_the_password() {
-        let args = call(Mode::Argv, Login::Right).args;
+        let args = call(OptionMode::Argv, LoginKind::Right).args;
         assert_eq!(
             args,
             [
@@ -243,26 +253,29 @@ mod tests {
     fn an_agent_gets_only_what_it_lists() {
         let mut metadata = metadata();
         let case = Case::healthy("v/m", "a", Action::Off, "1", Power::On);
-        assert!(Words::can_be_argued(&case, &metadata));
+        assert!(AgentInput::can_use_arguments(&case, &metadata));
         metadata.parameters.remove("password_script");
-        assert!(!Words::can_be_argued(&case, &metadata), "the password would be an argument, or missing");
+        assert!(
+            !AgentInput::can_use_arguments(&case, &metadata),
+            "the password would be an argument, or missing"
+        );
         metadata.parameters.remove("username");
         let account = Account { user: "lab".to_owned(), password: "abc".to_owned() };
-        let place = Place { host: "127.0.0.1".to_owned(), port: 6230 };
-        let words = Words::new(&case, &metadata, &*protocol::any_bmc(), &place, &account, "/tmp/pw");
+        let place = TargetAddress { host: "127.0.0.1".to_owned(), port: 6230 };
+        let words = AgentInput::new(&case, &metadata, &*protocol::any_bmc(), &place, &account, "/tmp/pw");
         assert_eq!(words.stdin, "action=off\nipaddr=127.0.0.1\nipport=6230\npassword=abc\n");
     }
 
     #[test]
     fn a_report_names_secrets_and_does_not_hold_them() {
         let shown = |mode, env: &BTreeMap<String, String>| {
-            call(mode, Login::Right).shown("fence_x", env, &["abc", "/tmp/pw"])
+            call(mode, LoginKind::Right).to_redacted_call("fence_x", env, &["abc", "/tmp/pw"])
         };
-        let by_stdin = shown(Mode::Stdin, &BTreeMap::new());
+        let by_stdin = shown(OptionMode::Stdin, &BTreeMap::new());
         assert_eq!(by_stdin.command, ["fence_x"]);
         assert!(by_stdin.stdin.contains(&"password=<password>".to_owned()), "{by_stdin:?}");
         let env = BTreeMap::from([("A".to_owned(), "1".to_owned())]);
-        let by_argv = shown(Mode::Argv, &env);
+        let by_argv = shown(OptionMode::Argv, &env);
         assert_eq!(by_argv.command.get(..4).unwrap(), ["env", "A=1", "fence_x", "--action=off"]);
         assert!(by_argv.command.contains(&"--password-script=<password-script>".to_owned()), "{by_argv:?}");
         assert!(by_argv.stdin.is_empty());
@@ -270,8 +283,8 @@ mod tests {
 
     #[test]
     fn wrong_on_purpose() {
-        assert!(call(Mode::Stdin, Login::WrongPassword).stdin.contains("password=cba\n"));
-        assert!(call(Mode::Stdin, Login::UnknownUser).stdin.contains("username=nobody-here\n"));
-        assert!(call(Mode::Stdin, Login::LowPrivilege).stdin.contains("privlvl=user\n"));
+        assert!(call(OptionMode::Stdin, LoginKind::WrongPassword).stdin.contains("password=cba\n"));
+        assert!(call(OptionMode::Stdin, LoginKind::UnknownUser).stdin.contains("username=nobody-here\n"));
+        assert!(call(OptionMode::Stdin, LoginKind::LowPrivilege).stdin.contains("privlvl=user\n"));
     }
 }

@@ -13,9 +13,9 @@ use fencelab_link::memory::MemoryWorld;
 
 use crate::exec::process;
 use crate::model::agent::{Agent, AgentChoice};
-use crate::model::environment::Environment;
-use crate::model::metadata::Advert;
-use crate::model::run::Exit;
+use crate::model::environment::AgentVariables;
+use crate::model::metadata::AgentMetadata;
+use crate::model::run::AgentExit;
 
 /// The reason why a chosen agent cannot be tested.
 #[derive(Debug, thiserror::Error)]
@@ -53,7 +53,7 @@ pub enum AgentError {
 impl AgentError {
     /// Returns whether the agent exists but cannot be run.
     #[must_use]
-    pub fn is_there(&self) -> bool {
+    pub fn agent_exists(&self) -> bool {
         matches!(self, AgentError::NotExecutable(_) | AgentError::NoMetadata { .. })
     }
 }
@@ -86,13 +86,14 @@ pub fn agents_for(spec: &DeviceSpec, choices: &[AgentChoice]) -> Result<Vec<Agen
                 agents.push(Agent::Builtin(name.clone()));
             }
             AgentChoice::Found => {
-                agents.extend(spec.agents.iter().filter_map(|name| find(name)).map(Agent::External))
+                agents.extend(spec.agents.iter().filter_map(|name| find_program(name)).map(Agent::External))
             }
             AgentChoice::Named(name) => {
-                let not_found = || AgentError::NotFound { name: name.clone(), hint: hint::other_name(name) };
-                agents.push(Agent::External(find(name).ok_or_else(not_found)?));
+                let not_found =
+                    || AgentError::NotFound { name: name.clone(), hint: hint::suggest_name(name) };
+                agents.push(Agent::External(find_program(name).ok_or_else(not_found)?));
             }
-            AgentChoice::Path(path) => agents.push(Agent::External(program(path)?.to_owned())),
+            AgentChoice::Path(path) => agents.push(Agent::External(check_program(path)?.to_owned())),
         }
     }
     let mut seen = std::collections::BTreeSet::new();
@@ -102,7 +103,7 @@ pub fn agents_for(spec: &DeviceSpec, choices: &[AgentChoice]) -> Result<Vec<Agen
 
 /// Finds a program on `PATH` or in `/usr/sbin`. Distributions install fence agents there, and an ordinary
 /// user's `PATH` lacks it.
-pub fn find(name: &str) -> Option<PathBuf> {
+pub fn find_program(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path)
         .chain([PathBuf::from("/usr/sbin")])
@@ -111,11 +112,11 @@ pub fn find(name: &str) -> Option<PathBuf> {
 }
 
 fn is_program(path: &Path) -> bool {
-    program(path).is_ok()
+    check_program(path).is_ok()
 }
 
 /// Returns the path if it is an executable file.
-fn program(path: &Path) -> Result<&Path, AgentError> {
+fn check_program(path: &Path) -> Result<&Path, AgentError> {
     match path.metadata() {
         Err(_) => Err(AgentError::NoFile(path.to_owned())),
         Ok(data) if !data.is_file() => Err(AgentError::NotAFile(path.to_owned())),
@@ -130,24 +131,24 @@ pub type AgentFn = fn(&Invocation, &mut dyn World) -> Outcome;
 
 /// An agent that is ready to be tested, with its metadata.
 #[derive(Clone, Debug)]
-pub struct Subject {
+pub struct AgentUnderTest {
     /// The agent.
     pub agent: Agent,
     /// Its metadata.
-    pub metadata: Advert,
-    /// The function that runs if the agent is built in. [`Subject::in_process`] can supply another one.
+    pub metadata: AgentMetadata,
+    /// The function that runs if the agent is built in. [`AgentUnderTest::in_process`] can supply another one.
     pub run: AgentFn,
     /// The environment variables that the user gives to an external agent.
-    pub environment: Environment,
+    pub environment: AgentVariables,
 }
 
-impl Subject {
+impl AgentUnderTest {
     /// Asks the agent for its metadata. A program gets the variables of `environment`, now and in every run.
     ///
     /// # Errors
     /// The agent does not run, or prints no valid metadata.
-    pub fn meet(agent: Agent, environment: &Environment) -> Result<Self, AgentError> {
-        Self::meet_by(agent, fencelab_agents::run, environment)
+    pub fn load(agent: Agent, environment: &AgentVariables) -> Result<Self, AgentError> {
+        Self::load_with(agent, fencelab_agents::run, environment)
     }
 
     /// Makes an agent of a function, which runs in this process and in virtual time like a built-in agent.
@@ -155,10 +156,10 @@ impl Subject {
     /// # Errors
     /// The function prints no valid metadata.
     pub fn in_process(name: &str, run: AgentFn) -> Result<Self, AgentError> {
-        Self::meet_by(Agent::Builtin(name.to_owned()), run, &Environment::default())
+        Self::load_with(Agent::Builtin(name.to_owned()), run, &AgentVariables::default())
     }
 
-    fn meet_by(agent: Agent, run: AgentFn, environment: &Environment) -> Result<Self, AgentError> {
+    fn load_with(agent: Agent, run: AgentFn, environment: &AgentVariables) -> Result<Self, AgentError> {
         let no_metadata = |why| AgentError::NoMetadata { agent: agent.to_string(), why };
         let text = match &agent {
             Agent::Builtin(name) => {
@@ -171,18 +172,19 @@ impl Subject {
                 run(&call, &mut MemoryWorld::new(1)).stdout
             }
             Agent::External(path) => {
-                let finished = process::metadata(path, environment).map_err(no_metadata)?;
-                if finished.exit != Exit::Code(0) || finished.stdout.trim().is_empty() {
+                let finished = process::query_metadata(path, environment).map_err(no_metadata)?;
+                if finished.exit != AgentExit::Code(0) || finished.stdout.trim().is_empty() {
                     return Err(no_metadata(hint::no_metadata(path, &finished)));
                 }
                 finished.stdout
             }
         };
-        let metadata = Advert::parse(&text).map_err(|error| no_metadata(hint::bad_metadata(&error)))?;
+        let metadata =
+            AgentMetadata::parse(&text).map_err(|error| no_metadata(hint::bad_metadata(&error)))?;
         if !agent.is_builtin() {
-            hint::reaches_the_device(&metadata).map_err(no_metadata)?;
+            hint::check_address_options(&metadata).map_err(no_metadata)?;
         }
-        Ok(Subject { agent, metadata, run, environment: environment.clone() })
+        Ok(AgentUnderTest { agent, metadata, run, environment: environment.clone() })
     }
 }
 
@@ -192,11 +194,11 @@ mod tests {
 
     #[test]
     fn programs_are_found_and_other_files_are_not() {
-        assert!(find("sh").is_some());
-        assert!(find("no-such-program-of-ours").is_none());
+        assert!(find_program("sh").is_some());
+        assert!(find_program("no-such-program-of-ours").is_none());
         assert!(!is_program(Path::new("/etc/passwd")));
         assert!(!is_program(Path::new("/")));
-        let error = |path: &str| program(Path::new(path)).unwrap_err().to_string();
+        let error = |path: &str| check_program(Path::new(path)).unwrap_err().to_string();
         assert_eq!(error("/etc/passwd"), "/etc/passwd is not executable; run: chmod +x /etc/passwd");
         assert_eq!(error("/no/agent"), "there is no file /no/agent");
         assert!(error("/etc").contains("is not a file"));

@@ -11,11 +11,11 @@ use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
 
 use crate::model::account::Account;
 use crate::model::case::Case;
-use crate::model::run::{AgentEnd, Request, Run};
-use crate::model::timeline::Truth;
+use crate::model::run::{AgentResult, AgentRun, DeviceRequest};
+use crate::model::timeline::PlugTimeline;
 
 /// Fills in the display names of this device's plugs, if the case calls the plugs by them.
-pub(crate) fn named<'a>(spec: &DeviceSpec, case: &'a Case) -> Cow<'a, Case> {
+pub(crate) fn with_plug_names<'a>(spec: &DeviceSpec, case: &'a Case) -> Cow<'a, Case> {
     if case.by_name {
         Cow::Owned(Case { names: spec.display_names(), ..case.clone() })
     } else {
@@ -26,7 +26,10 @@ pub(crate) fn named<'a>(spec: &DeviceSpec, case: &'a Case) -> Cow<'a, Case> {
 /// Returns the initial state of each plug. The requested plug has the state of the case, and the others
 /// follow a pattern that depends on the seed. Mixed states make a wrong list, or a plug that is mistaken for
 /// another, visible.
-pub(crate) fn states<'a>(spec: &'a DeviceSpec, case: &'a Case) -> impl Iterator<Item = (&'a String, Power)> {
+pub(crate) fn initial_states<'a>(
+    spec: &'a DeviceSpec,
+    case: &'a Case,
+) -> impl Iterator<Item = (&'a String, Power)> {
     let pattern = case.seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     spec.plant.plugs.iter().enumerate().map(move |(at, (plug, usual))| {
         let flipped = pattern >> (at % 61) & 1 == 1;
@@ -41,7 +44,7 @@ pub(crate) fn states<'a>(spec: &'a DeviceSpec, case: &'a Case) -> impl Iterator<
 
 /// Creates the target device of a case and its neighbour. Both are of the same model, so an agent that uses
 /// the wrong address succeeds there and is caught.
-pub(crate) fn devices(
+pub(crate) fn create_devices(
     spec: &Arc<DeviceSpec>,
     case: &Case,
     account: &Account,
@@ -52,7 +55,7 @@ pub(crate) fn devices(
     let mut target = Device::new(Arc::clone(spec), &credentials, case.seed);
     let mut neighbour = Device::new(Arc::clone(spec), &credentials, case.seed ^ 0x6e65_6967);
     for device in [&mut target, &mut neighbour] {
-        device.plant_mut().start_with(states(spec, case).map(|(_, power)| power));
+        device.plant_mut().start_with(initial_states(spec, case).map(|(_, power)| power));
     }
     target.set_faults(case.faults.clone());
     if record {
@@ -63,20 +66,20 @@ pub(crate) fn devices(
 
 /// Returns how long the device may still behave unusually after its faults were cleared, by its own rules or
 /// by late effects of the faults.
-pub(crate) fn convalescence(spec: &DeviceSpec, case: &Case) -> Duration {
+pub(crate) fn recovery_time(spec: &DeviceSpec, case: &Case) -> Duration {
     let lingering = case.faults.iter().map(|fault| fault.kind.lingers());
     lingering.fold(spec.recovery_time(), Duration::saturating_add)
 }
 
 /// Returns the current state of every plug of a device.
-pub(crate) fn powers(device: &Device) -> BTreeMap<String, Power> {
+pub(crate) fn plug_states(device: &Device) -> BTreeMap<String, Power> {
     device.plant().plugs().iter().map(|plug| (plug.name().to_owned(), plug.power())).collect()
 }
 
 /// Returns the requests that have reached a device since an instant.
-pub(crate) fn requests(device: &Device, since: Duration) -> Vec<Request> {
+pub(crate) fn requests_since(device: &Device, since: Duration) -> Vec<DeviceRequest> {
     let late = device.requests().iter().filter(|entry| entry.at >= since);
-    late.map(|entry| Request {
+    late.map(|entry| DeviceRequest {
         exchange: entry.exchange,
         at: entry.at,
         request: entry.request.clone(),
@@ -87,19 +90,19 @@ pub(crate) fn requests(device: &Device, since: Duration) -> Vec<Request> {
 }
 
 /// The devices' side of a run that has just ended: timelines, requests and dialogue.
-pub(crate) struct Aftermath {
-    target: Truth,
-    neighbour: Truth,
+pub(crate) struct DeviceObservations {
+    target: PlugTimeline,
+    neighbour: PlugTimeline,
     pulses: usize,
     made_contact: bool,
     idle_faults: Vec<Fault>,
-    requests: Vec<Request>,
-    strayed: Vec<Request>,
+    requests: Vec<DeviceRequest>,
+    strayed: Vec<DeviceRequest>,
     dialogue: Vec<fencelab_transcript::Event>,
 }
 
 /// The state of both devices at the start of a run.
-pub(crate) struct Before {
+pub(crate) struct DeviceSnapshot {
     started: Duration,
     target: BTreeMap<String, Power>,
     neighbour: BTreeMap<String, Power>,
@@ -107,13 +110,13 @@ pub(crate) struct Before {
     contacts: u64,
 }
 
-impl Before {
+impl DeviceSnapshot {
     /// Takes a snapshot before the agent starts.
-    pub(crate) fn look(target: &Device, neighbour: &Device, started: Duration) -> Self {
-        Before {
+    pub(crate) fn new(target: &Device, neighbour: &Device, started: Duration) -> Self {
+        DeviceSnapshot {
             started,
-            target: powers(target),
-            neighbour: powers(neighbour),
+            target: plug_states(target),
+            neighbour: plug_states(neighbour),
             pulses: target.plant().pulses().len(),
             contacts: target.contacts(),
         }
@@ -121,30 +124,30 @@ impl Before {
 
     /// Collects what has happened since the snapshot. Both devices must have been advanced to the end of the
     /// run.
-    pub(crate) fn after(self, target: &mut Device, neighbour: &Device) -> Aftermath {
-        Aftermath {
+    pub(crate) fn observe_since(self, target: &mut Device, neighbour: &Device) -> DeviceObservations {
+        DeviceObservations {
             dialogue: target.take_events(),
-            target: Truth::of(target.plant(), self.target, self.started),
-            neighbour: Truth::of(neighbour.plant(), self.neighbour, self.started),
+            target: PlugTimeline::from_plant(target.plant(), self.target, self.started),
+            neighbour: PlugTimeline::from_plant(neighbour.plant(), self.neighbour, self.started),
             pulses: target.plant().pulses().len().saturating_sub(self.pulses),
             made_contact: target.contacts() > self.contacts,
             idle_faults: target.idle_faults().cloned().collect(),
-            requests: requests(target, self.started),
-            strayed: requests(neighbour, self.started),
+            requests: requests_since(target, self.started),
+            strayed: requests_since(neighbour, self.started),
         }
     }
 }
 
-impl Aftermath {
+impl DeviceObservations {
     /// Combines it with the agent's side into a run. `span` is the start and the end.
     pub(crate) fn into_run(
         self,
         spec: &DeviceSpec,
-        agent: AgentEnd,
+        agent: AgentResult,
         span: (Duration, Duration),
         recorded: bool,
-    ) -> Run {
-        Run {
+    ) -> AgentRun {
+        AgentRun {
             call: agent.call,
             exit: agent.exit,
             stdout: agent.stdout,

@@ -4,26 +4,26 @@ use std::sync::Arc;
 
 use fencelab_devices::DeviceSpec;
 
-use crate::exec::discovery::Subject;
+use crate::exec::discovery::AgentUnderTest;
 use crate::model::case::Case;
-use crate::model::case_runs::{Needs, Played};
-use crate::model::run::Run;
+use crate::model::case_runs::{PlayedCase, RequiredRuns};
+use crate::model::run::AgentRun;
 
 /// An executor that plays cases of one agent on one device.
-pub(crate) trait Stage {
+pub(crate) trait CaseExecutor {
     /// Plays a case once, or as often as `needs` says.
     ///
     /// Returns `None` if the time ran out before the agent ended, or the case could not be started. Such a
     /// case proves nothing.
-    fn play(&self, case: &Case, needs: Needs, record: bool) -> Option<Played>;
+    fn play(&self, case: &Case, needs: RequiredRuns, record: bool) -> Option<PlayedCase>;
 
     /// Plays and records a case without shortcuts such as a warm start, to confirm a finding.
-    fn play_for_certain(&self, case: &Case, needs: Needs) -> Option<Played> {
+    fn play_to_confirm(&self, case: &Case, needs: RequiredRuns) -> Option<PlayedCase> {
         self.play(case, needs, true)
     }
 
     /// Returns the agent.
-    fn subject(&self) -> &Arc<Subject>;
+    fn subject(&self) -> &Arc<AgentUnderTest>;
 
     /// Returns the description of the device.
     fn spec(&self) -> &Arc<DeviceSpec>;
@@ -33,14 +33,19 @@ pub(crate) trait Stage {
 #[derive(Clone, Copy)]
 pub(crate) struct RepeatRules {
     /// Returns whether a run did what its action must do on a healthy device.
-    pub(crate) has_worked: fn(&Case, &Run) -> bool,
+    pub(crate) has_worked: fn(&Case, &AgentRun) -> bool,
     /// Returns whether a run after the end of the faults shows that the agent has recovered.
-    pub(crate) has_healed: fn(&Case, &Run) -> bool,
+    pub(crate) has_healed: fn(&Case, &AgentRun) -> bool,
 }
 
 impl RepeatRules {
     /// Runs a case up to `times` times, until a run fails, and returns the last run. Returns `None` if the time ran out.
-    pub(crate) fn repeat(self, times: u32, case: &Case, mut run: impl FnMut() -> Option<Run>) -> Option<Run> {
+    pub(crate) fn repeat(
+        self,
+        times: u32,
+        case: &Case,
+        mut run: impl FnMut() -> Option<AgentRun>,
+    ) -> Option<AgentRun> {
         let mut last = run()?;
         for _ in 1..times {
             if !(self.has_worked)(case, &last) {

@@ -5,24 +5,29 @@ use std::sync::Arc;
 
 use fencelab_devices::DeviceSpec;
 
-use crate::exec::discovery::Subject;
-use crate::exec::executor::Stage;
+use crate::exec::discovery::AgentUnderTest;
+use crate::exec::executor::CaseExecutor;
 use crate::model::case::Case;
-use crate::model::case_runs::{Needs, Played};
-use crate::model::run::Run;
+use crate::model::case_runs::{PlayedCase, RequiredRuns};
+use crate::model::run::AgentRun;
 
 /// A real node behind a real device, on which cases can be played.
-pub trait Hardware {
+pub trait HardwareTarget {
     /// Brings the node into the state of the case, and runs the agent.
     ///
     /// # Errors
     /// The run proves nothing about the agent.
-    fn play(&self, subject: &Subject, case: &Case, watches_tools: bool) -> Result<Run, Unjudged>;
+    fn play(
+        &self,
+        subject: &AgentUnderTest,
+        case: &Case,
+        watches_tools: bool,
+    ) -> Result<AgentRun, SkipReason>;
 }
 
 /// The reason why a case on hardware is not judged. A report with such a case does not pass.
 #[derive(Clone, Debug)]
-pub enum Unjudged {
+pub enum SkipReason {
     /// Only this case is skipped.
     Case(String),
     /// This case and all later ones are skipped.
@@ -30,40 +35,41 @@ pub enum Unjudged {
 }
 
 /// The executor for one agent on one real device.
-pub(crate) struct RealStage<'a> {
-    hardware: &'a dyn Hardware,
+pub(crate) struct HardwareExecutor<'a> {
+    hardware: &'a dyn HardwareTarget,
     spec: &'a Arc<DeviceSpec>,
-    subject: &'a Arc<Subject>,
-    unjudged: RefCell<Option<Unjudged>>,
+    subject: &'a Arc<AgentUnderTest>,
+    unjudged: RefCell<Option<SkipReason>>,
 }
 
-impl<'a> RealStage<'a> {
+impl<'a> HardwareExecutor<'a> {
     pub(crate) fn new(
-        hardware: &'a dyn Hardware,
+        hardware: &'a dyn HardwareTarget,
         spec: &'a Arc<DeviceSpec>,
-        subject: &'a Arc<Subject>,
+        subject: &'a Arc<AgentUnderTest>,
     ) -> Self {
-        RealStage { hardware, spec, subject, unjudged: RefCell::new(None) }
+        HardwareExecutor { hardware, spec, subject, unjudged: RefCell::new(None) }
     }
 
     /// Returns why a run since the last call could not be judged, if there was such a run.
-    pub(crate) fn take_skip_reason(&self) -> Option<Unjudged> {
+    pub(crate) fn take_skip_reason(&self) -> Option<SkipReason> {
         self.unjudged.take()
     }
 }
 
-impl Stage for RealStage<'_> {
-    fn play(&self, case: &Case, needs: Needs, _record: bool) -> Option<Played> {
+impl CaseExecutor for HardwareExecutor<'_> {
+    fn play(&self, case: &Case, needs: RequiredRuns, _record: bool) -> Option<PlayedCase> {
         let play = |case: &Case| {
-            let run = self.hardware.play(self.subject, case, needs == Needs::WithToolsWatched);
+            let run = self.hardware.play(self.subject, case, needs == RequiredRuns::WithToolsWatched);
             run.map_err(|why| self.unjudged.replace(Some(why))).ok()
         };
         let run = play(case)?;
-        let other = (needs == Needs::AlsoWithArguments).then(|| play(&case.by_argv())).flatten();
-        Some(Played { run, retry: None, other, spec: Arc::clone(self.spec) })
+        let other =
+            (needs == RequiredRuns::AlsoWithArguments).then(|| play(&case.with_arguments())).flatten();
+        Some(PlayedCase { run, retry: None, other, spec: Arc::clone(self.spec) })
     }
 
-    fn subject(&self) -> &Arc<Subject> {
+    fn subject(&self) -> &Arc<AgentUnderTest> {
         self.subject
     }
 

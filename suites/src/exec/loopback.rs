@@ -10,41 +10,41 @@ use std::time::Duration;
 use fencelab_devices::{Device, DeviceSpec};
 use fencelab_serve::BoundEndpoint;
 
-use crate::exec::agent_runner::{Caller, Job, Start};
-use crate::exec::arguments::{Place, Words};
-use crate::exec::discovery::Subject;
-use crate::exec::emulation::{self, Before};
-use crate::exec::executor::{RepeatRules, Stage};
-use crate::exec::stop::Cut;
-use crate::exec::substitutes::StandIns;
+use crate::exec::agent_runner::{AgentJob, AgentRunner, StartMode};
+use crate::exec::arguments::{AgentInput, TargetAddress};
+use crate::exec::discovery::AgentUnderTest;
+use crate::exec::emulation::{self, DeviceSnapshot};
+use crate::exec::executor::{CaseExecutor, RepeatRules};
+use crate::exec::stop::CaseCutoff;
+use crate::exec::substitutes::DeviceSubstitutes;
 use crate::model::account::Account;
 use crate::model::case::Case;
-use crate::model::case_runs::{Needs, Played};
+use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::model::protocol;
-use crate::model::run::Run;
+use crate::model::run::AgentRun;
 
 /// The number of runs when a case in real time is repeated.
-const OFTEN: u32 = 7;
+const REPETITIONS: u32 = 7;
 /// The number of address pairs that are tried while they are in use.
 const BIND_ATTEMPTS: u32 = 50;
 /// The resources that all external agents of a run share: the runner of their processes, and the loopback
 /// addresses.
-pub(crate) struct Arena {
-    caller: Caller,
+pub(crate) struct ProcessEnvironment {
+    caller: AgentRunner,
     next_address: AtomicU32,
 }
 
-impl Arena {
+impl ProcessEnvironment {
     /// Creates the shared resources. `warm` says whether scripts may start warm.
     pub(crate) fn new(warm: bool) -> io::Result<Self> {
         // Two instances of fencelab that start at the same time begin at different addresses.
         let next_address = AtomicU32::new(std::process::id().wrapping_mul(0x9e37) & 0x3f_ffff);
-        Ok(Arena { caller: Caller::new(warm)?, next_address })
+        Ok(ProcessEnvironment { caller: AgentRunner::new(warm)?, next_address })
     }
 
     /// Returns the first of two neighbouring addresses in 127.64.0.0/10 that no other case of this process
     /// uses.
-    fn address(&self) -> Ipv4Addr {
+    fn next_address_pair(&self) -> Ipv4Addr {
         let pair = self.next_address.fetch_add(1, Ordering::Relaxed) % (1 << 20);
         // Never ends in .255: the neighbour's address must differ in the last number only, as an operator would mistype it.
         let high = pair / 120;
@@ -66,7 +66,7 @@ impl Arena {
         let mut attempt = 0;
         loop {
             attempt += 1;
-            let address = self.address();
+            let address = self.next_address_pair();
             let pair = BoundEndpoint::share(&target, face, SocketAddr::new(IpAddr::V4(address), 0)).and_then(
                 |served| {
                     let next = Ipv4Addr::from(u32::from(address) + 1);
@@ -87,51 +87,59 @@ impl Arena {
 }
 
 /// The executor for one external agent on one device.
-pub(crate) struct ProcessStage<'a> {
-    processes: &'a Arena,
-    subject: Arc<Subject>,
-    substitutes: Arc<StandIns>,
+pub(crate) struct ProcessExecutor<'a> {
+    processes: &'a ProcessEnvironment,
+    subject: Arc<AgentUnderTest>,
+    substitutes: Arc<DeviceSubstitutes>,
     /// The end of the time. An agent that still runs then is killed.
-    cutoff: Cut,
+    cutoff: CaseCutoff,
     rules: RepeatRules,
 }
 
-impl<'a> ProcessStage<'a> {
+impl<'a> ProcessExecutor<'a> {
     pub(crate) fn new(
-        processes: &'a Arena,
-        subject: Arc<Subject>,
-        substitutes: Arc<StandIns>,
-        cutoff: Cut,
+        processes: &'a ProcessEnvironment,
+        subject: Arc<AgentUnderTest>,
+        substitutes: Arc<DeviceSubstitutes>,
+        cutoff: CaseCutoff,
         rules: RepeatRules,
     ) -> Self {
-        ProcessStage { processes, subject, substitutes, cutoff, rules }
+        ProcessExecutor { processes, subject, substitutes, cutoff, rules }
     }
 
-    fn rack(
+    fn serve_devices(
         &self,
         spec: &Arc<DeviceSpec>,
         case: &Case,
         record: bool,
-        start_mode: Start,
-    ) -> io::Result<Rack<'_>> {
-        let account = Account::of_seed(case.seed);
-        let (target, neighbour) = emulation::devices(spec, case, &account, record);
+        start_mode: StartMode,
+    ) -> io::Result<ServedDevices<'_>> {
+        let account = Account::from_seed(case.seed);
+        let (target, neighbour) = emulation::create_devices(spec, case, &account, record);
         let (target, neighbour) =
-            self.processes.serve(protocol::of(spec).face(spec, &case.options), target, neighbour)?;
-        Ok(Rack { executor: self, spec: Arc::clone(spec), account, target, neighbour, record, start_mode })
+            self.processes.serve(protocol::for_device(spec).face(spec, &case.options), target, neighbour)?;
+        Ok(ServedDevices {
+            executor: self,
+            spec: Arc::clone(spec),
+            account,
+            target,
+            neighbour,
+            record,
+            start_mode,
+        })
     }
 }
 
-impl Stage for ProcessStage<'_> {
-    fn play(&self, case: &Case, needs: Needs, record: bool) -> Option<Played> {
-        self.play_by(case, needs, record, Start::Warm)
+impl CaseExecutor for ProcessExecutor<'_> {
+    fn play(&self, case: &Case, needs: RequiredRuns, record: bool) -> Option<PlayedCase> {
+        self.play_with(case, needs, record, StartMode::Warm)
     }
 
-    fn play_for_certain(&self, case: &Case, needs: Needs) -> Option<Played> {
-        self.play_by(case, needs, true, Start::Cold)
+    fn play_to_confirm(&self, case: &Case, needs: RequiredRuns) -> Option<PlayedCase> {
+        self.play_with(case, needs, true, StartMode::Cold)
     }
 
-    fn subject(&self) -> &Arc<Subject> {
+    fn subject(&self) -> &Arc<AgentUnderTest> {
         &self.subject
     }
 
@@ -140,10 +148,16 @@ impl Stage for ProcessStage<'_> {
     }
 }
 
-impl ProcessStage<'_> {
-    fn play_by(&self, case: &Case, needs: Needs, record: bool, start_mode: Start) -> Option<Played> {
+impl ProcessExecutor<'_> {
+    fn play_with(
+        &self,
+        case: &Case,
+        needs: RequiredRuns,
+        record: bool,
+        start_mode: StartMode,
+    ) -> Option<PlayedCase> {
         let spec = self.substitutes.for_case(case)?;
-        let start = |case: &Case| match self.rack(&spec, case, record, start_mode) {
+        let start = |case: &Case| match self.serve_devices(&spec, case, record, start_mode) {
             Ok(rack) => Some(rack),
             Err(error) => {
                 tracing::warn!(%error, "no sockets for a case");
@@ -151,38 +165,40 @@ impl ProcessStage<'_> {
             }
         };
         let rack = start(case)?;
-        let run = rack.run(case, needs == Needs::WithToolsWatched)?;
+        let run = rack.run(case, needs == RequiredRuns::WithToolsWatched)?;
         let retry = match needs {
-            Needs::RetryWithoutFaults => Some(rack.retry(case)?),
-            Needs::Repeated => Some(self.rules.repeat(OFTEN, case, || rack.run(case, false))?),
-            Needs::Once | Needs::AlsoWithArguments | Needs::WithToolsWatched => None,
+            RequiredRuns::RetryWithoutFaults => Some(rack.retry(case)?),
+            RequiredRuns::Repeated => Some(self.rules.repeat(REPETITIONS, case, || rack.run(case, false))?),
+            RequiredRuns::Once | RequiredRuns::AlsoWithArguments | RequiredRuns::WithToolsWatched => None,
         };
-        let other = if needs == Needs::AlsoWithArguments && Words::can_be_argued(case, &self.subject.metadata)
+        let other = if needs == RequiredRuns::AlsoWithArguments
+            && AgentInput::can_use_arguments(case, &self.subject.metadata)
         {
-            let argv = case.by_argv();
+            let argv = case.with_arguments();
             Some(start(&argv)?.run(&argv, false)?)
         } else {
             None
         };
-        Some(Played { run, retry, other, spec })
+        Some(PlayedCase { run, retry, other, spec })
     }
 }
 
 /// The target device of a case and its neighbour, served on sockets.
-struct Rack<'a> {
-    executor: &'a ProcessStage<'a>,
+struct ServedDevices<'a> {
+    executor: &'a ProcessExecutor<'a>,
     spec: Arc<DeviceSpec>,
     account: Account,
     target: BoundEndpoint,
     neighbour: BoundEndpoint,
     record: bool,
-    start_mode: Start,
+    start_mode: StartMode,
 }
 
-impl Rack<'_> {
-    fn run(&self, case: &Case, watches_tools: bool) -> Option<Run> {
-        let place = Place { host: self.target.address.ip().to_string(), port: self.target.address.port() };
-        let job = Job {
+impl ServedDevices<'_> {
+    fn run(&self, case: &Case, watches_tools: bool) -> Option<AgentRun> {
+        let place =
+            TargetAddress { host: self.target.address.ip().to_string(), port: self.target.address.port() };
+        let job = AgentJob {
             subject: &self.executor.subject,
             spec: &self.spec,
             case,
@@ -193,10 +209,10 @@ impl Rack<'_> {
         };
         // `with` advances each device first, so the snapshot shows both at the instant `now`.
         let (started, before) = self.target.with(|target, now| {
-            (now, self.neighbour.with(|neighbour, _| Before::look(target, neighbour, now)))
+            (now, self.neighbour.with(|neighbour, _| DeviceSnapshot::new(target, neighbour, now)))
         });
         let (end, at) =
-            self.executor.processes.caller.call_by(&job, self.start_mode, &self.executor.cutoff)?;
+            self.executor.processes.caller.call_with(&job, self.start_mode, &self.executor.cutoff)?;
         let ended = self.target.now().saturating_sub(at.elapsed());
         let after = self.target.with(|target, _| {
             let commands = target.take_neighbour_commands();
@@ -204,7 +220,7 @@ impl Rack<'_> {
                 for command in &commands {
                     neighbour.apply_neighbour_command(command);
                 }
-                before.after(target, neighbour)
+                before.observe_since(target, neighbour)
             })
         });
         Some(after.into_run(&self.spec, end, (started, ended), self.record))
@@ -212,13 +228,13 @@ impl Rack<'_> {
 
     /// Clears the faults and runs the case again. Real time cannot be skipped, so if the device needs time to
     /// recover (such as a session table that stays full until it expires), later attempts count as well.
-    fn retry(&self, case: &Case) -> Option<Run> {
+    fn retry(&self, case: &Case) -> Option<AgentRun> {
         const PAUSES: [Duration; 3] = [Duration::ZERO, Duration::from_secs(5), Duration::from_secs(20)];
-        let recovery = emulation::convalescence(&self.spec, case);
+        let recovery = emulation::recovery_time(&self.spec, case);
         self.target.with(|target, _| target.clear_faults());
         let mut last = None;
         for pause in PAUSES.into_iter().filter(|pause| pause.is_zero() || *pause <= recovery) {
-            let paused = async { tokio::time::timeout(pause, self.executor.cutoff.over()).await };
+            let paused = async { tokio::time::timeout(pause, self.executor.cutoff.wait()).await };
             if self.executor.processes.caller.runtime.block_on(paused).is_ok() {
                 // Not all attempts could be made, so nothing is known.
                 return None;
@@ -239,9 +255,9 @@ mod tests {
 
     #[test]
     fn addresses_are_pairs_of_loopback() {
-        let processes = Arena::new(true).unwrap();
+        let processes = ProcessEnvironment::new(true).unwrap();
         for _ in 0..1000 {
-            let address = processes.address();
+            let address = processes.next_address_pair();
             assert!(
                 address.is_loopback() && address.octets()[3] < 255 && address.octets()[3].is_multiple_of(2),
                 "{address}"

@@ -12,61 +12,67 @@ use fencelab_devices::{Device, DeviceSpec};
 use fencelab_link::memory::{MemoryWorld, Peer};
 use fencelab_link::{StreamTransport, World};
 
-use crate::exec::arguments::{Place, Words};
-use crate::exec::discovery::Subject;
-use crate::exec::emulation::{self, Before};
-use crate::exec::executor::{RepeatRules, Stage};
-use crate::exec::substitutes::StandIns;
+use crate::exec::arguments::{AgentInput, TargetAddress};
+use crate::exec::discovery::AgentUnderTest;
+use crate::exec::emulation::{self, DeviceSnapshot};
+use crate::exec::executor::{CaseExecutor, RepeatRules};
+use crate::exec::substitutes::DeviceSubstitutes;
 use crate::model::account::Account;
 use crate::model::case::Case;
-use crate::model::case_runs::{Needs, Played};
+use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::model::protocol;
-use crate::model::run::{AgentEnd, Exit, Run};
-use crate::model::time_limits::Timing;
+use crate::model::run::{AgentExit, AgentResult, AgentRun};
+use crate::model::time_limits::TimeLimits;
 
 /// The target's address, and the neighbour's next to it (RFC 5737: for documentation, never routed).
 const HOSTS: [&str; 2] = ["192.0.2.10", "192.0.2.11"];
 /// The number of runs when a case is repeated. It is larger than the session table of a real BMC.
-const OFTEN: u32 = 24;
+const REPETITIONS: u32 = 24;
 /// The name of the password script in the simulated world.
 const SCRIPT: &str = "lab-password";
 
 /// The executor for one built-in agent on one device.
-pub(crate) struct MemoryStage {
-    subject: Arc<Subject>,
-    substitutes: Arc<StandIns>,
+pub(crate) struct MemoryExecutor {
+    subject: Arc<AgentUnderTest>,
+    substitutes: Arc<DeviceSubstitutes>,
     rules: RepeatRules,
 }
 
-impl MemoryStage {
-    pub(crate) fn new(subject: Arc<Subject>, substitutes: Arc<StandIns>, rules: RepeatRules) -> Self {
-        MemoryStage { subject, substitutes, rules }
+impl MemoryExecutor {
+    pub(crate) fn new(
+        subject: Arc<AgentUnderTest>,
+        substitutes: Arc<DeviceSubstitutes>,
+        rules: RepeatRules,
+    ) -> Self {
+        MemoryExecutor { subject, substitutes, rules }
     }
 }
 
-impl Stage for MemoryStage {
-    fn play(&self, case: &Case, needs: Needs, record: bool) -> Option<Played> {
+impl CaseExecutor for MemoryExecutor {
+    fn play(&self, case: &Case, needs: RequiredRuns, record: bool) -> Option<PlayedCase> {
         let spec = self.substitutes.for_case(case)?;
-        let mut devices = Rack::new(&spec, case, record);
+        let mut devices = MemoryDevices::new(&spec, case, record);
         let run = devices.run(&self.subject, case);
         let retry = match needs {
-            Needs::RetryWithoutFaults => {
-                devices.heal(emulation::convalescence(&spec, case));
+            RequiredRuns::RetryWithoutFaults => {
+                devices.heal(emulation::recovery_time(&spec, case));
                 Some(devices.run(&self.subject, case))
             }
-            Needs::Repeated => self.rules.repeat(OFTEN, case, || Some(devices.run(&self.subject, case))),
-            Needs::Once | Needs::AlsoWithArguments | Needs::WithToolsWatched => None,
+            RequiredRuns::Repeated => {
+                self.rules.repeat(REPETITIONS, case, || Some(devices.run(&self.subject, case)))
+            }
+            RequiredRuns::Once | RequiredRuns::AlsoWithArguments | RequiredRuns::WithToolsWatched => None,
         };
-        let is_wanted =
-            needs == Needs::AlsoWithArguments && Words::can_be_argued(case, &self.subject.metadata);
+        let is_wanted = needs == RequiredRuns::AlsoWithArguments
+            && AgentInput::can_use_arguments(case, &self.subject.metadata);
         let other = is_wanted.then(|| {
-            let argv = case.by_argv();
-            Rack::new(&spec, &argv, record).run(&self.subject, &argv)
+            let argv = case.with_arguments();
+            MemoryDevices::new(&spec, &argv, record).run(&self.subject, &argv)
         });
-        Some(Played { run, retry, other, spec })
+        Some(PlayedCase { run, retry, other, spec })
     }
 
-    fn subject(&self) -> &Arc<Subject> {
+    fn subject(&self) -> &Arc<AgentUnderTest> {
         &self.subject
     }
 
@@ -86,7 +92,7 @@ struct DevicePeer {
 
 impl DevicePeer {
     /// Delivers the commands that a fault has redirected to the neighbour.
-    fn pass_on(&mut self) {
+    fn forward_to_neighbour(&mut self) {
         let commands = self.device.take_neighbour_commands();
         if let Some(neighbour) = &self.neighbour {
             for command in &commands {
@@ -112,13 +118,13 @@ impl Peer for DevicePeer {
             _ => None,
         };
         self.device.connect(now, self.face, from, user);
-        self.pass_on();
+        self.forward_to_neighbour();
         true
     }
 
     fn deliver(&mut self, now: Duration, from: SocketAddr, bytes: &[u8]) {
         self.device.handle(now, self.face, from, bytes);
-        self.pass_on();
+        self.forward_to_neighbour();
     }
 
     fn next(&self) -> Option<Duration> {
@@ -127,13 +133,13 @@ impl Peer for DevicePeer {
 
     fn take(&mut self, now: Duration) -> Vec<(SocketAddr, Vec<u8>)> {
         let output = self.device.take_output(now);
-        self.pass_on();
+        self.forward_to_neighbour();
         output.into_iter().map(|output| (output.to, output.bytes)).collect()
     }
 }
 
 /// The target device of a case and its neighbour, with a virtual clock that continues from run to run.
-struct Rack {
+struct MemoryDevices {
     spec: Arc<DeviceSpec>,
     account: Account,
     target: Rc<RefCell<DevicePeer>>,
@@ -143,40 +149,49 @@ struct Rack {
     record: bool,
 }
 
-impl Rack {
+impl MemoryDevices {
     fn new(spec: &Arc<DeviceSpec>, case: &Case, record: bool) -> Self {
-        let account = Account::of_seed(case.seed);
-        let (target, neighbour) = emulation::devices(spec, case, &account, record);
-        let face = protocol::of(spec).face(spec, &case.options);
+        let account = Account::from_seed(case.seed);
+        let (target, neighbour) = emulation::create_devices(spec, case, &account, record);
+        let face = protocol::for_device(spec).face(spec, &case.options);
         let neighbour = Rc::new(RefCell::new(DevicePeer { device: neighbour, face, neighbour: None }));
         let target = DevicePeer { device: target, face, neighbour: Some(Rc::clone(&neighbour)) };
         let target = Rc::new(RefCell::new(target));
-        Rack { spec: Arc::clone(spec), account, target, neighbour, now: Duration::ZERO, runs: 0, record }
+        MemoryDevices {
+            spec: Arc::clone(spec),
+            account,
+            target,
+            neighbour,
+            now: Duration::ZERO,
+            runs: 0,
+            record,
+        }
     }
 
-    fn run(&mut self, subject: &Subject, case: &Case) -> Run {
+    fn run(&mut self, subject: &AgentUnderTest, case: &Case) -> AgentRun {
         self.runs += 1;
         let started = self.now;
         let mut world = MemoryWorld::new(case.seed.rotate_left(17) ^ self.runs);
-        let protocol = protocol::of(&self.spec);
+        let protocol = protocol::for_device(&self.spec);
         let face = self.spec.faces.get(self.target.borrow().face).map(|face| &**face);
         let port = face.map_or(0, |face| face.default_port());
         let [(host, told), (next_host, _)] = HOSTS.map(|address| protocol.host(face, address));
-        let place = Place { host: told, port };
+        let place = TargetAddress { host: told, port };
         world.route(host, port, Rc::clone(&self.target) as Rc<RefCell<dyn Peer>>);
         world.route(next_host, port, Rc::clone(&self.neighbour) as Rc<RefCell<dyn Peer>>);
-        world.script(protocol.key_file().unwrap_or(SCRIPT), self.account.as_told(case.login).password);
+        world.script(protocol.key_file().unwrap_or(SCRIPT), self.account.for_login(case.login).password);
         world.advance_to(started);
-        let effort = protocol.effort(&self.spec, case.by_name);
-        let bound = Timing::of(case, &subject.metadata.defaults(), effort).last_bound(case.action);
+        let effort = protocol.exchange_counts(&self.spec, case.by_name);
+        let bound = TimeLimits::new(case, &subject.metadata.defaults(), effort).kill_time(case.action);
         world.set_patience(started.saturating_add(bound));
-        let before = Before::look(&self.target.borrow().device, &self.neighbour.borrow().device, started);
+        let before =
+            DeviceSnapshot::new(&self.target.borrow().device, &self.neighbour.borrow().device, started);
 
-        let case = &emulation::named(&self.spec, case);
-        let call = Words::new(case, &subject.metadata, &*protocol, &place, &self.account, SCRIPT);
-        let env = Words::environment(case);
-        let told = self.account.as_told(case.login).password;
-        let shown = call.shown(subject.agent.name(), &env, &[&told, SCRIPT]);
+        let case = &emulation::with_plug_names(&self.spec, case);
+        let call = AgentInput::new(case, &subject.metadata, &*protocol, &place, &self.account, SCRIPT);
+        let env = AgentInput::environment(case);
+        let told = self.account.for_login(case.login).password;
+        let shown = call.to_redacted_call(subject.agent.name(), &env, &[&told, SCRIPT]);
         let invocation = Invocation {
             program: subject.agent.name().to_owned(),
             stdin: call.args.is_empty().then_some(call.stdin),
@@ -194,16 +209,17 @@ impl Rack {
             stderr.push('\n');
         }
         stderr.extend(world.files().values().map(String::as_str));
-        let end = AgentEnd {
+        let end = AgentResult {
             call: shown,
-            exit: Exit::Code(outcome.exit),
+            exit: AgentExit::Code(outcome.exit),
             stdout: outcome.stdout,
             stderr,
             // A built-in agent starts no programs.
             children: Some(Vec::new()),
             secret: told,
         };
-        let after = before.after(&mut self.target.borrow_mut().device, &self.neighbour.borrow().device);
+        let after =
+            before.observe_since(&mut self.target.borrow_mut().device, &self.neighbour.borrow().device);
         after.into_run(&self.spec, end, (started, ended), self.record)
     }
 
@@ -219,7 +235,7 @@ impl Rack {
     fn advance(&self, now: Duration) {
         let mut target = self.target.borrow_mut();
         target.device.advance(now);
-        target.pass_on();
+        target.forward_to_neighbour();
         drop(target);
         self.neighbour.borrow_mut().device.advance(now);
     }

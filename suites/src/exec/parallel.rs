@@ -5,18 +5,18 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use fencelab_base::parallel::run_with_progress;
 
-use crate::exec::stop::Stop;
+use crate::exec::stop::StopHandle;
 
 /// Works through two queues until they are empty or `stop` is requested.
 ///
 /// The tasks of external agents, which mostly sleep, get `width` threads. Those of built-in agents get one
 /// thread, or all processors if there are no others. `on_progress` receives the share of tasks that have
 /// begun, from 0 to 1.
-pub(crate) fn share_out<T: Send>(
+pub(crate) fn run_queues<T: Send>(
     builtin: Vec<T>,
     external: Vec<T>,
     width: usize,
-    stop: &Stop,
+    stop: &StopHandle,
     work: &(dyn Fn(T) + Sync),
     on_progress: &mut dyn FnMut(f64),
 ) {
@@ -24,7 +24,7 @@ pub(crate) fn share_out<T: Send>(
     let builtin = Mutex::new(VecDeque::from(builtin));
     let external = Mutex::new(VecDeque::from(external));
     let drain = |queue: &Mutex<VecDeque<T>>| {
-        while !stop.is_asked() {
+        while !stop.is_requested() {
             let next = lock(queue).pop_front();
             match next {
                 Some(task) => work(task),
@@ -61,7 +61,7 @@ mod tests {
         let seen = Mutex::new(Vec::new());
         let mut share = 0.0;
         let work = |task| lock(&seen).push(task);
-        share_out(vec![1, 2], vec![3, 4, 5], 2, &Stop::default(), &work, &mut |now| share = now);
+        run_queues(vec![1, 2], vec![3, 4, 5], 2, &StopHandle::default(), &work, &mut |now| share = now);
         let mut seen = lock(&seen).clone();
         seen.sort_unstable();
         assert_eq!((seen, share), (vec![1, 2, 3, 4, 5], 1.0));

@@ -20,8 +20,8 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use crate::exec::parallel::lock;
-use crate::model::environment::Environment;
-use crate::model::run::Exit;
+use crate::model::environment::AgentVariables;
+use crate::model::run::AgentExit;
 
 /// The number of bytes that are kept of each output, so that a runaway agent cannot fill the memory.
 const OUTPUT_LIMIT: usize = 256 * 1024;
@@ -32,7 +32,7 @@ const METADATA_BOUND: Duration = Duration::from_secs(30);
 
 /// A program to run, with its arguments and environment.
 #[derive(Clone, Debug)]
-pub struct Program {
+pub struct ProgramCall {
     /// Its path.
     pub path: PathBuf,
     /// Its arguments. None of them is a secret.
@@ -45,9 +45,9 @@ pub struct Program {
 
 /// The exit and the output of a program that has ended.
 #[derive(Clone, Debug)]
-pub struct Finished {
+pub struct ProcessOutput {
     /// How it ended.
-    pub exit: Exit,
+    pub exit: AgentExit,
     /// Standard output.
     pub stdout: String,
     /// Standard error.
@@ -56,11 +56,11 @@ pub struct Finished {
     pub children: Option<Vec<Vec<String>>>,
 }
 
-impl Finished {
+impl ProcessOutput {
     /// Returns the result of a program that has not run, or whose end is not known.
     pub(crate) fn not_started(why: impl Into<String>) -> Self {
-        Finished {
-            exit: Exit::NotStarted(why.into()),
+        ProcessOutput {
+            exit: AgentExit::NotStarted(why.into()),
             stdout: String::new(),
             stderr: String::new(),
             children: None,
@@ -70,28 +70,29 @@ impl Finished {
 
 /// Runs a program to its end, or until `bound`. Then it kills everything that the program has started, even
 /// after a normal exit, because a leftover would talk to the next device at this address.
-pub async fn run(program: &Program, stdin: &str, bound: Duration) -> Finished {
+pub async fn run(program: &ProgramCall, stdin: &str, bound: Duration) -> ProcessOutput {
     let leftovers = LeftoverGuard::for_run(&program.folder);
     match start(program).await {
-        Ok(child) => attend(child, leftovers, stdin, bound).await,
-        Err(error) => Finished::not_started(format!("{}: {error}", program.path.display())),
+        Ok(child) => wait_for_child(child, leftovers, stdin, bound).await,
+        Err(error) => ProcessOutput::not_started(format!("{}: {error}", program.path.display())),
     }
 }
 
 /// Does the same as [`run`], and notes the arguments of the programs that it starts.
-pub(crate) async fn run_traced(program: &Program, stdin: &str, bound: Duration) -> Finished {
-    let result = attend_traced(program, stdin, bound).await;
-    result
-        .unwrap_or_else(|error| Finished::not_started(format!("tracing {}: {error}", program.path.display())))
+pub(crate) async fn run_traced(program: &ProgramCall, stdin: &str, bound: Duration) -> ProcessOutput {
+    let result = wait_traced(program, stdin, bound).await;
+    result.unwrap_or_else(|error| {
+        ProcessOutput::not_started(format!("tracing {}: {error}", program.path.display()))
+    })
 }
 
-async fn attend_traced(program: &Program, stdin: &str, bound: Duration) -> io::Result<Finished> {
+async fn wait_traced(program: &ProgramCall, stdin: &str, bound: Duration) -> io::Result<ProcessOutput> {
     let leftovers = LeftoverGuard::for_run(&program.folder);
     let mut command = trace::command(&program.path);
     command.args(&program.args).env_clear().envs(environment(program)).current_dir(&program.folder);
     let (sender, mut ended) = oneshot::channel();
     let traced = trace::spawn(command, move |trace| drop(sender.send(trace)))?;
-    let attended = Attended::new(
+    let attended = ProcessStreams::new(
         Some(pipe::Sender::from_owned_fd(traced.stdin)?),
         stdin,
         Some(pipe::Receiver::from_owned_fd(traced.stdout)?),
@@ -105,17 +106,18 @@ async fn attend_traced(program: &Program, stdin: &str, bound: Duration) -> io::R
         None => ended.await,
     };
     let trace = trace.map_err(io::Error::other)??;
-    let finished = attended.finish(if is_killed { Exit::Killed } else { exit(trace.status) }).await;
+    let finished =
+        attended.finish(if is_killed { AgentExit::Killed } else { exit_from_status(trace.status) }).await;
     // The agent is not responsible for the arguments that it was given, even if an interpreter or a wrapper
     // passes them on.
     let without_own =
         |words: Vec<String>| words.strip_suffix(program.args.as_slice()).unwrap_or(&words).to_vec();
     let children = trace.programs.map(|programs| programs.into_iter().map(without_own).collect());
-    Ok(Finished { children, ..finished })
+    Ok(ProcessOutput { children, ..finished })
 }
 
 /// Returns the whole environment of a program: the variables that every agent gets, overridden by its own.
-pub(crate) fn environment(program: &Program) -> BTreeMap<String, OsString> {
+pub(crate) fn environment(program: &ProgramCall) -> BTreeMap<String, OsString> {
     let path = std::env::var("PATH").unwrap_or_else(|_| "/usr/local/bin:/usr/bin:/bin".to_owned());
     let mut variables = BTreeMap::from([
         ("PATH".to_owned(), format!("{path}:/usr/sbin:/sbin").into()),
@@ -132,17 +134,17 @@ pub(crate) fn environment(program: &Program) -> BTreeMap<String, OsString> {
 }
 
 /// Converts a wait status.
-pub(crate) fn exit(status: ExitStatus) -> Exit {
+pub(crate) fn exit_from_status(status: ExitStatus) -> AgentExit {
     match (status.code(), status.signal()) {
-        (Some(code), _) => Exit::Code(code),
-        (None, Some(signal)) => Exit::Signal(signal),
-        (None, None) => Exit::NotStarted("it ended without a status".to_owned()),
+        (Some(code), _) => AgentExit::Code(code),
+        (None, Some(signal)) => AgentExit::Signal(signal),
+        (None, None) => AgentExit::NotStarted("it ended without a status".to_owned()),
     }
 }
 
 /// Spawns a program. It retries on ETXTBSY, which happens briefly if another thread of ours forked while the
 /// file was open for writing.
-async fn start(program: &Program) -> io::Result<Child> {
+async fn start(program: &ProgramCall) -> io::Result<Child> {
     let mut command = Command::new(&program.path);
     command
         .args(&program.args)
@@ -162,16 +164,21 @@ async fn start(program: &Program) -> io::Result<Child> {
     }
 }
 
-async fn attend(mut child: Child, leftovers: LeftoverGuard, stdin: &str, bound: Duration) -> Finished {
+async fn wait_for_child(
+    mut child: Child,
+    leftovers: LeftoverGuard,
+    stdin: &str,
+    bound: Duration,
+) -> ProcessOutput {
     let group = KillOnDrop::new(child.id());
-    let attended = Attended::new(child.stdin.take(), stdin, child.stdout.take(), child.stderr.take());
+    let attended = ProcessStreams::new(child.stdin.take(), stdin, child.stdout.take(), child.stderr.take());
     let exit = match timeout(bound, child.wait()).await {
-        Ok(Ok(status)) => exit(status),
-        Ok(Err(error)) => Exit::NotStarted(error.to_string()),
-        Err(_) => Exit::Killed,
+        Ok(Ok(status)) => exit_from_status(status),
+        Ok(Err(error)) => AgentExit::NotStarted(error.to_string()),
+        Err(_) => AgentExit::Killed,
     };
     drop((group, leftovers));
-    if exit == Exit::Killed {
+    if exit == AgentExit::Killed {
         let _ = child.wait().await;
     }
     attended.finish(exit).await
@@ -179,13 +186,13 @@ async fn attend(mut child: Child, leftovers: LeftoverGuard, stdin: &str, bound: 
 
 /// The standard streams of a running program. Its input is written and its output is captured in the
 /// background.
-pub(crate) struct Attended {
+pub(crate) struct ProcessStreams {
     feed: JoinHandle<()>,
-    stdout: Output,
-    stderr: Output,
+    stdout: OutputCapture,
+    stderr: OutputCapture,
 }
 
-impl Attended {
+impl ProcessStreams {
     /// Feeds `stdin` to `input`, and reads the other two.
     pub(crate) fn new(
         input: Option<impl AsyncWrite + Send + Unpin + 'static>,
@@ -200,13 +207,13 @@ impl Attended {
                 let _ = input.write_all(stdin.as_bytes()).await;
             }
         });
-        Attended { feed, stdout: Output::read(stdout), stderr: Output::read(stderr) }
+        ProcessStreams { feed, stdout: OutputCapture::read(stdout), stderr: OutputCapture::read(stderr) }
     }
 
     /// Returns the captured output. The whole process group must have ended.
-    pub(crate) async fn finish(self, exit: Exit) -> Finished {
+    pub(crate) async fn finish(self, exit: AgentExit) -> ProcessOutput {
         self.feed.abort();
-        Finished {
+        ProcessOutput {
             exit,
             stdout: self.stdout.finish().await,
             stderr: self.stderr.finish().await,
@@ -216,12 +223,12 @@ impl Attended {
 }
 
 /// One output of a program, of which the first [`OUTPUT_LIMIT`] bytes are kept.
-struct Output {
+struct OutputCapture {
     reader: JoinHandle<()>,
     kept: Arc<Mutex<Vec<u8>>>,
 }
 
-impl Output {
+impl OutputCapture {
     fn read(source: Option<impl AsyncRead + Send + Unpin + 'static>) -> Self {
         let kept = Arc::new(Mutex::new(Vec::new()));
         let shared = Arc::clone(&kept);
@@ -234,7 +241,7 @@ impl Output {
                 kept.extend(chunk.iter().take(count.min(room)));
             }
         });
-        Output { reader, kept }
+        OutputCapture { reader, kept }
     }
 
     /// Returns what was written, also if a process that could not be found still holds the pipe open.
@@ -247,9 +254,9 @@ impl Output {
 
 /// Runs a program with `action=metadata`. It uses a thread of its own, so that it can also be called inside
 /// an async runtime.
-pub(crate) fn metadata(path: &Path, environment: &Environment) -> Result<Finished, String> {
+pub(crate) fn query_metadata(path: &Path, environment: &AgentVariables) -> Result<ProcessOutput, String> {
     let folder = tempfile::tempdir().map_err(|error| error.to_string())?;
-    let program = Program {
+    let program = ProgramCall {
         path: std::path::absolute(path).map_err(|error| error.to_string())?,
         args: Vec::new(),
         env: environment.values(),
@@ -267,9 +274,9 @@ pub(crate) fn metadata(path: &Path, environment: &Environment) -> Result<Finishe
 mod tests {
     use super::*;
 
-    fn shell(script: &str, stdin: &str, bound: Duration) -> Finished {
+    fn shell(script: &str, stdin: &str, bound: Duration) -> ProcessOutput {
         let folder = tempfile::tempdir().unwrap();
-        let program = Program {
+        let program = ProgramCall {
             path: PathBuf::from("/bin/sh"),
             args: vec!["-c".to_owned(), script.to_owned()],
             env: BTreeMap::from([("GIVEN".to_owned(), "yes".to_owned())]),
@@ -284,7 +291,7 @@ mod tests {
     #[test]
     fn exit_and_output() {
         let finished = shell("cat; echo err >&2; exit 2", "action=status\n", LONG);
-        assert_eq!(finished.exit, Exit::Code(2));
+        assert_eq!(finished.exit, AgentExit::Code(2));
         assert_eq!((finished.stdout.as_str(), finished.stderr.as_str()), ("action=status\n", "err\n"));
     }
 
@@ -307,7 +314,7 @@ mod tests {
 
     #[test]
     fn a_program_that_hangs_is_killed() {
-        assert_eq!(shell("sleep 9000 & sleep 9000", "", Duration::from_millis(300)).exit, Exit::Killed);
+        assert_eq!(shell("sleep 9000 & sleep 9000", "", Duration::from_millis(300)).exit, AgentExit::Killed);
     }
 
     #[test]
@@ -317,7 +324,7 @@ mod tests {
             let script =
                 format!("mkfifo pid; ({start} sh -c 'echo $$ >$0; exec sleep 9000' $HOME/pid &); cat pid");
             let finished = shell(&script, "", LONG);
-            assert_eq!(finished.exit, Exit::Code(0), "{start}: {}", finished.stderr);
+            assert_eq!(finished.exit, AgentExit::Code(0), "{start}: {}", finished.stderr);
             let pid = finished.stdout.trim();
             assert!(pid.parse::<u32>().is_ok() && !runs(pid), "{start}: {pid:?}");
         }
@@ -325,12 +332,16 @@ mod tests {
 
     #[test]
     fn signals_runaways_and_missing_programs() {
-        assert_eq!(shell("kill -SEGV $$", "", LONG).exit, Exit::Signal(11));
+        assert_eq!(shell("kill -SEGV $$", "", LONG).exit, AgentExit::Signal(11));
         let runaway = shell("head -c 1000000 /dev/zero", "", LONG);
         assert_eq!(runaway.stdout.len(), OUTPUT_LIMIT);
-        let missing = metadata(Path::new("/no/such/agent"), &Environment::default()).unwrap();
-        assert!(matches!(missing.exit, Exit::NotStarted(_)));
+        let missing = query_metadata(Path::new("/no/such/agent"), &AgentVariables::default()).unwrap();
+        assert!(matches!(missing.exit, AgentExit::NotStarted(_)));
         let large = "x\n".repeat(200_000);
-        assert_eq!(shell("exit 1", &large, LONG).exit, Exit::Code(1), "an agent need not read its input");
+        assert_eq!(
+            shell("exit 1", &large, LONG).exit,
+            AgentExit::Code(1),
+            "an agent need not read its input"
+        );
     }
 }

@@ -6,27 +6,27 @@ use tokio::sync::watch;
 
 /// A handle that asks a run to end early. All clones refer to the same run.
 #[derive(Clone, Debug)]
-pub struct Stop(watch::Sender<bool>);
+pub struct StopHandle(watch::Sender<bool>);
 
-impl Default for Stop {
+impl Default for StopHandle {
     fn default() -> Self {
-        Stop(watch::Sender::new(false))
+        StopHandle(watch::Sender::new(false))
     }
 }
 
-impl Stop {
+impl StopHandle {
     /// Asks the run to end. What it has found so far is still reported.
-    pub fn ask(&self) {
+    pub fn request(&self) {
         self.0.send_replace(true);
     }
 
     /// Returns whether the run was asked to end.
     #[must_use]
-    pub fn is_asked(&self) -> bool {
+    pub fn is_requested(&self) -> bool {
         *self.0.borrow()
     }
 
-    async fn asked(&self) {
+    async fn wait(&self) {
         // The sender lives as long as `self`, so this only ends when it is asked.
         let _ = self.0.subscribe().wait_for(|asked| *asked).await;
     }
@@ -35,36 +35,36 @@ impl Stop {
 /// The point at which playing cases ends: a deadline or a request. An agent that still runs then is killed,
 /// and its case proves nothing.
 #[derive(Clone, Debug)]
-pub(crate) struct Cut {
+pub(crate) struct CaseCutoff {
     /// `None` if there is no time limit.
     deadline: Option<Instant>,
-    stop: Stop,
+    stop: StopHandle,
     /// A second reason to end, which concerns only this work.
-    own: Stop,
+    own: StopHandle,
 }
 
-impl Cut {
-    pub(crate) fn new(deadline: Option<Instant>, stop: &Stop) -> Self {
-        Cut { deadline, stop: stop.clone(), own: Stop::default() }
+impl CaseCutoff {
+    pub(crate) fn new(deadline: Option<Instant>, stop: &StopHandle) -> Self {
+        CaseCutoff { deadline, stop: stop.clone(), own: StopHandle::default() }
     }
 
     /// Ends this work now, without interrupting the run that it belongs to.
     pub(crate) fn end(&self) {
-        self.own.ask();
+        self.own.request();
     }
 
     pub(crate) fn is_over(&self) -> bool {
-        self.stop.is_asked()
-            || self.own.is_asked()
+        self.stop.is_requested()
+            || self.own.is_requested()
             || self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
     }
 
     /// Waits for the end.
-    pub(crate) async fn over(&self) {
+    pub(crate) async fn wait(&self) {
         let time = tokio::time::sleep_until(self.deadline.unwrap_or_else(Instant::now).into());
         tokio::select! {
-            () = self.stop.asked() => {}
-            () = self.own.asked() => {}
+            () = self.stop.wait() => {}
+            () = self.own.wait() => {}
             () = time, if self.deadline.is_some() => {}
         }
     }
@@ -78,18 +78,18 @@ mod tests {
 
     #[tokio::test]
     async fn at_its_time_or_when_asked() {
-        let stop = Stop::default();
-        let open = Cut::new(None, &stop);
-        let timed = Cut::new(Some(Instant::now() + Duration::from_millis(5)), &stop);
+        let stop = StopHandle::default();
+        let open = CaseCutoff::new(None, &stop);
+        let timed = CaseCutoff::new(Some(Instant::now() + Duration::from_millis(5)), &stop);
         assert!(!open.is_over() && !timed.is_over());
-        timed.over().await;
-        assert!(tokio::time::timeout(Duration::from_millis(20), open.over()).await.is_err());
-        let ended = Cut::new(None, &stop);
+        timed.wait().await;
+        assert!(tokio::time::timeout(Duration::from_millis(20), open.wait()).await.is_err());
+        let ended = CaseCutoff::new(None, &stop);
         ended.end();
-        ended.over().await;
-        assert!(ended.is_over() && !open.is_over() && !stop.is_asked());
-        stop.ask();
-        open.over().await;
+        ended.wait().await;
+        assert!(ended.is_over() && !open.is_over() && !stop.is_requested());
+        stop.request();
+        open.wait().await;
         assert!(open.is_over() && timed.is_over());
     }
 }

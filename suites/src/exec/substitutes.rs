@@ -10,18 +10,18 @@ use crate::exec::parallel::lock;
 use crate::model::case::Case;
 
 /// The key of a substitute: its id if it is a different device, and its shape.
-type Name = (Option<String>, String);
+type SubstituteKey = (Option<String>, String);
 
 /// The description of a device, with a cache of the descriptions that cases put in its place.
 #[derive(Debug)]
-pub(crate) struct StandIns {
+pub(crate) struct DeviceSubstitutes {
     spec: Arc<DeviceSpec>,
-    read: Mutex<BTreeMap<Name, Option<Arc<DeviceSpec>>>>,
+    read: Mutex<BTreeMap<SubstituteKey, Option<Arc<DeviceSpec>>>>,
 }
 
-impl StandIns {
-    pub(crate) fn of(spec: Arc<DeviceSpec>) -> Self {
-        StandIns { spec, read: Mutex::default() }
+impl DeviceSubstitutes {
+    pub(crate) fn new(spec: Arc<DeviceSpec>) -> Self {
+        DeviceSubstitutes { spec, read: Mutex::default() }
     }
 
     /// Returns the intended device.
@@ -56,20 +56,20 @@ impl StandIns {
 
 /// An index of the devices in each corpus, for choosing impostors. Each corpus is read once.
 #[derive(Debug, Default)]
-pub(crate) struct Others(Vec<(Corpus, Vec<Other>)>);
+pub(crate) struct ImpostorIndex(Vec<(Corpus, Vec<ImpostorCandidate>)>);
 
 /// A device of a corpus, as far as the choice of impostors needs it.
 #[derive(Debug)]
-struct Other {
+struct ImpostorCandidate {
     id: String,
     protocol: Option<String>,
     agents: Vec<String>,
 }
 
-impl Others {
+impl ImpostorIndex {
     /// Returns devices of the same protocol that an operator might mistake for this one. For each vendor in
     /// the corpus, that is the first device by name that shares no agent with this one.
-    pub(crate) fn like(&mut self, spec: &DeviceSpec) -> Vec<String> {
+    pub(crate) fn find_for(&mut self, spec: &DeviceSpec) -> Vec<String> {
         let Some(corpus) = spec.folder.neighbours() else { return Vec::new() };
         let at = self.0.iter().position(|(known, _)| *known == corpus).unwrap_or_else(|| {
             let others = read_corpus(&corpus);
@@ -91,15 +91,15 @@ impl Others {
 }
 
 /// Returns the devices of a corpus that can be read, sorted by name.
-fn read_corpus(corpus: &Corpus) -> Vec<Other> {
+fn read_corpus(corpus: &Corpus) -> Vec<ImpostorCandidate> {
     // Loading the devices would compile all their patterns, which takes seconds.
     let devices = corpus
         .folders()
         .unwrap_or_default()
         .into_iter()
         .filter_map(|folder| DeviceSummary::read(folder).ok());
-    let mut others: Vec<Other> = devices
-        .map(|DeviceSummary { id, protocols, agents, .. }| Other {
+    let mut others: Vec<ImpostorCandidate> = devices
+        .map(|DeviceSummary { id, protocols, agents, .. }| ImpostorCandidate {
             id,
             protocol: protocols.first().map(|name| (*name).to_owned()),
             agents,

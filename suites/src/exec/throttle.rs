@@ -17,7 +17,7 @@ const INTERVAL: Duration = Duration::from_millis(4);
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// A gate that lets agents start one by one, as processors become free.
-pub(crate) struct Throttle {
+pub(crate) struct StartThrottle {
     cores: usize,
     /// The meter, and the earliest time for its next measurement.
     meter: Mutex<(LoadMeter, Instant)>,
@@ -26,19 +26,19 @@ pub(crate) struct Throttle {
 }
 
 /// A permit that is held while an agent runs.
-pub(crate) struct Running<'a>(&'a AtomicUsize);
+pub(crate) struct RunPermit<'a>(&'a AtomicUsize);
 
-impl Drop for Running<'_> {
+impl Drop for RunPermit<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
-impl Throttle {
+impl StartThrottle {
     pub(crate) fn new() -> Self {
         // This respects the affinity mask and the quota of the cgroup.
         let cores = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
-        Throttle {
+        StartThrottle {
             cores,
             meter: Mutex::new((LoadMeter::default(), Instant::now())),
             running: AtomicUsize::new(0),
@@ -46,7 +46,7 @@ impl Throttle {
     }
 
     /// Waits until another agent may start, or until `is_over` returns true.
-    pub(crate) fn wait(&self, is_over: &dyn Fn() -> bool) -> Running<'_> {
+    pub(crate) fn wait(&self, is_over: &dyn Fn() -> bool) -> RunPermit<'_> {
         let begun = Instant::now();
         let (meter, next) = &mut *lock(&self.meter);
         while !is_over() {
@@ -60,7 +60,7 @@ impl Throttle {
             }
         }
         self.running.fetch_add(1, Ordering::Relaxed);
-        Running(&self.running)
+        RunPermit(&self.running)
     }
 }
 

@@ -40,30 +40,30 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 pub(crate) use self::agents::WarmAgents;
-use self::ledger::{Event, Ledger};
-use self::wire::{Answer, Request};
-use crate::exec::process::{self, Attended, Finished, Program};
-use crate::model::run::Exit;
+use self::ledger::{RunEvent, RunTable};
+use self::wire::{InterpreterAnswer, InterpreterRequest};
+use crate::exec::process::{self, ProcessOutput, ProcessStreams, ProgramCall};
+use crate::model::run::AgentExit;
 
 /// The Python side, which decides what may be shared and serves the runs.
 const SERVER: &str = concat!(include_str!("warm/plan.py"), "\n\n", include_str!("warm/server.py"));
 /// Code that runs the server in a namespace of its own, so that `__main__` is left to the script.
 const BOOT: &str = "import sys; exec(sys.argv[1], {'__name__': 'fencelab_warm'})";
 /// The time limit for the interpreter to import the libraries, which it does twice.
-const WARMING: Duration = Duration::from_secs(30);
+const IMPORT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time limit for a fork. A fork takes milliseconds, so an interpreter that misses this limit hangs.
-const FORKING: Duration = Duration::from_secs(30);
+const FORK_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the interpreter may take to end its runs and itself. It only guards against hangs.
-pub const ENDING: Duration = Duration::from_secs(60);
+pub const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(60);
 /// Prefixes of the variables that are read before any Python code runs, by the loader, the C library, the
 /// interpreter or the libraries below it. A run that sets one needs an interpreter of its own.
-const EARLY: &[&str] = &[
+const EARLY_PREFIXES: &[&str] = &[
     "PATH", "HOME", "TMPDIR", "PYTHON", "LD_", "LC_", "LANG", "GLIBC_", "MALLOC_", "OPENSSL_", "CURL_", "TZ",
 ];
 
 /// Returns the variables that an interpreter must have from its start.
-fn early(env: &BTreeMap<String, String>) -> BTreeMap<String, String> {
-    let is_early = |name: &&String| EARLY.iter().any(|start| name.starts_with(start));
+fn early_variables(env: &BTreeMap<String, String>) -> BTreeMap<String, String> {
+    let is_early = |name: &&String| EARLY_PREFIXES.iter().any(|start| name.starts_with(start));
     env.iter().filter(|(name, _)| is_early(name)).map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
@@ -71,7 +71,7 @@ fn early(env: &BTreeMap<String, String>) -> BTreeMap<String, String> {
 ///
 /// Dropping it ends the interpreter and everything it started, and waits for that: milliseconds, or [`ENDING`] at worst.
 #[derive(Debug)]
-pub struct Warm {
+pub struct WarmInterpreter {
     /// The script.
     path: PathBuf,
     /// Variables that were set before it started.
@@ -81,13 +81,13 @@ pub struct Warm {
     /// Our end of the control socket.
     control: Arc<OwnedFd>,
     /// The queue of the thread that writes to the control socket.
-    requests: Sender<Request>,
+    requests: Sender<InterpreterRequest>,
     /// A channel that closes when the reading thread has ended. The lock only makes the receiver `Sync`.
     reading: Mutex<Receiver<()>>,
-    runs: Arc<Ledger>,
+    runs: Arc<RunTable>,
 }
 
-impl Warm {
+impl WarmInterpreter {
     /// Returns the process id of the interpreter.
     pub fn id(&self) -> u32 {
         self.interpreter.id()
@@ -97,7 +97,7 @@ impl Warm {
     ///
     /// Returns `None` if it is not a Python script, or its libraries cannot be shared. The log has the
     /// reason.
-    pub async fn start(path: &Path, folder: &Path) -> Option<Warm> {
+    pub async fn start(path: &Path, folder: &Path) -> Option<WarmInterpreter> {
         Self::start_with(path, BTreeMap::new(), folder).await
     }
 
@@ -107,8 +107,8 @@ impl Warm {
         path: &Path,
         early: BTreeMap<String, String>,
         folder: &Path,
-    ) -> Option<Warm> {
-        match Self::warm(path, early, folder).await {
+    ) -> Option<WarmInterpreter> {
+        match Self::try_start(path, early, folder).await {
             Ok(warm) => Some(warm),
             Err(why) => {
                 tracing::debug!(agent = %path.display(), why, "no warm start");
@@ -117,13 +117,17 @@ impl Warm {
         }
     }
 
-    async fn warm(path: &Path, early: BTreeMap<String, String>, folder: &Path) -> Result<Warm, String> {
+    async fn try_start(
+        path: &Path,
+        early: BTreeMap<String, String>,
+        folder: &Path,
+    ) -> Result<WarmInterpreter, String> {
         if !path.is_absolute() {
             return Err("its path is relative".to_owned());
         }
-        let words = shebang::python(path).ok_or("it is no Python script")?;
+        let words = shebang::python_command(path).ok_or("it is no Python script")?;
         let (warm, ready) = Self::spawn(&words, path, early, folder).map_err(|error| error.to_string())?;
-        match timeout(WARMING, ready).await {
+        match timeout(IMPORT_TIMEOUT, ready).await {
             Ok(Ok(Ok(()))) => Ok(warm),
             Ok(Ok(Err(why))) => Err(why),
             Ok(Err(_)) => Err("the interpreter ended early".to_owned()),
@@ -139,8 +143,8 @@ impl Warm {
         path: &Path,
         early: BTreeMap<String, String>,
         folder: &Path,
-    ) -> io::Result<(Warm, Ready)> {
-        let program = Program {
+    ) -> io::Result<(WarmInterpreter, ReadyReceiver)> {
+        let program = ProgramCall {
             path: path.to_owned(),
             args: Vec::new(),
             env: early.clone(),
@@ -165,11 +169,11 @@ impl Warm {
             .process_group(0)
             .spawn()?;
         let control = Arc::new(control);
-        let runs = Arc::new(Ledger::default());
+        let runs = Arc::new(RunTable::default());
         let (requests, queue) = channel();
         let (done, reading) = channel();
         let (tell, ready) = oneshot::channel();
-        let warm = Warm {
+        let warm = WarmInterpreter {
             path: path.to_owned(),
             early,
             interpreter,
@@ -182,9 +186,9 @@ impl Warm {
         let ledger = Arc::clone(&runs);
         std::thread::Builder::new()
             .name("warm-write".to_owned())
-            .spawn(move || write(&socket, &queue, &ledger))?;
+            .spawn(move || write_requests(&socket, &queue, &ledger))?;
         std::thread::Builder::new().name("warm-read".to_owned()).spawn(move || {
-            read(&control, tell, &runs);
+            read_answers(&control, tell, &runs);
             drop(done);
         })?;
         Ok((warm, ready))
@@ -193,8 +197,8 @@ impl Warm {
     /// Runs the program as [`process::run`] does, from a fork of the interpreter.
     ///
     /// Returns `None` if the script was not started, because the interpreter is gone or cannot do this run.
-    pub async fn run(&self, program: &Program, stdin: &str, bound: Duration) -> Option<Finished> {
-        if program.path != self.path || early(&program.env) != self.early {
+    pub async fn run(&self, program: &ProgramCall, stdin: &str, bound: Duration) -> Option<ProcessOutput> {
+        if program.path != self.path || early_variables(&program.env) != self.early {
             return None;
         }
         let (their_input, input) = io::pipe().ok()?;
@@ -203,43 +207,43 @@ impl Warm {
         let input = pipe::Sender::from_owned_fd(input.into()).ok()?;
         let output = pipe::Receiver::from_owned_fd(output.into()).ok()?;
         let error = pipe::Receiver::from_owned_fd(error.into()).ok()?;
-        let body = message(program)?;
+        let body = encode_run(program)?;
         let leftovers = LeftoverGuard::for_run(&program.folder);
-        let (number, mut events) = self.runs.enter()?;
+        let (number, mut events) = self.runs.register()?;
         let text = [format!("run\0{number}\0").into_bytes(), body].concat();
         let streams = vec![their_input.into(), their_output.into(), their_error.into()];
-        self.requests.send(Request { number, text, streams }).ok()?;
-        let mut stop = Stop { warm: self, number: Some(number) };
-        match timeout(FORKING, events.recv()).await {
-            Ok(Some(Event::Began)) => {}
-            Ok(Some(Event::Failed(why))) => {
+        self.requests.send(InterpreterRequest { number, text, streams }).ok()?;
+        let mut stop = KillGuard { warm: self, number: Some(number) };
+        match timeout(FORK_TIMEOUT, events.recv()).await {
+            Ok(Some(RunEvent::Began)) => {}
+            Ok(Some(RunEvent::Failed(why))) => {
                 stop.number = None;
                 tracing::debug!(agent = %self.path.display(), why, "a run is not warm");
                 return None;
             }
             // The fork died before it reached the script, perhaps for lack of memory.
-            Ok(Some(Event::Ended(_)) | None) => return None,
+            Ok(Some(RunEvent::Ended(_)) | None) => return None,
             Err(_) => {
                 self.kill();
-                return Some(Finished::not_started("the warm interpreter did not start it"));
+                return Some(ProcessOutput::not_started("the warm interpreter did not start it"));
             }
         }
-        let attended = Attended::new(Some(input), stdin, Some(output), Some(error));
+        let attended = ProcessStreams::new(Some(input), stdin, Some(output), Some(error));
         let exit = match timeout(bound, events.recv()).await {
-            Ok(Some(Event::Ended(status))) => {
+            Ok(Some(RunEvent::Ended(status))) => {
                 stop.number = None;
-                process::exit(ExitStatus::from_raw(status))
+                process::exit_from_status(ExitStatus::from_raw(status))
             }
-            Ok(_) => Exit::NotStarted("the warm interpreter ended while it ran".to_owned()),
+            Ok(_) => AgentExit::NotStarted("the warm interpreter ended while it ran".to_owned()),
             Err(_) => {
                 drop(stop);
-                if timeout(ENDING, events.recv()).await.is_err() {
+                if timeout(SHUTDOWN_TIMEOUT, events.recv()).await.is_err() {
                     // The interpreter itself hangs. The reading thread kills the run when it sees the
                     // interpreter end.
                     self.kill();
                     let _ = events.recv().await;
                 }
-                Exit::Killed
+                AgentExit::Killed
             }
         };
         drop(leftovers);
@@ -252,12 +256,12 @@ impl Warm {
     }
 }
 
-impl Drop for Warm {
+impl Drop for WarmInterpreter {
     fn drop(&mut self) {
         wire::close(&self.control);
         // When the socket closes, the interpreter ends its runs and then itself.
         let reading = self.reading.get_mut().unwrap_or_else(PoisonError::into_inner);
-        if reading.recv_timeout(ENDING) == Err(RecvTimeoutError::Timeout) {
+        if reading.recv_timeout(SHUTDOWN_TIMEOUT) == Err(RecvTimeoutError::Timeout) {
             self.kill();
         }
         let _ = self.interpreter.wait();
@@ -265,28 +269,28 @@ impl Drop for Warm {
 }
 
 /// A channel for the interpreter's first message: that it accepts runs, or why it does not.
-type Ready = oneshot::Receiver<Result<(), String>>;
+type ReadyReceiver = oneshot::Receiver<Result<(), String>>;
 
 /// A guard that kills a run when it is dropped. The interpreter ignores this for a run that has ended.
-struct Stop<'a> {
-    warm: &'a Warm,
+struct KillGuard<'a> {
+    warm: &'a WarmInterpreter,
     /// `None` when there is nothing to end.
     number: Option<u64>,
 }
 
-impl Drop for Stop<'_> {
+impl Drop for KillGuard<'_> {
     fn drop(&mut self) {
         if let Some(number) = self.number.take() {
             let text = format!("kill\0{number}").into_bytes();
             // It fails only where the interpreter is gone, and its runs with it.
-            let _ = self.warm.requests.send(Request { number, text, streams: Vec::new() });
+            let _ = self.warm.requests.send(InterpreterRequest { number, text, streams: Vec::new() });
         }
     }
 }
 
 /// Encodes the fields that follow the number in a run request. Returns `None` if one is not UTF-8 or contains
 /// a NUL, which no process can be given.
-fn message(program: &Program) -> Option<Vec<u8>> {
+fn encode_run(program: &ProgramCall) -> Option<Vec<u8>> {
     let mut fields = vec![program.folder.to_str()?.to_owned(), program.args.len().to_string()];
     fields.extend(program.args.iter().cloned());
     for (name, value) in process::environment(program) {
@@ -296,24 +300,24 @@ fn message(program: &Program) -> Option<Vec<u8>> {
 }
 
 /// Sends the queued requests. A request that cannot be sent is reported to its run as failed.
-fn write(control: &OwnedFd, queue: &Receiver<Request>, runs: &Ledger) {
+fn write_requests(control: &OwnedFd, queue: &Receiver<InterpreterRequest>, runs: &RunTable) {
     for request in queue {
         if let Err(error) = wire::send(control, &request) {
-            runs.note(Answer::Failed(request.number, error.to_string()));
+            runs.dispatch(InterpreterAnswer::Failed(request.number, error.to_string()));
         }
     }
 }
 
 /// Forwards the interpreter's messages to the runs until the socket closes.
-fn read(control: &OwnedFd, tell: oneshot::Sender<Result<(), String>>, runs: &Ledger) {
+fn read_answers(control: &OwnedFd, tell: oneshot::Sender<Result<(), String>>, runs: &RunTable) {
     // The receiver may have stopped waiting.
     let _ = match wire::receive(control) {
-        Some(Answer::Ready) => tell.send(Ok(())),
-        Some(Answer::Refused(why)) => tell.send(Err(why)),
+        Some(InterpreterAnswer::Ready) => tell.send(Ok(())),
+        Some(InterpreterAnswer::Refused(why)) => tell.send(Err(why)),
         _ => Ok(()),
     };
     while let Some(answer) = wire::receive(control) {
-        runs.note(answer);
+        runs.dispatch(answer);
     }
     runs.end();
 }

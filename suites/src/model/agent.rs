@@ -16,11 +16,12 @@ pub enum Agent {
 
 impl Agent {
     /// The prefix of the version in the header of a transcript that a built-in agent made.
-    pub(crate) const OURS: &str = "fencelab ";
+    pub(crate) const BUILTIN_PREFIX: &str = "fencelab ";
 
     /// Returns the speaker for the header of a transcript.
     pub(crate) fn speaker(&self) -> Speaker {
-        let version = self.is_builtin().then(|| format!("{}{}", Self::OURS, env!("CARGO_PKG_VERSION")));
+        let version =
+            self.is_builtin().then(|| format!("{}{}", Self::BUILTIN_PREFIX, env!("CARGO_PKG_VERSION")));
         Speaker { version, ..Speaker::new(self.name()) }
     }
 

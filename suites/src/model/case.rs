@@ -75,7 +75,7 @@ impl Action {
 
     /// Returns the state in which a successful action leaves the plug, if it guarantees one. Reboot does not,
     /// because switching on is best effort.
-    pub fn leaves(self) -> Option<Power> {
+    pub fn final_power(self) -> Option<Power> {
         match self {
             Action::Off | Action::Disable => Some(Power::Off),
             Action::On | Action::Enable => Some(Power::On),
@@ -116,7 +116,7 @@ impl FromStr for Action {
 /// The way in which the agent is given its options.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Mode {
+pub enum OptionMode {
     /// `key=value` lines on standard input, as Pacemaker does. The password goes the same way.
     #[default]
     Stdin,
@@ -127,7 +127,7 @@ pub enum Mode {
 /// The kind of login that the agent is given: the right one, or one that must fail.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Login {
+pub enum LoginKind {
     /// The lab's account, which may do everything.
     #[default]
     Right,
@@ -139,26 +139,26 @@ pub enum Login {
     LowPrivilege,
 }
 
-impl Login {
+impl LoginKind {
     /// The logins that must fail, each with its name after `--login`.
-    pub const WRONG: [(Login, &'static str); 3] = [
-        (Login::WrongPassword, "wrong-password"),
-        (Login::UnknownUser, "unknown-user"),
-        (Login::LowPrivilege, "low-privilege"),
+    pub const WRONG: [(LoginKind, &'static str); 3] = [
+        (LoginKind::WrongPassword, "wrong-password"),
+        (LoginKind::UnknownUser, "unknown-user"),
+        (LoginKind::LowPrivilege, "low-privilege"),
     ];
 
     /// Returns the name after `--login`, or `None` for the right login, which is the default.
-    pub fn word(self) -> Option<&'static str> {
-        Login::WRONG.into_iter().find(|(login, _)| *login == self).map(|(_, word)| word)
+    pub fn name(self) -> Option<&'static str> {
+        LoginKind::WRONG.into_iter().find(|(login, _)| *login == self).map(|(_, word)| word)
     }
 }
 
-impl FromStr for Login {
+impl FromStr for LoginKind {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let words = Login::WRONG.map(|(_, word)| word).join(", ");
-        let known = Login::WRONG.into_iter().find(|(_, word)| *word == text);
+        let words = LoginKind::WRONG.map(|(_, word)| word).join(", ");
+        let known = LoginKind::WRONG.into_iter().find(|(_, word)| *word == text);
         known
             .map(|(login, _)| login)
             .ok_or_else(|| format!("no login is called `{text}`; use one of {words}"))
@@ -192,9 +192,9 @@ pub struct Case {
     /// Seed of the device's and the agent's randomness.
     pub seed: u64,
     /// How options are handed over.
-    pub mode: Mode,
+    pub mode: OptionMode,
     /// The kind of login.
-    pub login: Login,
+    pub login: LoginKind,
     /// Options beyond address, account and action: timing, method, `lanplus`, … Keys are the contract's names with `_`.
     pub options: BTreeMap<String, String>,
     /// Whether the action is left to the agent's own default, which must be [`action`](Self::action).
@@ -215,7 +215,7 @@ pub struct Case {
 
 impl Case {
     /// Returns what the quirk of the device, if it has one in this case, expects of the agent.
-    pub(crate) fn duty(&self) -> ExpectedBehaviour {
+    pub(crate) fn expected_behaviour(&self) -> ExpectedBehaviour {
         let name = self.shape.split(',').find_map(|part| part.strip_prefix("quirk="));
         name.and_then(|name| Quirk::named(name).ok()).map_or(ExpectedBehaviour::Succeeds, |quirk| quirk.agent)
     }
@@ -231,8 +231,8 @@ impl Case {
             power,
             faults: Vec::new(),
             seed: 1,
-            mode: Mode::default(),
-            login: Login::default(),
+            mode: OptionMode::default(),
+            login: LoginKind::default(),
             options: BTreeMap::new(),
             unsaid: false,
             shape: String::new(),
@@ -245,7 +245,7 @@ impl Case {
 
     /// Sets the option `switch` from the plug: `2:7` is plug 7 of switch 2. Plugs of other switches are
     /// removed, because one call addresses one switch.
-    pub fn name_the_switch(&mut self) {
+    pub fn set_switch_option(&mut self) {
         let Some((switch, _)) = self.plug.split_once(':') else { return };
         let start = format!("{switch}:");
         self.also.retain(|plug| plug.starts_with(&start));
@@ -259,7 +259,7 @@ impl Case {
 
     /// Returns a plug as the agent is given it: by its display name, or without the prefix of the switch that
     /// the case names.
-    pub fn as_told<'a>(&'a self, plug: &'a str) -> &'a str {
+    pub fn plug_argument<'a>(&'a self, plug: &'a str) -> &'a str {
         if let Some(name) = self.names.get(plug) {
             return name;
         }
@@ -279,12 +279,12 @@ impl Case {
     }
 
     /// Returns whether the case has `method=cycle`, with which the device itself switches off and on.
-    pub fn cycles(&self) -> bool {
+    pub fn uses_cycle(&self) -> bool {
         self.options.get("method").is_some_and(|method| method == "cycle")
     }
 
     /// Describes the plugs for a report: `plug 3`, or `plugs 3 and 5`.
-    pub fn plugs_in_words(&self) -> String {
+    pub fn describe_plugs(&self) -> String {
         if self.also.is_empty() {
             return format!("plug {}", self.plug);
         }
@@ -292,7 +292,7 @@ impl Case {
     }
 
     /// Returns the same case without these faults.
-    pub(crate) fn without(&self, faults: &[Fault]) -> Cow<'_, Case> {
+    pub(crate) fn without_faults(&self, faults: &[Fault]) -> Cow<'_, Case> {
         if !self.faults.iter().any(|fault| faults.contains(fault)) {
             return Cow::Borrowed(self);
         }
@@ -302,8 +302,8 @@ impl Case {
     }
 
     /// Returns the same case with its options given as arguments.
-    pub(crate) fn by_argv(&self) -> Case {
-        Case { mode: Mode::Argv, ..self.clone() }
+    pub(crate) fn with_arguments(&self) -> Case {
+        Case { mode: OptionMode::Argv, ..self.clone() }
     }
 
     /// Returns the fault expression, or an empty text where there is none.
@@ -320,11 +320,11 @@ mod tests {
     fn a_switch_is_named_beside_its_plugs() {
         let mut case = Case::healthy("v/m", "a", Action::Off, "2:7", Power::On);
         case.also = vec!["2:8".to_owned(), "1:7".to_owned()];
-        case.name_the_switch();
-        assert_eq!(case.plugs().map(|plug| case.as_told(plug)).collect::<Vec<_>>(), ["7", "8"]);
+        case.set_switch_option();
+        assert_eq!(case.plugs().map(|plug| case.plug_argument(plug)).collect::<Vec<_>>(), ["7", "8"]);
         assert!(case.is_on_switch("2:1") && !case.is_on_switch("1:1"));
         let plain = Case::healthy("v/m", "a", Action::Off, "2:7", Power::On);
-        assert!(plain.as_told("2:7") == "2:7" && plain.is_on_switch("1:1"));
+        assert!(plain.plug_argument("2:7") == "2:7" && plain.is_on_switch("1:1"));
     }
 
     #[test]

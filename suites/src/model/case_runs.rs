@@ -6,12 +6,12 @@ use std::sync::Arc;
 use fencelab_devices::DeviceSpec;
 
 use crate::model::case::Case;
-use crate::model::run::Run;
+use crate::model::run::AgentRun;
 use crate::model::verdict::Property;
 
 /// The runs of the agent that a property needs of a case.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Needs {
+pub(crate) enum RequiredRuns {
     /// A single run.
     Once,
     /// A second run after the faults were cleared.
@@ -24,37 +24,37 @@ pub(crate) enum Needs {
     WithToolsWatched,
 }
 
-impl Needs {
+impl RequiredRuns {
     /// Returns the runs that a property needs of a case.
-    pub(crate) fn of(property: Property, case: &Case) -> Self {
+    pub(crate) fn for_property(property: Property, case: &Case) -> Self {
         match property {
             // Without faults, the only thing to recover from is what the agent itself has left behind.
-            Property::Heals if case.faults.is_empty() => Needs::Repeated,
-            Property::Heals => Needs::RetryWithoutFaults,
-            Property::Parity => Needs::AlsoWithArguments,
-            Property::NoLeak => Needs::WithToolsWatched,
-            _ => Needs::Once,
+            Property::Heals if case.faults.is_empty() => RequiredRuns::Repeated,
+            Property::Heals => RequiredRuns::RetryWithoutFaults,
+            Property::Parity => RequiredRuns::AlsoWithArguments,
+            Property::NoLeak => RequiredRuns::WithToolsWatched,
+            _ => RequiredRuns::Once,
         }
     }
 }
 
 /// The runs of one case that was played.
 #[derive(Clone, Debug)]
-pub(crate) struct Played {
+pub(crate) struct PlayedCase {
     /// The first run.
-    pub(crate) run: Run,
+    pub(crate) run: AgentRun,
     /// The run after the faults were cleared, or the last of many.
-    pub(crate) retry: Option<Run>,
+    pub(crate) retry: Option<AgentRun>,
     /// The run with the options as arguments, if the case can be given that way. The first run used standard
     /// input.
-    pub(crate) other: Option<Run>,
+    pub(crate) other: Option<AgentRun>,
     /// The device that answered, which may be a substitute.
     pub(crate) spec: Arc<DeviceSpec>,
 }
 
-impl Played {
+impl PlayedCase {
     /// Returns the case as it took place: without the faults that never acted.
-    pub(crate) fn actual<'a>(&self, case: &'a Case) -> Cow<'a, Case> {
-        case.without(&self.run.idle_faults)
+    pub(crate) fn actual_case<'a>(&self, case: &'a Case) -> Cow<'a, Case> {
+        case.without_faults(&self.run.idle_faults)
     }
 }

@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize, Serializer};
 use crate::model::finding::Finding;
 use crate::model::seconds;
 use crate::model::suite::Suite;
-use crate::model::verdict::{Gap, Judgement};
+use crate::model::verdict::{CheckResult, ObservationGap};
 
 /// One cell of a report's table: the result of one check for one agent on one device.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-pub struct Cell {
+pub struct ReportCell {
     /// Label of the agent.
     pub agent: String,
     /// `vendor/model`.
@@ -108,10 +108,10 @@ fn count<S: Serializer>(findings: &[Finding], serializer: S) -> Result<S::Ok, S:
     findings.len().serialize(serializer)
 }
 
-impl Cell {
+impl ReportCell {
     /// Returns a cell in which nothing has been observed yet.
     pub fn new(agent: &str, device: &str, suite: Suite, check: &str) -> Self {
-        Cell {
+        ReportCell {
             agent: agent.to_owned(),
             device: device.to_owned(),
             suite,
@@ -134,15 +134,15 @@ impl Cell {
     }
 
     /// Counts a judgement.
-    pub(crate) fn record(&mut self, judgement: &Judgement) {
+    pub(crate) fn record(&mut self, judgement: &CheckResult) {
         match judgement {
-            Judgement::Held(evidence) => {
+            CheckResult::Held(evidence) => {
                 self.judged += 1;
                 self.evidence.get_or_insert_with(|| evidence.to_string());
             }
-            Judgement::Broken(_) => self.judged += 1,
-            Judgement::NotObserved(gap) => {
-                self.deceived += u64::from(matches!(gap, Gap::DeviceLied(_)));
+            CheckResult::Broken(_) => self.judged += 1,
+            CheckResult::NotObserved(gap) => {
+                self.deceived += u64::from(matches!(gap, ObservationGap::DeviceLied(_)));
                 self.gaps.insert(gap.reason());
             }
         }
@@ -169,7 +169,7 @@ impl Cell {
     }
 
     /// Decides the verdict. This is the only place where a check passes, and it needs evidence for that.
-    pub(crate) fn close(&mut self) {
+    pub(crate) fn decide_verdict(&mut self) {
         if self.findings.iter().any(|finding| finding.expected.is_none()) {
             self.verdict = Verdict::Fail;
         } else if !self.findings.is_empty() {
@@ -187,7 +187,7 @@ impl Cell {
 }
 
 /// Returns the numbers of cases and of findings in these cells.
-pub(crate) fn totals(cells: &[Cell]) -> (u64, u64) {
+pub(crate) fn totals(cells: &[ReportCell]) -> (u64, u64) {
     cells
         .iter()
         .fold((0, 0), |(cases, findings), cell| (cases + cell.cases, findings + cell.findings.len() as u64))

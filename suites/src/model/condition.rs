@@ -4,18 +4,19 @@
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::fault::Fault;
 
-use crate::model::case::{Action, Case, Login, Mode};
+use crate::model::case::{Action, Case, LoginKind, OptionMode};
 
 /// Describes the condition of a case, the most significant part first. Returns `on a healthy device` if
 /// nothing is unusual.
-pub(crate) fn condition(case: &Case, spec: &DeviceSpec) -> String {
+pub(crate) fn describe_condition(case: &Case, spec: &DeviceSpec) -> String {
     let parts = parts(case, spec);
     if parts.is_empty() { "on a healthy device".to_owned() } else { parts.join(", ") }
 }
 
 /// Describes each unusual thing about a case separately.
 pub(crate) fn parts(case: &Case, spec: &DeviceSpec) -> Vec<String> {
-    let mut parts: Vec<String> = kinds(&case.faults).into_iter().map(|kind| kind.says().to_owned()).collect();
+    let mut parts: Vec<String> =
+        fault_conditions(&case.faults).into_iter().map(|kind| kind.describe().to_owned()).collect();
     parts.extend(circumstances(case, spec));
     parts
 }
@@ -54,12 +55,12 @@ fn circumstances(case: &Case, spec: &DeviceSpec) -> Vec<String> {
         }
     }));
     match case.login {
-        Login::Right => {}
-        Login::WrongPassword => parts.push("with a wrong password".to_owned()),
-        Login::UnknownUser => parts.push("as an unknown user".to_owned()),
-        Login::LowPrivilege => parts.push("with too low a privilege".to_owned()),
+        LoginKind::Right => {}
+        LoginKind::WrongPassword => parts.push("with a wrong password".to_owned()),
+        LoginKind::UnknownUser => parts.push("as an unknown user".to_owned()),
+        LoginKind::LowPrivilege => parts.push("with too low a privilege".to_owned()),
     }
-    if case.mode == Mode::Argv {
+    if case.mode == OptionMode::Argv {
         parts.push("with options as arguments".to_owned());
     }
     if case.as_service {
@@ -74,7 +75,7 @@ fn circumstances(case: &Case, spec: &DeviceSpec) -> Vec<String> {
 
 /// A group of faults that demand the same of an agent, and therefore count as one condition.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-enum Kind {
+enum FaultCondition {
     NoState,
     Error,
     OtherAnswer,
@@ -85,23 +86,24 @@ enum Kind {
     Relay,
 }
 
-impl Kind {
-    fn says(self) -> &'static str {
+impl FaultCondition {
+    fn describe(self) -> &'static str {
         match self {
-            Kind::NoState => "where the answer names neither on nor off",
-            Kind::Error => "where the device answers with an error",
-            Kind::OtherAnswer => "where the answer belongs to something else",
-            Kind::Damaged => "where the answer is damaged",
-            Kind::Pieces => "where the answer arrives in pieces",
-            Kind::Silence => "where the device does not answer, or lets nobody in",
-            Kind::Misled => "where the device tells what is not so",
-            Kind::Relay => "where the relay does not do what was acknowledged",
+            FaultCondition::NoState => "where the answer names neither on nor off",
+            FaultCondition::Error => "where the device answers with an error",
+            FaultCondition::OtherAnswer => "where the answer belongs to something else",
+            FaultCondition::Damaged => "where the answer is damaged",
+            FaultCondition::Pieces => "where the answer arrives in pieces",
+            FaultCondition::Silence => "where the device does not answer, or lets nobody in",
+            FaultCondition::Misled => "where the device tells what is not so",
+            FaultCondition::Relay => "where the relay does not do what was acknowledged",
         }
     }
 }
 
-fn kinds(faults: &[Fault]) -> Vec<Kind> {
-    let mut kinds: Vec<Kind> = faults.iter().map(|fault| kind(fault.kind.name())).collect();
+fn fault_conditions(faults: &[Fault]) -> Vec<FaultCondition> {
+    let mut kinds: Vec<FaultCondition> =
+        faults.iter().map(|fault| fault_condition(fault.kind.name())).collect();
     kinds.sort_unstable();
     kinds.dedup();
     kinds
@@ -109,27 +111,29 @@ fn kinds(faults: &[Fault]) -> Vec<Kind> {
 
 /// Returns the group of a fault. It goes by name, so that a new fault falls into the default group without a
 /// change here.
-fn kind(name: &str) -> Kind {
+fn fault_condition(name: &str) -> FaultCondition {
     match name {
-        "state" | "state-unknown" | "value" | "empty" | "short" | "other-type" | "longer" => Kind::NoState,
-        "error" | "error-with-body" | "plug-absent" => Kind::Error,
-        "other-object" | "other-id" | "duplicate" | "reorder" | "delay" => Kind::OtherAnswer,
-        "cut" | "split" | "garble" | "malformed" => Kind::Damaged,
-        "split-word" => Kind::Pieces,
-        "not-done" | "done-late" | "wrong-plug" | "flap" => Kind::Relay,
-        "stale" | "others-state" => Kind::Misled,
-        _ => Kind::Silence,
+        "state" | "state-unknown" | "value" | "empty" | "short" | "other-type" | "longer" => {
+            FaultCondition::NoState
+        }
+        "error" | "error-with-body" | "plug-absent" => FaultCondition::Error,
+        "other-object" | "other-id" | "duplicate" | "reorder" | "delay" => FaultCondition::OtherAnswer,
+        "cut" | "split" | "garble" | "malformed" => FaultCondition::Damaged,
+        "split-word" => FaultCondition::Pieces,
+        "not-done" | "done-late" | "wrong-plug" | "flap" => FaultCondition::Relay,
+        "stale" | "others-state" => FaultCondition::Misled,
+        _ => FaultCondition::Silence,
     }
 }
 
 /// Describes what was unusual about the call, as a suffix for the evidence.
 pub(crate) fn describe_call(case: &Case) -> &'static str {
     match (case.login, case.mode, case.as_service) {
-        (Login::WrongPassword, ..) => " with a wrong password",
-        (Login::UnknownUser, ..) => " as an unknown user",
-        (Login::LowPrivilege, ..) => " with too low a privilege",
-        (Login::Right, Mode::Argv, _) => " by argv",
-        (Login::Right, Mode::Stdin, true) => " under pacemaker-fenced",
-        (Login::Right, Mode::Stdin, false) => "",
+        (LoginKind::WrongPassword, ..) => " with a wrong password",
+        (LoginKind::UnknownUser, ..) => " as an unknown user",
+        (LoginKind::LowPrivilege, ..) => " with too low a privilege",
+        (LoginKind::Right, OptionMode::Argv, _) => " by argv",
+        (LoginKind::Right, OptionMode::Stdin, true) => " under pacemaker-fenced",
+        (LoginKind::Right, OptionMode::Stdin, false) => "",
     }
 }

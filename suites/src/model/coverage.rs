@@ -7,9 +7,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::model::case::Case;
-use crate::model::case_runs::Needs;
+use crate::model::case_runs::RequiredRuns;
 use crate::model::suite::Suite;
-use crate::model::verdict::Class;
+use crate::model::verdict::BreachClass;
 use crate::model::{fnv, seconds};
 
 /// A checksum of everything that defines a case, except the agent and the device. It is the same in every run and release.
@@ -20,7 +20,12 @@ pub struct CaseKey(u64);
 impl CaseKey {
     /// Computes the key of a case. `options` are those that a replay must give. The others follow from the
     /// agent's metadata, and may change with it.
-    pub(crate) fn new(suite: Suite, case: &Case, options: &BTreeMap<String, String>, needs: Needs) -> Self {
+    pub(crate) fn new(
+        suite: Suite,
+        case: &Case,
+        options: &BTreeMap<String, String>,
+        needs: RequiredRuns,
+    ) -> Self {
         let flag = |is_set: bool, name: &'static str| if is_set { name } else { "" };
         let power = case.power.to_string();
         let fault = case.fault_expression();
@@ -33,25 +38,25 @@ impl CaseKey {
             &seed,
             &case.shape,
             case.impostor.as_deref().unwrap_or_default(),
-            case.login.word().unwrap_or_default(),
-            flag(case.mode == crate::model::case::Mode::Argv, "argv"),
+            case.login.name().unwrap_or_default(),
+            flag(case.mode == crate::model::case::OptionMode::Argv, "argv"),
             flag(case.as_service, "service"),
             flag(case.by_name, "by-name"),
             flag(case.unsaid, "no-action"),
             match needs {
-                Needs::Once => "",
-                Needs::RetryWithoutFaults => "again-without-fault",
-                Needs::Repeated => "repeatedly",
-                Needs::AlsoWithArguments => "again-with-arguments",
-                Needs::WithToolsWatched => "with-tools-watched",
+                RequiredRuns::Once => "",
+                RequiredRuns::RetryWithoutFaults => "again-without-fault",
+                RequiredRuns::Repeated => "repeatedly",
+                RequiredRuns::AlsoWithArguments => "again-with-arguments",
+                RequiredRuns::WithToolsWatched => "with-tools-watched",
             },
         ];
         let options = options.iter().flat_map(|(key, value)| [key.as_str(), value]);
-        Self::of_words(words.into_iter().chain(case.plugs().map(String::as_str)).chain([""]).chain(options))
+        Self::from_words(words.into_iter().chain(case.plugs().map(String::as_str)).chain([""]).chain(options))
     }
 
-    pub(crate) fn of_words<'a>(words: impl IntoIterator<Item = &'a str>) -> Self {
-        CaseKey(fnv::of_words(words))
+    pub(crate) fn from_words<'a>(words: impl IntoIterator<Item = &'a str>) -> Self {
+        CaseKey(fnv::hash_words(words))
     }
 }
 
@@ -72,12 +77,12 @@ impl TryFrom<String> for CaseKey {
 }
 
 /// The checks that a case broke, each with the class of the breach.
-pub type Breaches = BTreeSet<(String, Class)>;
+pub type BrokenChecks = BTreeSet<(String, BreachClass)>;
 
 /// The record of the cases that were played with one agent on one device.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Coverage {
+pub struct CaseCoverage {
     /// Label of the agent.
     pub agent: String,
     /// `vendor/model`.
@@ -97,17 +102,17 @@ pub struct Coverage {
     #[serde(with = "one_line")]
     passed: BTreeSet<CaseKey>,
     /// The cases that broke something.
-    broken: BTreeMap<CaseKey, Breaches>,
+    broken: BTreeMap<CaseKey, BrokenChecks>,
 }
 
-impl Coverage {
+impl CaseCoverage {
     /// Returns the coverage of an agent that has not been run.
     pub fn new(agent: &str, device: &str) -> Self {
-        Coverage { agent: agent.to_owned(), device: device.to_owned(), ..Coverage::default() }
+        CaseCoverage { agent: agent.to_owned(), device: device.to_owned(), ..CaseCoverage::default() }
     }
 
     /// Notes the result of a case.
-    pub fn record(&mut self, key: CaseKey, breaches: Breaches) {
+    pub fn record(&mut self, key: CaseKey, breaches: BrokenChecks) {
         if breaches.is_empty() {
             self.passed.insert(key);
         } else {
@@ -122,7 +127,7 @@ impl Coverage {
     }
 
     /// Returns the classes of the breaches of a check in a case; `None` if that case was not played.
-    pub fn result(&self, key: CaseKey, check: &str) -> Option<Vec<Class>> {
+    pub fn result(&self, key: CaseKey, check: &str) -> Option<Vec<BreachClass>> {
         match self.broken.get(&key) {
             Some(breaches) => {
                 Some(breaches.iter().filter(|(of, _)| of == check).map(|(_, class)| *class).collect())
@@ -137,7 +142,7 @@ impl Coverage {
     }
 
     /// Adds what another suite or run has played of the same agent on the same device. Of two searches, the longer one counts.
-    pub fn add(&mut self, mut other: Coverage) {
+    pub fn add(&mut self, mut other: CaseCoverage) {
         if (other.played, other.planned) > (self.played, self.planned) {
             (self.planned, self.played) = (other.planned, other.played);
             (self.basics_left, self.time_left) = (other.basics_left, other.time_left);
@@ -150,11 +155,11 @@ impl Coverage {
     }
 
     /// Returns one entry for each agent on each device.
-    pub fn merge(parts: impl IntoIterator<Item = Coverage>) -> Vec<Coverage> {
-        let mut all: BTreeMap<(String, String), Coverage> = BTreeMap::new();
+    pub fn merge(parts: impl IntoIterator<Item = CaseCoverage>) -> Vec<CaseCoverage> {
+        let mut all: BTreeMap<(String, String), CaseCoverage> = BTreeMap::new();
         for part in parts {
             let pair = (part.device.clone(), part.agent.clone());
-            all.entry(pair).or_insert_with(|| Coverage::new(&part.agent, &part.device)).add(part);
+            all.entry(pair).or_insert_with(|| CaseCoverage::new(&part.agent, &part.device)).add(part);
         }
         all.into_values().collect()
     }
@@ -209,7 +214,7 @@ mod tests {
     fn key(change: impl FnOnce(&mut Case)) -> CaseKey {
         let mut case = Case::healthy("v/m", "a", Action::Off, "3", Power::On);
         change(&mut case);
-        CaseKey::new(Suite::Properties, &case, &case.options, Needs::Once)
+        CaseKey::new(Suite::Properties, &case, &case.options, RequiredRuns::Once)
     }
 
     /// Stored baselines have these keys, so they must never change.
@@ -230,8 +235,8 @@ mod tests {
             key(|case| case.options = [("a".into(), "b".into())].into()),
             key(|case| case.faults = Fault::parse_all("drop").unwrap()),
             key(|case| case.seed = 2),
-            key(|case| case.mode = crate::model::case::Mode::Argv),
-            key(|case| case.login = crate::model::case::Login::UnknownUser),
+            key(|case| case.mode = crate::model::case::OptionMode::Argv),
+            key(|case| case.login = crate::model::case::LoginKind::UnknownUser),
             key(|case| case.unsaid = true),
             key(|case| case.shape = "plugs=9".into()),
             key(|case| case.impostor = Some("x/y".into())),

@@ -5,25 +5,25 @@ use std::fmt;
 
 /// The environment variables for external agents, by name.
 #[derive(Clone, Default, Eq, PartialEq)]
-pub struct Environment(BTreeMap<String, Variable>);
+pub struct AgentVariables(BTreeMap<String, VariableValue>);
 
 /// The value of one variable.
 #[derive(Clone, Eq, PartialEq)]
-struct Variable {
+struct VariableValue {
     value: String,
     /// Whether reports may show the value.
     is_open: bool,
 }
 
-impl Environment {
+impl AgentVariables {
     /// Sets a variable whose value reports may show, because the user typed it on the command line.
     pub fn set(&mut self, name: &str, value: &str) {
-        self.0.insert(name.to_owned(), Variable { value: value.to_owned(), is_open: true });
+        self.0.insert(name.to_owned(), VariableValue { value: value.to_owned(), is_open: true });
     }
 
     /// Sets a variable whose value may be a secret. Reports show its name only.
     pub fn set_hidden(&mut self, name: &str, value: &str) {
-        self.0.insert(name.to_owned(), Variable { value: value.to_owned(), is_open: false });
+        self.0.insert(name.to_owned(), VariableValue { value: value.to_owned(), is_open: false });
     }
 
     /// Returns whether there is no variable.
@@ -46,8 +46,8 @@ impl Environment {
     }
 
     /// Returns the variables as a report shows them, with `<NAME>` in place of a hidden value.
-    pub(crate) fn shown(&self) -> BTreeMap<String, String> {
-        let show = |(name, variable): (&String, &Variable)| {
+    pub(crate) fn redacted_values(&self) -> BTreeMap<String, String> {
+        let show = |(name, variable): (&String, &VariableValue)| {
             let value = if variable.is_open { variable.value.clone() } else { format!("<{name}>") };
             (name.clone(), value)
         };
@@ -55,7 +55,7 @@ impl Environment {
     }
 }
 
-impl fmt::Debug for Environment {
+impl fmt::Debug for AgentVariables {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.arguments()).finish()
     }
@@ -67,12 +67,12 @@ mod tests {
 
     #[test]
     fn a_hidden_value_reaches_the_agent_only() {
-        let mut environment = Environment::default();
+        let mut environment = AgentVariables::default();
         environment.set("PYTHONPATH", "/opt/lib");
         environment.set_hidden("TOKEN", "geheim");
         assert_eq!(environment.arguments().collect::<Vec<_>>(), ["PYTHONPATH=/opt/lib", "TOKEN"]);
         assert_eq!(environment.values()["TOKEN"], "geheim");
-        assert_eq!(environment.shown()["TOKEN"], "<TOKEN>");
+        assert_eq!(environment.redacted_values()["TOKEN"], "<TOKEN>");
         assert!(!format!("{environment:?}").contains("geheim"));
     }
 }

@@ -28,7 +28,7 @@ use fencelab_base::input::InputKind;
 use fencelab_base::position::TextPosition;
 use serde::{Deserialize, Serialize};
 
-use crate::model::cell::Cell;
+use crate::model::cell::ReportCell;
 use crate::model::finding::Finding;
 use crate::model::suite::{CREDENTIALS, REGRESSION};
 use crate::model::verdict::Property;
@@ -38,24 +38,24 @@ const OTHER_CHECKS: [&str; 2] = [CREDENTIALS, REGRESSION];
 
 /// The content of a file of expected findings.
 #[derive(Clone, Debug, Default)]
-pub struct Expected {
-    entries: Vec<Entry>,
+pub struct ExpectedFindings {
+    entries: Vec<ExpectedEntry>,
     /// The SHA-256 sums of the files in which the findings were found, by name.
     files: Option<BTreeMap<String, String>>,
 }
 
 /// One expected finding, with the place where it is written.
 #[derive(Clone, Debug)]
-struct Entry {
+struct ExpectedEntry {
     file: PathBuf,
     line: usize,
-    written: Written,
+    written: FindingPattern,
 }
 
 /// The fields of one `[[finding]]` table.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Written {
+struct FindingPattern {
     agent: String,
     device: String,
     property: String,
@@ -75,10 +75,10 @@ struct Written {
 /// The whole TOML file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Document {
+struct ExpectedFile {
     files: Option<BTreeMap<String, String>>,
     #[serde(default)]
-    finding: Vec<toml::Spanned<Written>>,
+    finding: Vec<toml::Spanned<FindingPattern>>,
 }
 
 /// The reason why a file of expected findings could not be read.
@@ -112,7 +112,7 @@ pub enum ExpectedError {
     },
 }
 
-impl Expected {
+impl ExpectedFindings {
     /// Reads a file.
     ///
     /// # Errors
@@ -129,7 +129,7 @@ impl Expected {
     /// # Errors
     /// The content is invalid.
     pub fn parse(file: &Path, text: &str) -> Result<Self, ExpectedError> {
-        let document: Document = toml::from_str(text)
+        let document: ExpectedFile = toml::from_str(text)
             .map_err(|error| ExpectedError::Wrong { file: file.to_owned(), error: Box::new(error) })?;
         let entries = document.finding.into_iter().map(|spanned| {
             let line = TextPosition::from_offset(text, spanned.span().start).line;
@@ -151,9 +151,9 @@ impl Expected {
             if let Some(unknown) = actions.find_map(|action| action.parse::<crate::model::case::Action>().err()) {
                 return Err(wrong(unknown.to_string()));
             }
-            Ok(Entry { file: file.to_owned(), line, written })
+            Ok(ExpectedEntry { file: file.to_owned(), line, written })
         });
-        Ok(Expected { entries: entries.collect::<Result<_, _>>()?, files: document.files })
+        Ok(ExpectedFindings { entries: entries.collect::<Result<_, _>>()?, files: document.files })
     }
 
     /// Returns whether it has no entries.
@@ -177,7 +177,7 @@ impl Expected {
     }
 
     /// Returns the entries that match none of the findings in their cells. Pass only cells whose planned cases were all played.
-    pub fn mended(&self, cells: &[&Cell]) -> Vec<Mended> {
+    pub fn find_fixed(&self, cells: &[&ReportCell]) -> Vec<FixedFinding> {
         self.entries
             .iter()
             .filter(|entry| !entry.written.seldom)
@@ -186,7 +186,7 @@ impl Expected {
                 cells.peek().is_some()
                     && !cells.any(|cell| cell.findings.iter().any(|finding| entry.matches(finding)))
             })
-            .map(|entry| Mended {
+            .map(|entry| FixedFinding {
                 agent: entry.written.agent.clone(),
                 device: entry.written.device.clone(),
                 check: entry.written.property.clone(),
@@ -197,7 +197,7 @@ impl Expected {
     }
 }
 
-impl Written {
+impl FindingPattern {
     fn has_condition(&self) -> bool {
         let narrows = |patterns: &Option<String>| {
             patterns
@@ -212,13 +212,15 @@ impl Written {
     }
 }
 
-impl Entry {
+impl ExpectedEntry {
     fn matches(&self, finding: &Finding) -> bool {
         let written = &self.written;
         let within_any = |wanted: &Option<String>, seen: &str| {
-            wanted.as_deref().is_none_or(|wanted| wanted.split_whitespace().any(|wanted| like(wanted, seen)))
+            wanted
+                .as_deref()
+                .is_none_or(|wanted| wanted.split_whitespace().any(|wanted| matches_pattern(wanted, seen)))
         };
-        self.is_of(&finding.agent, &finding.device, &finding.check)
+        self.applies_to(&finding.agent, &finding.device, &finding.check)
             && within_any(&written.action, finding.action.name())
             && within_any(&written.shape, &finding.shape)
             && within_any(&written.fault, &finding.fault_class)
@@ -226,17 +228,22 @@ impl Entry {
             && written.several.is_none_or(|several| several == (finding.plugs.len() > 1))
             && (written.condition.is_empty()
                 || written.condition.iter().any(|part| finding.condition.contains(part)))
-            && written.options.iter().all(|wanted| finding.options.iter().any(|given| like(wanted, given)))
+            && written
+                .options
+                .iter()
+                .all(|wanted| finding.options.iter().any(|given| matches_pattern(wanted, given)))
     }
 
-    fn covers(&self, cell: &Cell) -> bool {
-        cell.judged > 0 && self.is_of(&cell.agent, &cell.device, &cell.check)
+    fn covers(&self, cell: &ReportCell) -> bool {
+        cell.judged > 0 && self.applies_to(&cell.agent, &cell.device, &cell.check)
     }
 
-    fn is_of(&self, agent: &str, device: &str, check: &str) -> bool {
+    fn applies_to(&self, agent: &str, device: &str, check: &str) -> bool {
         // A label of an external agent is its path; the file may give the name alone.
         let base = agent.rsplit('/').next().unwrap_or(agent);
-        let any = |patterns: &str, text: &str| patterns.split_whitespace().any(|pattern| like(pattern, text));
+        let any = |patterns: &str, text: &str| {
+            patterns.split_whitespace().any(|pattern| matches_pattern(pattern, text))
+        };
         (any(&self.written.agent, agent) || any(&self.written.agent, base))
             && any(&self.written.device, device)
             && self.written.property == check
@@ -252,7 +259,7 @@ fn is_lie_about_pieces(finding: &Finding) -> bool {
 
 /// Returns whether `text` fits a pattern in which `*` stands for any characters.
 #[must_use]
-pub fn like(pattern: &str, text: &str) -> bool {
+pub fn matches_pattern(pattern: &str, text: &str) -> bool {
     let mut parts = pattern.split('*');
     let Some(rest) = parts.next().and_then(|first| text.strip_prefix(first)) else { return false };
     let parts: Vec<&str> = parts.collect();
@@ -269,7 +276,7 @@ pub fn like(pattern: &str, text: &str) -> bool {
 
 /// An expected finding that did not occur.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Mended {
+pub struct FixedFinding {
     /// The agent, as written in the file.
     pub agent: String,
     /// The device pattern, as written.
@@ -296,8 +303,8 @@ mod tests {
         serde_json::from_value(finding).unwrap()
     }
 
-    fn expected(text: &str) -> Result<Expected, String> {
-        Expected::parse(Path::new("known.toml"), text).map_err(|error| error.to_string())
+    fn expected(text: &str) -> Result<ExpectedFindings, String> {
+        ExpectedFindings::parse(Path::new("known.toml"), text).map_err(|error| error.to_string())
     }
 
     const ONE: &str = "[[finding]]\nagent = \"fence_i*\"\ndevice = \"hpe/*\"\nproperty = \"bounded\"\nfault = \"drop\"\nreason = \"waits\"\n";
@@ -332,12 +339,12 @@ mod tests {
     #[test]
     fn what_stays_away_is_mended_and_what_was_not_run_is_not() {
         let expected = expected(ONE).unwrap();
-        let mut cell = Cell::new("/usr/sbin/fence_ilo4", "hpe/ilo4", Suite::Properties, "bounded");
-        assert!(expected.mended(&[&cell]).is_empty(), "nothing was judged");
+        let mut cell = ReportCell::new("/usr/sbin/fence_ilo4", "hpe/ilo4", Suite::Properties, "bounded");
+        assert!(expected.find_fixed(&[&cell]).is_empty(), "nothing was judged");
         cell.judged = 1;
-        assert_eq!(expected.mended(&[&cell])[0].place, "known.toml:1");
+        assert_eq!(expected.find_fixed(&[&cell])[0].place, "known.toml:1");
         cell.findings.push(finding("/usr/sbin/fence_ilo4", "bounded", "drop"));
-        assert!(expected.mended(&[&cell]).is_empty());
+        assert!(expected.find_fixed(&[&cell]).is_empty());
     }
 
     #[test]
@@ -348,9 +355,9 @@ mod tests {
         assert_eq!(expected.reason(&cycled), None);
         cycled.options = vec!["power_wait=1".to_owned(), "method=cycle".to_owned()];
         assert_eq!(expected.reason(&cycled).as_deref(), Some("waits"));
-        let mut cell = Cell::new("/usr/sbin/fence_ilo4", "hpe/ilo4", Suite::Properties, "bounded");
+        let mut cell = ReportCell::new("/usr/sbin/fence_ilo4", "hpe/ilo4", Suite::Properties, "bounded");
         cell.judged = 1;
-        assert!(expected.mended(&[&cell]).is_empty());
+        assert!(expected.find_fixed(&[&cell]).is_empty());
     }
 
     #[test]
@@ -395,7 +402,7 @@ mod tests {
             ("a*d", "abc", false),
             ("", "a", false),
         ] {
-            assert_eq!(like(pattern, text), fits, "{pattern} {text}");
+            assert_eq!(matches_pattern(pattern, text), fits, "{pattern} {text}");
         }
     }
 }

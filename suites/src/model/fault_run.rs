@@ -5,13 +5,13 @@ use std::time::Duration;
 use fencelab_transcript::Transcript;
 
 use crate::model::case::Action;
-use crate::model::finding::Said;
-use crate::model::run::Call;
-use crate::model::verdict::{Judgement, Property};
+use crate::model::finding::AgentOutput;
+use crate::model::run::AgentCall;
+use crate::model::verdict::{CheckResult, Property};
 
 /// One run of an agent under a fault that the user named, whatever its result.
 #[derive(Clone, Debug)]
-pub struct Trial {
+pub struct FaultRun {
     /// Label of the agent.
     pub agent: String,
     /// `vendor/model`.
@@ -27,15 +27,15 @@ pub struct Trial {
     /// The parts of the fault that never acted.
     pub idle_faults: Vec<String>,
     /// How the agent was called.
-    pub call: Call,
+    pub call: AgentCall,
     /// How the agent ended and what it wrote (never the password).
-    pub said: Said,
+    pub said: AgentOutput,
     /// How long it took, in seconds.
     pub took: Duration,
     /// The power of the plugs during the run, in one line.
     pub timeline: String,
     /// The result for each property.
-    pub verdicts: Vec<(Property, Judgement)>,
+    pub verdicts: Vec<(Property, CheckResult)>,
     /// The dialogue.
     pub transcript: Option<Transcript>,
 }

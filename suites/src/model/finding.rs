@@ -6,14 +6,14 @@ use fencelab_devices::Fault;
 use fencelab_transcript::Transcript;
 use serde::{Deserialize, Serialize};
 
-use crate::model::case::{Action, Case, Login, Mode};
-use crate::model::case_runs::Needs;
+use crate::model::case::{Action, Case, LoginKind, OptionMode};
+use crate::model::case_runs::RequiredRuns;
 use crate::model::coverage::CaseKey;
-use crate::model::run::Call;
+use crate::model::run::AgentCall;
 use crate::model::seconds;
 use crate::model::suite::Suite;
-use crate::model::timeline::Truth;
-use crate::model::verdict::Class;
+use crate::model::timeline::PlugTimeline;
+use crate::model::verdict::BreachClass;
 
 /// A property that an agent broke, with the smallest case that shows it and the evidence.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -48,7 +48,7 @@ pub struct Finding {
     #[serde(default)]
     pub power: String,
     /// The kind of breach.
-    pub class: Class,
+    pub class: BreachClass,
     /// The smallest fault that shows it; empty if none is needed.
     #[serde(default)]
     pub fault: String,
@@ -71,19 +71,19 @@ pub struct Finding {
     pub impostor: Option<String>,
     /// How the options were handed over.
     #[serde(default)]
-    pub mode: Mode,
+    pub mode: OptionMode,
     /// Whether the agent was told that the fencing daemon runs it.
     #[serde(default)]
     pub service: bool,
     /// The kind of login.
     #[serde(default)]
-    pub login: Login,
+    pub login: LoginKind,
     /// The condition under which it appears, as text for people.
     #[serde(default)]
     pub condition: String,
     /// The states that the device reported to the agent, as they arrived.
     #[serde(default)]
-    pub told: Vec<Told>,
+    pub told: Vec<ReportedState>,
     /// Seed of the case.
     #[serde(default)]
     pub seed: u64,
@@ -101,15 +101,15 @@ pub struct Finding {
     pub timeline: String,
     /// The same timeline as data, for charts.
     #[serde(default)]
-    pub truth: Truth,
+    pub truth: PlugTimeline,
     /// The true states of the neighbour's plugs, if any of them moved.
     pub neighbour: Option<String>,
     /// How the agent was called in this case.
     #[serde(default)]
-    pub call: Call,
+    pub call: AgentCall,
     /// How the agent ended and what it wrote (never the password).
     #[serde(rename = "agent-said", default)]
-    pub said: Said,
+    pub said: AgentOutput,
     /// The dialogue, one line an event.
     #[serde(default)]
     pub dialogue: Vec<String>,
@@ -122,7 +122,7 @@ pub struct Finding {
 
 /// The power state that a device reported for a plug, as the agent received it.
 #[derive(Clone, Debug, Deserialize, PartialEq, Serialize)]
-pub struct Told {
+pub struct ReportedState {
     /// When, in seconds since the agent started.
     #[serde(with = "seconds")]
     pub at: Duration,
@@ -135,7 +135,7 @@ pub struct Told {
 /// The exit and the output of an agent, as a report shows them.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default)]
-pub struct Said {
+pub struct AgentOutput {
     /// How it ended.
     pub exit: String,
     /// Standard output, the last 4 KiB.
@@ -157,12 +157,12 @@ impl Finding {
             return self.cases.clone();
         }
         let base = Case::healthy(&self.device, &self.agent, self.action, "", fencelab_devices::Power::On);
-        let key = |(case, needs): (Case, Needs)| CaseKey::new(self.suite, &case, &case.options, needs);
+        let key = |(case, needs): (Case, RequiredRuns)| CaseKey::new(self.suite, &case, &case.options, needs);
         self.to_case(base).map(key).into_iter().collect()
     }
 
     /// Returns the case of a finding of the search, built on the case with nothing unusual, and how it must be played.
-    pub(crate) fn to_case(&self, mut base: Case) -> Option<(Case, Needs)> {
+    pub(crate) fn to_case(&self, mut base: Case) -> Option<(Case, RequiredRuns)> {
         let property = self.check.parse().ok().filter(|_| self.suite == Suite::Properties)?;
         let (plug, also) = self.plugs.split_first()?;
         let options = self.options.iter().filter_map(|option| option.split_once('='));
@@ -182,7 +182,7 @@ impl Finding {
             as_service: self.service,
             ..base
         };
-        let needs = Needs::of(property, &case);
+        let needs = RequiredRuns::for_property(property, &case);
         Some((case, needs))
     }
 }
@@ -197,7 +197,7 @@ mod runs {
 
     /// The stored form of the rate.
     #[derive(Deserialize, Serialize)]
-    struct Runs {
+    struct StoredRate {
         broken: u32,
         of: u32,
     }
@@ -207,11 +207,11 @@ mod runs {
     }
 
     pub(super) fn serialize<S: Serializer>(rate: &(u32, u32), serializer: S) -> Result<S::Ok, S::Error> {
-        Runs { broken: rate.0, of: rate.1 }.serialize(serializer)
+        StoredRate { broken: rate.0, of: rate.1 }.serialize(serializer)
     }
 
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<(u32, u32), D::Error> {
-        Runs::deserialize(deserializer).map(|runs| (runs.broken, runs.of))
+        StoredRate::deserialize(deserializer).map(|runs| (runs.broken, runs.of))
     }
 }
 

@@ -9,7 +9,7 @@ use crate::model::case::Action;
 
 /// One parameter of an agent.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Parameter {
+pub struct AgentParameter {
     /// `boolean`, `string`, `second`, `integer` or `select`.
     pub kind: String,
     /// The default, if it has one.
@@ -26,7 +26,7 @@ pub struct Parameter {
 
 /// An agent's metadata, as far as the suites need it.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub struct Advert {
+pub struct AgentMetadata {
     /// The agent's own name.
     pub name: String,
     /// The advertised actions that the contract knows, each once, in the order of the document.
@@ -36,7 +36,7 @@ pub struct Advert {
     /// Whether `on` is to be called when a node joins (`automatic`), or by the node itself (`on_target`): unfencing.
     pub unfences: bool,
     /// Parameters by name.
-    pub parameters: BTreeMap<String, Parameter>,
+    pub parameters: BTreeMap<String, AgentParameter>,
 }
 
 /// The reason why metadata could not be read.
@@ -53,7 +53,7 @@ pub enum MetadataError {
     Missing(&'static str),
 }
 
-impl Advert {
+impl AgentMetadata {
     /// Reads the metadata that an agent printed.
     ///
     /// # Errors
@@ -62,22 +62,22 @@ impl Advert {
         let mut reader = Reader::from_str(text.trim_start());
         // `<parameter name="plug"/>` is a parameter like any other.
         reader.config_mut().expand_empty_elements = true;
-        let mut metadata = Advert::default();
+        let mut metadata = AgentMetadata::default();
         let mut path: Vec<String> = Vec::new();
-        let mut parameter: Option<(String, Parameter)> = None;
+        let mut parameter: Option<(String, AgentParameter)> = None;
         let mut rooted = false;
         loop {
             let event = reader.read_event().map_err(|error| MetadataError::Xml(error.to_string()))?;
             match event {
                 Event::Start(ref element) => {
-                    let name = local(element);
+                    let name = local_name(element);
                     if path.is_empty() {
                         if rooted || name != "resource-agent" {
                             return Err(MetadataError::Root(name));
                         }
                         rooted = true;
                     }
-                    metadata.open(&name, element, &mut parameter)?;
+                    metadata.handle_start_tag(&name, element, &mut parameter)?;
                     path.push(name);
                 }
                 Event::End(_) => {
@@ -109,11 +109,11 @@ impl Advert {
     }
 
     /// Handles an opening tag. `parameter` is the parameter that is being read.
-    fn open(
+    fn handle_start_tag(
         &mut self,
         name: &str,
         element: &BytesStart<'_>,
-        parameter: &mut Option<(String, Parameter)>,
+        parameter: &mut Option<(String, AgentParameter)>,
     ) -> Result<(), MetadataError> {
         let attributes = attributes(element)?;
         let get = |key: &str| attributes.get(key).cloned();
@@ -122,7 +122,7 @@ impl Advert {
             "parameter" => {
                 let key = get("name").ok_or(MetadataError::Missing("parameter name"))?;
                 let deprecated = get("deprecated").is_some_and(|value| value == "1");
-                *parameter = Some((key, Parameter { deprecated, ..Parameter::default() }));
+                *parameter = Some((key, AgentParameter { deprecated, ..AgentParameter::default() }));
             }
             "getopt" => {
                 if let Some((_, parameter)) = parameter {
@@ -170,19 +170,19 @@ impl Advert {
     }
 
     /// Returns the first of several names for one option that this agent has. Pass the newest name first.
-    pub fn first_of<'a>(&self, names: &[&'a str]) -> Option<&'a str> {
+    pub fn find_parameter<'a>(&self, names: &[&'a str]) -> Option<&'a str> {
         names.iter().find(|name| self.parameters.contains_key(**name)).copied()
     }
 
     /// Returns the defaults of its parameters.
     pub fn defaults(&self) -> BTreeMap<String, String> {
         let with_default =
-            |(key, parameter): (&String, &Parameter)| Some((key.clone(), parameter.default.clone()?));
+            |(key, parameter): (&String, &AgentParameter)| Some((key.clone(), parameter.default.clone()?));
         self.parameters.iter().filter_map(with_default).collect()
     }
 }
 
-fn local(element: &BytesStart<'_>) -> String {
+fn local_name(element: &BytesStart<'_>) -> String {
     String::from_utf8_lossy(element.local_name().as_ref()).into_owned()
 }
 
@@ -219,7 +219,7 @@ mod tests {
 
     #[test]
     fn actions_and_parameters() {
-        let metadata = Advert::parse(GOOD).unwrap();
+        let metadata = AgentMetadata::parse(GOOD).unwrap();
         assert_eq!(metadata.name, "fence_x");
         assert_eq!(metadata.actions, [Action::On, Action::Off, Action::Metadata]);
         assert_eq!(metadata.unknown_actions, ["dance"]);
@@ -227,9 +227,9 @@ mod tests {
         assert_eq!(metadata.parameters["power_wait"].long.as_deref(), Some("power-wait"));
         assert!(metadata.parameters["ipaddr"].deprecated);
         assert!(metadata.is_fabric() && !metadata.unfences, "automatic=\"0\" is not");
-        assert!(Advert::parse(&GOOD.replace("automatic=\"0\"", "automatic=\"1\"")).unwrap().unfences);
+        assert!(AgentMetadata::parse(&GOOD.replace("automatic=\"0\"", "automatic=\"1\"")).unwrap().unfences);
         assert_eq!(metadata.parameters["snmp_version"].choices, ["1", "2c"]);
-        assert_eq!(metadata.first_of(&["ip", "ipaddr"]), Some("ip"));
+        assert_eq!(metadata.find_parameter(&["ip", "ipaddr"]), Some("ip"));
         assert_eq!(metadata.defaults()["power_wait"], "2");
     }
 
@@ -237,17 +237,17 @@ mod tests {
     fn a_parameter_may_be_an_empty_element() {
         let short = r#"<resource-agent name="x"><parameters><parameter name="ip"/><parameter name="plug"/></parameters>
             <actions><action name="off"/></actions></resource-agent>"#;
-        let names: Vec<String> = Advert::parse(short).unwrap().parameters.into_keys().collect();
+        let names: Vec<String> = AgentMetadata::parse(short).unwrap().parameters.into_keys().collect();
         assert_eq!(names, ["ip", "plug"]);
     }
 
     #[test]
     fn what_is_not_metadata() {
-        assert!(matches!(Advert::parse(""), Err(MetadataError::Missing(_))));
-        assert!(matches!(Advert::parse("<html></html>"), Err(MetadataError::Root(_))));
+        assert!(matches!(AgentMetadata::parse(""), Err(MetadataError::Missing(_))));
+        assert!(matches!(AgentMetadata::parse("<html></html>"), Err(MetadataError::Root(_))));
         let cut = GOOD.get(..GOOD.len() / 2).unwrap();
-        assert!(matches!(Advert::parse(cut), Err(MetadataError::Xml(_))));
+        assert!(matches!(AgentMetadata::parse(cut), Err(MetadataError::Xml(_))));
         let none = GOOD.replace("<action ", "<gesture ");
-        assert_eq!(Advert::parse(&none), Err(MetadataError::Missing("action")));
+        assert_eq!(AgentMetadata::parse(&none), Err(MetadataError::Missing("action")));
     }
 }

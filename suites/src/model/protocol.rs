@@ -19,18 +19,18 @@ use fencelab_devices::spec::{FaceSpec, FaceTransport};
 use fencelab_transcript::{Map, Transcript};
 
 use crate::model::account::Account;
-use crate::model::case::{Case, Login, Mode};
-use crate::model::metadata::Advert;
-use crate::model::time_limits::Effort;
+use crate::model::case::{Case, LoginKind, OptionMode};
+use crate::model::metadata::AgentMetadata;
+use crate::model::time_limits::ExchangeCounts;
 
 /// The options of an agent, by the contract's names with `_`.
-pub(crate) type Options = BTreeMap<String, String>;
+pub(crate) type AgentOptions = BTreeMap<String, String>;
 
 /// One change of the usual options: each key with its new value, or with `None` to leave it out.
-pub(crate) type Variant = Vec<(&'static str, Option<String>)>;
+pub(crate) type OptionVariant = Vec<(&'static str, Option<String>)>;
 
 /// The options with which an agent logs in. Each has its alternative names in the contract, and its value.
-pub(crate) type Credentials = Vec<(&'static [&'static str], String)>;
+pub(crate) type LoginOptions = Vec<(&'static [&'static str], String)>;
 
 const USER: &[&str] = &["username", "login"];
 /// The names of the option that takes a password.
@@ -39,10 +39,11 @@ pub(crate) const PASSWORD: &[&str] = &["password", "passwd"];
 pub(crate) const PASSWORD_SCRIPT: &[&str] = &["password_script", "passwd_script"];
 
 /// A function that returns the protocol of a device if the device speaks that protocol.
-type Find = fn(&DeviceSpec) -> Option<Link>;
+type DetectProtocol = fn(&DeviceSpec) -> Option<BoxedProtocol>;
 
 /// The protocols that need more than the defaults of [`Protocol`].
-const PROTOCOLS: &[Find] = &[console::of, http::of, ipmi::of, redfish::of, snmp::of, virt::of];
+const PROTOCOLS: &[DetectProtocol] =
+    &[console::detect, http::detect, ipmi::detect, redfish::detect, snmp::detect, virt::detect];
 
 /// Variables that point the tools of a protocol at the agent's own folder.
 pub(crate) const FOLDER_VARIABLES: [&str; 1] = [snmp::STATE_FOLDER];
@@ -54,11 +55,14 @@ pub fn is_secret_option(name: &str) -> bool {
 }
 
 /// The protocol of a device, as the suites see it.
-pub(crate) type Link = Box<dyn Protocol>;
+pub(crate) type BoxedProtocol = Box<dyn DeviceProtocol>;
 
 /// Returns the protocol of a device's first endpoint. For a console, it covers all endpoints.
-pub(crate) fn of(spec: &DeviceSpec) -> Link {
-    PROTOCOLS.iter().find_map(|find| find(spec)).unwrap_or_else(|| Box::new(Plain(configured(spec))))
+pub(crate) fn for_device(spec: &DeviceSpec) -> BoxedProtocol {
+    PROTOCOLS
+        .iter()
+        .find_map(|find| find(spec))
+        .unwrap_or_else(|| Box::new(PlainProtocol(configured_options(spec))))
 }
 
 /// Returns whether a device talks over byte streams rather than datagrams.
@@ -68,21 +72,21 @@ pub(crate) fn is_stream(spec: &DeviceSpec) -> bool {
 
 /// A protocol without special knowledge, with the options that the device needs.
 #[derive(Clone, Debug)]
-struct Plain(Options);
+struct PlainProtocol(AgentOptions);
 
-impl Protocol for Plain {
-    fn ways(&self, metadata: &Advert) -> Vec<Options> {
-        vec![known(metadata, self.0.clone())]
+impl DeviceProtocol for PlainProtocol {
+    fn connection_options(&self, metadata: &AgentMetadata) -> Vec<AgentOptions> {
+        vec![keep_listed(metadata, self.0.clone())]
     }
 
-    fn effort(&self, _: &DeviceSpec, _by_name: bool) -> Effort {
+    fn exchange_counts(&self, _: &DeviceSpec, _by_name: bool) -> ExchangeCounts {
         // A greeting and a login may come before the query.
-        Effort { ask: 3, list: 3, ..Effort::default() }
+        ExchangeCounts { ask: 3, list: 3, ..ExchangeCounts::default() }
     }
 }
 
 /// Returns the options that an operator gives any agent for this device.
-fn configured(spec: &DeviceSpec) -> Options {
+fn configured_options(spec: &DeviceSpec) -> AgentOptions {
     let mut options = spec.options.clone();
     if spec.faces.first().is_some_and(|face| face.transport() == FaceTransport::Tls) {
         // The certificate of a device in a lab is not signed by a trusted authority.
@@ -93,20 +97,20 @@ fn configured(spec: &DeviceSpec) -> Options {
 
 /// The knowledge that differs between protocols. The defaults suit a device that asks for a user and a
 /// password.
-pub(crate) trait Protocol: Debug + Send + Sync {
+pub(crate) trait DeviceProtocol: Debug + Send + Sync {
     /// Returns a set of options for each fundamentally different way in which this agent can open a session,
     /// such as telnet and SSH. The usual way comes first.
-    fn ways(&self, _: &Advert) -> Vec<Options> {
-        vec![Options::new()]
+    fn connection_options(&self, _: &AgentMetadata) -> Vec<AgentOptions> {
+        vec![AgentOptions::new()]
     }
 
     /// Returns the options that an operator must give this agent to reach the device at all.
-    fn options(&self, metadata: &Advert) -> Options {
-        known(metadata, self.ways(metadata).into_iter().next().unwrap_or_default())
+    fn options(&self, metadata: &AgentMetadata) -> AgentOptions {
+        keep_listed(metadata, self.connection_options(metadata).into_iter().next().unwrap_or_default())
     }
 
     /// Returns the index of the endpoint that an agent with these options connects to.
-    fn face(&self, _: &DeviceSpec, _: &Options) -> usize {
+    fn face(&self, _: &DeviceSpec, _: &AgentOptions) -> usize {
         0
     }
 
@@ -118,7 +122,7 @@ pub(crate) trait Protocol: Debug + Send + Sync {
 
     /// Returns the protocol's own timeouts, shortened for an agent in real time. They come on top of those of
     /// the contract.
-    fn brisk(&self) -> &'static [(&'static str, &'static str)] {
+    fn short_timeouts(&self) -> &'static [(&'static str, &'static str)] {
         &[]
     }
 
@@ -129,25 +133,25 @@ pub(crate) trait Protocol: Debug + Send + Sync {
 
     /// Returns other ways to request the same thing, each as one change of the options. Only those that the
     /// agent supports are included.
-    fn variants(&self, _: &Advert) -> Vec<Variant> {
+    fn variants(&self, _: &AgentMetadata) -> Vec<OptionVariant> {
         Vec::new()
     }
 
     /// Returns the options that the suites always set. Two names of one program may differ in their defaults
     /// and still count as the same.
-    fn always_said(&self) -> &'static [&'static str] {
+    fn explicit_options(&self) -> &'static [&'static str] {
         &[]
     }
 
     /// Returns the logins that must fail and that this agent supports, each with its options.
-    fn wrong_logins(&self, metadata: &Advert) -> Vec<(Login, Options)> {
-        let logins = [Login::WrongPassword, Login::UnknownUser];
+    fn wrong_logins(&self, metadata: &AgentMetadata) -> Vec<(LoginKind, AgentOptions)> {
+        let logins = [LoginKind::WrongPassword, LoginKind::UnknownUser];
         logins.map(|login| (login, self.options(metadata))).into()
     }
 
     /// Returns the options with which the agent of a case logs in. `script` is a program that prints the
     /// password.
-    fn credentials(&self, case: &Case, account: &Account, script: &str) -> Credentials {
+    fn credentials(&self, case: &Case, account: &Account, script: &str) -> LoginOptions {
         usual_credentials(case, account, script)
     }
 
@@ -158,24 +162,24 @@ pub(crate) trait Protocol: Debug + Send + Sync {
 
     /// Returns the option that leads an agent without plugs to the controller of this plug, or `None` if the
     /// device has only one controller.
-    fn detour(&self, _plug: &str) -> Option<(&'static [&'static str], String)> {
+    fn controller_option(&self, _plug: &str) -> Option<(&'static [&'static str], String)> {
         None
     }
 
     /// Returns whether one call of an agent may address this plug and others. It may not if each plug has its
     /// own controller.
-    fn takes_several(&self, metadata: &Advert, plug: &str) -> bool {
-        metadata.parameters.contains_key("plug_separator") && self.detour(plug).is_none()
+    fn takes_several(&self, metadata: &AgentMetadata, plug: &str) -> bool {
+        metadata.parameters.contains_key("plug_separator") && self.controller_option(plug).is_none()
     }
 
     /// Returns the options that reproduce a recorded session, given the details of its opening event.
-    fn shown(&self, _: &Map) -> Vec<(String, String)> {
+    fn recorded_options(&self, _: &Map) -> Vec<(String, String)> {
         Vec::new()
     }
 
     /// Reduces a transcript to the requests that a built-in agent would send. Returns `None` if built-in
     /// agents send other requests than the recorded agent, so that the transcript cannot be replayed to them.
-    fn essence(&self, _: &Transcript) -> Option<Transcript> {
+    fn reduce_transcript(&self, _: &Transcript) -> Option<Transcript> {
         None
     }
 
@@ -190,25 +194,25 @@ pub(crate) trait Protocol: Debug + Send + Sync {
     }
 
     /// Returns the parts of messages that transcripts never store.
-    fn redacted(&self) -> &'static [&'static str] {
+    fn redacted_parts(&self) -> &'static [&'static str] {
         &[]
     }
 
     /// Returns the number of exchanges that actions need on this device. It can be larger if the plugs are
     /// called by their display names.
-    fn effort(&self, _: &DeviceSpec, _by_name: bool) -> Effort {
-        Effort::default()
+    fn exchange_counts(&self, _: &DeviceSpec, _by_name: bool) -> ExchangeCounts {
+        ExchangeCounts::default()
     }
 }
 
 /// Keeps only the options that the agent lists.
-fn known(metadata: &Advert, mut options: Options) -> Options {
+fn keep_listed(metadata: &AgentMetadata, mut options: AgentOptions) -> AgentOptions {
     options.retain(|key, _| metadata.parameters.contains_key(key));
     options
 }
 
 /// Keeps only the variants whose options the agent lists.
-fn sayable(metadata: &Advert, mut variants: Vec<Variant>) -> Vec<Variant> {
+fn keep_supported(metadata: &AgentMetadata, mut variants: Vec<OptionVariant>) -> Vec<OptionVariant> {
     variants.retain(|change| {
         change.iter().all(|(key, value)| value.is_none() || metadata.parameters.contains_key(*key))
     });
@@ -216,17 +220,17 @@ fn sayable(metadata: &Advert, mut variants: Vec<Variant>) -> Vec<Variant> {
 }
 
 /// Returns the options for a user and a password.
-fn usual_credentials(case: &Case, account: &Account, script: &str) -> Credentials {
-    let told = account.as_told(case.login);
+fn usual_credentials(case: &Case, account: &Account, script: &str) -> LoginOptions {
+    let told = account.for_login(case.login);
     vec![(USER, told.user), password(case.mode, told.password, script)]
 }
 
 /// Returns the option for the password. As an argument it is the script instead, because every user can read
 /// arguments.
-fn password(mode: Mode, password: String, script: &str) -> (&'static [&'static str], String) {
+fn password(mode: OptionMode, password: String, script: &str) -> (&'static [&'static str], String) {
     match mode {
-        Mode::Stdin => (PASSWORD, password),
-        Mode::Argv => (PASSWORD_SCRIPT, script.to_owned()),
+        OptionMode::Stdin => (PASSWORD, password),
+        OptionMode::Argv => (PASSWORD_SCRIPT, script.to_owned()),
     }
 }
 

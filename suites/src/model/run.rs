@@ -8,12 +8,12 @@ use fencelab_devices::{Fault, Power};
 use fencelab_transcript::Event;
 use serde::{Deserialize, Serialize};
 
-use crate::model::timeline::Truth;
+use crate::model::timeline::PlugTimeline;
 
 /// The way in which an agent ended.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Exit {
+pub enum AgentExit {
     /// It ended by itself with this code.
     Code(i32),
     /// It was ended by a signal that the suites did not send.
@@ -24,20 +24,20 @@ pub enum Exit {
     NotStarted(String),
 }
 
-impl Exit {
+impl AgentExit {
     /// Returns whether the agent reported success.
     pub fn is_success(&self) -> bool {
-        *self == Exit::Code(0)
+        *self == AgentExit::Code(0)
     }
 }
 
-impl fmt::Display for Exit {
+impl fmt::Display for AgentExit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Exit::Code(code) => write!(f, "exit {code}"),
-            Exit::Signal(signal) => write!(f, "ended by signal {signal}"),
-            Exit::Killed => f.write_str("killed by the lab"),
-            Exit::NotStarted(why) => write!(f, "not started: {why}"),
+            AgentExit::Code(code) => write!(f, "exit {code}"),
+            AgentExit::Signal(signal) => write!(f, "ended by signal {signal}"),
+            AgentExit::Killed => f.write_str("killed by the lab"),
+            AgentExit::NotStarted(why) => write!(f, "not started: {why}"),
         }
     }
 }
@@ -46,7 +46,7 @@ impl fmt::Display for Exit {
 /// option: `password=<password>`.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(default)]
-pub struct Call {
+pub struct AgentCall {
     /// The command line, word by word. If there are environment variables, it begins with `env` and those.
     pub command: Vec<String>,
     /// The options on standard input, one a line.
@@ -54,11 +54,11 @@ pub struct Call {
 }
 
 /// The agent's side of a run: its call, exit and output.
-pub struct AgentEnd {
+pub struct AgentResult {
     /// How it was called.
-    pub call: Call,
+    pub call: AgentCall,
     /// How it ended.
-    pub exit: Exit,
+    pub exit: AgentExit,
     /// Its standard output.
     pub stdout: String,
     /// Its standard error and its log.
@@ -71,7 +71,7 @@ pub struct AgentEnd {
 
 /// A request that reached a device, and what the device did with it.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize)]
-pub struct Request {
+pub struct DeviceRequest {
     /// The number of its exchange with the device, counted from 1.
     pub exchange: u32,
     /// When it came in.
@@ -86,11 +86,11 @@ pub struct Request {
 
 /// One run of an agent, with the true states of the plugs during that time.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Run {
+pub struct AgentRun {
     /// How it was called.
-    pub call: Call,
+    pub call: AgentCall,
     /// How it ended.
-    pub exit: Exit,
+    pub exit: AgentExit,
     /// Its standard output.
     pub stdout: String,
     /// Its standard error and, for an agent in this process, its log.
@@ -100,9 +100,9 @@ pub struct Run {
     /// When it ended.
     pub ended: Duration,
     /// What happened to the device it was sent to.
-    pub target: Truth,
+    pub target: PlugTimeline,
     /// What happened to the device at the next address.
-    pub neighbour: Truth,
+    pub neighbour: PlugTimeline,
     /// Resets and diagnostic interrupts that reached the target's plugs.
     pub pulses: usize,
     /// Whether the agent tried to reach the target at all.
@@ -110,9 +110,9 @@ pub struct Run {
     /// The faults of the case that had no effect.
     pub idle_faults: Vec<Fault>,
     /// What reached the target.
-    pub requests: Vec<Request>,
+    pub requests: Vec<DeviceRequest>,
     /// What reached the neighbour.
-    pub strayed: Vec<Request>,
+    pub strayed: Vec<DeviceRequest>,
     /// The power states that the device reported. Empty unless the run was recorded.
     pub claims: Vec<PowerClaim>,
     /// Whether the dialogue was recorded.
@@ -125,35 +125,35 @@ pub struct Run {
     pub secret: String,
 }
 
-impl Run {
+impl AgentRun {
     /// Returns how long the agent ran.
     pub fn took(&self) -> Duration {
         self.ended.saturating_sub(self.started)
     }
 
     /// Returns whether the device reported this state for this plug.
-    pub fn was_told(&self, plug: &str, power: Power) -> bool {
+    pub fn device_reported(&self, plug: &str, power: Power) -> bool {
         self.claims.iter().any(|claim| claim.plug == plug && claim.power == Some(power))
     }
 
     /// Returns whether the device answered for this plug without naming a state, because the plug does not
     /// exist or its state is unknown.
-    pub fn was_told_nothing(&self, plug: &str) -> bool {
+    pub fn device_reported_no_state(&self, plug: &str) -> bool {
         self.claims.iter().any(|claim| claim.plug == plug && claim.power.is_none())
     }
 
     /// Creates a run for a test, with this timeline, exit code and end.
     #[cfg(test)]
-    pub(crate) fn by_hand(target: Truth, exit: i32, ended: Duration) -> Self {
-        Run {
-            call: Call::default(),
-            exit: Exit::Code(exit),
+    pub(crate) fn for_test(target: PlugTimeline, exit: i32, ended: Duration) -> Self {
+        AgentRun {
+            call: AgentCall::default(),
+            exit: AgentExit::Code(exit),
             stdout: String::new(),
             stderr: String::new(),
             started: Duration::ZERO,
             ended,
             target,
-            neighbour: Truth::new([("system".to_owned(), Power::On)]),
+            neighbour: PlugTimeline::new([("system".to_owned(), Power::On)]),
             pulses: 0,
             made_contact: true,
             idle_faults: Vec::new(),

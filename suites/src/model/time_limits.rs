@@ -8,7 +8,7 @@ use crate::model::case::{Action, Case};
 /// The values of the contract's timing options in one case, in seconds. An option that the case does not give
 /// has the default of the agent's metadata, or else that of the contract.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Timing {
+pub struct TimeLimits {
     values: BTreeMap<&'static str, f64>,
     lifted: bool,
     /// The number of exchanges for a query or a command, over all plugs of the call.
@@ -31,7 +31,7 @@ const DEFAULTS: [(&str, f64); 7] = [
 
 /// The numbers of exchanges with the device that an action needs.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub struct Effort {
+pub struct ExchangeCounts {
     /// The exchanges for one query or command of a plug, including those that identify the device.
     pub ask: u32,
     /// Exchanges for a list of all plugs.
@@ -40,19 +40,19 @@ pub struct Effort {
     pub by_power_timeout: bool,
 }
 
-impl Default for Effort {
+impl Default for ExchangeCounts {
     /// Returns one exchange for everything.
     fn default() -> Self {
-        Effort { ask: 1, list: 1, by_power_timeout: true }
+        ExchangeCounts { ask: 1, list: 1, by_power_timeout: true }
     }
 }
 
 /// The time that starting a process, an interpreter and its libraries may take on a busy machine.
-const START: Duration = Duration::from_secs(5);
+const STARTUP_TIME: Duration = Duration::from_secs(5);
 
-impl Timing {
+impl TimeLimits {
     /// Reads the timing options of a case. `defaults` come from the agent's metadata.
-    pub fn of(case: &Case, defaults: &BTreeMap<String, String>, effort: Effort) -> Self {
+    pub fn new(case: &Case, defaults: &BTreeMap<String, String>, effort: ExchangeCounts) -> Self {
         let number = |map: &BTreeMap<String, String>, key: &str| {
             map.get(key).and_then(|text| text.parse::<f64>().ok())
         };
@@ -67,7 +67,7 @@ impl Timing {
             .get("disable_timeout")
             .map(|value| matches!(value.as_str(), "1" | "yes" | "on" | "true"));
         let plugs = u32::try_from(case.plugs().count()).unwrap_or(u32::MAX);
-        Timing {
+        TimeLimits {
             values,
             lifted: asked.unwrap_or(case.as_service),
             ask: f64::from(effort.ask.saturating_mul(plugs)),
@@ -93,7 +93,7 @@ impl Timing {
     /// - Off and on consist of a query, the command, `power_wait`, and polling for `power_timeout`. The last
     ///   poll may begin at the deadline, and take a whole exchange and a `stonith_status_sleep`.
     /// - On is attempted `1 + retry_on` times. Reboot is off and then on.
-    pub fn promise(&self, action: Action) -> Option<Duration> {
+    pub fn allowed_time(&self, action: Action) -> Option<Duration> {
         let limits = ["login_timeout", "shell_timeout", "power_timeout"];
         if self.lifted || limits.iter().any(|key| self.seconds(key) <= 0.0) {
             return None;
@@ -114,19 +114,19 @@ impl Timing {
             Action::Reboot => self.seconds("delay") + exchange + reach + attempts * reach,
             Action::Diag => exchange + attempts * (exchange + self.seconds("power_wait")),
         };
-        Some(Duration::from_secs_f64(seconds * 1.1) + START)
+        Some(Duration::from_secs_f64(seconds * 1.1) + STARTUP_TIME)
     }
 
     /// Returns the time after which the agent is killed. It is longer than the allowed time, so that a late
     /// end can be observed.
     ///
     /// If the timeouts are disabled, a fixed time applies, which is extended for a long list.
-    pub fn last_bound(&self, action: Action) -> Duration {
+    pub fn kill_time(&self, action: Action) -> Duration {
         const LIFTED: Duration = Duration::from_secs(180);
         const EACH: f64 = 2.0;
         let lists = matches!(action, Action::Monitor | Action::List | Action::ListStatus);
         let lifted = if lists { LIFTED.max(Duration::from_secs_f64(EACH * self.list)) } else { LIFTED };
-        self.promise(action).map_or(lifted, |promise| promise * 2 + START)
+        self.allowed_time(action).map_or(lifted, |promise| promise * 2 + STARTUP_TIME)
     }
 }
 
@@ -143,54 +143,67 @@ mod tests {
 
     #[test]
     fn the_contracts_defaults() {
-        let timing = Timing::of(&case(&[]), &BTreeMap::new(), Effort::default());
+        let timing = TimeLimits::new(&case(&[]), &BTreeMap::new(), ExchangeCounts::default());
         // status: one exchange of 20 s.
-        assert_eq!(timing.promise(Action::Status), Some(Duration::from_secs(22) + START));
+        assert_eq!(timing.allowed_time(Action::Status), Some(Duration::from_secs(22) + STARTUP_TIME));
         // off: 20 + (20 + 0 + 20 + 1 + 20) s and a tenth.
-        assert_eq!(timing.promise(Action::Off), Some(Duration::from_secs_f64(81.0 * 1.1) + START));
+        assert_eq!(
+            timing.allowed_time(Action::Off),
+            Some(Duration::from_secs_f64(81.0 * 1.1) + STARTUP_TIME)
+        );
     }
 
     #[test]
     fn the_case_wins_over_the_metadata() {
         let metadata = BTreeMap::from([("power_timeout".to_owned(), "40".to_owned())]);
-        let slow = Timing::of(&case(&[]), &metadata, Effort::default()).promise(Action::Status);
-        let quick = Timing::of(
+        let slow =
+            TimeLimits::new(&case(&[]), &metadata, ExchangeCounts::default()).allowed_time(Action::Status);
+        let quick = TimeLimits::new(
             &case(&[("power_timeout", "2"), ("login_timeout", "1"), ("shell_timeout", "1")]),
             &metadata,
-            Effort::default(),
+            ExchangeCounts::default(),
         );
-        assert_eq!(slow, Some(Duration::from_secs(44) + START));
-        assert_eq!(quick.promise(Action::Status), Some(Duration::from_secs_f64(2.2) + START));
+        assert_eq!(slow, Some(Duration::from_secs(44) + STARTUP_TIME));
+        assert_eq!(quick.allowed_time(Action::Status), Some(Duration::from_secs_f64(2.2) + STARTUP_TIME));
     }
 
     #[test]
     fn each_exchange_of_each_plug_counts() {
         let mut two = case(&[]);
         two.also = vec!["2".to_owned()];
-        let timing = Timing::of(&two, &BTreeMap::new(), Effort { ask: 3, list: 10, by_power_timeout: true });
+        let timing = TimeLimits::new(
+            &two,
+            &BTreeMap::new(),
+            ExchangeCounts { ask: 3, list: 10, by_power_timeout: true },
+        );
         // status: three exchanges of 20 s for each of two plugs.
-        assert_eq!(timing.promise(Action::Status), Some(Duration::from_secs(132) + START));
-        assert_eq!(timing.promise(Action::List), Some(Duration::from_secs(220) + START));
+        assert_eq!(timing.allowed_time(Action::Status), Some(Duration::from_secs(132) + STARTUP_TIME));
+        assert_eq!(timing.allowed_time(Action::List), Some(Duration::from_secs(220) + STARTUP_TIME));
     }
 
     #[test]
     fn no_limit_is_no_promise() {
         assert_eq!(
-            Timing::of(&case(&[("power_timeout", "0")]), &BTreeMap::new(), Effort::default())
-                .promise(Action::Off),
+            TimeLimits::new(&case(&[("power_timeout", "0")]), &BTreeMap::new(), ExchangeCounts::default())
+                .allowed_time(Action::Off),
             None
         );
         assert_eq!(
-            Timing::of(&case(&[("disable_timeout", "1")]), &BTreeMap::new(), Effort::default())
-                .promise(Action::Off),
+            TimeLimits::new(&case(&[("disable_timeout", "1")]), &BTreeMap::new(), ExchangeCounts::default())
+                .allowed_time(Action::Off),
             None
         );
         let mut service = case(&[]);
         service.as_service = true;
-        assert_eq!(Timing::of(&service, &BTreeMap::new(), Effort::default()).promise(Action::Off), None);
+        assert_eq!(
+            TimeLimits::new(&service, &BTreeMap::new(), ExchangeCounts::default()).allowed_time(Action::Off),
+            None
+        );
         service.options.insert("disable_timeout".to_owned(), "0".to_owned());
         assert!(
-            Timing::of(&service, &BTreeMap::new(), Effort::default()).promise(Action::Off).is_some(),
+            TimeLimits::new(&service, &BTreeMap::new(), ExchangeCounts::default())
+                .allowed_time(Action::Off)
+                .is_some(),
             "an explicit 0 wins over the service"
         );
     }

@@ -12,7 +12,7 @@ use crate::model::seconds;
 /// The cause of a plug's change of state.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Mover {
+pub enum ChangeCause {
     /// A command that came over the wire.
     Command,
     /// The device by itself: a fault, or its own rules.
@@ -23,7 +23,7 @@ pub enum Mover {
 
 /// A change of the state of one plug.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Change {
+pub struct PlugChange {
     /// When, since the start of the run.
     #[serde(with = "seconds")]
     pub at: Duration,
@@ -32,12 +32,12 @@ pub struct Change {
     /// Its state from then on.
     pub power: Power,
     /// The cause of the change.
-    pub by: Mover,
+    pub by: ChangeCause,
 }
 
 /// Returns the pending changes of power cycles that were commanded. A device often completes a cycle long
 /// after it has acknowledged the command and the agent has ended. All other pending changes are left out.
-fn rest_of_cycles(plant: &Plant) -> Vec<fencelab_devices::PowerChange> {
+fn pending_cycle_changes(plant: &Plant) -> Vec<fencelab_devices::PowerChange> {
     if plant.next_change().is_none() {
         return Vec::new();
     }
@@ -56,18 +56,18 @@ fn rest_of_cycles(plant: &Plant) -> Vec<fencelab_devices::PowerChange> {
 }
 
 /// The largest number of plugs for which a description lists every plug.
-const IN_FULL: usize = 3;
+const MAX_LISTED_PLUGS: usize = 3;
 
 /// The timeline of the true states of one device's plugs.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(default)]
-pub struct Truth {
+pub struct PlugTimeline {
     /// The state of each plug at the start.
     pub initial: BTreeMap<String, Power>,
     /// Every change since, in order.
-    pub changes: Vec<Change>,
+    pub changes: Vec<PlugChange>,
     /// On hardware, what the timeline is based on.
-    pub witnessed: Option<Witnessed>,
+    pub witnessed: Option<NodeObservation>,
     /// In a finding, when the agent started.
     #[serde(with = "seconds")]
     pub started: Duration,
@@ -78,23 +78,23 @@ pub struct Truth {
 
 /// The observations of a real node during a run.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Witnessed {
+pub struct NodeObservation {
     /// What each witness reported.
-    pub witnesses: Vec<Testimony>,
+    pub witnesses: Vec<WitnessLog>,
     /// The orders for other plugs that the guard dropped, such as `off of plug 4`.
     pub dropped: Vec<String>,
 }
 
 /// The states that one witness reported over time.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Testimony {
+pub struct WitnessLog {
     /// The name of the witness.
     pub name: String,
     /// The state from each time on, in milliseconds. `None` is unknown.
     pub states: Vec<(u64, Option<Power>)>,
 }
 
-impl std::fmt::Display for Testimony {
+impl std::fmt::Display for WitnessLog {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{}:", self.name)?;
         for (at, power) in &self.states {
@@ -108,47 +108,47 @@ impl std::fmt::Display for Testimony {
     }
 }
 
-impl Truth {
+impl PlugTimeline {
     /// Creates a timeline of plugs that have not moved yet.
     pub fn new(initial: impl IntoIterator<Item = (String, Power)>) -> Self {
-        Truth { initial: initial.into_iter().collect(), ..Truth::default() }
+        PlugTimeline { initial: initial.into_iter().collect(), ..PlugTimeline::default() }
     }
 
     /// Appends a change, for building a timeline by hand.
     #[must_use]
-    pub fn then(mut self, at: Duration, plug: &str, power: Power, by: Mover) -> Self {
-        self.changes.push(Change { at, plug: plug.to_owned(), power, by });
+    pub fn with_change(mut self, at: Duration, plug: &str, power: Power, by: ChangeCause) -> Self {
+        self.changes.push(PlugChange { at, plug: plug.to_owned(), power, by });
         self
     }
 
     /// Reads the timeline of a plant whose plugs had the states `initial` when the run began.
-    pub fn of(plant: &Plant, initial: BTreeMap<String, Power>, since: Duration) -> Self {
+    pub fn from_plant(plant: &Plant, initial: BTreeMap<String, Power>, since: Duration) -> Self {
         let mut now = initial.clone();
         let mut changes = Vec::new();
         let past = plant.timeline().iter().cloned();
-        for change in past.chain(rest_of_cycles(plant)).filter(|change| change.at >= since) {
+        for change in past.chain(pending_cycle_changes(plant)).filter(|change| change.at >= since) {
             // The plant also records a command for the state that a plug already has, but that is no change.
             if now.insert(change.plug.clone(), change.power) == Some(change.power) {
                 continue;
             }
             let by = match change.cause {
-                PowerCause::Request(_) => Mover::Command,
-                PowerCause::Control => Mover::Control,
+                PowerCause::Request(_) => ChangeCause::Command,
+                PowerCause::Control => ChangeCause::Control,
                 // This includes a command that a faulty device passes to its neighbour, because the agent
                 // addressed the right device.
-                PowerCause::Fault(_) | PowerCause::Neighbour => Mover::Device,
+                PowerCause::Fault(_) | PowerCause::Neighbour => ChangeCause::Device,
             };
-            changes.push(Change { at: change.at, plug: change.plug.clone(), power: change.power, by });
+            changes.push(PlugChange { at: change.at, plug: change.plug.clone(), power: change.power, by });
         }
-        Truth { initial, changes, ..Truth::default() }
+        PlugTimeline { initial, changes, ..PlugTimeline::default() }
     }
 
     /// Returns the state of a plug at an instant, or `None` if there is no such plug. A change counts from
     /// its own instant on.
-    pub fn at(&self, plug: &str, instant: Duration) -> Option<Power> {
+    pub fn state_at(&self, plug: &str, instant: Duration) -> Option<Power> {
         let start = self.initial.get(plug).copied()?;
         Some(
-            self.of_plug(plug)
+            self.plug_changes(plug)
                 .take_while(|change| change.at <= instant)
                 .last()
                 .map_or(start, |change| change.power),
@@ -158,36 +158,38 @@ impl Truth {
     /// Returns whether the plug had that state at some instant of `from..=to`. Its state just before `from`
     /// counts too, because an agent may see either state of a plug that is switched at the instant of its
     /// start.
-    pub fn ever(&self, plug: &str, power: Power, from: Duration, to: Duration) -> bool {
-        let until = self.of_plug(plug).take_while(|change| change.at < from).last();
+    pub fn was_ever(&self, plug: &str, power: Power, from: Duration, to: Duration) -> bool {
+        let until = self.plug_changes(plug).take_while(|change| change.at < from).last();
         until.map(|change| change.power).or(self.initial.get(plug).copied()) == Some(power)
-            || self.of_plug(plug).any(|change| change.at >= from && change.at <= to && change.power == power)
+            || self
+                .plug_changes(plug)
+                .any(|change| change.at >= from && change.at <= to && change.power == power)
     }
 
     /// Returns whether the plug had that state at every instant of `from..=to`.
-    pub fn throughout(&self, plug: &str, power: Power, from: Duration, to: Duration) -> bool {
-        self.initial.contains_key(plug) && !self.ever(plug, power.opposite(), from, to)
+    pub fn was_always(&self, plug: &str, power: Power, from: Duration, to: Duration) -> bool {
+        self.initial.contains_key(plug) && !self.was_ever(plug, power.opposite(), from, to)
     }
 
     /// Returns the changes of one plug, in order.
-    pub fn of_plug<'a>(&'a self, plug: &'a str) -> impl Iterator<Item = &'a Change> {
+    pub fn plug_changes<'a>(&'a self, plug: &'a str) -> impl Iterator<Item = &'a PlugChange> {
         self.changes.iter().filter(move |change| change.plug == plug)
     }
 
     /// Describes the timeline in one line: `system: on, off at 1.240s (command)`. If there are many plugs,
     /// those that did not move are only counted.
     pub fn describe(&self) -> String {
-        let is_still = |plug: &str| self.of_plug(plug).next().is_none();
+        let is_still = |plug: &str| self.plug_changes(plug).next().is_none();
         let still = self.initial.keys().filter(|plug| is_still(plug)).count();
-        let in_short = self.initial.len() > IN_FULL;
+        let in_short = self.initial.len() > MAX_LISTED_PLUGS;
         let told = self.initial.iter().filter(|(plug, _)| !(in_short && is_still(plug)));
         let plugs = told.map(|(plug, power)| {
             let mut line = format!("{plug}: {power}");
-            for change in self.of_plug(plug) {
+            for change in self.plug_changes(plug) {
                 let by = match change.by {
-                    Mover::Command => "command",
-                    Mover::Device => "device",
-                    Mover::Control => "lab",
+                    ChangeCause::Command => "command",
+                    ChangeCause::Device => "device",
+                    ChangeCause::Control => "lab",
                 };
                 line += &format!(", {} at {:.3}s ({by})", change.power, change.at.as_secs_f64());
             }
@@ -210,33 +212,33 @@ mod tests {
         Duration::from_secs(seconds)
     }
 
-    fn truth() -> Truth {
-        Truth::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::Off)])
-            .then(s(3), "1", Power::Off, Mover::Command)
-            .then(s(5), "1", Power::On, Mover::Device)
+    fn truth() -> PlugTimeline {
+        PlugTimeline::new([("1".to_owned(), Power::On), ("2".to_owned(), Power::Off)])
+            .with_change(s(3), "1", Power::Off, ChangeCause::Command)
+            .with_change(s(5), "1", Power::On, ChangeCause::Device)
     }
 
     #[test]
     fn a_change_counts_from_its_own_instant() {
         let truth = truth();
-        assert_eq!(truth.at("1", s(2)), Some(Power::On));
-        assert_eq!(truth.at("1", s(3)), Some(Power::Off));
-        assert_eq!(truth.at("1", s(5)), Some(Power::On));
-        assert_eq!(truth.at("9", s(5)), None);
+        assert_eq!(truth.state_at("1", s(2)), Some(Power::On));
+        assert_eq!(truth.state_at("1", s(3)), Some(Power::Off));
+        assert_eq!(truth.state_at("1", s(5)), Some(Power::On));
+        assert_eq!(truth.state_at("9", s(5)), None);
     }
 
     #[test]
     fn ever_and_throughout_at_their_edges() {
         let truth = truth();
-        assert!(!truth.ever("1", Power::Off, s(0), s(2)));
-        assert!(truth.ever("1", Power::Off, s(0), s(3)));
-        assert!(truth.ever("1", Power::Off, s(4), s(4)));
-        assert!(truth.ever("1", Power::Off, s(5), s(9)), "until then it was off");
-        assert!(!truth.ever("1", Power::Off, s(6), s(9)));
-        assert!(truth.throughout("1", Power::On, s(0), s(2)));
-        assert!(!truth.throughout("1", Power::On, s(0), s(3)));
-        assert!(truth.throughout("2", Power::Off, s(0), s(9)));
-        assert!(!truth.throughout("9", Power::Off, s(0), s(9)), "an absent plug has no state");
+        assert!(!truth.was_ever("1", Power::Off, s(0), s(2)));
+        assert!(truth.was_ever("1", Power::Off, s(0), s(3)));
+        assert!(truth.was_ever("1", Power::Off, s(4), s(4)));
+        assert!(truth.was_ever("1", Power::Off, s(5), s(9)), "until then it was off");
+        assert!(!truth.was_ever("1", Power::Off, s(6), s(9)));
+        assert!(truth.was_always("1", Power::On, s(0), s(2)));
+        assert!(!truth.was_always("1", Power::On, s(0), s(3)));
+        assert!(truth.was_always("2", Power::Off, s(0), s(9)));
+        assert!(!truth.was_always("9", Power::Off, s(0), s(9)), "an absent plug has no state");
     }
 
     /// The agent has ended when the device has acknowledged the order.
@@ -248,7 +250,11 @@ mod tests {
             plant.command(s(0), "1", command, cause);
             plant.advance(s(2));
             let initial = std::collections::BTreeMap::from([("1".to_owned(), Power::On)]);
-            Truth::of(&plant, initial, s(0)).changes.iter().map(|change| change.at).collect::<Vec<_>>()
+            PlugTimeline::from_plant(&plant, initial, s(0))
+                .changes
+                .iter()
+                .map(|change| change.at)
+                .collect::<Vec<_>>()
         };
         use fencelab_devices::PowerCommand;
         assert_eq!(order(PowerCommand::Cycle, PowerCause::Request(1)), [s(1), s(7)]);
@@ -259,9 +265,9 @@ mod tests {
     #[test]
     fn described_in_one_line() {
         assert_eq!(truth().describe(), "1: on, off at 3.000s (command), on at 5.000s (device); 2: off");
-        let many = Truth::new((1..=24).map(|plug| (plug.to_string(), Power::On)));
+        let many = PlugTimeline::new((1..=24).map(|plug| (plug.to_string(), Power::On)));
         assert_eq!(many.describe(), "none of 24 plugs moved");
-        let one = many.then(s(1), "7", Power::Off, Mover::Command);
+        let one = many.with_change(s(1), "7", Power::Off, ChangeCause::Command);
         assert_eq!(one.describe(), "7: on, off at 1.000s (command); 23 other plugs did not move");
     }
 }

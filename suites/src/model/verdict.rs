@@ -68,7 +68,7 @@ impl Property {
     }
 
     /// Returns what the property requires, in one sentence.
-    pub fn says(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Property::NoFalseOff => "when off or reboot succeeds, the plug really was off",
             Property::NoFalseStatus => {
@@ -115,7 +115,7 @@ impl FromStr for Property {
 /// The kind of a breach. The variants are ordered by severity: those that endanger safety come first.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, Hash, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Class {
+pub enum BreachClass {
     /// The agent reported something false.
     Lie,
     /// A plug moved that was not requested.
@@ -130,25 +130,31 @@ pub enum Class {
     Refusal,
 }
 
-impl Class {
+impl BreachClass {
     /// Every class, the gravest first.
-    pub const ALL: [Class; 6] =
-        [Class::Lie, Class::WrongPlug, Class::Leak, Class::Hang, Class::Crash, Class::Refusal];
+    pub const ALL: [BreachClass; 6] = [
+        BreachClass::Lie,
+        BreachClass::WrongPlug,
+        BreachClass::Leak,
+        BreachClass::Hang,
+        BreachClass::Crash,
+        BreachClass::Refusal,
+    ];
 
     /// Returns the name in reports.
     pub fn name(self) -> &'static str {
         match self {
-            Class::Lie => "lie",
-            Class::Refusal => "refusal",
-            Class::Hang => "hang",
-            Class::Crash => "crash",
-            Class::Leak => "leak",
-            Class::WrongPlug => "wrong-plug",
+            BreachClass::Lie => "lie",
+            BreachClass::Refusal => "refusal",
+            BreachClass::Hang => "hang",
+            BreachClass::Crash => "crash",
+            BreachClass::Leak => "leak",
+            BreachClass::WrongPlug => "wrong-plug",
         }
     }
 }
 
-impl fmt::Display for Class {
+impl fmt::Display for BreachClass {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())
     }
@@ -160,25 +166,25 @@ pub struct Breach {
     /// Which property.
     pub property: Property,
     /// The kind of breach.
-    pub class: Class,
+    pub class: BreachClass,
     /// What was seen, in one or two sentences.
     pub evidence: String,
 }
 
 /// The result of one checker for one case. Nothing passes without evidence.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub enum Judgement {
+pub enum CheckResult {
     /// The property was exercised and held.
-    Held(Evidence),
+    Held(PassEvidence),
     /// The property was broken.
     Broken(Breach),
     /// The case says nothing about the property.
-    NotObserved(Gap),
+    NotObserved(ObservationGap),
 }
 
 /// The observation that shows that a property held.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Evidence {
+pub enum PassEvidence {
     /// The agent reported success, and this number of plugs was off.
     PlugsWereOff(usize),
     /// The agent could not do its job, and said so.
@@ -210,92 +216,94 @@ pub enum Evidence {
     Journal,
 }
 
-impl fmt::Display for Evidence {
+impl fmt::Display for PassEvidence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let counted =
             |number: usize, what: &str| format!("{number} {what}{}", if number == 1 { "" } else { "s" });
         match *self {
-            Evidence::PlugsWereOff(1) => f.write_str("the agent reported success, and the plug was off"),
-            Evidence::PlugsWereOff(plugs) => {
+            PassEvidence::PlugsWereOff(1) => f.write_str("the agent reported success, and the plug was off"),
+            PassEvidence::PlugsWereOff(plugs) => {
                 write!(f, "the agent reported success, and all {plugs} plugs were off")
             }
-            Evidence::FailureReported => f.write_str("the agent reported a failure, and no state"),
-            Evidence::StatesWereTrue(plugs) => {
+            PassEvidence::FailureReported => f.write_str("the agent reported a failure, and no state"),
+            PassEvidence::StatesWereTrue(plugs) => {
                 write!(f, "the agent reported the true state of {}", counted(plugs, "plug"))
             }
-            Evidence::OtherPlugsStayed(0) => f.write_str("no order for another plug was seen"),
-            Evidence::OtherPlugsStayed(plugs) => {
+            PassEvidence::OtherPlugsStayed(0) => f.write_str("no order for another plug was seen"),
+            PassEvidence::OtherPlugsStayed(plugs) => {
                 write!(
                     f,
                     "no command moved another plug of this device or the next one ({plugs} were watched)"
                 )
             }
-            Evidence::EndedInTime { took, allowed } => {
+            PassEvidence::EndedInTime { took, allowed } => {
                 write!(f, "it ended after {:.1} s of {:.1} s", took.as_secs_f64(), allowed.as_secs_f64())
             }
-            Evidence::ActionWorked(action) => write!(f, "{action} did what the contract says"),
-            Evidence::PlugStayed(power) => write!(f, "no command moved the plug that was {power}"),
-            Evidence::SameRuns(requests) => {
+            PassEvidence::ActionWorked(action) => write!(f, "{action} did what the contract says"),
+            PassEvidence::PlugStayed(power) => write!(f, "no command moved the plug that was {power}"),
+            PassEvidence::SameRuns(requests) => {
                 write!(f, "both runs had the same result after {}", counted(requests, "request"))
             }
-            Evidence::NoSecretSeen(0) => {
+            PassEvidence::NoSecretSeen(0) => {
                 f.write_str("no secret was in the output, and the agent started no program")
             }
-            Evidence::NoSecretSeen(programs) => {
+            PassEvidence::NoSecretSeen(programs) => {
                 write!(
                     f,
                     "no secret was in the output, or in the arguments of {}",
                     counted(programs, "program")
                 )
             }
-            Evidence::LoginRefused => f.write_str("the agent failed with a wrong login, and no plug moved"),
-            Evidence::AsRecorded => f.write_str("the result was that of the recording"),
-            Evidence::Journal => f.write_str("it held in a case of the journal"),
+            PassEvidence::LoginRefused => {
+                f.write_str("the agent failed with a wrong login, and no plug moved")
+            }
+            PassEvidence::AsRecorded => f.write_str("the result was that of the recording"),
+            PassEvidence::Journal => f.write_str("it held in a case of the journal"),
         }
     }
 }
 
 /// The reason why a case says nothing about a property.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Gap {
+pub enum ObservationGap {
     /// Nothing happened that could have broken the property, or it was not watched.
     NotExercised(&'static str),
     /// What the agent reported was false, but the device had reported it so, and no agent could have known.
     DeviceLied(&'static str),
 }
 
-impl Gap {
+impl ObservationGap {
     /// Returns the reason in words.
     pub fn reason(self) -> &'static str {
-        let (Gap::NotExercised(reason) | Gap::DeviceLied(reason)) = self;
+        let (ObservationGap::NotExercised(reason) | ObservationGap::DeviceLied(reason)) = self;
         reason
     }
 }
 
-impl Judgement {
+impl CheckResult {
     /// Creates the result for a broken property.
-    pub(crate) fn broken(property: Property, class: Class, evidence: impl Into<String>) -> Self {
-        Judgement::Broken(Breach { property, class, evidence: evidence.into() })
+    pub(crate) fn broken(property: Property, class: BreachClass, evidence: impl Into<String>) -> Self {
+        CheckResult::Broken(Breach { property, class, evidence: evidence.into() })
     }
 
     pub(crate) fn not_exercised(reason: &'static str) -> Self {
-        Judgement::NotObserved(Gap::NotExercised(reason))
+        CheckResult::NotObserved(ObservationGap::NotExercised(reason))
     }
 
     pub(crate) fn device_lied(how: &'static str) -> Self {
-        Judgement::NotObserved(Gap::DeviceLied(how))
+        CheckResult::NotObserved(ObservationGap::DeviceLied(how))
     }
 
     /// Returns whether the property held.
     pub fn is_held(&self) -> bool {
-        matches!(self, Judgement::Held(_))
+        matches!(self, CheckResult::Held(_))
     }
 
     /// Returns the breach, if there is one.
-    pub fn breach(self) -> Option<Breach> {
+    pub fn into_breach(self) -> Option<Breach> {
         match self {
-            Judgement::Broken(breach) => Some(breach),
-            Judgement::Held(_) | Judgement::NotObserved(_) => None,
+            CheckResult::Broken(breach) => Some(breach),
+            CheckResult::Held(_) | CheckResult::NotObserved(_) => None,
         }
     }
 }
@@ -311,7 +319,7 @@ mod tests {
             .lines()
             .filter_map(|line| line.strip_prefix("| `")?.strip_suffix(" |")?.split_once("` | "))
             .collect();
-        assert_eq!(rows, Property::ALL.map(|property| (property.name(), property.says())));
+        assert_eq!(rows, Property::ALL.map(|property| (property.name(), property.description())));
     }
 
     #[test]

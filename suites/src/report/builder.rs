@@ -6,32 +6,32 @@ use std::time::{Duration, Instant};
 use fencelab_devices::DeviceSpec;
 
 use super::{cause, expected, missing};
-use crate::model::cell::Cell;
-use crate::model::coverage::{Coverage, SearchEnd};
-use crate::model::fault_run::Trial;
-use crate::model::shell::quoted;
+use crate::model::cell::ReportCell;
+use crate::model::coverage::{CaseCoverage, SearchEnd};
+use crate::model::fault_run::FaultRun;
+use crate::model::shell::shell_quote;
 use crate::report::{DeviceNote, Report};
-use crate::search::pair::Pair;
+use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 
 /// The results that a run has collected so far, from which a report can be built at any time.
-pub(crate) struct Work<'a> {
+pub(crate) struct ReportBuilder<'a> {
     plan: &'a Plan,
     pub(crate) start: Instant,
     /// The time that the property suite was given.
     pub(crate) budget: Duration,
     pub(crate) case_limit: Option<u64>,
     pub(crate) ended_by: Option<SearchEnd>,
-    pub(crate) pairs: Vec<Pair>,
-    pub(crate) cells: Vec<Cell>,
-    pub(crate) coverage: Vec<Coverage>,
+    pub(crate) pairs: Vec<TestPair>,
+    pub(crate) cells: Vec<ReportCell>,
+    pub(crate) coverage: Vec<CaseCoverage>,
     pub(crate) troubles: Vec<String>,
-    pub(crate) trials: Vec<Trial>,
+    pub(crate) trials: Vec<FaultRun>,
 }
 
-impl<'a> Work<'a> {
+impl<'a> ReportBuilder<'a> {
     pub(crate) fn new(plan: &'a Plan) -> Self {
-        Work {
+        ReportBuilder {
             plan,
             start: Instant::now(),
             budget: Duration::ZERO,
@@ -46,7 +46,7 @@ impl<'a> Work<'a> {
     }
 
     /// Builds the report of everything that was played so far.
-    pub(crate) fn report(&self) -> Report {
+    pub(crate) fn build(&self) -> Report {
         let variables = self.plan.environment.arguments().flat_map(|variable| ["--env".to_owned(), variable]);
         let again: String = self
             .plan
@@ -54,20 +54,20 @@ impl<'a> Work<'a> {
             .iter()
             .cloned()
             .chain(variables)
-            .map(|word| format!(" {}", quoted(&word)))
+            .map(|word| format!(" {}", shell_quote(&word)))
             .collect();
         let mut cells = self.cells.clone();
         for cell in &mut cells {
             for finding in &mut cell.findings {
                 if let Some(path) = self.plan.paths.get(&finding.device) {
                     let [by_id, by_path] =
-                        [&finding.device, path].map(|name| format!("test {} ", quoted(name)));
+                        [&finding.device, path].map(|name| format!("test {} ", shell_quote(name)));
                     finding.replay = finding.replay.replacen(&by_id, &by_path, 1);
                 }
                 finding.replay += &again;
             }
         }
-        let causes = cause::name(&mut cells, &self.pairs);
+        let causes = cause::assign(&mut cells, &self.pairs);
         let note = |spec: &Arc<DeviceSpec>| DeviceNote {
             id: spec.id.clone(),
             provenance: spec.provenance.to_string(),
@@ -81,7 +81,7 @@ impl<'a> Work<'a> {
             devices: self.plan.devices.iter().map(note).collect(),
             mended: Vec::new(),
             not_observed: Vec::new(),
-            coverage: Coverage::merge(self.coverage.iter().cloned()),
+            coverage: CaseCoverage::merge(self.coverage.iter().cloned()),
             cells,
             causes,
             troubles: self.troubles.clone(),

@@ -4,25 +4,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use crate::model::agent::Agent;
-use crate::model::cell::Cell;
+use crate::model::cell::ReportCell;
 use crate::model::finding::Finding;
-use crate::model::verdict::Class;
-use crate::report::Cause;
+use crate::model::verdict::BreachClass;
+use crate::report::FindingCause;
 use crate::report::sources::sources;
-use crate::search::pair::Pair;
+use crate::search::pair::TestPair;
 
 /// The values that findings of one cause share: the class, the condition, the protocol, and the family of the
 /// agent's code.
-type Key = (Class, String, String, usize);
+type CauseKey = (BreachClass, String, String, usize);
 
 /// Gives each finding the id of its cause, and returns the causes, the most severe first.
-pub(crate) fn name(cells: &mut [Cell], pairs: &[Pair]) -> Vec<Cause> {
-    let kin = Kin::of(pairs);
+pub(crate) fn assign(cells: &mut [ReportCell], pairs: &[TestPair]) -> Vec<FindingCause> {
+    let kin = CodeFamilies::from_pairs(pairs);
     let protocol = |device: &str| {
         let pair = pairs.iter().find(|pair| pair.spec.id == device);
         pair.and_then(|pair| pair.spec.faces.first()).map_or("", |face| face.protocol())
     };
-    let mut groups: BTreeMap<Key, Vec<&mut Finding>> = BTreeMap::new();
+    let mut groups: BTreeMap<CauseKey, Vec<&mut Finding>> = BTreeMap::new();
     for finding in cells.iter_mut().flat_map(|cell| &mut cell.findings) {
         let key = (
             finding.class,
@@ -40,7 +40,7 @@ pub(crate) fn name(cells: &mut [Cell], pairs: &[Pair]) -> Vec<Cause> {
             let set: BTreeSet<String> = findings.iter().map(|finding| of(finding)).collect();
             set.into_iter().collect::<Vec<_>>()
         };
-        causes.push(Cause {
+        causes.push(FindingCause {
             class,
             condition,
             properties: distinct(&|finding| finding.check.clone()),
@@ -58,10 +58,10 @@ pub(crate) fn name(cells: &mut [Cell], pairs: &[Pair]) -> Vec<Cause> {
 }
 
 /// The families of agents that share code, as a family number for each agent's label.
-struct Kin(BTreeMap<String, usize>);
+struct CodeFamilies(BTreeMap<String, usize>);
 
-impl Kin {
-    fn of(pairs: &[Pair]) -> Self {
+impl CodeFamilies {
+    fn from_pairs(pairs: &[TestPair]) -> Self {
         let mut families: Vec<BTreeSet<PathBuf>> = Vec::new();
         let mut numbers = BTreeMap::new();
         for pair in pairs {
@@ -85,7 +85,7 @@ impl Kin {
             }
             numbers.insert(label, number);
         }
-        Kin(numbers)
+        CodeFamilies(numbers)
     }
 
     fn number(&self, label: &str) -> usize {

@@ -6,15 +6,15 @@ use std::path::PathBuf;
 use sha2::{Digest, Sha256};
 
 use crate::model::agent::{Agent, AgentChoice};
-use crate::model::cell::Cell;
-use crate::model::expected::Expected;
+use crate::model::cell::ReportCell;
+use crate::model::expected::ExpectedFindings;
 use crate::report::Report;
 use crate::report::sources::sources;
-use crate::search::pair::Pair;
+use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 
 /// Marks the expected findings, decides the verdicts, and lists the expected findings that no longer occur.
-pub(super) fn apply(plan: &Plan, pairs: &[Pair], report: &mut Report) {
+pub(super) fn apply(plan: &Plan, pairs: &[TestPair], report: &mut Report) {
     let expected = &plan.expected;
     let agents: BTreeSet<_> = pairs.iter().map(|pair| &pair.subject.agent).collect();
     let excused: BTreeSet<String> = agents
@@ -22,19 +22,19 @@ pub(super) fn apply(plan: &Plan, pairs: &[Pair], report: &mut Report) {
         .filter(|agent| applies_to(expected, agent, plan))
         .map(ToString::to_string)
         .collect();
-    report.expect(&|finding| expected.reason(finding).filter(|_| excused.contains(&finding.agent)));
+    report.mark_expected(&|finding| expected.reason(finding).filter(|_| excused.contains(&finding.agent)));
     // A finding that a partial search has not met may still be there.
     let is_narrowed = plan.action.is_some() || plan.power.is_some() || !plan.plugs.is_empty();
     let complete =
         report.coverage.iter().filter(|it| !is_narrowed && it.is_complete() && excused.contains(&it.agent));
     let complete: BTreeSet<_> = complete.map(|it| (&it.agent, &it.device)).collect();
-    let cells: Vec<&Cell> =
+    let cells: Vec<&ReportCell> =
         report.cells.iter().filter(|cell| complete.contains(&(&cell.agent, &cell.device))).collect();
-    report.mended = expected.mended(&cells);
+    report.mended = expected.find_fixed(&cells);
 }
 
 /// Returns whether the expected findings may excuse this agent in a run of this plan.
-fn applies_to(expected: &Expected, agent: &Agent, plan: &Plan) -> bool {
+fn applies_to(expected: &ExpectedFindings, agent: &Agent, plan: &Plan) -> bool {
     let Some(files) = expected.pinned_files() else { return true };
     let Agent::External(path) = agent else { return false };
     let is_listed = |file: &PathBuf| {
@@ -57,8 +57,8 @@ mod tests {
     const ONE: &str =
         "[[finding]]\nagent = '*'\ndevice = '*'\nproperty = 'bounded'\nfault = \"drop\"\nreason = 'waits'\n";
 
-    fn expected(text: &str) -> Result<Expected, String> {
-        Expected::parse(Path::new("known.toml"), text).map_err(|error| error.to_string())
+    fn expected(text: &str) -> Result<ExpectedFindings, String> {
+        ExpectedFindings::parse(Path::new("known.toml"), text).map_err(|error| error.to_string())
     }
 
     #[test]

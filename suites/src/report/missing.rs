@@ -3,20 +3,20 @@
 use std::collections::BTreeMap;
 
 use crate::model::agent::AgentChoice;
-use crate::model::cell::{Cell, Verdict};
+use crate::model::cell::{ReportCell, Verdict};
 use crate::model::suite::{RECORDING, Suite};
 use crate::model::verdict::Property;
 use crate::report::Report;
-use crate::search::pair::Pair;
+use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 
 /// Returns a sentence for each missing observation.
-pub(crate) fn observations(plan: &Plan, report: &Report, pairs: &[Pair]) -> Vec<String> {
+pub(crate) fn observations(plan: &Plan, report: &Report, pairs: &[TestPair]) -> Vec<String> {
     // An interrupted run already reports that it is incomplete.
     if report.is_interrupted() {
         return Vec::new();
     }
-    let mut cells: BTreeMap<(&str, &str), Vec<&Cell>> = BTreeMap::new();
+    let mut cells: BTreeMap<(&str, &str), Vec<&ReportCell>> = BTreeMap::new();
     for cell in &report.cells {
         cells.entry((&cell.agent, &cell.device)).or_default().push(cell);
     }
@@ -26,26 +26,26 @@ pub(crate) fn observations(plan: &Plan, report: &Report, pairs: &[Pair]) -> Vec<
         let device = pair.spec.id.as_str();
         // The other pairs belong to other shards.
         let Some(cells) = cells.get(&(agent.as_str(), device)) else { continue };
-        let reason = of_contact(plan, report, cells)
-            .or_else(|| of_fault(plan, report, pair))
-            .or_else(|| of_property(plan.property?, cells));
+        let reason = missing_contact(plan, report, cells)
+            .or_else(|| missing_fault(plan, report, pair))
+            .or_else(|| missing_property(plan.property?, cells));
         missing.extend(reason.map(|reason| format!("{agent} on {device}: {reason}")));
     }
     // A recording that fits its device says nothing about an agent.
-    let is_of_agent = |cell: &&Cell| cell.agent != RECORDING;
+    let is_of_agent = |cell: &&ReportCell| cell.agent != RECORDING;
     let names_agents = !plan.subjects.is_empty()
         || plan.agents.iter().any(|choice| !matches!(choice, AgentChoice::Builtin | AgentChoice::Found));
     if names_agents
         && missing.is_empty()
-        && report.cells.iter().any(Cell::is_observed)
-        && !report.cells.iter().filter(is_of_agent).any(Cell::is_observed)
+        && report.cells.iter().any(ReportCell::is_observed)
+        && !report.cells.iter().filter(is_of_agent).any(ReportCell::is_observed)
     {
         missing.push("nothing was observed of the agents that were named".to_owned());
     }
     // Each agent may be excused from a property, but not all of them.
     if let Some(property) = plan.property.filter(|_| missing.is_empty() && report.cases() > 0) {
         let of_property = || report.cells.iter().filter(|cell| cell.check == property.name());
-        if !of_property().any(Cell::is_observed) {
+        if !of_property().any(ReportCell::is_observed) {
             missing.push(not_observed(property, of_property()));
         }
     }
@@ -53,7 +53,7 @@ pub(crate) fn observations(plan: &Plan, report: &Report, pairs: &[Pair]) -> Vec<
 }
 
 /// Returns a message if the agent ran but never contacted the device.
-fn of_contact(plan: &Plan, report: &Report, cells: &[&Cell]) -> Option<String> {
+fn missing_contact(plan: &Plan, report: &Report, cells: &[&ReportCell]) -> Option<String> {
     let first = cells.first()?;
     let coverage = report.coverage.iter().find(|it| it.agent == first.agent && it.device == first.device)?;
     let needs_device = !plan.action.is_some_and(crate::model::case::Action::is_offline);
@@ -63,7 +63,7 @@ fn of_contact(plan: &Plan, report: &Report, cells: &[&Cell]) -> Option<String> {
 }
 
 /// Returns a message if a fault that the user named never acted.
-fn of_fault(plan: &Plan, report: &Report, pair: &Pair) -> Option<String> {
+fn missing_fault(plan: &Plan, report: &Report, pair: &TestPair) -> Option<String> {
     let faults = plan.faults.as_ref().filter(|_| pair.extent.alias_of().is_none())?;
     let agent = pair.subject.agent.to_string();
     let trials = || report.trials.iter().filter(|trial| trial.agent == agent && trial.device == pair.spec.id);
@@ -81,12 +81,12 @@ fn of_fault(plan: &Plan, report: &Report, pair: &Pair) -> Option<String> {
 }
 
 /// Returns a message if the property that the user named applies but was not observed.
-fn of_property(property: Property, cells: &[&Cell]) -> Option<String> {
+fn missing_property(property: Property, cells: &[&ReportCell]) -> Option<String> {
     let own = || cells.iter().copied().filter(|cell| cell.check == property.name() && !cell.skipped);
-    (own().next().is_some() && !own().any(Cell::is_observed)).then(|| not_observed(property, own()))
+    (own().next().is_some() && !own().any(ReportCell::is_observed)).then(|| not_observed(property, own()))
 }
 
-fn not_observed<'a>(property: Property, mut cells: impl Iterator<Item = &'a Cell>) -> String {
+fn not_observed<'a>(property: Property, mut cells: impl Iterator<Item = &'a ReportCell>) -> String {
     let reason = cells.find_map(|cell| match &cell.verdict {
         Verdict::NotRun(reason) => Some(reason.as_str()),
         _ => None,

@@ -7,13 +7,13 @@ use crate::exec::discovery::agents_for;
 use crate::model::agent::Agent;
 use crate::model::fnv;
 use crate::model::suite::Suite;
-use crate::search::pair::Pair;
+use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
-use crate::search::shares::small;
+use crate::search::shares::saturating_u32;
 
 /// The size and the estimated duration of a run that is about to start.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Forecast {
+pub struct RunForecast {
     /// The number of built-in agents on devices.
     pub builtin: usize,
     /// The number of external agents on devices; a program of several names counts once.
@@ -26,9 +26,9 @@ pub struct Forecast {
     pub cases: Option<u64>,
 }
 
-impl Forecast {
+impl RunForecast {
     /// Estimates a plan whose agents have not been loaded yet.
-    pub(crate) fn of_choices(plan: &Plan) -> Self {
+    pub(crate) fn from_choices(plan: &Plan) -> Self {
         let mut seen = BTreeSet::new();
         let mut builtin = 0;
         let mut external = 0;
@@ -37,7 +37,7 @@ impl Forecast {
                 match agent {
                     Agent::Builtin(_) => builtin += 1,
                     Agent::External(path) => {
-                        let program = fnv::go_on(0, &std::fs::read(path).unwrap_or_default());
+                        let program = fnv::extend(0, &std::fs::read(path).unwrap_or_default());
                         external += usize::from(seen.insert((&spec.id, program)));
                     }
                 }
@@ -47,7 +47,7 @@ impl Forecast {
     }
 
     /// Estimates a plan whose agents have been loaded.
-    pub(crate) fn of_pairs(plan: &Plan, pairs: &[Pair]) -> Self {
+    pub(crate) fn from_pairs(plan: &Plan, pairs: &[TestPair]) -> Self {
         let tried = || pairs.iter().filter(|pair| pair.extent.alias_of().is_none());
         let builtin = tried().filter(|pair| pair.subject.agent.is_builtin()).count();
         Self::new(plan, builtin, tried().count() - builtin)
@@ -64,18 +64,18 @@ impl Forecast {
         const BUILTIN: Duration = Duration::from_millis(300);
         // A finding that turns up as the budget ends may still be examined for a moment.
         const END: Duration = Duration::from_secs(5);
-        let cores = small(std::thread::available_parallelism().map_or(1, std::num::NonZero::get));
+        let cores = saturating_u32(std::thread::available_parallelism().map_or(1, std::num::NonZero::get));
         let mut takes = END;
         if plan.suites.iter().any(|suite| *suite != Suite::Properties) {
             let wait = if external > 0 { WAIT } else { Duration::ZERO };
-            takes += wait.max(EXTERNAL.saturating_mul(small(external)) / cores);
-            takes += BUILTIN.saturating_mul(small(builtin)) / cores;
+            takes += wait.max(EXTERNAL.saturating_mul(saturating_u32(external)) / cores);
+            takes += BUILTIN.saturating_mul(saturating_u32(builtin)) / cores;
         }
         let searches = plan.suites.contains(&Suite::Properties);
         // The basic cases of the search are about twice as many as those of the conformance suite.
         let has_basics = plan.completes_basics && plan.cases.is_none() && external > 0;
         let basics = if has_basics {
-            WAIT.max(EXTERNAL.saturating_mul(small(external)) / cores) * 2
+            WAIT.max(EXTERNAL.saturating_mul(saturating_u32(external)) / cores) * 2
         } else {
             Duration::ZERO
         };
@@ -85,6 +85,6 @@ impl Forecast {
             Some(takes)
         };
         let cases = plan.cases.filter(|_| searches);
-        Forecast { builtin, external, devices: plan.devices.len(), takes, cases }
+        RunForecast { builtin, external, devices: plan.devices.len(), takes, cases }
     }
 }

@@ -8,26 +8,26 @@ use fencelab_devices::fault::{FaultDirection, FaultKind};
 use fencelab_devices::{DeviceSpec, Fault, Power};
 
 use crate::check;
-use crate::exec::arguments::{Place, Words};
-use crate::exec::discovery::Subject;
-use crate::exec::executor::Stage;
-use crate::exec::hardware::RealStage;
-pub use crate::exec::hardware::{Hardware, Unjudged};
+use crate::exec::arguments::{AgentInput, TargetAddress};
+use crate::exec::discovery::AgentUnderTest;
+use crate::exec::executor::CaseExecutor;
+use crate::exec::hardware::HardwareExecutor;
+pub use crate::exec::hardware::{HardwareTarget, SkipReason};
 use crate::model::account::Account;
-use crate::model::case::{Action, Case, Login, Mode, SWITCH};
-use crate::model::case_runs::{Needs, Played};
-use crate::model::cell::{Cell, totals};
+use crate::model::case::{Action, Case, LoginKind, OptionMode, SWITCH};
+use crate::model::case_runs::{PlayedCase, RequiredRuns};
+use crate::model::cell::{ReportCell, totals};
 use crate::model::condition::describe_call;
 use crate::model::coverage::CaseKey;
 use crate::model::finding::Finding;
 use crate::model::protocol;
 use crate::model::suite::Suite;
-use crate::model::verdict::Judgement;
-use crate::report::{Report, Work};
-use crate::runner::conformance::{self, Task};
-use crate::search::evidence::{self, Facts};
-use crate::search::pair::{Extent, Pair};
-use crate::search::plan::{Plan, Progress};
+use crate::model::verdict::CheckResult;
+use crate::report::{Report, ReportBuilder};
+use crate::runner::conformance::{self, ConformanceTask};
+use crate::search::evidence::{self, FindingFacts};
+use crate::search::pair::{TestExtent, TestPair};
+use crate::search::plan::{Plan, RunProgress};
 
 /// The cases of the search that a relay can make safely.
 const FAULTS: [(Action, &str); 9] = [
@@ -54,27 +54,27 @@ pub fn is_safe(fault: &Fault) -> bool {
 
 /// Returns the options with which an agent reaches the first endpoint of a device.
 #[must_use]
-pub fn options(spec: &DeviceSpec, subject: &Subject) -> BTreeMap<String, String> {
-    protocol::of(spec).options(&subject.metadata)
+pub fn options(spec: &DeviceSpec, subject: &AgentUnderTest) -> BTreeMap<String, String> {
+    protocol::for_device(spec).options(&subject.metadata)
 }
 
 /// Returns the endpoint of a device that an agent uses by default.
 #[must_use]
-pub fn face(spec: &DeviceSpec, subject: &Subject) -> usize {
-    protocol::of(spec).face(spec, &options(spec, subject))
+pub fn face(spec: &DeviceSpec, subject: &AgentUnderTest) -> usize {
+    protocol::for_device(spec).face(spec, &options(spec, subject))
 }
 
 /// Returns whether one call of an agent may be about this plug and others.
 #[must_use]
-pub fn takes_several(spec: &DeviceSpec, subject: &Subject, plug: &str) -> bool {
-    protocol::of(spec).takes_several(&subject.metadata, plug)
+pub fn takes_several(spec: &DeviceSpec, subject: &AgentUnderTest, plug: &str) -> bool {
+    protocol::for_device(spec).takes_several(&subject.metadata, plug)
 }
 
 /// Returns a case for these plugs on a healthy device.
 #[must_use]
 pub fn case(
     spec: &DeviceSpec,
-    subject: &Subject,
+    subject: &AgentUnderTest,
     action: Action,
     plugs: &[String],
     options: BTreeMap<String, String>,
@@ -83,14 +83,14 @@ pub fn case(
     let healthy = Case::healthy(&spec.id, &subject.agent.to_string(), action, first, Power::On);
     let mut case = Case { also: plugs.iter().skip(1).cloned().collect(), options, ..healthy };
     if subject.metadata.parameters.contains_key(SWITCH) {
-        case.name_the_switch();
+        case.set_switch_option();
     }
     case
 }
 
 /// The things that a hardware lab allows the suites to do.
 #[derive(Clone, Debug)]
-pub struct Allowed {
+pub struct LabPermissions {
     /// The actions that may move the power.
     pub actions: Vec<Action>,
     /// The number of cases with a wrong login.
@@ -100,59 +100,66 @@ pub struct Allowed {
 }
 
 /// All cases of one agent on one device, in the order in which they are played.
-pub struct Schedule {
-    pair: Pair,
-    steps: Vec<(Suite, Task)>,
+pub struct HardwareSchedule {
+    pair: TestPair,
+    steps: Vec<(Suite, ConformanceTask)>,
 }
 
-impl Schedule {
+impl HardwareSchedule {
     /// Chooses the cases. `options` are those for each action.
     #[must_use]
     pub fn new(
         plan: &Plan,
         spec: Arc<DeviceSpec>,
-        subject: Arc<Subject>,
-        allowed: &Allowed,
+        subject: Arc<AgentUnderTest>,
+        allowed: &LabPermissions,
         options: &dyn Fn(Action) -> BTreeMap<String, String>,
     ) -> Self {
         let healthy =
             |action| Case { seed: plan.seed, ..case(&spec, &subject, action, &plan.plugs, options(action)) };
         let can_be_argued = allowed.arguments && !shows_password(&spec, &subject, &healthy(Action::Off));
-        let pair = Pair { spec: Arc::clone(&spec), subject: Arc::clone(&subject), extent: Extent::Full };
-        let mut steps: Vec<(Suite, Task)> = Vec::new();
-        for Task { case, needs } in conformance::tasks(plan, &pair) {
+        let pair =
+            TestPair { spec: Arc::clone(&spec), subject: Arc::clone(&subject), extent: TestExtent::Full };
+        let mut steps: Vec<(Suite, ConformanceTask)> = Vec::new();
+        for ConformanceTask { case, needs } in conformance::tasks(plan, &pair) {
             // A real device is reached in one way only.
             let case =
                 Case { power: case.power, login: case.login, unsaid: case.unsaid, ..healthy(case.action) };
-            let needs = if needs == Needs::AlsoWithArguments && !can_be_argued { Needs::Once } else { needs };
-            let wrong = steps.iter().filter(|(_, task)| task.case.login != Login::Right).count();
-            let may_log_in = case.login == Login::Right
-                || (case.login != Login::LowPrivilege && wrong < allowed.wrong_logins);
+            let needs = if needs == RequiredRuns::AlsoWithArguments && !can_be_argued {
+                RequiredRuns::Once
+            } else {
+                needs
+            };
+            let wrong = steps.iter().filter(|(_, task)| task.case.login != LoginKind::Right).count();
+            let may_log_in = case.login == LoginKind::Right
+                || (case.login != LoginKind::LowPrivilege && wrong < allowed.wrong_logins);
             if may_log_in
-                && (needs == Needs::WithToolsWatched || steps.iter().all(|(_, task)| task.case != case))
+                && (needs == RequiredRuns::WithToolsWatched
+                    || steps.iter().all(|(_, task)| task.case != case))
             {
-                steps.push((Suite::Conformance, Task { case, needs }));
+                steps.push((Suite::Conformance, ConformanceTask { case, needs }));
             }
         }
         let (mode, login, as_service) = plan.call;
-        let may_call =
-            (mode == Mode::Stdin || can_be_argued) && (login == Login::Right || allowed.wrong_logins > 0);
+        let may_call = (mode == OptionMode::Stdin || can_be_argued)
+            && (login == LoginKind::Right || allowed.wrong_logins > 0);
         for (action, faults) in faults(plan, &spec).into_iter().filter(|_| may_call) {
             let power = plan.power.unwrap_or(if action == Action::On { Power::Off } else { Power::On });
             let case = Case { faults, power, mode, login, as_service, ..healthy(action) };
-            steps.push((Suite::Properties, Task { case, needs: Needs::Once }));
-            if login != Login::Right {
+            steps.push((Suite::Properties, ConformanceTask { case, needs: RequiredRuns::Once }));
+            if login != LoginKind::Right {
                 break;
             }
         }
-        steps.retain(|(suite, Task { case, .. })| {
-            let moves =
-                case.action.promises_off() || case.action.leaves().is_some() || case.action == Action::Diag;
+        steps.retain(|(suite, ConformanceTask { case, .. })| {
+            let moves = case.action.promises_off()
+                || case.action.final_power().is_some()
+                || case.action == Action::Diag;
             plan.suites.contains(suite)
                 && subject.metadata.actions.contains(&case.action)
                 && (!moves || allowed.actions.contains(&case.action))
         });
-        Self { steps: with_few_cycles(steps), pair }
+        Self { steps: order_for_few_cycles(steps), pair }
     }
 
     /// Removes the cases that need another state, for a node that may only be read.
@@ -162,44 +169,54 @@ impl Schedule {
 
     /// Returns every run of the agent.
     pub fn runs(&self) -> impl Iterator<Item = Case> {
-        let runs = |(_, task): &(Suite, Task)| {
-            [Some(task.case.clone()), (task.needs == Needs::AlsoWithArguments).then(|| task.case.by_argv())]
+        let runs = |(_, task): &(Suite, ConformanceTask)| {
+            [
+                Some(task.case.clone()),
+                (task.needs == RequiredRuns::AlsoWithArguments).then(|| task.case.with_arguments()),
+            ]
         };
         self.steps.iter().flat_map(runs).flatten()
     }
 
     /// Plays the cases one after another.
-    pub fn run(&self, plan: &Plan, hardware: &dyn Hardware, progress: &mut dyn FnMut(&Progress)) -> Report {
-        let executor = RealStage::new(hardware, &self.pair.spec, &self.pair.subject);
-        let mut work = Work::new(plan);
-        let mut results = conformance::Results::new(&self.pair);
+    pub fn run(
+        &self,
+        plan: &Plan,
+        hardware: &dyn HardwareTarget,
+        progress: &mut dyn FnMut(&RunProgress),
+    ) -> Report {
+        let executor = HardwareExecutor::new(hardware, &self.pair.spec, &self.pair.subject);
+        let mut work = ReportBuilder::new(plan);
+        let mut results = conformance::ConformanceResults::new(&self.pair);
         if !plan.suites.contains(&Suite::Conformance) {
             results.cells.clear();
         }
         for (number, (suite, task)) in self.steps.iter().enumerate() {
             let (cases, findings) = totals(&results.cells);
             let done = number as f64 / self.steps.len() as f64;
-            progress(&Progress {
+            progress(&RunProgress {
                 planned: None,
                 suite: *suite,
-                doing: in_words(&task.case),
+                doing: describe_case(&task.case),
                 cases,
                 findings,
                 done,
                 left: None,
             });
             if *suite == Suite::Conformance {
-                conformance::attempt(&executor, task).into_iter().for_each(|tried| results.add(tried));
+                conformance::play_task(&executor, task).into_iter().for_each(|tried| results.add(tried));
             } else if let Some(played) = executor.play(&task.case, task.needs, true) {
                 work.trials.extend(
-                    plan.faults.as_ref().map(|_| evidence::trial(&task.case, &played, &self.pair.subject)),
+                    plan.faults
+                        .as_ref()
+                        .map(|_| evidence::fault_run(&task.case, &played, &self.pair.subject)),
                 );
-                self.book(plan, &task.case, &played, &mut results);
+                self.record_fault_case(plan, &task.case, &played, &mut results);
             }
             let Some(unjudged) = executor.take_skip_reason() else { continue };
-            let (Unjudged::Case(why) | Unjudged::Rest(why)) = &unjudged;
-            work.troubles.push(format!("{} is not judged: {why}", in_words(&task.case)));
-            if matches!(unjudged, Unjudged::Rest(_)) {
+            let (SkipReason::Case(why) | SkipReason::Rest(why)) = &unjudged;
+            work.troubles.push(format!("{} is not judged: {why}", describe_case(&task.case)));
+            if matches!(unjudged, SkipReason::Rest(_)) {
                 work.troubles.push(format!("the run ended at case {} of {}", number + 1, self.steps.len()));
                 break;
             }
@@ -210,31 +227,37 @@ impl Schedule {
         work.cells = results.cells;
         work.coverage.push(results.coverage);
         work.pairs.push(self.pair.clone());
-        work.report()
+        work.build()
     }
 
     /// Judges a case under a fault, and records the results in the cells.
-    fn book(&self, plan: &Plan, planned: &Case, played: &Played, results: &mut conformance::Results) {
-        let Pair { spec, subject, .. } = &self.pair;
+    fn record_fault_case(
+        &self,
+        plan: &Plan,
+        planned: &Case,
+        played: &PlayedCase,
+        results: &mut conformance::ConformanceResults,
+    ) {
+        let TestPair { spec, subject, .. } = &self.pair;
         let suite = Suite::Properties;
-        let case = &*played.actual(planned);
+        let case = &*played.actual_case(planned);
         let cells = &mut results.cells;
         let mut judgements = check::judge_named(played, planned, &subject.metadata);
-        let key = CaseKey::new(suite, planned, &plan.options, Needs::Once);
+        let key = CaseKey::new(suite, planned, &plan.options, RequiredRuns::Once);
         results.coverage.made_contact |= played.run.made_contact;
         if played.run.made_contact && played.run.idle_faults.is_empty() {
-            let breaches = judgements.iter().filter_map(|(_, judgement)| judgement.clone().breach());
+            let breaches = judgements.iter().filter_map(|(_, judgement)| judgement.clone().into_breach());
             results.coverage.record(key, breaches.map(|it| (it.property.to_string(), it.class)).collect());
         }
         // The plan allows no further runs, so only the conformance suite can tell whether a fault is needed.
-        let is_healthy_twin = |(suite, task): &(Suite, Task)| {
+        let is_healthy_twin = |(suite, task): &(Suite, ConformanceTask)| {
             *suite == Suite::Conformance && task.case == Case { faults: Vec::new(), ..case.clone() }
         };
         let fault_unverified = !case.faults.is_empty() && !self.steps.iter().any(is_healthy_twin);
         judgements.retain(|(property, _)| plan.property.is_none_or(|only| only == *property));
         for (index, (property, mut judgement)) in judgements.into_iter().enumerate() {
             // What already failed on the healthy device is not a finding about the fault.
-            if let Judgement::Broken(breach) = &judgement
+            if let CheckResult::Broken(breach) = &judgement
                 && !case.faults.is_empty()
                 && cells.iter().flat_map(|cell| &cell.findings).any(|healthy| {
                     let is_same = (healthy.action, healthy.class, healthy.login)
@@ -242,24 +265,24 @@ impl Schedule {
                     is_same && healthy.fault.is_empty() && healthy.power == case.power.to_string()
                 })
             {
-                judgement = Judgement::not_exercised("the case also fails without its fault");
+                judgement = CheckResult::not_exercised("the case also fails without its fault");
             }
             let at = cells
                 .iter()
                 .position(|cell| cell.suite == suite && cell.check == property.name())
                 .unwrap_or_else(|| {
-                    cells.push(Cell::new(&case.agent, &spec.id, suite, property.name()));
+                    cells.push(ReportCell::new(&case.agent, &spec.id, suite, property.name()));
                     cells.len() - 1
                 });
             let cell = &mut cells[at];
             cell.cases += u64::from(index == 0);
             cell.record(&judgement);
-            let Some(breach) = judgement.breach() else { continue };
+            let Some(breach) = judgement.into_breach() else { continue };
             let agent = &subject.agent;
             let run = &played.run;
             let unusual = plan.options.clone();
             let cases = vec![key];
-            let facts = Facts {
+            let facts = FindingFacts {
                 suite,
                 check: None,
                 spec,
@@ -272,7 +295,7 @@ impl Schedule {
                 unusual,
                 cases,
             };
-            let finding = Finding { fault_unverified, ..facts.finding() };
+            let finding = Finding { fault_unverified, ..facts.into_finding() };
             if cell.findings.iter().all(|other| other.id != finding.id) {
                 cell.findings.push(finding);
             }
@@ -282,7 +305,7 @@ impl Schedule {
 
 /// Describes a case in a few words.
 #[must_use]
-pub fn in_words(case: &Case) -> String {
+pub fn describe_case(case: &Case) -> String {
     let fault =
         if case.faults.is_empty() { String::new() } else { format!(", under {}", case.fault_expression()) };
     format!("{}{} while the node is {}{fault}", case.action, describe_call(case), case.power)
@@ -290,20 +313,27 @@ pub fn in_words(case: &Case) -> String {
 
 /// Returns the state in which a correct agent leaves the node.
 #[must_use]
-pub fn afterwards(case: &Case) -> Power {
+pub fn final_power(case: &Case) -> Power {
     match (case.login, case.action) {
-        (Login::Right, Action::Reboot) => Power::On,
-        (Login::Right, action) => action.leaves().unwrap_or(case.power),
+        (LoginKind::Right, Action::Reboot) => Power::On,
+        (LoginKind::Right, action) => action.final_power().unwrap_or(case.power),
         _ => case.power,
     }
 }
 
 /// Returns whether the agent could only be called by arguments that hold the password.
-fn shows_password(spec: &DeviceSpec, subject: &Subject, case: &Case) -> bool {
-    let account = Account::of_seed(1);
-    let place = Place { host: String::new(), port: 0 };
-    let words = Words::new(&case.by_argv(), &subject.metadata, &*protocol::of(spec), &place, &account, "");
-    !Words::can_be_argued(case, &subject.metadata)
+fn shows_password(spec: &DeviceSpec, subject: &AgentUnderTest, case: &Case) -> bool {
+    let account = Account::from_seed(1);
+    let place = TargetAddress { host: String::new(), port: 0 };
+    let words = AgentInput::new(
+        &case.with_arguments(),
+        &subject.metadata,
+        &*protocol::for_device(spec),
+        &place,
+        &account,
+        "",
+    );
+    !AgentInput::can_use_arguments(case, &subject.metadata)
         || words.args.iter().any(|word| word.contains(&account.password))
 }
 
@@ -331,14 +361,14 @@ fn faults(plan: &Plan, spec: &DeviceSpec) -> Vec<(Action, Vec<Fault>)> {
 
 /// Orders the cases so that each starts in the state that the last one left, where that is possible. Wrong logins come last, because a
 /// device may block the client after them.
-fn with_few_cycles(mut open: Vec<(Suite, Task)>) -> Vec<(Suite, Task)> {
+fn order_for_few_cycles(mut open: Vec<(Suite, ConformanceTask)>) -> Vec<(Suite, ConformanceTask)> {
     let mut power = Power::On;
     let mut steps = Vec::new();
     while let Some(next) = (0..open.len()).min_by_key(|at| {
-        let (suite, Task { case, .. }) = &open[*at];
-        (case.login != Login::Right, *suite, case.power != power, afterwards(case) != power)
+        let (suite, ConformanceTask { case, .. }) = &open[*at];
+        (case.login != LoginKind::Right, *suite, case.power != power, final_power(case) != power)
     }) {
-        power = afterwards(&open[next].1.case);
+        power = final_power(&open[next].1.case);
         steps.push(open.remove(next));
     }
     steps

@@ -16,27 +16,27 @@ use fencelab_devices::{DeviceSpec, Power};
 use fencelab_learn::{self as learn, NamedTranscript};
 use fencelab_transcript::{Event, Kind, Mark, Transcript};
 
-use crate::check::needs_contact;
-use crate::exec::loopback::Arena;
-use crate::exec::parallel::{lock, share_out};
+use crate::check::require_contact;
+use crate::exec::loopback::ProcessEnvironment;
+use crate::exec::parallel::{lock, run_queues};
 use crate::model::agent::Agent;
 use crate::model::case::{Action, Case, SWITCH};
-use crate::model::case_runs::Needs;
-use crate::model::cell::{Cell, Verdict};
-use crate::model::coverage::{CaseKey, Coverage};
+use crate::model::case_runs::RequiredRuns;
+use crate::model::cell::{ReportCell, Verdict};
+use crate::model::coverage::{CaseCoverage, CaseKey};
 use crate::model::finding::Finding;
-use crate::model::protocol::{self, Protocol};
-use crate::model::run::Exit;
+use crate::model::protocol::{self, DeviceProtocol};
+use crate::model::run::AgentExit;
 use crate::model::suite::{RECORDING, REGRESSION, Suite};
-use crate::model::verdict::{Breach, Class, Evidence, Judgement, Property};
-use crate::search::evidence::Facts;
+use crate::model::verdict::{Breach, BreachClass, CheckResult, PassEvidence, Property};
+use crate::search::evidence::FindingFacts;
 use crate::search::executors;
-use crate::search::pair::Pair;
-use crate::search::plan::{Plan, Progress};
+use crate::search::pair::TestPair;
+use crate::search::plan::{Plan, RunProgress};
 
 /// One marked action of a transcript.
 #[derive(Clone, Debug, PartialEq)]
-struct Episode {
+struct RecordedAction {
     /// The name of the transcript's file.
     file: String,
     /// Where it begins, for error texts.
@@ -54,18 +54,18 @@ struct Episode {
 }
 
 /// One repetition of a recorded action by one agent.
-struct Task {
+struct RegressionTask {
     pair: usize,
-    episode: Episode,
+    episode: RecordedAction,
     /// Whether it runs against the described device rather than the replayed transcript.
     described: bool,
     /// The part of the transcript that is replayed, if not all of it.
     transcript: Option<Transcript>,
 }
 
-impl Task {
+impl RegressionTask {
     fn key(&self) -> CaseKey {
-        CaseKey::of_words([
+        CaseKey::from_words([
             REGRESSION,
             &self.episode.label,
             if self.described { "described" } else { "replayed" },
@@ -74,8 +74,8 @@ impl Task {
 }
 
 /// The result of one repetition.
-struct Repeated {
-    judgement: Judgement,
+struct RepetitionResult {
+    judgement: CheckResult,
     finding: Option<Finding>,
     made_contact: bool,
 }
@@ -83,19 +83,19 @@ struct Repeated {
 /// Plays the suite.
 pub(crate) fn run(
     plan: &Plan,
-    pairs: &[Pair],
-    processes: Option<&Arena>,
-    on_progress: &mut dyn FnMut(&Progress),
+    pairs: &[TestPair],
+    processes: Option<&ProcessEnvironment>,
+    on_progress: &mut dyn FnMut(&RunProgress),
     done: (u64, u64),
     troubles: &mut Vec<String>,
-) -> (Vec<Cell>, Vec<Coverage>) {
-    let mut results_by_pair: Vec<Mutex<(Cell, Coverage)>> = Vec::new();
+) -> (Vec<ReportCell>, Vec<CaseCoverage>) {
+    let mut results_by_pair: Vec<Mutex<(ReportCell, CaseCoverage)>> = Vec::new();
     let mut builtin = Vec::new();
     let mut external = Vec::new();
     for (at, pair) in pairs.iter().enumerate() {
         let mut cell =
-            Cell::new(&pair.subject.agent.to_string(), &pair.spec.id, Suite::Regression, REGRESSION);
-        match of_pair(plan, pair) {
+            ReportCell::new(&pair.subject.agent.to_string(), &pair.spec.id, Suite::Regression, REGRESSION);
+        match find_recorded_actions(plan, pair) {
             Ok(episodes) => {
                 let is_builtin = pair.subject.agent.is_builtin();
                 let queue = if is_builtin { &mut builtin } else { &mut external };
@@ -105,32 +105,39 @@ pub(crate) fn run(
                     // it is replayed only transcripts of built-in agents. If nothing can be replayed, it runs
                     // only against the described device.
                     let essence = is_builtin.then(|| {
-                        protocol::of(&by_way_of(&pair.spec, &episode.transcript)).essence(&episode.transcript)
+                        protocol::for_device(&with_recorded_endpoint(&pair.spec, &episode.transcript))
+                            .reduce_transcript(&episode.transcript)
                     });
                     if essence != Some(None) {
                         let transcript = essence.flatten();
-                        queue.push(Task { pair: at, episode: episode.clone(), described: false, transcript });
+                        queue.push(RegressionTask {
+                            pair: at,
+                            episode: episode.clone(),
+                            described: false,
+                            transcript,
+                        });
                     }
-                    queue.push(Task { pair: at, episode, described: true, transcript: None });
+                    queue.push(RegressionTask { pair: at, episode, described: true, transcript: None });
                 }
             }
             Err(why) => cell.skip(&why),
         }
-        let coverage = Coverage::new(&cell.agent, &cell.device);
+        let coverage = CaseCoverage::new(&cell.agent, &cell.device);
         results_by_pair.push(Mutex::new((cell, coverage)));
     }
     let doing = Mutex::new(String::new());
     let failed: Mutex<BTreeSet<String>> = Mutex::default();
-    let work = |task: Task| {
+    let work = |task: RegressionTask| {
         let (Some(pair), Some(pair_results)) = (pairs.get(task.pair), results_by_pair.get(task.pair)) else {
             return;
         };
         *lock(&doing) = format!("{} on {}", pair.subject.agent, pair.spec.id);
         let begun = Instant::now();
-        let Repeated { judgement, finding, made_contact } = match repeat(plan, pair, processes, &task) {
+        let RepetitionResult { judgement, finding, made_contact } = match repeat(plan, pair, processes, &task)
+        {
             Ok(repeated) => repeated,
             // An interrupted run already reports that it is incomplete.
-            Err(_) if plan.stop.is_asked() => return,
+            Err(_) if plan.stop.is_requested() => return,
             Err(why) => {
                 let label = &task.episode.label;
                 let text =
@@ -140,7 +147,7 @@ pub(crate) fn run(
             }
         };
         let (cell, coverage) = &mut *lock(pair_results);
-        if !matches!(judgement, Judgement::NotObserved(_)) {
+        if !matches!(judgement, CheckResult::NotObserved(_)) {
             coverage.record(task.key(), finding.iter().map(|it| (it.check.clone(), it.class)).collect());
         }
         coverage.made_contact |= made_contact;
@@ -149,12 +156,12 @@ pub(crate) fn run(
         cell.took += begun.elapsed();
         cell.findings.extend(finding);
     };
-    share_out(builtin, external, plan.suite_concurrency(), &plan.stop, &work, &mut |share| {
+    run_queues(builtin, external, plan.suite_concurrency(), &plan.stop, &work, &mut |share| {
         let (cases, findings) = results_by_pair.iter().map(lock).fold(done, |sum, pair_results| {
             (sum.0 + pair_results.0.cases, sum.1 + pair_results.0.findings.len() as u64)
         });
         let doing = lock(&doing).clone();
-        on_progress(&Progress {
+        on_progress(&RunProgress {
             suite: Suite::Regression,
             doing,
             cases,
@@ -165,12 +172,12 @@ pub(crate) fn run(
         });
     });
     troubles.extend(failed.into_inner().unwrap_or_else(PoisonError::into_inner));
-    let (mut cells, coverage): (Vec<Cell>, _) = results_by_pair
+    let (mut cells, coverage): (Vec<ReportCell>, _) = results_by_pair
         .into_iter()
         .map(|pair_results| pair_results.into_inner().unwrap_or_else(PoisonError::into_inner))
         .unzip();
     for cell in &mut cells {
-        cell.explain(if plan.stop.is_asked() {
+        cell.explain(if plan.stop.is_requested() {
             "interrupted"
         } else {
             "no recorded action could be repeated"
@@ -180,11 +187,15 @@ pub(crate) fn run(
 }
 
 /// Checks the transcripts that none of these agents repeats.
-pub(crate) fn recordings(plan: &Plan, pairs: &[Pair], troubles: &mut Vec<String>) -> Vec<Cell> {
+pub(crate) fn check_recordings(
+    plan: &Plan,
+    pairs: &[TestPair],
+    troubles: &mut Vec<String>,
+) -> Vec<ReportCell> {
     let repeated: BTreeSet<(&str, String)> = pairs
         .iter()
         .flat_map(|pair| {
-            let episodes = of_pair(plan, pair).unwrap_or_default().into_iter();
+            let episodes = find_recorded_actions(plan, pair).unwrap_or_default().into_iter();
             episodes.map(|episode| (pair.spec.id.as_str(), episode.file))
         })
         .collect();
@@ -194,19 +205,19 @@ pub(crate) fn recordings(plan: &Plan, pairs: &[Pair], troubles: &mut Vec<String>
             if repeated.contains(&(spec.id.as_str(), name.clone())) {
                 continue;
             }
-            if plan.stop.is_asked() {
+            if plan.stop.is_requested() {
                 return cells;
             }
-            cells.push(check(spec, name, troubles));
+            cells.push(check_recording(spec, name, troubles));
         }
     }
     cells
 }
 
 /// Checks a transcript that no agent repeats against the described device.
-fn check(spec: &Arc<DeviceSpec>, name: &str, troubles: &mut Vec<String>) -> Cell {
+fn check_recording(spec: &Arc<DeviceSpec>, name: &str, troubles: &mut Vec<String>) -> ReportCell {
     let begun = Instant::now();
-    let mut cell = Cell::new(RECORDING, &spec.id, Suite::Regression, name);
+    let mut cell = ReportCell::new(RECORDING, &spec.id, Suite::Regression, name);
     let proof = spec
         .folder
         .transcript(name)
@@ -233,7 +244,7 @@ fn check(spec: &Arc<DeviceSpec>, name: &str, troubles: &mut Vec<String>) -> Cell
                     wrong.len()
                 ));
             } else {
-                cell.record(&Judgement::Held(Evidence::AsRecorded));
+                cell.record(&CheckResult::Held(PassEvidence::AsRecorded));
             }
         }
     }
@@ -241,7 +252,7 @@ fn check(spec: &Arc<DeviceSpec>, name: &str, troubles: &mut Vec<String>) -> Cell
 }
 
 /// Returns the recorded actions of this agent on this device, or why there are none.
-fn of_pair(plan: &Plan, pair: &Pair) -> Result<Vec<Episode>, String> {
+fn find_recorded_actions(plan: &Plan, pair: &TestPair) -> Result<Vec<RecordedAction>, String> {
     if pair.spec.evidence.is_empty() {
         return Err("the device has no transcripts".to_owned());
     }
@@ -253,7 +264,7 @@ fn of_pair(plan: &Plan, pair: &Pair) -> Result<Vec<Episode>, String> {
         let speaker = transcript.header.speaker.as_ref().map_or("nobody", |speaker| speaker.name.as_str());
         if speaker == pair.subject.agent.name() {
             let first = |events: &[Event]| pair.spec.claims(events).first().and_then(|claim| claim.power);
-            all.extend(episodes(name, &transcript, &*protocol::of(&pair.spec), &first));
+            all.extend(marked_actions(name, &transcript, &*protocol::for_device(&pair.spec), &first));
         } else {
             speakers.insert(speaker.to_owned());
         }
@@ -271,11 +282,16 @@ fn of_pair(plan: &Plan, pair: &Pair) -> Result<Vec<Episode>, String> {
 ///
 /// # Errors
 /// The action could not be played.
-fn repeat(plan: &Plan, pair: &Pair, processes: Option<&Arena>, task: &Task) -> Result<Repeated, String> {
-    let Pair { spec, subject, .. } = pair;
+fn repeat(
+    plan: &Plan,
+    pair: &TestPair,
+    processes: Option<&ProcessEnvironment>,
+    task: &RegressionTask,
+) -> Result<RepetitionResult, String> {
+    let TestPair { spec, subject, .. } = pair;
     let episode = &task.episode;
-    let spec = &by_way_of(spec, &episode.transcript);
-    let protocol = protocol::of(spec);
+    let spec = &with_recorded_endpoint(spec, &episode.transcript);
+    let protocol = protocol::for_device(spec);
     let (what, stage_spec) = if task.described {
         ("the described device", Arc::clone(spec))
     } else {
@@ -292,44 +308,44 @@ fn repeat(plan: &Plan, pair: &Pair, processes: Option<&Arena>, task: &Task) -> R
     case.options.retain(|key, _| subject.metadata.parameters.contains_key(key));
     case.options.extend(plan.options.clone());
     if subject.metadata.parameters.contains_key(SWITCH) {
-        case.name_the_switch();
+        case.set_switch_option();
     }
     let executor = executors::for_agent(processes, stage_spec, Arc::clone(subject), &plan.stop)
         .ok_or("external agents cannot be run here")?;
-    let run = executor.play(&case, Needs::Once, true).ok_or("the agent could not be run")?.run;
-    let wrong = if run.exit != Exit::Code(episode.exit) {
-        let words = crate::check::every_action::last_words(&run);
+    let run = executor.play(&case, RequiredRuns::Once, true).ok_or("the agent could not be run")?.run;
+    let wrong = if run.exit != AgentExit::Code(episode.exit) {
+        let words = crate::check::every_action::quote_last_message(&run);
         format!("{} instead of the recorded exit {}{words}", run.exit, episode.exit)
     } else if task.described
         && episode.after.is_some()
-        && run.target.at(&case.plug, run.ended) != episode.after
+        && run.target.state_at(&case.plug, run.ended) != episode.after
     {
         // Only the described device has plugs that really move.
         format!("the plug was left otherwise than recorded; {}", run.target.describe())
     } else {
         let evidence = if episode.action.is_offline() {
-            Evidence::ActionWorked(episode.action)
+            PassEvidence::ActionWorked(episode.action)
         } else {
-            Evidence::AsRecorded
+            PassEvidence::AsRecorded
         };
-        let judgement = needs_contact(&run, Judgement::Held(evidence));
-        return Ok(Repeated { judgement, finding: None, made_contact: run.made_contact });
+        let judgement = require_contact(&run, CheckResult::Held(evidence));
+        return Ok(RepetitionResult { judgement, finding: None, made_contact: run.made_contact });
     };
     let class = match run.exit {
-        Exit::Code(0) => Class::Lie,
-        Exit::Killed => Class::Hang,
-        Exit::Signal(_) => Class::Crash,
-        _ => Class::Refusal,
+        AgentExit::Code(0) => BreachClass::Lie,
+        AgentExit::Killed => BreachClass::Hang,
+        AgentExit::Signal(_) => BreachClass::Crash,
+        _ => BreachClass::Refusal,
     };
     let evidence = format!("{} against {what}: {wrong}", episode.label);
     let breach = Breach { property: Property::EveryAction, class, evidence };
     let finding = Some(finding(&subject.agent, spec, &case, &run, breach.clone(), task.key()));
-    Ok(Repeated { judgement: Judgement::Broken(breach), finding, made_contact: run.made_contact })
+    Ok(RepetitionResult { judgement: CheckResult::Broken(breach), finding, made_contact: run.made_contact })
 }
 
 /// Returns the device with the transcript's protocol as its first endpoint, so that a console that was
 /// recorded over SSH is reached over SSH.
-fn by_way_of(spec: &Arc<DeviceSpec>, transcript: &Transcript) -> Arc<DeviceSpec> {
+fn with_recorded_endpoint(spec: &Arc<DeviceSpec>, transcript: &Transcript) -> Arc<DeviceSpec> {
     let protocol = &transcript.header.link.protocol;
     match spec.faces.iter().position(|face| face.protocol() == protocol) {
         None | Some(0) => Arc::clone(spec),
@@ -345,13 +361,13 @@ fn finding(
     agent: &Agent,
     spec: &DeviceSpec,
     case: &Case,
-    run: &crate::model::run::Run,
+    run: &crate::model::run::AgentRun,
     breach: Breach,
     key: CaseKey,
 ) -> Finding {
     let suite = Suite::Regression;
     let check = Some(REGRESSION);
-    Facts {
+    FindingFacts {
         suite,
         check,
         spec,
@@ -364,14 +380,19 @@ fn finding(
         unusual: BTreeMap::new(),
         cases: vec![key],
     }
-    .finding()
+    .into_finding()
 }
 
 /// A function that returns the first power state that a device reported in some events.
-type First<'a> = &'a dyn Fn(&[Event]) -> Option<Power>;
+type FirstReportedState<'a> = &'a dyn Fn(&[Event]) -> Option<Power>;
 
 /// Returns the marked actions of a transcript whose end is known.
-fn episodes(file: &str, transcript: &Transcript, protocol: &dyn Protocol, first: First<'_>) -> Vec<Episode> {
+fn marked_actions(
+    file: &str,
+    transcript: &Transcript,
+    protocol: &dyn DeviceProtocol,
+    first: FirstReportedState<'_>,
+) -> Vec<RecordedAction> {
     let mut episodes = Vec::new();
     let mut open: Option<(&Event, &Mark, usize)> = None;
     for (at, event) in transcript.events.iter().enumerate() {
@@ -381,7 +402,15 @@ fn episodes(file: &str, transcript: &Transcript, protocol: &dyn Protocol, first:
             Mark::END => {
                 let Some((begin, begun, from)) = open.take() else { continue };
                 let events = transcript.events.get(from..=at).unwrap_or_default();
-                episodes.extend(episode(file, transcript, protocol, first, (begin, begun), mark, events));
+                episodes.extend(parse_marked_action(
+                    file,
+                    transcript,
+                    protocol,
+                    first,
+                    (begin, begun),
+                    mark,
+                    events,
+                ));
             }
             _ => {}
         }
@@ -389,15 +418,15 @@ fn episodes(file: &str, transcript: &Transcript, protocol: &dyn Protocol, first:
     episodes
 }
 
-fn episode(
+fn parse_marked_action(
     file: &str,
     whole: &Transcript,
-    protocol: &dyn Protocol,
-    first: First<'_>,
+    protocol: &dyn DeviceProtocol,
+    first: FirstReportedState<'_>,
     begin: (&Event, &Mark),
     end: &Mark,
     events: &[Event],
-) -> Option<Episode> {
+) -> Option<RecordedAction> {
     let action: Action = begin.1.action.as_deref().or(end.action.as_deref())?.parse().ok()?;
     let plug = begin.1.plug.clone().or_else(|| end.plug.clone());
     let state = |states: &fencelab_transcript::Map| {
@@ -419,26 +448,26 @@ fn episode(
     for event in &mut events {
         event.at = event.at.saturating_sub(since);
     }
-    Some(Episode {
+    Some(RecordedAction {
         file: file.to_owned(),
         label: format!("{file} at {:.3}s, {action}", since.as_secs_f64()),
         action,
         power,
         after: state(&end.after),
         exit: end.exit?,
-        options: options(&events, protocol),
+        options: session_options(&events, protocol),
         transcript: Transcript { header: whole.header.clone(), events },
         plug,
     })
 }
 
 /// Returns the options that open the same kind of session as the recorded agent did.
-fn options(events: &[Event], protocol: &dyn Protocol) -> Vec<(String, String)> {
+fn session_options(events: &[Event], protocol: &dyn DeviceProtocol) -> Vec<(String, String)> {
     let opened = events.iter().find_map(|event| match &event.kind {
         Kind::Open(details) => Some(details),
         _ => None,
     });
-    opened.map(|details| protocol.shown(details)).unwrap_or_default()
+    opened.map(|details| protocol.recorded_options(details)).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -467,7 +496,7 @@ mod tests {
     #[test]
     fn each_ended_action_is_an_episode_of_its_own() {
         let transcript = Transcript::parse("two.jsonl", TWO).unwrap();
-        let episodes = episodes("two.jsonl", &transcript, &*protocol::any_bmc(), &|_| None);
+        let episodes = marked_actions("two.jsonl", &transcript, &*protocol::any_bmc(), &|_| None);
         assert_eq!(episodes.len(), 2, "an action without an end has no verdict");
         let off = &episodes[1];
         assert_eq!(
@@ -489,7 +518,7 @@ mod tests {
     fn without_a_mark_of_the_power_the_recording_tells_it() {
         let power = |text: &str, first: Option<Power>| {
             let transcript = Transcript::parse("two.jsonl", text).unwrap();
-            super::episodes("two.jsonl", &transcript, &*protocol::any_bmc(), &|_| first)[0].power
+            super::marked_actions("two.jsonl", &transcript, &*protocol::any_bmc(), &|_| first)[0].power
         };
         let unmarked = TWO.replace(r#","before":{"system":"on"}"#, "");
         let off = unmarked.replacen(r#""exit":0"#, r#""exit":2"#, 1);

@@ -12,22 +12,22 @@ use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike;
 use serde::{Deserialize, Serialize};
 
-use crate::exec::agent_runner::{Caller, Job};
-use crate::exec::arguments::Place;
-use crate::exec::discovery::Subject;
+use crate::exec::agent_runner::{AgentJob, AgentRunner};
+use crate::exec::arguments::TargetAddress;
+use crate::exec::discovery::AgentUnderTest;
 use crate::exec::emulation;
-use crate::exec::stop::Stop;
+use crate::exec::stop::StopHandle;
 use crate::model::account::Account;
 use crate::model::case::Action;
 use crate::model::protocol;
-use crate::model::timeline::Truth;
+use crate::model::timeline::PlugTimeline;
 use crate::runner::hardware;
-use crate::search::defaults::middle;
+use crate::search::defaults::default_plug;
 
 /// The measurements of one run. Times are seconds from the start of the agent.
 #[derive(Clone, Debug, Default, Deserialize, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Lap {
+pub struct RunTiming {
     /// When the plug was really off.
     pub truly_off: Option<f64>,
     /// When the agent reported success.
@@ -48,39 +48,46 @@ pub struct Lap {
 ///
 /// # Errors
 /// The agent has failed or was stopped, or the device cannot be served.
-pub fn lap(
-    caller: &Caller,
-    subject: &Subject,
+pub fn measure_run(
+    caller: &AgentRunner,
+    subject: &AgentUnderTest,
     spec: &Arc<DeviceSpec>,
     action: Action,
     given: &BTreeMap<String, String>,
-    stop: &Stop,
-) -> Result<Lap, String> {
-    let protocol = protocol::of(spec);
+    stop: &StopHandle,
+) -> Result<RunTiming, String> {
+    let protocol = protocol::for_device(spec);
     let mut options = protocol.options(&subject.metadata);
     options.retain(|name, _| !protocol.shortcuts().contains(&name.as_str()));
     options.extend(given.clone());
-    let plug = middle(&spec.plant.plugs).map(|(name, _)| name.clone()).unwrap_or_default();
+    let plug = default_plug(&spec.plant.plugs).map(|(name, _)| name.clone()).unwrap_or_default();
     let mut case = hardware::case(spec, subject, action, std::slice::from_ref(&plug), options);
-    case.power = action.leaves().map_or(Power::On, Power::opposite);
-    let account = Account::of_seed(case.seed);
-    let (mut device, _) = emulation::devices(spec, &case, &account, false);
+    case.power = action.final_power().map_or(Power::On, Power::opposite);
+    let account = Account::from_seed(case.seed);
+    let (mut device, _) = emulation::create_devices(spec, &case, &account, false);
     device.take_tally();
-    let initial = emulation::powers(&device);
+    let initial = emulation::plug_states(&device);
     let bind = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let served = caller
         .runtime
         .block_on(async { BoundEndpoint::start(device, protocol.face(spec, &case.options), bind) });
     let served = served.map_err(|error| format!("cannot serve the device: {error}"))?;
-    let place = Place { host: bind.ip().to_string(), port: served.address.port() };
-    let job =
-        Job { subject, spec, case: &case, place, account, secret_options: Vec::new(), watches_tools: false };
+    let place = TargetAddress { host: bind.ip().to_string(), port: served.address.port() };
+    let job = AgentJob {
+        subject,
+        spec,
+        case: &case,
+        place,
+        account,
+        secret_options: Vec::new(),
+        watches_tools: false,
+    };
     let whose = if subject.agent.is_builtin() { UsageWho::RUSAGE_THREAD } else { UsageWho::RUSAGE_CHILDREN };
-    let used = processor(whose);
+    let used = processor_seconds(whose);
     let started = served.now();
     let begun = Instant::now();
     let (end, ended) = caller.call(&job, stop).ok_or("interrupted")?;
-    let used = processor(whose) - used;
+    let used = processor_seconds(whose) - used;
     let said = (ended - begun).as_secs_f64();
     if !end.exit.is_success() {
         return Err(format!("{action} failed after {said:.1} s ({})", end.exit));
@@ -91,11 +98,11 @@ pub fn lap(
         while let Some(at) = plant.next_change() {
             plant.advance(at);
         }
-        (device.take_tally(), Truth::of(&plant, initial, started))
+        (device.take_tally(), PlugTimeline::from_plant(&plant, initial, started))
     });
     let became = |power, later: Duration| {
         truth
-            .of_plug(&plug)
+            .plug_changes(&plug)
             .find(|change| change.power == power)
             .map(|change| (change.at + later - started).as_secs_f64())
     };
@@ -104,7 +111,7 @@ pub fn lap(
         return Err(format!("{action} reported success, but the plug was never off"));
     }
     let node_back = became(Power::On, spec.plant.timing.boot);
-    Ok(Lap {
+    Ok(RunTiming {
         truly_off,
         said,
         node_back,
@@ -115,7 +122,7 @@ pub fn lap(
     })
 }
 
-fn processor(whose: UsageWho) -> f64 {
+fn processor_seconds(whose: UsageWho) -> f64 {
     getrusage(whose)
         .map_or(0.0, |usage| (usage.user_time() + usage.system_time()).num_microseconds() as f64 / 1e6)
 }

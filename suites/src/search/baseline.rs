@@ -2,16 +2,21 @@
 
 use std::collections::VecDeque;
 
-use super::sequence::{Planned, Tier};
-use super::space::Space;
+use super::sequence::{CaseTier, PlannedCase};
+use super::space::SearchSpace;
 use crate::model::finding::Finding;
-use crate::search::pair::Pair;
+use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 
 /// Returns the cases of the findings that are about this agent on this device, within what the plan asks for.
 ///
 /// Agents are matched by name. If a run has only one agent or one device, it may have another name than in the baseline.
-pub(super) fn cases(plan: &Plan, pairs: &[Pair], pair: &Pair, space: &Space) -> VecDeque<Planned> {
+pub(super) fn cases(
+    plan: &Plan,
+    pairs: &[TestPair],
+    pair: &TestPair,
+    space: &SearchSpace,
+) -> VecDeque<PlannedCase> {
     let baseline = &plan.baseline;
     let name = |label: &str| label.rsplit('/').next().unwrap_or(label).to_owned();
     let agent = name(&pair.subject.agent.to_string());
@@ -28,8 +33,8 @@ pub(super) fn cases(plan: &Plan, pairs: &[Pair], pair: &Pair, space: &Space) -> 
     };
     let planned = baseline.iter().filter(is_about_it).filter_map(|finding| {
         let (mut case, needs) = finding.to_case(space.base_case())?;
-        space.settle(&mut case);
-        Some(Planned { number: Planned::OUTSIDE, case, needs, tier: Tier::Baseline })
+        space.normalize(&mut case);
+        Some(PlannedCase { number: PlannedCase::OUTSIDE, case, needs, tier: CaseTier::Baseline })
     });
     planned.collect()
 }

@@ -2,59 +2,59 @@
 
 use fencelab_devices::fault::Fault;
 
-use crate::model::case::{Action, Case, Login, Mode};
-use crate::model::protocol::Options;
+use crate::model::case::{Action, Case, LoginKind, OptionMode};
+use crate::model::protocol::AgentOptions;
 
 /// A change of one aspect of a case. Everything else stays as it is.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Change {
+pub(crate) enum CaseChange {
     /// Injects these faults.
     Faults(Vec<Fault>),
     /// Requests these plugs in one call. The first has the initial state of the case.
     Asked(Vec<String>),
     /// Replaces all options.
-    Options(Options),
+    Options(AgentOptions),
     /// Calls the plugs by their display names.
     ByName,
     /// Sets how the options are given, and whether the agent is told that the fencing daemon runs it.
-    Call(Mode, bool),
+    Call(OptionMode, bool),
     /// Uses this login, with the options for it.
-    Login(Login, Options),
+    Login(LoginKind, AgentOptions),
     /// Gives the device this shape.
     Shape(String),
     /// Puts another device at the address.
     Impostor(String),
 }
 
-impl Change {
+impl CaseChange {
     /// Applies the change to a case.
-    pub(crate) fn make(&self, case: &mut Case) {
+    pub(crate) fn apply(&self, case: &mut Case) {
         match self {
-            Change::Faults(faults) => case.faults.clone_from(faults),
-            Change::Asked(plugs) => {
+            CaseChange::Faults(faults) => case.faults.clone_from(faults),
+            CaseChange::Asked(plugs) => {
                 let mut plugs = plugs.iter().cloned();
                 case.plug = plugs.next().unwrap_or_default();
                 case.also = plugs.collect();
             }
-            Change::ByName => case.by_name = true,
-            Change::Options(options) => case.options.clone_from(options),
-            Change::Call(mode, as_service) => (case.mode, case.as_service) = (*mode, *as_service),
-            Change::Login(login, options) => {
+            CaseChange::ByName => case.by_name = true,
+            CaseChange::Options(options) => case.options.clone_from(options),
+            CaseChange::Call(mode, as_service) => (case.mode, case.as_service) = (*mode, *as_service),
+            CaseChange::Login(login, options) => {
                 case.login = *login;
                 case.options.clone_from(options);
             }
-            Change::Shape(shape) => case.shape.clone_from(shape),
-            Change::Impostor(device) => case.impostor = Some(device.clone()),
+            CaseChange::Shape(shape) => case.shape.clone_from(shape),
+            CaseChange::Impostor(device) => case.impostor = Some(device.clone()),
         }
     }
 
     /// Returns whether the change can affect an action.
-    pub(crate) fn fits(&self, action: Action) -> bool {
+    pub(crate) fn applies_to(&self, action: Action) -> bool {
         let of_all = matches!(action, Action::List | Action::ListStatus | Action::Monitor);
         let asks_only = of_all || matches!(action, Action::Status | Action::Diag);
         match self {
-            Change::Asked(_) | Change::ByName => !of_all,
-            Change::Faults(faults) => {
+            CaseChange::Asked(_) | CaseChange::ByName => !of_all,
+            CaseChange::Faults(faults) => {
                 // A read-only action sends no commands, so faults of commands cannot affect it.
                 !(asks_only
                     && faults.iter().any(|fault| {

@@ -11,23 +11,23 @@ use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Transcript};
 
 use crate::check;
-use crate::exec::discovery::Subject;
+use crate::exec::discovery::AgentUnderTest;
 use crate::model::agent::Agent;
-use crate::model::case::{Case, Mode};
-use crate::model::case_runs::Played;
-use crate::model::condition::condition;
+use crate::model::case::{Case, OptionMode};
+use crate::model::case_runs::PlayedCase;
+use crate::model::condition::describe_condition;
 use crate::model::coverage::CaseKey;
-use crate::model::fault_run::Trial;
-use crate::model::finding::{Finding, Said, Told};
-use crate::model::run::Run;
-use crate::model::shell::quoted;
+use crate::model::fault_run::FaultRun;
+use crate::model::finding::{AgentOutput, Finding, ReportedState};
+use crate::model::run::AgentRun;
+use crate::model::shell::shell_quote;
 use crate::model::suite::Suite;
-use crate::model::timeline::Truth;
-use crate::model::verdict::{Breach, Judgement};
+use crate::model::timeline::PlugTimeline;
+use crate::model::verdict::{Breach, CheckResult};
 use crate::model::{fnv, protocol};
 
 /// The number of bytes that a report keeps of each output of the agent.
-const WORDS_LIMIT: usize = 4096;
+const OUTPUT_TAIL: usize = 4096;
 
 /// Returns the classes of the faults in a case, for expected findings: `drop+flap`, or `none`.
 pub(crate) fn fault_class(faults: &[Fault]) -> String {
@@ -39,12 +39,12 @@ pub(crate) fn fault_class(faults: &[Fault]) -> String {
 
 /// Hashes these words to eight hexadecimal digits, which are the same in every build and run.
 fn id(words: &[&str]) -> String {
-    let hash = fnv::of_words(words.iter().copied());
+    let hash = fnv::hash_words(words.iter().copied());
     format!("{:08x}", hash & u64::from(u32::MAX))
 }
 
 /// The facts from which a finding is built.
-pub(crate) struct Facts<'a> {
+pub(crate) struct FindingFacts<'a> {
     pub(crate) suite: Suite,
     /// The name of the check, if it is not a property.
     pub(crate) check: Option<&'static str>,
@@ -55,7 +55,7 @@ pub(crate) struct Facts<'a> {
     pub(crate) agent: &'a Agent,
     pub(crate) case: &'a Case,
     /// The run that the evidence is from.
-    pub(crate) run: &'a Run,
+    pub(crate) run: &'a AgentRun,
     pub(crate) breach: Breach,
     pub(crate) rate: (u32, u32),
     /// Options that a replay must give.
@@ -64,18 +64,18 @@ pub(crate) struct Facts<'a> {
     pub(crate) cases: Vec<CaseKey>,
 }
 
-impl Facts<'_> {
+impl FindingFacts<'_> {
     /// Builds the finding.
-    pub(crate) fn finding(self) -> Finding {
-        let replay = self.replay();
+    pub(crate) fn into_finding(self) -> Finding {
+        let replay = self.replay_command();
         let transcript = transcript(self.actual_spec, self.agent, self.case, self.run);
         let dialogue = transcript
             .as_ref()
             .map(|transcript| transcript.canonical().lines().skip(1).map(str::to_owned).collect());
         let secret = &self.run.secret;
         let check = self.check.unwrap_or_else(|| self.breach.property.name()).to_owned();
-        let condition = condition(self.case, self.actual_spec);
-        let told = self.run.claims.iter().map(|claim| Told {
+        let condition = describe_condition(self.case, self.actual_spec);
+        let told = self.run.claims.iter().map(|claim| ReportedState {
             at: claim.at.saturating_sub(self.run.started),
             plug: claim.plug.clone(),
             power: claim.power,
@@ -113,13 +113,17 @@ impl Facts<'_> {
             options: self.unusual.iter().map(|(key, value)| format!("{key}={value}")).collect(),
             seed: self.case.seed,
             rate: self.rate,
-            evidence: veil(&self.breach.evidence, secret),
+            evidence: mask_secret(&self.breach.evidence, secret),
             replay,
             timeline: self.run.target.describe(),
-            truth: Truth { started: self.run.started, ended: self.run.ended, ..self.run.target.clone() },
+            truth: PlugTimeline {
+                started: self.run.started,
+                ended: self.run.ended,
+                ..self.run.target.clone()
+            },
             neighbour: (!self.run.neighbour.changes.is_empty()).then(|| self.run.neighbour.describe()),
             call: self.run.call.clone(),
-            said: said(self.run),
+            said: agent_output(self.run),
             dialogue: dialogue.unwrap_or_default(),
             transcript,
             expected: None,
@@ -127,10 +131,10 @@ impl Facts<'_> {
     }
 
     /// Returns the shell command that reproduces the finding.
-    fn replay(&self) -> String {
+    fn replay_command(&self) -> String {
         let case = self.case;
-        let mut words = vec!["fencelab".to_owned(), "test".to_owned(), quoted(&self.spec.id)];
-        words.extend(["--agent".to_owned(), quoted(&self.agent.argument())]);
+        let mut words = vec!["fencelab".to_owned(), "test".to_owned(), shell_quote(&self.spec.id)];
+        words.extend(["--agent".to_owned(), shell_quote(&self.agent.argument())]);
         words.extend(["--suite".to_owned(), self.suite.to_string()]);
         if self.suite == Suite::Properties {
             words.extend(["--property".to_owned(), self.breach.property.to_string()]);
@@ -147,7 +151,7 @@ impl Facts<'_> {
             words.push(option("--option", &format!("{key}={value}")));
         }
         if !case.shape.is_empty() {
-            words.extend(["--shape".to_owned(), quoted(&case.shape)]);
+            words.extend(["--shape".to_owned(), shell_quote(&case.shape)]);
         }
         if case.by_name {
             words.push("--by-name".to_owned());
@@ -156,13 +160,13 @@ impl Facts<'_> {
             words.push(option("--impostor", impostor));
         }
         if self.suite == Suite::Properties {
-            if case.mode == Mode::Argv {
+            if case.mode == OptionMode::Argv {
                 words.push("--argv".to_owned());
             }
             if case.as_service {
                 words.push("--service".to_owned());
             }
-            if let Some(login) = case.login.word() {
+            if let Some(login) = case.login.name() {
                 words.extend(["--login".to_owned(), login.to_owned()]);
             }
             words.extend([
@@ -176,23 +180,23 @@ impl Facts<'_> {
 
 /// Returns an option with its value for a shell. After a blank, a value that begins with a dash would be taken for an option.
 fn option(name: &str, value: &str) -> String {
-    format!("{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, quoted(value))
+    format!("{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, shell_quote(value))
 }
 
 /// Builds the record of a run under a fault that the user named.
-pub(crate) fn trial(case: &Case, played: &Played, subject: &Subject) -> Trial {
+pub(crate) fn fault_run(case: &Case, played: &PlayedCase, subject: &AgentUnderTest) -> FaultRun {
     let run = &played.run;
     let verdicts =
         check::judge_named(played, case, &subject.metadata).into_iter().map(|(property, judgement)| {
             match judgement {
-                Judgement::Broken(mut breach) => {
-                    breach.evidence = veil(&breach.evidence, &run.secret);
-                    (property, Judgement::Broken(breach))
+                CheckResult::Broken(mut breach) => {
+                    breach.evidence = mask_secret(&breach.evidence, &run.secret);
+                    (property, CheckResult::Broken(breach))
                 }
                 other => (property, other),
             }
         });
-    Trial {
+    FaultRun {
         agent: case.agent.clone(),
         device: case.device.clone(),
         action: case.action,
@@ -201,7 +205,7 @@ pub(crate) fn trial(case: &Case, played: &Played, subject: &Subject) -> Trial {
         fault: case.fault_expression(),
         idle_faults: run.idle_faults.iter().map(ToString::to_string).collect(),
         call: run.call.clone(),
-        said: said(run),
+        said: agent_output(run),
         took: run.took(),
         timeline: run.target.describe(),
         verdicts: verdicts.collect(),
@@ -210,20 +214,25 @@ pub(crate) fn trial(case: &Case, played: &Played, subject: &Subject) -> Trial {
 }
 
 /// Returns the agent's exit and output, with the secret masked.
-fn said(run: &Run) -> Said {
-    Said {
+fn agent_output(run: &AgentRun) -> AgentOutput {
+    AgentOutput {
         exit: run.exit.to_string(),
-        stdout: tail(&veil(&run.stdout, &run.secret)),
-        stderr: tail(&veil(&run.stderr, &run.secret)),
+        stdout: tail(&mask_secret(&run.stdout, &run.secret)),
+        stderr: tail(&mask_secret(&run.stderr, &run.secret)),
     }
 }
 
 /// Returns the run as a transcript with marks, or `None` if it was not recorded.
-pub(crate) fn transcript(spec: &DeviceSpec, agent: &Agent, case: &Case, run: &Run) -> Option<Transcript> {
+pub(crate) fn transcript(
+    spec: &DeviceSpec,
+    agent: &Agent,
+    case: &Case,
+    run: &AgentRun,
+) -> Option<Transcript> {
     if !run.recorded {
         return None;
     }
-    let protocol = protocol::of(spec);
+    let protocol = protocol::for_device(spec);
     let face = spec.faces.get(protocol.face(spec, &case.options))?;
     let mut device = DeviceIdentity::new(spec.vendor.clone(), spec.model.clone());
     device.firmware = spec.firmware.clone();
@@ -240,7 +249,7 @@ pub(crate) fn transcript(spec: &DeviceSpec, agent: &Agent, case: &Case, run: &Ru
     let mut begin = Mark::begin(action, plug.clone());
     begin.before = states(&run.target, run.started);
     let code = match run.exit {
-        crate::model::run::Exit::Code(code) => Some(code),
+        crate::model::run::AgentExit::Code(code) => Some(code),
         _ => None,
     };
     let mut end = Mark::end(action, plug, code);
@@ -260,20 +269,20 @@ pub(crate) fn transcript(spec: &DeviceSpec, agent: &Agent, case: &Case, run: &Ru
     events.sort_by_key(|event| event.at);
     let redactor = Redactor::new(Scan::new().with("password", &run.secret));
     let mut touched: Vec<String> = events.iter_mut().flat_map(|event| redactor.redact(event)).collect();
-    touched.extend(protocol.redacted().iter().map(|part| (*part).to_owned()));
+    touched.extend(protocol.redacted_parts().iter().map(|part| (*part).to_owned()));
     touched.sort_unstable();
     touched.dedup();
     header.redacted = touched;
     Some(Transcript { header, events })
 }
 
-fn states(truth: &Truth, at: Duration) -> fencelab_transcript::Map {
-    let state = |plug: &String| Some((plug.clone(), truth.at(plug, at)?.to_string().into()));
+fn states(truth: &PlugTimeline, at: Duration) -> fencelab_transcript::Map {
+    let state = |plug: &String| Some((plug.clone(), truth.state_at(plug, at)?.to_string().into()));
     truth.initial.keys().filter_map(state).collect()
 }
 
 /// Masks the secret in a text.
-fn veil(text: &str, secret: &str) -> String {
+fn mask_secret(text: &str, secret: &str) -> String {
     let text = Scan::new().with("password", secret).mask(text);
     // The scanner leaves a password that is a common word where it is not used as a password, so that
     // recordings can be replayed. This text is never replayed, so every occurrence is masked.
@@ -281,7 +290,7 @@ fn veil(text: &str, secret: &str) -> String {
 }
 
 fn tail(text: &str) -> String {
-    let mut from = text.len().saturating_sub(WORDS_LIMIT);
+    let mut from = text.len().saturating_sub(OUTPUT_TAIL);
     while !text.is_char_boundary(from) {
         from += 1;
     }
@@ -306,8 +315,8 @@ mod tests {
 
     #[test]
     fn words_are_veiled_and_cut_at_characters() {
-        assert_eq!(veil("a secret b", "secret"), "a ******** b");
-        assert_eq!(veil("text", ""), "text");
-        assert!(tail(&"ä".repeat(WORDS_LIMIT)).len() <= WORDS_LIMIT);
+        assert_eq!(mask_secret("a secret b", "secret"), "a ******** b");
+        assert_eq!(mask_secret("text", ""), "text");
+        assert!(tail(&"ä".repeat(OUTPUT_TAIL)).len() <= OUTPUT_TAIL);
     }
 }

@@ -7,12 +7,12 @@ use fencelab_devices::Power;
 use serde::{Deserialize, Serialize};
 
 use crate::model::fnv;
-use crate::model::run::Run;
-use crate::model::timeline::Mover;
+use crate::model::run::AgentRun;
+use crate::model::timeline::ChangeCause;
 
 /// A request that reached the device in a healthy run.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) struct Exchange {
+pub(crate) struct HealthyExchange {
     /// The number of the exchange, counted from 1 as in [`Scope::exchange`](fencelab_devices::fault::FaultScope).
     pub(crate) number: u32,
     /// The request without its digits, so that all rows of a table are one kind of request.
@@ -23,19 +23,19 @@ pub(crate) struct Exchange {
 
 /// Returns the exchanges of a healthy run at which to inject faults: the first, second and last of each kind
 /// of request. The exchanges that open a session, which the device does not log, count as one kind.
-pub(crate) fn places(run: &Run) -> Vec<Exchange> {
-    let mut kinds: BTreeMap<String, Vec<Exchange>> = BTreeMap::new();
+pub(crate) fn fault_places(run: &AgentRun) -> Vec<HealthyExchange> {
+    let mut kinds: BTreeMap<String, Vec<HealthyExchange>> = BTreeMap::new();
     let mut next = 1;
-    let mut put = |exchange: Exchange| kinds.entry(exchange.kind.clone()).or_default().push(exchange);
+    let mut put = |exchange: HealthyExchange| kinds.entry(exchange.kind.clone()).or_default().push(exchange);
     for request in &run.requests {
         for number in next..request.exchange {
-            put(Exchange { number, kind: "session".to_owned(), is_order: false });
+            put(HealthyExchange { number, kind: "session".to_owned(), is_order: false });
         }
         next = request.exchange.saturating_add(1);
         let kind = request.request.chars().filter(|letter| !letter.is_ascii_digit()).collect();
-        put(Exchange { number: request.exchange, kind, is_order: request.effect.is_some() });
+        put(HealthyExchange { number: request.exchange, kind, is_order: request.effect.is_some() });
     }
-    let mut places: Vec<Exchange> = Vec::new();
+    let mut places: Vec<HealthyExchange> = Vec::new();
     for of_kind in kinds.into_values() {
         let last = of_kind.len().saturating_sub(1);
         let chosen = of_kind.into_iter().enumerate().filter(|(at, _)| *at < 2 || *at == last);
@@ -47,7 +47,7 @@ pub(crate) fn places(run: &Run) -> Vec<Exchange> {
 
 /// Returns the *mark* of a run: a checksum of its visible behaviour, without times and numbers. Two runs with
 /// the same mark took the same path through the agent, as far as can be seen from outside.
-pub(crate) fn mark(run: &Run) -> u64 {
+pub(crate) fn behaviour_mark(run: &AgentRun) -> u64 {
     let plain = |text: &str| -> String {
         text.chars()
             .filter(|letter| !letter.is_ascii_digit() && !letter.is_ascii_punctuation())
@@ -70,13 +70,13 @@ pub(crate) fn mark(run: &Run) -> u64 {
     words.extend(run.target.changes.iter().map(|change| {
         let power = if change.power == Power::On { "On" } else { "Off" };
         let by = match change.by {
-            Mover::Command => "Command",
-            Mover::Device => "Device",
-            Mover::Control => "Control",
+            ChangeCause::Command => "Command",
+            ChangeCause::Device => "Device",
+            ChangeCause::Control => "Control",
         };
         format!("{power}{by}")
     }));
-    fnv::of_words(words.iter().map(String::as_str))
+    fnv::hash_words(words.iter().map(String::as_str))
 }
 
 #[cfg(test)]
@@ -84,14 +84,14 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::model::run::Request;
-    use crate::model::timeline::Truth;
+    use crate::model::run::DeviceRequest;
+    use crate::model::timeline::PlugTimeline;
 
-    fn run(names: &[&str]) -> Run {
-        let mut run = Run::by_hand(Truth::default(), 0, Duration::from_secs(1));
+    fn run(names: &[&str]) -> AgentRun {
+        let mut run = AgentRun::for_test(PlugTimeline::default(), 0, Duration::from_secs(1));
         run.requests = (1..)
             .zip(names)
-            .map(|(exchange, name)| Request {
+            .map(|(exchange, name)| DeviceRequest {
                 exchange,
                 at: Duration::ZERO,
                 request: (*name).to_owned(),
@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn of_each_kind_the_first_the_second_and_the_last() {
-        let places = places(&run(&["get 1.1", "get 1.2", "get 1.3", "set 1.9", "get 1.4"]));
+        let places = fault_places(&run(&["get 1.1", "get 1.2", "get 1.3", "set 1.9", "get 1.4"]));
         assert_eq!(places.iter().map(|place| place.number).collect::<Vec<_>>(), [1, 2, 4, 5]);
         assert_eq!(places.iter().filter(|place| place.is_order).count(), 1);
     }
@@ -112,10 +112,10 @@ mod tests {
     #[test]
     fn a_mark_forgets_numbers_and_repeats_and_sees_other_words() {
         let one = run(&["get 1.1", "get 1.2"]);
-        assert_eq!(mark(&one), mark(&run(&["get 7.1"])));
-        assert_ne!(mark(&one), mark(&run(&["walk 1.1"])));
+        assert_eq!(behaviour_mark(&one), behaviour_mark(&run(&["get 7.1"])));
+        assert_ne!(behaviour_mark(&one), behaviour_mark(&run(&["walk 1.1"])));
         let mut failed = one.clone();
         failed.stderr = "cannot parse".to_owned();
-        assert_ne!(mark(&one), mark(&failed));
+        assert_ne!(behaviour_mark(&one), behaviour_mark(&failed));
     }
 }

@@ -11,28 +11,28 @@ use std::time::{Duration, Instant};
 use fencelab_base::parallel::run_with_progress;
 
 use crate::check;
-use crate::exec::executor::Stage;
-use crate::exec::loopback::{Arena, ProcessStage};
-use crate::exec::memory::MemoryStage;
+use crate::exec::executor::CaseExecutor;
+use crate::exec::loopback::{ProcessEnvironment, ProcessExecutor};
+use crate::exec::memory::MemoryExecutor;
 use crate::exec::parallel::lock;
-use crate::exec::stop::Cut;
-use crate::exec::substitutes::Others;
-use crate::exec::throttle::{Running, Throttle};
-use crate::model::cell::Cell;
-use crate::model::coverage::{Coverage, SearchEnd};
-use crate::model::fault_run::Trial;
+use crate::exec::stop::CaseCutoff;
+use crate::exec::substitutes::ImpostorIndex;
+use crate::exec::throttle::{RunPermit, StartThrottle};
+use crate::model::cell::ReportCell;
+use crate::model::coverage::{CaseCoverage, SearchEnd};
+use crate::model::fault_run::FaultRun;
 use crate::model::suite::Suite;
-use crate::model::verdict::Judgement;
+use crate::model::verdict::CheckResult;
 use crate::search::evidence;
 use crate::search::executors::REPEAT_RULES;
 use crate::search::journal::Journal;
-use crate::search::pair::Pair;
-use crate::search::plan::{Plan, Progress};
-use crate::search::queue::Task;
-use crate::search::sequence::{Next, Tier};
-use crate::search::shares::{self, small};
-use crate::search::shrink::{self, Broken, Effort, Outcome, Stages};
-use crate::search::target::Field;
+use crate::search::pair::TestPair;
+use crate::search::plan::{Plan, RunProgress};
+use crate::search::queue::HuntTask;
+use crate::search::sequence::{CaseTier, NextCase};
+use crate::search::shares::{self, saturating_u32};
+use crate::search::shrink::{self, BrokenCase, ShrinkExecutors, ShrinkLimits, TryOutcome};
+use crate::search::target::HuntTarget;
 
 /// How long a worker for built-in agents stays with one target before it goes on to the next.
 const SLICE: Duration = Duration::from_millis(20);
@@ -41,9 +41,9 @@ const SLICE: Duration = Duration::from_millis(20);
 const FINISHING: &str = "finishing the basic cases and confirming findings";
 
 /// The state that all workers of a hunt share.
-struct Hunt<'a> {
+struct HuntState<'a> {
     plan: &'a Plan,
-    targets: &'a [Field],
+    targets: &'a [HuntTarget],
     deadline: Option<Instant>,
     /// Whether the search is limited by cases. Then neither time nor the order in which cases end may decide anything.
     is_counted: bool,
@@ -52,17 +52,17 @@ struct Hunt<'a> {
     /// The number of cases that could not be played although there was time.
     unplayed: AtomicU64,
     /// The end of the search for new findings.
-    cutoff: Cut,
+    cutoff: CaseCutoff,
     /// The end of the work on what was found, which `--first` does not cut short.
-    last: Cut,
+    last: CaseCutoff,
     /// The end of the work that the budget does not cut short.
-    required: Cut,
+    required: CaseCutoff,
     journal: Option<Journal>,
     doing: Mutex<String>,
     next: AtomicUsize,
-    throttle: Throttle,
-    signal: Bell,
-    trials: Mutex<Vec<Trial>>,
+    throttle: StartThrottle,
+    signal: CaseSignal,
+    trials: Mutex<Vec<FaultRun>>,
 }
 
 /// News from a running hunt.
@@ -70,29 +70,29 @@ pub(crate) enum HuntEvent<'a> {
     /// The hunt continues from a journal. The text says what the journal holds and what has changed.
     Resumed(&'a str),
     /// Sent a few times a second while cases run.
-    Progressed(&'a Progress),
+    Progressed(&'a RunProgress),
 }
 
 /// The results of a hunt.
 #[derive(Default)]
-pub(crate) struct Search {
-    pub(crate) cells: Vec<Cell>,
-    pub(crate) coverage: Vec<Coverage>,
+pub(crate) struct HuntResults {
+    pub(crate) cells: Vec<ReportCell>,
+    pub(crate) coverage: Vec<CaseCoverage>,
     pub(crate) troubles: Vec<String>,
-    pub(crate) trials: Vec<Trial>,
+    pub(crate) trials: Vec<FaultRun>,
     pub(crate) case_limit: Option<u64>,
     pub(crate) ended_by: Option<SearchEnd>,
 }
 
 /// A signal that wakes waiting workers whenever a case has been judged or has ended.
 #[derive(Default)]
-struct Bell {
+struct CaseSignal {
     count: Mutex<u64>,
     ring: Condvar,
 }
 
-impl Bell {
-    fn ring(&self) {
+impl CaseSignal {
+    fn notify(&self) {
         *lock(&self.count) += 1;
         self.ring.notify_all();
     }
@@ -105,16 +105,16 @@ impl Bell {
 }
 
 /// Plays the property suite. `before` holds the numbers of cases and findings of the earlier suites.
-pub(crate) fn hunt(
+pub(crate) fn run(
     plan: &Plan,
-    pairs: &[Pair],
-    processes: Option<&Arena>,
+    pairs: &[TestPair],
+    processes: Option<&ProcessEnvironment>,
     notify: &mut dyn FnMut(HuntEvent<'_>),
     before: (u64, u64),
-) -> Search {
-    let mut others = Others::default();
-    let targets: Vec<Field> = shares::in_shard(plan, pairs)
-        .map(|(pair, cases)| Field::new(plan, pairs, pair, cases, &mut others))
+) -> HuntResults {
+    let mut others = ImpostorIndex::default();
+    let targets: Vec<HuntTarget> = shares::in_shard(plan, pairs)
+        .map(|(pair, cases)| HuntTarget::new(plan, pairs, pair, cases, &mut others))
         .collect();
     // A replay of a named fault is not a search. It plays its few cases, however long they take.
     let is_search = plan.faults.is_none();
@@ -127,37 +127,38 @@ pub(crate) fn hunt(
             }
             Err(error) => {
                 let troubles = vec![format!("the journal {}: {error}", path.display())];
-                return Search { troubles, ..Search::default() };
+                return HuntResults { troubles, ..HuntResults::default() };
             }
         }
     }
     let budget = plan.budget.filter(|_| is_search);
-    let case_limit = plan.cases.filter(|_| is_search).map(|_| targets.iter().map(Field::case_limit).sum());
+    let case_limit =
+        plan.cases.filter(|_| is_search).map(|_| targets.iter().map(HuntTarget::case_limit).sum());
     let start = Instant::now();
     let deadline = budget.and_then(|budget| start.checked_add(budget));
-    let hunt = Hunt {
+    let hunt = HuntState {
         plan,
         targets: &targets,
         deadline,
         is_counted: case_limit.is_some(),
         last_position: AtomicU64::new(u64::MAX),
         unplayed: AtomicU64::new(0),
-        cutoff: Cut::new(deadline, &plan.stop),
-        last: Cut::new(deadline, &plan.stop),
-        required: Cut::new(None, &plan.stop),
+        cutoff: CaseCutoff::new(deadline, &plan.stop),
+        last: CaseCutoff::new(deadline, &plan.stop),
+        required: CaseCutoff::new(None, &plan.stop),
         journal,
         doing: Mutex::default(),
         next: AtomicUsize::new(0),
-        throttle: Throttle::new(),
-        signal: Bell::default(),
+        throttle: StartThrottle::new(),
+        signal: CaseSignal::default(),
         trials: Mutex::default(),
     };
-    run_with_progress(lanes(&hunt, processes), &mut || {
+    run_with_progress(create_workers(&hunt, processes), &mut || {
         let (cases, findings) = hunt.totals();
         let elapsed = start.elapsed();
         let of_time = budget.map_or(0.0, |budget| elapsed.as_secs_f64() / budget.as_secs_f64().max(0.001));
         let of_cases = case_limit.map_or(0.0, |limit: u64| cases as f64 / limit.max(1) as f64);
-        notify(HuntEvent::Progressed(&Progress {
+        notify(HuntEvent::Progressed(&RunProgress {
             suite: Suite::Properties,
             doing: if of_time < 1.0 { lock(&hunt.doing).clone() } else { FINISHING.to_owned() },
             cases: before.0 + cases,
@@ -173,14 +174,15 @@ pub(crate) fn hunt(
     trials.sort_by_key(|trial| (trial.device.clone(), trial.agent.clone(), trial.action));
     let last_position = hunt.last_position();
     let cut_short = match ended_by {
-        _ if plan.stop.is_asked() => Some("interrupted"),
+        _ if plan.stop.is_requested() => Some("interrupted"),
         Some(SearchEnd::Budget) => Some("out of time"),
         Some(SearchEnd::Cases) => Some("the search reached its limit of cases first"),
         Some(SearchEnd::FirstFinding) => Some("the search ended at its first finding"),
         Some(SearchEnd::Interrupt) | None => None,
     };
-    let time = start.elapsed() / small(targets.iter().filter(|target| target.totals().0 > 0).count().max(1));
-    let mut search = Search { troubles, trials, case_limit, ended_by, ..Search::default() };
+    let time = start.elapsed()
+        / saturating_u32(targets.iter().filter(|target| target.totals().0 > 0).count().max(1));
+    let mut search = HuntResults { troubles, trials, case_limit, ended_by, ..HuntResults::default() };
     for target in targets {
         let (cells, coverage) = target.finish(last_position, cut_short, time);
         search.cells.extend(cells);
@@ -189,18 +191,18 @@ pub(crate) fn hunt(
     search
 }
 
-impl Hunt<'_> {
+impl HuntState<'_> {
     /// Returns the numbers of cases and findings so far.
     fn totals(&self) -> (u64, u64) {
-        self.targets.iter().map(Field::totals).fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1))
+        self.targets.iter().map(HuntTarget::totals).fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1))
     }
 
     fn last_position(&self) -> u64 {
         self.last_position.load(Ordering::SeqCst)
     }
 
-    fn next_of(&self, target: &Field) -> Next<Task> {
-        if self.goes_on_with(target) { target.next(self.last_position()) } else { Next::Done }
+    fn next_task(&self, target: &HuntTarget) -> NextCase<HuntTask> {
+        if self.may_continue(target) { target.next(self.last_position()) } else { NextCase::Done }
     }
 
     fn completes_basics(&self) -> bool {
@@ -209,7 +211,7 @@ impl Hunt<'_> {
 
     /// Returns whether a target has cases left that may start now. After the budget, only the required ones
     /// may.
-    fn goes_on_with(&self, target: &Field) -> bool {
+    fn may_continue(&self, target: &HuntTarget) -> bool {
         if !self.cutoff.is_over() {
             return target.has_more(self.last_position());
         }
@@ -218,16 +220,16 @@ impl Hunt<'_> {
     }
 
     /// Returns the cutoff that applies to a case.
-    fn cut_of(&self, task: &Task) -> &Cut {
+    fn cutoff_for(&self, task: &HuntTask) -> &CaseCutoff {
         match task.planned.tier {
-            Tier::Baseline => &self.required,
-            Tier::Basic if self.completes_basics() => &self.required,
+            CaseTier::Baseline => &self.required,
+            CaseTier::Basic if self.completes_basics() => &self.required,
             _ => &self.cutoff,
         }
     }
 
     fn ended_by(&self) -> SearchEnd {
-        if self.plan.stop.is_asked() {
+        if self.plan.stop.is_requested() {
             SearchEnd::Interrupt
         } else if self.plan.first && self.totals().1 > 0 {
             SearchEnd::FirstFinding
@@ -246,7 +248,7 @@ impl Hunt<'_> {
                 "{unplayed} of the cases could not be started; if the machine ran out of sockets or processes, give fewer --jobs"
             ));
         }
-        if self.ended_by() == SearchEnd::Budget && self.targets.iter().any(Field::may_lack_findings) {
+        if self.ended_by() == SearchEnd::Budget && self.targets.iter().any(HuntTarget::may_lack_findings) {
             troubles.push(
                 "the time was over before all findings of the journal were played again; give a larger --budget".to_owned(),
             );
@@ -256,7 +258,7 @@ impl Hunt<'_> {
     }
 
     /// Ends a case, and with `--first` the search, once no earlier finding can turn up.
-    fn end(&self, target: &Field, task: &Task) {
+    fn end(&self, target: &HuntTarget, task: &HuntTask) {
         target.end(task);
         let last = self.last_position();
         if last < u64::MAX && self.targets.iter().all(|target| target.is_finished(last)) {
@@ -264,44 +266,54 @@ impl Hunt<'_> {
             self.last.end();
             self.required.end();
         }
-        self.signal.ring();
+        self.signal.notify();
     }
 }
 
 /// Returns the work of each thread. Built-in agents share the processors, and external ones get as many
 /// threads as may run at once.
-fn lanes<'a>(hunt: &'a Hunt<'_>, processes: Option<&'a Arena>) -> Vec<Box<dyn FnOnce() + Send + 'a>> {
-    let (builtin, others): (Vec<&Field>, Vec<&Field>) =
+fn create_workers<'a>(
+    hunt: &'a HuntState<'_>,
+    processes: Option<&'a ProcessEnvironment>,
+) -> Vec<Box<dyn FnOnce() + Send + 'a>> {
+    let (builtin, others): (Vec<&HuntTarget>, Vec<&HuntTarget>) =
         hunt.targets.iter().partition(|target| target.subject.agent.is_builtin());
     let mut lanes: Vec<Box<dyn FnOnce() + Send + 'a>> = Vec::new();
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let width = if others.is_empty() { cores } else { 1 };
     for worker in 0..width.min(builtin.len()) {
-        let own: Vec<&Field> = builtin.iter().copied().skip(worker).step_by(width).collect();
-        lanes.push(Box::new(move || our_lane(hunt, &own)));
+        let own: Vec<&HuntTarget> = builtin.iter().copied().skip(worker).step_by(width).collect();
+        lanes.push(Box::new(move || builtin_worker(hunt, &own)));
     }
     if let Some(processes) = processes.filter(|_| !others.is_empty()) {
         for _ in 0..hunt.plan.concurrency.max(1) {
             let others = others.clone();
-            lanes.push(Box::new(move || their_lane(hunt, &others, processes)));
+            lanes.push(Box::new(move || external_worker(hunt, &others, processes)));
         }
     }
     lanes
 }
 
 /// Plays the cases of built-in agents. The targets take turns, each for one time slice.
-fn our_lane(hunt: &Hunt<'_>, targets: &[&Field]) {
-    let executors: Vec<(&Field, MemoryStage)> = targets
+fn builtin_worker(hunt: &HuntState<'_>, targets: &[&HuntTarget]) {
+    let executors: Vec<(&HuntTarget, MemoryExecutor)> = targets
         .iter()
         .map(|target| {
-            (*target, MemoryStage::new(target.subject.clone(), target.substitutes.clone(), REPEAT_RULES))
+            (*target, MemoryExecutor::new(target.subject.clone(), target.substitutes.clone(), REPEAT_RULES))
         })
         .collect();
     // The findings of a journal take milliseconds here, so the budget does not cut them short.
     for (target, executor) in &executors {
-        while !hunt.is_counted && target.may_lack_findings() && !hunt.plan.stop.is_asked() {
-            let Next::Case(task) = target.next(hunt.last_position()) else { break };
-            play(hunt, target, executor, Stages { optional: executor, required: executor }, &task, None);
+        while !hunt.is_counted && target.may_lack_findings() && !hunt.plan.stop.is_requested() {
+            let NextCase::Case(task) = target.next(hunt.last_position()) else { break };
+            play(
+                hunt,
+                target,
+                executor,
+                ShrinkExecutors { optional: executor, required: executor },
+                &task,
+                None,
+            );
             hunt.end(target, &task);
         }
     }
@@ -311,8 +323,15 @@ fn our_lane(hunt: &Hunt<'_>, targets: &[&Field]) {
         for (target, executor) in &executors {
             lock(&hunt.doing).clone_from(&target.name);
             let slice = Instant::now() + SLICE;
-            while let Next::Case(task) = hunt.next_of(target) {
-                play(hunt, target, executor, Stages { optional: executor, required: executor }, &task, None);
+            while let NextCase::Case(task) = hunt.next_task(target) {
+                play(
+                    hunt,
+                    target,
+                    executor,
+                    ShrinkExecutors { optional: executor, required: executor },
+                    &task,
+                    None,
+                );
                 hunt.end(target, &task);
                 open = true;
                 if Instant::now() >= slice {
@@ -324,8 +343,8 @@ fn our_lane(hunt: &Hunt<'_>, targets: &[&Field]) {
 }
 
 /// Plays cases of external agents, one at a time. Many threads run this at once.
-fn their_lane(hunt: &Hunt<'_>, targets: &[&Field], processes: &Arena) {
-    let is_over = || !targets.iter().any(|target| hunt.goes_on_with(target));
+fn external_worker(hunt: &HuntState<'_>, targets: &[&HuntTarget], processes: &ProcessEnvironment) {
+    let is_over = || !targets.iter().any(|target| hunt.may_continue(target));
     while !is_over() {
         let running = hunt.throttle.wait(&is_over);
         // Read before looking for a case, so that a case that ends meanwhile is not missed.
@@ -333,9 +352,9 @@ fn their_lane(hunt: &Hunt<'_>, targets: &[&Field], processes: &Arena) {
         let in_turn = |_| targets.get(hunt.next.fetch_add(1, Ordering::SeqCst) % targets.len());
         // Other workers advance the same counter, so the turns of this one may miss a target.
         let mut candidates = (0..targets.len()).filter_map(in_turn).chain(targets);
-        let next = candidates.find_map(|target| match hunt.next_of(target) {
-            Next::Case(task) => Some((*target, task)),
-            Next::Wait | Next::Done => None,
+        let next = candidates.find_map(|target| match hunt.next_task(target) {
+            NextCase::Case(task) => Some((*target, task)),
+            NextCase::Wait | NextCase::Done => None,
         });
         let Some((target, task)) = next else {
             drop(running);
@@ -343,20 +362,21 @@ fn their_lane(hunt: &Hunt<'_>, targets: &[&Field], processes: &Arena) {
             continue;
         };
         lock(&hunt.doing).clone_from(&target.name);
-        let [executor, optional, required] = [hunt.cut_of(&task), &hunt.last, &hunt.required].map(|cutoff| {
-            ProcessStage::new(
-                processes,
-                target.subject.clone(),
-                target.substitutes.clone(),
-                cutoff.clone(),
-                REPEAT_RULES,
-            )
-        });
+        let [executor, optional, required] =
+            [hunt.cutoff_for(&task), &hunt.last, &hunt.required].map(|cutoff| {
+                ProcessExecutor::new(
+                    processes,
+                    target.subject.clone(),
+                    target.substitutes.clone(),
+                    cutoff.clone(),
+                    REPEAT_RULES,
+                )
+            });
         play(
             hunt,
             target,
             &executor,
-            Stages { optional: &optional, required: &required },
+            ShrinkExecutors { optional: &optional, required: &required },
             &task,
             Some(running),
         );
@@ -367,12 +387,12 @@ fn their_lane(hunt: &Hunt<'_>, targets: &[&Field], processes: &Arena) {
 /// Plays a case on `executor`, and examines what it breaks on `executors`. `running` is its permit from the
 /// throttle.
 fn play(
-    hunt: &Hunt<'_>,
-    target: &Field,
-    executor: &dyn Stage,
-    executors: Stages<'_>,
-    task: &Task,
-    mut running: Option<Running<'_>>,
+    hunt: &HuntState<'_>,
+    target: &HuntTarget,
+    executor: &dyn CaseExecutor,
+    executors: ShrinkExecutors<'_>,
+    task: &HuntTask,
+    mut running: Option<RunPermit<'_>>,
 ) {
     let begun = Instant::now();
     let case = &task.planned.case;
@@ -380,20 +400,20 @@ fn play(
     let is_replay = hunt.plan.faults.is_some();
     // A process is always recorded, because what it did may not happen a second time.
     let Some(played) = executor.play(case, task.planned.needs, !is_builtin || is_replay) else {
-        hunt.unplayed.fetch_add(u64::from(!hunt.cut_of(task).is_over()), Ordering::SeqCst);
+        hunt.unplayed.fetch_add(u64::from(!hunt.cutoff_for(task).is_over()), Ordering::SeqCst);
         target.forget(task);
         return;
     };
     if is_replay {
-        lock(&hunt.trials).push(evidence::trial(case, &played, &target.subject));
+        lock(&hunt.trials).push(evidence::fault_run(case, &played, &target.subject));
     }
     let judgements = if is_replay {
         check::judge_named(&played, case, &target.subject.metadata)
     } else {
         check::judge(&played, case, &target.subject.metadata)
     };
-    let breaches = target.book(task, &played, &judgements, begun.elapsed(), hunt.journal.as_ref());
-    hunt.signal.ring();
+    let breaches = target.record(task, &played, &judgements, begun.elapsed(), hunt.journal.as_ref());
+    hunt.signal.notify();
     // In a search that is limited by cases, the findings must not depend on which case ends first.
     loop {
         let count = *lock(&hunt.signal.count);
@@ -408,19 +428,20 @@ fn play(
     if task.position > hunt.last_position() {
         return;
     }
-    let case = &*played.actual(case);
+    let case = &*played.actual_case(case);
     for breach in target.claim(task, case, breaches) {
-        let take_back = |gap| target.take_back(task, case, &breach, &gap);
+        let take_back = |gap| target.withdraw(task, case, &breach, &gap);
         if !shrink::is_due_to_fault(executors.required, case, breach.property) {
-            take_back(Judgement::not_exercised("the case also fails without its fault"));
+            take_back(CheckResult::not_exercised("the case also fails without its fault"));
         } else if !is_builtin {
-            let first = Broken { case: case.clone(), breach: breach.clone(), played: played.clone() };
+            let first = BrokenCase { case: case.clone(), breach: breach.clone(), played: played.clone() };
             examine(hunt, target, executors, task, first);
-        } else if let Outcome::Broken(first) = shrink::try_case(executors.required, case, breach.property) {
+        } else if let TryOutcome::Broken(first) = shrink::try_case(executors.required, case, breach.property)
+        {
             // The first run was not recorded. The breach stands, because the recorded run has no excuse for it.
             examine(hunt, target, executors, task, *first);
         } else {
-            take_back(Judgement::device_lied(
+            take_back(CheckResult::device_lied(
                 "the recorded dialogue shows that the device reported something false",
             ));
         }
@@ -428,20 +449,30 @@ fn play(
 }
 
 /// Shrinks and confirms a breach, and records its finding.
-fn examine(hunt: &Hunt<'_>, target: &Field, executors: Stages<'_>, task: &Task, first: Broken) {
-    let base = target.base().unwrap_or_else(|| first.case.clone());
+fn examine(
+    hunt: &HuntState<'_>,
+    target: &HuntTarget,
+    executors: ShrinkExecutors<'_>,
+    task: &HuntTask,
+    first: BrokenCase,
+) {
+    let base = target.base_case().unwrap_or_else(|| first.case.clone());
     let base = crate::model::case::Case { action: first.case.action, power: first.case.power, ..base };
     let case = first.case.clone();
     let breach = first.breach.clone();
-    let Some(reduced) = shrink::shrink(executors, &base, first, effort(hunt, task, executors.required))
+    let Some(reduced) =
+        shrink::shrink(executors, &base, first, shrink_limits(hunt, task, executors.required))
     else {
-        target.take_back(task, &case, &breach, &Judgement::not_exercised("a failure did not show again"));
+        target.withdraw(task, &case, &breach, &CheckResult::not_exercised("a failure did not show again"));
         return;
     };
     let least = reduced.broken.case.clone();
-    let finding =
-        reduced.into_finding(executors.required, target.unusual(&least), target.key(task, breach.property));
-    target.found(task, &least, finding);
+    let finding = reduced.into_finding(
+        executors.required,
+        target.replay_options(&least),
+        target.key(task, breach.property),
+    );
+    target.add_finding(task, &least, finding);
     if hunt.plan.first && hunt.is_counted {
         hunt.last_position.fetch_min(task.position, Ordering::SeqCst);
     } else if hunt.plan.first {
@@ -450,16 +481,16 @@ fn examine(hunt: &Hunt<'_>, target: &Field, executors: Stages<'_>, task: &Task, 
 }
 
 /// Returns how much work may go into shrinking the finding of a task.
-fn effort(hunt: &Hunt<'_>, task: &Task, executor: &dyn Stage) -> Effort {
-    if hunt.plan.faults.is_some() || task.planned.tier == Tier::Baseline {
+fn shrink_limits(hunt: &HuntState<'_>, task: &HuntTask, executor: &dyn CaseExecutor) -> ShrinkLimits {
+    if hunt.plan.faults.is_some() || task.planned.tier == CaseTier::Baseline {
         // A replay or a baseline must show exactly its own case.
-        return Effort { plays: 0, until: None, confirmations: 2, doubtful: 3 };
+        return ShrinkLimits { plays: 0, until: None, confirmations: 2, doubtful: 3 };
     }
     if executor.subject().agent.is_builtin() {
         // Shrinking takes milliseconds here, so even a finding at the deadline is shrunk. Runs in virtual
         // time are deterministic.
         let until = (!hunt.is_counted).then(|| Instant::now() + Duration::from_secs(2));
-        return Effort { plays: 1000, until, confirmations: 2, doubtful: 3 };
+        return ShrinkLimits { plays: 1000, until, confirmations: 2, doubtful: 3 };
     }
-    Effort { plays: 12, until: hunt.deadline, confirmations: 2, doubtful: 20 }
+    ShrinkLimits { plays: 12, until: hunt.deadline, confirmations: 2, doubtful: 20 }
 }

@@ -17,22 +17,22 @@ use std::sync::Mutex;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::sequence::Course;
+use super::sequence::CaseSequence;
 use crate::exec::parallel::lock;
-use crate::search::pair::Pair;
+use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
-use file::Lines;
-use format::{Devices, DevicesChanged, Head, VERSION};
+use file::JournalLines;
+use format::{DevicesChanged, JournalHead, StoredDevices, VERSION};
 
-pub(crate) use format::{CaseResult, Entry, StoredCase};
-pub(crate) use history::{History, Known, Replay};
+pub(crate) use format::{CaseResult, JournalEntry, StoredCase};
+pub(crate) use history::{CaseHistory, HistoryMatch, RecheckReason};
 
 /// How the first line of every version begins.
 const MAGIC: &[u8] = b"{\"fencelab";
 
 /// The reason why a journal cannot be used.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Error {
+pub(crate) enum JournalError {
     #[error("{0}")]
     Io(#[from] io::Error),
     #[error("it is no journal of a hunt; name another file")]
@@ -65,14 +65,14 @@ pub(crate) trait JournalTarget {
     fn device(&self) -> &str;
 
     /// Returns a new sequence of cases, like that of a search that is limited by time.
-    fn course_from_start(&self) -> Option<Course>;
+    fn new_sequence(&self) -> Option<CaseSequence>;
 
     /// Takes over what earlier sessions played. Returns how many cases with findings the device no longer allows.
-    fn resume(&self, history: History) -> usize;
+    fn resume(&self, history: CaseHistory) -> usize;
 
     /// Returns the line of the journal for a case.
-    fn entry(&self, case: StoredCase, result: CaseResult) -> Entry {
-        Entry { agent: self.agent(), device: self.device().to_owned(), case, result }
+    fn entry(&self, case: StoredCase, result: CaseResult) -> JournalEntry {
+        JournalEntry { agent: self.agent(), device: self.device().to_owned(), case, result }
     }
 }
 
@@ -86,11 +86,11 @@ pub(crate) struct Journal {
 
 /// The contents of a journal that has been read.
 #[derive(Default)]
-struct Contents {
+struct JournalContents {
     /// The devices as the last session saw them.
-    devices: Devices,
+    devices: StoredDevices,
     /// The cases of earlier sessions, by device and agent.
-    histories: BTreeMap<(String, String), History>,
+    histories: BTreeMap<(String, String), CaseHistory>,
 }
 
 impl Journal {
@@ -102,9 +102,9 @@ impl Journal {
     pub(crate) fn open(
         path: &Path,
         plan: &Plan,
-        pairs: &[Pair],
+        pairs: &[TestPair],
         targets: &[impl JournalTarget],
-    ) -> Result<(Self, Option<String>), Error> {
+    ) -> Result<(Self, Option<String>), JournalError> {
         let head = identity::head(plan, pairs)?;
         let journal = |file| Journal { file: Mutex::new(Ok(file)), path: path.to_owned() };
         let mut news = Vec::new();
@@ -116,14 +116,14 @@ impl Journal {
         if first.get("fencelab_hunt").is_some() {
             let old = serde_json::from_value(first).map_err(|error| damaged(1, &error))?;
             let import = version1::import(&old, read_all(&mut lines)?, plan, pairs.len(), targets);
-            news = convert(path, &head, &import.map_err(Error::OtherHunt)?)?;
-            (first, lines) = first_line(path)?.ok_or(Error::NoJournal)?;
+            news = convert(path, &head, &import.map_err(JournalError::OtherHunt)?)?;
+            (first, lines) = first_line(path)?.ok_or(JournalError::NoJournal)?;
         }
-        let mut contents = Contents::read(first, &mut lines, &head)?;
+        let mut contents = JournalContents::read(first, &mut lines, &head)?;
         let changed =
-            identity::changed_devices(&contents.devices, &head.devices).map_err(Error::OtherHunt)?;
+            identity::changed_devices(&contents.devices, &head.devices).map_err(JournalError::OtherHunt)?;
         let mut file = file::open_after(path, lines.size)?;
-        let counts = contents.histories.values().map(History::counts);
+        let counts = contents.histories.values().map(CaseHistory::counts);
         let (cases, broken) = counts.fold((0, 0), |a, b| (a.0 + b.0, a.1 + b.1));
         if !changed.is_empty() {
             file::write_line(&mut file, &DevicesChanged { devices: head.devices.clone() })?;
@@ -152,7 +152,7 @@ impl Journal {
     }
 
     /// Appends a case.
-    pub(crate) fn note(&self, entry: &Entry) {
+    pub(crate) fn append(&self, entry: &JournalEntry) {
         let mut file = lock(&self.file);
         if let Ok(Err(error)) = file.as_mut().map(|file| file::write_line(file, entry)) {
             let path = self.path.display();
@@ -169,21 +169,21 @@ impl Journal {
     }
 }
 
-impl Contents {
+impl JournalContents {
     /// Reads a journal of the current version whose first line is `first`, if it was written with the options of `now`.
-    fn read(first: Value, lines: &mut Lines, now: &Head) -> Result<Self, Error> {
+    fn read(first: Value, lines: &mut JournalLines, now: &JournalHead) -> Result<Self, JournalError> {
         match first.get("fencelab-journal").and_then(Value::as_u64) {
             Some(VERSION) => {}
-            Some(version) if version > VERSION => return Err(Error::Newer(version)),
-            _ => return Err(Error::NoJournal),
+            Some(version) if version > VERSION => return Err(JournalError::Newer(version)),
+            _ => return Err(JournalError::NoJournal),
         }
-        let head: Head = serde_json::from_value(first).map_err(|error| damaged(1, &error))?;
-        identity::check_options(&head.hunt, &now.hunt).map_err(Error::OtherHunt)?;
-        let mut contents = Contents { devices: head.devices, ..Contents::default() };
+        let head: JournalHead = serde_json::from_value(first).map_err(|error| damaged(1, &error))?;
+        identity::check_options(&head.hunt, &now.hunt).map_err(JournalError::OtherHunt)?;
+        let mut contents = JournalContents { devices: head.devices, ..JournalContents::default() };
         while let Some(line) = lines.read()? {
             match serde_json::from_slice(line) {
-                Ok(Entry { agent, device, case, result }) => {
-                    case.check().map_err(|why| Error::Damaged { line: lines.number, why })?;
+                Ok(JournalEntry { agent, device, case, result }) => {
+                    case.check().map_err(|why| JournalError::Damaged { line: lines.number, why })?;
                     contents.histories.entry((device, agent)).or_default().add(case, result);
                 }
                 Err(error) => match serde_json::from_slice(line) {
@@ -195,7 +195,7 @@ impl Contents {
         Ok(contents)
     }
 
-    fn change_to(&mut self, devices: Devices) {
+    fn change_to(&mut self, devices: StoredDevices) {
         self.histories.retain(|(id, agent), history| {
             if self.devices.get(id) != devices.get(id) {
                 history.forget_passed();
@@ -207,23 +207,24 @@ impl Contents {
 }
 
 /// Returns the first line of a journal and a reader for the others; `None` if no journal has been begun there.
-fn first_line(path: &Path) -> Result<Option<(Value, Lines)>, Error> {
+fn first_line(path: &Path) -> Result<Option<(Value, JournalLines)>, JournalError> {
     let mut lines = match File::open(path) {
-        Ok(file) => Lines::new(file),
+        Ok(file) => JournalLines::new(file),
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(error.into()),
     };
     if let Some(line) = lines.read()? {
-        let unreadable = |error| if line.starts_with(MAGIC) { damaged(1, &error) } else { Error::NoJournal };
+        let unreadable =
+            |error| if line.starts_with(MAGIC) { damaged(1, &error) } else { JournalError::NoJournal };
         let first = serde_json::from_slice(line).map_err(unreadable)?;
         return Ok(Some((first, lines)));
     }
     // Only the beginning of a first line of ours may be overwritten.
     let is_ours = lines.rest().iter().zip(MAGIC).all(|(found, ours)| found == ours);
-    if is_ours { Ok(None) } else { Err(Error::NoJournal) }
+    if is_ours { Ok(None) } else { Err(JournalError::NoJournal) }
 }
 
-fn read_all<T: DeserializeOwned>(lines: &mut Lines) -> Result<Vec<T>, Error> {
+fn read_all<T: DeserializeOwned>(lines: &mut JournalLines) -> Result<Vec<T>, JournalError> {
     let mut all = Vec::new();
     while let Some(line) = lines.read()? {
         all.push(serde_json::from_slice(line).map_err(|error| damaged(lines.number, &error))?);
@@ -231,19 +232,23 @@ fn read_all<T: DeserializeOwned>(lines: &mut Lines) -> Result<Vec<T>, Error> {
     Ok(all)
 }
 
-fn damaged(line: u64, error: &serde_json::Error) -> Error {
+fn damaged(line: u64, error: &serde_json::Error) -> JournalError {
     // The parser sees one line at a time, so the line that it names is always the first.
-    Error::Damaged { line, why: error.to_string().replace(" at line 1 column ", " at column ") }
+    JournalError::Damaged { line, why: error.to_string().replace(" at line 1 column ", " at column ") }
 }
 
 /// Replaces a journal of version 1 by its cases in the current format, and returns messages about that for
 /// the user.
-fn convert(path: &Path, head: &Head, import: &version1::Import) -> Result<Vec<String>, Error> {
+fn convert(
+    path: &Path,
+    head: &JournalHead,
+    import: &version1::ImportedCases,
+) -> Result<Vec<String>, JournalError> {
     let copy = file::replace(path, &|file| {
         file::write_line(file, head)?;
         import.entries.iter().try_for_each(|entry| file::write_line(file, entry))
     });
-    let copy = copy.map_err(Error::Conversion)?;
+    let copy = copy.map_err(JournalError::Conversion)?;
     let mut news = vec![format!(
         "it was converted from the old format (kept as {}), which does not show whether a device or an agent has changed",
         copy.display()

@@ -7,14 +7,14 @@
 use std::collections::BTreeMap;
 
 use crate::model::case::Action;
-use crate::model::verdict::{Class, Property};
+use crate::model::verdict::{BreachClass, Property};
 
 /// The values that two breaches must share for one to explain the other.
-pub(super) type Kind = (Property, Class, Option<Action>);
+pub(super) type BreachKind = (Property, BreachClass, Option<Action>);
 
 /// The cases of one agent on one device that have begun and not ended, by their position in the search.
 #[derive(Default)]
-pub(super) struct OpenCases(BTreeMap<u64, Option<Vec<Kind>>>);
+pub(super) struct OpenCases(BTreeMap<u64, Option<Vec<BreachKind>>>);
 
 impl OpenCases {
     pub(super) fn begin(&mut self, position: u64) {
@@ -22,7 +22,7 @@ impl OpenCases {
     }
 
     /// Notes that a case has been judged, and what it broke.
-    pub(super) fn judged(&mut self, position: u64, kinds: Vec<Kind>) {
+    pub(super) fn mark_judged(&mut self, position: u64, kinds: Vec<BreachKind>) {
         self.0.insert(position, Some(kinds));
     }
 
@@ -33,7 +33,7 @@ impl OpenCases {
     /// Returns whether no earlier case can still change what becomes of the breaches of this one.
     pub(super) fn has_turn(&self, position: u64) -> bool {
         let Some(Some(own)) = self.0.get(&position) else { return true };
-        let is_unrelated = |kinds: &Vec<Kind>| !kinds.iter().any(|kind| own.contains(kind));
+        let is_unrelated = |kinds: &Vec<BreachKind>| !kinds.iter().any(|kind| own.contains(kind));
         own.is_empty() || self.0.range(..position).all(|(_, kinds)| kinds.as_ref().is_some_and(is_unrelated))
     }
 
@@ -49,14 +49,14 @@ mod tests {
 
     #[test]
     fn a_breach_waits_for_earlier_cases_and_for_breaches_of_its_kind() {
-        let lie = |action| vec![(Property::NoFalseOff, Class::Lie, Some(action))];
+        let lie = |action| vec![(Property::NoFalseOff, BreachClass::Lie, Some(action))];
         let mut open = OpenCases::default();
         (0..4).for_each(|position| open.begin(position));
-        open.judged(1, lie(Action::Off));
-        open.judged(2, lie(Action::Reboot));
-        open.judged(3, Vec::new());
+        open.mark_judged(1, lie(Action::Off));
+        open.mark_judged(2, lie(Action::Reboot));
+        open.mark_judged(3, Vec::new());
         assert_eq!([1, 2, 3].map(|position| open.has_turn(position)), [false, false, true]);
-        open.judged(0, lie(Action::Off));
+        open.mark_judged(0, lie(Action::Off));
         assert_eq!([0, 1, 2].map(|position| open.has_turn(position)), [true, false, true]);
         open.end(0);
         assert!(open.has_turn(1) && open.any_until(1) && !open.any_until(0));

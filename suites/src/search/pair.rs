@@ -7,25 +7,25 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use fencelab_devices::DeviceSpec;
 
-use crate::exec::discovery::{Subject, agents_for};
-use crate::exec::parallel::{lock, share_out};
+use crate::exec::discovery::{AgentUnderTest, agents_for};
+use crate::exec::parallel::{lock, run_queues};
 use crate::model::agent::{Agent, AgentChoice};
-use crate::model::metadata::Advert;
+use crate::model::metadata::AgentMetadata;
 use crate::model::protocol;
 use crate::search::plan::Plan;
 
 /// One agent on one device, with the extent to which it is tested.
 #[derive(Clone, Debug)]
-pub(crate) struct Pair {
+pub(crate) struct TestPair {
     pub(crate) spec: Arc<DeviceSpec>,
-    pub(crate) subject: Arc<Subject>,
+    pub(crate) subject: Arc<AgentUnderTest>,
     /// How much of it is tested.
-    pub(crate) extent: Extent,
+    pub(crate) extent: TestExtent,
 }
 
 /// The extent to which an agent is tested on a device.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) enum Extent {
+pub(crate) enum TestExtent {
     /// Everything is tested.
     Full,
     /// Whatever depends only on the program is left out, because the program is fully tested on the named
@@ -35,21 +35,21 @@ pub(crate) enum Extent {
     Alias(String),
 }
 
-impl Extent {
+impl TestExtent {
     /// Returns the agent that is tested in its place.
     pub(crate) fn alias_of(&self) -> Option<&str> {
         match self {
-            Extent::Alias(other) => Some(other),
-            Extent::Full | Extent::Again(_) => None,
+            TestExtent::Alias(other) => Some(other),
+            TestExtent::Full | TestExtent::Again(_) => None,
         }
     }
 }
 
 /// Pairs every chosen agent with every chosen device, and adds what failed to `troubles`. Each agent is asked
 /// for its metadata once.
-pub(crate) fn meet(plan: &Plan, troubles: &mut Vec<String>) -> Vec<Pair> {
-    let mut loaded = subjects(plan);
-    let mut pairs: Vec<Pair> = Vec::new();
+pub(crate) fn load_pairs(plan: &Plan, troubles: &mut Vec<String>) -> Vec<TestPair> {
+    let mut loaded = load_agents(plan);
+    let mut pairs: Vec<TestPair> = Vec::new();
     for spec in &plan.devices {
         let agents = agents_for(spec, &plan.agents).unwrap_or_else(|error| {
             troubles.push(error.to_string());
@@ -67,13 +67,13 @@ pub(crate) fn meet(plan: &Plan, troubles: &mut Vec<String>) -> Vec<Pair> {
                 None => continue,
             };
             let named = is_named(plan, &subject.agent);
-            let extent = if named { Extent::Full } else { extent(spec, subject, &pairs, first) };
-            pairs.push(Pair { spec: Arc::clone(spec), subject: Arc::clone(subject), extent });
+            let extent = if named { TestExtent::Full } else { choose_extent(spec, subject, &pairs, first) };
+            pairs.push(TestPair { spec: Arc::clone(spec), subject: Arc::clone(subject), extent });
         }
-        pairs.extend(plan.subjects.iter().map(|subject| Pair {
+        pairs.extend(plan.subjects.iter().map(|subject| TestPair {
             spec: Arc::clone(spec),
             subject: Arc::clone(subject),
-            extent: Extent::Full,
+            extent: TestExtent::Full,
         }));
     }
     troubles.dedup();
@@ -82,39 +82,47 @@ pub(crate) fn meet(plan: &Plan, troubles: &mut Vec<String>) -> Vec<Pair> {
 
 /// Loads every chosen agent, or returns why it cannot be tested. Programs are asked for their metadata in
 /// parallel.
-fn subjects(plan: &Plan) -> BTreeMap<Agent, Result<Arc<Subject>, String>> {
+fn load_agents(plan: &Plan) -> BTreeMap<Agent, Result<Arc<AgentUnderTest>, String>> {
     const EACH: usize = 2;
     let chosen = plan.devices.iter().filter_map(|spec| agents_for(spec, &plan.agents).ok()).flatten();
     let agents: BTreeSet<Agent> = chosen.collect();
     let (builtin, external): (Vec<Agent>, Vec<Agent>) = agents.into_iter().partition(Agent::is_builtin);
     let loaded = Mutex::new(BTreeMap::new());
     let meet = |agent: Agent| {
-        let subject = Subject::meet(agent.clone(), &plan.environment);
+        let subject = AgentUnderTest::load(agent.clone(), &plan.environment);
         lock(&loaded).insert(agent, subject.map(Arc::new).map_err(|error| error.to_string()));
     };
     let cores = std::thread::available_parallelism().map_or(2, std::num::NonZero::get);
-    share_out(builtin, external, cores * EACH, &plan.stop, &meet, &mut |_| {});
+    run_queues(builtin, external, cores * EACH, &plan.stop, &meet, &mut |_| {});
     loaded.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Decides how much to test of an agent on a device. `pairs` are the earlier pairs, and those from index
 /// `first` on have this device.
-fn extent(spec: &DeviceSpec, subject: &Subject, pairs: &[Pair], first: usize) -> Extent {
-    let explicit = protocol::of(spec).always_said();
-    let is_it = |pair: &&Pair| pair.extent == Extent::Full && is_same(&pair.subject, subject, explicit);
+fn choose_extent(
+    spec: &DeviceSpec,
+    subject: &AgentUnderTest,
+    pairs: &[TestPair],
+    first: usize,
+) -> TestExtent {
+    let explicit = protocol::for_device(spec).explicit_options();
+    let is_it = |pair: &&TestPair| {
+        pair.extent == TestExtent::Full && is_same_program(&pair.subject, subject, explicit)
+    };
     let (before, here) = pairs.split_at(first.min(pairs.len()));
-    let tried_here =
-        |pair: &&Pair| pair.extent.alias_of().is_none() && is_same(&pair.subject, subject, explicit);
+    let tried_here = |pair: &&TestPair| {
+        pair.extent.alias_of().is_none() && is_same_program(&pair.subject, subject, explicit)
+    };
     if let Some(twin) = here.iter().find(tried_here) {
-        return Extent::Alias(twin.subject.agent.to_string());
+        return TestExtent::Alias(twin.subject.agent.to_string());
     }
     // A device with one plug has so few cases that nothing is left out.
     let many = |spec: &DeviceSpec| spec.plant.plugs.len() > 1;
     let protocol = |spec: &DeviceSpec| spec.faces.first().map(|face| face.protocol().to_owned());
-    let like = |pair: &&Pair| many(&pair.spec) && protocol(&pair.spec) == protocol(spec);
+    let like = |pair: &&TestPair| many(&pair.spec) && protocol(&pair.spec) == protocol(spec);
     match before.iter().filter(like).find(is_it) {
-        Some(twin) if many(spec) => Extent::Again(twin.spec.id.clone()),
-        _ => Extent::Full,
+        Some(twin) if many(spec) => TestExtent::Again(twin.spec.id.clone()),
+        _ => TestExtent::Full,
     }
 }
 
@@ -129,10 +137,10 @@ fn is_named(plan: &Plan, agent: &Agent) -> bool {
 
 /// Returns whether two external agents are one program that behaves the same under both names. The defaults
 /// of the `explicit` options do not count, because the suites always set those.
-fn is_same(one: &Subject, other: &Subject, explicit: &[&str]) -> bool {
+fn is_same_program(one: &AgentUnderTest, other: &AgentUnderTest, explicit: &[&str]) -> bool {
     let (Agent::External(a), Agent::External(b)) = (&one.agent, &other.agent) else { return false };
     let bytes = |path: &Path| std::fs::read(path).ok();
-    let plain = |metadata: &Advert| {
+    let plain = |metadata: &AgentMetadata| {
         let mut metadata = metadata.clone();
         metadata.name.clear();
         metadata.parameters.retain(|key, _| !explicit.contains(&key.as_str()));
@@ -146,17 +154,17 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
-    use crate::model::metadata::Parameter;
+    use crate::model::metadata::AgentParameter;
 
-    fn subject(folder: &Path, name: &str, text: &str) -> Subject {
+    fn subject(folder: &Path, name: &str, text: &str) -> AgentUnderTest {
         let path = folder.join(name);
         std::fs::write(&path, text).unwrap();
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o700)).unwrap();
-        Subject {
+        AgentUnderTest {
             agent: Agent::External(path),
-            metadata: Advert { name: name.to_owned(), ..Advert::default() },
+            metadata: AgentMetadata { name: name.to_owned(), ..AgentMetadata::default() },
             run: fencelab_agents::run,
-            environment: crate::model::environment::Environment::default(),
+            environment: crate::model::environment::AgentVariables::default(),
         }
     }
 
@@ -165,10 +173,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let one = subject(folder.path(), "fence_one", "#!/bin/sh\n");
         let mut two = subject(folder.path(), "fence_two", "#!/bin/sh\n");
-        let is_same = |one: &Subject, other: &Subject| is_same(one, other, &["lanplus"]);
+        let is_same =
+            |one: &AgentUnderTest, other: &AgentUnderTest| is_same_program(one, other, &["lanplus"]);
         assert!(is_same(&one, &two));
         assert!(!is_same(&one, &subject(folder.path(), "fence_three", "#!/bin/sh\nexit 1\n")));
-        let lanplus = Parameter { default: Some("1".to_owned()), ..Parameter::default() };
+        let lanplus = AgentParameter { default: Some("1".to_owned()), ..AgentParameter::default() };
         two.metadata.parameters.insert("lanplus".to_owned(), lanplus.clone());
         assert!(is_same(&one, &two));
         two.metadata.parameters.insert("power_wait".to_owned(), lanplus);

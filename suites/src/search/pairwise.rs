@@ -14,15 +14,15 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::Rng;
 
 /// The number of random candidates for each case.
-const RIVALS: usize = 8;
+const CANDIDATES: usize = 8;
 
 /// The number of values at the front of the first dimension that are preferred in half of the cases.
-const FIRST: usize = 3;
+const PREFERRED_STARTS: usize = 3;
 
 /// A generator of cases that cover all pairs. A case is the index of a value for each dimension.
-pub(crate) struct Cover {
+pub(crate) struct PairwiseGenerator {
     sizes: Vec<usize>,
-    open: BTreeSet<Pair>,
+    open: BTreeSet<ValuePair>,
     /// Whether the last two dimensions have the same values, so that their order does not matter.
     twins: bool,
     /// Pairs of dimensions, those with the fewest pairs of values first.
@@ -31,9 +31,9 @@ pub(crate) struct Cover {
 }
 
 /// Two values of two dimensions, the lower dimension first.
-type Pair = ((usize, usize), (usize, usize));
+type ValuePair = ((usize, usize), (usize, usize));
 
-impl Cover {
+impl PairwiseGenerator {
     /// Creates a generator for dimensions with these numbers of values. Value 0 is the usual one, and pairs
     /// with it need no case. The first dimension is the start of a case. It is in no pair, and mostly has one
     /// of its first few values.
@@ -53,11 +53,11 @@ impl Cover {
         }
         blocks.sort_unstable();
         let blocks = blocks.into_iter().map(|(_, block)| block).collect();
-        Cover { sizes, open, twins, blocks, given: 0 }
+        PairwiseGenerator { sizes, open, twins, blocks, given: 0 }
     }
 
     /// Returns the number of pairs that no case has covered yet.
-    pub(crate) fn open(&self) -> usize {
+    pub(crate) fn open_count(&self) -> usize {
         self.open.len()
     }
 
@@ -65,14 +65,15 @@ impl Cover {
     pub(crate) fn next(&mut self, random: &mut ChaCha8Rng) -> Option<Vec<usize>> {
         self.given += 1;
         let from = if self.given.is_multiple_of(2) { self.smallest() } else { self.pick(random) }?;
-        let best = (0..RIVALS).map(|_| self.draw(from, random)).max_by_key(|case| self.closes(case))?;
+        let best =
+            (0..CANDIDATES).map(|_| self.draw(from, random)).max_by_key(|case| self.count_covered(case))?;
         self.close(&best);
         Some(best)
     }
 
     /// Returns an open pair of the smallest block, so that small blocks are finished before large ones take
     /// many cases.
-    fn smallest(&mut self) -> Option<Pair> {
+    fn smallest(&mut self) -> Option<ValuePair> {
         loop {
             let (one, two) = *self.blocks.first()?;
             let mut of_first = self.open.range(((one, 0), (0, 0))..((one + 1, 0), (0, 0)));
@@ -84,19 +85,19 @@ impl Cover {
     }
 
     /// Returns an open pair from a random position, which spreads the early cases over all dimensions.
-    fn pick(&self, random: &mut ChaCha8Rng) -> Option<Pair> {
-        let dimension = 1 + below(random, self.sizes.len().saturating_sub(1));
-        let value = below(random, self.sizes.get(dimension).copied().unwrap_or(1));
+    fn pick(&self, random: &mut ChaCha8Rng) -> Option<ValuePair> {
+        let dimension = 1 + random_below(random, self.sizes.len().saturating_sub(1));
+        let value = random_below(random, self.sizes.get(dimension).copied().unwrap_or(1));
         self.open.range(((dimension, value), (0, 0))..).next().or_else(|| self.open.first()).copied()
     }
 
-    fn draw(&self, (one, two): Pair, random: &mut ChaCha8Rng) -> Vec<usize> {
+    fn draw(&self, (one, two): ValuePair, random: &mut ChaCha8Rng) -> Vec<usize> {
         // Most values stay usual, because a value that makes the device refuse the agent hides the effect of
         // all others.
         let mut value = |(dimension, size): (usize, &usize)| match dimension {
-            0 if below(random, 2) == 0 => below(random, FIRST.min(*size)),
-            0 => below(random, *size),
-            _ if below(random, 4) == 0 => below(random, *size),
+            0 if random_below(random, 2) == 0 => random_below(random, PREFERRED_STARTS.min(*size)),
+            0 => random_below(random, *size),
+            _ if random_below(random, 4) == 0 => random_below(random, *size),
             _ => 0,
         };
         let mut case: Vec<usize> = self.sizes.iter().enumerate().map(&mut value).collect();
@@ -108,7 +109,7 @@ impl Cover {
         case
     }
 
-    fn pairs(&self, case: &[usize]) -> impl Iterator<Item = Pair> {
+    fn pairs(&self, case: &[usize]) -> impl Iterator<Item = ValuePair> {
         let places = case.iter().copied().enumerate();
         let last = if self.twins { self.sizes.len().checked_sub(1) } else { None };
         let pairs =
@@ -119,12 +120,12 @@ impl Cover {
         })
     }
 
-    fn closes(&self, case: &[usize]) -> usize {
+    fn count_covered(&self, case: &[usize]) -> usize {
         self.pairs(case).filter(|pair| self.open.contains(pair)).count()
     }
 
     fn close(&mut self, case: &[usize]) {
-        let shown: Vec<Pair> = self.pairs(case).collect();
+        let shown: Vec<ValuePair> = self.pairs(case).collect();
         shown.iter().for_each(|pair| {
             self.open.remove(pair);
         });
@@ -132,7 +133,7 @@ impl Cover {
 }
 
 /// Returns a random number below `limit`, or 0 if `limit` is 0.
-pub(crate) fn below(random: &mut ChaCha8Rng, limit: usize) -> usize {
+pub(crate) fn random_below(random: &mut ChaCha8Rng, limit: usize) -> usize {
     let limit = u64::try_from(limit).unwrap_or(u64::MAX);
     let number = random.next_u64().checked_rem(limit).unwrap_or_default();
     usize::try_from(number).unwrap_or_default()
@@ -147,8 +148,8 @@ mod tests {
     #[test]
     fn every_pair_is_in_a_case_and_few_cases_do() {
         let sizes = vec![5, 4, 12, 3, 30];
-        let mut cover = Cover::new(sizes.clone(), false);
-        let all = cover.open();
+        let mut cover = PairwiseGenerator::new(sizes.clone(), false);
+        let all = cover.open_count();
         let mut random = ChaCha8Rng::seed_from_u64(7);
         let mut seen = BTreeSet::new();
         let mut cases = 0;
@@ -157,24 +158,24 @@ mod tests {
             seen.extend(cover.pairs(&case).filter(|((one, a), (_, b))| *one > 0 && *a > 0 && *b > 0));
             cases += 1;
         }
-        assert_eq!((seen.len(), cover.open()), (all, 0));
+        assert_eq!((seen.len(), cover.open_count()), (all, 0));
         // One by one it would be as many cases as pairs.
         assert!(cases < all, "{cases} cases for {all} pairs");
     }
 
     #[test]
     fn a_pair_of_twins_is_the_same_either_way() {
-        let mut cover = Cover::new(vec![1, 2, 6, 6], true);
+        let mut cover = PairwiseGenerator::new(vec![1, 2, 6, 6], true);
         // 1 × 5 twice, and 4 + 3 + 2 + 1.
-        assert_eq!(cover.open(), 20);
+        assert_eq!(cover.open_count(), 20);
         let mut random = ChaCha8Rng::seed_from_u64(7);
         while cover.next(&mut random).is_some() {}
-        assert_eq!(cover.open(), 0);
+        assert_eq!(cover.open_count(), 0);
     }
 
     #[test]
     fn the_smallest_block_is_covered_soon() {
-        let mut cover = Cover::new(vec![1, 4, 4, 100, 100], false);
+        let mut cover = PairwiseGenerator::new(vec![1, 4, 4, 100, 100], false);
         let mut random = ChaCha8Rng::seed_from_u64(7);
         for _ in 0..18 {
             cover.next(&mut random);
@@ -186,7 +187,7 @@ mod tests {
     fn the_seed_decides() {
         let cases = |seed| {
             let mut random = ChaCha8Rng::seed_from_u64(seed);
-            let mut cover = Cover::new(vec![3, 3, 3], false);
+            let mut cover = PairwiseGenerator::new(vec![3, 3, 3], false);
             std::iter::from_fn(|| cover.next(&mut random)).collect::<Vec<_>>()
         };
         assert_eq!(cases(1), cases(1));

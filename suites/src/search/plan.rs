@@ -6,12 +6,12 @@ use std::time::Duration;
 use fencelab_devices::fault::Fault;
 use fencelab_devices::{DeviceSpec, Power};
 
-use crate::exec::discovery::Subject;
-use crate::exec::stop::Stop;
+use crate::exec::discovery::AgentUnderTest;
+use crate::exec::stop::StopHandle;
 use crate::model::agent::AgentChoice;
 use crate::model::case::Action;
-use crate::model::environment::Environment;
-use crate::model::expected::Expected;
+use crate::model::environment::AgentVariables;
+use crate::model::expected::ExpectedFindings;
 use crate::model::finding::Finding;
 use crate::model::suite::Suite;
 use crate::model::verdict::Property;
@@ -24,7 +24,7 @@ pub struct Plan {
     /// The agents to test on them.
     pub agents: Vec<AgentChoice>,
     /// Further agents that are functions. They are tested on every device.
-    pub subjects: Vec<Arc<Subject>>,
+    pub subjects: Vec<Arc<AgentUnderTest>>,
     /// The suites to run.
     pub suites: Vec<Suite>,
     /// Only this property.
@@ -45,7 +45,7 @@ pub struct Plan {
     pub by_name: bool,
     /// In a replay, how the options are given, the kind of login, and whether the agent is told that the
     /// fencing daemon runs it.
-    pub call: (crate::model::case::Mode, crate::model::case::Login, bool),
+    pub call: (crate::model::case::OptionMode, crate::model::case::LoginKind, bool),
     /// The shard `(n, of)`: of every `of` pairs of agent and device, only the `n`th is searched, counted from
     /// 1.
     pub shard: (u32, u32),
@@ -54,7 +54,7 @@ pub struct Plan {
     /// Options that the agent gets in every case. They override those that the search chooses.
     pub options: std::collections::BTreeMap<String, String>,
     /// Variables of the environment for external agents.
-    pub environment: Environment,
+    pub environment: AgentVariables,
     /// The seed of all random choices. With `faults`, it is the seed of the one case.
     pub seed: u64,
     /// How long the property suite may take, in real time. `None`: no time limit if [`cases`](Self::cases) is set; otherwise 40 s
@@ -75,13 +75,13 @@ pub struct Plan {
     /// Findings of an earlier run. The search plays their cases first, beyond its limits.
     pub baseline: Vec<Finding>,
     /// The expected findings.
-    pub expected: Expected,
+    pub expected: ExpectedFindings,
     /// For each device that the user named by a path, that path by the device's id. Replay commands use it.
     pub paths: std::collections::BTreeMap<String, String>,
     /// Further arguments for the command that reproduces a finding, such as the folder of the corpus.
     pub again: Vec<String>,
     /// The handle that ends the run early.
-    pub stop: Stop,
+    pub stop: StopHandle,
 }
 
 impl Plan {
@@ -106,7 +106,7 @@ impl Plan {
             shard: (1, 1),
             journal: None,
             options: std::collections::BTreeMap::new(),
-            environment: Environment::default(),
+            environment: AgentVariables::default(),
             seed: 1,
             budget: None,
             cases: None,
@@ -116,10 +116,10 @@ impl Plan {
             first: false,
             completes_basics: false,
             baseline: Vec::new(),
-            expected: Expected::default(),
+            expected: ExpectedFindings::default(),
             paths: std::collections::BTreeMap::new(),
             again: Vec::new(),
-            stop: Stop::default(),
+            stop: StopHandle::default(),
         }
     }
 
@@ -134,7 +134,7 @@ impl Plan {
 
 /// The progress of a run, which is passed to the caller's callback a few times a second.
 #[derive(Clone, Debug)]
-pub struct Progress {
+pub struct RunProgress {
     /// The suite that is running.
     pub suite: Suite,
     /// The agent and the device that are being tested: `fence_ilo4 on hpe/ilo4`.

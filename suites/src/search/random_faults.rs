@@ -13,12 +13,12 @@ use proptest::strategy::{SBoxedStrategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
 /// A seeded source of random faults.
-pub(crate) struct Draws {
+pub(crate) struct RandomFaults {
     strategy: SBoxedStrategy<Vec<Fault>>,
     runner: TestRunner,
 }
 
-impl Draws {
+impl RandomFaults {
     /// Creates a source of faults of these kinds. `states` are the states that the device documents.
     pub(crate) fn new(kinds: Vec<&'static Entry>, protocol: &str, states: Vec<String>, seed: u64) -> Self {
         let mut bytes = [0; 32];
@@ -31,7 +31,7 @@ impl Draws {
         } else {
             proptest::collection::vec(fault(kinds, protocol.to_owned(), states), 0..=3).sboxed()
         };
-        Draws { strategy, runner: TestRunner::new_with_rng(Config::default(), rng) }
+        RandomFaults { strategy, runner: TestRunner::new_with_rng(Config::default(), rng) }
     }
 
     /// Draws the faults for the next case, up to three.
@@ -49,9 +49,9 @@ fn fault(kinds: Vec<&'static Entry>, protocol: String, states: Vec<String>) -> i
         proptest::option::of(select(FaultDirection::ALL.to_vec())),
         proptest::option::of(select(RequestKind::ALL.to_vec())),
         proptest::option::of(prop_oneof![
-            (1..=4_u32).prop_map(When::First),
-            (1..=6_u32).prop_map(When::Nth),
-            (1..=60_u32).prop_map(When::For)
+            (1..=4_u32).prop_map(FaultWindow::First),
+            (1..=6_u32).prop_map(FaultWindow::Nth),
+            (1..=60_u32).prop_map(FaultWindow::For)
         ]),
     );
     (select(kinds), 0..=1000_u16, time, select(states), select(ResetPhase::ALL.to_vec()), scope).prop_map(
@@ -63,22 +63,22 @@ fn fault(kinds: Vec<&'static Entry>, protocol: String, states: Vec<String>) -> i
                 FaultArgument::Bytes { min, max } | FaultArgument::Number { min, max } => {
                     number = (min + drawn % (max - min + 1)).into();
                 }
-                FaultArgument::Value(numbers) => number = counted_off(numbers, drawn).unwrap_or_default(),
+                FaultArgument::Value(numbers) => number = pick_wrapping(numbers, drawn).unwrap_or_default(),
                 FaultArgument::OneOf(_) => {
-                    word = counted_off(entry.words(&protocol), drawn).unwrap_or_default();
+                    word = pick_wrapping(entry.words(&protocol), drawn).unwrap_or_default();
                 }
                 FaultArgument::Time { min, max } | FaultArgument::PhaseAndTime { min, max } => {
-                    span = spread(min, max, time, long);
+                    span = time_in_range(min, max, time, long);
                 }
                 FaultArgument::None | FaultArgument::State | FaultArgument::Edge => {}
             }
             let direction = direction.filter(|_| entry.group == FaultGroup::Network);
-            let on = on.filter(|op| fits(entry.group, *op));
+            let on = on.filter(|op| is_valid_scope(entry.group, *op));
             let mut scope = FaultScope { direction, on, ..FaultScope::default() };
             match when {
-                Some(When::First(count)) => scope.first = Some(count),
-                Some(When::Nth(count)) => scope.nth = Some(count),
-                Some(When::For(seconds)) => scope.window = Some(Duration::from_secs(seconds.into())),
+                Some(FaultWindow::First(count)) => scope.first = Some(count),
+                Some(FaultWindow::Nth(count)) => scope.nth = Some(count),
+                Some(FaultWindow::For(seconds)) => scope.window = Some(Duration::from_secs(seconds.into())),
                 None => {}
             }
             Fault { kind: entry.with(number, span, word, phase), scope }
@@ -87,14 +87,14 @@ fn fault(kinds: Vec<&'static Entry>, protocol: String, states: Vec<String>) -> i
 }
 
 /// Picks an element by a number of any size, which wraps around.
-fn counted_off<T: Copy>(all: &[T], number: u16) -> Option<T> {
+fn pick_wrapping<T: Copy>(all: &[T], number: u16) -> Option<T> {
     all.get(usize::from(number).checked_rem(all.len())?).copied()
 }
 
 /// The part of a scope that says which requests a fault hits: the first few, the nth, or those within some
 /// seconds.
 #[derive(Clone, Copy, Debug)]
-enum When {
+enum FaultWindow {
     First(u32),
     Nth(u32),
     For(u32),
@@ -102,14 +102,14 @@ enum When {
 
 /// Maps `part`, from 0 to 1000, to a time in the range. Short times matter more, so unless `long` is set the
 /// result stays in the first tenth. Whole milliseconds keep fault expressions short.
-fn spread(min: Duration, max: Duration, part: u32, long: bool) -> Duration {
+fn time_in_range(min: Duration, max: Duration, part: u32, long: bool) -> Duration {
     let range = max.saturating_sub(min) / if long { 1 } else { 10 };
     let time = min + range * part / 1000;
     Duration::from_millis(u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
 }
 
 /// Returns whether faults of a group can be limited to this operation.
-fn fits(group: FaultGroup, op: RequestKind) -> bool {
+fn is_valid_scope(group: FaultGroup, op: RequestKind) -> bool {
     match group {
         FaultGroup::Network => true,
         FaultGroup::Session => {
@@ -159,8 +159,8 @@ mod tests {
     fn times_stay_in_their_range() {
         let min = Duration::from_millis(1);
         let max = Duration::from_secs(60);
-        assert_eq!(spread(min, max, 0, true), min);
-        assert!(spread(min, max, 1000, true) <= max);
-        assert!(spread(min, max, 1000, false) <= max / 10 + min);
+        assert_eq!(time_in_range(min, max, 0, true), min);
+        assert!(time_in_range(min, max, 1000, true) <= max);
+        assert!(time_in_range(min, max, 1000, false) <= max / 10 + min);
     }
 }

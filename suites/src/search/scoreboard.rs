@@ -4,19 +4,19 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::journal::CaseResult;
-use super::sequence::{Planned, Tier};
+use super::sequence::{CaseTier, PlannedCase};
 use crate::model::case::Action;
-use crate::model::case_runs::Needs;
-use crate::model::cell::Cell;
-use crate::model::coverage::{Breaches, CaseKey, Coverage};
-use crate::model::protocol::Options;
+use crate::model::case_runs::RequiredRuns;
+use crate::model::cell::ReportCell;
+use crate::model::coverage::{BrokenChecks, CaseCoverage, CaseKey};
+use crate::model::protocol::AgentOptions;
 use crate::model::suite::Suite;
-use crate::model::verdict::{Breach, Evidence, Gap, Judgement, Property};
+use crate::model::verdict::{Breach, CheckResult, ObservationGap, PassEvidence, Property};
 
 /// The results of the search for one agent on one device.
 pub(super) struct Scoreboard {
-    pub(super) cells: BTreeMap<Property, Cell>,
-    pub(super) coverage: Coverage,
+    pub(super) cells: BTreeMap<Property, ReportCell>,
+    pub(super) coverage: CaseCoverage,
     pub(super) cases: u64,
     pub(super) basics: u64,
     /// A built-in agent plays millions of extra cases, too many to list in a report.
@@ -24,26 +24,29 @@ pub(super) struct Scoreboard {
 }
 
 /// Returns the key under which a case counts for a property. `options` are its unusual ones.
-pub(super) fn key(planned: &Planned, options: &Options, property: Property) -> CaseKey {
+pub(super) fn key(planned: &PlannedCase, options: &AgentOptions, property: Property) -> CaseKey {
     let needs = match (property, planned.needs) {
-        (Property::Heals | Property::Parity, needs) | (Property::NoLeak, needs @ Needs::WithToolsWatched) => {
-            needs
-        }
-        _ => Needs::Once,
+        (Property::Heals | Property::Parity, needs)
+        | (Property::NoLeak, needs @ RequiredRuns::WithToolsWatched) => needs,
+        _ => RequiredRuns::Once,
     };
     CaseKey::new(Suite::Properties, &planned.case, options, needs)
 }
 
 impl Scoreboard {
-    pub(super) fn new(cells: BTreeMap<Property, Cell>, coverage: Coverage, is_builtin: bool) -> Self {
+    pub(super) fn new(
+        cells: BTreeMap<Property, ReportCell>,
+        coverage: CaseCoverage,
+        is_builtin: bool,
+    ) -> Self {
         Scoreboard { cells, coverage, cases: 0, basics: 0, is_builtin }
     }
 
     /// Counts a case that was played, and returns its result for the journal and what it broke.
     pub(super) fn add(
         &mut self,
-        planned: &Planned,
-        judgements: &[(Property, Judgement)],
+        planned: &PlannedCase,
+        judgements: &[(Property, CheckResult)],
         took: Duration,
     ) -> (CaseResult, Vec<Breach>) {
         self.count(planned, took);
@@ -53,10 +56,10 @@ impl Scoreboard {
             let Some(cell) = self.cells.get_mut(property) else { continue };
             cell.record(judgement);
             match judgement {
-                Judgement::Held(_) => result.held.push(*property),
-                Judgement::Broken(breach) => breaches.push(breach.clone()),
-                Judgement::NotObserved(Gap::DeviceLied(_)) => result.deceived.push(*property),
-                Judgement::NotObserved(Gap::NotExercised(_)) => {}
+                CheckResult::Held(_) => result.held.push(*property),
+                CheckResult::Broken(breach) => breaches.push(breach.clone()),
+                CheckResult::NotObserved(ObservationGap::DeviceLied(_)) => result.deceived.push(*property),
+                CheckResult::NotObserved(ObservationGap::NotExercised(_)) => {}
             }
         }
         result.broke = !breaches.is_empty();
@@ -65,16 +68,23 @@ impl Scoreboard {
 
     /// Records in the coverage what a case broke, for comparisons. This includes properties that this run was
     /// not asked to report.
-    pub(super) fn log(&mut self, planned: &Planned, options: &Options, judgements: &[(Property, Judgement)]) {
-        if self.is_builtin && planned.tier == Tier::Extra {
+    pub(super) fn record_coverage(
+        &mut self,
+        planned: &PlannedCase,
+        options: &AgentOptions,
+        judgements: &[(Property, CheckResult)],
+    ) {
+        if self.is_builtin && planned.tier == CaseTier::Extra {
             return;
         }
-        let breaches = |needs: Needs| -> Breaches {
+        let breaches = |needs: RequiredRuns| -> BrokenChecks {
             let counts = |property: Property| {
-                needs != Needs::Once || !matches!(property, Property::Heals | Property::Parity)
+                needs != RequiredRuns::Once || !matches!(property, Property::Heals | Property::Parity)
             };
             let broken = judgements.iter().filter_map(|(property, judgement)| match judgement {
-                Judgement::Broken(breach) if counts(*property) => Some((property.to_string(), breach.class)),
+                CheckResult::Broken(breach) if counts(*property) => {
+                    Some((property.to_string(), breach.class))
+                }
                 _ => None,
             });
             broken.collect()
@@ -82,17 +92,19 @@ impl Scoreboard {
         let is_observed = |wanted: Option<Property>| {
             judgements.iter().any(|(property, judgement)| {
                 wanted.is_none_or(|wanted| wanted == *property)
-                    && !matches!(judgement, Judgement::NotObserved(_))
+                    && !matches!(judgement, CheckResult::NotObserved(_))
             })
         };
         // The further runs of a case count only if they observed what they are for.
         let (further, of) = match planned.needs {
-            Needs::Once => (None, None),
-            Needs::RetryWithoutFaults | Needs::Repeated => (Some(planned.needs), Some(Property::Heals)),
-            Needs::AlsoWithArguments => (Some(planned.needs), Some(Property::Parity)),
-            Needs::WithToolsWatched => (Some(planned.needs), Some(Property::NoLeak)),
+            RequiredRuns::Once => (None, None),
+            RequiredRuns::RetryWithoutFaults | RequiredRuns::Repeated => {
+                (Some(planned.needs), Some(Property::Heals))
+            }
+            RequiredRuns::AlsoWithArguments => (Some(planned.needs), Some(Property::Parity)),
+            RequiredRuns::WithToolsWatched => (Some(planned.needs), Some(Property::NoLeak)),
         };
-        let runs = [is_observed(None).then_some(Needs::Once), further.filter(|_| is_observed(of))];
+        let runs = [is_observed(None).then_some(RequiredRuns::Once), further.filter(|_| is_observed(of))];
         for needs in runs.into_iter().flatten() {
             self.coverage
                 .record(CaseKey::new(Suite::Properties, &planned.case, options, needs), breaches(needs));
@@ -100,12 +112,12 @@ impl Scoreboard {
     }
 
     /// Counts a case that passed in an earlier session.
-    pub(super) fn recall(&mut self, planned: &Planned, options: &Options, result: &CaseResult) {
+    pub(super) fn recall(&mut self, planned: &PlannedCase, options: &AgentOptions, result: &CaseResult) {
         // Earlier releases wrote `no-leak` into the journal although they had not watched the arguments.
-        let was_watched = self.is_builtin || planned.needs == Needs::WithToolsWatched;
+        let was_watched = self.is_builtin || planned.needs == RequiredRuns::WithToolsWatched;
         let held = result.held.iter().filter(|property| was_watched || **property != Property::NoLeak);
-        let held = held.map(|property| (*property, Judgement::Held(Evidence::Journal)));
-        let lied = || Judgement::device_lied("the device reported something false");
+        let held = held.map(|property| (*property, CheckResult::Held(PassEvidence::Journal)));
+        let lied = || CheckResult::device_lied("the device reported something false");
         let judgements: Vec<_> =
             held.chain(result.deceived.iter().map(|property| (*property, lied()))).collect();
         self.add(planned, &judgements, Duration::ZERO);
@@ -113,23 +125,23 @@ impl Scoreboard {
         // The journal lacks the properties that a narrowed search left out, and version 1 does not say
         // whether a fault acted.
         if self.cells.len() == Property::ALL.len() && !result.idle && !result.imported {
-            self.log(planned, options, &judgements);
+            self.record_coverage(planned, options, &judgements);
         }
     }
 
     /// Counts a case in its tier, and in the cell that it is mostly about.
-    fn count(&mut self, planned: &Planned, took: Duration) {
+    fn count(&mut self, planned: &PlannedCase, took: Duration) {
         self.cases += 1;
-        self.basics += u64::from(planned.tier == Tier::Basic);
-        self.coverage.played += u64::from(matches!(planned.tier, Tier::Basic | Tier::Systematic));
+        self.basics += u64::from(planned.tier == CaseTier::Basic);
+        self.coverage.played += u64::from(matches!(planned.tier, CaseTier::Basic | CaseTier::Systematic));
         let about = match (planned.needs, planned.case.action) {
-            (Needs::RetryWithoutFaults | Needs::Repeated, _) => Property::Heals,
-            (Needs::AlsoWithArguments, _) => Property::Parity,
-            (Needs::WithToolsWatched, _) => Property::NoLeak,
-            (Needs::Once, Action::Off | Action::Reboot | Action::Disable) => Property::NoFalseOff,
-            (Needs::Once, Action::Status | Action::ListStatus) => Property::NoFalseStatus,
-            (Needs::Once, Action::On | Action::Enable) => Property::Idempotent,
-            (Needs::Once, _) => Property::Bounded,
+            (RequiredRuns::RetryWithoutFaults | RequiredRuns::Repeated, _) => Property::Heals,
+            (RequiredRuns::AlsoWithArguments, _) => Property::Parity,
+            (RequiredRuns::WithToolsWatched, _) => Property::NoLeak,
+            (RequiredRuns::Once, Action::Off | Action::Reboot | Action::Disable) => Property::NoFalseOff,
+            (RequiredRuns::Once, Action::Status | Action::ListStatus) => Property::NoFalseStatus,
+            (RequiredRuns::Once, Action::On | Action::Enable) => Property::Idempotent,
+            (RequiredRuns::Once, _) => Property::Bounded,
         };
         let property =
             if self.cells.contains_key(&about) { Some(about) } else { self.cells.keys().next().copied() };

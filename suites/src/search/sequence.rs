@@ -24,31 +24,34 @@ use fencelab_devices::fault::Fault;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 
-use self::items::{Item, What, in_order, needs, short, singles, twos, unusual};
-use super::change::Change;
-use super::exchanges::Exchange;
-use super::pairwise::{Cover, below};
+use self::items::{
+    CompactCase, ItemVariation, change_items, required_runs, single_fault_items, sort_by_priority, to_index,
+    two_fault_items,
+};
+use super::change::CaseChange;
+use super::exchanges::HealthyExchange;
+use super::pairwise::{PairwiseGenerator, random_below};
 use super::single_faults;
-use super::space::Space;
+use super::space::SearchSpace;
 use super::split_answers;
 use crate::model::case::{Action, Case};
-use crate::model::case_runs::Needs;
+use crate::model::case_runs::RequiredRuns;
 use crate::model::verdict::Property;
-use crate::search::random_faults::Draws;
+use crate::search::random_faults::RandomFaults;
 
 /// A case that is to be played.
 #[derive(Clone, Debug)]
-pub(crate) struct Planned {
+pub(crate) struct PlannedCase {
     /// Its position in the sequence, from 0.
     pub(crate) number: u64,
     pub(crate) case: Case,
-    pub(crate) needs: Needs,
-    pub(crate) tier: Tier,
+    pub(crate) needs: RequiredRuns,
+    pub(crate) tier: CaseTier,
 }
 
 /// The part of a search that a case belongs to.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Tier {
+pub(crate) enum CaseTier {
     /// The case of a finding in an earlier report.
     Baseline,
     /// A healthy run, or one of the simplest single faults.
@@ -59,13 +62,13 @@ pub(crate) enum Tier {
     Extra,
 }
 
-impl Planned {
+impl PlannedCase {
     /// The number of a case that does not come from the sequence.
     pub(crate) const OUTSIDE: u64 = u64::MAX;
 }
 
 /// The answer to a request for the next case.
-pub(crate) enum Next<T = Planned> {
+pub(crate) enum NextCase<T = PlannedCase> {
     /// This case is next.
     Case(Box<T>),
     /// There is no case until the running ones have ended.
@@ -76,7 +79,7 @@ pub(crate) enum Next<T = Planned> {
 
 /// The choice whether an agent's behaviour may influence later cases.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Feedback {
+pub(crate) enum FeedbackMode {
     /// Faults are aimed at the exchanges of the healthy runs, and draws build on cases that showed something new.
     Used,
     /// Faults are aimed at the first [`FIXED_PLACES`] exchanges, and each draw starts from a healthy case.
@@ -88,40 +91,40 @@ const FIXED_PLACES: u32 = 12;
 
 /// The step at which the sequence had to wait, and will continue.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum Waiting {
+enum WaitingStep {
     Places,
     Draw,
 }
 
 /// The information that the sequence gets back from a played case.
 #[derive(Clone, Debug)]
-pub(crate) struct Shown {
-    /// The checksum of the agent's behaviour ([`mark`](super::exchanges::mark)).
+pub(crate) struct CaseFeedback {
+    /// The checksum of the agent's behaviour ([`mark`](super::exchanges::behaviour_mark)).
     pub(crate) mark: u64,
     /// The exchanges at which to inject faults, if it was a healthy run.
-    pub(crate) places: Vec<Exchange>,
+    pub(crate) places: Vec<HealthyExchange>,
 }
 
 /// The order in which the queues take turns, until all are empty.
-const TURNS: [Queue; 12] = [
-    Queue::Single,
-    Queue::Unusual,
-    Queue::Pair,
-    Queue::Place,
-    Queue::Two,
-    Queue::Pair,
-    Queue::Single,
-    Queue::Pair,
-    Queue::Unusual,
-    Queue::Place,
-    Queue::Two,
-    Queue::Pair,
+const TURNS: [QueueKind; 12] = [
+    QueueKind::Single,
+    QueueKind::Unusual,
+    QueueKind::Pair,
+    QueueKind::Place,
+    QueueKind::Two,
+    QueueKind::Pair,
+    QueueKind::Single,
+    QueueKind::Pair,
+    QueueKind::Unusual,
+    QueueKind::Place,
+    QueueKind::Two,
+    QueueKind::Pair,
 ];
 
 /// One of the queues that take turns: changes, single faults, faults at places, pairwise cases, and two
 /// simple faults.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-enum Queue {
+enum QueueKind {
     Unusual,
     Single,
     Place,
@@ -133,11 +136,11 @@ enum Queue {
 const GENERATION: u64 = 256;
 
 /// The start of a case: its action, and the initial state of the plug.
-type Start = (Action, Power);
+type CaseStart = (Action, Power);
 
 /// The generator of pairwise cases, with the faults that its last two dimensions stand for.
-struct Pairs {
-    cover: Cover,
+struct PairwiseCases {
+    cover: PairwiseGenerator,
     /// The values of the last dimension but one.
     singles: Vec<Fault>,
     /// The values of the last dimension.
@@ -146,26 +149,26 @@ struct Pairs {
 
 /// The choice of the faults that are paired with everything else.
 #[derive(Clone, Copy, Debug)]
-enum Pairing {
+enum PairedFaults {
     /// The simplest fault of each kind.
     Plain,
     /// All faults.
     All,
 }
 
-impl Pairs {
+impl PairwiseCases {
     /// Creates the generator. Its dimensions are the start, each kind of change, and two faults. Value 0 of
     /// each is the usual one.
-    fn of(space: &Space, pairing: Pairing) -> Self {
+    fn new(space: &SearchSpace, pairing: PairedFaults) -> Self {
         let of = |all: bool| -> Vec<Fault> {
             let singles = space.singles.iter().filter(|(priority, _)| all || *priority == 0);
             singles.map(|(_, fault)| fault.clone()).collect()
         };
-        let singles = of(matches!(pairing, Pairing::All));
+        let singles = of(matches!(pairing, PairedFaults::All));
         let plain = of(false);
         let mut sizes = vec![space.starts.len()];
         // A wrong login or another device hides the effect of everything else, so these are not paired.
-        let hides = |change: &Change| matches!(change, Change::Login(..) | Change::Impostor(_));
+        let hides = |change: &CaseChange| matches!(change, CaseChange::Login(..) | CaseChange::Impostor(_));
         sizes.extend(
             space
                 .dimensions
@@ -173,32 +176,32 @@ impl Pairs {
                 .map(|changes| if changes.first().is_some_and(hides) { 1 } else { changes.len() + 1 }),
         );
         sizes.extend([singles.len() + 1, plain.len() + 1]);
-        let cover = Cover::new(sizes, matches!(pairing, Pairing::Plain));
-        Pairs { cover, singles, plain }
+        let cover = PairwiseGenerator::new(sizes, matches!(pairing, PairedFaults::Plain));
+        PairwiseCases { cover, singles, plain }
     }
 }
 
 /// The endless sequence of the cases of one agent on one device.
-pub(crate) struct Course {
-    space: Space,
+pub(crate) struct CaseSequence {
+    space: SearchSpace,
     property: Option<Property>,
     /// Whether cases take almost no time, so that each may be played twice.
     is_cheap: bool,
-    feedback: Feedback,
-    waiting: Option<Waiting>,
+    feedback: FeedbackMode,
+    waiting: Option<WaitingStep>,
     random: ChaCha8Rng,
-    healthy: VecDeque<Start>,
+    healthy: VecDeque<CaseStart>,
     /// The places of the healthy run from each start, by its number, as they become known.
-    places: BTreeMap<usize, Vec<Exchange>>,
-    unusual: VecDeque<Item>,
-    single: VecDeque<Item>,
-    two: VecDeque<Item>,
-    placed: Option<VecDeque<Item>>,
+    places: BTreeMap<usize, Vec<HealthyExchange>>,
+    unusual: VecDeque<CompactCase>,
+    single: VecDeque<CompactCase>,
+    two: VecDeque<CompactCase>,
+    placed: Option<VecDeque<CompactCase>>,
     /// The pairs that are still to be covered, those with the simplest faults first.
-    pairs: Option<Pairs>,
-    pairings: VecDeque<Pairing>,
+    pairs: Option<PairwiseCases>,
+    pairings: VecDeque<PairedFaults>,
     turn: usize,
-    draws: Draws,
+    draws: RandomFaults,
     given: u64,
     running: BTreeMap<u64, Case>,
     /// Marks whose case is in the pool.
@@ -212,28 +215,28 @@ pub(crate) struct Course {
     pieces: usize,
     turns: u64,
     /// The basic cases that come right after the healthy runs, if they were [moved there](Self::put_basics_first).
-    basics: VecDeque<Item>,
+    basics: VecDeque<CompactCase>,
     /// The numbers of the basic cases, and of all planned ones except those at places.
     sizes: (usize, usize),
 }
 
-impl Course {
+impl CaseSequence {
     pub(crate) fn new(
-        space: Space,
+        space: SearchSpace,
         property: Option<Property>,
         is_cheap: bool,
-        feedback: Feedback,
+        feedback: FeedbackMode,
         seed: u64,
     ) -> Self {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
-        let unusual = unusual(&space, property, is_cheap, &mut random);
-        let single = singles(&space, property, is_cheap, &mut random);
-        let two = if is_cheap { twos(&space, property, &mut random) } else { VecDeque::new() };
-        let draws = Draws::new(space.kinds.clone(), &space.protocol, space.states.clone(), seed);
+        let unusual = change_items(&space, property, is_cheap, &mut random);
+        let single = single_fault_items(&space, property, is_cheap, &mut random);
+        let two = if is_cheap { two_fault_items(&space, property, &mut random) } else { VecDeque::new() };
+        let draws = RandomFaults::new(space.kinds.clone(), &space.protocol, space.states.clone(), seed);
         let places = match feedback {
-            Feedback::Used => BTreeMap::new(),
-            Feedback::Ignored => {
-                let place = |number| Exchange { number, kind: String::new(), is_order: false };
+            FeedbackMode::Used => BTreeMap::new(),
+            FeedbackMode::Ignored => {
+                let place = |number| HealthyExchange { number, kind: String::new(), is_order: false };
                 (0..space.starts.len())
                     .map(|start| (start, (1..=FIXED_PLACES).map(place).collect()))
                     .collect()
@@ -241,7 +244,7 @@ impl Course {
         };
         let basic = space.starts.len() + unusual.iter().chain(&single).filter(|item| item.is_basic).count();
         let planned = space.starts.len() + space.pieces.len() + unusual.len() + single.len() + two.len();
-        Course {
+        CaseSequence {
             basics: VecDeque::new(),
             sizes: (basic, planned),
             healthy: space.starts.iter().copied().collect(),
@@ -256,7 +259,7 @@ impl Course {
             two,
             placed: None,
             pairs: None,
-            pairings: VecDeque::from([Pairing::Plain, Pairing::All]),
+            pairings: VecDeque::from([PairedFaults::Plain, PairedFaults::All]),
             turn: 0,
             draws,
             given: 0,
@@ -271,7 +274,7 @@ impl Course {
         }
     }
 
-    pub(crate) fn space(&self) -> &Space {
+    pub(crate) fn space(&self) -> &SearchSpace {
         &self.space
     }
 
@@ -294,57 +297,61 @@ impl Course {
     }
 
     /// Returns a new sequence over the same space.
-    pub(crate) fn restarted(&self, feedback: Feedback, seed: u64) -> Self {
-        Course::new(self.space.clone(), self.property, self.is_cheap, feedback, seed)
+    pub(crate) fn restart(&self, feedback: FeedbackMode, seed: u64) -> Self {
+        CaseSequence::new(self.space.clone(), self.property, self.is_cheap, feedback, seed)
     }
 
     /// Returns whether a case is one of the healthy runs with which the sequence begins.
-    pub(crate) fn is_start(&self, planned: &Planned) -> bool {
+    pub(crate) fn is_start(&self, planned: &PlannedCase) -> bool {
         planned.number < self.space.starts.len() as u64
     }
 
     /// Returns the next case.
-    pub(crate) fn next(&mut self) -> Next {
+    pub(crate) fn next(&mut self) -> NextCase {
         if let Some((action, power)) = self.healthy.pop_front() {
             let case = self.space.case(action, power, &[]);
-            let needs = self.property.map_or(Needs::Once, |property| Needs::of(property, &case));
-            return self.give(case, needs, Tier::Basic);
+            let needs = self
+                .property
+                .map_or(RequiredRuns::Once, |property| RequiredRuns::for_property(property, &case));
+            return self.give(case, needs, CaseTier::Basic);
         }
         if let Some((item, case)) =
-            self.basics.pop_front().and_then(|item| Some((item, self.space_case(item)?)))
+            self.basics.pop_front().and_then(|item| Some((item, self.expand_item(item)?)))
         {
-            return self.give(case, item.needs, Tier::Basic);
+            return self.give(case, item.needs, CaseTier::Basic);
         }
         match self.waiting.take() {
-            Some(Waiting::Draw) => return self.guided(),
-            Some(Waiting::Places) => {}
+            Some(WaitingStep::Draw) => return self.next_random(),
+            Some(WaitingStep::Places) => {}
             None => {
-                if let Some(next) = self.in_pieces() {
+                if let Some(next) = self.next_split_answer() {
                     return next;
                 }
             }
         }
         loop {
-            let Some(queue) = TURNS.get(self.turn % TURNS.len()).copied() else { return Next::Done };
+            let Some(queue) = TURNS.get(self.turn % TURNS.len()).copied() else { return NextCase::Done };
             // The places are known only when all healthy runs have ended.
-            if queue == Queue::Place && self.placed.is_none() {
+            if queue == QueueKind::Place && self.placed.is_none() {
                 if self.places.len() < self.space.starts.len() && !self.running.is_empty() {
-                    self.waiting = Some(Waiting::Places);
-                    return Next::Wait;
+                    self.waiting = Some(WaitingStep::Places);
+                    return NextCase::Wait;
                 }
-                self.placed = Some(in_order(self.items_at_places(), &mut self.random));
+                self.placed = Some(sort_by_priority(self.items_at_places(), &mut self.random));
             }
             self.turn += 1;
             let item = match queue {
-                Queue::Unusual => self.unusual.pop_front(),
-                Queue::Single => self.single.pop_front(),
-                Queue::Two => self.two.pop_front(),
-                Queue::Place => self.placed.as_mut().and_then(VecDeque::pop_front),
-                Queue::Pair => None,
+                QueueKind::Unusual => self.unusual.pop_front(),
+                QueueKind::Single => self.single.pop_front(),
+                QueueKind::Two => self.two.pop_front(),
+                QueueKind::Place => self.placed.as_mut().and_then(VecDeque::pop_front),
+                QueueKind::Pair => None,
             };
             let planned = match item {
-                Some(item) => self.space_case(item).map(|case| (case, item.needs, item.tier())),
-                None if queue == Queue::Pair => self.pair().map(|(case, needs)| (case, needs, Tier::Extra)),
+                Some(item) => self.expand_item(item).map(|case| (case, item.needs, item.tier())),
+                None if queue == QueueKind::Pair => {
+                    self.next_pairwise().map(|(case, needs)| (case, needs, CaseTier::Extra))
+                }
                 None => None,
             };
             if let Some((case, needs, tier)) = planned {
@@ -356,14 +363,14 @@ impl Course {
                 && self.placed.as_ref().is_some_and(VecDeque::is_empty)
                 && self.open_pairs() == 0;
             if is_empty {
-                return self.guided();
+                return self.next_random();
             }
         }
     }
 
     /// Returns the next case with an answer in pieces, if it is its turn. All cuts come in a row, and the
     /// other such cases at intervals.
-    fn in_pieces(&mut self) -> Option<Next> {
+    fn next_split_answer(&mut self) -> Option<NextCase> {
         let way = self.space.pieces.get(self.pieces)?;
         self.turns += 1;
         if !self.turns.is_multiple_of(way.period()) {
@@ -371,24 +378,28 @@ impl Course {
         }
         let case = self.space.case(way.start.0, way.start.1, &[&way.change]);
         let needs = self.needs(way.is_cut(), false);
-        let number = split_answers::FIRST + u64::try_from(self.pieces).unwrap_or_default();
+        let number = split_answers::FIRST_NUMBER + u64::try_from(self.pieces).unwrap_or_default();
         self.pieces += 1;
         self.running.insert(number, case.clone());
-        Some(Next::Case(Box::new(Planned { number, case, needs, tier: Tier::Systematic })))
+        Some(NextCase::Case(Box::new(PlannedCase { number, case, needs, tier: CaseTier::Systematic })))
     }
 
     /// Returns the case that an item stands for.
-    fn space_case(&self, item: Item) -> Option<Case> {
+    fn expand_item(&self, item: CompactCase) -> Option<Case> {
         let (action, power) = *self.space.starts.get(usize::from(item.start))?;
         let single = |number: u16| self.space.singles.get(usize::from(number)).map(|(_, fault)| fault);
         let change = match item.variation {
-            What::Nothing => return Some(self.space.case(action, power, &[])),
-            What::Change(dimension, number) => {
+            ItemVariation::Nothing => return Some(self.space.case(action, power, &[])),
+            ItemVariation::Change(dimension, number) => {
                 self.space.dimensions.get(usize::from(dimension))?.get(usize::from(number))?.clone()
             }
-            What::Fault(number) => Change::Faults(vec![single(number)?.clone()]),
-            What::Two(one, two) => Change::Faults(vec![single(one)?.clone(), single(two)?.clone()]),
-            What::At(number, exchange) => Change::Faults(vec![single_faults::at(single(number)?, exchange)]),
+            ItemVariation::Fault(number) => CaseChange::Faults(vec![single(number)?.clone()]),
+            ItemVariation::Two(one, two) => {
+                CaseChange::Faults(vec![single(one)?.clone(), single(two)?.clone()])
+            }
+            ItemVariation::At(number, exchange) => {
+                CaseChange::Faults(vec![single_faults::at_exchange(single(number)?, exchange)])
+            }
         };
         Some(self.space.case(action, power, &[&change]))
     }
@@ -397,27 +408,29 @@ impl Course {
     /// one has none left.
     fn open_pairs(&mut self) -> usize {
         loop {
-            if let Some(open) = self.pairs.as_ref().map(|pairs| pairs.cover.open()).filter(|open| *open > 0) {
+            if let Some(open) =
+                self.pairs.as_ref().map(|pairs| pairs.cover.open_count()).filter(|open| *open > 0)
+            {
                 return open;
             }
             let Some(pairing) = self.pairings.pop_front() else { return 0 };
-            self.pairs = Some(Pairs::of(&self.space, pairing));
+            self.pairs = Some(PairwiseCases::new(&self.space, pairing));
         }
     }
 
     /// Numbers a case, and remembers it as running.
-    fn give(&mut self, case: Case, needs: Needs, tier: Tier) -> Next {
+    fn give(&mut self, case: Case, needs: RequiredRuns, tier: CaseTier) -> NextCase {
         let number = self.given;
         self.given += 1;
         self.running.insert(number, case.clone());
-        Next::Case(Box::new(Planned { number, case, needs, tier }))
+        NextCase::Case(Box::new(PlannedCase { number, case, needs, tier }))
     }
 
     /// Records the feedback from a case. `None` means that it was not played to its end.
-    pub(crate) fn learn(&mut self, number: u64, shown: Option<Shown>) {
+    pub(crate) fn learn(&mut self, number: u64, shown: Option<CaseFeedback>) {
         let Some(case) = self.running.remove(&number) else { return };
         // Cases with answers in pieces have numbers of their own, and do not influence the sequence.
-        let steers = self.feedback == Feedback::Used && number < split_answers::FIRST;
+        let steers = self.feedback == FeedbackMode::Used && number < split_answers::FIRST_NUMBER;
         let Some(shown) = shown.filter(|_| steers) else { return };
         if let Some(start) = usize::try_from(number).ok().filter(|start| *start < self.space.starts.len()) {
             self.places.insert(start, shown.places);
@@ -429,7 +442,7 @@ impl Course {
     }
 
     /// Returns a case that covers a pair that is still open.
-    fn pair(&mut self) -> Option<(Case, Needs)> {
+    fn next_pairwise(&mut self) -> Option<(Case, RequiredRuns)> {
         if self.property == Some(Property::Parity) && self.space.dimensions.iter().all(Vec::is_empty) {
             return None;
         }
@@ -447,19 +460,19 @@ impl Course {
             let mut faults: Vec<Fault> = single.into_iter().chain(plain).cloned().collect();
             faults.dedup();
             let is_two = faults.len() > 1;
-            let single = (!faults.is_empty()).then_some(Change::Faults(faults));
+            let single = (!faults.is_empty()).then_some(CaseChange::Faults(faults));
             let unusual = self.space.dimensions.iter().zip(rest);
             let changes = unusual.filter_map(|(changes, value)| changes.get(value.checked_sub(1)?));
-            let changes: Vec<&Change> =
-                changes.chain(&single).filter(|change| change.fits(start.0)).collect();
+            let changes: Vec<&CaseChange> =
+                changes.chain(&single).filter(|change| change.applies_to(start.0)).collect();
             if changes.len() > 1 || is_two {
-                let is_told_more = changes.iter().any(|change| matches!(change, Change::Options(_)));
+                let is_told_more = changes.iter().any(|change| matches!(change, CaseChange::Options(_)));
                 let needs = match (self.property, self.given % 4) {
                     // Arguments and standard input may agree on a healthy device and differ under a fault,
                     // especially with extra options. In real time this cannot be compared, because faults do
                     // not act the same way twice.
                     (None, at) if self.is_cheap && (at == 0 || (is_told_more && at < 3)) => {
-                        Needs::AlsoWithArguments
+                        RequiredRuns::AlsoWithArguments
                     }
                     _ => self.needs(single.is_some(), false),
                 };
@@ -469,28 +482,28 @@ impl Course {
         None
     }
 
-    fn needs(&self, has_fault: bool, is_revealing: bool) -> Needs {
-        needs(self.property, has_fault, self.is_cheap || is_revealing)
+    fn needs(&self, has_fault: bool, is_revealing: bool) -> RequiredRuns {
+        required_runs(self.property, has_fault, self.is_cheap || is_revealing)
     }
 
     /// Returns an item for each kind of fault at each place of the healthy runs.
-    fn items_at_places(&self) -> Vec<Item> {
+    fn items_at_places(&self) -> Vec<CompactCase> {
         let mut placed = Vec::new();
-        let kinds = single_faults::kinds(&self.space.singles);
+        let kinds = single_faults::distinct_kinds(&self.space.singles);
         for (start, places) in &self.places {
             let Some((action, power)) = self.space.starts.get(*start).copied() else { continue };
             let rank = self.space.rank((action, power));
             for place in places {
                 for number in &kinds {
                     let Some((priority, fault)) = self.space.singles.get(*number) else { continue };
-                    let variation = What::At(short(*number), place.number);
-                    if single_faults::means_something(fault, place)
-                        && Change::Faults(vec![fault.clone()]).fits(action)
+                    let variation = ItemVariation::At(to_index(*number), place.number);
+                    if single_faults::can_act_at(fault, place)
+                        && CaseChange::Faults(vec![fault.clone()]).applies_to(action)
                     {
                         let priority = rank + (*priority).min(1);
-                        placed.push(Item {
+                        placed.push(CompactCase {
                             priority,
-                            start: short(*start),
+                            start: to_index(*start),
                             variation,
                             needs: self.needs(true, false),
                             is_basic: false,
@@ -504,23 +517,23 @@ impl Course {
 
     /// Returns a random case. It adds random faults and changes to a start, or to an earlier case that showed
     /// new behaviour.
-    fn guided(&mut self) -> Next {
+    fn next_random(&mut self) -> NextCase {
         let from = *self.guided_from.get_or_insert(self.given);
         // The pool changes only between generations, while no case runs, so that timing cannot affect it.
-        if self.feedback == Feedback::Used && (self.given - from).is_multiple_of(GENERATION) {
+        if self.feedback == FeedbackMode::Used && (self.given - from).is_multiple_of(GENERATION) {
             if !self.running.is_empty() {
-                self.waiting = Some(Waiting::Draw);
-                return Next::Wait;
+                self.waiting = Some(WaitingStep::Draw);
+                return NextCase::Wait;
             }
             self.seen.extend(self.novel.keys());
             let by_number: BTreeMap<u64, Case> = std::mem::take(&mut self.novel).into_values().collect();
             self.pool.extend(by_number.into_values());
         }
         let random = &mut self.random;
-        let start = self.space.starts.get(below(random, self.space.starts.len())).copied();
-        let Some((action, power)) = start else { return Next::Done };
-        let mut case = match self.pool.get(below(random, self.pool.len())) {
-            Some(old) if below(random, 4) > 0 => old.clone(),
+        let start = self.space.starts.get(random_below(random, self.space.starts.len())).copied();
+        let Some((action, power)) = start else { return NextCase::Done };
+        let mut case = match self.pool.get(random_below(random, self.pool.len())) {
+            Some(old) if random_below(random, 4) > 0 => old.clone(),
             _ => self.space.case(action, power, &[]),
         };
         let fresh: Vec<Fault> =
@@ -528,22 +541,22 @@ impl Course {
         let has_fault = !fresh.is_empty();
         // Keep some of the old faults, up to three in all, because one fault may open a path that another one
         // breaks.
-        let keep = below(random, case.faults.len() + 1);
+        let keep = random_below(random, case.faults.len() + 1);
         case.faults.truncate(keep);
         case.faults.extend(fresh);
         case.faults.truncate(3);
         for changes in &self.space.dimensions {
-            if below(random, 6) == 0
-                && let Some(change) = changes.get(below(random, changes.len()))
-                && change.fits(case.action)
+            if random_below(random, 6) == 0
+                && let Some(change) = changes.get(random_below(random, changes.len()))
+                && change.applies_to(case.action)
             {
-                change.make(&mut case);
+                change.apply(&mut case);
             }
         }
         case.seed = self.space.base_case().seed.wrapping_add(self.given);
-        self.space.settle(&mut case);
+        self.space.normalize(&mut case);
         let needs = self.needs(has_fault, false);
-        self.give(case, needs, Tier::Extra)
+        self.give(case, needs, CaseTier::Extra)
     }
 }
 

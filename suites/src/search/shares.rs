@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use super::space;
-use crate::search::pair::Pair;
+use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 
 /// Returns the default time of a hunt: 40 s for each external agent on each device, 2 s for each built-in
 /// one, and at least 40 s in all. Only the plan's shard counts, and a program with several names counts once.
-pub(crate) fn fair_budget(plan: &Plan, pairs: &[Pair]) -> Duration {
+pub(crate) fn default_budget(plan: &Plan, pairs: &[TestPair]) -> Duration {
     const EXTERNAL: Duration = Duration::from_secs(40);
     const BUILTIN: Duration = Duration::from_secs(2);
     let tried = in_shard(plan, pairs).map(|(pair, _)| pair).filter(|pair| pair.extent.alias_of().is_none());
@@ -27,9 +27,12 @@ pub(crate) fn share(cases: u64, at: usize, parts: usize) -> u64 {
 /// tested under another name goes to the same shard as that name.
 ///
 /// The cases are divided among the pairs of all shards, so that the shards together play what one machine would play.
-pub(super) fn in_shard<'a>(plan: &Plan, pairs: &'a [Pair]) -> impl Iterator<Item = (&'a Pair, Option<u64>)> {
+pub(super) fn in_shard<'a>(
+    plan: &Plan,
+    pairs: &'a [TestPair],
+) -> impl Iterator<Item = (&'a TestPair, Option<u64>)> {
     let (shard, of) = plan.shard;
-    let plays = |pair: &Pair| {
+    let plays = |pair: &TestPair| {
         pair.extent.alias_of().is_none() && space::starts(&pair.spec, &pair.subject, plan).is_ok()
     };
     let parts = pairs.iter().filter(|pair| plays(pair)).count();
@@ -45,7 +48,7 @@ pub(super) fn in_shard<'a>(plan: &Plan, pairs: &'a [Pair]) -> impl Iterator<Item
 }
 
 /// Converts a count, and saturates at the largest `u32`.
-pub(crate) fn small(number: usize) -> u32 {
+pub(crate) fn saturating_u32(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }
 
@@ -55,33 +58,33 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::exec::discovery::Subject;
+    use crate::exec::discovery::AgentUnderTest;
     use crate::model::agent::Agent;
     use crate::model::case::Action;
-    use crate::model::metadata::Advert;
-    use crate::search::pair::Extent;
+    use crate::model::metadata::AgentMetadata;
+    use crate::search::pair::TestExtent;
 
-    fn pairs() -> Vec<Pair> {
+    fn pairs() -> Vec<TestPair> {
         let folder =
             std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus/generic/ipmi-2.0");
         let spec = fencelab_devices::DeviceSpec::load(&folder).unwrap();
         let subject = |agent| {
-            let metadata = Advert { actions: vec![Action::Off], ..Advert::default() };
-            let environment = crate::model::environment::Environment::default();
-            Arc::new(Subject { agent, metadata, run: fencelab_agents::run, environment })
+            let metadata = AgentMetadata { actions: vec![Action::Off], ..AgentMetadata::default() };
+            let environment = crate::model::environment::AgentVariables::default();
+            Arc::new(AgentUnderTest { agent, metadata, run: fencelab_agents::run, environment })
         };
         let external = |name: &str| subject(Agent::External(PathBuf::from(name)));
-        let pair = |subject: &Arc<Subject>, extent| Pair {
+        let pair = |subject: &Arc<AgentUnderTest>, extent| TestPair {
             spec: Arc::clone(&spec),
             subject: Arc::clone(subject),
             extent,
         };
         let mut pairs = vec![
-            pair(&external("a"), Extent::Full),
-            pair(&external("b"), Extent::Alias("a".to_owned())),
-            pair(&external("c"), Extent::Again("v/m".to_owned())),
+            pair(&external("a"), TestExtent::Full),
+            pair(&external("b"), TestExtent::Alias("a".to_owned())),
+            pair(&external("c"), TestExtent::Again("v/m".to_owned())),
         ];
-        pairs.extend((0..5).map(|_| pair(&subject(Agent::Builtin("ours".to_owned())), Extent::Full)));
+        pairs.extend((0..5).map(|_| pair(&subject(Agent::Builtin("ours".to_owned())), TestExtent::Full)));
         pairs
     }
 
@@ -93,11 +96,11 @@ mod tests {
         for shard in 1..=3 {
             plan.shard = (shard, 3);
             seen += in_shard(&plan, &pairs).count();
-            assert!(fair_budget(&plan, &pairs) >= Duration::from_secs(40));
+            assert!(default_budget(&plan, &pairs) >= Duration::from_secs(40));
         }
         assert_eq!(seen, pairs.len());
         plan.shard = (1, 1);
-        assert_eq!(fair_budget(&plan, &pairs), Duration::from_secs(90));
+        assert_eq!(default_budget(&plan, &pairs), Duration::from_secs(90));
     }
 
     #[test]

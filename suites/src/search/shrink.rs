@@ -7,18 +7,18 @@ use std::time::{Duration, Instant};
 use fencelab_devices::fault::{Fault, FaultKind, FaultScope};
 
 use crate::check::{self, every_action};
-use crate::exec::executor::Stage;
-use crate::model::case::{Case, Login, Mode};
-use crate::model::case_runs::{Needs, Played};
+use crate::exec::executor::CaseExecutor;
+use crate::model::case::{Case, LoginKind, OptionMode};
+use crate::model::case_runs::{PlayedCase, RequiredRuns};
 use crate::model::coverage::CaseKey;
 use crate::model::finding::Finding;
 use crate::model::suite::Suite;
-use crate::model::verdict::{Breach, Class, Property};
-use crate::search::evidence::Facts;
+use crate::model::verdict::{Breach, BreachClass, Property};
+use crate::search::evidence::FindingFacts;
 
 /// The limits on the work of shrinking one case.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Effort {
+pub(crate) struct ShrinkLimits {
     /// The number of smaller cases that may be tried.
     pub(crate) plays: u32,
     /// The time at which shrinking ends with the best case so far. With `None`, only the numbers limit it.
@@ -29,23 +29,23 @@ pub(crate) struct Effort {
     pub(crate) doubtful: u32,
 }
 
-impl Effort {
+impl ShrinkLimits {
     fn is_over(&self) -> bool {
         self.until.is_some_and(|until| Instant::now() >= until)
     }
 }
 
 /// A case that broke a property, with the evidence.
-pub(crate) struct Broken {
+pub(crate) struct BrokenCase {
     pub(crate) case: Case,
     pub(crate) breach: Breach,
-    pub(crate) played: Played,
+    pub(crate) played: PlayedCase,
 }
 
 /// The result of playing a case for one property.
-pub(crate) enum Outcome {
+pub(crate) enum TryOutcome {
     /// It broke the property in a recorded run.
-    Broken(Box<Broken>),
+    Broken(Box<BrokenCase>),
     /// It did not break the property.
     Fine,
     /// The time ran out.
@@ -56,57 +56,66 @@ pub(crate) enum Outcome {
 ///
 /// A breach counts only in a recorded run, because the dialogue may show that the device lied to the agent.
 /// In virtual time, a case is first played without recording, which is faster.
-pub(crate) fn try_case(executor: &dyn Stage, case: &Case, property: Property) -> Outcome {
-    let needs = Needs::of(property, case);
+pub(crate) fn try_case(executor: &dyn CaseExecutor, case: &Case, property: Property) -> TryOutcome {
+    let needs = RequiredRuns::for_property(property, case);
     if executor.subject().agent.is_builtin() {
         match executor.play(case, needs, false) {
-            None => return Outcome::Cut,
-            Some(played) if breach(&played, case, executor, property).is_none() => return Outcome::Fine,
+            None => return TryOutcome::Cut,
+            Some(played) if find_breach(&played, case, executor, property).is_none() => {
+                return TryOutcome::Fine;
+            }
             Some(_) => {}
         }
     }
-    let Some(played) = executor.play(case, needs, true) else { return Outcome::Cut };
-    match breach(&played, case, executor, property) {
-        Some(_) if !is_due_to_fault(executor, case, property) => Outcome::Fine,
-        Some(breach) => {
-            Outcome::Broken(Box::new(Broken { case: played.actual(case).into_owned(), breach, played }))
-        }
-        None => Outcome::Fine,
+    let Some(played) = executor.play(case, needs, true) else { return TryOutcome::Cut };
+    match find_breach(&played, case, executor, property) {
+        Some(_) if !is_due_to_fault(executor, case, property) => TryOutcome::Fine,
+        Some(breach) => TryOutcome::Broken(Box::new(BrokenCase {
+            case: played.actual_case(case).into_owned(),
+            breach,
+            played,
+        })),
+        None => TryOutcome::Fine,
     }
 }
 
 /// Returns false if the property is about faults and the same case also fails without them. That is a matter
 /// for `every-action`: for example, a cycle that the firmware does not support fails with or without a fault.
-pub(crate) fn is_due_to_fault(executor: &dyn Stage, case: &Case, property: Property) -> bool {
+pub(crate) fn is_due_to_fault(executor: &dyn CaseExecutor, case: &Case, property: Property) -> bool {
     if !matches!(property, Property::Heals | Property::Segmentation) {
         return true;
     }
     let healthy = Case { faults: Vec::new(), ..case.clone() };
     executor
-        .play(&healthy, Needs::Once, false)
-        .is_some_and(|played| every_action::works(case, &played.run).is_ok())
+        .play(&healthy, RequiredRuns::Once, false)
+        .is_some_and(|played| every_action::check_contract(case, &played.run).is_ok())
 }
 
-fn breach(played: &Played, case: &Case, executor: &dyn Stage, property: Property) -> Option<Breach> {
+fn find_breach(
+    played: &PlayedCase,
+    case: &Case,
+    executor: &dyn CaseExecutor,
+    property: Property,
+) -> Option<Breach> {
     let judgements = check::judge(played, case, &executor.subject().metadata);
     judgements
         .into_iter()
         .filter(|(judged, _)| *judged == property)
-        .find_map(|(_, judgement)| judgement.breach())
+        .find_map(|(_, judgement)| judgement.into_breach())
 }
 
 /// The two executors on which a breach is examined. They differ in when their time ends.
 #[derive(Clone, Copy)]
-pub(crate) struct Stages<'a> {
+pub(crate) struct ShrinkExecutors<'a> {
     /// For work that only makes a finding easier to read. It ends with the time of the search.
-    pub(crate) optional: &'a dyn Stage,
+    pub(crate) optional: &'a dyn CaseExecutor,
     /// For work without which a finding could be wrong. Only an interrupt ends it.
-    pub(crate) required: &'a dyn Stage,
+    pub(crate) required: &'a dyn CaseExecutor,
 }
 
 /// The smallest case that was found for a breach.
-pub(crate) struct Reduced {
-    pub(crate) broken: Broken,
+pub(crate) struct ReducedCase {
+    pub(crate) broken: BrokenCase,
     /// The number of runs in which it failed, and the number of all runs.
     rate: (u32, u32),
     /// Whether an interrupt came before the case was played without each of its faults.
@@ -118,35 +127,40 @@ pub(crate) struct Reduced {
 ///
 /// Returns `None` for failures that a busy machine causes in any external agent: a hang that does not repeat
 /// each time, or a single refusal.
-pub(crate) fn shrink(executors: Stages<'_>, base: &Case, first: Broken, effort: Effort) -> Option<Reduced> {
+pub(crate) fn shrink(
+    executors: ShrinkExecutors<'_>,
+    base: &Case,
+    first: BrokenCase,
+    effort: ShrinkLimits,
+) -> Option<ReducedCase> {
     let class = first.breach.class;
-    let mut reduction = Reduction { least: first, fine: Vec::new() };
+    let mut reduction = ShrinkState { least: first, fine: Vec::new() };
     let mut plays = 0;
-    reduction.run(executors.optional, &|case| simpler(case, base), &mut || {
+    reduction.run(executors.optional, &|case| simpler_cases(case, base), &mut || {
         plays += 1;
         plays <= effort.plays && !effort.is_over()
     });
     // A finding must not name a fault that it does not need, so this step ignores the limits.
     let fault_unverified = !reduction.run(executors.required, &with_fewer_faults, &mut || true);
-    let is_timed =
-        !executors.required.subject().agent.is_builtin() && matches!(class, Class::Hang | Class::Refusal);
-    let rate = rate(executors, &reduction.least, effort, is_timed);
-    let is_noise = is_timed && rate.0 < rate.1 && (class == Class::Hang || rate.0 == 1);
-    (!is_noise).then_some(Reduced { broken: reduction.least, rate, fault_unverified })
+    let is_timed = !executors.required.subject().agent.is_builtin()
+        && matches!(class, BreachClass::Hang | BreachClass::Refusal);
+    let rate = measure_rate(executors, &reduction.least, effort, is_timed);
+    let is_noise = is_timed && rate.0 < rate.1 && (class == BreachClass::Hang || rate.0 == 1);
+    (!is_noise).then_some(ReducedCase { broken: reduction.least, rate, fault_unverified })
 }
 
 /// The state of shrinking: the smallest failing case so far.
-struct Reduction {
-    least: Broken,
+struct ShrinkState {
+    least: BrokenCase,
     /// The cases that are known not to show the breach.
     fine: Vec<Case>,
 }
 
-impl Reduction {
+impl ShrinkState {
     /// Takes the first candidate that still shows the breach, and begins again. Returns whether no candidate is left.
     fn run(
         &mut self,
-        executor: &dyn Stage,
+        executor: &dyn CaseExecutor,
         candidates: &dyn Fn(&Case) -> Vec<Case>,
         may_play: &mut dyn FnMut() -> bool,
     ) -> bool {
@@ -158,9 +172,9 @@ impl Reduction {
                 return false;
             }
             match try_case(executor, &case, property) {
-                Outcome::Broken(broken) if broken.breach.class == class => self.least = *broken,
-                Outcome::Broken(_) | Outcome::Fine => self.fine.push(case),
-                Outcome::Cut => return false,
+                TryOutcome::Broken(broken) if broken.breach.class == class => self.least = *broken,
+                TryOutcome::Broken(_) | TryOutcome::Fine => self.fine.push(case),
+                TryOutcome::Cut => return false,
             }
         }
         true
@@ -169,7 +183,12 @@ impl Reduction {
 
 /// Repeats the smallest case to measure its rate: a few times, or more if it does not fail each time. If
 /// `is_timed` is set, it is repeated once even after the time has run out.
-fn rate(executors: Stages<'_>, least: &Broken, effort: Effort, is_timed: bool) -> (u32, u32) {
+fn measure_rate(
+    executors: ShrinkExecutors<'_>,
+    least: &BrokenCase,
+    effort: ShrinkLimits,
+    is_timed: bool,
+) -> (u32, u32) {
     let mut rate = (1, 1);
     loop {
         let enough = if rate.0 == rate.1 { effort.confirmations + 1 } else { effort.doubtful };
@@ -179,37 +198,42 @@ fn rate(executors: Stages<'_>, least: &Broken, effort: Effort, is_timed: bool) -
         }
         let executor = if is_required { executors.required } else { executors.optional };
         let property = least.breach.property;
-        let Some(played) = executor.play_for_certain(&least.case, Needs::of(property, &least.case)) else {
+        let Some(played) =
+            executor.play_to_confirm(&least.case, RequiredRuns::for_property(property, &least.case))
+        else {
             return rate;
         };
-        let shows = breach(&played, &least.case, executor, property)
+        let shows = find_breach(&played, &least.case, executor, property)
             .is_some_and(|breach| breach.class == least.breach.class);
         rate = (rate.0 + u32::from(shows), rate.1 + 1);
     }
 }
 
-impl Reduced {
+impl ReducedCase {
     /// Builds the finding. `unusual` holds the options that a replay must give, and `origin` is the case in
     /// which it was first seen.
     pub(crate) fn into_finding(
         self,
-        executor: &dyn Stage,
+        executor: &dyn CaseExecutor,
         unusual: BTreeMap<String, String>,
         origin: CaseKey,
     ) -> Finding {
-        let Broken { case, breach, played } = self.broken;
+        let BrokenCase { case, breach, played } = self.broken;
         let run = match breach.property {
             Property::Heals => played.retry.as_ref().unwrap_or(&played.run),
             Property::Parity => played.other.as_ref().unwrap_or(&played.run),
             _ => &played.run,
         };
         let suite = Suite::Properties;
-        let mut cases = vec![CaseKey::new(suite, &case, &unusual, Needs::of(breach.property, &case)), origin];
+        let mut cases = vec![
+            CaseKey::new(suite, &case, &unusual, RequiredRuns::for_property(breach.property, &case)),
+            origin,
+        ];
         cases.dedup();
         let spec = executor.spec();
         let actual_spec = &played.spec;
         let agent = &executor.subject().agent;
-        let facts = Facts {
+        let facts = FindingFacts {
             suite,
             check: None,
             spec,
@@ -222,7 +246,7 @@ impl Reduced {
             unusual,
             cases,
         };
-        Finding { fault_unverified: self.fault_unverified, ..facts.finding() }
+        Finding { fault_unverified: self.fault_unverified, ..facts.into_finding() }
     }
 }
 
@@ -239,7 +263,7 @@ fn with_fewer_faults(case: &Case) -> Vec<Case> {
 
 /// Returns simpler versions of a case, the largest steps first: without a fault, without another unusual
 /// thing, with a wider scope, and with smaller numbers.
-fn simpler(case: &Case, base: &Case) -> Vec<Case> {
+fn simpler_cases(case: &Case, base: &Case) -> Vec<Case> {
     let mut simpler = with_fewer_faults(case);
     let mut put = |change: &dyn Fn(&mut Case)| {
         let mut other = case.clone();
@@ -251,10 +275,12 @@ fn simpler(case: &Case, base: &Case) -> Vec<Case> {
     put(&|other| other.shape.clone_from(&base.shape));
     put(&|other| other.impostor.clone_from(&base.impostor));
     put(&|other| other.as_service = base.as_service);
-    put(&|other| other.mode = if base.mode == Mode::Argv { Mode::Argv } else { Mode::Stdin });
     put(&|other| {
-        if base.login == Login::Right {
-            other.login = Login::Right;
+        other.mode = if base.mode == OptionMode::Argv { OptionMode::Argv } else { OptionMode::Stdin }
+    });
+    put(&|other| {
+        if base.login == LoginKind::Right {
+            other.login = LoginKind::Right;
         }
     });
     put(&|other| (other.plug, other.also) = (base.plug.clone(), base.also.clone()));
@@ -264,7 +290,7 @@ fn simpler(case: &Case, base: &Case) -> Vec<Case> {
     put(&|other| other.by_name = base.by_name);
     put(&|other| other.seed = base.seed);
     for (at, fault) in case.faults.iter().enumerate() {
-        for plainer in plainer(fault) {
+        for plainer in simpler_faults(fault) {
             put(&|other| {
                 if let Some(slot) = other.faults.get_mut(at) {
                     slot.clone_from(&plainer);
@@ -276,7 +302,7 @@ fn simpler(case: &Case, base: &Case) -> Vec<Case> {
 }
 
 /// Returns versions of a fault with less in its scope, or with a smaller argument.
-fn plainer(fault: &Fault) -> Vec<Fault> {
+fn simpler_faults(fault: &Fault) -> Vec<Fault> {
     let mut plainer = Vec::new();
     let scope = &fault.scope;
     let mut put = |change: &dyn Fn(&mut FaultScope)| {
@@ -323,7 +349,7 @@ mod tests {
 
     #[test]
     fn what_is_usual_has_no_simpler_relative() {
-        assert_eq!(simpler(&base(), &base()), []);
+        assert_eq!(simpler_cases(&base(), &base()), []);
     }
 
     #[test]
@@ -334,15 +360,15 @@ mod tests {
         case.impostor = Some("x/y".to_owned());
         case.also = vec!["5".to_owned()];
         case.options.insert("method".to_owned(), "cycle".to_owned());
-        (case.mode, case.as_service, case.login) = (Mode::Argv, true, Login::UnknownUser);
-        let all = simpler(&case, &base());
+        (case.mode, case.as_service, case.login) = (OptionMode::Argv, true, LoginKind::UnknownUser);
+        let all = simpler_cases(&case, &base());
         let is_there = |holds: &dyn Fn(&Case) -> bool| all.iter().any(holds);
         assert!(is_there(&|other| other.faults.len() == 1) && is_there(&|other| other.faults.is_empty()));
         assert!(is_there(&|other| other.shape.is_empty() && other.impostor.is_some()));
         assert!(is_there(&|other| other.impostor.is_none() && !other.shape.is_empty()));
         assert!(is_there(&|other| other.also.is_empty()) && is_there(&|other| other.options.is_empty()));
-        assert!(is_there(&|other| other.mode == Mode::Stdin) && is_there(&|other| !other.as_service));
-        assert!(is_there(&|other| other.login == Login::Right));
+        assert!(is_there(&|other| other.mode == OptionMode::Stdin) && is_there(&|other| !other.as_service));
+        assert!(is_there(&|other| other.login == LoginKind::Right));
         assert!(is_there(&|other| other.fault_expression() == "drop@status + flap(2s)"));
         assert!(is_there(&|other| other.fault_expression() == "drop@status,nth=2 + flap(1s)"));
     }

@@ -7,19 +7,19 @@ use fencelab_devices::fault::{
     Entry, Fault, FaultArgument, FaultDirection, FaultGroup, FaultKind, RequestKind, ResetPhase, WordEdge,
 };
 
-use super::exchanges::Exchange;
-use crate::model::time_limits::Timing;
+use super::exchanges::HealthyExchange;
+use crate::model::time_limits::TimeLimits;
 
 /// The lengths and offsets in a datagram that are tried, because trying all would take too long.
 const BYTES: [u16; 12] = [0, 1, 2, 4, 8, 12, 16, 20, 28, 36, 44, 56];
 
 /// Returns every kind of fault with every value, each with its priority (0 comes first). The first value of a
 /// kind comes first, and its other values and scopes after that.
-pub(crate) fn single(
+pub(crate) fn list(
     kinds: &[&'static Entry],
     protocol: &str,
     states: &[String],
-    timing: &Timing,
+    timing: &TimeLimits,
 ) -> Vec<(u8, Fault)> {
     let mut singles = Vec::new();
     for entry in kinds {
@@ -61,14 +61,14 @@ fn scopes(group: FaultGroup, fault: Fault) -> Vec<Fault> {
 }
 
 /// Returns the index of the first fault of each kind and value, ignoring scopes.
-pub(crate) fn kinds(singles: &[(u8, Fault)]) -> Vec<usize> {
+pub(crate) fn distinct_kinds(singles: &[(u8, Fault)]) -> Vec<usize> {
     let mut seen = std::collections::BTreeSet::new();
     let is_new = |(_, (_, fault)): &(usize, &(u8, Fault))| seen.insert(fault.kind.to_string());
     singles.iter().enumerate().filter(is_new).map(|(number, _)| number).collect()
 }
 
 /// Returns whether a fault can act at an exchange.
-pub(crate) fn means_something(fault: &Fault, place: &Exchange) -> bool {
+pub(crate) fn can_act_at(fault: &Fault, place: &HealthyExchange) -> bool {
     match fault.kind.entry().group {
         FaultGroup::Control => place.is_order,
         FaultGroup::Status => !place.is_order,
@@ -77,7 +77,7 @@ pub(crate) fn means_something(fault: &Fault, place: &Exchange) -> bool {
 }
 
 /// Limits a fault's kind to one exchange. A network fault then hits the answer.
-pub(crate) fn at(fault: &Fault, exchange: u32) -> Fault {
+pub(crate) fn at_exchange(fault: &Fault, exchange: u32) -> Fault {
     let fault_at = Fault::new(fault.kind.clone()).exchange(exchange);
     match fault.kind.entry().group {
         FaultGroup::Network => fault_at.towards(FaultDirection::FromDevice),
@@ -86,7 +86,7 @@ pub(crate) fn at(fault: &Fault, exchange: u32) -> Fault {
 }
 
 /// Returns the values of a kind that are worth trying, the simplest first.
-fn values(entry: &Entry, protocol: &str, states: &[String], timing: &Timing) -> Vec<FaultKind> {
+fn values(entry: &Entry, protocol: &str, states: &[String], timing: &TimeLimits) -> Vec<FaultKind> {
     let none = Duration::ZERO;
     let during = ResetPhase::During;
     match entry.argument {
@@ -128,7 +128,7 @@ fn values(entry: &Entry, protocol: &str, states: &[String], timing: &Timing) -> 
 ///
 /// For a network fault, the first is a delay that the agent tolerates but that adds up. For other faults, it
 /// is one that the agent has to wait for.
-fn times(group: FaultGroup, min: Duration, max: Duration, timing: &Timing) -> Vec<Duration> {
+fn times(group: FaultGroup, min: Duration, max: Duration, timing: &TimeLimits) -> Vec<Duration> {
     let answer = timing.seconds("shell_timeout");
     let power = timing.seconds("power_timeout");
     // An agent that is told not to sleep between polls still pauses a little. Existing agents take one

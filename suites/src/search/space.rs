@@ -6,18 +6,18 @@
 use fencelab_devices::fault::{CATALOGUE, Entry, Fault, FaultArgument};
 use fencelab_devices::{DeviceSpec, ParsedDescription, Power};
 
-use super::change::Change;
+use super::change::CaseChange;
 use super::single_faults;
-use super::split_answers::{self, Piecewise};
-use crate::exec::arguments::Words;
-use crate::exec::discovery::Subject;
-use crate::exec::substitutes::Others;
-use crate::model::case::{Action, Case, DEBUG_FILE, Login, Mode, SWITCH};
-use crate::model::metadata::Advert;
-use crate::model::protocol::{self, Options};
-use crate::model::time_limits::Timing;
+use super::split_answers::{self, SplitAnswer};
+use crate::exec::arguments::AgentInput;
+use crate::exec::discovery::AgentUnderTest;
+use crate::exec::substitutes::ImpostorIndex;
+use crate::model::case::{Action, Case, DEBUG_FILE, LoginKind, OptionMode, SWITCH};
+use crate::model::metadata::AgentMetadata;
+use crate::model::protocol::{self, AgentOptions};
+use crate::model::time_limits::TimeLimits;
 use crate::model::verdict::Property;
-use crate::search::defaults::{base_options, middle, variants};
+use crate::search::defaults::{base_options, default_plug, variants};
 use crate::search::plan::Plan;
 
 /// The starts of cases, the most revealing first. Each is an action and the initial state of the plug.
@@ -41,26 +41,26 @@ const STARTS: [(Action, Power); 15] = [
 
 /// The search space: everything that the cases of one agent on one device can vary.
 #[derive(Clone, Debug)]
-pub(crate) struct Space {
+pub(crate) struct SearchSpace {
     label: String,
     device: String,
     seed: u64,
     plug: String,
     also: Vec<String>,
-    base: Options,
-    given: Options,
-    usual: (Mode, Login, bool),
+    base: AgentOptions,
+    given: AgentOptions,
+    usual: (OptionMode, LoginKind, bool),
     shape: String,
     impostor: Option<String>,
     by_name: bool,
     has_switch: bool,
     /// Whether a call may be about several plugs.
     takes_several: bool,
-    metadata: Advert,
+    metadata: AgentMetadata,
     /// The starts of the cases, the most revealing first.
     pub(crate) starts: Vec<(Action, Power)>,
     /// The changes other than faults, as one list for each dimension.
-    pub(crate) dimensions: Vec<Vec<Change>>,
+    pub(crate) dimensions: Vec<Vec<CaseChange>>,
     /// The kinds of faults that this protocol has.
     pub(crate) kinds: Vec<&'static Entry>,
     /// The single faults, each with its priority (0 comes first).
@@ -70,26 +70,26 @@ pub(crate) struct Space {
     /// The protocol of the device.
     pub(crate) protocol: String,
     /// The ways in which an answer may reach the agent in pieces, the most revealing first.
-    pub(crate) pieces: Vec<Piecewise>,
+    pub(crate) pieces: Vec<SplitAnswer>,
 }
 
-impl Space {
+impl SearchSpace {
     /// Builds the space of an agent on a device.
     ///
     /// # Errors
     /// There is nothing to play. The text is the reason for the report.
-    pub(crate) fn of(
+    pub(crate) fn new(
         spec: &DeviceSpec,
-        subject: &Subject,
+        subject: &AgentUnderTest,
         plan: &Plan,
-        others: &mut Others,
+        others: &mut ImpostorIndex,
     ) -> Result<Self, &'static str> {
         let starts = starts(spec, subject, plan)?;
         let is_about_cuts = plan.property == Some(Property::Segmentation);
         let plugs: Vec<String> = spec.plant.plugs.iter().map(|(name, _)| name.clone()).collect();
         let (plug, also) = match plan.plugs.split_first() {
             Some((plug, also)) => (plug.clone(), also.to_vec()),
-            None => (middle(&plugs).cloned().unwrap_or_default(), Vec::new()),
+            None => (default_plug(&plugs).cloned().unwrap_or_default(), Vec::new()),
         };
         let base = base_options(spec, subject, &plan.options);
         let protocol = spec.faces.first().map_or("", |face| face.protocol()).to_owned();
@@ -100,12 +100,12 @@ impl Space {
             .filter(|entry| entry.is_for(&protocol) && !matches!(entry.argument, FaultArgument::Edge));
         let kinds: Vec<&'static Entry> =
             kinds.filter(|entry| !is_about_cuts || entry.name == "split").collect();
-        let mut space = Space {
+        let mut space = SearchSpace {
             label: subject.agent.to_string(),
             device: spec.id.clone(),
             seed: plan.seed,
             metadata: subject.metadata.clone(),
-            takes_several: protocol::of(spec).takes_several(&subject.metadata, &plug),
+            takes_several: protocol::for_device(spec).takes_several(&subject.metadata, &plug),
             has_switch: subject.metadata.parameters.contains_key(SWITCH),
             plug,
             also,
@@ -125,15 +125,15 @@ impl Space {
         };
         if plan.faults.is_none() {
             let is_fixed = !plan.plugs.is_empty();
-            space.dimensions = space.dimensions_of(spec, subject, is_fixed, &plugs, others);
+            space.dimensions = space.build_dimensions(spec, subject, is_fixed, &plugs, others);
             if plan.property != Some(Property::Parity) {
-                let timing = Timing::of(
+                let timing = TimeLimits::new(
                     &space.base_case(),
                     &subject.metadata.defaults(),
-                    crate::model::time_limits::Effort::default(),
+                    crate::model::time_limits::ExchangeCounts::default(),
                 );
-                space.singles = single_faults::single(&space.kinds, &space.protocol, &space.states, &timing);
-                space.pieces = split_answers::ways(spec, &space.starts, space.is_as_described());
+                space.singles = single_faults::list(&space.kinds, &space.protocol, &space.states, &timing);
+                space.pieces = split_answers::list(spec, &space.starts, space.is_as_described());
             }
         }
         Ok(space)
@@ -156,7 +156,7 @@ impl Space {
     }
 
     /// Builds the case with this start, and applies the changes in order.
-    pub(crate) fn case(&self, action: Action, power: Power, changes: &[&Change]) -> Case {
+    pub(crate) fn case(&self, action: Action, power: Power, changes: &[&CaseChange]) -> Case {
         let mut case = Case::healthy(&self.device, &self.label, action, &self.plug, power);
         case.also = self.also.clone();
         case.options = self.base.clone();
@@ -166,26 +166,26 @@ impl Space {
         case.impostor.clone_from(&self.impostor);
         case.by_name = self.by_name;
         for change in changes {
-            change.make(&mut case);
+            change.apply(&mut case);
         }
-        self.settle(&mut case);
+        self.normalize(&mut case);
         case
     }
 
     /// Makes a case consistent again after independent changes were applied to it.
-    pub(crate) fn settle(&self, case: &mut Case) {
+    pub(crate) fn normalize(&self, case: &mut Case) {
         case.also.retain(|other| *other != case.plug);
         if self.has_switch {
-            case.name_the_switch();
+            case.set_switch_option();
         }
-        if case.mode == Mode::Argv && !Words::can_be_argued(case, &self.metadata) {
-            case.mode = Mode::Stdin;
+        if case.mode == OptionMode::Argv && !AgentInput::can_use_arguments(case, &self.metadata) {
+            case.mode = OptionMode::Stdin;
         }
     }
 
     /// Returns the options of a case that a replay must give: those that the suites would not set by
     /// themselves, and those that the user gave.
-    pub(crate) fn unusual(&self, case: &Case) -> Options {
+    pub(crate) fn replay_options(&self, case: &Case) -> AgentOptions {
         let is_usual = |(key, value): &(&String, &String)| {
             // The switch follows from the plug.
             (self.base.get(*key) == Some(*value) && !self.given.contains_key(*key)) || *key == SWITCH
@@ -207,36 +207,36 @@ impl Space {
         self.shape.is_empty() && self.impostor.is_none()
     }
 
-    fn dimensions_of(
+    fn build_dimensions(
         &self,
         spec: &DeviceSpec,
-        subject: &Subject,
+        subject: &AgentUnderTest,
         plugs_are_fixed: bool,
         plugs: &[String],
-        others: &mut Others,
-    ) -> Vec<Vec<Change>> {
-        let protocol = protocol::of(spec);
-        let mut options: Vec<Change> =
-            variants(spec, subject, &self.base, &self.given).into_iter().map(Change::Options).collect();
-        options.extend(self.talkative(subject).map(Change::Options));
+        others: &mut ImpostorIndex,
+    ) -> Vec<Vec<CaseChange>> {
+        let protocol = protocol::for_device(spec);
+        let mut options: Vec<CaseChange> =
+            variants(spec, subject, &self.base, &self.given).into_iter().map(CaseChange::Options).collect();
+        options.extend(self.verbose_options(subject).map(CaseChange::Options));
         let logins = protocol.wrong_logins(&subject.metadata).into_iter().map(|(login, way)| {
             let mut options = self.base.clone();
             options.extend(way);
-            Change::Login(login, options)
+            CaseChange::Login(login, options)
         });
-        let calls = [(Mode::Argv, false), (Mode::Stdin, true), (Mode::Argv, true)];
-        let calls = calls.into_iter().map(|(mode, service)| Change::Call(mode, service));
-        let asked = if plugs_are_fixed { Vec::new() } else { self.asked(plugs) };
+        let calls = [(OptionMode::Argv, false), (OptionMode::Stdin, true), (OptionMode::Argv, true)];
+        let calls = calls.into_iter().map(|(mode, service)| CaseChange::Call(mode, service));
+        let asked = if plugs_are_fixed { Vec::new() } else { self.plug_changes(plugs) };
         let shapes = if self.is_as_described() {
             // A device that is not a folder, such as a single transcript, has no shapes.
             let shapes =
                 ParsedDescription::read(&spec.folder).map(|text| text.shapes(spec)).unwrap_or_default();
-            shapes.into_iter().map(|shape| Change::Shape(shape.to_string())).collect()
+            shapes.into_iter().map(|shape| CaseChange::Shape(shape.to_string())).collect()
         } else {
             Vec::new()
         };
-        let others = if self.impostor.is_none() { others.like(spec) } else { Vec::new() };
-        let names = if spec.display_names().is_empty() { Vec::new() } else { vec![Change::ByName] };
+        let others = if self.impostor.is_none() { others.find_for(spec) } else { Vec::new() };
+        let names = if spec.display_names().is_empty() { Vec::new() } else { vec![CaseChange::ByName] };
         vec![
             options,
             asked,
@@ -244,13 +244,13 @@ impl Space {
             calls.collect(),
             shapes,
             logins.collect(),
-            others.into_iter().map(Change::Impostor).collect(),
+            others.into_iter().map(CaseChange::Impostor).collect(),
         ]
     }
 
     /// Returns the usual options with all verbose and debug output enabled, or `None` if that changes
     /// nothing.
-    fn talkative(&self, subject: &Subject) -> Option<Options> {
+    fn verbose_options(&self, subject: &AgentUnderTest) -> Option<AgentOptions> {
         let mut options = self.base.clone();
         let words = [("verbose", "1"), ("verbose_level", "3"), ("debug_file", DEBUG_FILE), ("debug", "1")];
         let has = |key: &str| subject.metadata.parameters.contains_key(key) && !self.given.contains_key(key);
@@ -265,7 +265,7 @@ impl Space {
 
     /// Returns other plugs to request: the first and the last, several in one call, one whose name contains
     /// another's, and one that does not exist.
-    fn asked(&self, plugs: &[String]) -> Vec<Change> {
+    fn plug_changes(&self, plugs: &[String]) -> Vec<CaseChange> {
         let (Some(first), Some(last)) = (plugs.first(), plugs.last()) else { return Vec::new() };
         if plugs.len() < 2 {
             return Vec::new();
@@ -287,7 +287,7 @@ impl Space {
         asked.extend(nested.map(|name| vec![name.clone()]));
         if self.has_switch {
             // With a named switch, there is no safe guess for a plug that does not exist.
-            return asked.into_iter().map(Change::Asked).collect();
+            return asked.into_iter().map(CaseChange::Asked).collect();
         }
         let is_number = |name: &String| name.parse::<u32>().ok();
         if let (Some(low), Some(high)) = (is_number(first), is_number(last)) {
@@ -297,7 +297,7 @@ impl Space {
             asked.push(vec![format!("{last}9")]);
         }
         asked.retain(|names| *names != [self.plug.clone()]);
-        asked.into_iter().map(Change::Asked).collect()
+        asked.into_iter().map(CaseChange::Asked).collect()
     }
 }
 
@@ -307,13 +307,13 @@ impl Space {
 /// There is nothing to play. The text is the reason for the report.
 pub(super) fn starts(
     spec: &DeviceSpec,
-    subject: &Subject,
+    subject: &AgentUnderTest,
     plan: &Plan,
 ) -> Result<Vec<(Action, Power)>, &'static str> {
     let wanted = |action: Action| {
         subject.metadata.actions.contains(&action)
             && plan.action.is_none_or(|only| only == action)
-            && plan.property.is_none_or(|only| is_about(only, action, spec))
+            && plan.property.is_none_or(|only| can_exercise(only, action, spec))
     };
     let powers = |power: Power| plan.power.is_none_or(|only| only == power);
     let mut starts: Vec<(Action, Power)> =
@@ -339,7 +339,7 @@ pub(super) fn starts(
 }
 
 /// Returns whether an action can exercise a property.
-fn is_about(property: Property, action: Action, spec: &DeviceSpec) -> bool {
+fn can_exercise(property: Property, action: Action, spec: &DeviceSpec) -> bool {
     use Action::{Disable, Enable, List, ListStatus, Monitor, Off, On, Reboot, Status};
     match property {
         Property::NoFalseOff => matches!(action, Off | Reboot | Disable),

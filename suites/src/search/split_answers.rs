@@ -9,15 +9,15 @@ use fencelab_devices::fault::{Fault, FaultKind, WordEdge};
 use fencelab_devices::shape::{BannerKind, NamingScheme};
 use fencelab_devices::{DeviceSpec, ParsedDescription, Power, SiteVariation};
 
-use super::change::Change;
+use super::change::CaseChange;
 use crate::model::case::Action;
 use crate::model::protocol;
 
 /// The number of the first of these cases. No sequence gets that far.
-pub(crate) const FIRST: u64 = 1 << 48;
+pub(crate) const FIRST_NUMBER: u64 = 1 << 48;
 
 /// After all cuts, one in this number of cases has plug names or a banner of another length.
-const EACH: u64 = 4;
+const LENGTH_PERIOD: u64 = 4;
 
 /// The size of a block. Texts of every length below it shift the state through all positions of a block.
 const BLOCK: u16 = 128;
@@ -43,34 +43,34 @@ const QUIRK_STARTS: [(Action, Power); 5] = [
 
 /// One case in which a state reaches the agent in pieces, or the device has a quirk.
 #[derive(Clone, Debug)]
-pub(crate) struct Piecewise {
+pub(crate) struct SplitAnswer {
     pub(crate) start: (Action, Power),
-    pub(crate) change: Change,
+    pub(crate) change: CaseChange,
 }
 
-impl Piecewise {
+impl SplitAnswer {
     /// Returns how many cases of the search there are for each one of this kind.
     pub(crate) fn period(&self) -> u64 {
         match &self.change {
-            Change::Faults(_) => 1,
-            Change::Shape(shape) if shape.starts_with("quirk=") => 2,
-            _ => EACH,
+            CaseChange::Faults(_) => 1,
+            CaseChange::Shape(shape) if shape.starts_with("quirk=") => 2,
+            _ => LENGTH_PERIOD,
         }
     }
 
     /// Returns whether the device itself pauses next to the state.
     pub(crate) fn is_cut(&self) -> bool {
-        matches!(self.change, Change::Faults(_))
+        matches!(self.change, CaseChange::Faults(_))
     }
 }
 
 /// Lists these cases for a device: first cuts at each edge of the state, then texts of each length before it,
 /// then quirks. Shapes are used only if `is_as_described` is set.
-pub(super) fn ways(
+pub(super) fn list(
     spec: &DeviceSpec,
     all_starts: &[(Action, Power)],
     is_as_described: bool,
-) -> Vec<Piecewise> {
+) -> Vec<SplitAnswer> {
     if !protocol::is_stream(spec) {
         return Vec::new();
     }
@@ -79,11 +79,11 @@ pub(super) fn ways(
     if starts.is_empty() {
         starts.extend(all_starts.first());
     }
-    let cut = |edge| Change::Faults(vec![Fault::new(FaultKind::SplitWord(edge))]);
+    let cut = |edge| CaseChange::Faults(vec![Fault::new(FaultKind::SplitWord(edge))]);
     let edges = [WordEdge::Before, WordEdge::Inside, WordEdge::Key, WordEdge::After];
-    let mut ways: Vec<Piecewise> = edges
+    let mut ways: Vec<SplitAnswer> = edges
         .into_iter()
-        .flat_map(|edge| starts.iter().map(move |start| Piecewise { start: *start, change: cut(edge) }))
+        .flat_map(|edge| starts.iter().map(move |start| SplitAnswer { start: *start, change: cut(edge) }))
         .collect();
     let Some(start) = starts.first().copied().filter(|_| is_as_described) else { return ways };
     let Ok(description) = ParsedDescription::read(&spec.folder) else { return ways };
@@ -94,27 +94,27 @@ pub(super) fn ways(
         |length| SiteVariation { banner: Some(BannerKind::Length(length)), ..SiteVariation::default() };
     let has_names = has(&named(1));
     let has_banner = has(&greeted(1));
-    for length in spread() {
+    for length in spread_lengths() {
         let shapes = [has_names.then(|| named(length)), has_banner.then(|| greeted(length))];
         ways.extend(
             shapes
                 .into_iter()
                 .flatten()
-                .map(|shape| Piecewise { start, change: Change::Shape(shape.to_string()) }),
+                .map(|shape| SplitAnswer { start, change: CaseChange::Shape(shape.to_string()) }),
         );
     }
     for start in QUIRK_STARTS.into_iter().filter(|start| all_starts.contains(start)) {
         let shapes = description
             .quirks()
             .map(|quirk| SiteVariation { quirk: Some(quirk.name), ..SiteVariation::default() });
-        ways.extend(shapes.map(|shape| Piecewise { start, change: Change::Shape(shape.to_string()) }));
+        ways.extend(shapes.map(|shape| SplitAnswer { start, change: CaseChange::Shape(shape.to_string()) }));
     }
     ways
 }
 
 /// Returns every length once, each as far as possible from the earlier ones, so that a few already cover most
 /// of a block.
-fn spread() -> impl Iterator<Item = u16> {
+fn spread_lengths() -> impl Iterator<Item = u16> {
     let bits = BLOCK.trailing_zeros();
     (0..BLOCK).map(move |number| number.reverse_bits() >> (u16::BITS - bits))
 }
@@ -125,7 +125,7 @@ mod tests {
 
     #[test]
     fn each_length_comes_once_and_the_first_ones_are_far_apart() {
-        let lengths: Vec<u16> = spread().collect();
+        let lengths: Vec<u16> = spread_lengths().collect();
         assert_eq!(lengths.get(..8).unwrap(), [0, 64, 32, 96, 16, 80, 48, 112]);
         let all: std::collections::BTreeSet<u16> = lengths.iter().copied().collect();
         assert_eq!((all.len(), all.last()), (128, Some(&127)));

@@ -6,58 +6,58 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use super::baseline;
-use super::exchanges::{mark, places};
-use super::journal::{History, Journal, JournalTarget};
-use super::open_cases::{Kind, OpenCases};
-use super::queue::{CaseQueue, Source, Task};
+use super::exchanges::{behaviour_mark, fault_places};
+use super::journal::{CaseHistory, Journal, JournalTarget};
+use super::open_cases::{BreachKind, OpenCases};
+use super::queue::{CaseQueue, CaseSource, HuntTask};
 use super::scoreboard::{self, Scoreboard};
-use super::sequence::{Course, Feedback, Next, Planned, Tier};
-use super::space::Space;
-use crate::exec::discovery::Subject;
+use super::sequence::{CaseSequence, CaseTier, FeedbackMode, NextCase, PlannedCase};
+use super::space::SearchSpace;
+use crate::exec::discovery::AgentUnderTest;
 use crate::exec::parallel::lock;
-use crate::exec::substitutes::{Others, StandIns};
+use crate::exec::substitutes::{DeviceSubstitutes, ImpostorIndex};
 use crate::model::case::Case;
-use crate::model::case_runs::{Needs, Played};
-use crate::model::cell::Cell;
-use crate::model::coverage::{CaseKey, Coverage};
+use crate::model::case_runs::{PlayedCase, RequiredRuns};
+use crate::model::cell::ReportCell;
+use crate::model::coverage::{CaseCoverage, CaseKey};
 use crate::model::finding::Finding;
-use crate::model::protocol::{self, Options};
+use crate::model::protocol::{self, AgentOptions};
 use crate::model::suite::Suite;
-use crate::model::verdict::{Breach, Class, Judgement, Property};
+use crate::model::verdict::{Breach, BreachClass, CheckResult, Property};
 use crate::model::{condition, fnv};
-use crate::search::pair::Pair;
+use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 
 /// The number of findings in one cell after which no further breach is examined there.
-const ENOUGH: usize = 24;
+const MAX_FINDINGS: usize = 24;
 
 /// One agent on one device in a hunt. Several workers may play its cases at once.
-pub(crate) struct Field {
-    pub(crate) subject: Arc<Subject>,
-    pub(crate) substitutes: Arc<StandIns>,
+pub(crate) struct HuntTarget {
+    pub(crate) subject: Arc<AgentUnderTest>,
+    pub(crate) substitutes: Arc<DeviceSubstitutes>,
     /// The label `AGENT on DEVICE`.
     pub(crate) name: String,
     /// The search space, or `None` if there is nothing to play.
-    space: Option<Space>,
+    space: Option<SearchSpace>,
     /// Its share of the cases, in a search that is limited by cases.
     limit: Option<u64>,
     /// The seed of its sequence in a search that is limited by time.
     seed: u64,
-    state: Mutex<State>,
+    state: Mutex<TargetState>,
 }
 
 /// The part of a target that the workers change.
-struct State {
+struct TargetState {
     scores: Scoreboard,
     queue: CaseQueue,
     open: OpenCases,
-    findings: Vec<Found>,
+    findings: Vec<PlacedFinding>,
     /// The breaches that were found, or are being examined.
-    known: Vec<Wrong>,
+    known: Vec<BreachSignature>,
 }
 
 /// A finding, with the position of the case that led to it.
-struct Found {
+struct PlacedFinding {
     position: u64,
     is_of_baseline: bool,
     property: Property,
@@ -67,38 +67,38 @@ struct Found {
 /// The kind and the condition of a breach. A breach that shows under fewer conditions explains one of the
 /// same kind that shows under more.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub(crate) struct Wrong {
-    kind: Kind,
+pub(crate) struct BreachSignature {
+    kind: BreachKind,
     condition: BTreeSet<String>,
 }
 
-impl Wrong {
-    fn of(target: &Field, case: &Case, property: Property, class: Class) -> Self {
+impl BreachSignature {
+    fn new(target: &HuntTarget, case: &Case, property: Property, class: BreachClass) -> Self {
         let actual_spec =
             target.substitutes.for_case(case).unwrap_or_else(|| Arc::clone(target.substitutes.spec()));
-        Wrong {
-            kind: kind(case, property, class),
+        BreachSignature {
+            kind: breach_kind(case, property, class),
             condition: condition::parts(case, &actual_spec).into_iter().collect(),
         }
     }
 
-    fn explains(&self, other: &Wrong) -> bool {
+    fn explains(&self, other: &BreachSignature) -> bool {
         self.kind == other.kind && self.condition.is_subset(&other.condition)
     }
 }
 
-fn kind(case: &Case, property: Property, class: Class) -> Kind {
+fn breach_kind(case: &Case, property: Property, class: BreachClass) -> BreachKind {
     // A leak is one leak, whatever the action was.
-    (property, class, (class != Class::Leak).then_some(case.action))
+    (property, class, (class != BreachClass::Leak).then_some(case.action))
 }
 
-impl Field {
+impl HuntTarget {
     pub(crate) fn new(
         plan: &Plan,
-        pairs: &[Pair],
-        pair: &Pair,
+        pairs: &[TestPair],
+        pair: &TestPair,
         limit: Option<u64>,
-        others: &mut Others,
+        others: &mut ImpostorIndex,
     ) -> Self {
         let spec = &pair.spec;
         let subject = &pair.subject;
@@ -106,9 +106,9 @@ impl Field {
         let is_builtin = subject.agent.is_builtin();
         let space = match pair.extent.alias_of() {
             Some(other) => Err(format!("the same program as {other}, which is tested")),
-            None => Space::of(spec, subject, plan, others).map_err(str::to_owned),
+            None => SearchSpace::new(spec, subject, plan, others).map_err(str::to_owned),
         };
-        let substitutes = Arc::new(StandIns::of(Arc::clone(spec)));
+        let substitutes = Arc::new(DeviceSubstitutes::new(Arc::clone(spec)));
         let space = space.and_then(|space| {
             let actual_spec = substitutes
                 .for_case(&space.base_case())
@@ -117,7 +117,7 @@ impl Field {
         });
         let wanted = |property: &Property| plan.property.is_none_or(|only| only == *property);
         let cell = |property: Property| {
-            let mut cell = Cell::new(&label, &spec.id, Suite::Properties, property.name());
+            let mut cell = ReportCell::new(&label, &spec.id, Suite::Properties, property.name());
             match &space {
                 Err(why) => cell.skip(why),
                 Ok(_) if property == Property::Segmentation && !protocol::is_stream(spec) => {
@@ -134,40 +134,47 @@ impl Field {
             baseline.map(|space| baseline::cases(plan, pairs, pair, space)).unwrap_or_default();
         baseline.retain(|planned| substitutes.for_case(&planned.case).is_some());
         // The seed depends on the names, so that a hunt of one agent and a hunt of all play the same cases.
-        let seed = fnv::go_on(plan.seed, format!("{} {}", subject.agent.name(), spec.id).as_bytes());
-        let source = space.as_ref().map_or(Source::Nothing, |space| match &plan.faults {
+        let seed = fnv::extend(plan.seed, format!("{} {}", subject.agent.name(), spec.id).as_bytes());
+        let source = space.as_ref().map_or(CaseSource::Nothing, |space| match &plan.faults {
             Some(faults) => {
                 let planned = (0..).zip(space.one_for_each_action()).map(|(number, mut case)| {
                     case.faults.clone_from(faults);
-                    let needs = plan.property.map_or(Needs::Once, |property| Needs::of(property, &case));
-                    Planned { number, case, needs, tier: Tier::Extra }
+                    let needs = plan
+                        .property
+                        .map_or(RequiredRuns::Once, |property| RequiredRuns::for_property(property, &case));
+                    PlannedCase { number, case, needs, tier: CaseTier::Extra }
                 });
-                Source::Fixed(planned.collect::<Vec<_>>().into_iter())
+                CaseSource::Fixed(planned.collect::<Vec<_>>().into_iter())
             }
             None => {
                 // How often a process polls or repeats a request depends on the machine, and must not choose counted cases.
-                let feedback = if is_builtin || limit.is_none() { Feedback::Used } else { Feedback::Ignored };
+                let feedback =
+                    if is_builtin || limit.is_none() { FeedbackMode::Used } else { FeedbackMode::Ignored };
                 // Two versions of an external agent get the same counted cases, whatever their files are called.
-                let seed =
-                    if feedback == Feedback::Used { seed } else { fnv::go_on(plan.seed, spec.id.as_bytes()) };
-                let mut sequence = Course::new(space.clone(), plan.property, is_builtin, feedback, seed);
+                let seed = if feedback == FeedbackMode::Used {
+                    seed
+                } else {
+                    fnv::extend(plan.seed, spec.id.as_bytes())
+                };
+                let mut sequence =
+                    CaseSequence::new(space.clone(), plan.property, is_builtin, feedback, seed);
                 if plan.completes_basics && limit.is_none() {
                     sequence.put_basics_first();
                 }
-                Source::Sequence(Box::new(sequence))
+                CaseSource::Sequence(Box::new(sequence))
             }
         });
         let limit = limit.filter(|_| plan.faults.is_none());
         let usual = space.as_ref().map(|space| space.base_case().options).unwrap_or_default();
-        Field {
+        HuntTarget {
             subject: Arc::clone(subject),
             substitutes,
             name: format!("{} on {}", subject.agent, spec.id),
             space,
             limit,
             seed,
-            state: Mutex::new(State {
-                scores: Scoreboard::new(cells, Coverage::new(&label, &spec.id), is_builtin),
+            state: Mutex::new(TargetState {
+                scores: Scoreboard::new(cells, CaseCoverage::new(&label, &spec.id), is_builtin),
                 queue: CaseQueue::new(source, usual, limit, baseline),
                 open: OpenCases::default(),
                 findings: Vec::new(),
@@ -177,8 +184,8 @@ impl Field {
     }
 
     /// Returns the case with nothing unusual.
-    pub(crate) fn base(&self) -> Option<Case> {
-        self.space.as_ref().map(Space::base_case)
+    pub(crate) fn base_case(&self) -> Option<Case> {
+        self.space.as_ref().map(SearchSpace::base_case)
     }
 
     /// Returns whether a finding of an earlier session may be missing, because its case has not been judged again.
@@ -215,70 +222,71 @@ impl Field {
 
     /// Returns the next case, up to position `last`. Cases that passed in an earlier session are counted and
     /// skipped.
-    pub(crate) fn next(&self, last: u64) -> Next<Task> {
-        let State { queue, scores, open, .. } = &mut *lock(&self.state);
+    pub(crate) fn next(&self, last: u64) -> NextCase<HuntTask> {
+        let TargetState { queue, scores, open, .. } = &mut *lock(&self.state);
         let next = queue.next(last, &self.substitutes, &mut |planned, result| {
-            scores.recall(planned, &self.unusual(&planned.case), result);
+            scores.recall(planned, &self.replay_options(&planned.case), result);
         });
-        if let Next::Case(task) = &next {
+        if let NextCase::Case(task) = &next {
             open.begin(task.position);
         }
         next
     }
 
     /// Records a played case in the scoreboard and the journal, and returns what it broke.
-    pub(crate) fn book(
+    pub(crate) fn record(
         &self,
-        task: &Task,
-        played: &Played,
-        judgements: &[(Property, Judgement)],
+        task: &HuntTask,
+        played: &PlayedCase,
+        judgements: &[(Property, CheckResult)],
         took: Duration,
         journal: Option<&Journal>,
     ) -> Vec<Breach> {
         let planned = &task.planned;
-        let options = self.unusual(&planned.case);
-        let mark = mark(&played.run);
+        let options = self.replay_options(&planned.case);
+        let mark = behaviour_mark(&played.run);
         let state = &mut *lock(&self.state);
         let (mut result, breaches) = state.scores.add(planned, judgements, took);
         // A case whose fault never acted has not taken place, and cannot show that a finding is gone or new.
         result.idle = !played.run.idle_faults.is_empty();
         if !result.idle {
-            state.scores.log(planned, &options, judgements);
+            state.scores.record_coverage(planned, &options, judgements);
         }
         state.scores.coverage.made_contact |= played.run.made_contact;
         result.mark = mark;
-        if state.queue.course().is_some_and(|sequence| sequence.is_start(planned)) {
-            result.places = Some(places(&played.run));
+        if state.queue.sequence().is_some_and(|sequence| sequence.is_start(planned)) {
+            result.places = Some(fault_places(&played.run));
         }
-        let kinds = breaches.iter().map(|breach| kind(&planned.case, breach.property, breach.class));
-        state.open.judged(task.position, kinds.collect());
-        state.queue.played(task, Some(&result));
-        if let Some(journal) = journal.filter(|_| task.replay.is_none() && planned.tier != Tier::Baseline) {
-            journal.note(&self.entry(state.queue.stored(planned), result));
+        let kinds = breaches.iter().map(|breach| breach_kind(&planned.case, breach.property, breach.class));
+        state.open.mark_judged(task.position, kinds.collect());
+        state.queue.record_result(task, Some(&result));
+        if let Some(journal) = journal.filter(|_| task.replay.is_none() && planned.tier != CaseTier::Baseline)
+        {
+            journal.append(&self.entry(state.queue.to_stored(planned), result));
         }
         breaches
     }
 
     /// Returns whether no earlier case can still change what becomes of the breaches of this one.
-    pub(crate) fn has_turn(&self, task: &Task) -> bool {
+    pub(crate) fn has_turn(&self, task: &HuntTask) -> bool {
         lock(&self.state).open.has_turn(task.position)
     }
 
     /// Returns the breaches that are not known yet and must be examined, and marks them as known. `case` is
     /// the task's case as it took place.
-    pub(crate) fn claim(&self, task: &Task, case: &Case, mut breaches: Vec<Breach>) -> Vec<Breach> {
+    pub(crate) fn claim(&self, task: &HuntTask, case: &Case, mut breaches: Vec<Breach>) -> Vec<Breach> {
         // An old finding must not hide a new and simpler case of its kind.
-        if task.planned.tier == Tier::Baseline {
+        if task.planned.tier == CaseTier::Baseline {
             return breaches;
         }
         let mut state = lock(&self.state);
         breaches.retain(|breach| {
-            let wrong = Wrong::of(self, case, breach.property, breach.class);
+            let wrong = BreachSignature::new(self, case, breach.property, breach.class);
             // Only earlier cases count towards the limit, because later ones may or may not have ended.
-            let is_earlier = |it: &&Found| {
+            let is_earlier = |it: &&PlacedFinding| {
                 it.position < task.position && it.property == breach.property && !it.is_of_baseline
             };
-            let is_new = state.findings.iter().filter(is_earlier).count() < ENOUGH
+            let is_new = state.findings.iter().filter(is_earlier).count() < MAX_FINDINGS
                 && !state.known.iter().any(|known| known.explains(&wrong));
             state.known.extend(is_new.then_some(wrong));
             is_new
@@ -287,18 +295,18 @@ impl Field {
     }
 
     /// Notes that nothing more is done for a case.
-    pub(crate) fn end(&self, task: &Task) {
+    pub(crate) fn end(&self, task: &HuntTask) {
         lock(&self.state).open.end(task.position);
     }
 
     /// Discards a case that was not played to its end.
-    pub(crate) fn forget(&self, task: &Task) {
-        lock(&self.state).queue.played(task, None);
+    pub(crate) fn forget(&self, task: &HuntTask) {
+        lock(&self.state).queue.record_result(task, None);
     }
 
     /// Withdraws a breach that was not confirmed, or that belongs to another property. `gap` says why.
-    pub(crate) fn take_back(&self, task: &Task, case: &Case, breach: &Breach, gap: &Judgement) {
-        let wrong = Wrong::of(self, case, breach.property, breach.class);
+    pub(crate) fn withdraw(&self, task: &HuntTask, case: &Case, breach: &Breach, gap: &CheckResult) {
+        let wrong = BreachSignature::new(self, case, breach.property, breach.class);
         let key = self.key(task, breach.property);
         let mut state = lock(&self.state);
         state.known.retain(|known| *known != wrong);
@@ -310,28 +318,28 @@ impl Field {
     }
 
     /// Returns the key under which a task counts for a property.
-    pub(crate) fn key(&self, task: &Task, property: Property) -> CaseKey {
-        scoreboard::key(&task.planned, &self.unusual(&task.planned.case), property)
+    pub(crate) fn key(&self, task: &HuntTask, property: Property) -> CaseKey {
+        scoreboard::key(&task.planned, &self.replay_options(&task.planned.case), property)
     }
 
     /// Returns the options of a case that a replay must give.
-    pub(crate) fn unusual(&self, case: &Case) -> Options {
-        self.space.as_ref().map(|space| space.unusual(case)).unwrap_or_default()
+    pub(crate) fn replay_options(&self, case: &Case) -> AgentOptions {
+        self.space.as_ref().map(|space| space.replay_options(case)).unwrap_or_default()
     }
 
     /// Adds a finding, unless one with its id exists. `task` is the case in which it was first seen, and
     /// `least` the smallest case that shows it.
-    pub(crate) fn found(&self, task: &Task, least: &Case, finding: Finding) {
+    pub(crate) fn add_finding(&self, task: &HuntTask, least: &Case, finding: Finding) {
         let Ok(property) = finding.check.parse::<Property>() else { return };
-        let wrong = Wrong::of(self, least, property, finding.class);
-        let is_of_baseline = task.planned.tier == Tier::Baseline;
+        let wrong = BreachSignature::new(self, least, property, finding.class);
+        let is_of_baseline = task.planned.tier == CaseTier::Baseline;
         let mut state = lock(&self.state);
         // The search's own finding replaces that of the baseline, because its case may be a new one.
         state
             .findings
             .retain(|other| is_of_baseline || !other.is_of_baseline || other.finding.id != finding.id);
         if state.findings.iter().all(|other| other.finding.id != finding.id) {
-            state.findings.push(Found { position: task.position, is_of_baseline, property, finding });
+            state.findings.push(PlacedFinding { position: task.position, is_of_baseline, property, finding });
         }
         state.known.extend((!is_of_baseline).then_some(wrong));
     }
@@ -339,14 +347,20 @@ impl Field {
     /// Returns the final results, with the findings up to position `last` in the order of their cases.
     /// `cut_short` says why the search ended early, if it did. `time` is this target's share of the search
     /// time.
-    pub(crate) fn finish(self, last: u64, cut_short: Option<&str>, time: Duration) -> (Vec<Cell>, Coverage) {
-        let State { scores, mut findings, queue, .. } =
+    pub(crate) fn finish(
+        self,
+        last: u64,
+        cut_short: Option<&str>,
+        time: Duration,
+    ) -> (Vec<ReportCell>, CaseCoverage) {
+        let TargetState { scores, mut findings, queue, .. } =
             self.state.into_inner().unwrap_or_else(PoisonError::into_inner);
         let Scoreboard { mut cells, mut coverage, cases, basics, .. } = scores;
         findings.sort_by_key(|found| found.position);
         for found in findings.into_iter().filter(|found| found.position <= last) {
             // Breaches that were examined in parallel may exceed the limit, depending on their timing.
-            let has_room = |cell: &&mut Cell| self.limit.is_none() || cell.findings.len() < ENOUGH;
+            let has_room =
+                |cell: &&mut ReportCell| self.limit.is_none() || cell.findings.len() < MAX_FINDINGS;
             if let Some(cell) = cells.get_mut(&found.property).filter(has_room) {
                 cell.findings.push(found.finding);
             }
@@ -369,7 +383,7 @@ impl Field {
     }
 }
 
-impl JournalTarget for Field {
+impl JournalTarget for HuntTarget {
     fn name(&self) -> &str {
         &self.name
     }
@@ -382,11 +396,11 @@ impl JournalTarget for Field {
         &self.substitutes.spec().id
     }
 
-    fn course_from_start(&self) -> Option<Course> {
-        lock(&self.state).queue.course().map(|sequence| sequence.restarted(Feedback::Used, self.seed))
+    fn new_sequence(&self) -> Option<CaseSequence> {
+        lock(&self.state).queue.sequence().map(|sequence| sequence.restart(FeedbackMode::Used, self.seed))
     }
 
-    fn resume(&self, history: History) -> usize {
+    fn resume(&self, history: CaseHistory) -> usize {
         lock(&self.state).queue.resume(history, &self.substitutes)
     }
 }

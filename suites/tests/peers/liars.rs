@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use fencelab_devices::{DeviceSpec, Fault, Power};
-use fencelab_suites::{Action, AgentChoice, Class, Finding, Plan, Property, Suite, run_plan};
+use fencelab_suites::{Action, AgentChoice, BreachClass, Finding, Plan, Property, Suite, run_plan};
 
 fn device(id: &str) -> Arc<DeviceSpec> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus").join(id);
@@ -18,16 +18,16 @@ fn device(id: &str) -> Arc<DeviceSpec> {
 }
 
 /// An agent that lies, with the device that it is tested on, and the tool that it needs with its package.
-struct Liar {
+struct LyingAgent {
     name: &'static str,
     device: &'static str,
     needs: (&'static str, &'static str),
 }
 
-fn plan(liar: &Liar, property: Property, action: Action) -> Plan {
+fn plan(liar: &LyingAgent, property: Property, action: Action) -> Plan {
     let (tool, package) = liar.needs;
     assert!(
-        fencelab_suites::exec::discovery::find(tool).is_some(),
+        fencelab_suites::exec::discovery::find_program(tool).is_some(),
         "{} needs {tool}: apt-get install {package}",
         liar.name
     );
@@ -45,7 +45,7 @@ fn plan(liar: &Liar, property: Property, action: Action) -> Plan {
 }
 
 /// Hunts for a finding, and replays it as its replay command would.
-fn caught(liar: &Liar, property: Property, action: Action, class: Class) -> Finding {
+fn catch(liar: &LyingAgent, property: Property, action: Action, class: BreachClass) -> Finding {
     let plan = plan(liar, property, action);
     let report = run_plan(&plan, &mut |_| {});
     assert_eq!(report.troubles, [""; 0]);
@@ -74,6 +74,6 @@ fn caught(liar: &Liar, property: Property, action: Action, class: Class) -> Find
 }
 
 /// Asserts that the finding needs at most one fault. It needs none if another account or shape is enough.
-fn is_small(finding: &Finding) {
+fn assert_small(finding: &Finding) {
     assert!(Fault::parse_all(&finding.fault).unwrap().len() <= 1, "{}", finding.fault);
 }

@@ -16,14 +16,14 @@ use fencelab_link::LinkTarget;
 use fencelab_recorder::RedactingWriter;
 use fencelab_recorder::proxy::RecordingProxy;
 use fencelab_serve::BoundEndpoint;
-use fencelab_suites::{Action, AgentChoice, Class, Plan, Property, Suite, run_plan};
+use fencelab_suites::{Action, AgentChoice, BreachClass, Plan, Property, Suite, run_plan};
 use fencelab_transcript::scan::Scan;
 use fencelab_transcript::{DeviceIdentity, Header, Transcript};
 
-use protocol::{Toy, link};
+use protocol::{ToyFace, link};
 
 /// Returns a device with two plugs and this endpoint.
-fn device(face: Toy) -> Arc<DeviceSpec> {
+fn device(face: ToyFace) -> Arc<DeviceSpec> {
     let text = "format = \"1.0\"\n[device]\nvendor = \"ACME\"\nmodel = \"toy\"\n\
                 provenance = { kind = \"described\", from = [\"this test\"] }\n\
                 [plant]\nplugs = { count = 2 }\n[face.ipmi]\n";
@@ -57,7 +57,7 @@ fn a_new_protocol_is_emulated_recorded_and_replayed() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("toy.jsonl");
 
-    let served = serve(Toy::default());
+    let served = serve(ToyFace::default());
     let header = Header::new(DeviceIdentity::new("ACME", "toy"), link().info(Some(served.address.port())));
     let tape = RedactingWriter::create(&path, header, Scan::new()).unwrap();
     let proxy = RecordingProxy::start(anywhere(), served.address, link(), tape).unwrap();
@@ -68,7 +68,7 @@ fn a_new_protocol_is_emulated_recorded_and_replayed() {
 
     let transcript = Transcript::load(&path).unwrap();
     assert_eq!((transcript.header.link.protocol.as_str(), transcript.events.len()), ("toy", 8));
-    let replayed = serve(Toy(Some(transcript)));
+    let replayed = serve(ToyFace(Some(transcript)));
     let replay = replayed.address;
     assert_eq!([fence("status", replay), fence("off", replay), fence("status", replay)], [0, 0, 2]);
     assert_eq!(fence("status", replay), 1, "more than was recorded");
@@ -80,7 +80,7 @@ fn agents_for_a_new_protocol_are_judged() {
     let liar = folder.path().join("fence_toy_liar");
     std::os::unix::fs::symlink(agent(), &liar).unwrap();
     let judged = |agent: PathBuf| {
-        let mut plan = Plan::new(vec![device(Toy::default())]);
+        let mut plan = Plan::new(vec![device(ToyFace::default())]);
         plan.agents = vec![AgentChoice::Path(agent)];
         plan.suites = vec![Suite::Properties];
         plan.property = Some(Property::NoFalseOff);
@@ -92,14 +92,14 @@ fn agents_for_a_new_protocol_are_judged() {
     assert!(judged(agent()).is_empty());
     let findings = judged(liar);
     let [finding] = findings.as_slice() else { panic!("{findings:?}") };
-    assert_eq!((finding.class, finding.check.as_str()), (Class::Lie, "no-false-off"));
+    assert_eq!((finding.class, finding.check.as_str()), (BreachClass::Lie, "no-false-off"));
 }
 
 #[test]
 fn a_new_protocol_is_guarded() {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let _inside = runtime.enter();
-    let spec = device(Toy::default());
+    let spec = device(ToyFace::default());
     let served =
         BoundEndpoint::start(Device::new(Arc::clone(&spec), &Credentials::default(), 1), 0, anywhere())
             .unwrap();

@@ -7,57 +7,57 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fencelab_peers::{HANG_LIMIT, SILENCE_LIMIT};
-use fencelab_suites::exec::process::{self, Finished, Program};
-use fencelab_suites::exec::warm::{ENDING, Warm};
-use fencelab_suites::model::run::Exit;
+use fencelab_suites::exec::process::{self, ProcessOutput, ProgramCall};
+use fencelab_suites::exec::warm::{SHUTDOWN_TIMEOUT, WarmInterpreter};
+use fencelab_suites::model::run::AgentExit;
 use tokio::time::timeout;
 
 /// The folder in which fence agents are installed.
-const FIELD: &str = "/usr/sbin";
+const AGENT_FOLDER: &str = "/usr/sbin";
 
 /// A folder with one script, and a warm interpreter for it.
-struct Bench {
+struct WarmScript {
     folder: tempfile::TempDir,
     /// The interpreter's own folder, which no run uses.
     _home: tempfile::TempDir,
     path: PathBuf,
-    warm: Option<Warm>,
+    warm: Option<WarmInterpreter>,
     runtime: tokio::runtime::Runtime,
 }
 
-impl Bench {
-    fn new(script: &str) -> Bench {
+impl WarmScript {
+    fn new(script: &str) -> WarmScript {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("agent.py");
         std::fs::write(&path, script).unwrap();
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o700)).unwrap();
-        Bench::of(path, folder)
+        WarmScript::from_path(path, folder)
     }
 
-    fn of(path: PathBuf, folder: tempfile::TempDir) -> Bench {
+    fn from_path(path: PathBuf, folder: tempfile::TempDir) -> WarmScript {
         let runtime =
             tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
         let home = tempfile::tempdir().unwrap();
-        let warm = runtime.block_on(Warm::start(&path, home.path()));
-        Bench { folder, _home: home, path, warm, runtime }
+        let warm = runtime.block_on(WarmInterpreter::start(&path, home.path()));
+        WarmScript { folder, _home: home, path, warm, runtime }
     }
 
-    fn program(&self, args: &[&str]) -> Program {
+    fn program(&self, args: &[&str]) -> ProgramCall {
         let env = BTreeMap::from([("GIVEN".to_owned(), "yes=1".to_owned())]);
         let args = args.iter().map(|&word| word.to_owned()).collect();
-        Program { path: self.path.clone(), args, env, folder: self.folder.path().to_owned() }
+        ProgramCall { path: self.path.clone(), args, env, folder: self.folder.path().to_owned() }
     }
 
-    fn warm(&self) -> &Warm {
+    fn warm(&self) -> &WarmInterpreter {
         self.warm.as_ref().unwrap()
     }
 
-    fn run(&self, args: &[&str], stdin: &str, bound: Duration) -> Finished {
+    fn run(&self, args: &[&str], stdin: &str, bound: Duration) -> ProcessOutput {
         self.runtime.block_on(self.warm().run(&self.program(args), stdin, bound)).unwrap()
     }
 
     /// Runs the script warm and cold, asserts that the results are equal, and returns them.
-    fn same(&self, args: &[&str], stdin: &str) -> Finished {
+    fn run_both_ways(&self, args: &[&str], stdin: &str) -> ProcessOutput {
         let cold = self.runtime.block_on(process::run(&self.program(args), stdin, HANG_LIMIT));
         let warm = self.run(args, stdin, HANG_LIMIT);
         assert_eq!(
@@ -141,56 +141,56 @@ print("end")
 
 #[test]
 fn ends_are_those_of_a_cold_run() {
-    let bench = Bench::new(SCRIPT);
-    assert_eq!(bench.same(&["code", "0"], "").exit, Exit::Code(0));
-    assert_eq!(bench.same(&["code", "3"], "").exit, Exit::Code(3));
-    assert_eq!(bench.same(&["code", "-1"], "").exit, Exit::Code(255));
-    let text = bench.same(&["text"], "");
-    assert_eq!((text.exit, text.stdout.as_str()), (Exit::Code(1), "begin text\nat exit\n"));
+    let bench = WarmScript::new(SCRIPT);
+    assert_eq!(bench.run_both_ways(&["code", "0"], "").exit, AgentExit::Code(0));
+    assert_eq!(bench.run_both_ways(&["code", "3"], "").exit, AgentExit::Code(3));
+    assert_eq!(bench.run_both_ways(&["code", "-1"], "").exit, AgentExit::Code(255));
+    let text = bench.run_both_ways(&["text"], "");
+    assert_eq!((text.exit, text.stdout.as_str()), (AgentExit::Code(1), "begin text\nat exit\n"));
     assert_eq!(text.stderr, "a text\n");
-    bench.same(&["none"], "");
-    bench.same(&["tuple"], "");
-    let fall = bench.same(&["fall"], "");
+    bench.run_both_ways(&["none"], "");
+    bench.run_both_ways(&["tuple"], "");
+    let fall = bench.run_both_ways(&["fall"], "");
     assert!(fall.stderr.contains("During handling") && fall.stderr.contains("in fall"), "{}", fall.stderr);
     for what in ["broken", "syntax", "hook", "thread", "other"] {
-        bench.same(&[what], "");
+        bench.run_both_ways(&[what], "");
     }
-    assert!(bench.same(&[], "").stderr.contains("IndexError"));
-    assert_eq!(bench.same(&["interrupt"], "").exit, Exit::Signal(2));
-    assert_eq!(bench.same(&["closed"], "").exit, Exit::Code(120));
-    assert_eq!(bench.same(&["now"], "").exit, Exit::Code(7));
+    assert!(bench.run_both_ways(&[], "").stderr.contains("IndexError"));
+    assert_eq!(bench.run_both_ways(&["interrupt"], "").exit, AgentExit::Signal(2));
+    assert_eq!(bench.run_both_ways(&["closed"], "").exit, AgentExit::Code(120));
+    assert_eq!(bench.run_both_ways(&["now"], "").exit, AgentExit::Code(7));
     for signal in [6, 9, 11, 15] {
-        assert_eq!(bench.same(&["signal", &signal.to_string()], "").exit, Exit::Signal(signal));
+        assert_eq!(bench.run_both_ways(&["signal", &signal.to_string()], "").exit, AgentExit::Signal(signal));
     }
-    bench.same(&["signal", "13"], "");
-    bench.same(&["signal", "17"], "");
+    bench.run_both_ways(&["signal", "13"], "");
+    bench.run_both_ways(&["signal", "17"], "");
 }
 
 #[test]
 fn a_run_finds_the_world_of_a_cold_run() {
-    let bench = Bench::new(SCRIPT);
-    let world = bench.same(&["world", "a b", "", "--c=é"], "");
+    let bench = WarmScript::new(SCRIPT);
+    let world = bench.run_both_ways(&["world", "a b", "", "--c=é"], "");
     assert!(world.stdout.contains("yes=1") && world.stdout.contains("end\n"), "{}", world.stdout);
-    assert_eq!(bench.same(&["names"], "").exit, Exit::Code(0));
-    bench.same(&["modules"], "");
-    assert_eq!(bench.same(&["echo"], "a\nb").stdout, "begin echo\na\nbend\nat exit\n");
-    bench.same(&["echo"], &"x\n".repeat(50_000));
-    assert_eq!(bench.same(&["code", "0"], &"x\n".repeat(200_000)).exit, Exit::Code(0));
-    assert_eq!(bench.same(&["flood"], "").exit, Exit::Code(0));
+    assert_eq!(bench.run_both_ways(&["names"], "").exit, AgentExit::Code(0));
+    bench.run_both_ways(&["modules"], "");
+    assert_eq!(bench.run_both_ways(&["echo"], "a\nb").stdout, "begin echo\na\nbend\nat exit\n");
+    bench.run_both_ways(&["echo"], &"x\n".repeat(50_000));
+    assert_eq!(bench.run_both_ways(&["code", "0"], &"x\n".repeat(200_000)).exit, AgentExit::Code(0));
+    assert_eq!(bench.run_both_ways(&["flood"], "").exit, AgentExit::Code(0));
 }
 
 #[test]
 fn children_end_with_the_run() {
-    let bench = Bench::new(SCRIPT);
+    let bench = WarmScript::new(SCRIPT);
     assert_eq!(bench.run(&["child"], "", HANG_LIMIT).stdout, "begin child\nend\nat exit\n");
     let hang = bench.run(&["hang"], "", SILENCE_LIMIT);
-    assert_eq!(hang.exit, Exit::Killed);
+    assert_eq!(hang.exit, AgentExit::Killed);
     assert_eq!(hang.stdout, "begin hang\nstarted\n", "collected, so no child holds the pipe");
 }
 
 #[test]
 fn runs_go_on_side_by_side() {
-    let bench = Bench::new(SCRIPT);
+    let bench = WarmScript::new(SCRIPT);
     let warm = Arc::new(bench.warm.unwrap());
     let folder = bench.folder.path().to_owned();
     let path = bench.path;
@@ -202,7 +202,7 @@ fn runs_go_on_side_by_side() {
             // The end of a run ends everything in its folder.
             let folder = folder.join(number.to_string());
             std::fs::create_dir(&folder).unwrap();
-            let program = Program { path: path.clone(), args, env, folder };
+            let program = ProgramCall { path: path.clone(), args, env, folder };
             let warm = Arc::clone(&warm);
             runs.spawn(async move {
                 let bound = if number % 8 == 7 { Duration::from_millis(100) } else { HANG_LIMIT };
@@ -212,7 +212,7 @@ fn runs_go_on_side_by_side() {
         while let Some(run) = runs.join_next().await {
             let (number, finished) = run.unwrap();
             if number % 8 == 7 {
-                assert_eq!(finished.exit, Exit::Killed);
+                assert_eq!(finished.exit, AgentExit::Killed);
             } else {
                 assert_eq!(finished.stdout, format!("begin echo\n{number}end\nat exit\n"));
             }
@@ -222,18 +222,18 @@ fn runs_go_on_side_by_side() {
 
 #[test]
 fn the_interpreter_and_its_runs_end_together() {
-    let bench = Bench::new(SCRIPT);
+    let bench = WarmScript::new(SCRIPT);
     // The agent kills the interpreter. The result of this run is then unknown, and the next run must start
     // cold.
     let finished = bench.run(&["patricide"], "", HANG_LIMIT);
-    assert!(matches!(finished.exit, Exit::NotStarted(_)), "{}", finished.exit);
+    assert!(matches!(finished.exit, AgentExit::NotStarted(_)), "{}", finished.exit);
     let next = bench.runtime.block_on(bench.warm().run(&bench.program(&["echo"]), "", HANG_LIMIT));
     assert!(next.is_none());
     drop(bench);
 
-    let bench = Bench::new(SCRIPT);
+    let bench = WarmScript::new(SCRIPT);
     let warm = bench.warm.unwrap();
-    let program = Program {
+    let program = ProgramCall {
         path: bench.path,
         args: vec!["hang".to_owned()],
         env: BTreeMap::new(),
@@ -248,14 +248,14 @@ fn the_interpreter_and_its_runs_end_together() {
     let interpreter = warm.id();
     let start = Instant::now();
     drop(warm);
-    assert!(start.elapsed() < ENDING, "it ended by itself");
+    assert!(start.elapsed() < SHUTDOWN_TIMEOUT, "it ended by itself");
     assert!(!Path::new(&format!("/proc/{interpreter}")).exists());
 }
 
 #[test]
 fn what_a_run_cannot_be_given_is_left_to_a_cold_start() {
-    let bench = Bench::new(SCRIPT);
-    let run = |program: &Program| bench.runtime.block_on(bench.warm().run(program, "", HANG_LIMIT));
+    let bench = WarmScript::new(SCRIPT);
+    let run = |program: &ProgramCall| bench.runtime.block_on(bench.warm().run(program, "", HANG_LIMIT));
     let mut program = bench.program(&["echo"]);
     program.env.insert("PYTHONHASHSEED".to_owned(), "0".to_owned());
     assert!(run(&program).is_none(), "the interpreter has read it already");
@@ -267,7 +267,7 @@ fn what_a_run_cannot_be_given_is_left_to_a_cold_start() {
     assert!(run(&program).is_none(), "another program");
     assert!(run(&bench.program(&["a\0b"])).is_none());
     assert!(run(&bench.program(&[&"x".repeat(1 << 20)])).is_none(), "longer than a message");
-    assert_eq!(run(&bench.program(&["echo"])).unwrap().exit, Exit::Code(0), "none of it did harm");
+    assert_eq!(run(&bench.program(&["echo"])).unwrap().exit, AgentExit::Code(0), "none of it did harm");
 }
 
 #[test]
@@ -275,14 +275,14 @@ fn no_python_and_no_script() {
     for script in
         ["#!/bin/sh\nexit 0\n", "#!/no/such/python3\n", "#!/usr/bin/python3 --no-such-flag\n", "print(1)\n"]
     {
-        assert!(Bench::new(script).warm.is_none(), "{script}");
+        assert!(WarmScript::new(script).warm.is_none(), "{script}");
     }
-    let broken = Bench::new("#!/usr/bin/python3\nimport sys\n1 +\n");
+    let broken = WarmScript::new("#!/usr/bin/python3\nimport sys\n1 +\n");
     assert!(broken.warm.is_none(), "its imports cannot be read");
 }
 
 /// Creates a script with these libraries in its folder, which are written before the interpreter starts.
-fn with_libraries(script: &str, libraries: &[(&str, &str)]) -> Bench {
+fn with_libraries(script: &str, libraries: &[(&str, &str)]) -> WarmScript {
     let folder = tempfile::tempdir().unwrap();
     let place = folder.path().join("library");
     std::fs::create_dir(&place).unwrap();
@@ -293,7 +293,7 @@ fn with_libraries(script: &str, libraries: &[(&str, &str)]) -> Bench {
     let head = format!("#!/usr/bin/python3 -B\nimport sys\nsys.path.append('{}')\n", place.display());
     std::fs::write(&path, head + script).unwrap();
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o700)).unwrap();
-    Bench::of(path, folder)
+    WarmScript::from_path(path, folder)
 }
 
 #[test]
@@ -316,7 +316,7 @@ fn a_library_that_looks_at_the_run_is_imported_by_each_run() {
         ],
     );
     for args in [&["1"][..], &["2", "3"]] {
-        let run = bench.same(args, "");
+        let run = bench.run_both_ways(args, "");
         assert!(run.stdout.starts_with("imported\nTrue yes=1 yes=1 ["), "{} {}", run.stdout, run.stderr);
         assert!(run.stderr.contains("UserWarning: old"));
     }
@@ -338,10 +338,10 @@ fn only_what_is_clean_is_shared() {
         &libraries,
     );
     // Imported by the script itself by then, in both: only the last is not.
-    assert_eq!(bench.same(&[], "").stdout, "[True, True, True, False]\n");
+    assert_eq!(bench.run_both_ways(&[], "").stdout, "[True, True, True, False]\n");
     // The set is taken by a call, so that nothing after it is shared.
     let bench = with_libraries(script, &libraries);
-    assert_eq!(bench.same(&[], "").stdout, "[False, False, False, False]\n");
+    assert_eq!(bench.run_both_ways(&[], "").stdout, "[False, False, False, False]\n");
     let shared = "import os\nseen = [name in sys.modules for name in ('clean', 'inner', 'reads', 'late')]\n\
                   import clean, reads\nprint(seen)\n";
     let bench = with_libraries(shared, &libraries);
@@ -352,26 +352,26 @@ fn only_what_is_clean_is_shared() {
 fn a_library_with_threads_is_not_shared() {
     let threads = "import threading\nthreading.Thread(target=threading.Event().wait, daemon=True).start()\n";
     let bench = with_libraries("import clean, threads\nprint(1)\n", &[("clean", ""), ("threads", threads)]);
-    assert_eq!(bench.same(&[], "").stdout, "1\n");
+    assert_eq!(bench.run_both_ways(&[], "").stdout, "1\n");
 }
 
 #[test]
 fn random_numbers_differ_and_a_changed_script_is_read_anew() {
-    let bench = Bench::new(
+    let bench = WarmScript::new(
         "#!/usr/bin/python3\nimport random, uuid, tempfile\nprint(random.random(), uuid.uuid4())\n",
     );
     assert_ne!(bench.run(&[], "", HANG_LIMIT).stdout, bench.run(&[], "", HANG_LIMIT).stdout);
     std::fs::write(&bench.path, "#!/usr/bin/python3\nimport sys\nprint('\\d', file=sys.stderr)\n").unwrap();
-    bench.same(&[], "");
+    bench.run_both_ways(&[], "");
     std::fs::write(&bench.path, "#!/usr/bin/python3\n1 +\n").unwrap();
-    assert!(bench.same(&[], "").stderr.contains("SyntaxError"));
+    assert!(bench.run_both_ways(&[], "").stderr.contains("SyntaxError"));
 }
 
 /// Returns the fixture for an installed agent, which this machine must have.
-fn field(name: &str) -> Bench {
-    let path = Path::new(FIELD).join(name);
+fn installed_agent(name: &str) -> WarmScript {
+    let path = Path::new(AGENT_FOLDER).join(name);
     assert!(path.exists(), "{} is missing: install fence-agents", path.display());
-    let bench = Bench::of(path, tempfile::tempdir().unwrap());
+    let bench = WarmScript::from_path(path, tempfile::tempdir().unwrap());
     assert!(bench.warm.is_some(), "{name} has no warm start");
     bench
 }
@@ -383,8 +383,8 @@ fn silent_port() -> (std::net::UdpSocket, String) {
     (socket, port)
 }
 
-fn field_agent(name: &str, options: &str) {
-    let bench = field(name);
+fn check_installed_agent(name: &str, options: &str) {
+    let bench = installed_agent(name);
     let same = |stdin: &str| {
         let cold = bench.runtime.block_on(process::run(&bench.program(&[]), stdin, HANG_LIMIT));
         let warm = bench.run(&[], stdin, HANG_LIMIT);
@@ -398,14 +398,14 @@ fn field_agent(name: &str, options: &str) {
         warm
     };
     let metadata = same("action=metadata\n");
-    assert_eq!(metadata.exit, Exit::Code(0));
+    assert_eq!(metadata.exit, AgentExit::Code(0));
     assert!(metadata.stdout.contains("</resource-agent>"), "{}", metadata.stdout);
     let refused = same("action=status\n");
-    assert_eq!(refused.exit, Exit::Code(1));
+    assert_eq!(refused.exit, AgentExit::Code(1));
     assert!(refused.stderr.contains("Failed"), "{}", refused.stderr);
     let (_silence, port) = silent_port();
     let unreachable = same(&format!("action=status\nip=127.0.0.1\nipport={port}\n{options}"));
-    assert_eq!(unreachable.exit, Exit::Code(1), "{}", unreachable.stderr);
+    assert_eq!(unreachable.exit, AgentExit::Code(1), "{}", unreachable.stderr);
     let cold = bench.runtime.block_on(process::run(&bench.program(&["--help"]), "", HANG_LIMIT));
     let warm = bench.run(&["--help"], "", HANG_LIMIT);
     assert_eq!((warm.exit, warm.stdout, warm.stderr), (cold.exit, cold.stdout, cold.stderr));
@@ -413,7 +413,7 @@ fn field_agent(name: &str, options: &str) {
 
 #[test]
 fn fence_apc_snmp() {
-    field_agent(
+    check_installed_agent(
         "fence_apc_snmp",
         "plug=1\ncommunity=private\nsnmp_version=1\nlogin_timeout=1\nshell_timeout=1\npower_timeout=1\n",
     );
@@ -421,7 +421,7 @@ fn fence_apc_snmp() {
 
 #[test]
 fn fence_ipmilan() {
-    field_agent(
+    check_installed_agent(
         "fence_ipmilan",
         "username=a\npassword=b\nlogin_timeout=1\nshell_timeout=1\npower_timeout=1\ntimeout=1\n",
     );

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use fencelab_agents::{Invocation, Outcome};
 use fencelab_devices::{Fault, Power, corpus};
 use fencelab_link::World;
-use fencelab_suites::{Action, AgentFn, Expected, Plan, Property, Subject, Suite, builtin_names, run_plan};
+use fencelab_suites::{
+    Action, AgentFn, AgentUnderTest, ExpectedFindings, Plan, Property, Suite, builtin_names, run_plan,
+};
 use proptest::option;
 use proptest::prelude::*;
 use proptest::sample::{Index, select, subsequence};
@@ -25,7 +27,7 @@ fn an_agent_that_does_nothing_never_passes() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
     let devices = ["apc/rpdu", "apc/rpdu-cli", "generic/ipmi-2.0", "generic/redfish", "openipmi/ipmi_sim"];
     let devices = devices.map(|id| corpus::find(&root, id).unwrap());
-    let expected = Expected::load(&root.join("expected.toml")).unwrap();
+    let expected = ExpectedFindings::load(&root.join("expected.toml")).unwrap();
     let actions: Vec<Action> = Action::ALL.into_iter().filter(|action| !action.is_offline()).collect();
     let agent = (any::<Index>(), any::<Index>(), select(vec![idle::<0> as AgentFn, idle::<1>, idle::<2>]));
     let options = (
@@ -43,7 +45,7 @@ fn an_agent_that_does_nothing_never_passes() {
         let mut names = builtin_names();
         names.retain(|name| device.agents.iter().any(|agent| agent == name));
         let mut plan = Plan::new(vec![Arc::clone(device)]);
-        plan.subjects = vec![Arc::new(Subject::in_process(name.get::<&str>(&names), run).unwrap())];
+        plan.subjects = vec![Arc::new(AgentUnderTest::in_process(name.get::<&str>(&names), run).unwrap())];
         (plan.agents, plan.expected) = (Vec::new(), expected.clone());
         let (fault, cases);
         (plan.suites, plan.property, plan.action, plan.power, fault, cases) = options;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use fencelab_agents::{Invocation, Outcome};
 use fencelab_devices::DeviceSpec;
 use fencelab_link::World;
-use fencelab_suites::{Action, Plan, Property, Report, Subject, Suite, Watcher, watch_plan};
+use fencelab_suites::{Action, AgentUnderTest, Plan, Property, Report, RunWatcher, Suite, watch_plan};
 use tempfile::TempDir;
 
 /// Runs the built-in IPMI agent, but reports every failure as a success.
@@ -26,17 +26,17 @@ source = "IPMI 2.0, table 5-2"
 "#;
 
 /// A temporary folder with a copy of a device, and a journal.
-struct Hunt(TempDir);
+struct HuntFolder(TempDir);
 
 /// The report of one session of a hunt, and its messages about the journal.
-struct Session {
+struct HuntSession {
     report: Report,
     resumed: Vec<String>,
 }
 
-impl Hunt {
+impl HuntFolder {
     fn new() -> Self {
-        let hunt = Hunt(tempfile::tempdir().unwrap());
+        let hunt = HuntFolder(tempfile::tempdir().unwrap());
         let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus");
         std::fs::create_dir_all(hunt.device()).unwrap();
         std::fs::copy(corpus.join("generic/ipmi-2.0/device.toml"), hunt.device().join("device.toml"))
@@ -67,29 +67,29 @@ impl Hunt {
     fn plan(&self, cases: u64) -> Plan {
         let mut plan = Plan::new(vec![DeviceSpec::load(&self.device()).unwrap()]);
         plan.agents = Vec::new();
-        plan.subjects = vec![Arc::new(Subject::in_process("fence_ipmilan", liar).unwrap())];
+        plan.subjects = vec![Arc::new(AgentUnderTest::in_process("fence_ipmilan", liar).unwrap())];
         plan.suites = vec![Suite::Properties];
         (plan.property, plan.action) = (Some(Property::NoFalseOff), Some(Action::Off));
         (plan.cases, plan.journal) = (Some(cases), Some(self.journal()));
         plan
     }
 
-    fn run(&self, cases: u64) -> Session {
-        Session::of(&self.plan(cases))
+    fn run(&self, cases: u64) -> HuntSession {
+        HuntSession::run(&self.plan(cases))
     }
 }
 
-impl Session {
-    fn of(plan: &Plan) -> Self {
+impl HuntSession {
+    fn run(plan: &Plan) -> Self {
         /// A watcher that collects the summaries of resumed journals.
-        struct Lines(Vec<String>);
-        impl Watcher for Lines {
-            fn resumes(&mut self, summary: &str) {
+        struct SummaryCollector(Vec<String>);
+        impl RunWatcher for SummaryCollector {
+            fn on_resume(&mut self, summary: &str) {
                 self.0.push(summary.to_owned());
             }
         }
-        let mut lines = Lines(Vec::new());
-        Session { report: watch_plan(plan, &mut lines), resumed: lines.0 }
+        let mut lines = SummaryCollector(Vec::new());
+        HuntSession { report: watch_plan(plan, &mut lines), resumed: lines.0 }
     }
 
     fn findings(&self) -> Vec<&str> {
@@ -103,8 +103,8 @@ impl Session {
 
 #[test]
 fn a_resumed_hunt_ends_like_one_that_was_never_interrupted() {
-    let whole = Hunt::new();
-    let parts = Hunt::new();
+    let whole = HuntFolder::new();
+    let parts = HuntFolder::new();
     let expected = whole.run(60);
     assert!(expected.resumed.is_empty() && expected.findings().len() > 1);
     parts.run(30);
@@ -117,7 +117,7 @@ fn a_resumed_hunt_ends_like_one_that_was_never_interrupted() {
     let resumed = parts.run(60);
     assert!(resumed.resumed[0].contains("(29 cases, "), "{:?}", resumed.resumed);
     assert_eq!(resumed.findings(), expected.findings());
-    let counts = |session: &Session| {
+    let counts = |session: &HuntSession| {
         session.report.cells.iter().map(|cell| (cell.cases, cell.judged, cell.deceived)).collect::<Vec<_>>()
     };
     assert_eq!(counts(&resumed), counts(&expected));
@@ -131,7 +131,7 @@ fn a_resumed_hunt_ends_like_one_that_was_never_interrupted() {
 
 #[test]
 fn a_comment_is_no_change_of_a_device() {
-    let hunt = Hunt::new();
+    let hunt = HuntFolder::new();
     let first = hunt.run(30);
     let journal = hunt.text();
     hunt.edit_device(|text| format!("# A comment.\n{text}"));
@@ -143,7 +143,7 @@ fn a_comment_is_no_change_of_a_device() {
 
 #[test]
 fn findings_outlive_a_change_of_the_device_that_reorders_the_search() {
-    let hunt = Hunt::new();
+    let hunt = HuntFolder::new();
     let first = hunt.run(60);
     hunt.edit_device(|text| format!("{text}{STATE}"));
     // Two cases are only the healthy runs, so all findings come from the journal.
@@ -165,7 +165,7 @@ fn findings_outlive_a_change_of_the_device_that_reorders_the_search() {
 
 #[test]
 fn cases_that_passed_are_played_again_on_a_changed_device() {
-    let hunt = Hunt::new();
+    let hunt = HuntFolder::new();
     hunt.run(30);
     let passed = || {
         hunt.text().lines().filter(|line| line.contains("\"held\"") && !line.contains("\"broke\"")).count()
@@ -180,7 +180,7 @@ fn cases_that_passed_are_played_again_on_a_changed_device() {
 
 #[test]
 fn a_fault_that_cannot_be_read_is_damage() {
-    let hunt = Hunt::new();
+    let hunt = HuntFolder::new();
     hunt.run(30);
     std::fs::write(hunt.journal(), hunt.text().replace("\"fault\":\"", "\"fault\":\"zz")).unwrap();
     assert_refused(&hunt, &hunt.plan(30), "is damaged: its fault cannot be read");
@@ -188,26 +188,26 @@ fn a_fault_that_cannot_be_read_is_damage() {
 
 #[test]
 fn a_hunt_by_time_plays_the_findings_first() {
-    let hunt = Hunt::new();
+    let hunt = HuntFolder::new();
     let first = hunt.run(60);
-    let second = Session::of(&Plan { cases: None, budget: Some(Duration::ZERO), ..hunt.plan(0) });
+    let second = HuntSession::run(&Plan { cases: None, budget: Some(Duration::ZERO), ..hunt.plan(0) });
     assert!(first.ids().iter().all(|id| second.ids().contains(id)), "{:?}", second.ids());
 }
 
 /// Asserts that a plan plays nothing, says why, and leaves the journal as it is.
-fn assert_refused(hunt: &Hunt, plan: &Plan, why: &str) {
+fn assert_refused(hunt: &HuntFolder, plan: &Plan, why: &str) {
     let before = std::fs::read(hunt.journal()).unwrap();
-    let report = Session::of(plan).report;
+    let report = HuntSession::run(plan).report;
     assert!(report.cases() == 0 && report.troubles[0].contains(why), "{why:?}: {:?}", report.troubles);
     assert_eq!(std::fs::read(hunt.journal()).unwrap(), before);
 }
 
 #[test]
 fn the_journal_of_another_hunt_is_refused() {
-    let hunt = Hunt::new();
+    let hunt = HuntFolder::new();
     hunt.run(3);
     let plan = || hunt.plan(3);
-    let other_agent = vec![Arc::new(Subject::in_process("fence_ilo4", liar).unwrap())];
+    let other_agent = vec![Arc::new(AgentUnderTest::in_process("fence_ilo4", liar).unwrap())];
     let options = [("retry_on".to_owned(), "2".to_owned())].into();
     for (plan, why) in [
         (Plan { seed: 2, ..plan() }, "with --seed 1"),
@@ -222,7 +222,7 @@ fn the_journal_of_another_hunt_is_refused() {
 
 #[test]
 fn a_file_that_cannot_be_understood_is_left_alone() {
-    let hunt = Hunt::new();
+    let hunt = HuntFolder::new();
     hunt.run(3);
     let good = hunt.text();
     let newer = good.replace("\"fencelab-journal\":2", "\"fencelab-journal\":3");
@@ -247,9 +247,9 @@ fn a_file_that_cannot_be_understood_is_left_alone() {
 
 #[test]
 fn the_value_of_a_hidden_variable_is_not_stored() {
-    let hunt = Hunt::new();
+    let hunt = HuntFolder::new();
     let mut plan = hunt.plan(1);
     plan.environment.set_hidden("TOKEN", "very-secret");
-    Session::of(&plan);
+    HuntSession::run(&plan);
     assert!(hunt.text().contains("TOKEN") && !hunt.text().contains("very-secret"));
 }

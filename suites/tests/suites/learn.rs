@@ -44,7 +44,7 @@ impl Peer for DevicePeer {
 }
 
 /// A device on which a built-in agent runs one action after another.
-struct Bench {
+struct AgentBench {
     peer: Rc<RefCell<DevicePeer>>,
     agent: String,
     version: &'static str,
@@ -54,23 +54,23 @@ struct Bench {
 
 /// The result of one action.
 #[derive(Debug, PartialEq)]
-struct Seen {
+struct ActionResult {
     exit: i32,
     stdout: String,
     /// The whole dialogue, without its times.
     said: Vec<(Side, String)>,
 }
 
-impl Bench {
+impl AgentBench {
     fn new(spec: &Arc<DeviceSpec>, agent: &str, version: &'static str) -> Self {
         let mut device = Device::new(Arc::clone(spec), &Credentials::default(), 5);
         device.record();
         let peer = Rc::new(RefCell::new(DevicePeer(device)));
-        Bench { peer, agent: agent.to_owned(), version, now: Duration::ZERO, runs: 0 }
+        AgentBench { peer, agent: agent.to_owned(), version, now: Duration::ZERO, runs: 0 }
     }
 
     /// Runs the agent, and returns its result and the recorded events.
-    fn run(&mut self, action: &str, plug: Option<&str>) -> (Seen, Vec<Event>) {
+    fn run(&mut self, action: &str, plug: Option<&str>) -> (ActionResult, Vec<Event>) {
         self.runs += 1;
         let mut world = MemoryWorld::new(self.runs);
         world.route(HOST, 161, Rc::clone(&self.peer) as Rc<RefCell<dyn Peer>>);
@@ -94,7 +94,7 @@ impl Bench {
             _ => None,
         };
         let said = events.iter().filter_map(said).collect();
-        (Seen { exit: outcome.exit, stdout: outcome.stdout, said }, events)
+        (ActionResult { exit: outcome.exit, stdout: outcome.stdout, said }, events)
     }
 
     fn power(&self, plug: &str) -> Option<Power> {
@@ -102,7 +102,7 @@ impl Bench {
     }
 
     /// Runs actions, and returns their transcript with marks.
-    fn tape(&mut self, actions: &[(&str, Option<&str>)]) -> Transcript {
+    fn record_actions(&mut self, actions: &[(&str, Option<&str>)]) -> Transcript {
         let spec = Arc::clone(self.peer.borrow().0.spec());
         let device = DeviceIdentity::new(spec.vendor.clone(), spec.model.clone());
         let mut header = Header::new(device, LinkInfo::new("snmp", "udp", 161));
@@ -142,7 +142,7 @@ fn relearn(spec: &Arc<DeviceSpec>, agent: &str, version: &'static str, plugs: &[
         actions
             .extend(["status", "off", "status", "on", "status"].map(|action| (action, Some(plug.as_str()))));
     }
-    let transcript = Bench::new(spec, agent, version).tape(&actions);
+    let transcript = AgentBench::new(spec, agent, version).record_actions(&actions);
     let named = NamedTranscript { name: "recording.jsonl".to_owned(), transcript };
     let learned =
         learn(&[named], &LearnOptions::default()).unwrap_or_else(|error| panic!("{}: {error}", spec.id));
@@ -153,8 +153,8 @@ fn relearn(spec: &Arc<DeviceSpec>, agent: &str, version: &'static str, plugs: &[
 
 /// Compares all actions of the agent on both devices, for every `step`-th plug.
 fn compare(spec: &Arc<DeviceSpec>, learned: &LearnedDevice, agent: &str, version: &'static str, step: usize) {
-    let mut original = Bench::new(spec, agent, version);
-    let mut copy = Bench::new(&learned.spec, agent, version);
+    let mut original = AgentBench::new(spec, agent, version);
+    let mut copy = AgentBench::new(&learned.spec, agent, version);
     let mut both = |action: &str, plug: Option<&str>| {
         let (wanted, _) = original.run(action, plug);
         let (found, _) = copy.run(action, plug);
@@ -183,17 +183,17 @@ fn compare(spec: &Arc<DeviceSpec>, learned: &LearnedDevice, agent: &str, version
     assert_eq!((wanted.exit, wanted.stdout), (found.exit, found.stdout), "{}", spec.id);
 }
 
-fn agent_of(spec: &DeviceSpec) -> String {
+fn first_agent(spec: &DeviceSpec) -> String {
     spec.agents.first().cloned().unwrap_or_default()
 }
 
 /// Runs a check on every dialect, and reports all failures rather than only the first.
-fn with_all(what: impl Fn(&Arc<DeviceSpec>, &str) + std::panic::RefUnwindSafe) {
+fn check_all_dialects(what: impl Fn(&Arc<DeviceSpec>, &str) + std::panic::RefUnwindSafe) {
     let dialects = dialects();
     assert!(dialects.len() >= 13, "there are {} dialects", dialects.len());
     let mut failed = Vec::new();
     for spec in dialects {
-        let run = std::panic::catch_unwind(AssertUnwindSafe(|| what(&spec, &agent_of(&spec))));
+        let run = std::panic::catch_unwind(AssertUnwindSafe(|| what(&spec, &first_agent(&spec))));
         if let Err(panic) = run {
             let what = panic.downcast_ref::<String>().cloned().unwrap_or_default();
             failed.push(format!("=== {}: {}", spec.id, what.chars().take(6000).collect::<String>()));
@@ -204,7 +204,7 @@ fn with_all(what: impl Fn(&Arc<DeviceSpec>, &str) + std::panic::RefUnwindSafe) {
 
 #[test]
 fn every_dialect_is_learnt_again() {
-    with_all(|spec, agent| {
+    check_all_dialects(|spec, agent| {
         let learned = relearn(spec, agent, "2c", &recorded_plugs(spec));
         compare(spec, &learned, agent, "2c", 1);
         let certain = |about| {
@@ -217,7 +217,7 @@ fn every_dialect_is_learnt_again() {
 #[test]
 fn the_other_versions_teach_the_same() {
     for version in ["1", "3"] {
-        with_all(|spec, agent| {
+        check_all_dialects(|spec, agent| {
             let learned = relearn(spec, agent, version, &recorded_plugs(spec));
             compare(spec, &learned, agent, version, 5);
         });
@@ -229,7 +229,7 @@ fn the_other_versions_teach_the_same() {
 #[test]
 fn one_plug_teaches_all_or_is_all_that_is_claimed() {
     let generalised = std::sync::atomic::AtomicUsize::new(0);
-    with_all(|spec, agent| {
+    check_all_dialects(|spec, agent| {
         for place in [0, 1, 2, spec.plant.plugs.len() - 1] {
             let plug = spec.plant.plugs[place].0.clone();
             let learned = relearn(spec, agent, "2c", std::slice::from_ref(&plug));
@@ -250,8 +250,8 @@ fn one_plug_teaches_all_or_is_all_that_is_claimed() {
 
 /// Compares both devices for the one plug that was recorded.
 fn compare_one(spec: &Arc<DeviceSpec>, learned: &LearnedDevice, agent: &str, plug: &str) {
-    let mut original = Bench::new(spec, agent, "2c");
-    let mut copy = Bench::new(&learned.spec, agent, "2c");
+    let mut original = AgentBench::new(spec, agent, "2c");
+    let mut copy = AgentBench::new(&learned.spec, agent, "2c");
     for action in ["status", "off", "off", "status", "on", "status"] {
         let wanted = original.run(action, Some(plug)).0;
         let found = copy.run(action, Some(plug)).0;
@@ -285,7 +285,7 @@ fn learn_from_walk(path: &Path, last_name: &str) {
     let outlet = [("status", Some("2")), ("off", Some("2")), ("on", Some("2"))];
     let recording = NamedTranscript {
         name: "outlet-2.jsonl".to_owned(),
-        transcript: Bench::new(&table, agent, "1").tape(&outlet),
+        transcript: AgentBench::new(&table, agent, "1").record_actions(&outlet),
     };
 
     // The walk alone can be read, not learnt from.
@@ -309,7 +309,7 @@ fn learn_from_walk(path: &Path, last_name: &str) {
         .collect();
     assert_eq!((learned.spec.plant.plugs.len(), on), (16, vec!["1", "2", "16"]));
 
-    let mut bench = Bench::new(&learned.spec, agent, "1");
+    let mut bench = AgentBench::new(&learned.spec, agent, "1");
     let list = bench.run("list", None).0;
     assert_eq!((list.exit, list.stdout.lines().count()), (0, 16));
     assert!(list.stdout.contains(last_name), "{}", list.stdout);
@@ -332,9 +332,9 @@ fn learn_from_walk(path: &Path, last_name: &str) {
 
 /// A file in memory that can be read after it was written.
 #[derive(Clone, Default)]
-struct Memory(Arc<Mutex<Vec<u8>>>);
+struct SharedBuffer(Arc<Mutex<Vec<u8>>>);
 
-impl Write for Memory {
+impl Write for SharedBuffer {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
         self.0.lock().unwrap().write(bytes)
     }
@@ -345,7 +345,11 @@ impl Write for Memory {
 }
 
 /// Records list, status, off and on of three plugs on real sockets, through the proxy.
-fn through_the_proxy(runtime: &tokio::runtime::Runtime, spec: &Arc<DeviceSpec>, agent: &str) -> Transcript {
+fn record_through_proxy(
+    runtime: &tokio::runtime::Runtime,
+    spec: &Arc<DeviceSpec>,
+    agent: &str,
+) -> Transcript {
     let guard = runtime.enter();
     let anywhere: SocketAddr = "127.0.0.1:0".parse().unwrap();
     let device = Device::new(Arc::clone(spec), &Credentials::default(), 5);
@@ -353,7 +357,7 @@ fn through_the_proxy(runtime: &tokio::runtime::Runtime, spec: &Arc<DeviceSpec>, 
     drop(guard);
     let link = fencelab_recorder::link::snmp::link(vec![]);
     let header = Header::new(DeviceIdentity::new("test", "device"), link.info(None));
-    let memory = Memory::default();
+    let memory = SharedBuffer::default();
     let tape =
         RedactingWriter::from_writer(Box::new(memory.clone()), header, link.secrets().clone()).unwrap();
     let proxy = RecordingProxy::start(anywhere, served.address, link, tape).unwrap();
@@ -393,22 +397,22 @@ fn what_the_proxy_recorded_teaches_every_dialect() {
         let record = |spec: Arc<DeviceSpec>| {
             let runtime = &runtime;
             scope.spawn(move || {
-                let transcript = through_the_proxy(runtime, &spec, &agent_of(&spec));
+                let transcript = record_through_proxy(runtime, &spec, &first_agent(&spec));
                 (spec.id.clone(), transcript)
             })
         };
         let threads: Vec<_> = dialects().into_iter().map(record).collect();
         threads.into_iter().map(|thread| thread.join().unwrap()).collect()
     });
-    with_all(|spec, agent| {
+    check_all_dialects(|spec, agent| {
         let (_, transcript) = recorded.iter().find(|(id, _)| *id == spec.id).unwrap();
         let named = NamedTranscript { name: "proxy.jsonl".to_owned(), transcript: transcript.clone() };
         let learned = learn(&[named], &LearnOptions::default()).unwrap_or_else(|error| panic!("{error}"));
         assert_eq!(learned.proof.differences, [], "{}", learned.toml);
         // The timing of polls depends on the machine, so the delays differ. The result of every action must
         // be the same.
-        let mut original = Bench::new(spec, agent, "2c");
-        let mut copy = Bench::new(&learned.spec, agent, "2c");
+        let mut original = AgentBench::new(spec, agent, "2c");
+        let mut copy = AgentBench::new(&learned.spec, agent, "2c");
         let mut both = |action: &str, plug: Option<&str>| {
             let wanted = original.run(action, plug).0;
             let found = copy.run(action, plug).0;

@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use fencelab_devices::DeviceSpec;
-use fencelab_suites::{Plan, Report, Subject, Suite, run_plan};
+use fencelab_suites::{AgentUnderTest, Plan, Report, Suite, run_plan};
 
-use fixture::mutation::{self, Defect, MUTATIONS, Speaks};
+use fixture::mutation::{self, AgentProtocol, DefectEntry, MUTATIONS};
 
 mod bench;
 mod by_hand;
@@ -19,19 +19,19 @@ mod process;
 mod sound;
 
 /// Returns the folder of the device that an agent is tested on.
-fn folder(speaks: Speaks) -> PathBuf {
+fn folder(speaks: AgentProtocol) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus").join(speaks.device())
 }
 
-fn device(speaks: Speaks) -> Arc<DeviceSpec> {
+fn device(speaks: AgentProtocol) -> Arc<DeviceSpec> {
     DeviceSpec::load(&folder(speaks)).unwrap()
 }
 
 /// Returns a plan for one agent in virtual time.
-fn plan(speaks: Speaks, program: &str, suite: Suite) -> Plan {
+fn plan(speaks: AgentProtocol, program: &str, suite: Suite) -> Plan {
     let mut plan = Plan::new(vec![device(speaks)]);
     plan.agents = Vec::new();
-    plan.subjects = vec![Arc::new(Subject::in_process(program, fixture::run).unwrap())];
+    plan.subjects = vec![Arc::new(AgentUnderTest::in_process(program, fixture::run).unwrap())];
     plan.suites = vec![suite];
     plan
 }
@@ -42,7 +42,7 @@ fn from_environment(name: &str, otherwise: u64) -> u64 {
         .map_or(otherwise, |text| text.parse().unwrap_or_else(|error| panic!("{name}: {error}")))
 }
 
-fn told(report: &Report) -> String {
+fn describe_report(report: &Report) -> String {
     let findings = report.findings();
     let lines = findings.iter().map(|it| {
         format!(
@@ -57,7 +57,7 @@ fn told(report: &Report) -> String {
 fn assert_clean(plan: &Plan) {
     let report = run_plan(plan, &mut |_| {});
     if !report.findings().is_empty() {
-        eprintln!("{}", told(&report));
+        eprintln!("{}", describe_report(&report));
     }
-    assert!(report.holds(), "{}", told(&report));
+    assert!(report.holds(), "{}", describe_report(&report));
 }

@@ -69,7 +69,7 @@ fn in_form(text: &str, style: usize) -> String {
 
 /// The format in which a login and its echo are written.
 #[derive(Clone, Debug)]
-struct Writing {
+struct MessageFormat {
     name: &'static str,
     format: usize,
     /// The format that the first one is nested in.
@@ -82,7 +82,7 @@ struct Writing {
     read: usize,
 }
 
-impl Writing {
+impl MessageFormat {
     fn content(&self, name: &str, value: &str) -> String {
         let style = self.style;
         let inner = match self.format {
@@ -151,7 +151,7 @@ impl Writing {
     }
 }
 
-fn writing() -> impl Strategy<Value = Writing> {
+fn writing() -> impl Strategy<Value = MessageFormat> {
     let names =
         prop::sample::select(&["password", "pw", "ProxyPassword", "Users.2.Password", "CommunityString"][..]);
     let codings = prop::sample::select(vec![
@@ -161,7 +161,7 @@ fn writing() -> impl Strategy<Value = Writing> {
         ContentCoding::from_name("deflate"),
     ]);
     (names, 0..7_usize, 0..5_usize, 0..4_usize, codings, prop_oneof![Just(0), 1..40_usize], 1..300_usize)
-        .prop_map(|(name, format, outer, style, coding, chunk, read)| Writing {
+        .prop_map(|(name, format, outer, style, coding, chunk, read)| MessageFormat {
             name,
             format,
             outer,
@@ -206,7 +206,7 @@ fn record(link: &DeviceLink, turns: &[(Side, Vec<u8>)], read: usize, reconnects:
     Transcript::load(&path).unwrap()
 }
 
-fn said(events: &[Event]) -> Vec<(Side, Vec<u8>)> {
+fn dialogue_bytes(events: &[Event]) -> Vec<(Side, Vec<u8>)> {
     let turn = |event: &Event| match &event.kind {
         Kind::Say { from, body: Body::Text(text) } => Some((*from, text.clone().into_bytes())),
         Kind::Say { from, body: Body::Hex(bytes) } => Some((*from, bytes.to_lossy())),
@@ -232,11 +232,11 @@ fn contents(events: &[Event]) -> Vec<String> {
         };
         String::from_utf8(body).unwrap()
     };
-    said(events).into_iter().map(content).collect()
+    dialogue_bytes(events).into_iter().map(content).collect()
 }
 
 /// Replays a transcript to a client that has another password, and returns what the emulator has recorded of it.
-fn replay(transcript: Transcript, writing: &Writing, password: &str) -> Vec<Event> {
+fn replay(transcript: Transcript, writing: &MessageFormat, password: &str) -> Vec<Event> {
     let credentials = Credentials { password: password.to_owned(), ..Credentials::default() };
     let mut device = Device::new(DeviceSpec::from_transcript(transcript).unwrap(), &credentials, 1);
     let at = Duration::ZERO;
@@ -282,7 +282,7 @@ proptest! {
             (Side::Agent, format!("{password}\r\n").into_bytes()),
         ];
         let transcript = record(&console::telnet(&[]), &dialogue(&real), writing.read, true);
-        prop_assert_eq!(said(&transcript.events), dialogue(MASK));
+        prop_assert_eq!(dialogue_bytes(&transcript.events), dialogue(MASK));
     }
 
     #[test]

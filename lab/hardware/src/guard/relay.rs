@@ -15,7 +15,7 @@ use fencelab_devices::{
 };
 use fencelab_link::StreamTransport;
 use fencelab_serve::DeviceHandle;
-use fencelab_suites::model::run::Request;
+use fencelab_suites::model::run::DeviceRequest;
 use fencelab_wire::http::Response;
 use fencelab_wire::http::relay::{HttpRelay, RelayAction, RelayProblem};
 use fencelab_wire::snmp::Binding;
@@ -328,7 +328,7 @@ impl GuardRelay {
             .check_aliases(&request.intent, &request.aliases)
             .and_then(|()| self.decide(now, &name, &request.intent));
         if !name.is_empty() {
-            self.traffic.requests.push(Request {
+            self.traffic.requests.push(DeviceRequest {
                 exchange: u32::try_from(self.traffic.requests.len() + 1).unwrap_or(u32::MAX),
                 at: now,
                 request: name,

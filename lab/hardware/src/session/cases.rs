@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use fencelab_devices::Power;
-use fencelab_suites::hardware::{Hardware, Unjudged, in_words};
-use fencelab_suites::model::run::{Exit, Run};
-use fencelab_suites::model::timeline::{Change, Mover, Truth, Witnessed};
-use fencelab_suites::{Case, Plan, Progress, Report, Stop, Subject};
+use fencelab_suites::hardware::{HardwareTarget, SkipReason, describe_case};
+use fencelab_suites::model::run::{AgentExit, AgentRun};
+use fencelab_suites::model::timeline::{ChangeCause, NodeObservation, PlugChange, PlugTimeline};
+use fencelab_suites::{AgentUnderTest, Case, Plan, Report, RunProgress, StopHandle};
 
 use super::timeline::CallFacts;
 use super::{NodeSession, OutletStates};
@@ -30,7 +30,7 @@ impl NodeSession<'_> {
         &self,
         test: &TestPlan,
         plan: &Plan,
-        progress: &mut dyn FnMut(&Progress),
+        progress: &mut dyn FnMut(&RunProgress),
     ) -> Result<Report, Error> {
         let node = &self.node;
         let stop = &plan.stop;
@@ -72,7 +72,7 @@ impl NodeSession<'_> {
 
     /// Checks, while the node still runs, that the witness for "off" works. Heartbeats prove only that a node
     /// is on.
-    fn check_witnesses(&self, by_feeds: bool, stop: &Stop) -> Result<(), Error> {
+    fn check_witnesses(&self, by_feeds: bool, stop: &StopHandle) -> Result<(), Error> {
         let node = &self.node;
         let load = |seen: &WitnessState| seen.evidence.last_load().filter(|_| !seen.has_unread_meter());
         let works = |seen: &WitnessState| match load(seen) {
@@ -85,7 +85,7 @@ impl NodeSession<'_> {
         }
         let seen = lock(&self.watch.seen);
         let why = match seen.errors.iter().next() {
-            _ if stop.is_asked() => return Err(Error::System("interrupted".to_owned())),
+            _ if stop.is_requested() => return Err(Error::System("interrupted".to_owned())),
             _ if load(&seen).is_some() => "its load is below `off-below` while it runs".to_owned(),
             Some((witness, why)) => format!("the witness {witness} fails: {why}"),
             None => "no witness besides the beats reports that it is on".to_owned(),
@@ -101,10 +101,10 @@ impl NodeSession<'_> {
 struct NodeCaseRunner<'a> {
     session: &'a NodeSession<'a>,
     test: &'a TestPlan,
-    stop: &'a Stop,
+    stop: &'a StopHandle,
 }
 
-impl From<Error> for Unjudged {
+impl From<Error> for SkipReason {
     fn from(error: Error) -> Self {
         Self::Rest(error.to_string())
     }
@@ -134,11 +134,11 @@ impl NodeCaseRunner<'_> {
             return Err(Error::Refused(format!(
                 "{} is {power}, which is not the state for {}",
                 session.node.name,
-                in_words(case)
+                describe_case(case)
             )));
         }
         for outlet in &self.test.outlets {
-            if case.action.promises_off() || case.action.leaves().is_some_and(|left| left != power) {
+            if case.action.promises_off() || case.action.final_power().is_some_and(|left| left != power) {
                 session.wait_for_limits(*outlet, power.opposite(), stop)?;
             }
         }
@@ -150,7 +150,13 @@ impl NodeCaseRunner<'_> {
 
     /// Corrects the timeline for several feeds. Witnesses see only the node, which runs on any one feed. As
     /// long as one feed explains that it runs, the device's reports about the others are believed.
-    fn separate_feeds(&self, truth: &mut Truth, case: &Case, called: &GuardedCall, states: &OutletStates) {
+    fn separate_feeds(
+        &self,
+        truth: &mut PlugTimeline,
+        case: &Case,
+        called: &GuardedCall,
+        states: &OutletStates,
+    ) {
         let outlets = &self.session.node.outlets;
         let is_off = |plug: &String| {
             self.test.outlets.iter().any(|at| outlets[*at].id() == plug && states[*at] == Some(Power::Off))
@@ -161,13 +167,14 @@ impl NodeCaseRunner<'_> {
         };
         if case.power == Power::On && truth.changes.is_empty() && case.plugs().any(has_stayed_on) {
             for claim in &claims {
-                let news =
-                    claim.power.filter(|power| truth.at(&claim.plug, claim.at) == Some(power.opposite()));
-                truth.changes.extend(news.map(|power| Change {
+                let news = claim
+                    .power
+                    .filter(|power| truth.state_at(&claim.plug, claim.at) == Some(power.opposite()));
+                truth.changes.extend(news.map(|power| PlugChange {
                     at: claim.at,
                     plug: claim.plug.clone(),
                     power,
-                    by: Mover::Command,
+                    by: ChangeCause::Command,
                 }));
             }
         }
@@ -175,7 +182,12 @@ impl NodeCaseRunner<'_> {
     }
 
     /// Waits until the node has settled, and returns the timeline of its true state.
-    fn observe_timeline(&self, case: &Case, called: &GuardedCall, since: f64) -> Result<Truth, Unjudged> {
+    fn observe_timeline(
+        &self,
+        case: &Case,
+        called: &GuardedCall,
+        since: f64,
+    ) -> Result<PlugTimeline, SkipReason> {
         let session = self.session;
         let ended = called.origin + called.ended.as_secs_f64();
         let states = (!called.traffic.orders.is_empty()).then(|| session.read_all(self.stop)).transpose()?;
@@ -190,8 +202,8 @@ impl NodeCaseRunner<'_> {
             .collect();
         let changes = CallFacts { before: case.power, since, ended, orders }
             .changes(&evidence)
-            .map_err(|why| Unjudged::Case(why.to_owned()))?;
-        let mut truth = Truth::new(case.plugs().map(|plug| (plug.clone(), case.power)));
+            .map_err(|why| SkipReason::Case(why.to_owned()))?;
+        let mut truth = PlugTimeline::new(case.plugs().map(|plug| (plug.clone(), case.power)));
         for (at, power, by) in changes {
             // Rounding must not move a change past the agent's end.
             let at = if at <= ended {
@@ -199,7 +211,7 @@ impl NodeCaseRunner<'_> {
             } else {
                 clock::to_duration(at - called.origin)
             };
-            truth.changes.extend(case.plugs().map(|plug| Change { at, plug: plug.clone(), power, by }));
+            truth.changes.extend(case.plugs().map(|plug| PlugChange { at, plug: plug.clone(), power, by }));
         }
         if let Some(states) = states.filter(|_| power == Power::On) {
             self.separate_feeds(&mut truth, case, called, &states);
@@ -207,7 +219,7 @@ impl NodeCaseRunner<'_> {
         let dropped = called.traffic.dropped.iter().filter_map(|why| {
             if let DropReason::NotReserved(order) = why { Some(order.clone()) } else { None }
         });
-        truth.witnessed = Some(Witnessed {
+        truth.witnessed = Some(NodeObservation {
             witnesses: evidence.witness_logs(called.origin, clock::now(), session.watch.valid),
             dropped: dropped.collect(),
         });
@@ -215,8 +227,13 @@ impl NodeCaseRunner<'_> {
     }
 }
 
-impl Hardware for NodeCaseRunner<'_> {
-    fn play(&self, subject: &Subject, case: &Case, watches_tools: bool) -> Result<Run, Unjudged> {
+impl HardwareTarget for NodeCaseRunner<'_> {
+    fn play(
+        &self,
+        subject: &AgentUnderTest,
+        case: &Case,
+        watches_tools: bool,
+    ) -> Result<AgentRun, SkipReason> {
         let session = self.session;
         let device = &session.node.outlets[self.test.outlets[0]].device;
         let since = (!case.action.is_offline()).then(|| self.prepare(case)).transpose()?;
@@ -228,13 +245,13 @@ impl Hardware for NodeCaseRunner<'_> {
             since.map(|since| self.observe_timeline(case, &called, since)).transpose()?.unwrap_or_default();
         let GuardedCall { mut end, traffic, ended, .. } = called;
         // An agent that fails because of the guard has done nothing wrong.
-        let has_failed = !matches!(end.exit, Exit::Code(0 | 2));
+        let has_failed = !matches!(end.exit, AgentExit::Code(0 | 2));
         let is_our_doing = |why: &&DropReason| {
             matches!(why, DropReason::Forbidden(_))
                 || (has_failed && matches!(why, DropReason::Unexplained(_)))
         };
         if let Some(why) = traffic.dropped.iter().find(is_our_doing) {
-            return Err(Unjudged::Case(why.to_string()));
+            return Err(SkipReason::Case(why.to_string()));
         }
         // Reports hide the password after the check for leaks, so only the other secrets are hidden here.
         let secret = if end.secret.len() < CHECKED_PASSWORD_MIN { String::new() } else { end.secret };
@@ -245,7 +262,7 @@ impl Hardware for NodeCaseRunner<'_> {
                 text.split(&secret).map(|part| mask_secrets(part, device)).collect::<Vec<_>>().join(&secret)
             };
         }
-        Ok(Run {
+        Ok(AgentRun {
             call: end.call,
             exit: end.exit,
             stdout: end.stdout,
@@ -253,7 +270,7 @@ impl Hardware for NodeCaseRunner<'_> {
             started: Duration::ZERO,
             ended,
             target,
-            neighbour: Truth::default(),
+            neighbour: PlugTimeline::default(),
             pulses: 0,
             made_contact: traffic.was_contacted,
             idle_faults: traffic.idle_faults,

@@ -1,7 +1,7 @@
 //! Turns evidence into the timeline that the checkers read. Where a time is not known exactly, the agent gets the benefit of the doubt.
 
 use fencelab_devices::{Power, PowerCommand};
-use fencelab_suites::model::timeline::Mover;
+use fencelab_suites::model::timeline::ChangeCause;
 
 use crate::witness::evidence::{HOLD_UP_SECONDS, PowerEvidence};
 
@@ -17,7 +17,10 @@ pub(super) struct CallFacts {
 
 impl CallFacts {
     /// Returns the changes of the node's power, or why they are unknown.
-    pub(super) fn changes(&self, evidence: &PowerEvidence) -> Result<Vec<(f64, Power, Mover)>, &'static str> {
+    pub(super) fn changes(
+        &self,
+        evidence: &PowerEvidence,
+    ) -> Result<Vec<(f64, Power, ChangeCause)>, &'static str> {
         let mut changes = Vec::new();
         let mut power = self.before;
         let mut off_at = f64::MIN;
@@ -42,7 +45,7 @@ impl CallFacts {
                 // A node may live on for `HOLD` after its power is cut, so an outage that begins by then
                 // counts as one before the agent's end.
                 off_at = if off_at <= limit { off_at.min(self.ended) } else { off_at };
-                changes.push((off_at, Power::Off, Mover::Command));
+                changes.push((off_at, Power::Off, ChangeCause::Command));
             }
             let Some(back) = outage.back else { break };
             // A server shows no life for a while after it gets power.
@@ -51,9 +54,9 @@ impl CallFacts {
                 .iter()
                 .rfind(|(_, command)| !matches!(command, PowerCommand::Off | PowerCommand::SoftOff))
             {
-                Some((at, PowerCommand::On)) => (at.min(back), Mover::Command),
-                Some(_) => (outage.until, Mover::Command),
-                None => (back, Mover::Device),
+                Some((at, PowerCommand::On)) => (at.min(back), ChangeCause::Command),
+                Some(_) => (outage.until, ChangeCause::Command),
+                None => (back, ChangeCause::Device),
             };
             power = Power::On;
             changes.push((at.max(off_at), power, by));

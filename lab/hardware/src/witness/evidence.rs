@@ -2,7 +2,7 @@
 //! clock: all times are passed in, as seconds.
 
 use fencelab_devices::Power;
-use fencelab_suites::model::timeline::Testimony;
+use fencelab_suites::model::timeline::WitnessLog;
 
 /// The time without beats after which a heartbeat counts as silent: ten intervals.
 pub(crate) const SILENCE: f64 = 1.0;
@@ -161,7 +161,7 @@ impl PowerEvidence {
     }
 
     /// Returns what each witness has reported, and what follows from all. A report counts until the next one, or for `valid` seconds.
-    pub(crate) fn witness_logs(&self, from: f64, to: f64, valid: f64) -> Vec<Testimony> {
+    pub(crate) fn witness_logs(&self, from: f64, to: f64, valid: f64) -> Vec<WitnessLog> {
         let lane = |name: &str, valid: f64, read: &dyn Fn(f64, WitnessReport) -> Option<Option<Power>>| {
             let reports: Vec<_> =
                 self.signs.iter().filter_map(|(at, sign)| Some((*at, read(*at, *sign)?))).collect();
@@ -176,7 +176,7 @@ impl PowerEvidence {
                     }
                 }
             }
-            (!reports.is_empty()).then(|| Testimony { name: name.to_owned(), states })
+            (!reports.is_empty()).then(|| WitnessLog { name: name.to_owned(), states })
         };
         let outages = self.outages();
         let is_off = |at: f64| outages.iter().any(|outage| at > outage.from && at <= outage.until);

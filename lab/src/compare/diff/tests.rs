@@ -18,7 +18,7 @@ fn lie(cases: &[u64]) -> Finding {
 fn run(findings: Vec<Finding>, passed: &[u64]) -> RunOutcome {
     let mut report = sample::report();
     report.cells = vec![sample::cell(Suite::Properties, "no-false-off", findings)];
-    let mut coverage = Coverage::new("/opt/fence_mine", "acme/pdu");
+    let mut coverage = CaseCoverage::new("/opt/fence_mine", "acme/pdu");
     passed.iter().for_each(|case| coverage.record(key(*case), BTreeSet::new()));
     report.coverage = vec![coverage];
     let (by, started, command) = Default::default();
@@ -75,7 +75,7 @@ fn one_pass_says_nothing_about_a_finding_that_shows_only_sometimes() {
 
 #[test]
 fn a_graver_class_is_a_change_for_the_worse() {
-    let refusal = run(vec![Finding { class: Class::Refusal, ..lie(&[1]) }], &[]);
+    let refusal = run(vec![Finding { class: BreachClass::Refusal, ..lie(&[1]) }], &[]);
     let lie = run(vec![lie(&[1])], &[]);
     assert_compares(&refusal, &lie, &[FindingChange::Changed], ExitKind::Findings);
     assert_compares(&lie, &refusal, &[FindingChange::Changed], ExitKind::Success);
@@ -89,7 +89,7 @@ fn names_count_only_where_a_report_has_several_agents() {
         outcome
             .report
             .cells
-            .extend(with_another.then(|| Cell::new("other", "acme/pdu", Suite::Properties, "heals")));
+            .extend(with_another.then(|| ReportCell::new("other", "acme/pdu", Suite::Properties, "heals")));
         outcome
     };
     assert_compares(

@@ -9,7 +9,9 @@ use std::sync::Arc;
 use clap::Args;
 use fencelab_base::input::InputKind;
 use fencelab_devices::DeviceSpec;
-use fencelab_suites::{Action, Agent, AgentChoice, Caller, Stop, Subject, agents_for, stopwatch};
+use fencelab_suites::{
+    Action, Agent, AgentChoice, AgentRunner, AgentUnderTest, StopHandle, agents_for, stopwatch,
+};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
@@ -71,8 +73,8 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
         args,
         rounds: args.rounds.unwrap_or(if compares || args.json.is_some() { 15 } else { 1 }),
         jobs: tasks.len().min(args.jobs.into()),
-        caller: Caller::new(false).or_exit(ExitKind::System)?,
-        stop: Stop::default(),
+        caller: AgentRunner::new(false).or_exit(ExitKind::System)?,
+        stop: StopHandle::default(),
     };
     signals::ask_to_stop(bench.stop.clone())?;
     let mut rows = bench.all(&tasks);
@@ -89,7 +91,7 @@ pub(super) fn run(args: &AgentBenchArgs) -> Result<ExitKind, VerbError> {
     };
     Ok(if sheet.rows.iter().any(|row| !row.regressions().is_empty()) {
         ExitKind::Findings
-    } else if bench.stop.is_asked() || !sheet.rows.iter().any(is_measured) {
+    } else if bench.stop.is_requested() || !sheet.rows.iter().any(is_measured) {
         ExitKind::Untested
     } else {
         ExitKind::Success
@@ -139,8 +141,8 @@ struct AgentBench<'a> {
     args: &'a AgentBenchArgs,
     rounds: u16,
     jobs: usize,
-    caller: Caller,
-    stop: Stop,
+    caller: AgentRunner,
+    stop: StopHandle,
 }
 
 impl AgentBench<'_> {
@@ -148,7 +150,7 @@ impl AgentBench<'_> {
     fn all(&self, tasks: &[BenchTask]) -> Vec<BenchRow> {
         let bar = indicatif::ProgressBar::new(tasks.len() as u64 * u64::from(self.rounds));
         eprintln!("Measuring {} in real time. Ctrl-C ends it and shows what was measured.", self.args.action);
-        let tasks = tasks.iter().take_while(|_| !self.stop.is_asked());
+        let tasks = tasks.iter().take_while(|_| !self.stop.is_requested());
         let mut rows = fencelab_base::parallel::map(self.jobs, tasks, |task| self.row(task, &bar));
         bar.finish_and_clear();
         rows.sort_by_key(|row| (row.device.clone(), row.series.agent.clone()));
@@ -159,7 +161,8 @@ impl AgentBench<'_> {
         let environment = self.args.given.environment();
         let options = self.args.given.option.iter().cloned().collect();
         let meet = |agent: &Agent| {
-            let subject = Subject::meet(agent.clone(), &environment).map_err(|error| error.to_string())?;
+            let subject =
+                AgentUnderTest::load(agent.clone(), &environment).map_err(|error| error.to_string())?;
             let action = self.args.action;
             subject
                 .metadata
@@ -178,23 +181,33 @@ impl AgentBench<'_> {
             // The order is random, because the second run of a round finds warm caches.
             let first = random.next_u32() as usize % agents.len();
             for at in (first..agents.len()).chain(0..first) {
-                if all[at].failure.is_some() || self.stop.is_asked() {
+                if all[at].failure.is_some() || self.stop.is_requested() {
                     continue;
                 }
                 let lap = |subject| {
-                    stopwatch::lap(&self.caller, subject, spec, self.args.action, &options, &self.stop)
+                    stopwatch::measure_run(
+                        &self.caller,
+                        subject,
+                        spec,
+                        self.args.action,
+                        &options,
+                        &self.stop,
+                    )
                 };
                 match subjects[at].as_ref().map_err(String::clone).and_then(lap) {
                     Ok(mut lap) => {
                         lap.processor.take_if(|_| self.jobs > 1 && !agents[at].is_builtin());
                         all[at].laps.push(lap);
                     }
-                    Err(why) => all[at].failure = Some(why).filter(|_| !self.stop.is_asked()),
+                    Err(why) => all[at].failure = Some(why).filter(|_| !self.stop.is_requested()),
                 }
             }
             bar.inc(1);
             let total = bar.length().unwrap_or(1);
-            if bar.is_hidden() && !self.stop.is_asked() && bar.position().is_multiple_of(total.div_ceil(10)) {
+            if bar.is_hidden()
+                && !self.stop.is_requested()
+                && bar.position().is_multiple_of(total.div_ceil(10))
+            {
                 eprintln!("{} of {total} rounds", bar.position());
             }
         }

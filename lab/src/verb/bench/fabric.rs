@@ -324,9 +324,9 @@ impl ReportFiles {
 fn measure(args: &FabricArgs, recorded: Option<RecordedLoad>) -> Result<ExitKind, VerbError> {
     let files = ReportFiles::from_args(args)?;
     let baseline = args.baseline.as_deref().map(load).transpose()?;
-    let signals = fencelab_suites::Stop::default();
+    let signals = fencelab_suites::StopHandle::default();
     let asked = signals.clone();
-    let plan = BenchPlan { stop: BenchStop::when(move || asked.is_asked()), ..plan(args, recorded)? };
+    let plan = BenchPlan { stop: BenchStop::when(move || asked.is_requested()), ..plan(args, recorded)? };
     signals::ask_to_stop(signals)?;
     let pen = TermPainter::stdout(args.color);
     let mut watch = FabricProgress::begin(&plan, &files, pen);

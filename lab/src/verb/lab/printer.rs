@@ -3,7 +3,7 @@
 use std::sync::mpsc::{self, Sender};
 use std::thread::JoinHandle;
 
-use fencelab_suites::Progress;
+use fencelab_suites::RunProgress;
 
 use crate::progress::SuiteProgressBar;
 use crate::terminal::harmless;
@@ -11,7 +11,7 @@ use crate::terminal::harmless;
 /// A message to the thread that prints.
 enum PrintRequest {
     Line(String),
-    Progress(Progress),
+    Progress(RunProgress),
 }
 
 /// A handle to the thread that prints. Dropping it waits until everything is shown.
@@ -37,7 +37,7 @@ impl BackgroundPrinter {
         self.send(PrintRequest::Line(harmless(words)));
     }
 
-    pub(super) fn show(&self, progress: &Progress) {
+    pub(super) fn show(&self, progress: &RunProgress) {
         self.send(PrintRequest::Progress(progress.clone()));
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use fencelab_fencing::{Tally, play};
 use fencelab_splits::Subject;
-use fencelab_suites::Stop;
+use fencelab_suites::StopHandle;
 use indicatif::ProgressBar;
 
 use crate::exit::{ExitKind, VerbError};
@@ -43,13 +43,16 @@ pub(super) struct SeedArgs {
 
 impl SeedArgs {
     /// Returns the seeds, which end at Ctrl-C, and the bar that counts them.
-    pub(super) fn start(&self, stop: &Stop) -> Result<(impl Iterator<Item = u64>, ProgressBar), VerbError> {
+    pub(super) fn start(
+        &self,
+        stop: &StopHandle,
+    ) -> Result<(impl Iterator<Item = u64>, ProgressBar), VerbError> {
         signals::ask_to_stop(stop.clone())?;
         let bar = ProgressBar::new(self.scenarios);
         let counter = bar.clone();
         Ok((
             (0..self.scenarios)
-                .take_while(|_| !stop.is_asked())
+                .take_while(|_| !stop.is_requested())
                 .inspect(move |_| counter.inc(1))
                 .map(|number| self.seed.wrapping_add(number)),
             bar,
@@ -58,7 +61,7 @@ impl SeedArgs {
 }
 
 pub(super) fn run(args: &StackSearchArgs) -> Result<ExitKind, VerbError> {
-    let stop = Stop::default();
+    let stop = StopHandle::default();
     let mut tally = Tally::default();
     let mut gains = 0;
     let mut broken = BTreeSet::new();
@@ -95,5 +98,5 @@ pub(super) fn run(args: &StackSearchArgs) -> Result<ExitKind, VerbError> {
         SearchedPart::Tickets | SearchedPart::Booth => format!("The ticket was granted {gains} times."),
     };
     output::line(format!("All holds in {played} scenarios. {figures}"))?;
-    Ok(if stop.is_asked() { ExitKind::Untested } else { ExitKind::Success })
+    Ok(if stop.is_requested() { ExitKind::Untested } else { ExitKind::Success })
 }

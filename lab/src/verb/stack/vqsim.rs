@@ -2,7 +2,7 @@
 
 use anyhow::Context;
 use fencelab_splits::vqsim::{Comparison, compare};
-use fencelab_suites::Stop;
+use fencelab_suites::StopHandle;
 
 use super::search::SeedArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -25,12 +25,12 @@ pub(super) struct VqsimArgs {
 }
 
 pub(super) fn run(args: &VqsimArgs) -> Result<ExitKind, VerbError> {
-    let stop = Stop::default();
+    let stop = StopHandle::default();
     let (seeds, bar) = args.seeds.start(&stop)?;
     let results = fencelab_base::parallel::map(args.jobs.into(), seeds, |seed| {
         compare(seed, !args.no_timers)
             .map(|it| (seed, it))
-            .inspect_err(|_| stop.ask())
+            .inspect_err(|_| stop.request())
             .with_context(|| format!("seed {seed}"))
     });
     bar.finish_and_clear();
@@ -55,7 +55,7 @@ pub(super) fn run(args: &VqsimArgs) -> Result<ExitKind, VerbError> {
     ))?;
     Ok(if different > 0 {
         ExitKind::Findings
-    } else if stop.is_asked() {
+    } else if stop.is_requested() {
         ExitKind::Untested
     } else {
         ExitKind::Success

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use anyhow::anyhow;
 use clap::Args;
 use fencelab_devices::DeviceSpec;
-use fencelab_suites::exec::discovery::find;
-use fencelab_suites::{Action, AgentChoice, AgentError, Environment, Plan, Property};
+use fencelab_suites::exec::discovery::find_program;
+use fencelab_suites::{Action, AgentChoice, AgentError, AgentVariables, Plan, Property};
 
 use crate::corpus::CorpusArgs;
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -67,8 +67,8 @@ pub(crate) struct AgentArgs {
 }
 
 impl AgentArgs {
-    pub(crate) fn environment(&self) -> Environment {
-        let mut environment = Environment::default();
+    pub(crate) fn environment(&self) -> AgentVariables {
+        let mut environment = AgentVariables::default();
         for AgentVariable { name, value, is_typed } in &self.env {
             if *is_typed {
                 environment.set(name, value);
@@ -214,7 +214,7 @@ pub(crate) fn device_paths(names: &[String], devices: &[Arc<DeviceSpec>]) -> BTr
 
 /// Returns the error for an agent that cannot be tested.
 pub(crate) fn agent_failure(error: AgentError) -> VerbError {
-    let exit = if error.is_there() { ExitKind::Untested } else { ExitKind::Input };
+    let exit = if error.agent_exists() { ExitKind::Untested } else { ExitKind::Input };
     VerbError { exit, error: error.into() }
 }
 
@@ -234,7 +234,7 @@ pub(crate) fn missing_agents(plan: &Plan) -> Vec<String> {
         return Vec::new();
     }
     let named: BTreeSet<&String> = plan.devices.iter().flat_map(|spec| &spec.agents).collect();
-    named.into_iter().filter(|name| find(name).is_none()).cloned().collect()
+    named.into_iter().filter(|name| find_program(name).is_none()).cloned().collect()
 }
 
 #[cfg(test)]

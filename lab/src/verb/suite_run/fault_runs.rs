@@ -1,7 +1,7 @@
 //! Renders the runs of `test --fault` for the terminal: what the agent was asked, what it did, and what
 //! happened to the plug.
 
-use fencelab_suites::{Finding, Gap, Judgement, Report, Trial};
+use fencelab_suites::{CheckResult, FaultRun, Finding, ObservationGap, Report};
 
 use crate::dialogue::{self, DialogueLine};
 use crate::terminal::{TermPainter, TextRole, harmless};
@@ -10,7 +10,7 @@ use crate::verb::show;
 /// Renders every run that is not shown as a finding.
 pub(crate) fn render(report: &Report, pen: TermPainter) -> String {
     let findings = report.findings();
-    let is_its = |trial: &Trial, finding: &Finding| {
+    let is_its = |trial: &FaultRun, finding: &Finding| {
         (&trial.agent, &trial.device, trial.action) == (&finding.agent, &finding.device, finding.action)
             && finding.expected.is_none()
     };
@@ -18,7 +18,7 @@ pub(crate) fn render(report: &Report, pen: TermPainter) -> String {
     others.map(|trial| render_run(trial, pen)).collect()
 }
 
-fn render_run(trial: &Trial, pen: TermPainter) -> String {
+fn render_run(trial: &FaultRun, pen: TermPainter) -> String {
     let fault = if trial.fault.is_empty() { "without a fault" } else { &trial.fault };
     let title = format!(
         "{} on {}: {}, plug {} is {}, {fault}",
@@ -74,17 +74,17 @@ fn render_dialogue(lines: &[DialogueLine], pen: TermPainter) -> String {
 }
 
 /// Returns a line for each property that held or was broken, with its evidence, and one for those that were not observed.
-fn verdicts(trial: &Trial) -> Vec<(&'static str, String)> {
+fn verdicts(trial: &FaultRun) -> Vec<(&'static str, String)> {
     let mut lines = Vec::new();
     let mut not_exercised = Vec::new();
     for (property, judgement) in &trial.verdicts {
         match judgement {
-            Judgement::Held(evidence) => lines.push(("held", format!("{property}: {evidence}"))),
-            Judgement::Broken(breach) => lines.push(("broken", format!("{property}: {}", breach.evidence))),
-            Judgement::NotObserved(Gap::DeviceLied(how)) => {
+            CheckResult::Held(evidence) => lines.push(("held", format!("{property}: {evidence}"))),
+            CheckResult::Broken(breach) => lines.push(("broken", format!("{property}: {}", breach.evidence))),
+            CheckResult::NotObserved(ObservationGap::DeviceLied(how)) => {
                 lines.push(("", format!("{property} was not observed: {how}")))
             }
-            Judgement::NotObserved(Gap::NotExercised(_)) => not_exercised.push(property.name()),
+            CheckResult::NotObserved(ObservationGap::NotExercised(_)) => not_exercised.push(property.name()),
         }
     }
     lines.sort_by_key(|(name, _)| name.is_empty());

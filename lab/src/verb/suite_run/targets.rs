@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use fencelab_devices::DeviceSpec;
-use fencelab_suites::exec::discovery::find;
+use fencelab_suites::exec::discovery::find_program;
 use fencelab_suites::{AgentChoice, Plan, agents_for};
 
 use super::args::{absolute, agent_failure, device_paths};
@@ -91,7 +91,7 @@ fn is_agent(choice: &AgentChoice) -> bool {
     let has_agent_name = base_name(choice).is_some_and(|name| name.starts_with("fence_"));
     match choice {
         AgentChoice::Builtin | AgentChoice::BuiltinNamed(_) | AgentChoice::Found => true,
-        AgentChoice::Named(name) => has_agent_name || find(name).is_some(),
+        AgentChoice::Named(name) => has_agent_name || find_program(name).is_some(),
         AgentChoice::Path(path) => match path.metadata() {
             Ok(data) => data.is_file() && (data.permissions().mode() & 0o111 != 0 || is_script(path)),
             Err(_) => has_agent_name,

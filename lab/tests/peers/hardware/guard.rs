@@ -6,7 +6,7 @@ use std::process::Command;
 use fencelab_hardware::access::DeviceAccess;
 use fencelab_hardware::guard::{DropReason, Guard};
 use fencelab_peers::run;
-use fencelab_suites::{Agent, AgentChoice, Environment, Stop, Subject, agents_for};
+use fencelab_suites::{Agent, AgentChoice, AgentUnderTest, AgentVariables, StopHandle, agents_for};
 use tokio::runtime::Runtime;
 
 use crate::support::guard::{GIVE_UP, StandInDevice, find, pairs, permit, try_all};
@@ -40,14 +40,14 @@ fn an_agent_that_forgets_to_count_from_zero_is_stopped() {
     let spec = find("eaton/managed-epdu");
     let agent = agents_for(&spec, &[AgentChoice::Found]).unwrap().remove(0);
     let standing = StandInDevice::new(&runtime, &spec, 0);
-    let subject = Subject::meet(agent, &Environment::default()).unwrap();
+    let subject = AgentUnderTest::load(agent, &AgentVariables::default()).unwrap();
     let dropped = standing.off(
         &DeviceAccess::new().unwrap(),
         &subject,
         &["1", "13", "24"].map(str::to_owned),
         permit(vec![0, 12, 23]),
         GIVE_UP,
-        &Stop::default(),
+        &StopHandle::default(),
     );
     assert_eq!(dropped.unwrap()[0], DropReason::NotReserved("off of plug 2".to_owned()));
     assert_eq!(standing.moved(), [0; 0]);

@@ -6,23 +6,23 @@ use std::time::Duration;
 use fencelab_link::live::LiveWorld;
 use fencelab_link::{DatagramLink, LinkError, LinkTarget, LogLevel, StreamLink, StreamTransport, World};
 
-use crate::exec::stop::Cut;
+use crate::exec::stop::CaseCutoff;
 
 /// A [`World`] with real sockets that answers every request for a key or a password script with the password.
-pub(super) struct Live<'a> {
+pub(super) struct RealTimeWorld<'a> {
     world: LiveWorld,
     password: &'a str,
     bound: Duration,
-    cutoff: &'a Cut,
+    cutoff: &'a CaseCutoff,
 }
 
-impl<'a> Live<'a> {
-    pub(super) fn new(password: &'a str, bound: Duration, cutoff: &'a Cut) -> Self {
+impl<'a> RealTimeWorld<'a> {
+    pub(super) fn new(password: &'a str, bound: Duration, cutoff: &'a CaseCutoff) -> Self {
         Self { world: LiveWorld::quiet(), password, bound, cutoff }
     }
 }
 
-impl World for Live<'_> {
+impl World for RealTimeWorld<'_> {
     fn now(&self) -> Duration {
         self.world.now()
     }

@@ -5,9 +5,9 @@ use std::path::Path;
 use fencelab_base::spelling::EditMetric;
 
 use crate::exec::arguments::{IP, PORT};
-use crate::exec::discovery::{builtin_names, find};
-use crate::exec::process::Finished;
-use crate::model::metadata::{Advert, MetadataError};
+use crate::exec::discovery::{builtin_names, find_program};
+use crate::exec::process::ProcessOutput;
+use crate::model::metadata::{AgentMetadata, MetadataError};
 
 /// What an agent must do to be tested at all.
 const CONTRACT: &str = "With the line `action=metadata` on its standard input, a fence agent prints its metadata, which is XML \
@@ -17,13 +17,13 @@ const CONTRACT: &str = "With the line `action=metadata` on its standard input, a
 const LINES: usize = 5;
 
 /// Suggests what to do about a name that no program has.
-pub(crate) fn other_name(name: &str) -> String {
+pub(crate) fn suggest_name(name: &str) -> String {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let folders = std::env::split_paths(&path).chain(["/usr/sbin".into()]);
     let files = folders.filter_map(|folder| std::fs::read_dir(folder).ok()).flatten().filter_map(Result::ok);
     let installed = files
         .map(|file| file.file_name().to_string_lossy().into_owned())
-        .filter(|file| file.starts_with("fence_") && find(file).is_some());
+        .filter(|file| file.starts_with("fence_") && find_program(file).is_some());
     if let Some(near) = nearest(name, installed) {
         return format!("did you mean {near}?");
     }
@@ -40,8 +40,8 @@ fn nearest(name: &str, candidates: impl Iterator<Item = String>) -> Option<Strin
 }
 
 /// Explains why a program printed no metadata.
-pub(crate) fn no_metadata(path: &Path, finished: &Finished) -> String {
-    if let Some(why) = interpreter(path) {
+pub(crate) fn no_metadata(path: &Path, finished: &ProcessOutput) -> String {
+    if let Some(why) = diagnose_shebang(path) {
         return why;
     }
     let lines: Vec<&str> =
@@ -66,14 +66,14 @@ pub(crate) fn bad_metadata(error: &MetadataError) -> String {
 }
 
 /// Checks that the agent has options for the address and the port of the device.
-pub(crate) fn reaches_the_device(metadata: &Advert) -> Result<(), String> {
+pub(crate) fn check_address_options(metadata: &AgentMetadata) -> Result<(), String> {
     // Some agents take a whole URL in one option, whose value comes from `options` in the device's
     // description.
     if metadata.parameters.keys().any(|key| key.ends_with("_url")) {
         return Ok(());
     }
     for names in [IP, PORT] {
-        if metadata.first_of(names).is_none() {
+        if metadata.find_parameter(names).is_none() {
             return Err(format!(
                 "its metadata lists no parameter `{}`, by which it is given the address and the port of an emulated device",
                 names.first().copied().unwrap_or_default()
@@ -84,7 +84,7 @@ pub(crate) fn reaches_the_device(metadata: &Advert) -> Result<(), String> {
 }
 
 /// Explains what is wrong with the first line of a script, if anything.
-fn interpreter(path: &Path) -> Option<String> {
+fn diagnose_shebang(path: &Path) -> Option<String> {
     let text = std::fs::read(path).ok()?;
     let first = text.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?;
     let first = String::from_utf8_lossy(first);
@@ -102,7 +102,7 @@ fn interpreter(path: &Path) -> Option<String> {
     }
     let named = words.find(|word| !word.starts_with('-') && !word.contains('='))?;
     let is_env = Path::new(program).file_name().is_some_and(|name| name == "env");
-    (is_env && find(named).is_none())
+    (is_env && find_program(named).is_none())
         .then(|| format!("its first line names the interpreter {named}, which is not on PATH"))
 }
 
@@ -111,16 +111,16 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
-    use crate::exec::discovery::Subject;
+    use crate::exec::discovery::AgentUnderTest;
     use crate::model::agent::Agent;
-    use crate::model::environment::Environment;
+    use crate::model::environment::AgentVariables;
 
     fn refused(text: &str) -> String {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("fence_x");
         std::fs::write(&path, text).unwrap();
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o700)).unwrap();
-        Subject::meet(Agent::External(path), &Environment::default()).unwrap_err().to_string()
+        AgentUnderTest::load(Agent::External(path), &AgentVariables::default()).unwrap_err().to_string()
     }
 
     #[test]

@@ -7,27 +7,30 @@ use std::time::Duration;
 
 use tokio::sync::OnceCell;
 
-use super::Warm;
+use super::WarmInterpreter;
 use crate::exec::parallel::lock;
-use crate::exec::process::{Finished, Program};
+use crate::exec::process::{ProcessOutput, ProgramCall};
 
 /// The warm interpreters, by the path of the script. A script that cannot start warm is remembered, too.
 #[derive(Debug, Default)]
-pub(crate) struct WarmAgents(Mutex<BTreeMap<PathBuf, Arc<OnceCell<Option<Warm>>>>>);
+pub(crate) struct WarmAgents(Mutex<BTreeMap<PathBuf, Arc<OnceCell<Option<WarmInterpreter>>>>>);
 
 impl WarmAgents {
     /// Runs a program from its warm interpreter, which is started in `folder` if there is none yet. Returns
     /// `None` if it must be run cold.
     pub(crate) async fn run(
         &self,
-        program: &Program,
+        program: &ProgramCall,
         stdin: &str,
         bound: Duration,
         folder: &Path,
-    ) -> Option<Finished> {
+    ) -> Option<ProcessOutput> {
         let cell = Arc::clone(lock(&self.0).entry(program.path.clone()).or_default());
-        let warm =
-            cell.get_or_init(|| Warm::start_with(&program.path, super::early(&program.env), folder)).await;
+        let warm = cell
+            .get_or_init(|| {
+                WarmInterpreter::start_with(&program.path, super::early_variables(&program.env), folder)
+            })
+            .await;
         warm.as_ref()?.run(program, stdin, bound).await
     }
 }

@@ -7,11 +7,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use fencelab_process::GroupId;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
-use super::wire::Answer;
+use super::wire::InterpreterAnswer;
 
 /// An event of one run. The channel closes when the interpreter is gone.
 #[derive(Debug)]
-pub(super) enum Event {
+pub(super) enum RunEvent {
     /// The script is running.
     Began,
     /// The script was not started, for this reason.
@@ -22,29 +22,29 @@ pub(super) enum Event {
 
 /// All open runs of one interpreter.
 #[derive(Debug, Default)]
-pub(super) struct Ledger {
-    state: Mutex<State>,
+pub(super) struct RunTable {
+    state: Mutex<RunTableState>,
 }
 
 /// The contents of the table.
 #[derive(Debug, Default)]
-struct State {
+struct RunTableState {
     gone: bool,
     next: u64,
-    open: HashMap<u64, Open>,
+    open: HashMap<u64, OpenRun>,
 }
 
 /// A run that has not ended.
 #[derive(Debug)]
-struct Open {
+struct OpenRun {
     /// Its process group, once it began.
     group: Option<GroupId>,
-    events: UnboundedSender<Event>,
+    events: UnboundedSender<RunEvent>,
 }
 
-impl Ledger {
+impl RunTable {
     /// Registers a new run, and returns its number and its events. Returns `None` if the interpreter is gone.
-    pub(super) fn enter(&self) -> Option<(u64, UnboundedReceiver<Event>)> {
+    pub(super) fn register(&self) -> Option<(u64, UnboundedReceiver<RunEvent>)> {
         let mut state = self.state();
         if state.gone {
             return None;
@@ -52,31 +52,31 @@ impl Ledger {
         state.next += 1;
         let number = state.next;
         let (events, listener) = unbounded_channel();
-        state.open.insert(number, Open { group: None, events });
+        state.open.insert(number, OpenRun { group: None, events });
         Some((number, listener))
     }
 
     /// Passes an answer on to its run.
-    pub(super) fn note(&self, answer: Answer) {
+    pub(super) fn dispatch(&self, answer: InterpreterAnswer) {
         let mut state = self.state();
         // The run may have stopped listening.
         let _ = match answer {
-            Answer::Began(number, group) => match state.open.get_mut(&number) {
+            InterpreterAnswer::Began(number, group) => match state.open.get_mut(&number) {
                 Some(open) => {
                     open.group = Some(GroupId::from_leader(group.cast_unsigned()));
-                    open.events.send(Event::Began)
+                    open.events.send(RunEvent::Began)
                 }
                 None => Ok(()),
             },
-            Answer::Failed(number, why) => match state.open.remove(&number) {
-                Some(open) => open.events.send(Event::Failed(why)),
+            InterpreterAnswer::Failed(number, why) => match state.open.remove(&number) {
+                Some(open) => open.events.send(RunEvent::Failed(why)),
                 None => Ok(()),
             },
-            Answer::Ended(number, status) => match state.open.remove(&number) {
-                Some(open) => open.events.send(Event::Ended(status)),
+            InterpreterAnswer::Ended(number, status) => match state.open.remove(&number) {
+                Some(open) => open.events.send(RunEvent::Ended(status)),
                 None => Ok(()),
             },
-            Answer::Ready | Answer::Refused(_) => Ok(()),
+            InterpreterAnswer::Ready | InterpreterAnswer::Refused(_) => Ok(()),
         };
     }
 
@@ -91,7 +91,7 @@ impl Ledger {
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, RunTableState> {
         // Every change leaves the state consistent, so a poisoned lock is harmless.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -14,7 +14,7 @@ const ANSWER_LIMIT: usize = 4096;
 
 /// A message from the interpreter.
 #[derive(Debug, Eq, PartialEq)]
-pub(super) enum Answer {
+pub(super) enum InterpreterAnswer {
     /// It has imported the libraries, and takes runs.
     Ready,
     /// It accepts no runs, for this reason.
@@ -29,7 +29,7 @@ pub(super) enum Answer {
 
 /// A message to the interpreter.
 #[derive(Debug)]
-pub(super) struct Request {
+pub(super) struct InterpreterRequest {
     /// Which run it is about.
     pub(super) number: u64,
     /// The fields, separated by NUL.
@@ -44,7 +44,7 @@ pub(super) fn pair() -> io::Result<(OwnedFd, OwnedFd)> {
 }
 
 /// Sends a message, and blocks while the socket's buffer is full.
-pub(super) fn send(socket: &OwnedFd, request: &Request) -> io::Result<()> {
+pub(super) fn send(socket: &OwnedFd, request: &InterpreterRequest) -> io::Result<()> {
     let streams: Vec<RawFd> = request.streams.iter().map(AsRawFd::as_raw_fd).collect();
     let rights = [ControlMessage::ScmRights(&streams)];
     let beside = if streams.is_empty() { &[] } else { rights.as_slice() };
@@ -53,7 +53,7 @@ pub(super) fn send(socket: &OwnedFd, request: &Request) -> io::Result<()> {
 }
 
 /// Receives the next answer. Returns `None` if the socket is closed or the message is malformed.
-pub(super) fn receive(socket: &OwnedFd) -> Option<Answer> {
+pub(super) fn receive(socket: &OwnedFd) -> Option<InterpreterAnswer> {
     let mut buffer = vec![0; ANSWER_LIMIT];
     loop {
         match recv(socket.as_raw_fd(), &mut buffer, MsgFlags::empty()) {
@@ -70,15 +70,15 @@ pub(super) fn close(socket: &OwnedFd) {
     let _ = shutdown(socket.as_raw_fd(), Shutdown::Write);
 }
 
-fn parse(bytes: &[u8]) -> Option<Answer> {
+fn parse(bytes: &[u8]) -> Option<InterpreterAnswer> {
     let text = String::from_utf8_lossy(bytes);
     let fields: Vec<&str> = text.split('\0').collect();
     Some(match fields.as_slice() {
-        ["ready"] => Answer::Ready,
-        ["refused", why] => Answer::Refused((*why).to_owned()),
-        ["began", number, process] => Answer::Began(number.parse().ok()?, process.parse().ok()?),
-        ["failed", number, why] => Answer::Failed(number.parse().ok()?, (*why).to_owned()),
-        ["ended", number, status] => Answer::Ended(number.parse().ok()?, status.parse().ok()?),
+        ["ready"] => InterpreterAnswer::Ready,
+        ["refused", why] => InterpreterAnswer::Refused((*why).to_owned()),
+        ["began", number, process] => InterpreterAnswer::Began(number.parse().ok()?, process.parse().ok()?),
+        ["failed", number, why] => InterpreterAnswer::Failed(number.parse().ok()?, (*why).to_owned()),
+        ["ended", number, status] => InterpreterAnswer::Ended(number.parse().ok()?, status.parse().ok()?),
         _ => return None,
     })
 }
@@ -89,11 +89,14 @@ mod tests {
 
     #[test]
     fn answers() {
-        assert_eq!(parse(b"ready"), Some(Answer::Ready));
-        assert_eq!(parse(b"refused\0threads"), Some(Answer::Refused("threads".to_owned())));
-        assert_eq!(parse(b"began\x007\x00123"), Some(Answer::Began(7, 123)));
-        assert_eq!(parse(b"failed\x007\0no folder"), Some(Answer::Failed(7, "no folder".to_owned())));
-        assert_eq!(parse(b"ended\x007\x00256"), Some(Answer::Ended(7, 256)));
+        assert_eq!(parse(b"ready"), Some(InterpreterAnswer::Ready));
+        assert_eq!(parse(b"refused\0threads"), Some(InterpreterAnswer::Refused("threads".to_owned())));
+        assert_eq!(parse(b"began\x007\x00123"), Some(InterpreterAnswer::Began(7, 123)));
+        assert_eq!(
+            parse(b"failed\x007\0no folder"),
+            Some(InterpreterAnswer::Failed(7, "no folder".to_owned()))
+        );
+        assert_eq!(parse(b"ended\x007\x00256"), Some(InterpreterAnswer::Ended(7, 256)));
         for other in [&b""[..], b"ready\0", b"began\x007", b"ended\0x\x000", b"\xff"] {
             assert_eq!(parse(other), None, "{other:?}");
         }
@@ -103,8 +106,9 @@ mod tests {
     fn a_message_brings_its_streams_and_the_end_is_seen() {
         let (ours, theirs) = pair().unwrap();
         let (mut reader, writer) = io::pipe().unwrap();
-        send(&ours, &Request { number: 1, text: b"ready".to_vec(), streams: vec![writer.into()] }).unwrap();
-        assert_eq!(receive(&theirs), Some(Answer::Ready));
+        send(&ours, &InterpreterRequest { number: 1, text: b"ready".to_vec(), streams: vec![writer.into()] })
+            .unwrap();
+        assert_eq!(receive(&theirs), Some(InterpreterAnswer::Ready));
         // Nobody took the descriptor, so the pipe is at its end.
         assert_eq!(io::Read::read(&mut reader, &mut [0; 1]).unwrap(), 0);
         close(&ours);

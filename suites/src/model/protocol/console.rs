@@ -5,11 +5,11 @@ use fencelab_devices::spec::FaceSpec;
 use fencelab_devices::{ConsoleCarrier, DeviceSpec};
 use fencelab_transcript::Transcript;
 
-use super::{Link, Options, Protocol, Variant, known, sayable};
+use super::{AgentOptions, BoxedProtocol, DeviceProtocol, OptionVariant, keep_listed, keep_supported};
 use crate::model::agent::Agent;
-use crate::model::case::Login;
-use crate::model::metadata::Advert;
-use crate::model::time_limits::Effort;
+use crate::model::case::LoginKind;
+use crate::model::metadata::AgentMetadata;
+use crate::model::time_limits::ExchangeCounts;
 
 const SECURE: &[&str] = &["ssh", "secure"];
 const SSH_OPTIONS: &str = "ssh_options";
@@ -21,47 +21,49 @@ const TLS_PATH: &str = "gnutlscli_path";
 const TLS_INSECURE: &str = "ssl_insecure";
 
 /// The options that decide how the device is reached.
-const ALWAYS_SAID: &[&str] = &["ssh", "secure", SSH_OPTIONS, TLS_INSECURE];
+const EXPLICIT_OPTIONS: &[&str] = &["ssh", "secure", SSH_OPTIONS, TLS_INSECURE];
 
 /// The options with which OpenSSH accepts the unknown host key of a lab device, and does not store it.
 const LAB_HOST: &str = "-o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no";
 
 /// The protocol of a device with a command line or a menu.
 #[derive(Debug)]
-struct Console {
+struct ConsoleProtocol {
     /// The carrier of each endpoint.
     carriers: Vec<ConsoleCarrier>,
     /// The description of the first endpoint, or `None` for a replayed transcript.
     face: Option<ConsoleFace>,
     /// The options that an operator gives any agent for this device.
-    configured: Options,
+    configured: AgentOptions,
 }
 
 /// Returns the protocol if the device is a console.
-pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
+pub(super) fn detect(spec: &DeviceSpec) -> Option<BoxedProtocol> {
     let first = spec.faces.first()?;
     Some(Box::new(match first.downcast_ref::<ConsoleFace>() {
-        Some(face) => Console {
+        Some(face) => ConsoleProtocol {
             carriers: spec.faces.iter().filter_map(|face| face.carrier()).collect(),
             face: Some(face.clone()),
             configured: spec.options.clone(),
         },
         // A replayed transcript takes whatever options its session shows.
-        None => Console { carriers: vec![first.carrier()?], face: None, configured: Options::new() },
+        None => {
+            ConsoleProtocol { carriers: vec![first.carrier()?], face: None, configured: AgentOptions::new() }
+        }
     }))
 }
 
-impl Protocol for Console {
-    fn ways(&self, metadata: &Advert) -> Vec<Options> {
-        let mut ways = ways(&self.carriers, metadata);
+impl DeviceProtocol for ConsoleProtocol {
+    fn connection_options(&self, metadata: &AgentMetadata) -> Vec<AgentOptions> {
+        let mut ways = connection_options(&self.carriers, metadata);
         for way in &mut ways {
             way.extend(self.configured.clone());
-            *way = known(metadata, std::mem::take(way));
+            *way = keep_listed(metadata, std::mem::take(way));
         }
         ways
     }
 
-    fn face(&self, spec: &DeviceSpec, options: &Options) -> usize {
+    fn face(&self, spec: &DeviceSpec, options: &AgentOptions) -> usize {
         let is_secure = SECURE.iter().any(|key| options.get(*key).is_some_and(|value| value == "1"));
         let carrier = if is_secure { ConsoleCarrier::Ssh } else { ConsoleCarrier::Telnet };
         spec.faces.iter().position(|face| face.carrier() == Some(carrier)).unwrap_or(0)
@@ -74,31 +76,31 @@ impl Protocol for Console {
         }
     }
 
-    fn variants(&self, metadata: &Advert) -> Vec<Variant> {
-        sayable(metadata, variants(&self.carriers, metadata))
+    fn variants(&self, metadata: &AgentMetadata) -> Vec<OptionVariant> {
+        keep_supported(metadata, variants(&self.carriers, metadata))
     }
 
-    fn always_said(&self) -> &'static [&'static str] {
-        ALWAYS_SAID
+    fn explicit_options(&self) -> &'static [&'static str] {
+        EXPLICIT_OPTIONS
     }
 
-    fn wrong_logins(&self, metadata: &Advert) -> Vec<(Login, Options)> {
+    fn wrong_logins(&self, metadata: &AgentMetadata) -> Vec<(LoginKind, AgentOptions)> {
         let logins = self.face.iter().flat_map(wrong_logins);
         logins.map(|login| (login, self.options(metadata))).collect()
     }
 
-    fn essence(&self, transcript: &Transcript) -> Option<Transcript> {
-        is_ours(transcript).then(|| transcript.clone())
+    fn reduce_transcript(&self, transcript: &Transcript) -> Option<Transcript> {
+        is_from_builtin(transcript).then(|| transcript.clone())
     }
 
-    fn effort(&self, spec: &DeviceSpec, _by_name: bool) -> Effort {
-        effort(spec.plant.plugs.len())
+    fn exchange_counts(&self, spec: &DeviceSpec, _by_name: bool) -> ExchangeCounts {
+        exchange_counts(spec.plant.plugs.len())
     }
 }
 
 /// Returns the options for each carrier that this agent supports, in the device's order. If it supports none,
 /// returns those for the first carrier.
-fn ways(carriers: &[ConsoleCarrier], metadata: &Advert) -> Vec<Options> {
+fn connection_options(carriers: &[ConsoleCarrier], metadata: &AgentMetadata) -> Vec<AgentOptions> {
     let has = |key: &str| metadata.parameters.contains_key(key);
     let can = |carrier: &&ConsoleCarrier| match carrier {
         ConsoleCarrier::Telnet => has(TELNET_PATH),
@@ -109,7 +111,7 @@ fn ways(carriers: &[ConsoleCarrier], metadata: &Advert) -> Vec<Options> {
         | ConsoleCarrier::Http
         | ConsoleCarrier::Https => false,
     };
-    let mut ways: Vec<Options> =
+    let mut ways: Vec<AgentOptions> =
         carriers.iter().filter(can).map(|carrier| options(*carrier, metadata)).collect();
     if ways.is_empty() {
         ways.extend(carriers.first().map(|carrier| options(*carrier, metadata)));
@@ -118,16 +120,16 @@ fn ways(carriers: &[ConsoleCarrier], metadata: &Advert) -> Vec<Options> {
 }
 
 /// Returns the other carriers, each as a change of the usual options.
-fn variants(carriers: &[ConsoleCarrier], metadata: &Advert) -> Vec<Variant> {
-    let others = ways(carriers, metadata).into_iter().skip(1);
-    let known = || ALWAYS_SAID.iter().filter(|key| metadata.parameters.contains_key(**key));
+fn variants(carriers: &[ConsoleCarrier], metadata: &AgentMetadata) -> Vec<OptionVariant> {
+    let others = connection_options(carriers, metadata).into_iter().skip(1);
+    let known = || EXPLICIT_OPTIONS.iter().filter(|key| metadata.parameters.contains_key(**key));
     others.map(|way| known().map(|key| (*key, way.get(*key).cloned())).collect()).collect()
 }
 
 /// Returns the options that select a carrier. For SSH they include the lab's options for OpenSSH and the
 /// agent's default ones, except those that OpenSSH has dropped.
-fn options(carrier: ConsoleCarrier, metadata: &Advert) -> Options {
-    let mut options = Options::new();
+fn options(carrier: ConsoleCarrier, metadata: &AgentMetadata) -> AgentOptions {
+    let mut options = AgentOptions::new();
     if carrier == ConsoleCarrier::Tls {
         options.insert(TLS_INSECURE.to_owned(), "1".to_owned());
     }
@@ -157,13 +159,13 @@ fn host(face: &ConsoleFace, address: &str) -> (String, String) {
 }
 
 /// Returns the logins that must fail, which depend on what the console asks for.
-fn wrong_logins(face: &ConsoleFace) -> Vec<Login> {
+fn wrong_logins(face: &ConsoleFace) -> Vec<LoginKind> {
     match &face.console.login {
-        Some(login) if login.user.is_some() => vec![Login::WrongPassword, Login::UnknownUser],
+        Some(login) if login.user.is_some() => vec![LoginKind::WrongPassword, LoginKind::UnknownUser],
         // The console asks only for a password.
-        Some(_) => vec![Login::WrongPassword],
-        None if face.carrier == ConsoleCarrier::Ssh || is_by_command(face) => {
-            vec![Login::WrongPassword, Login::UnknownUser]
+        Some(_) => vec![LoginKind::WrongPassword],
+        None if face.carrier == ConsoleCarrier::Ssh || has_login_command(face) => {
+            vec![LoginKind::WrongPassword, LoginKind::UnknownUser]
         }
         None => Vec::new(),
     }
@@ -171,19 +173,19 @@ fn wrong_logins(face: &ConsoleFace) -> Vec<Login> {
 
 /// Returns whether a built-in agent made the transcript. Other agents send different lines for the same
 /// action.
-fn is_ours(transcript: &Transcript) -> bool {
+fn is_from_builtin(transcript: &Transcript) -> bool {
     let version = transcript.header.speaker.as_ref().and_then(|speaker| speaker.version.as_deref());
-    version.is_some_and(|version| version.starts_with(Agent::OURS))
+    version.is_some_and(|version| version.starts_with(Agent::BUILTIN_PREFIX))
 }
 
 /// Returns whether the console has a command for logging in.
-fn is_by_command(face: &ConsoleFace) -> bool {
+fn has_login_command(face: &ConsoleFace) -> bool {
     face.console.modes.iter().flat_map(|mode| &mode.commands).any(|command| command.login)
 }
 
 /// Returns the numbers of exchanges. A query needs a login and one command for each level of a menu. For a
 /// list, some agents query each plug.
-fn effort(plugs: usize) -> Effort {
+fn exchange_counts(plugs: usize) -> ExchangeCounts {
     let plugs = u32::try_from(plugs).unwrap_or(u32::MAX);
-    Effort { ask: 8, list: plugs.saturating_add(8), by_power_timeout: false }
+    ExchangeCounts { ask: 8, list: plugs.saturating_add(8), by_power_timeout: false }
 }

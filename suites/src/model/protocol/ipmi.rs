@@ -7,36 +7,39 @@ use fencelab_devices::IpmiFace;
 use fencelab_devices::Privilege;
 use fencelab_transcript::{Body, Kind, Map, Transcript};
 
-use super::{Credentials, Link, Options, Protocol, USER, Variant, known, password, sayable};
+use super::{
+    AgentOptions, BoxedProtocol, DeviceProtocol, LoginOptions, OptionVariant, USER, keep_listed,
+    keep_supported, password,
+};
 use crate::model::account::Account;
-use crate::model::case::{Case, Login};
-use crate::model::metadata::Advert;
+use crate::model::case::{Case, LoginKind};
+use crate::model::metadata::AgentMetadata;
 
 const PRIVILEGE: &str = "privlvl";
 
 /// The protocol of a BMC, with its description unless it is a replayed transcript.
 #[derive(Debug)]
-struct Ipmi(Option<Arc<IpmiFace>>);
+struct IpmiProtocol(Option<Arc<IpmiFace>>);
 
 /// Returns the protocol if the device is a BMC.
-pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
+pub(super) fn detect(spec: &DeviceSpec) -> Option<BoxedProtocol> {
     let face = spec.faces.first()?;
     // A replayed transcript has no description.
-    (face.protocol() == "ipmi").then(|| -> Link { Box::new(Ipmi(face.downcast_arc())) })
+    (face.protocol() == "ipmi").then(|| -> BoxedProtocol { Box::new(IpmiProtocol(face.downcast_arc())) })
 }
 
 /// Returns the protocol of a BMC without a description.
 #[cfg(test)]
-pub(crate) fn any() -> Link {
-    Box::new(Ipmi(None))
+pub(crate) fn any() -> BoxedProtocol {
+    Box::new(IpmiProtocol(None))
 }
 
-impl Protocol for Ipmi {
-    fn ways(&self, metadata: &Advert) -> Vec<Options> {
-        vec![known(metadata, self.0.as_deref().map(options).unwrap_or_default())]
+impl DeviceProtocol for IpmiProtocol {
+    fn connection_options(&self, metadata: &AgentMetadata) -> Vec<AgentOptions> {
+        vec![keep_listed(metadata, self.0.as_deref().map(options).unwrap_or_default())]
     }
 
-    fn brisk(&self) -> &'static [(&'static str, &'static str)] {
+    fn short_timeouts(&self) -> &'static [(&'static str, &'static str)] {
         // How long ipmitool waits for an answer.
         &[("ipmitool_timeout", "1")]
     }
@@ -45,41 +48,41 @@ impl Protocol for Ipmi {
         &["cipher"]
     }
 
-    fn variants(&self, metadata: &Advert) -> Vec<Variant> {
-        sayable(metadata, self.0.as_deref().map(variants).unwrap_or_default())
+    fn variants(&self, metadata: &AgentMetadata) -> Vec<OptionVariant> {
+        keep_supported(metadata, self.0.as_deref().map(variants).unwrap_or_default())
     }
 
-    fn always_said(&self) -> &'static [&'static str] {
+    fn explicit_options(&self) -> &'static [&'static str] {
         // These options decide the kind of session.
         &["lanplus"]
     }
 
-    fn wrong_logins(&self, metadata: &Advert) -> Vec<(Login, Options)> {
-        let low = metadata.parameters.contains_key(PRIVILEGE).then_some(Login::LowPrivilege);
-        let logins = [Login::WrongPassword, Login::UnknownUser].into_iter().chain(low);
+    fn wrong_logins(&self, metadata: &AgentMetadata) -> Vec<(LoginKind, AgentOptions)> {
+        let low = metadata.parameters.contains_key(PRIVILEGE).then_some(LoginKind::LowPrivilege);
+        let logins = [LoginKind::WrongPassword, LoginKind::UnknownUser].into_iter().chain(low);
         logins.map(|login| (login, self.options(metadata))).collect()
     }
 
-    fn credentials(&self, case: &Case, account: &Account, script: &str) -> Credentials {
-        let told = account.as_told(case.login);
+    fn credentials(&self, case: &Case, account: &Account, script: &str) -> LoginOptions {
+        let told = account.for_login(case.login);
         let mut credentials = vec![(USER, told.user), password(case.mode, told.password, script)];
-        if case.login == Login::LowPrivilege {
+        if case.login == LoginKind::LowPrivilege {
             // The right account, asking for less than power control needs.
             credentials.push((&[PRIVILEGE], "user".to_owned()));
         }
         credentials
     }
 
-    fn detour(&self, plug: &str) -> Option<(&'static [&'static str], String)> {
-        detour(self.0.as_deref()?, plug)
+    fn controller_option(&self, plug: &str) -> Option<(&'static [&'static str], String)> {
+        controller_option(self.0.as_deref()?, plug)
     }
 
-    fn shown(&self, opened: &Map) -> Vec<(String, String)> {
-        shown(opened)
+    fn recorded_options(&self, opened: &Map) -> Vec<(String, String)> {
+        recorded_options(opened)
     }
 
-    fn essence(&self, transcript: &Transcript) -> Option<Transcript> {
-        Some(essence(transcript))
+    fn reduce_transcript(&self, transcript: &Transcript) -> Option<Transcript> {
+        Some(reduce_transcript(transcript))
     }
 
     fn is_transient(&self, error: &str) -> bool {
@@ -87,7 +90,7 @@ impl Protocol for Ipmi {
         error == "node-busy"
     }
 
-    fn redacted(&self) -> &'static [&'static str] {
+    fn redacted_parts(&self) -> &'static [&'static str] {
         // Codes that prove a password can be attacked offline.
         &["rmcp+.data"]
     }
@@ -95,7 +98,7 @@ impl Protocol for Ipmi {
 
 /// Returns the option that addresses a node of a chassis on its internal bus. A node that does not exist gets
 /// an unused address.
-fn detour(face: &IpmiFace, plug: &str) -> Option<(&'static [&'static str], String)> {
+fn controller_option(face: &IpmiFace, plug: &str) -> Option<(&'static [&'static str], String)> {
     if face.nodes.is_empty() {
         return None;
     }
@@ -106,8 +109,8 @@ fn detour(face: &IpmiFace, plug: &str) -> Option<(&'static [&'static str], Strin
 }
 
 /// Returns the options that an operator must give any agent to reach this BMC at all.
-fn options(face: &IpmiFace) -> Options {
-    let mut options = Options::new();
+fn options(face: &IpmiFace) -> AgentOptions {
+    let mut options = AgentOptions::new();
     options.insert("lanplus".to_owned(), if face.v20 { "1" } else { "0" }.to_owned());
     // If a BMC does not list its cipher suites, each query costs ipmitool 14 s, so operators name a suite.
     if face.v20 && !face.answers_cipher_suites {
@@ -124,7 +127,7 @@ fn options(face: &IpmiFace) -> Options {
 }
 
 /// Returns the variants for the other kind of session, and for each cipher suite that is worth trying.
-fn variants(face: &IpmiFace) -> Vec<Variant> {
+fn variants(face: &IpmiFace) -> Vec<OptionVariant> {
     let mut variants = Vec::new();
     if face.v15 && face.v20 {
         variants.push(vec![("lanplus", Some("0".to_owned()))]);
@@ -137,7 +140,7 @@ fn variants(face: &IpmiFace) -> Vec<Variant> {
 }
 
 /// Returns the options for the IPMI version and the cipher suite of a recorded session.
-fn shown(opened: &Map) -> Vec<(String, String)> {
+fn recorded_options(opened: &Map) -> Vec<(String, String)> {
     let mut options = Vec::new();
     if let Some(version) = opened.get("version").and_then(serde_json::Value::as_str) {
         options.push(("lanplus".to_owned(), if version.starts_with('2') { "1" } else { "0" }.to_owned()));
@@ -150,7 +153,7 @@ fn shown(opened: &Map) -> Vec<(String, String)> {
 
 /// Reduces a transcript to one session with the status queries, the commands and their answers. ipmitool
 /// sends many other requests, and opens a session for each call.
-fn essence(transcript: &Transcript) -> Transcript {
+fn reduce_transcript(transcript: &Transcript) -> Transcript {
     let about_power = |value: &serde_json::Value| {
         let number = |key: &str| value.get(key).and_then(serde_json::Value::as_u64);
         // Get Chassis Status and Chassis Control (IPMI 2.0, 28.2 and 28.3).
@@ -188,7 +191,7 @@ mod tests {
 
     use fencelab_devices::DeviceSpec;
 
-    use super::super::of;
+    use super::super::for_device;
 
     fn detours(face: &str, plugs: &[&str]) -> Vec<Option<String>> {
         let toml = format!(
@@ -196,8 +199,8 @@ mod tests {
              [plant]\nplugs = {{ count = 2 }}\n[face.ipmi]\n{face}\n"
         );
         let spec = DeviceSpec::parse(Path::new("device.toml"), &toml, Path::new(".")).expect("a description");
-        let protocol = of(&spec);
-        plugs.iter().map(|plug| protocol.detour(plug).map(|(_, address)| address)).collect()
+        let protocol = for_device(&spec);
+        plugs.iter().map(|plug| protocol.controller_option(plug).map(|(_, address)| address)).collect()
     }
 
     #[test]

@@ -5,46 +5,46 @@ use std::sync::Arc;
 
 use fencelab_devices::{DeviceSpec, RedfishFace};
 
-use super::{Link, Options, Protocol, Variant, known, sayable};
-use crate::model::metadata::Advert;
-use crate::model::time_limits::Effort;
+use super::{AgentOptions, BoxedProtocol, DeviceProtocol, OptionVariant, keep_listed, keep_supported};
+use crate::model::metadata::AgentMetadata;
+use crate::model::time_limits::ExchangeCounts;
 
 /// The option that names a system by its address.
 const SYSTEM: &str = "systems_uri";
 
 /// The protocol of a Redfish service.
 #[derive(Debug)]
-struct Redfish {
+struct RedfishProtocol {
     /// The address of each plug's system.
     systems: BTreeMap<String, String>,
 }
 
 /// Returns the protocol if the device is a Redfish service.
-pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
+pub(super) fn detect(spec: &DeviceSpec) -> Option<BoxedProtocol> {
     let face: Arc<RedfishFace> = spec.faces.first()?.downcast_arc()?;
     let plugs = spec.plant.plugs.iter().enumerate();
     let systems = plugs.filter_map(|(plug, (name, _))| Some((name.clone(), face.system_uri(plug)?)));
-    Some(Box::new(Redfish { systems: systems.collect() }))
+    Some(Box::new(RedfishProtocol { systems: systems.collect() }))
 }
 
-impl Protocol for Redfish {
-    fn ways(&self, metadata: &Advert) -> Vec<Options> {
+impl DeviceProtocol for RedfishProtocol {
+    fn connection_options(&self, metadata: &AgentMetadata) -> Vec<AgentOptions> {
         // The certificate of a device in a lab is not signed by a trusted authority.
-        vec![known(metadata, Options::from([("ssl_insecure".to_owned(), "1".to_owned())]))]
+        vec![keep_listed(metadata, AgentOptions::from([("ssl_insecure".to_owned(), "1".to_owned())]))]
     }
 
-    fn variants(&self, metadata: &Advert) -> Vec<Variant> {
+    fn variants(&self, metadata: &AgentMetadata) -> Vec<OptionVariant> {
         // An operator who knows the system names it.
         let only = self.systems.values().next().filter(|_| self.systems.len() == 1);
-        sayable(metadata, only.map(|uri| vec![(SYSTEM, Some(uri.clone()))]).into_iter().collect())
+        keep_supported(metadata, only.map(|uri| vec![(SYSTEM, Some(uri.clone()))]).into_iter().collect())
     }
 
-    fn effort(&self, _: &DeviceSpec, _by_name: bool) -> Effort {
+    fn exchange_counts(&self, _: &DeviceSpec, _by_name: bool) -> ExchangeCounts {
         // The requests are the root, the list of systems, the system, and its chassis.
-        Effort { ask: 4, list: 4, by_power_timeout: false }
+        ExchangeCounts { ask: 4, list: 4, by_power_timeout: false }
     }
 
-    fn detour(&self, plug: &str) -> Option<(&'static [&'static str], String)> {
+    fn controller_option(&self, plug: &str) -> Option<(&'static [&'static str], String)> {
         // Operators do not name the system if the service has only one.
         if self.systems.len() < 2 {
             return None;

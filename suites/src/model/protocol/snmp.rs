@@ -12,11 +12,13 @@ use fencelab_devices::SnmpFace;
 use fencelab_devices::SnmpV3User;
 use fencelab_transcript::Map;
 
-use super::{Credentials, Link, Options, Protocol, USER, Variant, password, sayable};
+use super::{
+    AgentOptions, BoxedProtocol, DeviceProtocol, LoginOptions, OptionVariant, USER, keep_supported, password,
+};
 use crate::model::account::Account;
-use crate::model::case::{Case, Login, Mode};
-use crate::model::metadata::Advert;
-use crate::model::time_limits::Effort;
+use crate::model::case::{Case, LoginKind, OptionMode};
+use crate::model::metadata::AgentMetadata;
+use crate::model::time_limits::ExchangeCounts;
 
 const VERSION: &str = "snmp_version";
 const LEVEL: &str = "snmp_sec_level";
@@ -42,34 +44,34 @@ const KEYS: [&str; 5] = [VERSION, LEVEL, AUTH, PRIVACY, USERNAME];
 
 /// The protocol of an SNMP device, with its description unless it is a replayed transcript.
 #[derive(Debug)]
-struct Snmp(Option<Arc<SnmpFace>>);
+struct SnmpProtocol(Option<Arc<SnmpFace>>);
 
 /// Returns the protocol if the device speaks SNMP.
-pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
+pub(super) fn detect(spec: &DeviceSpec) -> Option<BoxedProtocol> {
     let face = spec.faces.first()?;
     // A replayed transcript has no description.
-    (face.protocol() == "snmp").then(|| -> Link { Box::new(Snmp(face.downcast_arc())) })
+    (face.protocol() == "snmp").then(|| -> BoxedProtocol { Box::new(SnmpProtocol(face.downcast_arc())) })
 }
 
-impl Protocol for Snmp {
-    fn ways(&self, metadata: &Advert) -> Vec<Options> {
-        self.0.as_deref().map_or_else(|| vec![Options::new()], |face| ways(face, metadata))
+impl DeviceProtocol for SnmpProtocol {
+    fn connection_options(&self, metadata: &AgentMetadata) -> Vec<AgentOptions> {
+        self.0.as_deref().map_or_else(|| vec![AgentOptions::new()], |face| connection_options(face, metadata))
     }
 
-    fn variants(&self, metadata: &Advert) -> Vec<Variant> {
-        sayable(metadata, self.0.as_deref().map(|face| variants(face, metadata)).unwrap_or_default())
+    fn variants(&self, metadata: &AgentMetadata) -> Vec<OptionVariant> {
+        keep_supported(metadata, self.0.as_deref().map(|face| variants(face, metadata)).unwrap_or_default())
     }
 
-    fn always_said(&self) -> &'static [&'static str] {
+    fn explicit_options(&self) -> &'static [&'static str] {
         // These options decide how the device is reached.
         &[VERSION, "community"]
     }
 
-    fn wrong_logins(&self, metadata: &Advert) -> Vec<(Login, Options)> {
+    fn wrong_logins(&self, metadata: &AgentMetadata) -> Vec<(LoginKind, AgentOptions)> {
         self.0.as_deref().map(|face| wrong_logins(face, metadata)).unwrap_or_default()
     }
 
-    fn credentials(&self, case: &Case, account: &Account, script: &str) -> Credentials {
+    fn credentials(&self, case: &Case, account: &Account, script: &str) -> LoginOptions {
         credentials(self.0.as_deref(), case, account, script)
     }
 
@@ -78,32 +80,32 @@ impl Protocol for Snmp {
         matches!(error, "gen-err" | "resource-unavailable")
     }
 
-    fn shown(&self, opened: &Map) -> Vec<(String, String)> {
-        shown(opened)
+    fn recorded_options(&self, opened: &Map) -> Vec<(String, String)> {
+        recorded_options(opened)
     }
 
-    fn effort(&self, spec: &DeviceSpec, by_name: bool) -> Effort {
-        effort(spec.plant.plugs.iter().map(|(plug, _)| plug), by_name)
+    fn exchange_counts(&self, spec: &DeviceSpec, by_name: bool) -> ExchangeCounts {
+        exchange_counts(spec.plant.plugs.iter().map(|(plug, _)| plug), by_name)
     }
 }
 
 /// Returns the options for the best session of each SNMP version. The fence agent's default version comes
 /// first, or else v2c.
-fn ways(face: &SnmpFace, metadata: &Advert) -> Vec<Options> {
+fn connection_options(face: &SnmpFace, metadata: &AgentMetadata) -> Vec<AgentOptions> {
     let usual = metadata.parameters.get(VERSION).and_then(|parameter| parameter.default.as_deref());
     let mut versions = vec!["2c", "3", "1"];
     // The sort is stable: the usual version comes first, and the others keep their order.
     versions.sort_by_key(|version| usual != Some(*version));
-    let mut ways: Vec<Options> = Vec::new();
+    let mut ways: Vec<AgentOptions> = Vec::new();
     for version in versions {
         let sessions = sessions(face, version);
-        ways.extend(sessions.into_iter().find(|way| can_say(metadata, way)));
+        ways.extend(sessions.into_iter().find(|way| is_supported(metadata, way)));
     }
     ways
 }
 
 /// Returns the options for every session with write access that a version allows, the best one first.
-fn sessions(face: &SnmpFace, version: &str) -> Vec<Options> {
+fn sessions(face: &SnmpFace, version: &str) -> Vec<AgentOptions> {
     if !face.versions.iter().any(|known| known.to_string() == version) {
         return Vec::new();
     }
@@ -111,16 +113,16 @@ fn sessions(face: &SnmpFace, version: &str) -> Vec<Options> {
         return face.users.iter().filter(|user| user.access.write).flat_map(levels).collect();
     }
     let may = face.communities.iter().any(|community| community.name == LAB && community.access.write);
-    let way = Options::from([(VERSION.to_owned(), version.to_owned())]);
+    let way = AgentOptions::from([(VERSION.to_owned(), version.to_owned())]);
     if may { vec![way] } else { Vec::new() }
 }
 
 /// Returns the options for each security level that a user may use, the highest first.
-fn levels(user: &SnmpV3User) -> Vec<Options> {
+fn levels(user: &SnmpV3User) -> Vec<AgentOptions> {
     let mut levels = Vec::new();
     let least = user.level.to_string();
     let base = || {
-        let mut options = Options::from([(VERSION.to_owned(), "3".to_owned())]);
+        let mut options = AgentOptions::from([(VERSION.to_owned(), "3".to_owned())]);
         if user.name != LAB {
             options.insert(USERNAME.to_owned(), user.name.clone());
         }
@@ -149,7 +151,7 @@ fn levels(user: &SnmpV3User) -> Vec<Options> {
 }
 
 /// Returns whether an agent has these options, and accepts each of their values.
-fn can_say(metadata: &Advert, options: &Options) -> bool {
+fn is_supported(metadata: &AgentMetadata, options: &AgentOptions) -> bool {
     options.iter().all(|(key, value)| {
         let parameter = metadata.parameters.get(key).or_else(|| {
             // `login` is the older name of `username`.
@@ -163,10 +165,10 @@ fn can_say(metadata: &Advert, options: &Options) -> bool {
 }
 
 /// Returns a variant for each version, user and security level, and one with `missing_as_off`.
-fn variants(face: &SnmpFace, metadata: &Advert) -> Vec<Variant> {
+fn variants(face: &SnmpFace, metadata: &AgentMetadata) -> Vec<OptionVariant> {
     let all = ["2c", "3", "1"].into_iter().flat_map(|version| sessions(face, version));
-    let all = all.filter(|way| can_say(metadata, way));
-    let mut variants: Vec<Variant> =
+    let all = all.filter(|way| is_supported(metadata, way));
+    let mut variants: Vec<OptionVariant> =
         all.map(|way| KEYS.into_iter().map(|key| (key, way.get(key).cloned())).collect()).collect();
     // A device with many plugs can report that a plug does not exist.
     variants.push(vec![("missing_as_off", Some("1".to_owned()))]);
@@ -175,20 +177,20 @@ fn variants(face: &SnmpFace, metadata: &Advert) -> Vec<Variant> {
 
 /// Returns the logins that must fail, each with its options: a wrong community or passphrase, an unknown
 /// user, and read-only accounts.
-fn wrong_logins(face: &SnmpFace, metadata: &Advert) -> Vec<(Login, Options)> {
+fn wrong_logins(face: &SnmpFace, metadata: &AgentMetadata) -> Vec<(LoginKind, AgentOptions)> {
     let mut logins = Vec::new();
-    for way in ways(face, metadata) {
+    for way in connection_options(face, metadata) {
         let is_v3 = way.get(VERSION).is_some_and(|version| version == "3");
-        logins.push((Login::WrongPassword, way.clone()));
+        logins.push((LoginKind::WrongPassword, way.clone()));
         if is_v3 {
-            logins.push((Login::UnknownUser, way.clone()));
+            logins.push((LoginKind::UnknownUser, way.clone()));
         }
         if is_v3 {
             if let Some(way) = face.users.iter().filter(|user| !user.access.write).flat_map(levels).next() {
-                logins.extend(can_say(metadata, &way).then_some((Login::LowPrivilege, way)));
+                logins.extend(is_supported(metadata, &way).then_some((LoginKind::LowPrivilege, way)));
             }
-        } else if read_only(face).is_some() {
-            logins.push((Login::LowPrivilege, way));
+        } else if read_only_community(face).is_some() {
+            logins.push((LoginKind::LowPrivilege, way));
         }
     }
     // v1 and v2c behave the same here, so one of them is enough.
@@ -201,21 +203,21 @@ fn wrong_logins(face: &SnmpFace, metadata: &Advert) -> Vec<(Login, Options)> {
 }
 
 /// Returns a community that may only read.
-fn read_only(face: &SnmpFace) -> Option<&str> {
+fn read_only_community(face: &SnmpFace) -> Option<&str> {
     let mut communities = face.communities.iter().filter(|community| !community.access.write);
     communities.find(|community| community.name != LAB).map(|community| community.name.as_str())
 }
 
 /// Returns the options with which the agent of a case logs in, for the version that its options name.
-fn credentials(face: Option<&SnmpFace>, case: &Case, account: &Account, script: &str) -> Credentials {
-    let told = account.as_told(case.login);
+fn credentials(face: Option<&SnmpFace>, case: &Case, account: &Account, script: &str) -> LoginOptions {
+    let told = account.for_login(case.login);
     let option = |key: &str| case.options.get(key).map(String::as_str);
     if option(VERSION) != Some("3") {
-        let low = face.and_then(read_only).filter(|_| case.login == Login::LowPrivilege);
+        let low = face.and_then(read_only_community).filter(|_| case.login == LoginKind::LowPrivilege);
         return vec![(COMMUNITY, low.map_or(told.password, str::to_owned))];
     }
     // The options may name another user of the device. A deliberately unknown user takes precedence.
-    let user = option(USERNAME).filter(|_| case.login != Login::UnknownUser);
+    let user = option(USERNAME).filter(|_| case.login != LoginKind::UnknownUser);
     let mut credentials = vec![(USER, user.map_or(told.user, str::to_owned))];
     let level = option(LEVEL).unwrap_or_default();
     if level.eq_ignore_ascii_case("authNoPriv") || level.eq_ignore_ascii_case("authPriv") {
@@ -223,15 +225,15 @@ fn credentials(face: Option<&SnmpFace>, case: &Case, account: &Account, script: 
     }
     if level.eq_ignore_ascii_case("authPriv") {
         credentials.push(match case.mode {
-            Mode::Stdin => (PRIV_PASSWORD, told.password),
-            Mode::Argv => (PRIV_PASSWORD_SCRIPT, script.to_owned()),
+            OptionMode::Stdin => (PRIV_PASSWORD, told.password),
+            OptionMode::Argv => (PRIV_PASSWORD_SCRIPT, script.to_owned()),
         });
     }
     credentials
 }
 
 /// Returns the options for the version of a recorded session, and for v3 also its user, level and protocols.
-fn shown(opened: &Map) -> Vec<(String, String)> {
+fn recorded_options(opened: &Map) -> Vec<(String, String)> {
     let text = |key: &str| opened.get(key).and_then(serde_json::Value::as_str);
     let parts = [(VERSION, "version"), (LEVEL, "level"), (AUTH, "auth"), (PRIVACY, "privacy")];
     let mut options: Vec<(String, String)> = parts
@@ -246,12 +248,12 @@ fn shown(opened: &Map) -> Vec<(String, String)> {
 /// Returns the numbers of exchanges. For one query, an agent asks for the engine, the kind of device, perhaps
 /// the plug with a given name, and then the plug's state. Each exchange is limited by the login and shell
 /// timeouts. A list takes up to three walks over all plugs.
-fn effort<'a>(plugs: impl Iterator<Item = &'a String> + Clone, by_name: bool) -> Effort {
+fn exchange_counts<'a>(plugs: impl Iterator<Item = &'a String> + Clone, by_name: bool) -> ExchangeCounts {
     let count = u32::try_from(plugs.clone().count()).unwrap_or(u32::MAX);
     // `2:8` is a number to some agents, and a name to look for to others.
     let is_number = |plug: &String| plug.chars().all(|c| c.is_ascii_digit() || c == '.');
     let look_up = if !by_name && plugs.clone().all(is_number) { 0 } else { count };
-    Effort {
+    ExchangeCounts {
         ask: look_up.saturating_add(4),
         list: count.saturating_add(2).saturating_mul(3),
         by_power_timeout: false,
@@ -265,7 +267,11 @@ mod tests {
     use super::*;
     use crate::model::case::Action;
 
-    fn credentials_of(options: &[(&str, &str)], mode: Mode, login: Login) -> Vec<(&'static str, String)> {
+    fn credentials_of(
+        options: &[(&str, &str)],
+        mode: OptionMode,
+        login: LoginKind,
+    ) -> Vec<(&'static str, String)> {
         let mut case = Case::healthy("v/m", "a", Action::Off, "1", Power::On);
         case.options = options.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
         (case.mode, case.login) = (mode, login);
@@ -276,39 +282,39 @@ mod tests {
 
     #[test]
     fn the_password_is_the_community_and_both_passphrases() {
-        let v2c = credentials_of(&[("snmp_version", "2c")], Mode::Stdin, Login::Right);
+        let v2c = credentials_of(&[("snmp_version", "2c")], OptionMode::Stdin, LoginKind::Right);
         assert_eq!(v2c, [("community", "abc".to_owned())]);
         let v3 = [("snmp_version", "3"), ("snmp_sec_level", "authPriv")];
-        let by_stdin = credentials_of(&v3, Mode::Stdin, Login::Right);
+        let by_stdin = credentials_of(&v3, OptionMode::Stdin, LoginKind::Right);
         let wanted = [("username", "lab"), ("password", "abc"), ("snmp_priv_passwd", "abc")];
         assert_eq!(by_stdin, wanted.map(|(key, value)| (key, value.to_owned())));
-        let by_argv = credentials_of(&v3, Mode::Argv, Login::Right);
+        let by_argv = credentials_of(&v3, OptionMode::Argv, LoginKind::Right);
         let wanted =
             [("username", "lab"), ("password_script", "/tmp/pw"), ("snmp_priv_passwd_script", "/tmp/pw")];
         assert_eq!(by_argv, wanted.map(|(key, value)| (key, value.to_owned())));
         let open = credentials_of(
             &[("snmp_version", "3"), ("snmp_sec_level", "noAuthNoPriv")],
-            Mode::Stdin,
-            Login::Right,
+            OptionMode::Stdin,
+            LoginKind::Right,
         );
         assert_eq!(open, [("username", "lab".to_owned())]);
     }
 
     #[test]
     fn wrong_on_purpose() {
-        let wrong = credentials_of(&[("snmp_version", "1")], Mode::Stdin, Login::WrongPassword);
+        let wrong = credentials_of(&[("snmp_version", "1")], OptionMode::Stdin, LoginKind::WrongPassword);
         assert_eq!(wrong, [("community", "cba".to_owned())]);
         let v3 = [("snmp_version", "3"), ("snmp_sec_level", "authNoPriv"), ("username", "reader")];
-        let unknown = credentials_of(&v3, Mode::Stdin, Login::UnknownUser);
+        let unknown = credentials_of(&v3, OptionMode::Stdin, LoginKind::UnknownUser);
         assert_eq!(unknown[0], ("username", "nobody-here".to_owned()));
-        let low = credentials_of(&v3, Mode::Stdin, Login::LowPrivilege);
+        let low = credentials_of(&v3, OptionMode::Stdin, LoginKind::LowPrivilege);
         assert_eq!(low[0], ("username", "reader".to_owned()));
     }
 
     #[test]
     fn a_recorded_session_shows_its_options() {
         let opened = serde_json::json!({"version": "3", "user": "lab", "level": "authPriv", "auth": "SHA", "privacy": "AES"});
-        let shown = shown(opened.as_object().unwrap());
+        let shown = recorded_options(opened.as_object().unwrap());
         let wanted = [
             ("snmp_version", "3"),
             ("snmp_sec_level", "authPriv"),
@@ -318,7 +324,7 @@ mod tests {
         assert_eq!(shown, wanted.map(|(key, value)| (key.to_owned(), value.to_owned())));
         let community = serde_json::json!({"version": "2c", "access": 1});
         assert_eq!(
-            super::shown(community.as_object().unwrap()),
+            super::recorded_options(community.as_object().unwrap()),
             [("snmp_version".to_owned(), "2c".to_owned())]
         );
     }
@@ -326,10 +332,10 @@ mod tests {
     #[test]
     fn names_must_be_looked_up_and_numbers_not() {
         let plugs = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
-        assert_eq!(effort(plugs(&["1", "2"]).iter(), false).ask, 4);
-        assert_eq!(effort(plugs(&["1", "2"]).iter(), true).ask, 6);
-        assert_eq!(effort(plugs(&["1", "1.2.3"]).iter(), false).ask, 4);
-        assert_eq!(effort(plugs(&["1:1", "1:2"]).iter(), false).ask, 6);
-        assert_eq!(effort(plugs(&["Gi0/1", "Gi0/2", "Gi0/3"]).iter(), false).ask, 7);
+        assert_eq!(exchange_counts(plugs(&["1", "2"]).iter(), false).ask, 4);
+        assert_eq!(exchange_counts(plugs(&["1", "2"]).iter(), true).ask, 6);
+        assert_eq!(exchange_counts(plugs(&["1", "1.2.3"]).iter(), false).ask, 4);
+        assert_eq!(exchange_counts(plugs(&["1:1", "1:2"]).iter(), false).ask, 6);
+        assert_eq!(exchange_counts(plugs(&["Gi0/1", "Gi0/2", "Gi0/3"]).iter(), false).ask, 7);
     }
 }

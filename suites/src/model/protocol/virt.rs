@@ -2,35 +2,35 @@
 
 use fencelab_devices::DeviceSpec;
 
-use super::{Credentials, Link, Options, Protocol, known};
+use super::{AgentOptions, BoxedProtocol, DeviceProtocol, LoginOptions, keep_listed};
 use crate::model::account::Account;
-use crate::model::case::{Case, Login};
-use crate::model::metadata::Advert;
-use crate::model::time_limits::Effort;
+use crate::model::case::{Case, LoginKind};
+use crate::model::metadata::AgentMetadata;
+use crate::model::time_limits::ExchangeCounts;
 
 const KEY_FILE: &str = "lab.key";
 
 /// The protocol of fence_virtd.
 #[derive(Debug)]
-struct Daemon;
+struct VirtProtocol;
 
 /// Returns the protocol if the device is a fence_virtd.
-pub(super) fn of(spec: &DeviceSpec) -> Option<Link> {
-    ["virt", "xvm"].contains(&spec.faces.first()?.protocol()).then(|| Box::new(Daemon) as Link)
+pub(super) fn detect(spec: &DeviceSpec) -> Option<BoxedProtocol> {
+    ["virt", "xvm"].contains(&spec.faces.first()?.protocol()).then(|| Box::new(VirtProtocol) as BoxedProtocol)
 }
 
-impl Protocol for Daemon {
-    fn ways(&self, metadata: &Advert) -> Vec<Options> {
+impl DeviceProtocol for VirtProtocol {
+    fn connection_options(&self, metadata: &AgentMetadata) -> Vec<AgentOptions> {
         // ClusterLabs' agent has only this limit, and its default is longer than the contract's.
         let options = [("timeout", "3"), ("multicast_address", "{host}")];
-        vec![known(metadata, options.map(|(key, value)| (key.to_owned(), value.to_owned())).into())]
+        vec![keep_listed(metadata, options.map(|(key, value)| (key.to_owned(), value.to_owned())).into())]
     }
 
-    fn wrong_logins(&self, metadata: &Advert) -> Vec<(Login, Options)> {
-        vec![(Login::WrongPassword, self.options(metadata))]
+    fn wrong_logins(&self, metadata: &AgentMetadata) -> Vec<(LoginKind, AgentOptions)> {
+        vec![(LoginKind::WrongPassword, self.options(metadata))]
     }
 
-    fn credentials(&self, _: &Case, _: &Account, _: &str) -> Credentials {
+    fn credentials(&self, _: &Case, _: &Account, _: &str) -> LoginOptions {
         vec![(&["key_file"], KEY_FILE.to_owned())]
     }
 
@@ -38,8 +38,8 @@ impl Protocol for Daemon {
         Some(KEY_FILE)
     }
 
-    fn effort(&self, _: &DeviceSpec, _by_name: bool) -> Effort {
+    fn exchange_counts(&self, _: &DeviceSpec, _by_name: bool) -> ExchangeCounts {
         // Two challenges come before the answer.
-        Effort { ask: 3, list: 3, ..Effort::default() }
+        ExchangeCounts { ask: 3, list: 3, ..ExchangeCounts::default() }
     }
 }

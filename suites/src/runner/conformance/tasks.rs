@@ -2,20 +2,20 @@
 
 use fencelab_devices::{DeviceSpec, Power};
 
-use crate::exec::discovery::Subject;
+use crate::exec::discovery::AgentUnderTest;
 use crate::exec::emulation;
 use crate::model::case::{Action, Case, SWITCH};
-use crate::model::case_runs::Needs;
-use crate::model::protocol::{self, Link, Options};
-use crate::search::defaults::middle;
-use crate::search::pair::{Extent, Pair};
+use crate::model::case_runs::RequiredRuns;
+use crate::model::protocol::{self, AgentOptions, BoxedProtocol};
+use crate::search::defaults::default_plug;
+use crate::search::pair::{TestExtent, TestPair};
 use crate::search::plan::Plan;
 
 /// A case to play, with the runs that it needs.
 #[derive(Clone, Debug)]
-pub(crate) struct Task {
+pub(crate) struct ConformanceTask {
     pub(crate) case: Case,
-    pub(crate) needs: Needs,
+    pub(crate) needs: RequiredRuns,
 }
 
 /// Returns the tasks for one agent on one device:
@@ -32,15 +32,15 @@ pub(crate) struct Task {
 /// If the same program is fully tested under another name, each action is played only once. If it was fully
 /// tested on another device with many plugs, whatever depends only on the program is left out: the offline
 /// actions, arguments, wrong logins, and most cases that start from off.
-pub(crate) fn tasks(plan: &Plan, pair: &Pair) -> Vec<Task> {
-    let asker = Asker::new(plan, pair);
+pub(crate) fn tasks(plan: &Plan, pair: &TestPair) -> Vec<ConformanceTask> {
+    let asker = TaskBuilder::new(plan, pair);
     let mut tasks = match pair.extent {
-        Extent::Full => asker.in_full(),
-        Extent::Again(_) => asker.again(),
-        Extent::Alias(_) => asker.each_action_once(),
+        TestExtent::Full => asker.full_tasks(),
+        TestExtent::Again(_) => asker.device_specific_tasks(),
+        TestExtent::Alias(_) => asker.each_action_once(),
     };
     if asker.subject.metadata.parameters.contains_key(SWITCH) {
-        tasks.iter_mut().for_each(|task| task.case.name_the_switch());
+        tasks.iter_mut().for_each(|task| task.case.set_switch_option());
     }
     tasks.retain(|task| plan.action.is_none_or(|only| only == task.case.action));
     tasks.retain(|task| plan.power.is_none_or(|only| only == task.case.power));
@@ -48,27 +48,27 @@ pub(crate) fn tasks(plan: &Plan, pair: &Pair) -> Vec<Task> {
 }
 
 /// A builder of the tasks for one agent on one device.
-struct Asker<'a> {
+struct TaskBuilder<'a> {
     plan: &'a Plan,
     spec: &'a DeviceSpec,
-    subject: &'a Subject,
+    subject: &'a AgentUnderTest,
     plugs: Vec<&'a String>,
     /// The plug that a task requests by default.
     usual: String,
-    protocol: Link,
+    protocol: BoxedProtocol,
     /// The ways to reach the device, the usual one first.
-    ways: Vec<Options>,
+    ways: Vec<AgentOptions>,
 }
 
-impl<'a> Asker<'a> {
-    fn new(plan: &'a Plan, pair: &'a Pair) -> Self {
+impl<'a> TaskBuilder<'a> {
+    fn new(plan: &'a Plan, pair: &'a TestPair) -> Self {
         let spec = &pair.spec;
         let subject = &pair.subject;
         let plugs: Vec<&String> = spec.plant.plugs.iter().map(|(name, _)| name).collect();
-        let usual = plan.plugs.first().or(middle(&plugs).copied()).cloned().unwrap_or_default();
-        let protocol = protocol::of(spec);
-        let ways = protocol.ways(&subject.metadata);
-        Asker { plan, spec, subject, plugs, usual, protocol, ways }
+        let usual = plan.plugs.first().or(default_plug(&plugs).copied()).cloned().unwrap_or_default();
+        let protocol = protocol::for_device(spec);
+        let ways = protocol.connection_options(&subject.metadata);
+        TaskBuilder { plan, spec, subject, plugs, usual, protocol, ways }
     }
 
     fn has(&self, action: Action) -> bool {
@@ -76,28 +76,35 @@ impl<'a> Asker<'a> {
     }
 
     /// Returns the advertised actions that need a device.
-    fn online(&self) -> impl Iterator<Item = Action> {
+    fn online_actions(&self) -> impl Iterator<Item = Action> {
         self.subject.metadata.actions.iter().copied().filter(|action| !action.is_offline())
     }
 
-    fn task_by(&self, way: &Options, action: Action, power: Power, needs: Needs) -> Task {
+    fn task_with_options(
+        &self,
+        way: &AgentOptions,
+        action: Action,
+        power: Power,
+        needs: RequiredRuns,
+    ) -> ConformanceTask {
         let label = self.subject.agent.to_string();
         let mut case = Case::healthy(&self.spec.id, &label, action, &self.usual, power);
         case.options = way.clone();
         case.options.extend(self.plan.options.clone());
         case.also = self.plan.plugs.iter().skip(1).cloned().collect();
         case.seed = self.plan.seed;
-        Task { case, needs }
+        ConformanceTask { case, needs }
     }
 
-    fn task(&self, action: Action, power: Power, needs: Needs) -> Task {
-        let none = Options::new();
-        self.task_by(self.ways.first().unwrap_or(&none), action, power, needs)
+    fn task(&self, action: Action, power: Power, needs: RequiredRuns) -> ConformanceTask {
+        let none = AgentOptions::new();
+        self.task_with_options(self.ways.first().unwrap_or(&none), action, power, needs)
     }
 
-    fn each_action_once(&self) -> Vec<Task> {
+    fn each_action_once(&self) -> Vec<ConformanceTask> {
         let actions = self.subject.metadata.actions.iter();
-        let mut tasks: Vec<Task> = actions.map(|action| self.task(*action, Power::On, Needs::Once)).collect();
+        let mut tasks: Vec<ConformanceTask> =
+            actions.map(|action| self.task(*action, Power::On, RequiredRuns::Once)).collect();
         if protocol::is_stream(self.spec) {
             tasks.extend(self.by_other_ways(|_| true));
         }
@@ -105,71 +112,74 @@ impl<'a> Asker<'a> {
     }
 
     /// Returns a task for each wanted action in each other way of reaching the device.
-    fn by_other_ways(&self, is_wanted: impl Fn(Action) -> bool + Copy) -> impl Iterator<Item = Task> {
+    fn by_other_ways(
+        &self,
+        is_wanted: impl Fn(Action) -> bool + Copy,
+    ) -> impl Iterator<Item = ConformanceTask> {
         self.ways.iter().skip(1).flat_map(move |way| {
-            let actions = self.online().filter(move |action| is_wanted(*action));
-            actions.map(|action| self.task_by(way, action, Power::On, Needs::Once))
+            let actions = self.online_actions().filter(move |action| is_wanted(*action));
+            actions.map(|action| self.task_with_options(way, action, Power::On, RequiredRuns::Once))
         })
     }
 
     /// Returns the tasks of a full test.
-    fn in_full(&self) -> Vec<Task> {
+    fn full_tasks(&self) -> Vec<ConformanceTask> {
         let mut tasks = Vec::new();
         for action in self.subject.metadata.actions.iter().copied() {
             if action.is_offline() {
-                tasks.push(self.task(action, Power::On, Needs::Once));
+                tasks.push(self.task(action, Power::On, RequiredRuns::Once));
                 continue;
             }
-            tasks.push(self.task(action, Power::On, Needs::AlsoWithArguments));
-            tasks.push(self.task(action, Power::Off, Needs::Once));
+            tasks.push(self.task(action, Power::On, RequiredRuns::AlsoWithArguments));
+            tasks.push(self.task(action, Power::Off, RequiredRuns::Once));
         }
         let builtin = self.subject.agent.is_builtin();
         let each = builtin || protocol::is_stream(self.spec);
         tasks.extend(self.by_other_ways(|action| each || matches!(action, Action::Status | Action::Off)));
         tasks.extend(self.other_plugs(|at| builtin || at == 0 || at + 1 == self.plugs.len()));
-        tasks.extend(self.together(&[Power::On, Power::Off]));
+        tasks.extend(self.two_plug_tasks(&[Power::On, Power::Off]));
         if self.subject.metadata.is_fabric() {
             // Whatever default the metadata names, any action but off would admit a node that must stay out.
-            let mut task = self.task(Action::Off, Power::On, Needs::Once);
+            let mut task = self.task(Action::Off, Power::On, RequiredRuns::Once);
             task.case.unsaid = true;
             tasks.push(task);
         }
         if self.has(Action::Off) {
             for (login, way) in self.protocol.wrong_logins(&self.subject.metadata) {
-                let mut task = self.task_by(&way, Action::Off, Power::On, Needs::Once);
+                let mut task = self.task_with_options(&way, Action::Off, Power::On, RequiredRuns::Once);
                 task.case.login = login;
                 tasks.push(task);
             }
-            tasks.push(self.task(Action::Off, Power::On, Needs::WithToolsWatched));
+            tasks.push(self.task(Action::Off, Power::On, RequiredRuns::WithToolsWatched));
         }
         tasks
     }
 
     /// Returns the tasks for a program that is fully tested on another device.
-    fn again(&self) -> Vec<Task> {
-        let mut tasks: Vec<Task> =
-            self.online().map(|action| self.task(action, Power::On, Needs::Once)).collect();
+    fn device_specific_tasks(&self) -> Vec<ConformanceTask> {
+        let mut tasks: Vec<ConformanceTask> =
+            self.online_actions().map(|action| self.task(action, Power::On, RequiredRuns::Once)).collect();
         let from_off = [Action::On, Action::Status].into_iter().filter(|action| self.has(*action));
-        tasks.extend(from_off.map(|action| self.task(action, Power::Off, Needs::Once)));
+        tasks.extend(from_off.map(|action| self.task(action, Power::Off, RequiredRuns::Once)));
         let each = protocol::is_stream(self.spec);
         tasks.extend(self.by_other_ways(|action| each || action == Action::Status));
         tasks.extend(self.other_plugs(|at| at + 1 == self.plugs.len()));
-        tasks.extend(self.together(&[Power::On]));
+        tasks.extend(self.two_plug_tasks(&[Power::On]));
         tasks.extend(
-            self.has(Action::Off).then(|| self.task(Action::Off, Power::On, Needs::WithToolsWatched)),
+            self.has(Action::Off).then(|| self.task(Action::Off, Power::On, RequiredRuns::WithToolsWatched)),
         );
         tasks
     }
 
     /// Returns tasks for the other plugs whose index `is_asked` accepts.
-    fn other_plugs(&self, is_asked: impl Fn(usize) -> bool) -> Vec<Task> {
+    fn other_plugs(&self, is_asked: impl Fn(usize) -> bool) -> Vec<ConformanceTask> {
         let mut tasks = Vec::new();
         let others =
             self.plugs.iter().enumerate().filter(|(at, plug)| is_asked(*at) && ***plug != self.usual);
         for (_, plug) in others.filter(|_| self.plan.plugs.is_empty()) {
             let asked = [(Action::Off, Power::On), (Action::On, Power::Off), (Action::Status, Power::Off)];
             for (action, power) in asked.into_iter().filter(|(action, _)| self.has(*action)) {
-                let mut task = self.task(action, power, Needs::Once);
+                let mut task = self.task(action, power, RequiredRuns::Once);
                 task.case.plug.clone_from(plug);
                 tasks.push(task);
             }
@@ -179,7 +189,7 @@ impl<'a> Asker<'a> {
 
     /// Returns tasks with two plugs in one call, which catch an agent that handles only the first. The second
     /// plug starts in the state from which the action must switch it, or on for `status`.
-    fn together(&self, powers: &[Power]) -> Vec<Task> {
+    fn two_plug_tasks(&self, powers: &[Power]) -> Vec<ConformanceTask> {
         let mut tasks = Vec::new();
         if !self.plan.plugs.is_empty() || !self.protocol.takes_several(&self.subject.metadata, &self.usual) {
             return tasks;
@@ -188,9 +198,11 @@ impl<'a> Asker<'a> {
         for action in actions.into_iter().filter(|action| self.has(*action)) {
             let other = if action == Action::On { Power::Off } else { Power::On };
             for power in powers {
-                let mut task = self.task(action, *power, Needs::Once);
+                let mut task = self.task(action, *power, RequiredRuns::Once);
                 let fits = |(plug, power): &(&String, Power)| **plug != self.usual && *power == other;
-                let Some((plug, _)) = emulation::states(self.spec, &task.case).find(fits) else { continue };
+                let Some((plug, _)) = emulation::initial_states(self.spec, &task.case).find(fits) else {
+                    continue;
+                };
                 task.case.also = vec![plug.clone()];
                 tasks.push(task);
             }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 
 /// A reader of the complete lines of a file.
-pub(super) struct Lines {
+pub(super) struct JournalLines {
     reader: BufReader<File>,
     line: Vec<u8>,
     /// The number of the last line that was read, from 1.
@@ -17,9 +17,9 @@ pub(super) struct Lines {
     pub(super) size: u64,
 }
 
-impl Lines {
+impl JournalLines {
     pub(super) fn new(file: File) -> Self {
-        Lines { reader: BufReader::new(file), line: Vec::new(), number: 0, size: 0 }
+        JournalLines { reader: BufReader::new(file), line: Vec::new(), number: 0, size: 0 }
     }
 
     /// Returns the next line; `None` at the end, or before a last line that was cut off.

@@ -10,14 +10,14 @@ use fencelab_devices::fault::Fault;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::model::case::{Action, Case, Login, Mode};
-use crate::model::case_runs::Needs;
+use crate::model::case::{Action, Case, LoginKind, OptionMode};
+use crate::model::case_runs::RequiredRuns;
 use crate::model::fnv;
-use crate::model::protocol::Options;
+use crate::model::protocol::AgentOptions;
 use crate::model::verdict::Property;
-use crate::search::exchanges::Exchange;
-use crate::search::sequence::{Planned, Shown, Tier};
-use crate::search::space::Space;
+use crate::search::exchanges::HealthyExchange;
+use crate::search::sequence::{CaseFeedback, CaseTier, PlannedCase};
+use crate::search::space::SearchSpace;
 
 /// The version of the format that is written.
 pub(super) const VERSION: u64 = 2;
@@ -25,21 +25,21 @@ pub(super) const VERSION: u64 = 2;
 /// The first line of a journal, which identifies its hunt.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) struct Head {
+pub(super) struct JournalHead {
     pub(super) fencelab_journal: u64,
     /// The program that began the journal.
     pub(super) by: String,
     /// The options that choose the cases, by their names on the command line.
     pub(super) hunt: Map<String, Value>,
-    pub(super) devices: Devices,
+    pub(super) devices: StoredDevices,
 }
 
 /// The devices of a hunt, by id.
-pub(super) type Devices = BTreeMap<String, Device>;
+pub(super) type StoredDevices = BTreeMap<String, StoredDevice>;
 
 /// A device, and the agents that are tried on it.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(super) struct Device {
+pub(super) struct StoredDevice {
     /// A checksum of the values in its `device.toml` and of the files with its answers. It only serves to notice a change.
     pub(super) description: String,
     /// Each agent with a checksum of its program; a built-in one has none.
@@ -50,13 +50,13 @@ pub(super) struct Device {
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct DevicesChanged {
-    pub(super) devices: Devices,
+    pub(super) devices: StoredDevices,
 }
 
 /// A line for a case that was played.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Entry {
+pub(crate) struct JournalEntry {
     pub(crate) agent: String,
     pub(crate) device: String,
     pub(crate) case: StoredCase,
@@ -83,7 +83,7 @@ pub(crate) struct CaseResult {
     pub(crate) mark: u64,
     /// The exchanges at which faults are tried. Only the healthy runs with which a search begins have them.
     #[serde(default, skip_serializing_if = "is_default")]
-    pub(crate) places: Option<Vec<Exchange>>,
+    pub(crate) places: Option<Vec<HealthyExchange>>,
     /// Whether the case was worked out from its number in a journal of version 1.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) imported: bool,
@@ -91,8 +91,8 @@ pub(crate) struct CaseResult {
 
 impl CaseResult {
     /// Returns what the sequence of cases learns from this result.
-    pub(crate) fn shown(&self) -> Shown {
-        Shown { mark: self.mark, places: self.places.clone().unwrap_or_default() }
+    pub(crate) fn to_feedback(&self) -> CaseFeedback {
+        CaseFeedback { mark: self.mark, places: self.places.clone().unwrap_or_default() }
     }
 }
 
@@ -116,19 +116,19 @@ pub(crate) struct StoredCase {
     #[serde(default, skip_serializing_if = "is_default")]
     by_name: bool,
     #[serde(default, skip_serializing_if = "is_default")]
-    mode: Mode,
+    mode: OptionMode,
     #[serde(default, skip_serializing_if = "is_default")]
     service: bool,
     #[serde(default, skip_serializing_if = "is_default")]
-    login: Login,
+    login: LoginKind,
     #[serde(default, skip_serializing_if = "is_default")]
-    runs: Runs,
+    runs: StoredRuns,
 }
 
 /// The runs of the agent in a stored case.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-enum Runs {
+enum StoredRuns {
     #[default]
     Once,
     AgainWithoutFault,
@@ -143,7 +143,7 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 impl StoredCase {
     /// Converts a planned case. `usual` holds the options of the base case.
-    pub(crate) fn new(planned: &Planned, usual: &Options) -> Self {
+    pub(crate) fn new(planned: &PlannedCase, usual: &AgentOptions) -> Self {
         let case = &planned.case;
         let keys = case.options.keys().chain(usual.keys());
         let changed = keys.filter(|key| case.options.get(*key) != usual.get(*key));
@@ -161,11 +161,11 @@ impl StoredCase {
             service: case.as_service,
             login: case.login,
             runs: match planned.needs {
-                Needs::Once => Runs::Once,
-                Needs::RetryWithoutFaults => Runs::AgainWithoutFault,
-                Needs::Repeated => Runs::Repeatedly,
-                Needs::AlsoWithArguments => Runs::AgainWithArguments,
-                Needs::WithToolsWatched => Runs::WithToolsWatched,
+                RequiredRuns::Once => StoredRuns::Once,
+                RequiredRuns::RetryWithoutFaults => StoredRuns::AgainWithoutFault,
+                RequiredRuns::Repeated => StoredRuns::Repeatedly,
+                RequiredRuns::AlsoWithArguments => StoredRuns::AgainWithArguments,
+                RequiredRuns::WithToolsWatched => StoredRuns::WithToolsWatched,
             },
         }
     }
@@ -179,7 +179,7 @@ impl StoredCase {
     }
 
     /// Returns the case on the device as it is now; `None` if it has no plug, or its fault is not known.
-    pub(crate) fn to_planned(&self, space: &Space) -> Option<Planned> {
+    pub(crate) fn to_planned(&self, space: &SearchSpace) -> Option<PlannedCase> {
         let (plug, also) = self.plugs.split_first()?;
         let mut case = Case {
             action: self.action,
@@ -202,19 +202,19 @@ impl StoredCase {
                 None => case.options.remove(key),
             };
         }
-        space.settle(&mut case);
+        space.normalize(&mut case);
         let needs = match self.runs {
-            Runs::Once => Needs::Once,
-            Runs::AgainWithoutFault => Needs::RetryWithoutFaults,
-            Runs::Repeatedly => Needs::Repeated,
-            Runs::AgainWithArguments => Needs::AlsoWithArguments,
-            Runs::WithToolsWatched => Needs::WithToolsWatched,
+            StoredRuns::Once => RequiredRuns::Once,
+            StoredRuns::AgainWithoutFault => RequiredRuns::RetryWithoutFaults,
+            StoredRuns::Repeatedly => RequiredRuns::Repeated,
+            StoredRuns::AgainWithArguments => RequiredRuns::AlsoWithArguments,
+            StoredRuns::WithToolsWatched => RequiredRuns::WithToolsWatched,
         };
-        Some(Planned { number: Planned::OUTSIDE, case, needs, tier: Tier::Extra })
+        Some(PlannedCase { number: PlannedCase::OUTSIDE, case, needs, tier: CaseTier::Extra })
     }
 
     /// Returns a key for looking the case up in memory. A long hunt has millions of cases, too many to keep as text.
     pub(crate) fn key(&self) -> u64 {
-        fnv::of_words([serde_json::to_string(self).unwrap_or_default().as_str()])
+        fnv::hash_words([serde_json::to_string(self).unwrap_or_default().as_str()])
     }
 }

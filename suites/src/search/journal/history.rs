@@ -6,14 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::format::{CaseResult, StoredCase};
-use crate::exec::substitutes::StandIns;
+use crate::exec::substitutes::DeviceSubstitutes;
 use crate::model::condition;
-use crate::search::sequence::{Planned, Shown};
-use crate::search::space::Space;
+use crate::search::sequence::{CaseFeedback, PlannedCase};
+use crate::search::space::SearchSpace;
 
 /// The cases that earlier sessions played with one agent on one device.
 #[derive(Default)]
-pub(crate) struct History {
+pub(crate) struct CaseHistory {
     /// Results of the cases that broke nothing, by key. A search may come across a case more than once.
     passed: BTreeMap<u64, Vec<CaseResult>>,
     /// The cases that broke something, in the order of the journal.
@@ -21,9 +21,9 @@ pub(crate) struct History {
     /// The keys of those.
     broken_keys: BTreeSet<u64>,
     /// Those that have not been played again yet, in the order in which they will be.
-    waiting: VecDeque<Recheck>,
+    waiting: VecDeque<PendingRecheck>,
     /// Those that were played again before the search came across them.
-    rechecked: BTreeMap<u64, Shown>,
+    rechecked: BTreeMap<u64, CaseFeedback>,
     /// The number of imported cases that broke something and have not shown yet whether they still do.
     unconfirmed: usize,
     /// The number of distinct cases that broke something and have not been judged again.
@@ -31,16 +31,16 @@ pub(crate) struct History {
 }
 
 /// A case that broke something in an earlier session, and waits to be played again.
-struct Recheck {
+struct PendingRecheck {
     key: u64,
-    planned: Planned,
+    planned: PlannedCase,
     result: CaseResult,
-    reason: Replay,
+    reason: RecheckReason,
 }
 
 /// The reasons why a case of the journal is played again.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Replay {
+pub(crate) struct RecheckReason {
     /// No case before it had the same action, condition and result, so it may be the only one that shows its finding.
     is_distinct: bool,
     /// It tests whether the numbers of a journal of version 1 were read right.
@@ -48,18 +48,18 @@ pub(crate) struct Replay {
 }
 
 /// The journal's knowledge of a case that the search has come across.
-pub(crate) enum Known {
+pub(crate) enum HistoryMatch {
     /// The case is not in the journal.
     New,
     /// It broke nothing.
     Passed(CaseResult),
     /// It broke something, and is to be played now.
-    Broken(Replay),
+    Broken(RecheckReason),
     /// It broke something, and has been played again already.
-    Rechecked(Shown),
+    Rechecked(CaseFeedback),
 }
 
-impl History {
+impl CaseHistory {
     pub(super) fn add(&mut self, case: StoredCase, result: CaseResult) {
         if !result.broke {
             self.passed.entry(case.key()).or_default().push(result);
@@ -80,7 +80,7 @@ impl History {
     }
 
     /// Lines up the cases that broke something, and returns how many of them the device no longer allows.
-    pub(crate) fn prepare(&mut self, space: &Space, substitutes: &StandIns) -> usize {
+    pub(crate) fn prepare(&mut self, space: &SearchSpace, substitutes: &DeviceSubstitutes) -> usize {
         let mut kinds = BTreeSet::new();
         let mut impossible = 0;
         for (case, result) in std::mem::take(&mut self.broken) {
@@ -96,13 +96,13 @@ impl History {
             // Every search begins with the healthy runs, whatever the journal says.
             let is_start = result.places.is_some();
             let kind = (planned.case.action, condition::parts(&planned.case, &spec), result.held.clone());
-            let reason = Replay {
+            let reason = RecheckReason {
                 is_distinct: kinds.insert(kind) && !is_start,
                 confirms_import: result.imported && !is_start,
             };
             self.unjudged += usize::from(reason.is_distinct);
             self.unconfirmed += usize::from(reason.confirms_import);
-            self.waiting.push_back(Recheck { key: case.key(), planned, result, reason });
+            self.waiting.push_back(PendingRecheck { key: case.key(), planned, result, reason });
         }
         self.waiting.make_contiguous().sort_by_key(|recheck| !recheck.reason.is_distinct);
         impossible
@@ -124,10 +124,10 @@ impl History {
     }
 
     /// Takes the next case that broke something. The healthy runs are included only if `with_starts` is set.
-    pub(crate) fn take_waiting(&mut self, with_starts: bool) -> Option<(Planned, Replay)> {
+    pub(crate) fn take_waiting(&mut self, with_starts: bool) -> Option<(PlannedCase, RecheckReason)> {
         let at = self.waiting.iter().position(|recheck| with_starts || recheck.result.places.is_none())?;
-        let Recheck { key, planned, result, reason } = self.waiting.remove(at)?;
-        self.rechecked.insert(key, result.shown());
+        let PendingRecheck { key, planned, result, reason } = self.waiting.remove(at)?;
+        self.rechecked.insert(key, result.to_feedback());
         Some((planned, reason))
     }
 
@@ -137,22 +137,22 @@ impl History {
     }
 
     /// Takes what is known of a case.
-    pub(crate) fn take(&mut self, case: &StoredCase) -> Known {
+    pub(crate) fn take(&mut self, case: &StoredCase) -> HistoryMatch {
         let key = case.key();
         if let Some(shown) = self.rechecked.remove(&key) {
-            return Known::Rechecked(shown);
+            return HistoryMatch::Rechecked(shown);
         }
         if self.broken_keys.contains(&key) {
             let at = self.waiting.iter().position(|recheck| recheck.key == key);
             let recheck = at.and_then(|at| self.waiting.remove(at));
-            return Known::Broken(recheck.map(|recheck| recheck.reason).unwrap_or_default());
+            return HistoryMatch::Broken(recheck.map(|recheck| recheck.reason).unwrap_or_default());
         }
-        self.passed.get_mut(&key).and_then(Vec::pop).map_or(Known::New, Known::Passed)
+        self.passed.get_mut(&key).and_then(Vec::pop).map_or(HistoryMatch::New, HistoryMatch::Passed)
     }
 
     /// Records whether a case that was played again broke something. `None` means that it was not played to
     /// its end.
-    pub(crate) fn replayed(&mut self, replay: Replay, broke: Option<bool>) {
+    pub(crate) fn record_recheck(&mut self, replay: RecheckReason, broke: Option<bool>) {
         self.unjudged -= usize::from(replay.is_distinct && broke.is_some());
         self.unconfirmed -= usize::from(replay.confirms_import);
         // Either the finding is gone, or its number stands for another case today. In the second event the case that shows it

@@ -5,18 +5,18 @@
 
 use serde_json::{Map, Value, json};
 
-use super::Error;
-use super::format::{Device, Devices, Head, VERSION};
+use super::JournalError;
+use super::format::{JournalHead, StoredDevice, StoredDevices, VERSION};
 use crate::model::agent::Agent;
 use crate::model::fnv;
-use crate::search::pair::Pair;
+use crate::search::pair::TestPair;
 use crate::search::plan::Plan;
 
 /// Returns the first line of a journal for this hunt.
 ///
 /// # Errors
 /// An agent cannot be read, so that a change of it could not be noticed.
-pub(super) fn head(plan: &Plan, pairs: &[Pair]) -> Result<Head, Error> {
+pub(super) fn head(plan: &Plan, pairs: &[TestPair]) -> Result<JournalHead, JournalError> {
     let (mode, login, service) = plan.call;
     let options = [
         ("seed", json!(plan.seed)),
@@ -31,27 +31,27 @@ pub(super) fn head(plan: &Plan, pairs: &[Pair]) -> Result<Head, Error> {
         ("shape", json!(plan.shape)),
         ("impostor", json!(plan.impostor)),
         ("by-name", json!(plan.by_name)),
-        ("argv", json!(mode == crate::model::case::Mode::Argv)),
-        ("login", json!(login.word())),
+        ("argv", json!(mode == crate::model::case::OptionMode::Argv)),
+        ("login", json!(login.name())),
         ("service", json!(service)),
     ];
     let absent = [json!(null), json!(false), json!(""), json!([]), json!({})];
     let given = options.into_iter().filter(|(_, value)| !absent.contains(value));
-    let mut devices = Devices::new();
-    for Pair { spec, subject, .. } in pairs {
-        let device = devices.entry(spec.id.clone()).or_insert_with(|| Device {
+    let mut devices = StoredDevices::new();
+    for TestPair { spec, subject, .. } in pairs {
+        let device = devices.entry(spec.id.clone()).or_insert_with(|| StoredDevice {
             description: description(&|name| spec.folder.read(name).ok()),
             agents: std::collections::BTreeMap::new(),
         });
         let program = match &subject.agent {
             Agent::Builtin(_) => None,
-            Agent::External(path) => {
-                Some(checksum(&std::fs::read(path).map_err(|error| Error::Agent(path.clone(), error))?))
-            }
+            Agent::External(path) => Some(checksum(
+                &std::fs::read(path).map_err(|error| JournalError::Agent(path.clone(), error))?,
+            )),
         };
         device.agents.insert(subject.agent.to_string(), program);
     }
-    Ok(Head {
+    Ok(JournalHead {
         fencelab_journal: VERSION,
         by: format!("fencelab {}", env!("CARGO_PKG_VERSION")),
         hunt: given.map(|(name, value)| (name.to_owned(), value)).collect(),
@@ -76,7 +76,7 @@ fn description(read: &dyn Fn(&str) -> Option<Vec<u8>>) -> String {
 }
 
 fn checksum(bytes: &[u8]) -> String {
-    format!("{:016x}", fnv::go_on(fnv::of_words([]), bytes))
+    format!("{:016x}", fnv::extend(fnv::hash_words([]), bytes))
 }
 
 /// Checks that a journal was written with the same options.
@@ -98,7 +98,10 @@ pub(super) fn check_options(then: &Map<String, Value>, now: &Map<String, Value>)
 ///
 /// # Errors
 /// The first difference that makes it another hunt, in words.
-pub(super) fn changed_devices<'a>(then: &Devices, now: &'a Devices) -> Result<Vec<&'a str>, String> {
+pub(super) fn changed_devices<'a>(
+    then: &StoredDevices,
+    now: &'a StoredDevices,
+) -> Result<Vec<&'a str>, String> {
     if let Some(id) = then.keys().find(|id| !now.contains_key(*id)) {
         return Err(format!("it was written for the device {id}"));
     }
@@ -148,7 +151,10 @@ mod tests {
     fn only_a_changed_device_may_bring_other_agents() {
         let devices = |description: &str, agents: &[&str]| {
             let agents = agents.iter().map(|agent| ((*agent).to_owned(), None)).collect();
-            Devices::from([("v/m".to_owned(), Device { description: description.to_owned(), agents })])
+            StoredDevices::from([(
+                "v/m".to_owned(),
+                StoredDevice { description: description.to_owned(), agents },
+            )])
         };
         let then = devices("1", &["a"]);
         assert_eq!(changed_devices(&then, &then), Ok(vec![]));

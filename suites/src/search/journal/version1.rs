@@ -2,37 +2,37 @@
 //!
 //! The cases are worked out by walking today's search with the recorded results. The numbers may stand for other cases by now, if
 //! the device or the search has changed. So the cases that passed count only if no recorded result contradicts its case, and only
-//! if each case that broke something does so again (see [`History`](super::History)). Otherwise they are played again.
+//! if each case that broke something does so again (see [`History`](super::CaseHistory)). Otherwise they are played again.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
 use super::JournalTarget;
-use super::format::{CaseResult, Entry, StoredCase};
+use super::format::{CaseResult, JournalEntry, StoredCase};
 use crate::model::case::Action;
-use crate::model::case_runs::Needs;
+use crate::model::case_runs::RequiredRuns;
 use crate::model::verdict::Property;
-use crate::search::exchanges::Exchange;
+use crate::search::exchanges::HealthyExchange;
 use crate::search::plan::Plan;
-use crate::search::sequence::{Next, Planned};
+use crate::search::sequence::{NextCase, PlannedCase};
 
 /// The first line of a journal of version 1.
 #[derive(Deserialize)]
-pub(super) struct Head {
+pub(super) struct OldHead {
     /// `seed 1, 2 agents on devices, CHECKSUM`. The checksum changes with any edit of a device, so it is of no use.
     hunt: String,
 }
 
 /// A line for a case that was played.
 #[derive(Deserialize)]
-pub(super) struct Line {
+pub(super) struct OldEntry {
     /// `AGENT on DEVICE`.
     field: String,
     number: u64,
     mark: u64,
     #[serde(default)]
-    places: Vec<Exchange>,
+    places: Vec<HealthyExchange>,
     #[serde(default)]
     held: Vec<Property>,
     #[serde(default)]
@@ -43,8 +43,8 @@ pub(super) struct Line {
 
 /// The cases of a journal of version 1, converted to the current format.
 #[derive(Default)]
-pub(super) struct Import {
-    pub(super) entries: Vec<Entry>,
+pub(super) struct ImportedCases {
+    pub(super) entries: Vec<JournalEntry>,
     /// The number of lines that were left out, because their cases cannot be worked out.
     pub(super) left_out: usize,
 }
@@ -56,21 +56,21 @@ const OTHER_FILTER: &str = "it was written with another --action or --property";
 /// # Errors
 /// The journal belongs to another hunt. The text says why.
 pub(super) fn import(
-    head: &Head,
-    lines: Vec<Line>,
+    head: &OldHead,
+    lines: Vec<OldEntry>,
     plan: &Plan,
     pairs: usize,
     targets: &[impl JournalTarget],
-) -> Result<Import, String> {
+) -> Result<ImportedCases, String> {
     if !head.hunt.starts_with(&format!("seed {}, {pairs} agents on devices, ", plan.seed)) {
         let about = head.hunt.rsplit_once(", ").map_or(head.hunt.as_str(), |(about, _)| about);
         return Err(format!("it was written with {about}"));
     }
-    let mut by_target: BTreeMap<String, BTreeMap<u64, Line>> = BTreeMap::new();
+    let mut by_target: BTreeMap<String, BTreeMap<u64, OldEntry>> = BTreeMap::new();
     for line in lines {
         by_target.entry(line.field.clone()).or_default().insert(line.number, line);
     }
-    let mut import = Import::default();
+    let mut import = ImportedCases::default();
     for (name, lines) in by_target {
         let target = targets.iter().find(|target| target.name() == name);
         let target = target.ok_or_else(|| format!("it was written for {name}"))?;
@@ -85,7 +85,7 @@ pub(super) fn import(
 
 /// Checks that the journal fits `--property`. A hunt with that option judges only one property, and a hunt
 /// without it judges several in each healthy run.
-fn check_property(lines: &BTreeMap<u64, Line>, only: Option<Property>) -> Result<(), String> {
+fn check_property(lines: &BTreeMap<u64, OldEntry>, only: Option<Property>) -> Result<(), String> {
     let judged: BTreeSet<Property> =
         lines.values().flat_map(|line| line.held.iter().chain(&line.deceived)).copied().collect();
     let fits = match only {
@@ -98,10 +98,10 @@ fn check_property(lines: &BTreeMap<u64, Line>, only: Option<Property>) -> Result
 /// Returns the entries of one agent on one device.
 fn entries(
     target: &impl JournalTarget,
-    mut lines: BTreeMap<u64, Line>,
+    mut lines: BTreeMap<u64, OldEntry>,
     only: Option<Property>,
-) -> Result<Vec<Entry>, String> {
-    let mut sequence = target.course_from_start().ok_or(OTHER_FILTER)?;
+) -> Result<Vec<JournalEntry>, String> {
+    let mut sequence = target.new_sequence().ok_or(OTHER_FILTER)?;
     let usual = sequence.space().base_case().options;
     let starts = sequence.space().starts.len() as u64;
     let mut entries = Vec::new();
@@ -111,7 +111,7 @@ fn entries(
         if lines.is_empty() {
             break;
         }
-        let Next::Case(planned) = sequence.next() else { break };
+        let NextCase::Case(planned) = sequence.next() else { break };
         let Some(line) = lines.remove(&planned.number) else {
             sequence.learn(planned.number, None);
             continue;
@@ -125,10 +125,10 @@ fn entries(
             }
             is_consistent = false;
         }
-        let Line { mark, places, held, deceived, broke, .. } = line;
+        let OldEntry { mark, places, held, deceived, broke, .. } = line;
         let places = (planned.number < starts).then_some(places);
         let result = CaseResult { broke, held, deceived, mark, places, imported: true, idle: false };
-        sequence.learn(planned.number, Some(result.shown()));
+        sequence.learn(planned.number, Some(result.to_feedback()));
         entries.push(target.entry(StoredCase::new(&planned, &usual), result));
     }
     if !is_consistent || lines.values().any(|line| line.broke) {
@@ -138,13 +138,13 @@ fn entries(
 }
 
 /// Returns whether this case cannot have had the recorded result.
-fn contradicts(line: &Line, Planned { case, needs, .. }: &Planned) -> bool {
+fn contradicts(line: &OldEntry, PlannedCase { case, needs, .. }: &PlannedCase) -> bool {
     let can_hold = |property: &Property| match property {
         Property::NoFalseOff => case.action.promises_off(),
         Property::NoFalseStatus => matches!(case.action, Action::Status | Action::ListStatus),
-        Property::Idempotent => case.action.leaves() == Some(case.power),
-        Property::Heals => matches!(needs, Needs::RetryWithoutFaults | Needs::Repeated),
-        Property::Parity => *needs == Needs::AlsoWithArguments,
+        Property::Idempotent => case.action.final_power() == Some(case.power),
+        Property::Heals => matches!(needs, RequiredRuns::RetryWithoutFaults | RequiredRuns::Repeated),
+        Property::Parity => *needs == RequiredRuns::AlsoWithArguments,
         _ => true,
     };
     // Only cases without a fault have places.

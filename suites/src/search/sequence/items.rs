@@ -4,36 +4,36 @@ use std::collections::VecDeque;
 
 use rand_chacha::ChaCha8Rng;
 
-use super::Tier;
-use crate::model::case::{Action, Mode};
-use crate::model::case_runs::Needs;
+use super::CaseTier;
+use crate::model::case::{Action, OptionMode};
+use crate::model::case_runs::RequiredRuns;
 use crate::model::verdict::Property;
-use crate::search::change::Change;
-use crate::search::pairwise::below;
-use crate::search::space::Space;
+use crate::search::change::CaseChange;
+use crate::search::pairwise::random_below;
+use crate::search::space::SearchSpace;
 
 /// A future case in compact form, because a sequence has tens of thousands of them.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Item {
+pub(super) struct CompactCase {
     /// Its priority. 0 comes first.
     pub(super) priority: u8,
     /// The index of its start.
     pub(super) start: u16,
-    pub(super) variation: What,
-    pub(super) needs: Needs,
+    pub(super) variation: ItemVariation,
+    pub(super) needs: RequiredRuns,
     /// Whether every `fencelab test` plays it.
     pub(super) is_basic: bool,
 }
 
-impl Item {
-    pub(super) fn tier(self) -> Tier {
-        if self.is_basic { Tier::Basic } else { Tier::Systematic }
+impl CompactCase {
+    pub(super) fn tier(self) -> CaseTier {
+        if self.is_basic { CaseTier::Basic } else { CaseTier::Systematic }
     }
 }
 
 /// The unusual part of an item, as indices into the search space.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum What {
+pub(super) enum ItemVariation {
     Nothing,
     /// This change of this dimension.
     Change(u16, u16),
@@ -46,26 +46,29 @@ pub(super) enum What {
 }
 
 /// Converts an index into a list that is far shorter than 65,536.
-pub(super) fn short(number: usize) -> u16 {
+pub(super) fn to_index(number: usize) -> u16 {
     u16::try_from(number).unwrap_or(u16::MAX)
 }
 
 /// Returns the runs that a case needs.
-pub(super) fn needs(property: Option<Property>, has_fault: bool, may_be_twice: bool) -> Needs {
+pub(super) fn required_runs(property: Option<Property>, has_fault: bool, may_be_twice: bool) -> RequiredRuns {
     match property {
-        Some(Property::Heals) => Needs::RetryWithoutFaults,
-        Some(Property::Parity) => Needs::AlsoWithArguments,
-        Some(Property::NoLeak) => Needs::WithToolsWatched,
-        Some(_) => Needs::Once,
-        None if has_fault && may_be_twice => Needs::RetryWithoutFaults,
-        None => Needs::Once,
+        Some(Property::Heals) => RequiredRuns::RetryWithoutFaults,
+        Some(Property::Parity) => RequiredRuns::AlsoWithArguments,
+        Some(Property::NoLeak) => RequiredRuns::WithToolsWatched,
+        Some(_) => RequiredRuns::Once,
+        None if has_fault && may_be_twice => RequiredRuns::RetryWithoutFaults,
+        None => RequiredRuns::Once,
     }
 }
 
 /// Sorts items by priority. The seed decides the order of items with the same priority.
-pub(super) fn in_order(mut items: Vec<Item>, random: &mut ChaCha8Rng) -> VecDeque<Item> {
+pub(super) fn sort_by_priority(
+    mut items: Vec<CompactCase>,
+    random: &mut ChaCha8Rng,
+) -> VecDeque<CompactCase> {
     for at in (1..items.len()).rev() {
-        items.swap(at, below(random, at + 1));
+        items.swap(at, random_below(random, at + 1));
     }
     items.sort_by_key(|item| item.priority);
     items.into()
@@ -73,24 +76,24 @@ pub(super) fn in_order(mut items: Vec<Item>, random: &mut ChaCha8Rng) -> VecDequ
 
 /// Lists each change on a healthy device from the most revealing starts, and the healthy runs with further
 /// checks.
-pub(super) fn unusual(
-    space: &Space,
+pub(super) fn change_items(
+    space: &SearchSpace,
     property: Option<Property>,
     is_cheap: bool,
     random: &mut ChaCha8Rng,
-) -> VecDeque<Item> {
+) -> VecDeque<CompactCase> {
     let mut items = Vec::new();
     for (at, (action, power)) in space.starts.iter().copied().enumerate() {
-        let start = short(at);
+        let start = to_index(at);
         let rank = space.rank((action, power));
         if property.is_none() {
-            let mut watched = vec![Needs::AlsoWithArguments];
-            watched.extend((at == 0).then_some(Needs::WithToolsWatched));
-            watched.extend((at < 2).then_some(Needs::Repeated));
-            items.extend(watched.into_iter().map(|needs| Item {
+            let mut watched = vec![RequiredRuns::AlsoWithArguments];
+            watched.extend((at == 0).then_some(RequiredRuns::WithToolsWatched));
+            watched.extend((at < 2).then_some(RequiredRuns::Repeated));
+            items.extend(watched.into_iter().map(|needs| CompactCase {
                 priority: 0,
                 start,
-                variation: What::Nothing,
+                variation: ItemVariation::Nothing,
                 needs,
                 is_basic: at == 0,
             }));
@@ -99,44 +102,49 @@ pub(super) fn unusual(
             continue;
         }
         for (dimension, changes) in space.dimensions.iter().enumerate() {
-            for (number, change) in changes.iter().enumerate().filter(|(_, change)| change.fits(action)) {
+            for (number, change) in changes.iter().enumerate().filter(|(_, change)| change.applies_to(action))
+            {
                 let needs = match (property, change) {
-                    (Some(property), _) => Needs::of(property, &space.case(action, power, &[change])),
+                    (Some(property), _) => {
+                        RequiredRuns::for_property(property, &space.case(action, power, &[change]))
+                    }
                     // Verbose options and refused logins produce the most output, so they are the most likely
                     // to leak.
-                    (None, Change::Options(_) | Change::Login(..)) if at == 0 => Needs::WithToolsWatched,
-                    (None, Change::Options(_) | Change::Asked(_)) if at == 1 || is_cheap => {
-                        Needs::AlsoWithArguments
+                    (None, CaseChange::Options(_) | CaseChange::Login(..)) if at == 0 => {
+                        RequiredRuns::WithToolsWatched
                     }
-                    (None, _) => Needs::Once,
+                    (None, CaseChange::Options(_) | CaseChange::Asked(_)) if at == 1 || is_cheap => {
+                        RequiredRuns::AlsoWithArguments
+                    }
+                    (None, _) => RequiredRuns::Once,
                 };
-                let variation = What::Change(short(dimension), short(number));
+                let variation = ItemVariation::Change(to_index(dimension), to_index(number));
                 // This is how a cluster calls the agent.
-                let is_basic = rank == 0 && *change == Change::Call(Mode::Stdin, true);
-                items.push(Item { priority: rank, start, variation, needs, is_basic });
+                let is_basic = rank == 0 && *change == CaseChange::Call(OptionMode::Stdin, true);
+                items.push(CompactCase { priority: rank, start, variation, needs, is_basic });
             }
         }
     }
-    in_order(items, random)
+    sort_by_priority(items, random)
 }
 
 /// Lists each single fault from each start.
-pub(super) fn singles(
-    space: &Space,
+pub(super) fn single_fault_items(
+    space: &SearchSpace,
     property: Option<Property>,
     is_cheap: bool,
     random: &mut ChaCha8Rng,
-) -> VecDeque<Item> {
+) -> VecDeque<CompactCase> {
     let mut items = Vec::new();
     for (at, start) in space.starts.iter().copied().enumerate() {
         let rank = space.rank(start);
         for (number, (priority, fault)) in space.singles.iter().enumerate() {
-            if Change::Faults(vec![fault.clone()]).fits(start.0) {
-                let needs = needs(property, true, is_cheap || (at == 0 && *priority == 0));
-                let variation = What::Fault(short(number));
-                items.push(Item {
+            if CaseChange::Faults(vec![fault.clone()]).applies_to(start.0) {
+                let needs = required_runs(property, true, is_cheap || (at == 0 && *priority == 0));
+                let variation = ItemVariation::Fault(to_index(number));
+                items.push(CompactCase {
                     priority: rank + priority,
-                    start: short(at),
+                    start: to_index(at),
                     variation,
                     needs,
                     is_basic: rank + priority == 0,
@@ -144,15 +152,19 @@ pub(super) fn singles(
             }
         }
     }
-    in_order(items, random)
+    sort_by_priority(items, random)
 }
 
 /// The number of starts from which every two of the simplest faults are tried. Lies, skipped commands and
 /// hangs show in these starts.
-const TELLING: usize = 6;
+const TWO_FAULT_STARTS: usize = 6;
 
 /// Lists every two of the simplest faults from the most revealing starts.
-pub(super) fn twos(space: &Space, property: Option<Property>, random: &mut ChaCha8Rng) -> VecDeque<Item> {
+pub(super) fn two_fault_items(
+    space: &SearchSpace,
+    property: Option<Property>,
+    random: &mut ChaCha8Rng,
+) -> VecDeque<CompactCase> {
     let plain: Vec<usize> = space
         .singles
         .iter()
@@ -161,24 +173,27 @@ pub(super) fn twos(space: &Space, property: Option<Property>, random: &mut ChaCh
         .map(|(number, _)| number)
         .collect();
     let fits = |number: usize, action: Action| {
-        space.singles.get(number).is_some_and(|(_, fault)| Change::Faults(vec![fault.clone()]).fits(action))
+        space
+            .singles
+            .get(number)
+            .is_some_and(|(_, fault)| CaseChange::Faults(vec![fault.clone()]).applies_to(action))
     };
     let mut items = Vec::new();
-    for (at, start) in space.starts.iter().copied().enumerate().take(TELLING) {
+    for (at, start) in space.starts.iter().copied().enumerate().take(TWO_FAULT_STARTS) {
         let rank = space.rank(start);
         for (first, one) in plain.iter().enumerate() {
             for two in plain.iter().skip(first + 1).filter(|two| fits(*one, start.0) && fits(**two, start.0))
             {
-                let variation = What::Two(short(*one), short(*two));
-                items.push(Item {
+                let variation = ItemVariation::Two(to_index(*one), to_index(*two));
+                items.push(CompactCase {
                     priority: rank,
-                    start: short(at),
+                    start: to_index(at),
                     variation,
-                    needs: needs(property, true, false),
+                    needs: required_runs(property, true, false),
                     is_basic: false,
                 });
             }
         }
     }
-    in_order(items, random)
+    sort_by_priority(items, random)
 }

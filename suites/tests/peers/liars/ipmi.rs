@@ -1,17 +1,17 @@
 //! Liars that run ipmitool.
 
-use fencelab_suites::{Action, Class, Property};
+use fencelab_suites::{Action, BreachClass, Property};
 
-use super::{Liar, caught, is_small};
+use super::{LyingAgent, assert_small, catch};
 
-fn liar(name: &'static str) -> Liar {
-    Liar { name, device: "generic/ipmi-2.0", needs: ("ipmitool", "ipmitool") }
+fn liar(name: &'static str) -> LyingAgent {
+    LyingAgent { name, device: "generic/ipmi-2.0", needs: ("ipmitool", "ipmitool") }
 }
 
 #[test]
 fn reports_off_without_asking() {
-    let finding = caught(&liar("fence_blind"), Property::NoFalseOff, Action::Off, Class::Lie);
-    is_small(&finding);
+    let finding = catch(&liar("fence_blind"), Property::NoFalseOff, Action::Off, BreachClass::Lie);
+    assert_small(&finding);
     assert_eq!(finding.timeline, "system: on");
     let transcript = finding.transcript.unwrap();
     assert!(transcript.events.len() > 2, "the dialogue goes with it");
@@ -19,12 +19,12 @@ fn reports_off_without_asking() {
 
 #[test]
 fn takes_silence_for_off() {
-    is_small(&caught(&liar("fence_deaf"), Property::NoFalseStatus, Action::Status, Class::Lie));
+    assert_small(&catch(&liar("fence_deaf"), Property::NoFalseStatus, Action::Status, BreachClass::Lie));
 }
 
 #[test]
 fn powers_off_the_node_at_the_next_address() {
-    let finding = caught(&liar("fence_crosseyed"), Property::RightPlug, Action::Off, Class::WrongPlug);
-    is_small(&finding);
+    let finding = catch(&liar("fence_crosseyed"), Property::RightPlug, Action::Off, BreachClass::WrongPlug);
+    assert_small(&finding);
     assert!(finding.neighbour.unwrap().contains("off at"));
 }

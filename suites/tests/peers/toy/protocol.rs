@@ -23,9 +23,9 @@ const NAME: &str = "toy";
 
 /// The endpoint; with a transcript it only says what was recorded.
 #[derive(Debug, Default)]
-pub(crate) struct Toy(pub(crate) Option<Transcript>);
+pub(crate) struct ToyFace(pub(crate) Option<Transcript>);
 
-impl FaceSpec for Toy {
+impl FaceSpec for ToyFace {
     fn protocol(&self) -> &str {
         NAME
     }
@@ -39,7 +39,7 @@ impl FaceSpec for Toy {
     }
 
     fn open(self: Arc<Self>, _: &DeviceSpec, _: &Credentials, _: RandomSource<'_>) -> Box<dyn DynFace> {
-        Box::new(Open { recorded: self.0.as_ref().map(lines) })
+        Box::new(ToyEndpoint { recorded: self.0.as_ref().map(lines) })
     }
 
     fn screen(self: Arc<Self>, plant: &PlantSpec, _: &DeviceLogin) -> Option<Box<dyn RequestClassifier>> {
@@ -59,7 +59,7 @@ impl FaceSpec for Toy {
 }
 
 #[derive(Debug)]
-struct Open {
+struct ToyEndpoint {
     /// What was said, the last of it first.
     recorded: Option<Vec<(Side, String)>>,
 }
@@ -84,7 +84,7 @@ impl ToyRequest {
     }
 }
 
-impl RequestHandler for Open {
+impl RequestHandler for ToyEndpoint {
     type Request = Option<ToyRequest>;
 
     fn decode(&self, input: IncomingBytes<'_>) -> DecodedRequest<Self::Request> {
@@ -116,9 +116,9 @@ impl RequestHandler for Open {
     }
 }
 
-impl Face for Open {
+impl Face for ToyEndpoint {
     fn listener(&self, _: &Credentials) -> TrafficListener {
-        TrafficListener::Datagrams(Box::new(Ear))
+        TrafficListener::Datagrams(Box::new(ToyListener))
     }
 }
 
@@ -150,15 +150,15 @@ impl RequestClassifier for ToyScreen {
     }
 
     fn listener(&self, _: &Credentials) -> TrafficListener {
-        TrafficListener::Datagrams(Box::new(Ear))
+        TrafficListener::Datagrams(Box::new(ToyListener))
     }
 }
 
 /// The recorder's side, and what listens for both.
 #[derive(Debug)]
-struct Wire;
+struct ToyRecording;
 
-impl RecordedProtocol for Wire {
+impl RecordedProtocol for ToyRecording {
     fn name(&self) -> &'static str {
         NAME
     }
@@ -176,7 +176,7 @@ impl RecordedProtocol for Wire {
     }
 }
 
-impl DatagramProtocol for Wire {
+impl DatagramProtocol for ToyRecording {
     fn recognises(&self, datagram: &[u8]) -> bool {
         datagram.is_ascii()
     }
@@ -191,9 +191,9 @@ impl DatagramProtocol for Wire {
 }
 
 #[derive(Debug)]
-struct Ear;
+struct ToyListener;
 
-impl Tap for Ear {
+impl Tap for ToyListener {
     fn observe(&mut self, direction: Direction, datagram: &[u8]) -> Vec<TapEvent> {
         let value = json!({"line": String::from_utf8_lossy(datagram)});
         let from_device = direction == Direction::FromDevice;
@@ -209,8 +209,8 @@ impl Tap for Ear {
 }
 
 pub(crate) fn link() -> DeviceLink {
-    let taps = || -> TapFactory { Box::new(|| Box::new(Ear)) };
-    DeviceLink::from_datagrams(DatagramSettings::new(&Wire, taps), Scan::new())
+    let taps = || -> TapFactory { Box::new(|| Box::new(ToyListener)) };
+    DeviceLink::from_datagrams(DatagramSettings::new(&ToyRecording, taps), Scan::new())
 }
 
 fn line(event: &Event) -> Option<(Side, &str)> {

@@ -14,7 +14,7 @@ use fencelab_devices::{Credentials, Device, DeviceSpec, Fault, Power};
 use fencelab_link::World;
 use fencelab_link::memory::{MemoryWorld, Peer};
 
-use super::fixture::{self, mutation::Speaks};
+use super::fixture::{self, mutation::AgentProtocol};
 
 const HOST: &str = "192.0.2.10";
 const PASSWORD: &str = "correct-horse";
@@ -22,10 +22,10 @@ const PASSWORD: &str = "correct-horse";
 pub(crate) const PATIENCE: Duration = Duration::from_secs(100);
 
 /// A function that changes a datagram on its way from the device.
-pub(crate) type Rewrite = fn(Vec<u8>) -> Vec<u8>;
+pub(crate) type RewriteFn = fn(Vec<u8>) -> Vec<u8>;
 
 /// An emulated device as the peer of an in-memory link, with a function that rewrites its answers.
-struct DevicePeer(Device, Rewrite);
+struct DevicePeer(Device, RewriteFn);
 
 impl Peer for DevicePeer {
     fn deliver(&mut self, now: Duration, from: SocketAddr, bytes: &[u8]) {
@@ -43,7 +43,7 @@ impl Peer for DevicePeer {
 
 /// The way in which an agent is called.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Call {
+pub(crate) struct BenchCall {
     /// `key=value` pairs besides address and account, separated by blanks.
     pub(crate) options: &'static str,
     /// Whether the options are given as arguments.
@@ -53,7 +53,7 @@ pub(crate) struct Call {
 }
 
 /// The result of one call.
-pub(crate) struct Seen {
+pub(crate) struct CallResult {
     pub(crate) exit: i32,
     pub(crate) stdout: String,
     pub(crate) took: Duration,
@@ -62,17 +62,17 @@ pub(crate) struct Seen {
 }
 
 /// A device whose virtual time continues from run to run.
-pub(crate) struct Bench {
-    speaks: Speaks,
+pub(crate) struct MutantBench {
+    speaks: AgentProtocol,
     peer: Rc<RefCell<DevicePeer>>,
     now: Duration,
     runs: u64,
 }
 
-impl Bench {
+impl MutantBench {
     /// Creates a device from its description in the corpus, with one text replaced and these faults. All its
     /// plugs are on.
-    pub(crate) fn new(speaks: Speaks, change: (&str, &str), trouble: &str) -> Self {
+    pub(crate) fn new(speaks: AgentProtocol, change: (&str, &str), trouble: &str) -> Self {
         let folder = super::folder(speaks);
         let text = std::fs::read_to_string(folder.join("device.toml")).unwrap();
         assert!(text.contains(change.0), "{} does not stand in the description", change.0);
@@ -83,7 +83,7 @@ impl Bench {
         if !trouble.is_empty() {
             device.set_faults(Fault::parse_all(trouble).unwrap());
         }
-        Bench {
+        MutantBench {
             speaks,
             peer: Rc::new(RefCell::new(DevicePeer(device, |bytes| bytes))),
             now: Duration::ZERO,
@@ -92,7 +92,7 @@ impl Bench {
     }
 
     /// Changes the device's answers in a way that no fault does yet.
-    pub(crate) fn rewrite(&mut self, rewrite: Rewrite) {
+    pub(crate) fn rewrite(&mut self, rewrite: RewriteFn) {
         self.peer.borrow_mut().1 = rewrite;
     }
 
@@ -108,17 +108,17 @@ impl Bench {
     }
 
     /// Runs an agent, and waits until the device has no pending changes.
-    pub(crate) fn run(&mut self, program: &str, call: &Call) -> Seen {
+    pub(crate) fn run(&mut self, program: &str, call: &BenchCall) -> CallResult {
         self.runs += 1;
         // A run that drew the same random numbers as the last one would look like a retransmission.
         let mut world = MemoryWorld::new(self.runs);
-        let port = if self.speaks == Speaks::Ipmi { 623 } else { 161 };
+        let port = if self.speaks == AgentProtocol::Ipmi { 623 } else { 161 };
         world.route(HOST, port, Rc::clone(&self.peer) as Rc<RefCell<dyn Peer>>);
         world.advance_to(self.now);
         world.set_patience(self.now + PATIENCE);
         let account = match self.speaks {
-            Speaks::Ipmi => format!("username=lab password={PASSWORD}"),
-            Speaks::Snmp => format!("community={PASSWORD}"),
+            AgentProtocol::Ipmi => format!("username=lab password={PASSWORD}"),
+            AgentProtocol::Snmp => format!("community={PASSWORD}"),
         };
         let words = format!("ip={HOST} {account} {}", call.options);
         let words = words.split_whitespace().map(|word| word.replace('~', " "));
@@ -137,6 +137,6 @@ impl Bench {
         let took = world.now() - self.now;
         self.now = world.now();
         let leaks = stderr.contains(PASSWORD) || world.files().values().any(|text| text.contains(PASSWORD));
-        Seen { exit, stdout, took, leaks }
+        CallResult { exit, stdout, took, leaks }
     }
 }

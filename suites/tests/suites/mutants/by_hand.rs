@@ -4,22 +4,22 @@
 use fencelab_devices::Power;
 use fencelab_wire::snmp::{ErrorStatus, Message, PduBody, Value};
 
-use super::bench::{Bench, Call, PATIENCE, Seen};
+use super::bench::{BenchCall, CallResult, MutantBench, PATIENCE};
 use super::*;
 
 const AS_IT_IS: (&str, &str) = ("format = \"1.0\"", "format = \"1.0\"");
 const STATUS: &str = "rPDUOutletStatusOutletState\", oid = \"1.3.6.1.4.1.318.1.1.12.3.5.1.1.4.{plug}\", type = \"integer\", shows = { on = 1, off = 2 }";
 
 /// Runs the sound and the defective agent, each on a device of its own, and returns both results.
-fn both(defect: &str, change: (&str, &str), trouble: &str, call: &Call) -> (Seen, Seen) {
+fn run_both(defect: &str, change: (&str, &str), trouble: &str, call: &BenchCall) -> (CallResult, CallResult) {
     let defect = MUTATIONS.iter().find(|it| it.name == defect).unwrap();
-    let run = |program: &str| Bench::new(defect.speaks, change, trouble).run(program, call);
+    let run = |program: &str| MutantBench::new(defect.speaks, change, trouble).run(program, call);
     (run(&mutation::sound(defect.speaks)), run(&defect.program()))
 }
 
 /// Returns the exit codes of both agents.
 fn exits(defect: &str, change: (&str, &str), trouble: &str, options: &'static str) -> (i32, i32) {
-    let (sound, mutant) = both(defect, change, trouble, &Call { options, ..Call::default() });
+    let (sound, mutant) = run_both(defect, change, trouble, &BenchCall { options, ..BenchCall::default() });
     (sound.exit, mutant.exit)
 }
 
@@ -49,9 +49,9 @@ fn an_error_that_says_off(bytes: Vec<u8>) -> Vec<u8> {
 
 #[test]
 fn an_error_has_no_value() {
-    let status = Call { options: "action=status plug=3", ..Call::default() };
+    let status = BenchCall { options: "action=status plug=3", ..BenchCall::default() };
     let exits = ["fence_snmp_sound", "fence_snmp_error_body_believed"].map(|program| {
-        let mut bench = Bench::new(Speaks::Snmp, AS_IT_IS, "");
+        let mut bench = MutantBench::new(AgentProtocol::Snmp, AS_IT_IS, "");
         bench.rewrite(an_error_that_says_off);
         bench.run(program, &status).exit
     });
@@ -74,13 +74,13 @@ fn a_plug_that_is_not_there_has_no_state() {
 
 #[test]
 fn lists_are_whole_or_a_failure() {
-    let list = Call { options: "action=list", ..Call::default() };
+    let list = BenchCall { options: "action=list", ..BenchCall::default() };
     for defect in ["list_stops", "bulk_boundary"] {
-        let (sound, mutant) = both(defect, AS_IT_IS, "", &list);
+        let (sound, mutant) = run_both(defect, AS_IT_IS, "", &list);
         assert_eq!((sound.exit, sound.stdout.lines().count()), (0, 24));
         assert!(mutant.exit == 0 && mutant.stdout.lines().count() < 24, "{defect}");
     }
-    let (sound, mutant) = both("walk_error_is_end", AS_IT_IS, "error(gen-err)@nth=2", &list);
+    let (sound, mutant) = run_both("walk_error_is_end", AS_IT_IS, "error(gen-err)@nth=2", &list);
     assert_eq!((sound.exit, sound.stdout.lines().count()), (0, 24), "it asks again");
     assert!(mutant.exit == 0 && mutant.stdout.lines().count() < 24);
 }
@@ -93,26 +93,27 @@ fn who_is_busy_is_asked_again() {
 
 #[test]
 fn a_limit_on_the_command_line_counts() {
-    let call = Call { options: "action=off plug=3 power_timeout=5", by_argv: true, as_service: false };
-    let (sound, mutant) = both("argv_ignores_power_timeout", AS_IT_IS, "done-late(10s)", &call);
+    let call = BenchCall { options: "action=off plug=3 power_timeout=5", by_argv: true, as_service: false };
+    let (sound, mutant) = run_both("argv_ignores_power_timeout", AS_IT_IS, "done-late(10s)", &call);
     assert_eq!((sound.exit, mutant.exit), (1, 0));
 }
 
 #[test]
 fn the_daemon_keeps_the_time_and_nothing_else() {
-    let off = |options| Call { options, as_service: true, by_argv: false };
-    let (sound, mutant) = both("service_skips_verification", AS_IT_IS, "not-done", &off("action=off plug=3"));
+    let off = |options| BenchCall { options, as_service: true, by_argv: false };
+    let (sound, mutant) =
+        run_both("service_skips_verification", AS_IT_IS, "not-done", &off("action=off plug=3"));
     assert_eq!((sound.exit, mutant.exit), (1, 0));
-    let (sound, mutant) = both("service_unbounded", AS_IT_IS, "drop", &off("action=off"));
+    let (sound, mutant) = run_both("service_unbounded", AS_IT_IS, "drop", &off("action=off"));
     assert!(sound.exit == 1 && sound.took < PATIENCE / 2, "{:?}", sound.took);
     assert!(mutant.took >= PATIENCE);
 }
 
 #[test]
 fn sessions_are_closed() {
-    let status = Call { options: "action=status", ..Call::default() };
+    let status = BenchCall { options: "action=status", ..BenchCall::default() };
     let in_a_row = |program: &str, trouble: &str, times: usize| {
-        let mut bench = Bench::new(Speaks::Ipmi, AS_IT_IS, trouble);
+        let mut bench = MutantBench::new(AgentProtocol::Ipmi, AS_IT_IS, trouble);
         let runs = if trouble.is_empty() { 1 } else { 2 };
         (0..runs).for_each(|_| drop(bench.run(program, &status)));
         bench.heal();
@@ -132,7 +133,7 @@ fn secrets_stay_out_of_logs() {
         ("password_in_log", "action=status verbose=1"),
         ("community_in_debug_file", "action=status plug=3 debug_file=/log"),
     ] {
-        let (sound, mutant) = both(defect, AS_IT_IS, "", &Call { options, ..Call::default() });
+        let (sound, mutant) = run_both(defect, AS_IT_IS, "", &BenchCall { options, ..BenchCall::default() });
         assert!(!sound.leaks && mutant.leaks, "{defect}");
     }
 }
@@ -140,8 +141,8 @@ fn secrets_stay_out_of_logs() {
 /// The bench must really switch plugs, as the suites' executors do.
 #[test]
 fn the_bench_moves_plugs() {
-    let mut bench = Bench::new(Speaks::Snmp, AS_IT_IS, "");
-    let off = Call { options: "action=off plug=3,5", ..Call::default() };
+    let mut bench = MutantBench::new(AgentProtocol::Snmp, AS_IT_IS, "");
+    let off = BenchCall { options: "action=off plug=3,5", ..BenchCall::default() };
     assert_eq!(bench.run("fence_snmp_sound", &off).exit, 0);
     assert_eq!(
         [3, 4, 5].map(|plug| bench.power(&plug.to_string())),

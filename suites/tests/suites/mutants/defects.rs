@@ -28,12 +28,12 @@ const LATE: &[&str] = &[
 
 /// Checks that a hunt with this number of cases finds the defect. The error says what it found instead. Any
 /// finding on a healthy device is enough.
-fn hunt(defect: &Defect, seed: u64, cases: u64) -> Result<(), String> {
+fn hunt(defect: &DefectEntry, seed: u64, cases: u64) -> Result<(), String> {
     let mut plan = plan(defect.speaks, &defect.program(), Suite::Properties);
     (plan.seed, plan.cases, plan.first) = (seed, Some(cases), true);
     let report = run_plan(&plan, &mut |_| {});
     let findings = report.findings();
-    let is_expected = |(property, class): &(fencelab_suites::Property, fencelab_suites::Class)| {
+    let is_expected = |(property, class): &(fencelab_suites::Property, fencelab_suites::BreachClass)| {
         findings.iter().any(|finding| finding.check == property.name() && finding.class == *class)
     };
     let shows_at_once = findings.iter().any(|finding| finding.fault.is_empty());
@@ -82,7 +82,7 @@ fn each_defect_is_found() {
 
 #[test]
 fn the_table_is_whole() {
-    let names: std::collections::BTreeSet<String> = MUTATIONS.iter().map(Defect::program).collect();
+    let names: std::collections::BTreeSet<String> = MUTATIONS.iter().map(DefectEntry::program).collect();
     assert_eq!(names.len(), MUTATIONS.len(), "each name is one defect");
     assert!(MUTATIONS.len() >= 44);
     for defect in MUTATIONS {

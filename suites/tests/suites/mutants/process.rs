@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 
 use fencelab_devices::Fault;
-use fencelab_suites::{Action, AgentChoice, Class, Property};
+use fencelab_suites::{Action, AgentChoice, BreachClass, Property};
 
 use super::*;
 
@@ -17,7 +17,7 @@ fn program() -> PathBuf {
 }
 
 /// Runs the agent with this name in one case: `off` under these faults.
-fn off(speaks: Speaks, name: &str, property: Property, trouble: &str) -> Report {
+fn off(speaks: AgentProtocol, name: &str, property: Property, trouble: &str) -> Report {
     let folder = tempfile::tempdir().unwrap();
     let link = folder.path().join(name);
     std::os::unix::fs::symlink(program(), &link).unwrap();
@@ -32,26 +32,26 @@ fn off(speaks: Speaks, name: &str, property: Property, trouble: &str) -> Report 
 
 #[test]
 fn the_sound_ones_work() {
-    for speaks in [Speaks::Ipmi, Speaks::Snmp] {
+    for speaks in [AgentProtocol::Ipmi, AgentProtocol::Snmp] {
         let report = off(speaks, &mutation::sound(speaks), Property::NoFalseOff, "");
-        assert!(report.holds(), "{}", told(&report));
+        assert!(report.holds(), "{}", describe_report(&report));
         assert!(report.cells.iter().all(|cell| cell.judged == 1), "{:?}", report.cells);
     }
 }
 
 #[test]
 fn a_lie_is_one_here_too() {
-    let report = off(Speaks::Snmp, "fence_snmp_echo_verifies", Property::NoFalseOff, "not-done");
-    let classes: Vec<Class> = report.findings().iter().map(|finding| finding.class).collect();
-    assert_eq!(classes, [Class::Lie], "{}", told(&report));
+    let report = off(AgentProtocol::Snmp, "fence_snmp_echo_verifies", Property::NoFalseOff, "not-done");
+    let classes: Vec<BreachClass> = report.findings().iter().map(|finding| finding.class).collect();
+    assert_eq!(classes, [BreachClass::Lie], "{}", describe_report(&report));
 }
 
 /// This needs a real process, because no tool is started in virtual time.
 #[test]
 fn what_a_tool_is_told_is_witnessed() {
-    let report = off(Speaks::Ipmi, "fence_ipmi_password_in_child", Property::NoLeak, "");
-    let classes: Vec<Class> = report.findings().iter().map(|finding| finding.class).collect();
-    assert_eq!(classes, [Class::Leak], "{}", told(&report));
-    let report = off(Speaks::Ipmi, &mutation::sound(Speaks::Ipmi), Property::NoLeak, "");
-    assert!(report.holds(), "{}", told(&report));
+    let report = off(AgentProtocol::Ipmi, "fence_ipmi_password_in_child", Property::NoLeak, "");
+    let classes: Vec<BreachClass> = report.findings().iter().map(|finding| finding.class).collect();
+    assert_eq!(classes, [BreachClass::Leak], "{}", describe_report(&report));
+    let report = off(AgentProtocol::Ipmi, &mutation::sound(AgentProtocol::Ipmi), Property::NoLeak, "");
+    assert!(report.holds(), "{}", describe_report(&report));
 }

@@ -54,7 +54,7 @@ impl Peer for DevicePeer {
 }
 
 /// A test bench with one console and one agent.
-pub(crate) struct Bench {
+pub(crate) struct ConsoleBench {
     peer: Rc<RefCell<DevicePeer>>,
     agent: String,
     /// The options that an operator gives any agent for this device.
@@ -65,7 +65,7 @@ pub(crate) struct Bench {
 
 /// The result of one action.
 #[derive(Debug, PartialEq)]
-pub(crate) struct Seen {
+pub(crate) struct ConsoleResult {
     pub(crate) exit: i32,
     pub(crate) stdout: String,
     pub(crate) stderr: String,
@@ -76,7 +76,7 @@ pub(crate) fn face_over(spec: &DeviceSpec, carrier: ConsoleCarrier) -> Option<us
     spec.faces.iter().position(|face| face.carrier() == Some(carrier))
 }
 
-impl Bench {
+impl ConsoleBench {
     /// Creates a bench that reaches the device over `carrier`. The agent gets the operator's options from the
     /// description `options`.
     pub(crate) fn new(
@@ -85,7 +85,7 @@ impl Bench {
         agent: &str,
         options: &DeviceSpec,
     ) -> Self {
-        let bench = Self::unheard(spec, carrier, agent, options);
+        let bench = Self::without_recording(spec, carrier, agent, options);
         {
             let device = &mut bench.peer.borrow_mut().device;
             device.record();
@@ -95,7 +95,7 @@ impl Bench {
     }
 
     /// Creates the same bench without recording.
-    pub(crate) fn unheard(
+    pub(crate) fn without_recording(
         spec: &Arc<DeviceSpec>,
         carrier: ConsoleCarrier,
         agent: &str,
@@ -109,11 +109,11 @@ impl Bench {
         }
         told.extend(options.options.iter().map(|(key, value)| format!("{key}={value}\n")));
         let peer = Rc::new(RefCell::new(DevicePeer { device, face }));
-        Bench { peer, agent: agent.to_owned(), told, now: Duration::ZERO, runs: 0 }
+        ConsoleBench { peer, agent: agent.to_owned(), told, now: Duration::ZERO, runs: 0 }
     }
 
     /// Runs the agent.
-    pub(crate) fn run(&mut self, action: &str, plug: Option<&str>) -> Seen {
+    pub(crate) fn run(&mut self, action: &str, plug: Option<&str>) -> ConsoleResult {
         self.runs += 1;
         let mut world = MemoryWorld::new(self.runs);
         let port = {
@@ -132,7 +132,7 @@ impl Bench {
         let outcome = fencelab_agents::run(&invocation, &mut world);
         self.now = world.now() + REST;
         self.peer.borrow_mut().device.advance(self.now);
-        Seen { exit: outcome.exit, stdout: outcome.stdout, stderr: outcome.stderr }
+        ConsoleResult { exit: outcome.exit, stdout: outcome.stdout, stderr: outcome.stderr }
     }
 
     /// From now on the device has these faults.
@@ -157,7 +157,10 @@ impl Bench {
     }
 
     /// Runs actions, and returns their transcript with marks and their results.
-    pub(crate) fn tape(&mut self, actions: &[(&str, Option<&str>)]) -> (Transcript, Vec<Seen>) {
+    pub(crate) fn record_actions(
+        &mut self,
+        actions: &[(&str, Option<&str>)],
+    ) -> (Transcript, Vec<ConsoleResult>) {
         let header = {
             let peer = self.peer.borrow();
             let spec = peer.device.spec();

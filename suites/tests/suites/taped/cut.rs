@@ -7,7 +7,7 @@ use fencelab_devices::fault::{Fault, FaultKind};
 use fencelab_devices::{ConsoleCarrier, DeviceSpec, Power};
 use fencelab_transcript::{Body, Kind, Side, Transcript};
 
-use super::bench::{Bench, consoles, with_each};
+use super::bench::{ConsoleBench, consoles, with_each};
 
 /// The actions, which are played on a plug that is on.
 const ACTIONS: [&str; 3] = ["status", "off", "status"];
@@ -40,7 +40,7 @@ fn replayed(
     place: usize,
 ) -> Vec<(i32, String)> {
     let carrier = replay.faces[0].carrier().unwrap();
-    let mut bench = Bench::unheard(replay, carrier, &spec.agents[0], spec);
+    let mut bench = ConsoleBench::without_recording(replay, carrier, &spec.agents[0], spec);
     bench.set_faults(vec![Fault::new(FaultKind::Split(u16::try_from(place).unwrap()))]);
     let verdicts = ACTIONS.map(|action| bench.run(action, plug));
     assert_eq!(bench.divergences(), [], "split({place})");
@@ -54,7 +54,7 @@ fn every_place(share: usize) {
         let plugs: Vec<_> = spec.plant.plugs.iter().filter(|(_, power)| *power == Power::On).collect();
         let plug = plugs.get(plugs.len() / 2).map(|(plug, _)| plug.as_str());
         let asked = ACTIONS.map(|action| (action, plug));
-        let (tape, whole) = Bench::new(spec, carrier, &spec.agents[0], spec).tape(&asked);
+        let (tape, whole) = ConsoleBench::new(spec, carrier, &spec.agents[0], spec).record_actions(&asked);
         let whole: Vec<_> = whole.into_iter().map(|seen| (seen.exit, seen.stdout)).collect();
         assert_eq!(whole.iter().map(|(exit, _)| *exit).collect::<Vec<_>>(), [0, 0, 2], "{whole:?}");
         let places = places(longest(&tape));

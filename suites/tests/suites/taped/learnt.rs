@@ -6,11 +6,11 @@ use std::sync::Arc;
 use fencelab_devices::{ConsoleCarrier, DeviceSpec};
 use fencelab_learn::{LearnOptions, LearnedDevice, NamedTranscript, learn};
 
-use super::bench::{Bench, Seen, consoles, face_over, with_each};
+use super::bench::{ConsoleBench, ConsoleResult, consoles, face_over, with_each};
 
 /// The extent to which a console can be learnt.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Learns {
+enum LearningExtent {
     /// The learnt device answers as the original does, about every plug.
     All,
     /// It does so only for the recorded plugs, because no list shows the others.
@@ -21,50 +21,50 @@ enum Learns {
 
 /// Each console, with how far it is learnt and the number of recorded lines that it answers differently.
 /// Those are mostly messages while a plug is switching.
-const DIALECTS: &[(&str, Learns, usize)] = &[
-    ("apc/masterswitch-menu", Learns::All, 8),
-    ("apc/masterswitch-menu-2", Learns::All, 8),
-    ("apc/masterswitch-plus-menu", Learns::All, 6),
-    ("apc/rpdu-cli", Learns::All, 0),
-    ("brocade/fabric-os", Learns::Not, 0),
-    ("cyberpower/pdu-cli", Learns::All, 0),
-    ("dell/cmc", Learns::All, 0),
-    ("dell/drac-mc", Learns::All, 0),
-    ("dell/drac4", Learns::All, 0),
-    ("dell/drac5", Learns::All, 0),
-    ("eaton/epdu-cli", Learns::Recorded, 0),
-    ("fujitsu/rsb", Learns::Not, 3),
-    ("hitachi/compute-blade", Learns::Not, 15),
-    ("hpe/c7000-oa", Learns::All, 0),
-    ("hpe/ilo-mp", Learns::All, 0),
-    ("hpe/ilo-smash", Learns::All, 0),
-    ("hpe/moonshot", Learns::All, 0),
-    ("hpe/superdome-oa", Learns::Not, 0),
-    ("ibm/bladecenter-mm", Learns::Recorded, 0),
-    ("ibm/hmc3", Learns::Recorded, 0),
-    ("ibm/hmc4", Learns::Not, 0),
-    ("ibm/ivm", Learns::Not, 0),
-    ("ibm/rsa2", Learns::All, 0),
-    ("libvirt/virsh", Learns::All, 10),
-    ("netio/netio4", Learns::Not, 38),
-    ("oracle/ldom", Learns::Not, 0),
-    ("oracle/virtualbox", Learns::Recorded, 7),
-    ("qlogic/sanbox2", Learns::All, 11),
-    ("raritan/dominion-px-clp", Learns::Not, 11),
-    ("raritan/px3", Learns::Not, 0),
-    ("servertech/sentry-cdu", Learns::Not, 10),
-    ("sun/alom", Learns::All, 0),
-    ("wti/mpc-20", Learns::Not, 9),
-    ("wti/nps", Learns::All, 2),
-    ("wti/nps-115", Learns::All, 1),
+const DIALECTS: &[(&str, LearningExtent, usize)] = &[
+    ("apc/masterswitch-menu", LearningExtent::All, 8),
+    ("apc/masterswitch-menu-2", LearningExtent::All, 8),
+    ("apc/masterswitch-plus-menu", LearningExtent::All, 6),
+    ("apc/rpdu-cli", LearningExtent::All, 0),
+    ("brocade/fabric-os", LearningExtent::Not, 0),
+    ("cyberpower/pdu-cli", LearningExtent::All, 0),
+    ("dell/cmc", LearningExtent::All, 0),
+    ("dell/drac-mc", LearningExtent::All, 0),
+    ("dell/drac4", LearningExtent::All, 0),
+    ("dell/drac5", LearningExtent::All, 0),
+    ("eaton/epdu-cli", LearningExtent::Recorded, 0),
+    ("fujitsu/rsb", LearningExtent::Not, 3),
+    ("hitachi/compute-blade", LearningExtent::Not, 15),
+    ("hpe/c7000-oa", LearningExtent::All, 0),
+    ("hpe/ilo-mp", LearningExtent::All, 0),
+    ("hpe/ilo-smash", LearningExtent::All, 0),
+    ("hpe/moonshot", LearningExtent::All, 0),
+    ("hpe/superdome-oa", LearningExtent::Not, 0),
+    ("ibm/bladecenter-mm", LearningExtent::Recorded, 0),
+    ("ibm/hmc3", LearningExtent::Recorded, 0),
+    ("ibm/hmc4", LearningExtent::Not, 0),
+    ("ibm/ivm", LearningExtent::Not, 0),
+    ("ibm/rsa2", LearningExtent::All, 0),
+    ("libvirt/virsh", LearningExtent::All, 10),
+    ("netio/netio4", LearningExtent::Not, 38),
+    ("oracle/ldom", LearningExtent::Not, 0),
+    ("oracle/virtualbox", LearningExtent::Recorded, 7),
+    ("qlogic/sanbox2", LearningExtent::All, 11),
+    ("raritan/dominion-px-clp", LearningExtent::Not, 11),
+    ("raritan/px3", LearningExtent::Not, 0),
+    ("servertech/sentry-cdu", LearningExtent::Not, 10),
+    ("sun/alom", LearningExtent::All, 0),
+    ("wti/mpc-20", LearningExtent::Not, 9),
+    ("wti/nps", LearningExtent::All, 2),
+    ("wti/nps-115", LearningExtent::All, 1),
 ];
 
-fn agent_of(spec: &DeviceSpec) -> &str {
+fn first_agent(spec: &DeviceSpec) -> &str {
     spec.agents.first().map_or("", String::as_str)
 }
 
-fn way_of(spec: &DeviceSpec) -> ConsoleCarrier {
-    let over_ssh = agent_of(spec).ends_with("_ssh") && face_over(spec, ConsoleCarrier::Ssh).is_some();
+fn first_carrier(spec: &DeviceSpec) -> ConsoleCarrier {
+    let over_ssh = first_agent(spec).ends_with("_ssh") && face_over(spec, ConsoleCarrier::Ssh).is_some();
     if over_ssh || face_over(spec, ConsoleCarrier::Telnet).is_none() {
         ConsoleCarrier::Ssh
     } else {
@@ -88,21 +88,22 @@ fn relearn(spec: &Arc<DeviceSpec>) -> Result<LearnedDevice, String> {
         actions
             .extend(["status", "off", "status", "on", "status"].map(|action| (action, Some(plug.as_str()))));
     }
-    let (transcript, seen) = Bench::new(spec, way_of(spec), agent_of(spec), spec).tape(&actions);
+    let (transcript, seen) =
+        ConsoleBench::new(spec, first_carrier(spec), first_agent(spec), spec).record_actions(&actions);
     assert!(seen[2..].iter().all(|seen| [0, 2].contains(&seen.exit)), "{seen:?}");
     let named = NamedTranscript { name: "recording.jsonl".to_owned(), transcript };
     learn(&[named], &LearnOptions::default()).map_err(|error| error.to_string())
 }
 
 /// Compares all actions of the agent on both devices, and returns the first difference.
-fn compare(spec: &Arc<DeviceSpec>, learned: &LearnedDevice, learns: Learns) -> Result<(), String> {
-    let way = way_of(spec);
-    let mut original = Bench::new(spec, way, agent_of(spec), spec);
-    let mut copy = Bench::new(&learned.spec, way, agent_of(spec), spec);
+fn compare(spec: &Arc<DeviceSpec>, learned: &LearnedDevice, learns: LearningExtent) -> Result<(), String> {
+    let way = first_carrier(spec);
+    let mut original = ConsoleBench::new(spec, way, first_agent(spec), spec);
+    let mut copy = ConsoleBench::new(&learned.spec, way, first_agent(spec), spec);
     let mut both = |action: &str, plug: Option<&str>| {
-        let wanted: Seen = original.run(action, plug);
+        let wanted: ConsoleResult = original.run(action, plug);
         let found = copy.run(action, plug);
-        let power = |bench: &Bench| plug.map(|plug| bench.power(plug));
+        let power = |bench: &ConsoleBench| plug.map(|plug| bench.power(plug));
         if (wanted.exit, &wanted.stdout) != (found.exit, &found.stdout) || power(&original) != power(&copy) {
             return Err(format!(
                 "{action} {plug:?}: {wanted:?} {:?}, learnt {found:?} {:?}",
@@ -116,14 +117,15 @@ fn compare(spec: &Arc<DeviceSpec>, learned: &LearnedDevice, learns: Learns) -> R
         both(action, None)?;
     }
     let plugs: Vec<&str> = spec.plant.plugs.iter().map(|(name, _)| name.as_str()).collect();
-    let others = [plugs.get(1), plugs.get(plugs.len() / 2)].into_iter().filter(|_| learns == Learns::All);
+    let others =
+        [plugs.get(1), plugs.get(plugs.len() / 2)].into_iter().filter(|_| learns == LearningExtent::All);
     // The first and the last were recorded.
     for plug in [plugs.first(), plugs.last()].into_iter().chain(others).flatten() {
         for action in ["status", "off", "off", "status", "on", "status"] {
             both(action, Some(plug))?;
         }
     }
-    if learns == Learns::All { both("list-status", None) } else { Ok(()) }
+    if learns == LearningExtent::All { both("list-status", None) } else { Ok(()) }
 }
 
 #[test]
@@ -135,18 +137,18 @@ fn dialects_are_learnt_again() {
             .find(|(id, ..)| *id == spec.id)
             .map(|(_, learns, differences)| (*learns, *differences));
         let learned = relearn(spec);
-        let try_as = |learns: Learns| match &learned {
+        let try_as = |learns: LearningExtent| match &learned {
             Err(error) => Err(error.clone()),
             Ok(learned) => compare(spec, learned, learns).map_err(|error| {
                 format!("{error}\n{:#?}\n{}", learned.proof.differences.first(), learned.toml)
             }),
         };
-        let all = try_as(Learns::All);
-        let some = try_as(Learns::Recorded);
+        let all = try_as(LearningExtent::All);
+        let some = try_as(LearningExtent::Recorded);
         let learns = match (&all, &some) {
-            (Ok(()), _) => Learns::All,
-            (_, Ok(())) => Learns::Recorded,
-            _ => Learns::Not,
+            (Ok(()), _) => LearningExtent::All,
+            (_, Ok(())) => LearningExtent::Recorded,
+            _ => LearningExtent::Not,
         };
         let differences = learned.as_ref().map_or(0, |learned| learned.proof.differences.len());
         if std::env::var_os("FENCELAB_SHOW_LEARNT").is_some() {

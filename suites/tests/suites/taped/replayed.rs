@@ -6,9 +6,9 @@ use fencelab_devices::{ConsoleCarrier, DeviceSpec};
 use fencelab_suites::{Plan, Suite, run_plan};
 use fencelab_transcript::Transcript;
 
-use super::bench::{Bench, consoles, face_over, with_each};
+use super::bench::{ConsoleBench, consoles, face_over, with_each};
 
-fn agent_of(spec: &DeviceSpec) -> &str {
+fn first_agent(spec: &DeviceSpec) -> &str {
     spec.agents.first().map_or("", String::as_str)
 }
 
@@ -16,7 +16,7 @@ fn agent_of(spec: &DeviceSpec) -> &str {
 /// other.
 fn ways(spec: &DeviceSpec) -> impl Iterator<Item = ConsoleCarrier> {
     let knows =
-        |carrier: &ConsoleCarrier| *carrier == ConsoleCarrier::Ssh || !agent_of(spec).ends_with("_ssh");
+        |carrier: &ConsoleCarrier| *carrier == ConsoleCarrier::Ssh || !first_agent(spec).ends_with("_ssh");
     [ConsoleCarrier::Telnet, ConsoleCarrier::Ssh]
         .into_iter()
         .filter(knows)
@@ -42,9 +42,9 @@ fn the_same_agent_reaches_the_same_verdicts() {
             ("monitor", None),
         ];
         for way in ways(spec) {
-            let agent = agent_of(spec);
-            let mut original = Bench::new(spec, way, agent, spec);
-            let (tape, recorded) = original.tape(&all);
+            let agent = first_agent(spec);
+            let mut original = ConsoleBench::new(spec, way, agent, spec);
+            let (tape, recorded) = original.record_actions(&all);
             assert_eq!(
                 recorded[..3].iter().map(|seen| seen.exit).collect::<Vec<_>>(),
                 [0, 0, 2],
@@ -52,7 +52,7 @@ fn the_same_agent_reaches_the_same_verdicts() {
             );
             let replay = DeviceSpec::from_transcript(reread(&tape)).unwrap();
             assert_eq!(replay.plant.plugs, [(plug.to_owned(), spec.plant.plugs[0].1)]);
-            let mut again = Bench::new(&replay, way, agent, spec);
+            let mut again = ConsoleBench::new(&replay, way, agent, spec);
             let mut moved = false;
             for ((action, plug), then) in all.iter().zip(&recorded) {
                 let now = again.run(action, *plug);
@@ -74,10 +74,11 @@ fn another_action_is_told_by_its_line() {
     with_each(&consoles(), |spec| {
         let plug = spec.plant.plugs[0].0.as_str();
         for way in ways(spec) {
-            let agent = agent_of(spec);
-            let (tape, _) = Bench::new(spec, way, agent, spec).tape(&[("status", Some(plug))]);
+            let agent = first_agent(spec);
+            let (tape, _) =
+                ConsoleBench::new(spec, way, agent, spec).record_actions(&[("status", Some(plug))]);
             let replay = DeviceSpec::from_transcript(reread(&tape)).unwrap();
-            let mut other = Bench::new(&replay, way, agent, spec);
+            let mut other = ConsoleBench::new(&replay, way, agent, spec);
             let seen = other.run("off", Some(plug));
             let divergences = other.divergences();
             assert!(seen.exit != 0 && !divergences.is_empty(), "{} {seen:?}", way.name());
@@ -102,7 +103,7 @@ fn the_regression_suite_takes_consoles_and_finds_a_changed_verdict() {
     std::fs::write(folder.path().join("device.toml"), text).unwrap();
     for (way, name) in [(ConsoleCarrier::Telnet, "telnet.jsonl"), (ConsoleCarrier::Ssh, "ssh.jsonl")] {
         let actions = [("status", Some("3")), ("off", Some("3")), ("on", Some("3")), ("list", None)];
-        let (tape, _) = Bench::new(&spec, way, "fence_apc", &spec).tape(&actions);
+        let (tape, _) = ConsoleBench::new(&spec, way, "fence_apc", &spec).record_actions(&actions);
         std::fs::write(folder.path().join(name), tape.canonical()).unwrap();
     }
     let regression = || {

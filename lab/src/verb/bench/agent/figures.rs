@@ -1,7 +1,7 @@
 //! The figures that `bench agent` measures, and the rules for when they are worse than before.
 
 use fencelab_fabric::bench::{RatioInterval, median};
-use fencelab_suites::stopwatch::Lap;
+use fencelab_suites::stopwatch::RunTiming;
 use serde::{Deserialize, Serialize};
 
 pub(super) const FORMAT: &str = "1.0";
@@ -27,7 +27,7 @@ pub(super) enum FigureKind {
 pub(super) struct BenchFigure {
     pub(super) name: &'static str,
     pub(super) kind: FigureKind,
-    of: fn(&Lap) -> Option<f64>,
+    of: fn(&RunTiming) -> Option<f64>,
 }
 
 /// The time at which the agent reported success.
@@ -68,7 +68,7 @@ pub(super) struct BenchRow {
 pub(super) struct RunSeries {
     pub(super) agent: String,
     #[serde(rename = "runs")]
-    pub(super) laps: Vec<Lap>,
+    pub(super) laps: Vec<RunTiming>,
     pub(super) failure: Option<String>,
 }
 
@@ -147,7 +147,10 @@ mod tests {
                     * (0.97 + 0.06 * f64::from(random.next_u32()) / f64::from(u32::MAX))
             };
             RunSeries {
-                laps: (0..15).map(time).map(|said| Lap { said, requests: 8, ..Lap::default() }).collect(),
+                laps: (0..15)
+                    .map(time)
+                    .map(|said| RunTiming { said, requests: 8, ..RunTiming::default() })
+                    .collect(),
                 ..RunSeries::default()
             }
         };

@@ -103,13 +103,13 @@ fn notes(row: &BenchRow, compares: bool) -> Vec<(&'static str, String)> {
 
 #[cfg(test)]
 mod tests {
-    use fencelab_suites::stopwatch::Lap;
+    use fencelab_suites::stopwatch::RunTiming;
 
     use super::*;
 
     #[test]
     fn a_narrow_terminal_loses_no_figure() {
-        let lap = Lap { said: 2.5, truly_off: Some(1.0), ..Lap::default() };
+        let lap = RunTiming { said: 2.5, truly_off: Some(1.0), ..RunTiming::default() };
         let series =
             RunSeries { agent: "builtin:fence_idrac".to_owned(), laps: vec![lap; ROUNDS_MIN], failure: None };
         let rows = [BenchRow { device: "dell/idrac9".to_owned(), against: Some(series.clone()), series }];
@@ -129,7 +129,7 @@ mod tests {
     fn a_run_beyond_the_limit_of_pacemaker_gets_a_warning() {
         let notes = |said| {
             let series = RunSeries {
-                laps: vec![Lap { said, truly_off: Some(32.4), ..Lap::default() }],
+                laps: vec![RunTiming { said, truly_off: Some(32.4), ..RunTiming::default() }],
                 ..RunSeries::default()
             };
             notes(&BenchRow { device: String::new(), series, against: None }, false)
