@@ -13,18 +13,18 @@ use fencelab_fenced::{
 };
 use fencelab_simulation::{EventQueue, SeededDice};
 
-use crate::scenario::{DEVICES, Event, Request, Scenario, TIMEOUT};
+use crate::scenario::{DEVICES, Request, Scenario, ScenarioEvent, TIMEOUT};
 
 /// A function that changes each message between daemons. Tests use it to make the daemons misbehave, and so
 /// show that the properties notice.
-pub(crate) type Tampering = fn(&mut PeerMessage);
+pub(crate) type MessageTampering = fn(&mut PeerMessage);
 
 const METADATA: &str = "<agent><action name='on'/><action name='off'/><action name='reboot'/></agent>";
 /// The time after the last event by which all requests must have ended.
 const SETTLING: Duration = Duration::from_secs(30 * TIMEOUT as u64);
 
 /// A request with its answers, as its client observed it.
-pub(crate) struct Asked {
+pub(crate) struct ObservedRequest {
     pub(crate) request: Request,
     pub(crate) at: Duration,
     pub(crate) answers: Vec<(Duration, bool)>,
@@ -33,7 +33,7 @@ pub(crate) struct Asked {
 }
 
 /// A run of an agent, as the device observed it.
-pub(crate) struct Order {
+pub(crate) struct ObservedOrder {
     pub(crate) peer: usize,
     pub(crate) device: String,
     pub(crate) run: AgentRun,
@@ -45,17 +45,17 @@ pub(crate) struct Order {
 
 /// Everything that the clients and devices observed in one scenario, and the final histories.
 #[derive(Default)]
-pub(crate) struct Observed {
-    pub(crate) asked: Vec<Asked>,
-    pub(crate) orders: Vec<Order>,
+pub(crate) struct ScenarioRecord {
+    pub(crate) asked: Vec<ObservedRequest>,
+    pub(crate) orders: Vec<ObservedOrder>,
     /// The progress of each record at each peer, at the end.
     pub(crate) histories: Vec<Vec<(String, OperationProgress)>>,
 }
 
 /// The simulated daemons and their network, in virtual time.
-struct Cluster<'a> {
+struct SimulatedCluster<'a> {
     scenario: &'a Scenario,
-    tampering: Tampering,
+    tampering: MessageTampering,
     dice: SeededDice<u64>,
     now: Duration,
     fencers: Vec<FencerCore>,
@@ -65,18 +65,18 @@ struct Cluster<'a> {
     wire: Duration,
     split: u64,
     loss: u64,
-    seen: Observed,
+    seen: ScenarioRecord,
 }
 
-pub(crate) fn name(node: usize) -> String {
+pub(crate) fn node_name(node: usize) -> String {
     format!("n{node}")
 }
 
 /// Plays a scenario until all requests must have ended.
-pub(crate) fn run(scenario: &Scenario, tampering: Tampering) -> Observed {
+pub(crate) fn run(scenario: &Scenario, tampering: MessageTampering) -> ScenarioRecord {
     let now = Duration::ZERO;
-    let fencers = (0..scenario.peers).map(|peer| FencerCore::new(&name(peer), 0)).collect();
-    let mut cluster = Cluster {
+    let fencers = (0..scenario.peers).map(|peer| FencerCore::new(&node_name(peer), 0)).collect();
+    let mut cluster = SimulatedCluster {
         scenario,
         tampering,
         dice: SeededDice::new_wide(scenario.seed),
@@ -86,7 +86,7 @@ pub(crate) fn run(scenario: &Scenario, tampering: Tampering) -> Observed {
         wire: now,
         split: 0,
         loss: 0,
-        seen: Observed::default(),
+        seen: ScenarioRecord::default(),
     };
     (0..scenario.peers).for_each(|peer| cluster.boot(peer));
     cluster.regroup(0);
@@ -98,16 +98,18 @@ pub(crate) fn run(scenario: &Scenario, tampering: Tampering) -> Observed {
     // corosync reports the loss of messages as a change of the members. Such a change makes the daemons share
     // their histories.
     if !scenario.is_calm() {
-        [Event::Lose(0), Event::Split(1), Event::Split(0)].into_iter().for_each(|event| cluster.apply(event));
+        [ScenarioEvent::Lose(0), ScenarioEvent::Split(1), ScenarioEvent::Split(0)]
+            .into_iter()
+            .for_each(|event| cluster.apply(event));
         cluster.run_until(cluster.now + Duration::from_secs(5));
     }
     let history = |fencer: &FencerCore| {
         fencer.records().iter().map(|it| (it.subject.id.clone(), it.progress())).collect()
     };
-    Observed { histories: cluster.fencers.iter().map(history).collect(), ..cluster.seen }
+    ScenarioRecord { histories: cluster.fencers.iter().map(history).collect(), ..cluster.seen }
 }
 
-impl Cluster<'_> {
+impl SimulatedCluster<'_> {
     /// Starts or restarts the daemon of a peer.
     fn boot(&mut self, peer: usize) {
         let mut configuration = FencerConfig::default();
@@ -124,7 +126,7 @@ impl Cluster<'_> {
                 .topology
                 .add(FencingLevel { key: LevelKey { target: target.clone(), index }, devices });
         }
-        self.fencers[peer] = FencerCore::new(&name(peer), self.dice.below(u64::MAX));
+        self.fencers[peer] = FencerCore::new(&node_name(peer), self.dice.below(u64::MAX));
         self.feed(peer, FencerInput::Configured(configuration));
     }
 
@@ -140,19 +142,24 @@ impl Cluster<'_> {
             self.schedule(
                 self.wire.max(self.now),
                 peer,
-                FencerInput::Members(self.side(peer).into_iter().map(name).collect()),
+                FencerInput::Members(self.side(peer).into_iter().map(node_name).collect()),
             );
         }
     }
 
-    fn apply(&mut self, event: Event) {
+    fn apply(&mut self, event: ScenarioEvent) {
         match event {
-            Event::Ask(request @ Request { peer, action, target, delay }) => {
+            ScenarioEvent::Ask(request @ Request { peer, action, target, delay }) => {
                 let client = self.seen.asked.len() as u64;
-                self.seen.asked.push(Asked { request, at: self.now, answers: Vec::new(), is_orphan: false });
+                self.seen.asked.push(ObservedRequest {
+                    request,
+                    at: self.now,
+                    answers: Vec::new(),
+                    is_orphan: false,
+                });
                 let job = FenceJob {
                     delay: RequestDelay::Added(delay),
-                    ..FenceJob::new(action, &name(target), TIMEOUT)
+                    ..FenceJob::new(action, &node_name(target), TIMEOUT)
                 };
                 self.feed(peer, FencerInput::Connected { client, process: 0, is_privileged: false });
                 self.feed(
@@ -160,9 +167,9 @@ impl Cluster<'_> {
                     FencerInput::Request(client, Some(1), ClientMessage::fence(Header::default(), job)),
                 );
             }
-            Event::Split(split) => self.regroup(split),
-            Event::Lose(loss) => self.loss = loss,
-            Event::Restart(peer) => {
+            ScenarioEvent::Split(split) => self.regroup(split),
+            ScenarioEvent::Lose(loss) => self.loss = loss,
+            ScenarioEvent::Restart(peer) => {
                 self.due.retain(|(receiver, _)| *receiver != peer);
                 self.seen
                     .asked
@@ -219,10 +226,14 @@ impl Cluster<'_> {
                     (self.tampering)(&mut message);
                     self.wire = self.wire.max(self.now + Duration::from_millis(1 + self.dice.below(20)));
                     for other in self.side(peer) {
-                        if to.as_ref().is_none_or(|to| *to == name(other))
+                        if to.as_ref().is_none_or(|to| *to == node_name(other))
                             && self.dice.below(100) >= self.loss
                         {
-                            self.schedule(self.wire, other, FencerInput::Peer(name(peer), message.clone()));
+                            self.schedule(
+                                self.wire,
+                                other,
+                                FencerInput::Peer(node_name(peer), message.clone()),
+                            );
                         }
                     }
                 }
@@ -263,6 +274,6 @@ impl Cluster<'_> {
         let until = self.now + takes.min(run.timeout);
         let is_ok = takes <= run.timeout && code == 0;
         self.schedule(until, peer, FencerInput::Ended(run.id, outcome));
-        self.seen.orders.push(Order { peer, device, run, from: self.now, until, is_ok, is_lie });
+        self.seen.orders.push(ObservedOrder { peer, device, run, from: self.now, until, is_ok, is_lie });
     }
 }

@@ -8,5 +8,5 @@ mod properties;
 mod scenario;
 mod search;
 
-pub use properties::Tally;
+pub use properties::RequestTally;
 pub use search::play;

@@ -6,12 +6,12 @@ use std::time::Duration;
 use fencelab_fenced::{FenceAction, OperationProgress};
 use fencelab_simulation::ScenarioFinding;
 
-use crate::cluster::{Asked, Observed, Order, name};
+use crate::cluster::{ObservedOrder, ObservedRequest, ScenarioRecord, node_name};
 use crate::scenario::{DEVICES, Request, Scenario};
 
 /// The counts of requests and their results, summed over scenarios.
 #[derive(Debug, Default)]
-pub struct Tally {
+pub struct RequestTally {
     /// The number of requests.
     pub requests: usize,
     /// The number of those that succeeded.
@@ -20,7 +20,7 @@ pub struct Tally {
     pub deceived: usize,
 }
 
-impl Order {
+impl ObservedOrder {
     fn action(&self) -> FenceAction {
         self.run.action
     }
@@ -32,7 +32,11 @@ impl Order {
 
 /// Checks all properties, and adds the scenario's requests to the tally. The error is the first broken
 /// property.
-pub(crate) fn check(scenario: &Scenario, seen: &Observed, tally: &mut Tally) -> Result<(), ScenarioFinding> {
+pub(crate) fn check(
+    scenario: &Scenario,
+    seen: &ScenarioRecord,
+    tally: &mut RequestTally,
+) -> Result<(), ScenarioFinding> {
     let require = |holds: bool, property, at: Duration| {
         if holds {
             Ok(())
@@ -56,13 +60,13 @@ pub(crate) fn check(scenario: &Scenario, seen: &Observed, tally: &mut Tally) -> 
     }
     for (index, order) in seen.orders.iter().enumerate() {
         let own = if order.action() == FenceAction::On { 0 } else { scenario.delay };
-        let is_due = |asked: &Asked| {
-            name(asked.request.target) == order.target()
+        let is_due = |asked: &ObservedRequest| {
+            node_name(asked.request.target) == order.target()
                 && asked.at + Duration::from_secs((own + asked.request.delay).into()) <= order.from
         };
         require(seen.asked.iter().any(is_due), "delays-hold", order.from)?;
         // Peers that cannot reach each other cannot take turns.
-        let overlaps = |other: &Order| {
+        let overlaps = |other: &ObservedOrder| {
             other.target() == order.target()
                 && other.until > order.from
                 && (scenario.is_calm() || other.peer == order.peer)
@@ -80,7 +84,12 @@ pub(crate) fn check(scenario: &Scenario, seen: &Observed, tally: &mut Tally) -> 
 }
 
 /// Returns whether all devices of a level have done what a request asks for, while it or an equal one before it was open.
-fn is_backed(scenario: &Scenario, seen: &Observed, asked: &Asked, counts: impl Fn(&Order) -> bool) -> bool {
+fn is_backed(
+    scenario: &Scenario,
+    seen: &ScenarioRecord,
+    asked: &ObservedRequest,
+    counts: impl Fn(&ObservedOrder) -> bool,
+) -> bool {
     let Request { action, target, .. } = asked.request;
     let equal = seen
         .asked
@@ -90,11 +99,11 @@ fn is_backed(scenario: &Scenario, seen: &Observed, asked: &Asked, counts: impl F
     let since = equal.fold(asked.at, |since, other| {
         if other.answers.iter().all(|(at, _)| *at >= since) { since.min(other.at) } else { since }
     });
-    let orders: Vec<&Order> = seen
+    let orders: Vec<&ObservedOrder> = seen
         .orders
         .iter()
         .filter(|order| {
-            order.target() == name(target)
+            order.target() == node_name(target)
                 && order.from >= since
                 && order.until <= asked.answers[0].0
                 && counts(order)
@@ -110,10 +119,10 @@ fn is_backed(scenario: &Scenario, seen: &Observed, asked: &Asked, counts: impl F
 }
 
 /// Returns the requests, answers and runs of agents up to a time, as text.
-fn story(seen: &Observed, until: Duration) -> Vec<(Duration, String)> {
+fn story(seen: &ScenarioRecord, until: Duration) -> Vec<(Duration, String)> {
     let mut story = Vec::new();
     let word = |is_ok| if is_ok { "succeeded" } else { "failed" };
-    for Asked { request: Request { peer, action, target, .. }, at, answers, .. } in &seen.asked {
+    for ObservedRequest { request: Request { peer, action, target, .. }, at, answers, .. } in &seen.asked {
         story.push((*at, format!("n{peer} is asked for {action} of n{target}")));
         story.extend(answers.iter().map(|(at, is_ok)| {
             (*at, format!("n{peer} answers that {action} of n{target} has {}", word(*is_ok)))

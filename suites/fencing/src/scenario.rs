@@ -24,7 +24,7 @@ pub(crate) struct Request {
 
 /// An event of a scenario.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Event {
+pub(crate) enum ScenarioEvent {
     Ask(Request),
     /// The peers whose bits are set are cut off from the others.
     Split(u64),
@@ -43,7 +43,7 @@ pub(crate) struct Scenario {
     pub(crate) delay: u32,
     /// The percentage of runs in which an agent is slow, hangs, fails or lies.
     pub(crate) trouble: u64,
-    pub(crate) events: Vec<(Duration, Event)>,
+    pub(crate) events: Vec<(Duration, ScenarioEvent)>,
 }
 
 impl Scenario {
@@ -58,16 +58,16 @@ impl Scenario {
             let gap = dice.pick(&[5, 3000, 40_000]);
             at += Duration::from_millis(dice.below(gap));
             let event = match dice.below(kinds) {
-                0..4 => Event::Ask(Request {
+                0..4 => ScenarioEvent::Ask(Request {
                     peer,
                     action: dice.pick(&[FenceAction::Off, FenceAction::Reboot, FenceAction::On]),
                     target: dice.pick(&[0, 1, 9, 9]),
                     delay: dice.pick(&[0, 0, 4]),
                 }),
-                4 => Event::Split(dice.below(1 << peers)),
-                5 => Event::Split(0),
-                6 => Event::Restart(peer),
-                _ => Event::Lose(dice.pick(&[0, 5, 30])),
+                4 => ScenarioEvent::Split(dice.below(1 << peers)),
+                5 => ScenarioEvent::Split(0),
+                6 => ScenarioEvent::Restart(peer),
+                _ => ScenarioEvent::Lose(dice.pick(&[0, 5, 30])),
             };
             (at, event)
         };
@@ -83,6 +83,6 @@ impl Scenario {
 
     /// Returns whether the scenario has only requests, so that all peers always receive all messages.
     pub(crate) fn is_calm(&self) -> bool {
-        self.events.iter().all(|(_, event)| matches!(event, Event::Ask(_)))
+        self.events.iter().all(|(_, event)| matches!(event, ScenarioEvent::Ask(_)))
     }
 }

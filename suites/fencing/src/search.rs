@@ -2,26 +2,30 @@
 
 use fencelab_simulation::{ScenarioFinding, ShrinkStrategy, shrink};
 
-use crate::cluster::{self, Tampering};
-use crate::properties::{self, Tally};
+use crate::cluster::{self, MessageTampering};
+use crate::properties::{self, RequestTally};
 use crate::scenario::Scenario;
 
 /// Plays the scenario of a seed, and adds its requests to the tally.
 ///
 /// # Errors
 /// A property is broken.
-pub fn play(seed: u64, tally: &mut Tally) -> Result<(), ScenarioFinding> {
+pub fn play(seed: u64, tally: &mut RequestTally) -> Result<(), ScenarioFinding> {
     play_with(seed, tally, |_| {})
 }
 
-fn play_with(seed: u64, tally: &mut Tally, tampering: Tampering) -> Result<(), ScenarioFinding> {
-    let judge = |scenario: &Scenario, tally: &mut Tally| {
+fn play_with(
+    seed: u64,
+    tally: &mut RequestTally,
+    tampering: MessageTampering,
+) -> Result<(), ScenarioFinding> {
+    let judge = |scenario: &Scenario, tally: &mut RequestTally| {
         properties::check(scenario, &cluster::run(scenario, tampering), tally)
     };
     let scenario = Scenario::draw(seed);
     let Err(mut finding) = judge(&scenario, tally) else { return Ok(()) };
     shrink(scenario.events.clone(), ShrinkStrategy::OnePass, |fewer| {
-        match judge(&Scenario { events: fewer.to_vec(), ..scenario }, &mut Tally::default()) {
+        match judge(&Scenario { events: fewer.to_vec(), ..scenario }, &mut RequestTally::default()) {
             Err(shorter) if shorter.property == finding.property => {
                 finding = shorter;
                 true
@@ -41,7 +45,7 @@ mod tests {
 
     #[test]
     fn the_daemons_break_no_property() {
-        let mut tally = Tally::default();
+        let mut tally = RequestTally::default();
         for seed in 0..300 {
             play(seed, &mut tally).unwrap_or_else(|finding| panic!("seed {seed}: {finding:#?}"));
         }
@@ -69,11 +73,12 @@ mod tests {
             }
         }
         for (tampering, property) in [
-            (skip_delays as Tampering, "delays-hold"),
+            (skip_delays as MessageTampering, "delays-hold"),
             (hide_failures, "no-false-success"),
             (only_switch_on, "no-false-success"),
         ] {
-            let finding = (0..100).find_map(|seed| play_with(seed, &mut Tally::default(), tampering).err());
+            let finding =
+                (0..100).find_map(|seed| play_with(seed, &mut RequestTally::default(), tampering).err());
             assert_eq!(finding.map(|finding| finding.property), Some(property));
         }
     }

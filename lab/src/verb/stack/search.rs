@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fencelab_fencing::{Tally, play};
+use fencelab_fencing::{RequestTally, play};
 use fencelab_splits::Subject;
 use fencelab_suites::StopHandle;
 use indicatif::ProgressBar;
@@ -62,7 +62,7 @@ impl SeedArgs {
 
 pub(super) fn run(args: &StackSearchArgs) -> Result<ExitKind, VerbError> {
     let stop = StopHandle::default();
-    let mut tally = Tally::default();
+    let mut tally = RequestTally::default();
     let mut gains = 0;
     let mut broken = BTreeSet::new();
     let (seeds, bar) = args.seeds.start(&stop)?;
@@ -89,7 +89,7 @@ pub(super) fn run(args: &StackSearchArgs) -> Result<ExitKind, VerbError> {
     if !broken.is_empty() {
         return Ok(ExitKind::Findings);
     }
-    let Tally { requests, successes, deceived } = tally;
+    let RequestTally { requests, successes, deceived } = tally;
     let figures = match args.part {
         SearchedPart::Fencing => format!(
             "Of {requests} requests, {successes} succeeded, {deceived} of them because an agent lied."
