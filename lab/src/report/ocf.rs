@@ -1,7 +1,7 @@
 //! Renders the results of `fencelab ocf` as text, JSON, JUnit XML and HTML.
 
 use fencelab_host::terminal::harmless_page;
-use fencelab_ocf::{Finding, Outcome, Property};
+use fencelab_ocf::{AgentReport, OcfFinding, OcfProperty};
 use maud::html;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
@@ -13,7 +13,7 @@ use crate::text_table::TextTable;
 const COLUMNS: [&str; 4] = ["agent", "service", "cases", "result"];
 
 /// Returns the exit code for the results, and a line that counts them.
-pub(crate) fn verdict(outcomes: &[Outcome]) -> (ExitKind, String) {
+pub(crate) fn verdict(outcomes: &[AgentReport]) -> (ExitKind, String) {
     let (expected, new): (Vec<_>, Vec<_>) =
         outcomes.iter().flat_map(|it| &it.findings).partition(|it| it.expected.is_some());
     let tested = outcomes.iter().filter(|it| it.untested.is_none()).count();
@@ -35,7 +35,7 @@ pub(crate) fn verdict(outcomes: &[Outcome]) -> (ExitKind, String) {
     )
 }
 
-fn row(outcome: &Outcome) -> [String; 4] {
+fn row(outcome: &AgentReport) -> [String; 4] {
     let mut results: Vec<_> = outcome.findings.iter().map(|it| it.property.to_string()).collect();
     results.dedup();
     results.extend(outcome.untested.iter().map(|why| format!("not tested: {why}")));
@@ -54,14 +54,14 @@ fn row(outcome: &Outcome) -> [String; 4] {
     .map(|cell| harmless(&cell))
 }
 
-fn title(outcome: &Outcome, finding: &Finding) -> String {
+fn title(outcome: &AgentReport, finding: &OcfFinding) -> String {
     harmless(&format!(
         "{}: {} ({}, condition: {})",
         outcome.agent, finding.what, finding.property, finding.condition
     ))
 }
 
-fn story(finding: &Finding) -> String {
+fn story(finding: &OcfFinding) -> String {
     let steps = finding.story.iter().map(|[step, codes, state, printed]| {
         format!("  {step:13} {codes:7} really {state}  {printed}").trim_end().to_owned()
     });
@@ -75,7 +75,7 @@ fn story(finding: &Finding) -> String {
     )
 }
 
-pub(crate) fn text(outcomes: &[Outcome]) -> String {
+pub(crate) fn text(outcomes: &[AgentReport]) -> String {
     let findings = outcomes.iter().flat_map(|outcome| {
         outcome.findings.iter().map(|it| format!("{}\n{}\n\n", title(outcome, it), story(it)))
     });
@@ -84,7 +84,7 @@ pub(crate) fn text(outcomes: &[Outcome]) -> String {
     findings.collect::<String>() + &table.render(terminal::width()) + &verdict(outcomes).1
 }
 
-pub(crate) fn json(seed: u64, outcomes: &[Outcome]) -> String {
+pub(crate) fn json(seed: u64, outcomes: &[AgentReport]) -> String {
     format!(
         "{:#}\n",
         serde_json::json!({"ocf_report": "1.0", "seed": seed, "agents": serde_json::to_value(outcomes).ok()})
@@ -93,11 +93,11 @@ pub(crate) fn json(seed: u64, outcomes: &[Outcome]) -> String {
 
 /// Renders the JUnit report. An expected finding is a skipped case, as for fence agents, and so is a property
 /// that was not observed.
-pub(crate) fn junit(outcomes: &[Outcome]) -> String {
+pub(crate) fn junit(outcomes: &[AgentReport]) -> String {
     let mut report = Report::new("fencelab ocf");
     for outcome in outcomes {
         let mut suite = TestSuite::new(&outcome.agent);
-        for &property in Property::ALL {
+        for &property in OcfProperty::ALL {
             let findings: Vec<_> = outcome.findings.iter().filter(|it| it.property == property).collect();
             let is_new = findings.iter().any(|it| it.expected.is_none());
             let mut status = if is_new {
@@ -125,7 +125,7 @@ pub(crate) fn junit(outcomes: &[Outcome]) -> String {
     harmless_page(&report.to_string().unwrap_or_default())
 }
 
-pub(crate) fn page(seed: u64, outcomes: &[Outcome]) -> String {
+pub(crate) fn page(seed: u64, outcomes: &[AgentReport]) -> String {
     let (exit, sum) = verdict(outcomes);
     let body = html! {
         (page::head("fencelab ocf", &html! { "Resource agents, judged by what their service did. Seed " (seed) "." }, (if exit == ExitKind::Success { "good" } else { "bad" }, &sum)))

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context;
-use fencelab_ocf::{Recipe, Search, Step};
+use fencelab_ocf::{CaseStep, OcfSearch, Recipe};
 use fencelab_suites::StopHandle;
 use fencelab_suites::model::expected::matches_pattern;
 use indicatif::ProgressBar;
@@ -44,7 +44,7 @@ pub(crate) struct OcfArgs {
     recipes: Option<PathBuf>,
     /// Play only this case.
     #[arg(long, value_name = "STEP,…", value_delimiter = ',')]
-    steps: Vec<Step>,
+    steps: Vec<CaseStep>,
     /// Run a command in a prepared sandbox instead, where $AGENT is the agent.
     #[arg(long, value_name = "COMMAND")]
     shell: Option<String>,
@@ -147,7 +147,7 @@ pub(crate) fn run(args: &OcfArgs) -> Result<ExitKind, VerbError> {
         ));
     };
     let OcfArgs { timeout, seed, .. } = *args;
-    let search = Search {
+    let search = OcfSearch {
         timeout,
         seed,
         steps: &args.steps,

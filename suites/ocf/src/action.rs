@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 named_enum! {
     /// An action with which a test calls a resource agent.
     #[derive(Deserialize, Serialize)]
-    pub enum Action {
+    pub enum OcfAction {
         Start = "start", "Starts the service.";
         Stop = "stop", "Stops the service.";
         Monitor = "monitor", "A recurring monitor.";
@@ -25,7 +25,7 @@ named_enum! {
     }
 }
 
-impl Action {
+impl OcfAction {
     /// Returns whether it only reports the state.
     pub(crate) fn is_monitor(self) -> bool {
         matches!(self, Self::Monitor | Self::Probe)
@@ -62,7 +62,7 @@ pub(crate) enum ExitCode {
 }
 
 impl ExitCode {
-    pub(crate) fn new(number: i32, action: Action, is_lsb: bool) -> Self {
+    pub(crate) fn new(number: i32, action: OcfAction, is_lsb: bool) -> Self {
         use ExitCode::*;
         let known: &[Self] = if is_lsb && action.is_monitor() {
             &[Success, DeadWithPidFile, DeadWithLockFile, LsbStopped]
@@ -98,12 +98,12 @@ impl ExitCode {
     }
 
     /// Returns whether a monitor with this code reports that the service runs.
-    pub(crate) fn says_running(self) -> bool {
+    pub(crate) fn reports_running(self) -> bool {
         matches!(self, Self::Success | Self::Promoted)
     }
 
     /// Returns whether a monitor with this code reports that the service does not run.
-    pub(crate) fn says_stopped(self) -> bool {
+    pub(crate) fn reports_stopped(self) -> bool {
         matches!(self, Self::NotRunning | Self::DeadWithPidFile | Self::DeadWithLockFile | Self::LsbStopped)
     }
 }
@@ -121,13 +121,13 @@ mod tests {
     #[test]
     fn the_meaning_of_a_number_depends_on_the_standard() {
         for (number, action, is_lsb, expected) in [
-            (3, Action::Monitor, false, ExitCode::Unimplemented),
-            (3, Action::Monitor, true, ExitCode::LsbStopped),
-            (3, Action::Unknown, true, ExitCode::Unimplemented),
-            (1, Action::Probe, true, ExitCode::DeadWithPidFile),
-            (7, Action::Probe, false, ExitCode::NotRunning),
-            (7, Action::Probe, true, ExitCode::Other(7)),
-            (190, Action::Monitor, false, ExitCode::Other(190)),
+            (3, OcfAction::Monitor, false, ExitCode::Unimplemented),
+            (3, OcfAction::Monitor, true, ExitCode::LsbStopped),
+            (3, OcfAction::Unknown, true, ExitCode::Unimplemented),
+            (1, OcfAction::Probe, true, ExitCode::DeadWithPidFile),
+            (7, OcfAction::Probe, false, ExitCode::NotRunning),
+            (7, OcfAction::Probe, true, ExitCode::Other(7)),
+            (190, OcfAction::Monitor, false, ExitCode::Other(190)),
         ] {
             let code = ExitCode::new(number, action, is_lsb);
             assert_eq!((code, code.to_string()), (expected, number.to_string()));

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::Recipe;
 
 /// A set of facts about a sandbox, such as `port 0.0.0.0:80`. The first word of each is its kind.
-pub(crate) type Facts = BTreeSet<String>;
+pub(crate) type FactSet = BTreeSet<String>;
 
 /// Each kind, the command that lists its facts, and the one that destroys the fact `$1`.
 const KINDS: [(&str, &str, &str); 7] = [
@@ -34,15 +34,15 @@ const ALIVE: &str = "what the command `alive` tests";
 
 /// The true state of a service.
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub(crate) enum State {
+pub(crate) enum ServiceState {
     Stopped,
     Partial,
     Running,
 }
 
-impl State {
+impl ServiceState {
     /// Returns the state of a service, given the facts that make it up and those that are true now.
-    pub(crate) fn of(service: &Facts, facts: &Facts) -> Self {
+    pub(crate) fn from_facts(service: &FactSet, facts: &FactSet) -> Self {
         if service.is_disjoint(facts) {
             Self::Stopped
         } else if service.is_subset(facts) {
@@ -54,18 +54,18 @@ impl State {
 }
 
 /// A live process in the sandbox. It counts as a daemon if its parent is process 1.
-pub(crate) struct Process {
+pub(crate) struct SandboxProcess {
     pub(crate) id: i32,
     pub(crate) is_daemon: bool,
     pub(crate) fact: String,
 }
 
-pub(crate) fn processes() -> Vec<Process> {
+pub(crate) fn processes() -> Vec<SandboxProcess> {
     let read = |entry: fs::DirEntry| {
         let id = entry.file_name().to_str()?.parse().ok()?;
         let status = fs::read_to_string(entry.path().join("stat")).ok()?;
         let (name, rest) = status.split_once('(')?.1.rsplit_once(") ")?;
-        (!rest.starts_with('Z')).then(|| Process {
+        (!rest.starts_with('Z')).then(|| SandboxProcess {
             id,
             is_daemon: rest.split(' ').nth(1) == Some("1"),
             fact: format!("process {name}"),
@@ -78,16 +78,16 @@ pub(crate) fn run(script: &str, argument: &str) -> anyhow::Result<String> {
     command::output(command::shell(script).arg(argument), &[], Duration::from_secs(20))
 }
 
-pub(crate) fn has(facts: &Facts, kind: &str) -> bool {
+pub(crate) fn has(facts: &FactSet, kind: &str) -> bool {
     facts.iter().any(|fact| fact.starts_with(kind))
 }
 
 /// Returns the facts of the kinds that a service has, or of all kinds if it is not known yet.
-pub(crate) fn observe(recipe: &Recipe, service: &Facts, processes: &[Process]) -> Facts {
+pub(crate) fn observe(recipe: &Recipe, service: &FactSet, processes: &[SandboxProcess]) -> FactSet {
     if let Some(alive) = &recipe.alive {
         return run(alive, "").map(|_| ALIVE.to_owned()).into_iter().collect();
     }
-    let mut facts: Facts =
+    let mut facts: FactSet =
         processes.iter().filter(|process| process.is_daemon).map(|process| process.fact.clone()).collect();
     for (kind, list, _) in KINDS.iter().filter(|(kind, ..)| service.is_empty() || has(service, kind)) {
         facts.extend(run(list, "").unwrap_or_default().lines().map(|line| format!("{kind} {}", line.trim())));
@@ -95,7 +95,7 @@ pub(crate) fn observe(recipe: &Recipe, service: &Facts, processes: &[Process]) -
     facts
 }
 
-pub(crate) fn destroy(service: &Facts) {
+pub(crate) fn destroy(service: &FactSet) {
     for (kind, what) in service.iter().filter_map(|fact| fact.split_once(' ')) {
         KINDS.iter().filter(|known| known.0 == kind).for_each(|(.., destroy)| drop(run(destroy, what)));
     }
@@ -103,12 +103,12 @@ pub(crate) fn destroy(service: &Facts) {
 
 /// Returns the facts that make up a service, from those before a start, after it, after a stop, and after a
 /// second start.
-pub(crate) fn service([before, first, stopped, second]: [&Facts; 4]) -> Facts {
+pub(crate) fn infer_service([before, first, stopped, second]: [&FactSet; 4]) -> FactSet {
     let gained = &(if (second - stopped).is_empty() { first.clone() } else { first & second }) - before;
-    let (files, others): (Facts, Facts) = gained.into_iter().partition(|fact| fact.starts_with("file"));
-    let (daemons, objects): (Facts, Facts) =
+    let (files, others): (FactSet, FactSet) = gained.into_iter().partition(|fact| fact.starts_with("file"));
+    let (daemons, objects): (FactSet, FactSet) =
         others.iter().cloned().partition(|fact| fact.starts_with("process") || fact.starts_with("port"));
-    let (attributes, files): (Facts, Facts) =
+    let (attributes, files): (FactSet, FactSet) =
         (&files - stopped).into_iter().partition(|file| file.starts_with("file /run/attribute-"));
     // If the service has an address, a process usually only announces it. Files count only for agents that
     // manage nothing else.
@@ -124,7 +124,7 @@ pub(crate) fn service([before, first, stopped, second]: [&Facts; 4]) -> Facts {
 mod tests {
     use super::*;
 
-    fn facts(text: &str) -> Facts {
+    fn facts(text: &str) -> FactSet {
         text.split_terminator(", ").map(str::to_owned).collect()
     }
 
@@ -146,7 +146,7 @@ mod tests {
             ),
             (["file /a", "file /a", "file /a", "file /a"], ""),
         ] {
-            assert_eq!(service(seen.map(facts).each_ref()), facts(expected), "{seen:?}");
+            assert_eq!(infer_service(seen.map(facts).each_ref()), facts(expected), "{seen:?}");
         }
     }
 }

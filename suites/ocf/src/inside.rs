@@ -13,8 +13,8 @@ use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
 
 use crate::action::ExitCode;
-use crate::facts::{self, Facts, Process, State};
-use crate::{Action, Recipe, Step, memory};
+use crate::facts::{self, FactSet, SandboxProcess, ServiceState};
+use crate::{CaseStep, OcfAction, Recipe, memory};
 
 const LAST_ID: &str = "/dev/.lab/last-pid";
 /// The time that a service may take to reach the state that its agent has reported.
@@ -40,26 +40,26 @@ pub enum PlayError {
 
 /// One test of an agent: its recipe, the steps to play, and what is known about its service.
 #[derive(Clone, Default, Deserialize, Serialize)]
-pub(crate) struct Case {
+pub(crate) struct OcfCase {
     pub(crate) recipe: Recipe,
-    pub(crate) steps: Vec<Step>,
+    pub(crate) steps: Vec<CaseStep>,
     pub(crate) timeout: Duration,
     /// The facts that make up the service. This and the following fields are empty until a first case has
     /// shown them.
-    pub(crate) service: Facts,
+    pub(crate) service: FactSet,
     pub(crate) programs: BTreeSet<PathBuf>,
     /// The number of processes that each action starts.
-    pub(crate) forks: BTreeMap<Action, u32>,
+    pub(crate) forks: BTreeMap<OcfAction, u32>,
 }
 
 /// The exit codes and the true state after a step, or the state before the first step.
 #[derive(Default, Deserialize, Serialize)]
-pub(crate) struct Observation {
+pub(crate) struct StepObservation {
     /// The exit code of each action, or `None` if it has not ended.
     pub(crate) codes: Vec<Option<ExitCode>>,
     pub(crate) reason: String,
     pub(crate) metadata: String,
-    pub(crate) facts: Facts,
+    pub(crate) facts: FactSet,
     /// The id and program of each daemon.
     pub(crate) daemons: BTreeMap<i32, PathBuf>,
     pub(crate) forks: u32,
@@ -67,8 +67,8 @@ pub(crate) struct Observation {
 }
 
 /// The state of playing one case inside its sandbox.
-struct Player {
-    case: Case,
+struct CasePlayer {
+    case: OcfCase,
     /// The processes of the preparation, and this one.
     given: Vec<i32>,
     /// The processes that have taken over the ids of the service.
@@ -85,14 +85,14 @@ pub fn play_from_stdin() -> Result<(), PlayError> {
         return Err(PlayError::NoSandbox);
     }
     let given = facts::processes().iter().map(|process| process.id).collect();
-    let mut player = Player {
+    let mut player = CasePlayer {
         case: serde_json::from_reader(io::stdin()).map_err(PlayError::Exchange)?,
         given,
         others: Vec::new(),
         is_uninstalled: false,
     };
     memory::enforce(player.case.recipe.memory_mib());
-    let mut all = vec![player.look(Observation::default(), None)];
+    let mut all = vec![player.observe(StepObservation::default(), None)];
     for step in player.case.steps.clone() {
         all.push(player.play(&step)?);
     }
@@ -103,8 +103,8 @@ fn last_id() -> u32 {
     fs::read_to_string(LAST_ID).ok().and_then(|text| text.trim().parse().ok()).unwrap_or(0)
 }
 
-impl Player {
-    fn processes(&self) -> Vec<Process> {
+impl CasePlayer {
+    fn processes(&self) -> Vec<SandboxProcess> {
         let is_foreign = |id: i32| self.given.contains(&id) || self.others.contains(&id);
         facts::processes().into_iter().filter(|process| !is_foreign(process.id)).collect()
     }
@@ -113,17 +113,17 @@ impl Player {
         self.processes().iter().for_each(|process| _ = kill(Pid::from_raw(process.id), signal));
     }
 
-    fn start(&self, action: Action) -> Result<RunningCommand, PlayError> {
+    fn start(&self, action: OcfAction) -> Result<RunningCommand, PlayError> {
         let recipe = &self.case.recipe;
         let mut command = Command::new(&self.case.recipe.path);
         command.arg(action.argument(recipe.lsb));
-        command.env("OCF_RESKEY_CRM_meta_interval", if action == Action::Monitor { "10000" } else { "0" });
+        command.env("OCF_RESKEY_CRM_meta_interval", if action == OcfAction::Monitor { "10000" } else { "0" });
         command.env("OCF_RESKEY_CRM_meta_timeout", self.case.timeout.as_millis().to_string());
         command.envs(self.is_uninstalled.then_some(("OCF_TESTER_FAIL_HAVE_BINARY", "1")));
-        if matches!(action, Action::Unconfigured | Action::Metadata) {
+        if matches!(action, OcfAction::Unconfigured | OcfAction::Metadata) {
             recipe.variables().for_each(|(name, _)| _ = command.env_remove(name));
         }
-        if action == Action::Metadata && self.is_uninstalled {
+        if action == OcfAction::Metadata && self.is_uninstalled {
             // Tools ask for metadata as an ordinary user. The folder of an agent that is not installed yet
             // may be private.
             recipe
@@ -138,12 +138,12 @@ impl Player {
     }
 
     /// Plays one step, and observes the state after it.
-    fn play(&mut self, step: &Step) -> Result<Observation, PlayError> {
-        let mut seen = Observation::default();
+    fn play(&mut self, step: &CaseStep) -> Result<StepObservation, PlayError> {
+        let mut seen = StepObservation::default();
         let mut claim = None;
         let first_id = last_id();
         match step {
-            Step::Call(actions) => {
+            CaseStep::Call(actions) => {
                 let running =
                     actions.iter().map(|action| self.start(*action)).collect::<Result<Vec<_>, _>>()?;
                 for (action, ended) in
@@ -152,11 +152,11 @@ impl Player {
                     let output = String::from_utf8_lossy(&ended.output);
                     let code = ended.code.map(|number| ExitCode::new(number, *action, self.case.recipe.lsb));
                     match (action, code) {
-                        (Action::Start | Action::Reload, Some(ExitCode::Success)) => {
-                            claim = Some(State::Running)
+                        (OcfAction::Start | OcfAction::Reload, Some(ExitCode::Success)) => {
+                            claim = Some(ServiceState::Running)
                         }
-                        (Action::Stop, Some(ExitCode::Success)) => claim = Some(State::Stopped),
-                        (Action::Metadata, _) => seen.metadata = output.to_string(),
+                        (OcfAction::Stop, Some(ExitCode::Success)) => claim = Some(ServiceState::Stopped),
+                        (OcfAction::Metadata, _) => seen.metadata = output.to_string(),
                         _ => {}
                     }
                     seen.reason = self.case.recipe.reason(&format!(
@@ -168,7 +168,7 @@ impl Player {
                 }
                 seen.forks = last_id().saturating_sub(first_id);
             }
-            Step::Kill(action, percent) => {
+            CaseStep::Kill(action, percent) => {
                 let end = first_id + self.case.forks.get(action).unwrap_or(&1) * u32::from(*percent) / 100;
                 let _ =
                     self.start(*action)?.end_when(|elapsed| last_id() >= end || elapsed > self.case.timeout);
@@ -176,17 +176,17 @@ impl Player {
                 // next one.
                 thread::sleep(GRACE / 2);
             }
-            Step::Crash | Step::Reuse => {
-                self.crash(*step == Step::Reuse).map_err(PlayError::ReuseIds)?;
-                claim = Some(State::Stopped);
+            CaseStep::Crash | CaseStep::Reuse => {
+                self.crash(*step == CaseStep::Reuse).map_err(PlayError::ReuseIds)?;
+                claim = Some(ServiceState::Stopped);
             }
-            Step::Freeze => self.signal(Signal::SIGSTOP),
-            Step::Uninstall => {
+            CaseStep::Freeze => self.signal(Signal::SIGSTOP),
+            CaseStep::Uninstall => {
                 self.is_uninstalled = true;
                 self.case.programs.iter().for_each(|program| drop(fs::remove_file(program)));
             }
         }
-        Ok(self.look(seen, claim))
+        Ok(self.observe(seen, claim))
     }
 
     /// Destroys the service. With `reuses_ids`, starts unrelated processes under the ids that it had.
@@ -222,10 +222,10 @@ impl Player {
     }
 
     /// Observes the facts, and waits up to `GRACE` for them to match the state that the agent has claimed.
-    fn look(&mut self, mut seen: Observation, claim: Option<State>) -> Observation {
+    fn observe(&mut self, mut seen: StepObservation, claim: Option<ServiceState>) -> StepObservation {
         let service = &self.case.service;
         let started = Instant::now();
-        if service.is_empty() && claim == Some(State::Running) {
+        if service.is_empty() && claim == Some(ServiceState::Running) {
             // The wait includes a service that starts late, and leaves out helpers that end soon.
             thread::sleep(GRACE * 3);
         }
@@ -239,7 +239,7 @@ impl Player {
             seen.daemons = daemons
                 .map(|it| (it.id, fs::read_link(format!("/proc/{}/exe", it.id)).unwrap_or_default()))
                 .collect();
-            if is_last || claim.is_none_or(|claim| claim == State::of(service, &seen.facts)) {
+            if is_last || claim.is_none_or(|claim| claim == ServiceState::from_facts(service, &seen.facts)) {
                 break;
             }
             thread::sleep(GRACE / 10);

@@ -8,14 +8,14 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::action::ExitCode;
-use crate::facts::State::{self, Running, Stopped};
-use crate::inside::{Case, Observation};
-use crate::metadata::Metadata;
-use crate::{Action, Property, Step};
+use crate::facts::ServiceState::{self, Running, Stopped};
+use crate::inside::{OcfCase, StepObservation};
+use crate::metadata::OcfMetadata;
+use crate::{CaseStep, OcfAction, OcfProperty};
 
 /// A way in which an action misbehaves.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Fault {
+pub(crate) enum ActionFault {
     KillsOther,
     ChangesService,
     Hangs(Duration),
@@ -26,7 +26,7 @@ pub(crate) enum Fault {
     WrongCode { given: ExitCode, right: ExitCode },
 }
 
-impl fmt::Display for Fault {
+impl fmt::Display for ActionFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::KillsOther => f.write_str("kills a process that only has the old id of the service"),
@@ -42,29 +42,29 @@ impl fmt::Display for Fault {
 }
 
 /// A property that one action of a case has broken.
-pub(crate) struct Violation {
+pub(crate) struct PropertyViolation {
     /// The number of steps up to and including the wrong one.
     pub(crate) steps: usize,
-    pub(crate) property: Property,
-    pub(crate) action: Action,
-    pub(crate) fault: Fault,
+    pub(crate) property: OcfProperty,
+    pub(crate) action: OcfAction,
+    pub(crate) fault: ActionFault,
 }
 
 /// The result of one case.
 #[derive(Default)]
 pub(crate) struct CaseResult {
-    pub(crate) violations: Vec<Violation>,
+    pub(crate) violations: Vec<PropertyViolation>,
     /// The properties that an action of the case could have broken.
-    pub(crate) observed: BTreeSet<Property>,
+    pub(crate) observed: BTreeSet<OcfProperty>,
 }
 
 /// One call of the agent, with the true state before and after it.
-struct Call {
-    action: Action,
+struct ObservedCall {
+    action: OcfAction,
     /// Its exit code, or `None` if it did not end.
     code: Option<ExitCode>,
-    before: State,
-    after: State,
+    before: ServiceState,
+    after: ServiceState,
     /// Whether it ran beside an action that changes the service.
     is_concurrent: bool,
     /// Whether its step has only monitors.
@@ -75,7 +75,7 @@ struct Call {
 
 /// The effects of a case's earlier steps, which decide what the next action must do.
 #[derive(Default)]
-struct Past {
+struct CaseHistory {
     had_trouble: bool,
     /// Whether there was trouble since the last successful stop.
     needs_stop: bool,
@@ -89,21 +89,22 @@ struct Past {
 }
 
 /// Judges the steps up to the first one after which the service is no longer what a cluster would believe.
-pub(crate) fn judge(case: &Case, metadata: &Metadata, seen: &[Observation]) -> CaseResult {
-    let mut past = Past::default();
+pub(crate) fn judge(case: &OcfCase, metadata: &OcfMetadata, seen: &[StepObservation]) -> CaseResult {
+    let mut past = CaseHistory::default();
     let mut result = CaseResult::default();
     for ((steps, step), [earlier, later]) in (1..).zip(&case.steps).zip(seen.array_windows()) {
-        let [before, after] = [earlier, later].map(|seen| State::of(&case.service, &seen.facts));
+        let [before, after] =
+            [earlier, later].map(|seen| ServiceState::from_facts(&case.service, &seen.facts));
         let only_monitors = step.calls().iter().all(|action| action.is_monitor());
-        let is_trouble = step.condition().is_some() && !(only_monitors && matches!(step, Step::Call(_)));
+        let is_trouble = step.condition().is_some() && !(only_monitors && matches!(step, CaseStep::Call(_)));
         past.had_trouble |= is_trouble;
         past.needs_stop |= is_trouble;
-        past.is_in_motion |= matches!(step, Step::Kill(..)) || is_trouble && !only_monitors;
-        past.is_frozen |= *step == Step::Freeze;
-        past.is_uninstalled |= *step == Step::Uninstall;
-        past.has_reused_ids |= *step == Step::Reuse && !earlier.daemons.is_empty();
+        past.is_in_motion |= matches!(step, CaseStep::Kill(..)) || is_trouble && !only_monitors;
+        past.is_frozen |= *step == CaseStep::Freeze;
+        past.is_uninstalled |= *step == CaseStep::Uninstall;
+        past.has_reused_ids |= *step == CaseStep::Reuse && !earlier.daemons.is_empty();
         for (&action, &code) in step.calls().iter().zip(&later.codes) {
-            let call = Call {
+            let call = ObservedCall {
                 action,
                 code,
                 before,
@@ -117,67 +118,84 @@ pub(crate) fn judge(case: &Case, metadata: &Metadata, seen: &[Observation]) -> C
             for (property, fault) in past.checks(&call, case, metadata).into_iter().flatten() {
                 result.observed.insert(property);
                 let Some(fault) = fault else { continue };
-                result.violations.push(Violation { steps, property, action, fault });
-                if !only_monitors && property != Property::ExitCodes {
+                result.violations.push(PropertyViolation { steps, property, action, fault });
+                if !only_monitors && property != OcfProperty::ExitCodes {
                     return result;
                 }
                 break;
             }
-            past.note(&call);
+            past.record(&call);
         }
     }
     result
 }
 
 /// The result of one check: a property that an action could break, and the fault if it does.
-type Check = (Property, Option<Fault>);
+type PropertyCheck = (OcfProperty, Option<ActionFault>);
 
-impl Call {
+impl ObservedCall {
     /// Compares the exit code with the true state.
-    fn check_claim(&self) -> Option<Check> {
+    fn check_claim(&self) -> Option<PropertyCheck> {
         let code = self.code?;
         let after = self.after;
         let (property, fault, is_lie) = match (self.action, code, self.before) {
             // Stopping a service that does not run cannot break this property.
-            (Action::Stop, ExitCode::Success, before) if [before, after] != [Stopped; 2] => {
-                (Property::NoFalseStop, Fault::LeavesService, after != Stopped)
+            (OcfAction::Stop, ExitCode::Success, before) if [before, after] != [Stopped; 2] => {
+                (OcfProperty::NoFalseStop, ActionFault::LeavesService, after != Stopped)
             }
-            (Action::Start, ExitCode::Success, _) | (Action::Reload, ExitCode::Success, Running) => {
-                (Property::NoFalseStart, Fault::StartsNothing, after != Running)
+            (OcfAction::Start, ExitCode::Success, _) | (OcfAction::Reload, ExitCode::Success, Running) => {
+                (OcfProperty::NoFalseStart, ActionFault::StartsNothing, after != Running)
             }
             _ if self.is_concurrent || !self.action.is_monitor() || self.before != after => return None,
-            (_, _, Stopped) => (Property::NoFalseRunning, Fault::ReportsRunning, code.says_running()),
-            (_, _, Running) => (Property::NoFalseStopped, Fault::ReportsStopped, code.says_stopped()),
+            (_, _, Stopped) => {
+                (OcfProperty::NoFalseRunning, ActionFault::ReportsRunning, code.reports_running())
+            }
+            (_, _, Running) => {
+                (OcfProperty::NoFalseStopped, ActionFault::ReportsStopped, code.reports_stopped())
+            }
             _ => return None,
         };
         Some((property, is_lie.then_some(fault)))
     }
 }
 
-impl Past {
+impl CaseHistory {
     /// Returns the checks that apply to an action, in the order in which their faults are reported.
-    fn checks(&self, call: &Call, case: &Case, metadata: &Metadata) -> [Option<Check>; 5] {
+    fn checks(
+        &self,
+        call: &ObservedCall,
+        case: &OcfCase,
+        metadata: &OcfMetadata,
+    ) -> [Option<PropertyCheck>; 5] {
         let check = |applies: bool, property, is_broken: bool, fault| {
             applies.then_some((property, is_broken.then_some(fault)))
         };
         let code_check = call.code.filter(|_| !call.is_concurrent).and_then(|given| {
             let (property, right) = self.right_codes(call, case.recipe.lsb, metadata)?;
-            Some((property, (!right.contains(&given)).then_some(Fault::WrongCode { given, right: right[0] })))
+            Some((
+                property,
+                (!right.contains(&given)).then_some(ActionFault::WrongCode { given, right: right[0] }),
+            ))
         });
         let has_killed = call.has_killed_other;
         [
-            check(self.has_reused_ids || has_killed, Property::SparesOthers, has_killed, Fault::KillsOther),
+            check(
+                self.has_reused_ids || has_killed,
+                OcfProperty::SparesOthers,
+                has_killed,
+                ActionFault::KillsOther,
+            ),
             check(
                 call.only_monitors && !self.is_in_motion,
-                Property::MonitorChangesNothing,
+                OcfProperty::MonitorChangesNothing,
                 call.has_changed_service,
-                Fault::ChangesService,
+                ActionFault::ChangesService,
             ),
             check(
                 !self.is_frozen && !call.is_concurrent,
-                Property::EndsInTime,
+                OcfProperty::EndsInTime,
                 call.code.is_none(),
-                Fault::Hangs(case.timeout),
+                ActionFault::Hangs(case.timeout),
             ),
             call.check_claim(),
             code_check,
@@ -185,15 +203,15 @@ impl Past {
     }
 
     /// Records the effect of a call.
-    fn note(&mut self, call: &Call) {
+    fn record(&mut self, call: &ObservedCall) {
         match (call.action, call.code) {
-            (Action::Stop, Some(ExitCode::Success)) if !call.is_concurrent => {
+            (OcfAction::Stop, Some(ExitCode::Success)) if !call.is_concurrent => {
                 let Self { had_trouble, is_uninstalled, has_reused_ids, .. } = *self;
                 *self = Self { had_trouble, is_uninstalled, has_reused_ids, ..Self::default() };
             }
-            (Action::Promote, Some(ExitCode::Success)) => self.is_promoted = true,
-            (Action::Demote, Some(ExitCode::Success)) => self.is_promoted = false,
-            (Action::MigrateTo | Action::MigrateFrom, _) => self.needs_stop = true,
+            (OcfAction::Promote, Some(ExitCode::Success)) => self.is_promoted = true,
+            (OcfAction::Demote, Some(ExitCode::Success)) => self.is_promoted = false,
+            (OcfAction::MigrateTo | OcfAction::MigrateFrom, _) => self.needs_stop = true,
             _ => {}
         }
     }
@@ -202,14 +220,16 @@ impl Past {
     /// acceptable.
     fn right_codes(
         &self,
-        call: &Call,
+        call: &ObservedCall,
         is_lsb: bool,
-        metadata: &Metadata,
-    ) -> Option<(Property, &'static [ExitCode])> {
-        use Action::*;
+        metadata: &OcfMetadata,
+    ) -> Option<(OcfProperty, &'static [ExitCode])> {
         use ExitCode::*;
-        let must_succeed =
-            Some((if self.had_trouble { Property::Recovers } else { Property::Repeatable }, &[Success][..]));
+        use OcfAction::*;
+        let must_succeed = Some((
+            if self.had_trouble { OcfProperty::Recovers } else { OcfProperty::Repeatable },
+            &[Success][..],
+        ));
         let is_listed = metadata.has(call.action);
         let codes: &[ExitCode] = match (call.action, call.before) {
             (Metadata, _) => &[Success],
@@ -238,6 +258,6 @@ impl Past {
             (Unknown, _) => &[Unimplemented, WrongArguments],
             _ => return None,
         };
-        Some((Property::ExitCodes, codes))
+        Some((OcfProperty::ExitCodes, codes))
     }
 }

@@ -18,10 +18,10 @@ mod sandbox;
 mod search;
 mod step;
 
-pub use action::Action;
+pub use action::OcfAction;
 pub use inside::{PlayError, play_from_stdin};
-pub use property::Property;
+pub use property::OcfProperty;
 pub use recipe::{Recipe, RecipeError};
 pub use sandbox::shell;
-pub use search::{Finding, Outcome, Search};
-pub use step::{Condition, Step, StepError};
+pub use search::{AgentReport, OcfFinding, OcfSearch};
+pub use step::{CaseStep, FindingCondition, StepError};

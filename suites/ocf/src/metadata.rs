@@ -2,24 +2,24 @@
 
 use fencelab_cib::Element;
 
-use crate::Action;
+use crate::OcfAction;
 
 /// The actions and required parameters of a resource agent, and the faults in its metadata.
 #[derive(Default)]
-pub(crate) struct Metadata {
+pub(crate) struct OcfMetadata {
     /// The listed actions that a step can call.
-    pub(crate) actions: Vec<Action>,
+    pub(crate) actions: Vec<OcfAction>,
     /// The parameters that are required and have no default.
     pub(crate) required: Vec<String>,
     pub(crate) faults: Vec<String>,
 }
 
-impl Metadata {
-    pub(crate) fn has(&self, action: Action) -> bool {
+impl OcfMetadata {
+    pub(crate) fn has(&self, action: OcfAction) -> bool {
         self.actions.contains(&action)
     }
 
-    pub(crate) fn read(text: &str) -> Self {
+    pub(crate) fn parse(text: &str) -> Self {
         let root = match Element::parse_document(text) {
             Ok(root) => root,
             Err(error) => return Self { faults: vec![format!("it is not XML: {error}")], ..Self::default() },
@@ -27,7 +27,7 @@ impl Metadata {
         let mut read = Self::default();
         let actions = root.all("action");
         let parameters = root.all("parameter");
-        read.actions = actions.iter().filter_map(|action| Action::from_name(action.get("name"))).collect();
+        read.actions = actions.iter().filter_map(|action| OcfAction::from_name(action.get("name"))).collect();
         let mut faults = Vec::new();
         let mut require = |holds: bool, fault: String| faults.extend((!holds).then_some(fault));
         require(
@@ -78,10 +78,12 @@ impl Metadata {
                 format!("{} has no timeout", action.get("name")),
             );
         }
-        [Action::Start, Action::Stop, Action::Monitor, Action::Metadata]
+        [OcfAction::Start, OcfAction::Stop, OcfAction::Monitor, OcfAction::Metadata]
             .into_iter()
             .for_each(|action| require(read.has(action), format!("{action} is not listed")));
-        for (one, other) in [(Action::Promote, Action::Demote), (Action::MigrateTo, Action::MigrateFrom)] {
+        for (one, other) in
+            [(OcfAction::Promote, OcfAction::Demote), (OcfAction::MigrateTo, OcfAction::MigrateFrom)]
+        {
             require(read.has(one) == read.has(other), format!("only one of {one} and {other} is listed"));
         }
         Self { faults, ..read }
@@ -101,7 +103,7 @@ mod tests {
 
     #[test]
     fn only_a_parameter_without_a_default_must_be_given() {
-        let metadata = Metadata::read(SOUND);
+        let metadata = OcfMetadata::parse(SOUND);
         assert_eq!((metadata.required, metadata.faults), (vec!["port".to_owned()], vec![]));
     }
 
@@ -118,7 +120,7 @@ mod tests {
             ("\"monitor\"", "\"watch\"", "monitor is not listed"),
             ("\"status\"", "\"promote\"", "only one of promote and demote"),
         ] {
-            let faults = Metadata::read(&SOUND.replace(right, wrong)).faults;
+            let faults = OcfMetadata::parse(&SOUND.replace(right, wrong)).faults;
             assert!(matches!(&faults[..], [fault] if fault.contains(words)), "{words}: {faults:?}");
         }
     }

@@ -5,7 +5,7 @@ use serde::Serialize;
 named_enum! {
     /// A rule that a resource agent must follow. The most severe comes first.
     #[derive(Serialize)]
-    pub enum Property {
+    pub enum OcfProperty {
         NoFalseStop = "no-false-stop", "After a successful stop, nothing of the service is left.";
         NoFalseStopped = "no-false-stopped", "A monitor does not report a running service as stopped.";
         NoFalseRunning = "no-false-running", "A monitor does not report a dead service as running.";
@@ -24,7 +24,7 @@ named_enum! {
 mod tests {
     #[test]
     fn the_manual_lists_each_property() {
-        for property in super::Property::ALL {
+        for property in super::OcfProperty::ALL {
             let row = format!("| `{property}` | {} |", property.meaning());
             assert!(include_str!("../../../docs/resource-agents.md").contains(&row), "{property}");
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fencelab_host::command;
 
-use crate::inside::{Case, Observation};
+use crate::inside::{OcfCase, StepObservation};
 use crate::recipe::ocf_root;
 use crate::{Recipe, memory};
 
@@ -64,7 +64,10 @@ pub fn shell(recipe: &Recipe, text: &str) -> Command {
 }
 
 /// Plays a case in a new sandbox. Returns the observation before the first step, and one after each step.
-pub(crate) fn play(case: &Case, is_stopped: &dyn Fn() -> bool) -> Result<Vec<Observation>, SandboxError> {
+pub(crate) fn play(
+    case: &OcfCase,
+    is_stopped: &dyn Fn() -> bool,
+) -> Result<Vec<StepObservation>, SandboxError> {
     if is_stopped() {
         return Err(SandboxError::Interrupted);
     }

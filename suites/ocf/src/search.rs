@@ -9,12 +9,12 @@ use fencelab_simulation::{SearchReport, SeededDice, ShrinkStrategy, shrink};
 use serde::Serialize;
 
 use crate::action::ExitCode;
-use crate::facts::{self, State};
-use crate::inside::{Case, Observation};
-use crate::judge::{Fault, Violation, judge};
-use crate::metadata::Metadata;
+use crate::facts::{self, ServiceState};
+use crate::inside::{OcfCase, StepObservation};
+use crate::judge::{ActionFault, PropertyViolation, judge};
+use crate::metadata::OcfMetadata;
 use crate::sandbox::{self, SandboxError};
-use crate::{Action, Condition, Property, Recipe, Step};
+use crate::{CaseStep, FindingCondition, OcfAction, OcfProperty, Recipe};
 
 /// The fixed cases. The first three cover what ocf-tester does.
 const CASES: [&str; 15] = [
@@ -70,9 +70,9 @@ enum SkipReason {
 
 /// A property that an agent has broken, with the steps that show it, as it appears in reports.
 #[derive(Debug, Serialize)]
-pub struct Finding {
+pub struct OcfFinding {
     /// The property.
-    pub property: Property,
+    pub property: OcfProperty,
     /// The condition under which it appears, or `none`.
     pub condition: String,
     /// What the agent does wrong.
@@ -87,7 +87,7 @@ pub struct Finding {
 
 /// The result of testing one agent.
 #[derive(Debug, Default, Serialize)]
-pub struct Outcome {
+pub struct AgentReport {
     /// Its name.
     pub agent: String,
     /// Its file.
@@ -99,12 +99,12 @@ pub struct Outcome {
     /// The reason why not all cases were played.
     pub untested: Option<String>,
     /// The properties that no case could have broken.
-    pub not_observed: BTreeSet<Property>,
+    pub not_observed: BTreeSet<OcfProperty>,
     /// Its findings, the most severe first.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<OcfFinding>,
 }
 
-impl SearchReport for Outcome {
+impl SearchReport for AgentReport {
     fn agent(&self) -> &str {
         &self.agent
     }
@@ -126,11 +126,11 @@ impl SearchReport for Outcome {
 }
 
 /// The settings of a search, with which any number of agents can be tested.
-pub struct Search<'a> {
+pub struct OcfSearch<'a> {
     /// The timeout of each action.
     pub timeout: Duration,
     /// The only case to play, unless it is empty.
-    pub steps: &'a [Step],
+    pub steps: &'a [CaseStep],
     /// The number of random cases after the fixed ones.
     pub random: usize,
     /// Their seed.
@@ -143,51 +143,55 @@ pub struct Search<'a> {
     pub progress: &'a (dyn Fn() + Sync),
 }
 
-fn steps(text: &str) -> Vec<Step> {
+fn steps(text: &str) -> Vec<CaseStep> {
     text.split(' ').map(|step| step.parse().expect("the steps in this file are valid")).collect()
 }
 
-impl Search<'_> {
+impl OcfSearch<'_> {
     /// Tests one agent.
     #[must_use]
-    pub fn test(&self, recipe: &Recipe) -> Outcome {
-        let mut outcome = Outcome {
+    pub fn test(&self, recipe: &Recipe) -> AgentReport {
+        let mut outcome = AgentReport {
             agent: recipe.name(),
             path: recipe.path.clone(),
-            not_observed: Property::ALL.iter().copied().collect(),
-            ..Outcome::default()
+            not_observed: OcfProperty::ALL.iter().copied().collect(),
+            ..AgentReport::default()
         };
-        outcome.untested = self.fill(recipe, &mut outcome).err().map(|error| error.to_string());
+        outcome.untested = self.run_cases(recipe, &mut outcome).err().map(|error| error.to_string());
         outcome.findings.sort_by_key(|finding| (finding.property, finding.story.len()));
         outcome
     }
 
-    fn play(&self, base: &Case, steps: Vec<Step>) -> Result<(Case, Vec<Observation>), SandboxError> {
-        let case = Case { steps, ..base.clone() };
+    fn play(
+        &self,
+        base: &OcfCase,
+        steps: Vec<CaseStep>,
+    ) -> Result<(OcfCase, Vec<StepObservation>), SandboxError> {
+        let case = OcfCase { steps, ..base.clone() };
         let seen = self.jobs.run(|| sandbox::play(&case, self.is_stopped))?;
         (self.progress)();
         Ok((case, seen))
     }
 
     /// Plays and judges all cases, and records the results in `outcome`.
-    fn fill(&self, recipe: &Recipe, outcome: &mut Outcome) -> Result<(), SkipReason> {
-        let mut base = Case {
+    fn run_cases(&self, recipe: &Recipe, outcome: &mut AgentReport) -> Result<(), SkipReason> {
+        let mut base = OcfCase {
             recipe: recipe.clone(),
             timeout: self.timeout.max(Duration::from_secs(recipe.seconds.into())),
-            ..Case::default()
+            ..OcfCase::default()
         };
         let metadata = if recipe.lsb {
-            Metadata::default()
+            OcfMetadata::default()
         } else {
             let (_, seen) = self.play(&base, steps("meta-data"))?;
-            outcome.not_observed.remove(&Property::Metadata);
-            Metadata::read(&seen[1].metadata)
+            outcome.not_observed.remove(&OcfProperty::Metadata);
+            OcfMetadata::parse(&seen[1].metadata)
         };
         if !metadata.faults.is_empty() {
             let condition = "none".to_owned();
             let steps = "meta-data".to_owned();
-            outcome.findings.push(Finding {
-                property: Property::Metadata,
+            outcome.findings.push(OcfFinding {
+                property: OcfProperty::Metadata,
                 condition,
                 what: metadata.faults.join("; "),
                 steps,
@@ -195,11 +199,11 @@ impl Search<'_> {
                 expected: None,
             });
         }
-        self.learn(&mut base, &metadata)?;
+        self.learn_service(&mut base, &metadata)?;
         outcome.service.clone_from(&base.service);
         // A violation is new unless a finding has the same cause, and needs only conditions that this case
         // has too.
-        let mut known = Vec::<(Cause, BTreeSet<Condition>)>::new();
+        let mut known = Vec::<(ViolationCause, BTreeSet<FindingCondition>)>::new();
         let mut result = Ok(());
         let cases = self.cases(&base, &metadata).into_iter();
         for played in
@@ -211,7 +215,7 @@ impl Search<'_> {
             outcome.not_observed.retain(|property| !judged.observed.contains(property));
             for violation in judged.violations {
                 let mut given = conditions(&case.steps[..violation.steps]);
-                given.extend(given.contains(&Condition::ReusePid).then_some(Condition::Crash));
+                given.extend(given.contains(&FindingCondition::ReusePid).then_some(FindingCondition::Crash));
                 if !known
                     .iter()
                     .any(|(other, needed)| *other == cause(&violation) && needed.is_subset(&given))
@@ -226,7 +230,7 @@ impl Search<'_> {
     }
 
     /// Finds out what the service consists of, by starting it twice, and stores that in `base`.
-    fn learn(&self, base: &mut Case, metadata: &Metadata) -> Result<(), SkipReason> {
+    fn learn_service(&self, base: &mut OcfCase, metadata: &OcfMetadata) -> Result<(), SkipReason> {
         if let Some(needs) = &base.recipe.needs {
             return Err(SkipReason::Needs(needs.clone()));
         }
@@ -240,12 +244,12 @@ impl Search<'_> {
                 SkipReason::Parameters(missing)
             });
         }
-        base.service = facts::service([0, 1, 3, 4].map(|at| &seen[at].facts));
+        base.service = facts::infer_service([0, 1, 3, 4].map(|at| &seen[at].facts));
         if base.service.is_empty() {
             return Err(SkipReason::NoService);
         }
         let forks = seen[1..].iter().map(|seen| seen.forks);
-        base.forks = [Action::Start, Action::Monitor, Action::Stop].into_iter().zip(forks).collect();
+        base.forks = [OcfAction::Start, OcfAction::Monitor, OcfAction::Stop].into_iter().zip(forks).collect();
         let is_shared = |program: &PathBuf| {
             SHARED_PROGRAMS.iter().any(|name| {
                 program
@@ -259,7 +263,7 @@ impl Search<'_> {
     }
 
     /// Returns the fixed and the random cases, without the steps that do not apply to this agent.
-    fn cases(&self, base: &Case, metadata: &Metadata) -> Vec<Vec<Step>> {
+    fn cases(&self, base: &OcfCase, metadata: &OcfMetadata) -> Vec<Vec<CaseStep>> {
         if !self.steps.is_empty() {
             return vec![self.steps.to_vec()];
         }
@@ -267,14 +271,21 @@ impl Search<'_> {
         let mut draw = |_| dice.pick(&RANDOM).replace('@', &format!("@{}", 30 + dice.below(71)));
         let random = (0..self.random)
             .map(|_| steps(&((0..6).map(&mut draw).collect::<Vec<_>>().join(" ") + " monitor stop")));
-        let applies = |step: &Step| match (step, step.calls().first()) {
-            (Step::Reuse | Step::Freeze, _) => facts::has(&base.service, "process"),
+        let applies = |step: &CaseStep| match (step, step.calls().first()) {
+            (CaseStep::Reuse | CaseStep::Freeze, _) => facts::has(&base.service, "process"),
             (
                 _,
-                Some(Action::Start | Action::Stop | Action::Monitor | Action::Probe | Action::Unknown) | None,
+                Some(
+                    OcfAction::Start
+                    | OcfAction::Stop
+                    | OcfAction::Monitor
+                    | OcfAction::Probe
+                    | OcfAction::Unknown,
+                )
+                | None,
             ) => true,
-            (_, Some(action @ (Action::Reload | Action::MigrateTo))) => metadata.has(*action),
-            (_, Some(Action::Promote | Action::Demote)) if !base.recipe.may_be_promoted() => false,
+            (_, Some(action @ (OcfAction::Reload | OcfAction::MigrateTo))) => metadata.has(*action),
+            (_, Some(OcfAction::Promote | OcfAction::Demote)) if !base.recipe.may_be_promoted() => false,
             _ => !base.recipe.lsb,
         };
         // Without a program to remove, this would only make the shell library deny that its tools exist.
@@ -288,16 +299,16 @@ impl Search<'_> {
     /// Leaves out each step that a violation does not need. Returns the finding and its conditions.
     fn shorten(
         &self,
-        case: &Case,
-        metadata: &Metadata,
-        seen: &[Observation],
-        violation: &Violation,
-    ) -> (Finding, BTreeSet<Condition>) {
+        case: &OcfCase,
+        metadata: &OcfMetadata,
+        seen: &[StepObservation],
+        violation: &PropertyViolation,
+    ) -> (OcfFinding, BTreeSet<FindingCondition>) {
         let steps = &case.steps[..violation.steps];
         let mut best = (finding(case, seen, violation), conditions(steps));
         // The last step shows the violation, so it stays. Steps that the user gave are played only as they are.
         let Some((last, earlier)) = steps.split_last().filter(|_| self.steps.is_empty()) else { return best };
-        let mut fails = |earlier: &[Step]| {
+        let mut fails = |earlier: &[CaseStep]| {
             let fewer = earlier.iter().chain([last]).cloned().collect();
             let Ok((case, seen)) = self.play(case, fewer) else { return false };
             let judged = judge(&case, metadata, &seen);
@@ -310,11 +321,11 @@ impl Search<'_> {
             true
         };
         // Most steps change nothing, so it saves time to try without all of those first.
-        let changes = |step: &&Step| {
+        let changes = |step: &&CaseStep| {
             step.condition().is_some()
-                || step.calls().iter().any(|action| matches!(action, Action::Start | Action::Stop))
+                || step.calls().iter().any(|action| matches!(action, OcfAction::Start | OcfAction::Stop))
         };
-        let changing: Vec<Step> = earlier.iter().filter(changes).cloned().collect();
+        let changing: Vec<CaseStep> = earlier.iter().filter(changes).cloned().collect();
         let start =
             if changing.len() < earlier.len() && fails(&changing) { changing } else { earlier.to_vec() };
         shrink(start, ShrinkStrategy::RepeatedPasses, fails);
@@ -323,24 +334,24 @@ impl Search<'_> {
 }
 
 /// The key by which violations are grouped. Those with the same key are one finding.
-type Cause = (Property, Option<Action>);
+type ViolationCause = (OcfProperty, Option<OcfAction>);
 
-fn cause(violation: &Violation) -> Cause {
+fn cause(violation: &PropertyViolation) -> ViolationCause {
     let action = match (violation.property, violation.fault, violation.action) {
         // All actions that an agent does not have share one cause.
-        (_, Fault::WrongCode { right: ExitCode::Unimplemented, .. }, _) => None,
-        (Property::ExitCodes, _, Action::Probe) => Some(Action::Monitor),
-        (Property::ExitCodes, _, action) => Some(action),
+        (_, ActionFault::WrongCode { right: ExitCode::Unimplemented, .. }, _) => None,
+        (OcfProperty::ExitCodes, _, OcfAction::Probe) => Some(OcfAction::Monitor),
+        (OcfProperty::ExitCodes, _, action) => Some(action),
         _ => None,
     };
     (violation.property, action)
 }
 
-fn conditions(steps: &[Step]) -> BTreeSet<Condition> {
-    steps.iter().filter_map(Step::condition).collect()
+fn conditions(steps: &[CaseStep]) -> BTreeSet<FindingCondition> {
+    steps.iter().filter_map(CaseStep::condition).collect()
 }
 
-fn codes(seen: &Observation) -> String {
+fn codes(seen: &StepObservation) -> String {
     seen.codes
         .iter()
         .map(|code| code.map_or("no end".to_owned(), |code| format!("exit {code}")))
@@ -348,20 +359,20 @@ fn codes(seen: &Observation) -> String {
         .join(", ")
 }
 
-fn finding(case: &Case, seen: &[Observation], violation: &Violation) -> Finding {
+fn finding(case: &OcfCase, seen: &[StepObservation], violation: &PropertyViolation) -> OcfFinding {
     let steps = &case.steps[..violation.steps];
-    let state = |seen: &Observation| match State::of(&case.service, &seen.facts) {
-        State::Partial => format!("only {}", Vec::from_iter(&case.service & &seen.facts).join(", ")),
-        State::Running => "running".to_owned(),
-        State::Stopped => "stopped".to_owned(),
+    let state = |seen: &StepObservation| match ServiceState::from_facts(&case.service, &seen.facts) {
+        ServiceState::Partial => format!("only {}", Vec::from_iter(&case.service & &seen.facts).join(", ")),
+        ServiceState::Running => "running".to_owned(),
+        ServiceState::Stopped => "stopped".to_owned(),
     };
-    Finding {
+    OcfFinding {
         property: violation.property,
-        condition: Some(Vec::from_iter(conditions(steps).into_iter().map(Condition::name)).join("+"))
+        condition: Some(Vec::from_iter(conditions(steps).into_iter().map(FindingCondition::name)).join("+"))
             .filter(|text| !text.is_empty())
             .unwrap_or("none".to_owned()),
         what: format!("{} {}", violation.action, violation.fault),
-        steps: steps.iter().map(Step::to_string).collect::<Vec<_>>().join(","),
+        steps: steps.iter().map(CaseStep::to_string).collect::<Vec<_>>().join(","),
         story: steps
             .iter()
             .zip(&seen[1..])

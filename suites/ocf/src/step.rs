@@ -5,12 +5,12 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::Action;
+use crate::OcfAction;
 
 named_enum! {
     /// A kind of disturbance under which a finding appears.
     #[derive(Serialize)]
-    pub enum Condition {
+    pub enum FindingCondition {
         Concurrent = "concurrent", "Actions run at the same time.";
         Crash = "crash", "The service is destroyed.";
         Freeze = "freeze", "Its processes are stopped.";
@@ -22,11 +22,11 @@ named_enum! {
 
 /// One step of a case. It is written as `start`, `start@40`, `start+monitor` or `crash`.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub enum Step {
+pub enum CaseStep {
     /// Call these actions at the same time.
-    Call(Vec<Action>),
+    Call(Vec<OcfAction>),
     /// Kill an action when it has started this percentage of its usual number of processes.
-    Kill(Action, u8),
+    Kill(OcfAction, u8),
     /// Destroy the service without the agent.
     Crash,
     /// Do the same, and give its process ids to other processes.
@@ -38,7 +38,7 @@ pub enum Step {
 }
 
 /// The steps that do not call the agent.
-const TROUBLES: [Step; 4] = [Step::Crash, Step::Reuse, Step::Freeze, Step::Uninstall];
+const TROUBLES: [CaseStep; 4] = [CaseStep::Crash, CaseStep::Reuse, CaseStep::Freeze, CaseStep::Uninstall];
 
 /// An error in parsing a step.
 #[derive(Debug, Eq, PartialEq, thiserror::Error)]
@@ -52,34 +52,35 @@ pub enum StepError {
 }
 
 fn step_names() -> String {
-    let actions = Action::ALL.iter().map(Action::to_string);
-    actions.chain(TROUBLES.iter().map(Step::to_string)).collect::<Vec<_>>().join(" ")
+    let actions = OcfAction::ALL.iter().map(OcfAction::to_string);
+    actions.chain(TROUBLES.iter().map(CaseStep::to_string)).collect::<Vec<_>>().join(" ")
 }
 
-impl Step {
+impl CaseStep {
     /// Returns the actions that run to their end.
-    pub(crate) fn calls(&self) -> &[Action] {
+    pub(crate) fn calls(&self) -> &[OcfAction] {
         if let Self::Call(actions) = self { actions } else { &[] }
     }
 
     /// Returns the condition that this step brings about.
-    pub(crate) fn condition(&self) -> Option<Condition> {
+    pub(crate) fn condition(&self) -> Option<FindingCondition> {
         match self {
-            Self::Call(actions) => (actions.len() > 1).then_some(Condition::Concurrent),
-            Self::Kill(..) => Some(Condition::Killed),
-            Self::Crash => Some(Condition::Crash),
-            Self::Reuse => Some(Condition::ReusePid),
-            Self::Freeze => Some(Condition::Freeze),
-            Self::Uninstall => Some(Condition::Uninstall),
+            Self::Call(actions) => (actions.len() > 1).then_some(FindingCondition::Concurrent),
+            Self::Kill(..) => Some(FindingCondition::Killed),
+            Self::Crash => Some(FindingCondition::Crash),
+            Self::Reuse => Some(FindingCondition::ReusePid),
+            Self::Freeze => Some(FindingCondition::Freeze),
+            Self::Uninstall => Some(FindingCondition::Uninstall),
         }
     }
 }
 
-impl FromStr for Step {
+impl FromStr for CaseStep {
     type Err = StepError;
 
     fn from_str(text: &str) -> Result<Self, StepError> {
-        let action = |name: &str| Action::from_name(name).ok_or_else(|| StepError::Unknown(name.to_owned()));
+        let action =
+            |name: &str| OcfAction::from_name(name).ok_or_else(|| StepError::Unknown(name.to_owned()));
         if let Some(trouble) = TROUBLES.into_iter().find(|trouble| trouble.to_string() == text) {
             return Ok(trouble);
         }
@@ -93,7 +94,7 @@ impl FromStr for Step {
     }
 }
 
-impl fmt::Display for Step {
+impl fmt::Display for CaseStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Call(actions) => {
@@ -112,10 +113,14 @@ mod tests {
     #[test]
     fn a_step_is_written_as_it_is_read() {
         for (text, step, condition) in [
-            ("validate-all", Step::Call(vec![Action::Validate]), None),
-            ("start+monitor", Step::Call(vec![Action::Start, Action::Monitor]), Some(Condition::Concurrent)),
-            ("stop@60", Step::Kill(Action::Stop, 60), Some(Condition::Killed)),
-            ("reuse-pid", Step::Reuse, Some(Condition::ReusePid)),
+            ("validate-all", CaseStep::Call(vec![OcfAction::Validate]), None),
+            (
+                "start+monitor",
+                CaseStep::Call(vec![OcfAction::Start, OcfAction::Monitor]),
+                Some(FindingCondition::Concurrent),
+            ),
+            ("stop@60", CaseStep::Kill(OcfAction::Stop, 60), Some(FindingCondition::Killed)),
+            ("reuse-pid", CaseStep::Reuse, Some(FindingCondition::ReusePid)),
         ] {
             assert_eq!((step.to_string().as_str(), step.condition()), (text, condition));
             assert_eq!(text.parse(), Ok(step));
@@ -131,7 +136,7 @@ mod tests {
             ("killed", "no step \"killed\""),
             ("start@half", "\"half\" is no percentage"),
         ] {
-            let error = text.parse::<Step>().unwrap_err().to_string();
+            let error = text.parse::<CaseStep>().unwrap_err().to_string();
             assert!(error.contains(words), "{error}");
         }
     }

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use anyhow::anyhow;
-use fencelab_ocf::Property;
+use fencelab_ocf::OcfProperty;
 use fencelab_simulation::ExpectedFindings;
 
 pub(super) fn read(path: &Path) -> anyhow::Result<ExpectedFindings> {
     let expected: ExpectedFindings = fencelab_host::file::settings(path)?;
-    let names = Vec::from_iter(Property::ALL.iter().map(|property| property.name()));
+    let names = Vec::from_iter(OcfProperty::ALL.iter().map(|property| property.name()));
     expected.validate(&names).map_err(|error| anyhow!("{}: {error}", path.display()))?;
     Ok(expected)
 }

@@ -2,20 +2,20 @@
 //! not ended), and the true state after it. A `!` after the state says that another process was killed.
 
 use super::*;
-use crate::Property::*;
+use crate::OcfProperty::*;
 use crate::Recipe;
-use crate::facts::Facts;
+use crate::facts::FactSet;
 
-fn judged(story: &str, is_lsb: bool, listed: &[Action]) -> CaseResult {
+fn judge_story(story: &str, is_lsb: bool, listed: &[OcfAction]) -> CaseResult {
     let service = ["port 80", "process web"].map(str::to_owned);
     let recipe = Recipe { lsb: is_lsb, ..Recipe::default() };
-    let mut case = Case { recipe, service: service.clone().into(), ..Case::default() };
-    let mut seen = vec![Observation::default()];
+    let mut case = OcfCase { recipe, service: service.clone().into(), ..OcfCase::default() };
+    let mut seen = vec![StepObservation::default()];
     for entry in story.split(' ') {
         let (step, state) = entry.split_once(':').unwrap();
         let (step, codes) = step.split_once('=').unwrap_or((step, ""));
-        let step: Step = step.parse().unwrap();
-        let code = |(action, code): (&Action, &str)| {
+        let step: CaseStep = step.parse().unwrap();
+        let code = |(action, code): (&OcfAction, &str)| {
             code.parse().ok().map(|code| ExitCode::new(code, *action, is_lsb))
         };
         let (facts, process) = match state.trim_end_matches('!') {
@@ -25,16 +25,16 @@ fn judged(story: &str, is_lsb: bool, listed: &[Action]) -> CaseResult {
             "restarted" => (2, Some(11)),
             other => panic!("{other} is no state"),
         };
-        seen.push(Observation {
+        seen.push(StepObservation {
             codes: step.calls().iter().zip(codes.split('+')).map(code).collect(),
-            facts: service[..facts].iter().cloned().collect::<Facts>(),
+            facts: service[..facts].iter().cloned().collect::<FactSet>(),
             daemons: process.map(|id| (id, "web".into())).into_iter().collect(),
             has_killed_other: state.ends_with('!'),
-            ..Observation::default()
+            ..StepObservation::default()
         });
         case.steps.push(step);
     }
-    let metadata = crate::metadata::Metadata {
+    let metadata = crate::metadata::OcfMetadata {
         actions: listed.to_vec(),
         required: vec!["port".to_owned()],
         faults: Vec::new(),
@@ -43,15 +43,16 @@ fn judged(story: &str, is_lsb: bool, listed: &[Action]) -> CaseResult {
 }
 
 #[track_caller]
-fn check_with(is_lsb: bool, listed: &[Action], table: &[(&str, &[Property])]) {
+fn check_with(is_lsb: bool, listed: &[OcfAction], table: &[(&str, &[OcfProperty])]) {
     for (story, expected) in table {
-        let broken: Vec<_> = judged(story, is_lsb, listed).violations.iter().map(|it| it.property).collect();
+        let broken: Vec<_> =
+            judge_story(story, is_lsb, listed).violations.iter().map(|it| it.property).collect();
         assert_eq!(broken, *expected, "{story}");
     }
 }
 
 #[track_caller]
-fn check(table: &[(&str, &[Property])]) {
+fn check(table: &[(&str, &[OcfProperty])]) {
     check_with(false, &[], table);
 }
 
@@ -127,7 +128,7 @@ fn exit_codes_follow_the_standard() {
     ]);
     check_with(
         false,
-        &[Action::Promote, Action::Notify, Action::MigrateTo],
+        &[OcfAction::Promote, OcfAction::Notify, OcfAction::MigrateTo],
         &[
             ("start=0:up promote=0:up monitor=8:up demote=0:up monitor=0:up", &[]),
             ("start=0:up promote=0:up monitor=0:up", &[ExitCodes]),
@@ -162,6 +163,6 @@ fn only_a_property_that_could_have_broken_is_observed() {
         // Nothing is judged after a lie.
         ("start=0:down monitor=7:down", &[NoFalseStart, EndsInTime]),
     ] {
-        assert_eq!(Vec::from_iter(judged(story, false, &[]).observed), expected, "{story}");
+        assert_eq!(Vec::from_iter(judge_story(story, false, &[]).observed), expected, "{story}");
     }
 }
