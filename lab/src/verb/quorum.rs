@@ -8,7 +8,7 @@ use anyhow::Context;
 use fencelab_quorum::conf::ConfSection;
 use fencelab_quorum::simulation::{ClusterState, SimulationSetup, take_step};
 use fencelab_quorum::step::ClusterStep;
-use fencelab_splits::steps::{sequences, split_brain};
+use fencelab_splits::steps::{find_split_brain, sequence_count};
 use fencelab_suites::StopHandle;
 use indicatif::{ProgressBar, ProgressIterator};
 
@@ -67,10 +67,11 @@ pub(crate) fn run(args: &QuorumArgs) -> Result<ExitKind, VerbError> {
     let stop = StopHandle::default();
     if args.search {
         signals::ask_to_stop(stop.clone())?;
-        let count = sequences(&setup);
+        let count = sequence_count(&setup);
         let seeds = (0..count).take_while(|_| !stop.is_requested()).progress_with(ProgressBar::new(count));
-        let findings =
-            seeds.zip(reached.iter().cycle()).filter_map(|(seed, start)| split_brain(&setup, start, seed));
+        let findings = seeds
+            .zip(reached.iter().cycle())
+            .filter_map(|(seed, start)| find_split_brain(&setup, start, seed));
         match findings.take(FINDINGS_MAX).min_by_key(Vec::len) {
             Some(steps) => drop(take(steps)?),
             None if stop.is_requested() => return Ok(ExitKind::Untested),

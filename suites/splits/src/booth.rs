@@ -9,7 +9,7 @@ use fencelab_ticket::lease::{LeaseEffect, LeaseEvent, LeaseState};
 use fencelab_ticket::wire::{MemberCommand, Message, MessageReason};
 
 /// A model of one boothd for one ticket. It takes the same events and returns the same effects as our lease.
-pub(crate) struct Booth<'a> {
+pub(crate) struct BoothModel<'a> {
     members: &'a [BoothMember],
     ticket: &'a TicketConfig,
     own: usize,
@@ -29,7 +29,7 @@ pub(crate) struct Booth<'a> {
     wakes: Duration,
 }
 
-impl<'a> Booth<'a> {
+impl<'a> BoothModel<'a> {
     pub(crate) fn new(
         members: &'a [BoothMember],
         ticket: &'a TicketConfig,
@@ -59,7 +59,7 @@ impl<'a> Booth<'a> {
         self.now = now;
         match event {
             LeaseEvent::Grant { .. } => (self.reason, self.wakes) = (MessageReason::Administrator, now),
-            LeaseEvent::Tick if now >= self.wakes => self.wake(),
+            LeaseEvent::Tick if now >= self.wakes => self.handle_timer(),
             LeaseEvent::Checked(true) if self.leads() => self.ask(MemberCommand::Heartbeat),
             LeaseEvent::Checked(false) if self.leads() => {
                 self.forget(self.reason);
@@ -129,7 +129,7 @@ impl<'a> Booth<'a> {
         self.store();
     }
 
-    fn stand(&mut self, raises_term: bool) {
+    fn start_election(&mut self, raises_term: bool) {
         (self.term, self.voted_for) = (self.term + u32::from(raises_term), Some(self.own));
         self.ask(MemberCommand::AskVote);
         self.wakes = self.now + self.ticket.timeout + self.jitter();
@@ -137,7 +137,7 @@ impl<'a> Booth<'a> {
 
     /// Handles the timer: ends an expired lease, counts the votes, repeats a request, renews, or starts an
     /// election.
-    fn wake(&mut self) {
+    fn handle_timer(&mut self) {
         let renewal = (self.expires + self.ticket.renewal()).saturating_sub(self.ticket.expire);
         match self.request.take() {
             _ if self.leader.is_some() && self.left().is_zero() => {
@@ -146,7 +146,7 @@ impl<'a> Booth<'a> {
             Some((MemberCommand::AskVote, _, votes)) => {
                 let own = votes.values().filter(|vote| **vote == Some(self.own)).count();
                 if own * 2 <= self.members.len() {
-                    return self.stand(own * 2 == votes.len());
+                    return self.start_election(own * 2 == votes.len());
                 }
                 (self.leader, self.voted_for, self.committed_term) = (Some(self.own), None, self.term);
                 self.expires = self.now + self.ticket.expire;
@@ -158,7 +158,7 @@ impl<'a> Booth<'a> {
             _ if self.leads() && self.now < renewal => self.wakes = renewal,
             _ if self.leads() => self.effects.push(LeaseEffect::Check),
             _ if self.leader.is_some() => self.wakes = self.expires + self.ticket.acquire_after,
-            _ if self.members[self.own].is_site => self.stand(self.committed_term >= self.term),
+            _ if self.members[self.own].is_site => self.start_election(self.committed_term >= self.term),
             _ => {}
         }
     }

@@ -9,4 +9,4 @@ pub mod steps;
 mod tickets;
 pub mod vqsim;
 
-pub use search::Subject;
+pub use search::SearchSubject;

@@ -6,19 +6,19 @@ use std::time::Duration;
 use fencelab_quorum::NodeSet;
 use fencelab_simulation::{EventQueue, ScenarioFinding, SeededDice};
 
-use crate::scenario::{Scenario, Trouble};
+use crate::scenario::{ClusterFault, SplitScenario};
 
 const TICK: Duration = Duration::from_millis(100);
 
 /// The network and the clocks of a simulated cluster, with the log of events for a finding. `M` is a message.
-pub(crate) struct Network<'a, M> {
+pub(crate) struct SimulatedNetwork<'a, M> {
     pub(crate) now: Duration,
     pub(crate) dice: SeededDice,
     /// The nodes that stay connected, and since when.
     pub(crate) calm: Option<(NodeSet, Duration)>,
     pub(crate) down: NodeSet,
-    scenario: &'a Scenario,
-    pending: &'a [(Duration, Trouble)],
+    scenario: &'a SplitScenario,
+    pending: &'a [(Duration, ClusterFault)],
     started: Vec<Duration>,
     ill_until: Vec<Duration>,
     cuts: BTreeSet<(u32, u32)>,
@@ -29,8 +29,8 @@ pub(crate) struct Network<'a, M> {
     story: Vec<(Duration, String)>,
 }
 
-impl<'a, M> Network<'a, M> {
-    pub(crate) fn new(scenario: &'a Scenario) -> Self {
+impl<'a, M> SimulatedNetwork<'a, M> {
+    pub(crate) fn new(scenario: &'a SplitScenario) -> Self {
         let zeros = vec![Duration::ZERO; scenario.clocks.len()];
         Self {
             now: Duration::ZERO,
@@ -60,33 +60,33 @@ impl<'a, M> Network<'a, M> {
             self.pending = rest;
             self.note(trouble);
             let before = self.down.clone();
-            self.suffer(trouble);
+            self.apply_fault(trouble);
             changed =
-                if let Trouble::Restart(node) = trouble { [*node].into() } else { &before ^ &self.down };
+                if let ClusterFault::Restart(node) = trouble { [*node].into() } else { &before ^ &self.down };
             changed.iter().for_each(|node| self.started[*node as usize] = self.now);
         }
         (self.now < self.scenario.end).then_some(changed)
     }
 
-    fn suffer(&mut self, trouble: &Trouble) {
+    fn apply_fault(&mut self, trouble: &ClusterFault) {
         let mut cut = |from: &NodeSet, to: &NodeSet| {
             self.cuts.extend(from.iter().flat_map(|a| to.iter().map(|b| (*a, *b))).filter(|(a, b)| a != b))
         };
         match trouble {
-            Trouble::Split(some) => {
+            ClusterFault::Split(some) => {
                 let others = (1..=self.scenario.size).filter(|node| !some.contains(node)).collect();
                 cut(some, &others);
                 cut(&others, some);
             }
-            Trouble::OneWay(from, to) => cut(from, to),
-            Trouble::Heal => (self.cuts, self.loss, self.delay) = Default::default(),
-            Trouble::Loss(percent) => self.loss = *percent,
-            Trouble::Delay(ms) => self.delay = *ms,
-            Trouble::Crash(node) => self.down.extend([node]),
-            Trouble::StartAll => self.down.clear(),
-            Trouble::Restart(_) => {}
-            Trouble::Ill(node) => self.ill_until[*node as usize] = self.now + Duration::from_secs(15),
-            Trouble::Calm(nodes) => {
+            ClusterFault::OneWay(from, to) => cut(from, to),
+            ClusterFault::Heal => (self.cuts, self.loss, self.delay) = Default::default(),
+            ClusterFault::Loss(percent) => self.loss = *percent,
+            ClusterFault::Delay(ms) => self.delay = *ms,
+            ClusterFault::Crash(node) => self.down.extend([node]),
+            ClusterFault::StartAll => self.down.clear(),
+            ClusterFault::Restart(_) => {}
+            ClusterFault::Ill(node) => self.ill_until[*node as usize] = self.now + Duration::from_secs(15),
+            ClusterFault::Calm(nodes) => {
                 let is_in = |node: &u32| *node == 0 || nodes.contains(node);
                 self.cuts.retain(|(a, b)| !(is_in(a) && is_in(b)));
                 self.down.retain(|node| !is_in(node));
@@ -99,16 +99,16 @@ impl<'a, M> Network<'a, M> {
     }
 
     /// Returns a span of time as the clock of a node measures it.
-    pub(crate) fn measured(&self, node: u32, span: Duration) -> Duration {
+    pub(crate) fn local_duration(&self, node: u32, span: Duration) -> Duration {
         span * self.scenario.clocks[node as usize] / 1000
     }
 
     /// Returns the time since the daemon of a node started, by its own clock.
     pub(crate) fn clock(&self, node: u32) -> Duration {
-        self.measured(node, self.now - self.started[node as usize])
+        self.local_duration(node, self.now - self.started[node as usize])
     }
 
-    pub(crate) fn is_well(&self, node: u32) -> bool {
+    pub(crate) fn is_healthy(&self, node: u32) -> bool {
         self.now >= self.ill_until[node as usize]
     }
 

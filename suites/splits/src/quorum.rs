@@ -17,8 +17,8 @@ use fencelab_quorum::rules::QuorumRules;
 use fencelab_quorum::{NodeSet, format_nodes};
 use fencelab_simulation::ScenarioFinding;
 
-use crate::network::Network;
-use crate::scenario::Scenario;
+use crate::network::SimulatedNetwork;
+use crate::scenario::SplitScenario;
 use crate::steps;
 
 const FFSPLIT: &str = "device {\nmodel: net\nvotes: 1\nnet {\nhost: arbiter\n}\n}";
@@ -27,7 +27,7 @@ const TIME_TO_RECOVER: Duration = Duration::from_secs(45);
 
 /// One running node, with its ring and its connection to the arbiter.
 #[derive(Default)]
-struct Node {
+struct SimulatedNode {
     ring: Ring,
     /// Whether the device has voted in this ring. corosync reports no quorum in a new ring before that.
     has_voted: bool,
@@ -35,11 +35,11 @@ struct Node {
 }
 
 /// The simulated nodes, arbiter and network of one scenario.
-struct World<'a> {
-    network: Network<'a, (u64, ArbiterOutput)>,
+struct QuorumSimulation<'a> {
+    network: SimulatedNetwork<'a, (u64, ArbiterOutput)>,
     configured: NodeSet,
     cluster: QuorumCluster<'a>,
-    nodes: BTreeMap<u32, Node>,
+    nodes: BTreeMap<u32, SimulatedNode>,
     arbiter: Arbiter,
     /// The node of each connection, and whether it has broken towards the arbiter and towards the node.
     connections: Vec<(u32, [bool; 2])>,
@@ -49,10 +49,10 @@ struct World<'a> {
 }
 
 /// Plays a scenario, and returns the number of times that a partition became quorate.
-pub(crate) fn run(scenario: &Scenario) -> Result<usize, ScenarioFinding> {
-    let mut network = Network::new(scenario);
+pub(crate) fn run(scenario: &SplitScenario) -> Result<usize, ScenarioFinding> {
+    let mut network = SimulatedNetwork::new(scenario);
     let options = network.dice.pick(&["wait_for_all: 0", "wait_for_all: 1", FFSPLIT, FFSPLIT, LMS, LMS]);
-    let read = ConfSection::parse(&steps::file(&vec![1; scenario.size as usize], options))
+    let read = ConfSection::parse(&steps::corosync_conf(&vec![1; scenario.size as usize], options))
         .and_then(|file| Ok((QuorumRules::from_conf(&file)?, DeviceConfig::from_conf(&file)?)));
     let (rules, device) = read.expect("the options above are valid");
     let settings = device.and_then(|device| match &device.model {
@@ -61,8 +61,8 @@ pub(crate) fn run(scenario: &Scenario) -> Result<usize, ScenarioFinding> {
     });
     let title =
         format!("{} nodes with {}, where 0 is the arbiter", scenario.size, options.replace('\n', " "));
-    let nodes = rules.votes.keys().map(|id| (*id, Node::default())).collect();
-    let mut world = World {
+    let nodes = rules.votes.keys().map(|id| (*id, SimulatedNode::default())).collect();
+    let mut world = QuorumSimulation {
         network,
         configured: rules.votes.keys().copied().collect(),
         cluster: QuorumCluster::all_down(&rules),
@@ -99,7 +99,7 @@ pub(crate) fn run(scenario: &Scenario) -> Result<usize, ScenarioFinding> {
     Ok(gains)
 }
 
-impl World<'_> {
+impl QuorumSimulation<'_> {
     /// Resets a node, or the arbiter, whose daemon has stopped or started.
     fn reset(&mut self, id: u32) {
         if id == 0 {
@@ -109,12 +109,12 @@ impl World<'_> {
         }
         self.cluster.voters.remove(&id);
         // The kernel closes the connection of a device that ends, unless the node has lost its power.
-        if let Some(Node { connection: Some((connection, _)), .. }) = self.nodes.remove(&id)
+        if let Some(SimulatedNode { connection: Some((connection, _)), .. }) = self.nodes.remove(&id)
             && !self.network.down.contains(&id)
         {
             self.network.send_in_order(id, 0, (connection, ArbiterOutput::Close));
         }
-        self.nodes.extend((!self.network.down.contains(&id)).then(|| (id, Node::default())));
+        self.nodes.extend((!self.network.down.contains(&id)).then(|| (id, SimulatedNode::default())));
     }
 
     fn is_complete(&self, ring: &Ring) -> bool {
@@ -207,7 +207,7 @@ impl World<'_> {
                 self.connections.push((id, [false; 2]));
                 (self.connections.len() as u64 - 1, QnetClient::new(now, settings, id))
             });
-            let passes = Some(self.network.is_well(id));
+            let passes = Some(self.network.is_healthy(id));
             let vote =
                 client.tick(now, NodeState { configured: &self.configured, ring: &node.ring, passes }).ok();
             client.outbox.drain(..).for_each(|message| {

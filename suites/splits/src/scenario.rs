@@ -9,7 +9,7 @@ use fencelab_simulation::SeededDice;
 /// A fault of the network or of a node, or its end. Nodes count from 1, and node 0 is the arbiter, if there
 /// is one.
 #[derive(Clone)]
-pub(crate) enum Trouble {
+pub(crate) enum ClusterFault {
     Split(NodeSet),
     OneWay(NodeSet, NodeSet),
     Heal,
@@ -24,7 +24,7 @@ pub(crate) enum Trouble {
     Calm(NodeSet),
 }
 
-impl fmt::Display for Trouble {
+impl fmt::Display for ClusterFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Split(nodes) => {
@@ -47,16 +47,16 @@ impl fmt::Display for Trouble {
 
 /// A cluster's size and clocks, and the faults that it goes through, each with its time.
 #[derive(Clone)]
-pub(crate) struct Scenario {
+pub(crate) struct SplitScenario {
     pub(crate) seed: u64,
     pub(crate) size: u32,
     /// The number of milliseconds that the clock of each node counts in a second.
     pub(crate) clocks: Vec<u32>,
-    pub(crate) troubles: Vec<(Duration, Trouble)>,
+    pub(crate) troubles: Vec<(Duration, ClusterFault)>,
     pub(crate) end: Duration,
 }
 
-impl Scenario {
+impl SplitScenario {
     pub(crate) fn draw(seed: u64) -> Self {
         let mut dice = SeededDice::new(seed);
         let size = dice.pick(&[3, 3, 3, 4, 4, 5, 6, 7, 8, 9]);
@@ -66,21 +66,23 @@ impl Scenario {
         let mut at = Duration::from_secs(5);
         for _ in 0..3 + dice.below(12) {
             let trouble = match dice.below(15) {
-                0..3 => Trouble::Split(dice.choose_some(&nodes)),
-                3..5 => Trouble::OneWay(dice.choose_some(&with_arbiter), dice.choose_some(&with_arbiter)),
-                5..8 => Trouble::Heal,
-                8 => Trouble::Loss(dice.pick(&[10, 30, 60])),
-                9 => Trouble::Delay(dice.pick(&[300, 2000, 15_000])),
-                10 => Trouble::Crash(dice.below(size + 1)),
-                11 => Trouble::StartAll,
-                12 => Trouble::Restart(dice.below(size + 1)),
-                _ => Trouble::Ill(1 + dice.below(size)),
+                0..3 => ClusterFault::Split(dice.choose_some(&nodes)),
+                3..5 => {
+                    ClusterFault::OneWay(dice.choose_some(&with_arbiter), dice.choose_some(&with_arbiter))
+                }
+                5..8 => ClusterFault::Heal,
+                8 => ClusterFault::Loss(dice.pick(&[10, 30, 60])),
+                9 => ClusterFault::Delay(dice.pick(&[300, 2000, 15_000])),
+                10 => ClusterFault::Crash(dice.below(size + 1)),
+                11 => ClusterFault::StartAll,
+                12 => ClusterFault::Restart(dice.below(size + 1)),
+                _ => ClusterFault::Ill(1 + dice.below(size)),
             };
             troubles.push((at, trouble));
             let gap = dice.pick(&[500, 10_000, 40_000]);
             at += Duration::from_millis(dice.below(gap).into());
         }
-        troubles.push((at, Trouble::Calm(dice.choose(&nodes, size / 2 + 1))));
+        troubles.push((at, ClusterFault::Calm(dice.choose(&nodes, size / 2 + 1))));
         Self {
             seed,
             size,

@@ -2,12 +2,12 @@
 
 use fencelab_simulation::{ScenarioFinding, ShrinkStrategy, shrink};
 
-use crate::scenario::Scenario;
+use crate::scenario::SplitScenario;
 use crate::{quorum, tickets};
 
 /// The part of the stack that a search tests.
 #[derive(Clone, Copy, Debug)]
-pub enum Subject {
+pub enum SearchSubject {
     /// votequorum's rules, with our device and arbiter.
     Quorum,
     /// Our ticket daemon.
@@ -16,18 +16,18 @@ pub enum Subject {
     Booth,
 }
 
-impl Subject {
+impl SearchSubject {
     /// Plays the scenario of a seed, and returns how often the quorum or the ticket was gained.
     ///
     /// # Errors
     /// A property is broken.
     pub fn play(self, seed: u64) -> Result<usize, ScenarioFinding> {
-        self.search(Scenario::draw(seed))
+        self.search(SplitScenario::draw(seed))
     }
 
-    fn search(self, scenario: Scenario) -> Result<usize, ScenarioFinding> {
+    fn search(self, scenario: SplitScenario) -> Result<usize, ScenarioFinding> {
         let run = |troubles: &[_]| {
-            let scenario = Scenario { troubles: troubles.to_vec(), ..scenario.clone() };
+            let scenario = SplitScenario { troubles: troubles.to_vec(), ..scenario.clone() };
             match self {
                 Self::Quorum => quorum::run(&scenario),
                 Self::Tickets => tickets::run(&scenario, false),
@@ -48,7 +48,7 @@ mod tests {
 
     #[test]
     fn our_quorum_and_tickets_break_no_property() {
-        for subject in [Subject::Quorum, Subject::Tickets] {
+        for subject in [SearchSubject::Quorum, SearchSubject::Tickets] {
             let gains: usize = (0..100)
                 .map(|seed| subject.play(seed).unwrap_or_else(|finding| panic!("{seed}: {finding:#?}")))
                 .sum();
@@ -58,13 +58,15 @@ mod tests {
 
     #[test]
     fn two_candidates_do_not_block_each_other() {
-        Subject::Tickets.play(2136).unwrap();
+        SearchSubject::Tickets.play(2136).unwrap();
     }
 
     #[test]
     fn a_clock_far_beyond_the_limit_is_found() {
-        for (subject, property) in [(Subject::Quorum, "one-quorum"), (Subject::Tickets, "one-holder")] {
-            let findings = (0..300).map(Scenario::draw).filter_map(|mut scenario| {
+        for (subject, property) in
+            [(SearchSubject::Quorum, "one-quorum"), (SearchSubject::Tickets, "one-holder")]
+        {
+            let findings = (0..300).map(SplitScenario::draw).filter_map(|mut scenario| {
                 scenario.clocks[1] = 150;
                 subject.search(scenario).err()
             });
@@ -76,7 +78,7 @@ mod tests {
     fn booth_grants_twice_after_a_reconnection() {
         assert!(
             (5500..6000)
-                .filter_map(|seed| Subject::Booth.play(seed).err())
+                .filter_map(|seed| SearchSubject::Booth.play(seed).err())
                 .any(|finding| finding.property == "one-holder-after-reconnection")
         );
     }

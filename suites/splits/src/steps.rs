@@ -8,7 +8,7 @@ use fencelab_simulation::{SeededDice, ShrinkStrategy, shrink};
 
 /// Returns a `corosync.conf` for nodes with these votes. It has no addresses, so that corosync-vqsim starts no node by itself.
 #[must_use]
-pub fn file(votes: &[u32], options: &str) -> String {
+pub fn corosync_conf(votes: &[u32], options: &str) -> String {
     let nodes: String = (1..)
         .zip(votes)
         .map(|(id, votes)| format!("node {{\nnodeid: {id}\nquorum_votes: {votes}\n}}\n"))
@@ -21,7 +21,7 @@ pub fn file(votes: &[u32], options: &str) -> String {
 /// Returns the number of sequences to try. The time of a step is quadratic in the number of nodes, so large
 /// clusters get fewer.
 #[must_use]
-pub fn sequences(setup: &SimulationSetup) -> u64 {
+pub fn sequence_count(setup: &SimulationSetup) -> u64 {
     const USUAL: u64 = 3000;
     const USUAL_UP_TO_NODES: u64 = 16;
     USUAL.min(USUAL * USUAL_UP_TO_NODES / setup.rules.votes.len() as u64)
@@ -31,18 +31,25 @@ pub fn sequences(setup: &SimulationSetup) -> u64 {
 ///
 /// A device whose vote cannot be predicted votes for one partition only.
 #[must_use]
-pub fn split_brain(setup: &SimulationSetup, start: &ClusterState<'_>, seed: u64) -> Option<Vec<ClusterStep>> {
+pub fn find_split_brain(
+    setup: &SimulationSetup,
+    start: &ClusterState<'_>,
+    seed: u64,
+) -> Option<Vec<ClusterStep>> {
     let mut dice = SeededDice::new(seed);
     let mut outcome = start.clone();
     let mut steps = Vec::new();
     for _ in 0..12 {
         let step = draw_step(setup, &outcome, &mut dice);
-        let Some(next) = after(outcome.clone(), &step) else { continue };
+        let Some(next) = try_step(outcome.clone(), &step) else { continue };
         outcome = next;
         steps.push(step);
         if outcome.cluster.has_split_brain() {
             return Some(shrink(steps, ShrinkStrategy::SinglesAndPairs, |fewer| {
-                fewer.iter().try_fold(start.clone(), after).is_some_and(|end| end.cluster.has_split_brain())
+                fewer
+                    .iter()
+                    .try_fold(start.clone(), try_step)
+                    .is_some_and(|end| end.cluster.has_split_brain())
             }));
         }
     }
@@ -73,7 +80,7 @@ fn draw_step(setup: &SimulationSetup, outcome: &ClusterState<'_>, dice: &mut See
 
 /// Applies a step, unless it is impossible or would give the device's vote to nodes that are not one
 /// partition.
-fn after<'a>(outcome: ClusterState<'a>, step: &ClusterStep) -> Option<ClusterState<'a>> {
+fn try_step<'a>(outcome: ClusterState<'a>, step: &ClusterStep) -> Option<ClusterState<'a>> {
     let splits_vote = matches!(step, ClusterStep::Vote(ring) if !outcome.cluster.rings().contains(ring));
     if splits_vote { None } else { outcome.apply_step(step).ok() }
 }
@@ -96,10 +103,12 @@ mod tests {
             (4, net(1, "ffsplit"), false),
             (3, net(2, "lms"), true),
         ] {
-            let setup =
-                SimulationSetup::from_conf(&ConfSection::parse(&file(&vec![1; size], &options)).unwrap())
-                    .unwrap();
-            let steps = (0..500).find_map(|seed| split_brain(&setup, &ClusterState::all_up(&setup), seed));
+            let setup = SimulationSetup::from_conf(
+                &ConfSection::parse(&corosync_conf(&vec![1; size], &options)).unwrap(),
+            )
+            .unwrap();
+            let steps =
+                (0..500).find_map(|seed| find_split_brain(&setup, &ClusterState::all_up(&setup), seed));
             assert_eq!(steps.is_some(), is_found, "{options}: {steps:?}");
         }
     }

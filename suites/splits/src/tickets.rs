@@ -8,16 +8,16 @@ use fencelab_simulation::ScenarioFinding;
 use fencelab_ticket::config::BoothConfig;
 use fencelab_ticket::lease::{LeaseEffect, LeaseEvent, LeaseState, StoredState, TicketLease};
 
-use crate::booth::Booth;
-use crate::network::Network;
-use crate::scenario::Scenario;
+use crate::booth::BoothModel;
+use crate::network::SimulatedNetwork;
+use crate::scenario::SplitScenario;
 
 /// The state machine of one member, ours or the model of booth, as a function from an event to effects.
-type Daemon<'a> = Box<dyn FnMut(Duration, LeaseEvent) -> Vec<LeaseEffect> + 'a>;
+type TicketDaemon<'a> = Box<dyn FnMut(Duration, LeaseEvent) -> Vec<LeaseEffect> + 'a>;
 
 /// Plays a scenario, and returns the number of times that the ticket was granted.
-pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, ScenarioFinding> {
-    let mut network = Network::new(scenario);
+pub(crate) fn run(scenario: &SplitScenario, is_booth: bool) -> Result<usize, ScenarioFinding> {
+    let mut network = SimulatedNetwork::new(scenario);
     let size = scenario.size;
     // Every majority includes a site.
     let sites = size - network.dice.below(size / 2 + 1);
@@ -34,9 +34,9 @@ pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, Scenario
     let title = format!(
         "{size} members, of which 1 to {sites} are sites, with expire = 10 and acquire-after = {acquire_after}"
     );
-    let start = |own: usize, state: LeaseState, seed| -> Daemon<'_> {
+    let start = |own: usize, state: LeaseState, seed| -> TicketDaemon<'_> {
         if is_booth {
-            let mut booth = Booth::new(members, ticket, own, state, seed);
+            let mut booth = BoothModel::new(members, ticket, own, state, seed);
             return Box::new(move |now, event| booth.handle(now, event));
         }
         // A site that does not hold the ticket is assumed to have lost its CIB, which is the harder case.
@@ -61,7 +61,7 @@ pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, Scenario
         for &node in changed.range(1..) {
             let (state, since) = &mut stored[node as usize - 1];
             state.is_granted &= !network.down.contains(&node);
-            let left = state.left.saturating_sub(network.measured(node, network.now - *since));
+            let left = state.left.saturating_sub(network.local_duration(node, network.now - *since));
             daemons[node as usize - 1] =
                 start(node as usize - 1, LeaseState { left, ..*state }, network.dice.below(u32::MAX));
         }
@@ -76,7 +76,7 @@ pub(crate) fn run(scenario: &Scenario, is_booth: bool) -> Result<usize, Scenario
                 match effect {
                     LeaseEffect::Send(to, message) => network.send_datagram(node, to as u32 + 1, message),
                     LeaseEffect::Check => {
-                        events.push_back((node, LeaseEvent::Checked(network.is_well(node))))
+                        events.push_back((node, LeaseEvent::Checked(network.is_healthy(node))))
                     }
                     LeaseEffect::Answer(_) => {}
                     LeaseEffect::Store(state) => {

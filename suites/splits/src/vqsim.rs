@@ -12,7 +12,7 @@ use fencelab_quorum::voter::VoterEvent;
 use fencelab_quorum::{NodeSet, format_nodes};
 use fencelab_simulation::SeededDice;
 
-use program::Program;
+use program::VqsimProcess;
 
 /// The window of `last_man_standing` and the timeout of the device, which pass in real time.
 const TIMER_MS: u64 = 400;
@@ -21,7 +21,7 @@ const ORDERS: usize = 3000;
 
 /// The result of playing one sequence of steps in both vqsim and our model.
 #[derive(Debug)]
-pub struct Comparison {
+pub struct VqsimComparison {
     /// Whether the model and vqsim agreed after each step on which nodes are quorate.
     pub is_same: bool,
     /// Whether they agree at least when the model gets the messages in another order. vqsim's order is
@@ -36,7 +36,7 @@ pub struct Comparison {
 }
 
 /// A change that was made in vqsim, in the form in which it is repeated in the model.
-enum Change {
+enum VqsimChange {
     Start(u32),
     /// These rings form, after a node has stopped if one is given.
     Rings(Option<u32>, Vec<NodeSet>),
@@ -72,17 +72,17 @@ fn draw_file(dice: &mut SeededDice, with_timers: bool) -> (Vec<u32>, String) {
 }
 
 /// One sequence in vqsim, with the record of its changes and their results.
-struct Run {
-    program: Program,
+struct VqsimRun {
+    program: VqsimProcess,
     /// The partition of each running node.
     places: BTreeMap<u32, u32>,
     has_window: bool,
-    history: Vec<(Change, BTreeMap<u32, bool>)>,
+    history: Vec<(VqsimChange, BTreeMap<u32, bool>)>,
     story: String,
     has_split_brain: bool,
 }
 
-impl Run {
+impl VqsimRun {
     fn nodes(&self, partition: u32) -> NodeSet {
         self.places.iter().filter(|(_, own)| **own == partition).map(|(id, _)| *id).collect()
     }
@@ -91,7 +91,7 @@ impl Run {
         (0..16).map(|partition| self.nodes(partition)).filter(|ring| !ring.is_empty()).collect()
     }
 
-    fn note(&mut self, command: &str, change: Change) {
+    fn record(&mut self, command: &str, change: VqsimChange) {
         let quorate: NodeSet =
             self.program.quorate.iter().filter(|(_, is_quorate)| **is_quorate).map(|(id, _)| *id).collect();
         self.has_split_brain |= self.rings().iter().filter(|ring| !ring.is_disjoint(&quorate)).count() > 1;
@@ -104,19 +104,19 @@ impl Run {
         self.program.settle()
     }
 
-    fn order(&mut self, command: &str, affected: &NodeSet, change: Change) -> anyhow::Result<()> {
+    fn order(&mut self, command: &str, affected: &NodeSet, change: VqsimChange) -> anyhow::Result<()> {
         self.program.order(command, affected)?;
-        self.note(command, change);
+        self.record(command, change);
         if self.has_window {
             self.wait()?;
-            self.note("# wait", Change::Wait);
+            self.record("# wait", VqsimChange::Wait);
         }
         Ok(())
     }
 
     fn start(&mut self, id: u32) -> anyhow::Result<()> {
         self.places.insert(id, 3 + id);
-        self.order(&format!("up {}:{id}", 3 + id), &[id].into(), Change::Start(id))
+        self.order(&format!("up {}:{id}", 3 + id), &[id].into(), VqsimChange::Start(id))
     }
 
     fn shift(&mut self, nodes: &NodeSet, partition: u32) -> anyhow::Result<()> {
@@ -124,14 +124,14 @@ impl Run {
         self.order(
             &format!("move {partition}:{}", format_nodes(nodes)),
             &self.places.keys().copied().collect(),
-            Change::Rings(None, self.rings()),
+            VqsimChange::Rings(None, self.rings()),
         )
     }
 
     fn stop(&mut self, id: u32) -> anyhow::Result<()> {
         let ring = self.nodes(self.places[&id]);
         self.places.remove(&id);
-        self.order(&format!("down {id}"), &ring, Change::Rings(Some(id), vec![&ring - &[id].into()]))
+        self.order(&format!("down {id}"), &ring, VqsimChange::Rings(Some(id), vec![&ring - &[id].into()]))
     }
 
     /// Lets the device vote for these nodes, and withdraws the vote again, because vqsim's device does not
@@ -141,7 +141,7 @@ impl Run {
             let command = format!("qdevice {word} {}", format_nodes(nodes));
             self.program.order(&command, &NodeSet::new())?;
             self.wait()?;
-            self.note(&command, Change::Vote(voting, self.rings()));
+            self.record(&command, VqsimChange::Vote(voting, self.rings()));
         }
         Ok(())
     }
@@ -152,19 +152,19 @@ impl Run {
 ///
 /// # Errors
 /// corosync-vqsim is missing or fails.
-pub fn compare(seed: u64, with_timers: bool) -> anyhow::Result<Comparison> {
+pub fn compare(seed: u64, with_timers: bool) -> anyhow::Result<VqsimComparison> {
     let mut dice = SeededDice::new(seed);
     let (rules, file, options) = loop {
         let (votes, options) = draw_file(&mut dice, with_timers);
-        let file = crate::steps::file(&votes, &options);
+        let file = crate::steps::corosync_conf(&votes, &options);
         if let Ok(rules) = QuorumRules::from_conf(&ConfSection::parse(&file)?) {
             break (rules, file, format!("votes {votes:?} {}", options.replace('\n', " ")));
         }
     };
     let all: NodeSet = rules.votes.keys().copied().collect();
     let has_window = options.contains("window");
-    let mut run = Run {
-        program: Program::start(&file)?,
+    let mut run = VqsimRun {
+        program: VqsimProcess::start(&file)?,
         places: BTreeMap::new(),
         has_window,
         history: Vec::new(),
@@ -192,13 +192,19 @@ pub fn compare(seed: u64, with_timers: bool) -> anyhow::Result<Comparison> {
         || [ORDERS / 100, ORDERS]
             .into_iter()
             .any(|orders| is_explained(&rules, &run.history, orders, &mut dice));
-    Ok(Comparison { is_same, is_explained, has_split_brain: run.has_split_brain, options, story: run.story })
+    Ok(VqsimComparison {
+        is_same,
+        is_explained,
+        has_split_brain: run.has_split_brain,
+        options,
+        story: run.story,
+    })
 }
 
 /// Returns whether some random orders of messages make the model agree with vqsim at every step.
 fn is_explained(
     rules: &QuorumRules,
-    history: &[(Change, BTreeMap<u32, bool>)],
+    history: &[(VqsimChange, BTreeMap<u32, bool>)],
     orders: usize,
     dice: &mut SeededDice,
 ) -> bool {
@@ -219,7 +225,7 @@ fn is_explained(
 /// corosync's order, or with dice in a random one, as in vqsim.
 fn agrees(
     cluster: &mut QuorumCluster<'_>,
-    change: &Change,
+    change: &VqsimChange,
     seen: &BTreeMap<u32, bool>,
     mut dice: Option<&mut SeededDice>,
 ) -> bool {
@@ -230,19 +236,19 @@ fn agrees(
     let running: NodeSet = seen.keys().copied().collect();
     match change {
         // vqsim gives a new node two rings.
-        Change::Start(id) => (0..2).for_each(|_| cluster.form(&[*id].into())),
-        Change::Rings(stopped, rings) => {
+        VqsimChange::Start(id) => (0..2).for_each(|_| cluster.form(&[*id].into())),
+        VqsimChange::Rings(stopped, rings) => {
             cluster.voters.retain(|id, _| Some(*id) != *stopped);
             rings.iter().for_each(|ring| form(cluster, ring));
         }
-        Change::Vote(nodes, rings) => {
+        VqsimChange::Vote(nodes, rings) => {
             running.iter().for_each(|id| cluster.vote(*id, false));
             rings.iter().for_each(|ring| form(cluster, ring));
             let mut order: Vec<_> = nodes.iter().collect();
             order.sort_by_cached_key(|_| dice.as_mut().map(|dice| dice.below(100)));
             order.into_iter().for_each(|id| cluster.vote(*id, true));
         }
-        Change::Wait => cluster.deliver(&running, &VoterEvent::WindowPassed),
+        VqsimChange::Wait => cluster.deliver(&running, &VoterEvent::WindowPassed),
     }
     cluster.voters.iter().all(|(id, voter)| seen.get(id) == Some(&voter.decision().is_quorate()))
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use fencelab_fencing::{RequestTally, play};
-use fencelab_splits::Subject;
+use fencelab_splits::SearchSubject;
 use fencelab_suites::StopHandle;
 use indicatif::ProgressBar;
 
@@ -74,9 +74,9 @@ pub(super) fn run(args: &StackSearchArgs) -> Result<ExitKind, VerbError> {
     for seed in seeds {
         let result = match args.part {
             SearchedPart::Fencing => play(seed, &mut tally).map(|()| 0),
-            SearchedPart::Quorum => Subject::Quorum.play(seed),
-            SearchedPart::Tickets => Subject::Tickets.play(seed),
-            SearchedPart::Booth => Subject::Booth.play(seed),
+            SearchedPart::Quorum => SearchSubject::Quorum.play(seed),
+            SearchedPart::Tickets => SearchSubject::Tickets.play(seed),
+            SearchedPart::Booth => SearchSubject::Booth.play(seed),
         };
         gains += result.as_ref().unwrap_or(&0);
         if let Some(finding) = result.err().filter(|finding| broken.insert(finding.property)) {

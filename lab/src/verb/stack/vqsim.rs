@@ -1,7 +1,7 @@
 //! `fencelab stack vqsim`: compares our quorum engine with corosync-vqsim.
 
 use anyhow::Context;
-use fencelab_splits::vqsim::{Comparison, compare};
+use fencelab_splits::vqsim::{VqsimComparison, compare};
 use fencelab_suites::StopHandle;
 
 use super::search::SeedArgs;
@@ -37,14 +37,14 @@ pub(super) fn run(args: &VqsimArgs) -> Result<ExitKind, VerbError> {
     let all: Vec<_> = results.into_iter().collect::<anyhow::Result<_>>().or_exit(ExitKind::Untested)?;
     for (seed, it) in &all {
         let kind = match it {
-            Comparison { is_explained: false, .. } => "differs",
-            Comparison { has_split_brain: true, .. } if args.verbose => "has two quorate partitions",
-            Comparison { is_same: false, .. } if args.verbose => "depends on the order",
+            VqsimComparison { is_explained: false, .. } => "differs",
+            VqsimComparison { has_split_brain: true, .. } if args.verbose => "has two quorate partitions",
+            VqsimComparison { is_same: false, .. } if args.verbose => "depends on the order",
             _ => continue,
         };
         output::line(format!("seed {seed} {kind}: {}\n{}", it.options, it.story))?;
     }
-    let count = |fits: fn(&Comparison) -> bool| all.iter().filter(|(_, it)| fits(it)).count();
+    let count = |fits: fn(&VqsimComparison) -> bool| all.iter().filter(|(_, it)| fits(it)).count();
     let different = count(|it| !it.is_explained);
     output::line(format!(
         "Of {} sequences, {} give the same result, {} do so with another order of messages, and {different} differ.\nIn {}, votequorum had two quorate partitions.",

@@ -14,7 +14,7 @@ use fencelab_quorum::NodeSet;
 const LIMIT: Duration = Duration::from_secs(30);
 
 /// A running corosync-vqsim, with the last state that each node has reported.
-pub(super) struct Program {
+pub(super) struct VqsimProcess {
     processes: ProcessGroup,
     stream: BufReader<UnixStream>,
     _folder: tempfile::TempDir,
@@ -24,7 +24,7 @@ pub(super) struct Program {
     owed: BTreeMap<u32, i32>,
 }
 
-impl Program {
+impl VqsimProcess {
     pub(super) fn start(file: &str) -> anyhow::Result<Self> {
         let folder = tempfile::tempdir()?;
         let (ours, theirs) = UnixStream::pair()?;
