@@ -11,9 +11,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::Event;
+use fencelab_transcript::TranscriptEvent;
 use fencelab_transcript::scan::Secret;
-use fencelab_transcript::turns::Turns;
+use fencelab_transcript::turns::TurnBuilder;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
@@ -274,14 +274,14 @@ impl Device {
     }
 
     /// Returns the events since the last call, if [`record`](Self::record) was called.
-    pub fn take_events(&mut self) -> Vec<Event> {
+    pub fn take_events(&mut self) -> Vec<TranscriptEvent> {
         self.recording.as_mut().map(|recording| recording.take()).unwrap_or_default()
     }
 
     /// Returns the next events for a file that is written while the device runs, and the secrets that the caller must mask in all
     /// of that file. A message whose rest is still to come is kept back, unless `is_last` is set.
-    pub fn take_events_and_secrets(&mut self, is_last: bool) -> (Vec<Event>, Vec<Secret>) {
-        let end = if is_last { Turns::flush } else { Turns::pause };
+    pub fn take_events_and_secrets(&mut self, is_last: bool) -> (Vec<TranscriptEvent>, Vec<Secret>) {
+        let end = if is_last { TurnBuilder::flush } else { TurnBuilder::pause };
         self.recording.as_mut().map(|recording| recording.take_with(end)).unwrap_or_default()
     }
 

@@ -10,7 +10,7 @@ pub mod marks;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use fencelab_transcript::{Body, Kind, LinkInfo, Side, Transcript};
+use fencelab_transcript::{EventKind, LinkInfo, MessageBody, Side, Transcript};
 use serde_json::Value;
 
 use crate::credentials::Credentials;
@@ -70,7 +70,9 @@ impl std::fmt::Debug for ReplaySupport {
 /// Counts the distinct messages that the client sent inside sessions and that `is_request` accepts.
 pub(crate) fn count_messages(transcript: &Transcript, is_request: impl Fn(&Value) -> bool) -> usize {
     let said = transcript.events.iter().filter_map(|event| match &event.kind {
-        Kind::Say { from: Side::Agent, body: Body::Object { value, .. } } if event.session != 0 => {
+        EventKind::Say { from: Side::Agent, body: MessageBody::Object { value, .. } }
+            if event.session != 0 =>
+        {
             is_request(value).then(|| (event.session, value.to_string()))
         }
         _ => None,

@@ -15,7 +15,7 @@ pub mod toml_text;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::Event;
+use fencelab_transcript::TranscriptEvent;
 
 use crate::folder::DeviceFolder;
 use crate::plant::{PlugDelays, Power};
@@ -150,7 +150,7 @@ impl DeviceSpec {
 
     /// Returns the plug states that any endpoint reported in a dialogue, in order.
     #[must_use]
-    pub fn claims(&self, dialogue: &[Event]) -> Vec<PowerClaim> {
+    pub fn claims(&self, dialogue: &[TranscriptEvent]) -> Vec<PowerClaim> {
         let mut claims: Vec<PowerClaim> =
             self.faces.iter().flat_map(|face| face.claims(&self.plant, dialogue)).collect();
         claims.sort_by_key(|claim| claim.at);

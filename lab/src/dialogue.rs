@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fencelab_transcript::{Body, Event, Kind, Map, Mark, Side};
+use fencelab_transcript::{ActionMark, EventKind, Map, MessageBody, Side, TranscriptEvent};
 use fencelab_wire::describe::{PROTOCOLS, describe};
 use serde_json::Value;
 
@@ -28,17 +28,17 @@ pub(crate) struct DialogueLine {
 }
 
 /// Returns the lines of all events.
-pub(crate) fn lines(events: &[Event]) -> Vec<DialogueLine> {
+pub(crate) fn lines(events: &[TranscriptEvent]) -> Vec<DialogueLine> {
     events.iter().map(describer()).collect()
 }
 
 /// Returns a function that makes a line of each event in turn. It remembers the power state, so that changes stand out.
-pub(crate) fn describer() -> impl FnMut(&Event) -> DialogueLine {
+pub(crate) fn describer() -> impl FnMut(&TranscriptEvent) -> DialogueLine {
     let mut known = None;
     let mut before = Map::new();
     move |event| {
         let (side, text) = describe_event(event, &before);
-        if let Kind::Mark(mark) = &event.kind
+        if let EventKind::Mark(mark) = &event.kind
             && !mark.before.is_empty()
         {
             before.clone_from(&mark.before);
@@ -49,7 +49,7 @@ pub(crate) fn describer() -> impl FnMut(&Event) -> DialogueLine {
                 .then(|| format!("power is {}", if power { "on" } else { "off" }))
         });
         let screen = match &event.kind {
-            Kind::Say { from, body: Body::Text(text) } => Some(screen(*from, text, &event.extra)),
+            EventKind::Say { from, body: MessageBody::Text(text) } => Some(screen(*from, text, &event.extra)),
             _ => None,
         };
         // Each line shows its direction already.
@@ -86,30 +86,30 @@ fn screen(from: Side, text: &str, extra: &Map) -> Vec<String> {
 }
 
 /// Returns the power that an answer of the device claims, if its protocol is known here.
-fn claimed_power(event: &Event) -> Option<bool> {
+fn claimed_power(event: &TranscriptEvent) -> Option<bool> {
     let (protocol, value) = crate::protocol::message(event)?;
-    protocol.claim(value).filter(|_| matches!(event.kind, Kind::Say { from: Side::Device, .. }))
+    protocol.claim(value).filter(|_| matches!(event.kind, EventKind::Say { from: Side::Device, .. }))
 }
 
 /// Returns the sender of an event and its description.
-fn describe_event(event: &Event, before: &Map) -> (Option<Side>, String) {
+fn describe_event(event: &TranscriptEvent, before: &Map) -> (Option<Side>, String) {
     let extra = if event.extra.is_empty() { String::new() } else { format!("  ({})", fields(&event.extra)) };
     match &event.kind {
-        Kind::Open(details) => {
+        EventKind::Open(details) => {
             (None, format!("session opens{}{extra}", with_leading_space(&fields(details))))
         }
-        Kind::Close(by) => (Some(*by), format!("closes the session{extra}")),
-        Kind::Mark(mark) => (None, format!("{}{extra}", self::mark(mark, before))),
-        Kind::Other => (None, format!("an event of a newer format: {}", fields(&event.extra))),
-        Kind::Say { from, body } => {
+        EventKind::Close(by) => (Some(*by), format!("closes the session{extra}")),
+        EventKind::Mark(mark) => (None, format!("{}{extra}", self::mark(mark, before))),
+        EventKind::Other => (None, format!("an event of a newer format: {}", fields(&event.extra))),
+        EventKind::Say { from, body } => {
             let text = match body {
-                Body::Text(text) => format!("{text:?}"),
-                Body::Hex(bytes) => format!("{} bytes {bytes}", bytes.len()),
+                MessageBody::Text(text) => format!("{text:?}"),
+                MessageBody::Hex(bytes) => format!("{} bytes {bytes}", bytes.len()),
                 // A protocol that `wire` cannot describe is shown as JSON.
-                Body::Object { protocol, value } if !PROTOCOLS.contains(&protocol.as_str()) => {
+                MessageBody::Object { protocol, value } if !PROTOCOLS.contains(&protocol.as_str()) => {
                     format!("{protocol} {value}")
                 }
-                Body::Object { protocol, value } => describe(protocol, value),
+                MessageBody::Object { protocol, value } => describe(protocol, value),
             };
             (Some(*from), text + &extra)
         }
@@ -121,7 +121,7 @@ fn describe_event(event: &Event, before: &Map) -> (Option<Side>, String) {
 const PLUGS: usize = 8;
 
 /// Describes a mark. `before` has the states that were known when the action began.
-fn mark(mark: &Mark, before: &Map) -> String {
+fn mark(mark: &ActionMark, before: &Map) -> String {
     let mut text = mark.phase.clone();
     let mut part = |name: &str, value: Option<String>| {
         if let Some(value) = value {
@@ -137,7 +137,7 @@ fn mark(mark: &Mark, before: &Map) -> String {
 }
 
 /// Describes the states of plugs. If there are many, it lists only those that matter.
-fn states(mark: &Mark, states: &Map, before: &Map) -> String {
+fn states(mark: &ActionMark, states: &Map, before: &Map) -> String {
     if states.len() <= PLUGS {
         return fields(states);
     }
@@ -170,8 +170,8 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn say(at: u64, from: Side, value: Value) -> Event {
-        Event::say_object(Duration::from_millis(at), 1, from, "ipmi", value)
+    fn say(at: u64, from: Side, value: Value) -> TranscriptEvent {
+        TranscriptEvent::say_object(Duration::from_millis(at), 1, from, "ipmi", value)
     }
 
     #[test]
@@ -183,8 +183,12 @@ mod tests {
             answer(1, "211000"),
             answer(2, "211000"),
             answer(3, "201000"),
-            Event::mark(Duration::from_millis(4), 0, Mark::end("off", Some("1".into()), Some(0))),
-            Event::say_text(Duration::from_millis(5), 1, Side::Device, "bye\x07"),
+            TranscriptEvent::mark(
+                Duration::from_millis(4),
+                0,
+                ActionMark::end("off", Some("1".into()), Some(0)),
+            ),
+            TranscriptEvent::say_text(Duration::from_millis(5), 1, Side::Device, "bye\x07"),
         ];
         let told = lines(&events);
         assert!(told[0].text.starts_with("Get Chassis Status"), "{told:?}");
@@ -196,8 +200,9 @@ mod tests {
 
     #[test]
     fn a_screen_is_broken_at_its_line_ends() {
-        let say =
-            |side, text| lines(&[Event::say_text(Duration::ZERO, 1, side, text)]).remove(0).screen.unwrap();
+        let say = |side, text| {
+            lines(&[TranscriptEvent::say_text(Duration::ZERO, 1, side, text)]).remove(0).screen.unwrap()
+        };
         assert_eq!(
             say(Side::Device, "\r\n1- Outlet\r\n\x1b[2J2- \\Log\n\r> "),
             ["", "1- Outlet", "\\u{1b}[2J2- \\Log", "> "]
@@ -214,11 +219,14 @@ mod tests {
                 .map(|n| (n.clone(), if n == off { "off" } else { "on" }.into()))
                 .collect()
         };
-        let mut begin = Mark::begin("off", Some("3".into()));
+        let mut begin = ActionMark::begin("off", Some("3".into()));
         begin.before = states("-");
-        let mut end = Mark::end("off", Some("3".into()), Some(0));
+        let mut end = ActionMark::end("off", Some("3".into()), Some(0));
         end.after = states("4");
-        let told = lines(&[Event::mark(Duration::ZERO, 0, begin), Event::mark(Duration::ZERO, 0, end)]);
+        let told = lines(&[
+            TranscriptEvent::mark(Duration::ZERO, 0, begin),
+            TranscriptEvent::mark(Duration::ZERO, 0, end),
+        ]);
         assert_eq!(told[0].text, "begin off plug 3 before: 3 on, 999 others");
         assert_eq!(told[1].text, "end off plug 3 exit 0 after: 3 on, 4 off, 998 others");
     }

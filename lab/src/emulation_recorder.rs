@@ -6,8 +6,8 @@ use fencelab_devices::DeviceSpec;
 use fencelab_recorder::RedactingWriter;
 use fencelab_recorder::tape::captured_now;
 use fencelab_serve::DeviceHandle;
-use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{DeviceIdentity, Header, LinkInfo};
+use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::{DeviceIdentity, LinkInfo, TranscriptHeader};
 
 use crate::credentials;
 use crate::exit::{ExitKind, OrExit, VerbError};
@@ -34,16 +34,16 @@ impl EmulationRecorder {
             ..DeviceIdentity::new(&spec.vendor, &spec.model)
         };
         let link = LinkInfo::new(face.protocol(), face.transport().name(), Some(face.default_port()));
-        let header = Header {
+        let header = TranscriptHeader {
             captured: Some(captured_now()),
             by: Some(format!("fencelab emulate {}", env!("CARGO_PKG_VERSION"))),
             licence: Some(String::from("CC0-1.0")),
             // The recording of an emulation must not be mistaken for evidence about the real device.
             provenance: Some(format!("an emulation of {}: no evidence for the device itself", spec.id)),
-            ..Header::new(identity, link)
+            ..TranscriptHeader::new(identity, link)
         };
         let login = credentials::lab();
-        let mut secrets = Scan::new().with("the lab's password", &login.password);
+        let mut secrets = SecretScan::new().with("the lab's password", &login.password);
         if let Some(kg) = &login.kg {
             secrets = secrets.with("the lab's BMC key", kg);
         }

@@ -1,7 +1,7 @@
 //! The options for the header of a recording: the device, the licence and the provenance.
 
 use clap::Args;
-use fencelab_transcript::{DeviceIdentity, Header};
+use fencelab_transcript::{DeviceIdentity, TranscriptHeader};
 
 /// What no recording contains by itself.
 #[derive(Args, Clone, Debug)]
@@ -30,7 +30,7 @@ impl IdentityArgs {
     }
 
     /// Writes the licence and the provenance into a header, if they were given.
-    pub(crate) fn fill_header(&self, header: &mut Header) {
+    pub(crate) fn fill_header(&self, header: &mut TranscriptHeader) {
         if self.licence.is_some() {
             header.licence.clone_from(&self.licence);
         }

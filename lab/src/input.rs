@@ -7,7 +7,7 @@ use std::path::Path;
 use fencelab_base::encoding;
 use fencelab_base::input::packed_file_error;
 use fencelab_recorder::memory::MemoryBudget;
-use fencelab_transcript::{Reader, Transcript};
+use fencelab_transcript::{Transcript, TranscriptReader};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 
@@ -28,8 +28,8 @@ pub(crate) fn text(path: &Path) -> Result<Box<dyn BufRead>, VerbError> {
 }
 
 /// Opens a transcript to read it event by event.
-pub(crate) fn events(path: &Path) -> Result<Reader<Box<dyn BufRead>>, VerbError> {
-    Reader::new(path.display().to_string(), text(path)?).or_exit(ExitKind::Input)
+pub(crate) fn events(path: &Path) -> Result<TranscriptReader<Box<dyn BufRead>>, VerbError> {
+    TranscriptReader::new(path.display().to_string(), text(path)?).or_exit(ExitKind::Input)
 }
 
 /// Reads a whole transcript, if it fits into the memory.

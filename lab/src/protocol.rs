@@ -8,7 +8,7 @@ mod ipmi;
 mod links;
 mod snmp;
 
-use fencelab_transcript::{Body, Event, Kind};
+use fencelab_transcript::{EventKind, MessageBody, TranscriptEvent};
 use serde_json::Value;
 
 use crate::highlight::AnswerHighlight;
@@ -53,7 +53,9 @@ pub(crate) trait MessageInspector {
 }
 
 /// Returns the decoded message of an event and its protocol, if the table has that protocol.
-pub(crate) fn message(event: &Event) -> Option<(&'static dyn MessageInspector, &Value)> {
-    let Kind::Say { body: Body::Object { protocol, value }, .. } = &event.kind else { return None };
+pub(crate) fn message(event: &TranscriptEvent) -> Option<(&'static dyn MessageInspector, &Value)> {
+    let EventKind::Say { body: MessageBody::Object { protocol, value }, .. } = &event.kind else {
+        return None;
+    };
     TABLE.iter().find(|(name, _)| name == protocol).map(|(_, messages)| (*messages, value))
 }

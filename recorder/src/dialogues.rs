@@ -8,9 +8,9 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use fencelab_transcript::redact::Redactor;
-use fencelab_transcript::scan::{self, Scan};
-use fencelab_transcript::turns::Turns;
-use fencelab_transcript::{Event, Map, Side};
+use fencelab_transcript::scan::{self, SecretScan};
+use fencelab_transcript::turns::TurnBuilder;
+use fencelab_transcript::{Map, Side, TranscriptEvent};
 use fencelab_wire::Secret;
 
 use crate::link::StreamSettings;
@@ -66,7 +66,7 @@ pub struct StreamTranscriber {
 
 impl StreamTranscriber {
     /// Creates a converter without streams. The given secrets are masked wherever they occur.
-    pub fn new(link: &StreamSettings, secrets: &Scan) -> Self {
+    pub fn new(link: &StreamSettings, secrets: &SecretScan) -> Self {
         let redactor = Redactor::new(secrets.clone());
         Self {
             link: link.clone(),
@@ -88,8 +88,8 @@ impl StreamTranscriber {
             if let Some(mut dialogue) = self.by_stream.remove(&stream) {
                 self.waiting.extend(dialogue.flush());
                 self.found.extend(dialogue.take_secrets());
-                let end = Event::close(at, dialogue.session(), side);
-                self.waiting.push(Event { extra: more, ..end });
+                let end = TranscriptEvent::close(at, dialogue.session(), side);
+                self.waiting.push(TranscriptEvent { extra: more, ..end });
             }
         } else if let Some(dialogue) = self.by_stream.get_mut(&stream) {
             self.waiting.extend(dialogue.handle_event(at, said));
@@ -101,12 +101,12 @@ impl StreamTranscriber {
     }
 
     /// Adds an event that belongs to no stream.
-    pub fn add_event(&mut self, event: Event) {
+    pub fn add_event(&mut self, event: TranscriptEvent) {
         self.waiting.push(event);
     }
 
     /// Removes and returns the events that can be written, because no earlier event can arrive any more.
-    pub fn take_ready(&mut self, now: Duration) -> Vec<Event> {
+    pub fn take_ready(&mut self, now: Duration) -> Vec<TranscriptEvent> {
         // End the turns that have been silent too long, or one idle stream would delay all others.
         while let Some((heard, stream)) = self.heard.first()
             && now.saturating_sub(heard) >= TURN_TIMEOUT
@@ -122,7 +122,7 @@ impl StreamTranscriber {
     }
 
     /// Returns all remaining events. Streams that have not ended get no `close`.
-    pub fn finish(&mut self) -> Vec<Event> {
+    pub fn finish(&mut self) -> Vec<TranscriptEvent> {
         // Sort by session, so that events with equal times have a fixed order.
         let mut left: Vec<&mut StreamState> = self.by_stream.values_mut().collect();
         left.sort_by_key(|dialogue| dialogue.session());
@@ -143,10 +143,11 @@ impl StreamTranscriber {
     fn begin(&mut self, at: Duration, stream: u64, details: Map) {
         self.last = self.last.saturating_add(1);
         if details.contains_key("error") {
-            self.waiting.push(Event::open(at, self.last, details));
+            self.waiting.push(TranscriptEvent::open(at, self.last, details));
             return;
         }
-        let turns = Turns::new(self.last, self.redactor.clone()).with_prompts(self.link.prompts.clone());
+        let turns =
+            TurnBuilder::new(self.last, self.redactor.clone()).with_prompts(self.link.prompts.clone());
         self.by_stream.insert(stream, StreamState::new(turns, &self.link.carrier, at, details));
     }
 }
@@ -166,7 +167,7 @@ mod tests {
         Duration::from_secs(seconds)
     }
 
-    fn lines(events: &[Event]) -> Vec<(u64, u32)> {
+    fn lines(events: &[TranscriptEvent]) -> Vec<(u64, u32)> {
         events.iter().map(|event| (event.at.as_secs(), event.session)).collect()
     }
 
@@ -195,12 +196,12 @@ mod tests {
         let mut dialogues = dialogues();
         dialogues.handle_event(at(1), 1, StreamEvent::Begins(Map::new()));
         dialogues.handle_event(at(1), 1, bytes(Side::Device, b"Password: "));
-        dialogues.add_event(Event::mark(at(2), 0, fencelab_transcript::Mark::new("note")));
+        dialogues.add_event(TranscriptEvent::mark(at(2), 0, fencelab_transcript::ActionMark::new("note")));
         assert_eq!(dialogues.take_ready(at(10)), []);
         assert_eq!(lines(&dialogues.take_ready(at(11))), [(1, 1), (1, 1), (2, 0)]);
         // The prompt has been written, and is remembered.
         dialogues.handle_event(at(60), 1, bytes(Side::Agent, b"geheim\r"));
-        assert_eq!(dialogues.finish(), [Event::say_text(at(60), 1, Side::Agent, "********\r")]);
+        assert_eq!(dialogues.finish(), [TranscriptEvent::say_text(at(60), 1, Side::Agent, "********\r")]);
     }
 
     #[test]
@@ -216,12 +217,12 @@ mod tests {
         dialogues.handle_event(at(2), 1, bytes(Side::Agent, b"lab\r\n"));
         let events = dialogues.finish();
         let details = serde_json::json!({"agent": ["NAWS"], "device": ["ECHO"]});
-        assert_eq!(events[0], Event::open(at(1), 1, details.as_object().unwrap().clone()));
+        assert_eq!(events[0], TranscriptEvent::open(at(1), 1, details.as_object().unwrap().clone()));
         assert_eq!(
             events[1..],
             [
-                Event::say_text(at(1), 1, Side::Device, "User: "),
-                Event::say_text(at(2), 1, Side::Agent, "lab\r\n"),
+                TranscriptEvent::say_text(at(1), 1, Side::Device, "User: "),
+                TranscriptEvent::say_text(at(2), 1, Side::Agent, "lab\r\n"),
             ]
         );
     }
@@ -242,10 +243,11 @@ mod tests {
             dialogues.handle_event(at(1), 1, bytes(side, text));
         }
         let said = dialogues.finish();
-        let agent =
-            |event: &&Event| matches!(event.kind, fencelab_transcript::Kind::Say { from: Side::Agent, .. });
-        let agent: Vec<Event> = said.iter().filter(agent).cloned().collect();
-        let text = |text| Event::say_text(at(1), 1, Side::Agent, text);
+        let agent = |event: &&TranscriptEvent| {
+            matches!(event.kind, fencelab_transcript::EventKind::Say { from: Side::Agent, .. })
+        };
+        let agent: Vec<TranscriptEvent> = said.iter().filter(agent).cloned().collect();
+        let text = |text| TranscriptEvent::say_text(at(1), 1, Side::Agent, text);
         assert_eq!(agent, [text("lab\r\n"), text("********\r\n"), text("status\r\n")]);
     }
 
@@ -270,6 +272,6 @@ mod tests {
         let details: Map = [("error".to_owned(), "refused".into())].into_iter().collect();
         dialogues.handle_event(at(1), 1, StreamEvent::Begins(details.clone()));
         dialogues.handle_event(at(1), 1, StreamEvent::Ends(Side::Device, Map::new()));
-        assert_eq!(dialogues.take_ready(at(1)), [Event::open(at(1), 1, details)]);
+        assert_eq!(dialogues.take_ready(at(1)), [TranscriptEvent::open(at(1), 1, details)]);
     }
 }

@@ -11,7 +11,7 @@ pub mod web;
 use std::fmt;
 
 use fencelab_transcript::LinkInfo;
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::SecretScan;
 use serde_json::Value;
 
 pub use console::StreamSettings;
@@ -49,7 +49,7 @@ pub trait RecordedProtocol: fmt::Debug + Send + Sync {
 pub struct DeviceLink {
     protocol: &'static dyn RecordedProtocol,
     carries: LinkKind,
-    secrets: Scan,
+    secrets: SecretScan,
     knows_credentials: bool,
 }
 
@@ -65,11 +65,11 @@ pub enum LinkKind {
 impl DeviceLink {
     /// Creates a datagram link with the secrets that must not be written.
     #[must_use]
-    pub fn from_datagrams(datagrams: DatagramSettings, secrets: Scan) -> Self {
+    pub fn from_datagrams(datagrams: DatagramSettings, secrets: SecretScan) -> Self {
         Self::new(datagrams.protocol(), LinkKind::Datagrams(datagrams), secrets)
     }
 
-    fn new(protocol: &'static dyn RecordedProtocol, carries: LinkKind, secrets: Scan) -> Self {
+    fn new(protocol: &'static dyn RecordedProtocol, carries: LinkKind, secrets: SecretScan) -> Self {
         let knows_credentials = !secrets.is_empty();
         Self { protocol, carries, secrets, knows_credentials }
     }
@@ -85,7 +85,7 @@ impl DeviceLink {
     }
 
     /// Returns the secrets of the credentials, which are searched for in every event.
-    pub fn secrets(&self) -> &Scan {
+    pub fn secrets(&self) -> &SecretScan {
         &self.secrets
     }
 

@@ -6,7 +6,7 @@ use std::hash::Hash;
 use std::time::Duration;
 
 use fencelab_transcript::scan::Secret;
-use fencelab_transcript::{Bytes, Event, Map, Side};
+use fencelab_transcript::{Map, RecordedBytes, Side, TranscriptEvent};
 use fencelab_wire::tap::{Direction, Tap, TapEvent};
 
 use crate::link::{DatagramSettings, TapFactory};
@@ -35,7 +35,13 @@ impl<C: Eq + Hash> DatagramTranscriber<C> {
     }
 
     /// Converts one datagram into at least one event. It accepts any bytes.
-    pub fn observe(&mut self, client: C, at: Duration, direction: Direction, datagram: &[u8]) -> Vec<Event> {
+    pub fn observe(
+        &mut self,
+        client: C,
+        at: Duration,
+        direction: Direction,
+        datagram: &[u8],
+    ) -> Vec<TranscriptEvent> {
         let Self { link, taps, by_client, numbers, redacted, secrets } = self;
         let secret = link.protocol().clear_secret(datagram);
         let new = secret.filter(|secret| secrets.len() < SECRETS_MAX && !secrets.contains(secret));
@@ -70,7 +76,7 @@ struct DatagramContext<'a> {
     link: &'a DatagramSettings,
     numbers: &'a mut SessionAllocator,
     redacted: &'a mut BTreeSet<&'static str>,
-    events: Vec<Event>,
+    events: Vec<TranscriptEvent>,
 }
 
 /// A source of session numbers, starting at 1.
@@ -129,32 +135,40 @@ impl ClientTap {
                     known.number = recording.numbers.allocate();
                 }
                 self.sessions.insert(session, TrackedSession { stage: SessionPhase::Open, ..known });
-                recording.events.push(Event::open(at, known.number, details));
+                recording.events.push(TranscriptEvent::open(at, known.number, details));
             }
             TapEvent::Say { session, from_device, protocol, mut value, redacted, sets_up } => {
                 recording.redacted.extend(redacted);
                 recording.redacted.extend(recording.link.clean(&mut value));
                 let number = self.session_number(session, sets_up, recording);
-                recording.events.push(Event::say_object(at, number, side(from_device), protocol, value));
+                recording.events.push(TranscriptEvent::say_object(
+                    at,
+                    number,
+                    side(from_device),
+                    protocol,
+                    value,
+                ));
             }
             TapEvent::Opaque { session, from_device, bytes, why } => {
                 let known = self.sessions.get(&session).filter(|known| known.stage == SessionPhase::Open);
                 let number = known.map_or(0, |known| known.number);
                 // The tap could not decode these bytes, so the protocol must locate the secrets in them.
-                let mut masked = Bytes::from(bytes.as_slice());
+                let mut masked = RecordedBytes::from(bytes.as_slice());
                 for (range, name) in recording.link.protocol().secrets(&bytes) {
                     if masked.mask(range) {
                         recording.redacted.insert(name);
                     }
                 }
-                recording.events.push(Event::say_hex(at, number, side(from_device), masked).with("why", why));
+                recording
+                    .events
+                    .push(TranscriptEvent::say_hex(at, number, side(from_device), masked).with("why", why));
             }
             TapEvent::Close { session, by_device } => {
                 if let Some(known) =
                     self.sessions.get_mut(&session).filter(|known| known.stage == SessionPhase::Open)
                 {
                     known.stage = SessionPhase::Closed;
-                    recording.events.push(Event::close(at, known.number, side(by_device)));
+                    recording.events.push(TranscriptEvent::close(at, known.number, side(by_device)));
                 }
             }
         }
@@ -184,7 +198,7 @@ impl ClientTap {
                 self.sessions.insert(session, TrackedSession { stage: SessionPhase::Open, ..known });
                 let mut details = Map::new();
                 details.insert("unheard".into(), "the start of this session was not recorded".into());
-                recording.events.push(Event::open(recording.at, known.number, details));
+                recording.events.push(TranscriptEvent::open(recording.at, known.number, details));
                 known.number
             }
             SessionPhase::Closed => 0,

@@ -19,7 +19,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use fencelab_transcript::Mark;
+use fencelab_transcript::ActionMark;
 use fencelab_wire::tap::Direction;
 
 use crate::dialogues::StreamEvent;
@@ -138,7 +138,7 @@ enum RelayMessage {
     },
     Mark {
         at: Instant,
-        mark: Box<Mark>,
+        mark: Box<ActionMark>,
     },
     Finish,
 }
@@ -232,7 +232,7 @@ impl RecordingProxy {
     }
 
     /// Adds a mark to the transcript, after everything that has been relayed so far.
-    pub fn mark(&self, mark: Mark) {
+    pub fn mark(&self, mark: ActionMark) {
         // The writer lives until `finish`, which reports any failure.
         let _ = self.notes.send(RelayMessage::Mark { at: Instant::now(), mark: Box::new(mark) });
     }

@@ -6,7 +6,7 @@ mod intent;
 use std::io;
 use std::process::{Command, ExitStatus, Stdio};
 
-use fencelab_transcript::Mark;
+use fencelab_transcript::ActionMark;
 
 use crate::RecordingProxy;
 use input::PipedOptions;
@@ -62,7 +62,7 @@ impl RecordedCommand {
         if input.is_some() {
             child.stdin(Stdio::piped());
         }
-        proxy.mark(intent.mark(Mark::BEGIN));
+        proxy.mark(intent.mark(ActionMark::BEGIN));
         let status = child.spawn().and_then(|mut child| {
             if let (Some(input), Some(stdin)) = (input, child.stdin.take()) {
                 input.pass_on(stdin, proxy.location());
@@ -71,15 +71,15 @@ impl RecordedCommand {
         });
         proxy.settle();
         let exit = status.as_ref().ok().and_then(|status| exit_code(*status));
-        proxy.mark(Mark { exit, ..intent.mark(Mark::END) });
+        proxy.mark(ActionMark { exit, ..intent.mark(ActionMark::END) });
         status.map_err(|error| io::Error::new(error.kind(), format!("cannot run {program}: {error}")))
     }
 }
 
 impl CommandIntent {
     /// Returns the mark for the begin or the end of the command.
-    pub fn mark(&self, phase: &str) -> Mark {
-        Mark { action: self.action.clone(), plug: self.plug.clone(), ..Mark::new(phase) }
+    pub fn mark(&self, phase: &str) -> ActionMark {
+        ActionMark { action: self.action.clone(), plug: self.plug.clone(), ..ActionMark::new(phase) }
     }
 }
 

@@ -10,8 +10,10 @@ use std::time::Duration;
 use fencelab_base::atomic::{self, AtomicFile};
 use fencelab_transcript::joined::{JoinedLine, LineJoiner, SecretParts};
 use fencelab_transcript::redact::Redactor;
-use fencelab_transcript::scan::{Scan, Secret};
-use fencelab_transcript::{Error, Event, Header, Kind, Reader, Side, Writer};
+use fencelab_transcript::scan::{Secret, SecretScan};
+use fencelab_transcript::{
+    Error, EventKind, Side, TranscriptEvent, TranscriptHeader, TranscriptReader, Writer,
+};
 
 use crate::link;
 
@@ -53,7 +55,7 @@ impl RedactingWriter {
     ///
     /// # Errors
     /// The file exists or cannot be written, or the header holds a secret.
-    pub fn create(path: &Path, header: Header, secrets: Scan) -> Result<Self, Error> {
+    pub fn create(path: &Path, header: TranscriptHeader, secrets: SecretScan) -> Result<Self, Error> {
         let file = File::options().write(true).create_new(true).open(path);
         let file = file.map_err(|source| Error::Io { doing: "create", path: PathBuf::from(path), source })?;
         // An empty file would keep the next attempt from using the name.
@@ -67,7 +69,7 @@ impl RedactingWriter {
     ///
     /// # Errors
     /// The file cannot be written, or the header holds a secret.
-    pub fn replace(path: &Path, header: Header, secrets: Scan) -> Result<Self, Error> {
+    pub fn replace(path: &Path, header: TranscriptHeader, secrets: SecretScan) -> Result<Self, Error> {
         Self::create_deferred(path, true, Arc::new(AtomicBool::new(true)), header, secrets)
     }
 
@@ -79,8 +81,8 @@ impl RedactingWriter {
     pub fn create_on_answer(
         path: &Path,
         overwrite: bool,
-        header: Header,
-        secrets: Scan,
+        header: TranscriptHeader,
+        secrets: SecretScan,
     ) -> Result<Self, Error> {
         let cannot = |source| Error::Io { doing: "create", path: PathBuf::from(path), source };
         // Check the path now, so that an error is reported before any traffic.
@@ -96,8 +98,8 @@ impl RedactingWriter {
         path: &Path,
         overwrite: bool,
         is_answered: Arc<AtomicBool>,
-        header: Header,
-        secrets: Scan,
+        header: TranscriptHeader,
+        secrets: SecretScan,
     ) -> Result<Self, Error> {
         let late = DeferredFile {
             path: PathBuf::from(path),
@@ -118,8 +120,8 @@ impl RedactingWriter {
     /// The header cannot be written or holds a secret.
     pub fn from_writer(
         destination: Box<dyn Write + Send>,
-        mut header: Header,
-        secrets: Scan,
+        mut header: TranscriptHeader,
+        secrets: SecretScan,
     ) -> Result<Self, Error> {
         if header.redacted.is_empty() {
             let protocol = link::protocol(&header.link.protocol);
@@ -152,9 +154,9 @@ impl RedactingWriter {
     ///
     /// # Errors
     /// The event cannot be written.
-    pub fn record(&mut self, mut event: Event) -> Result<(), Error> {
+    pub fn record(&mut self, mut event: TranscriptEvent) -> Result<(), Error> {
         event.at = event.at.max(self.last);
-        if matches!(event.kind, Kind::Say { from: Side::Device, .. }) {
+        if matches!(event.kind, EventKind::Say { from: Side::Device, .. }) {
             self.is_started.store(true, Ordering::Relaxed);
         }
         // Learn first, because the event may itself reveal the secret that must be masked in it.
@@ -211,7 +213,7 @@ impl RedactingWriter {
         self.reread += size;
         if let Some(parts) = self.secrets_in(&path, is_last)? {
             // Write a masked copy and rename it over the file, so that a crash leaves a complete transcript.
-            let mut reader = Reader::open(&path)?;
+            let mut reader = TranscriptReader::open(&path)?;
             let file = AtomicFile::create(&path, atomic::SHARED).map_err(cannot)?;
             let mut writer = Writer::new(BufWriter::new(file), reader.header())?;
             let mut removed = 0;
@@ -239,7 +241,7 @@ impl RedactingWriter {
         let mut joiner = LineJoiner::default();
         let mut parts = SecretParts::default();
         let mut is_found = false;
-        for (number, event) in Reader::open(path)?.enumerate() {
+        for (number, event) in TranscriptReader::open(path)?.enumerate() {
             let event = event?;
             joiner.push(number, &event).iter().for_each(|line| parts.add(line, self.redactor.scan()));
             if !is_found {
@@ -345,20 +347,20 @@ mod tests {
         }
     }
 
-    fn header() -> Header {
-        Header::new(DeviceIdentity::new("V", "M"), LinkInfo::new("ipmi", "udp", 623))
+    fn header() -> TranscriptHeader {
+        TranscriptHeader::new(DeviceIdentity::new("V", "M"), LinkInfo::new("ipmi", "udp", 623))
     }
 
     #[test]
     fn what_is_on_the_tape_can_be_read_at_any_moment_and_holds_no_secret() {
         let shared = SharedBuffer::default();
-        let scan = Scan::new().with("password", "calvin");
+        let scan = SecretScan::new().with("password", "calvin");
         let mut tape =
             RedactingWriter::from_writer(Box::new(shared.clone()), header(), scan.clone()).unwrap();
         let at = Duration::from_millis;
         let events = [
-            Event::say_text(at(3), 0, Side::Agent, "root/calvin"),
-            Event::say_object(at(2), 0, Side::Agent, "ipmi", json!({"data": "63616c76696e"})),
+            TranscriptEvent::say_text(at(3), 0, Side::Agent, "root/calvin"),
+            TranscriptEvent::say_object(at(2), 0, Side::Agent, "ipmi", json!({"data": "63616c76696e"})),
         ];
         for (count, event) in events.into_iter().enumerate() {
             tape.record(event).unwrap();
@@ -376,12 +378,12 @@ mod tests {
     fn a_secret_that_is_named_late_is_removed_from_the_file_at_once() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("t.jsonl");
-        let say = |side, text: &str| Event::say_text(Duration::ZERO, 1, side, text);
+        let say = |side, text: &str| TranscriptEvent::say_text(Duration::ZERO, 1, side, text);
         let answer = |length, value| {
             format!("HTTP/1.1 200 OK\r\nContent-Length: {length}\r\n\r\n{{\"value\":\"{value}\"}}")
         };
         let request = |value| format!("GET / HTTP/1.1\r\nvmware-api-session-id: {value}\r\n\r\n");
-        let mut tape = RedactingWriter::create_on_answer(&path, false, header(), Scan::new()).unwrap();
+        let mut tape = RedactingWriter::create_on_answer(&path, false, header(), SecretScan::new()).unwrap();
         tape.record(say(Side::Device, &answer(22, "7f3c9a51e2"))).unwrap();
         tape.record(say(Side::Agent, &request("7f3c9a51e2"))).unwrap();
         tape.record(say(Side::Device, "bye")).unwrap();
@@ -400,7 +402,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("t.jsonl");
         std::fs::write(&path, "precious").unwrap();
-        let error = RedactingWriter::create(&path, header(), Scan::new()).err().unwrap().to_string();
+        let error = RedactingWriter::create(&path, header(), SecretScan::new()).err().unwrap().to_string();
         assert!(error.starts_with("cannot create ") && error.contains("exists"), "{error}");
         assert_eq!(std::fs::read_to_string(&path).unwrap(), "precious");
     }
@@ -409,16 +411,16 @@ mod tests {
     fn without_a_word_of_the_device_there_is_no_file() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("t.jsonl");
-        let say = |side| Event::say_text(Duration::ZERO, 1, side, "x");
-        let mut tape = RedactingWriter::create_on_answer(&path, false, header(), Scan::new()).unwrap();
+        let say = |side| TranscriptEvent::say_text(Duration::ZERO, 1, side, "x");
+        let mut tape = RedactingWriter::create_on_answer(&path, false, header(), SecretScan::new()).unwrap();
         tape.record(say(Side::Agent)).unwrap();
         assert!(!path.exists());
         tape.record(say(Side::Device)).unwrap();
         tape.record(say(Side::Agent)).unwrap();
         assert_eq!(Transcript::load(&path).unwrap().events.len(), 3);
 
-        assert!(RedactingWriter::create_on_answer(&path, false, header(), Scan::new()).is_err());
-        let mut tape = RedactingWriter::create_on_answer(&path, true, header(), Scan::new()).unwrap();
+        assert!(RedactingWriter::create_on_answer(&path, false, header(), SecretScan::new()).is_err());
+        let mut tape = RedactingWriter::create_on_answer(&path, true, header(), SecretScan::new()).unwrap();
         tape.record(say(Side::Agent)).unwrap();
         assert_eq!(
             Transcript::load(&path).unwrap().events.len(),
@@ -432,7 +434,7 @@ mod tests {
     fn type_keys(tape: &mut RedactingWriter, text: &str) {
         for key in text.chars() {
             for side in [Side::Agent, Side::Device] {
-                tape.record(Event::say_text(Duration::ZERO, 1, side, key)).unwrap();
+                tape.record(TranscriptEvent::say_text(Duration::ZERO, 1, side, key)).unwrap();
             }
         }
     }
@@ -442,10 +444,11 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("t.jsonl");
         let secret = "Zk7mQ9vx-Zk7mQ9vy-Zk7mQ9vz";
-        let scan = Scan::new();
-        let line = |texts: &[&str]| -> Vec<Event> {
+        let scan = SecretScan::new();
+        let line = |texts: &[&str]| -> Vec<TranscriptEvent> {
             let both = |text: &&str| {
-                [Side::Agent, Side::Device].map(|side| Event::say_text(Duration::ZERO, 1, side, *text))
+                [Side::Agent, Side::Device]
+                    .map(|side| TranscriptEvent::say_text(Duration::ZERO, 1, side, *text))
             };
             texts.iter().flat_map(both).collect()
         };
@@ -474,11 +477,11 @@ mod tests {
         let path = directory.path().join("t.jsonl");
         let new = directory.path().join("new.jsonl");
         std::fs::write(&path, "precious").unwrap();
-        let in_header = || Scan::new().with("password", "V");
+        let in_header = || SecretScan::new().with("password", "V");
         assert!(RedactingWriter::replace(&path, header(), in_header()).is_err());
         assert_eq!(std::fs::read_to_string(&path).unwrap(), "precious");
         assert!(RedactingWriter::create(&new, header(), in_header()).is_err() && !new.exists());
-        let _tape = RedactingWriter::replace(&path, header(), Scan::new()).unwrap();
+        let _tape = RedactingWriter::replace(&path, header(), SecretScan::new()).unwrap();
         assert_eq!(Transcript::load(&path).unwrap().events, []);
     }
 }

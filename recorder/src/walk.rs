@@ -9,7 +9,7 @@ mod private;
 use std::time::Duration;
 
 use fencelab_link::{DatagramLink, LinkError, LinkTarget, World};
-use fencelab_transcript::{Event, Mark};
+use fencelab_transcript::{ActionMark, TranscriptEvent};
 use fencelab_wire::snmp::manager::{self, AgentRefusal, ConfigError, Manager, ManagerProgress};
 use fencelab_wire::snmp::tap::SnmpCredential;
 use fencelab_wire::snmp::{Binding, Oid, PduKind, Version};
@@ -131,13 +131,13 @@ pub fn live(
     let manager = Manager::new(walk.login.clone())?;
     let to_leave_out = Vec::new();
     let mut dialogue = LiveWalk { walk, target, world, tape, datagrams, manager, recording, to_leave_out };
-    dialogue.mark(Mark::begin("walk", None))?;
+    dialogue.mark(ActionMark::begin("walk", None))?;
     let walked = dialogue.walk(progress);
     for left_out in walked.iter().flat_map(|walked| &walked.left_out) {
         dialogue.note(&left_out.to_string())?;
     }
     let exit = i32::from(walked.is_err());
-    dialogue.mark(Mark::end("walk", None, Some(exit)))?;
+    dialogue.mark(ActionMark::end("walk", None, Some(exit)))?;
     walked
 }
 
@@ -263,14 +263,16 @@ impl LiveWalk<'_> {
         Ok(())
     }
 
-    fn mark(&mut self, mark: Mark) -> Result<(), WalkError> {
+    fn mark(&mut self, mark: ActionMark) -> Result<(), WalkError> {
         let at = self.world.now().saturating_sub(self.recording.start);
-        Ok(self.tape.record(Event::mark(at, 0, mark))?)
+        Ok(self.tape.record(TranscriptEvent::mark(at, 0, mark))?)
     }
 
     fn note(&mut self, words: &str) -> Result<(), WalkError> {
         let at = self.world.now().saturating_sub(self.recording.start);
-        Ok(self.tape.record(Event::mark(at, 0, Mark::new(Mark::NOTE)).with("text", words))?)
+        Ok(self
+            .tape
+            .record(TranscriptEvent::mark(at, 0, ActionMark::new(ActionMark::NOTE)).with("text", words))?)
     }
 }
 

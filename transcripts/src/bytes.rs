@@ -9,7 +9,7 @@ use fencelab_base::hex;
 ///
 /// They are written as lower-case hex without spaces, and a redacted byte as `xx`.
 #[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
-pub struct Bytes(pub Vec<Option<u8>>);
+pub struct RecordedBytes(pub Vec<Option<u8>>);
 
 /// The reason why a text cannot be parsed as [`Bytes`].
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
@@ -22,7 +22,7 @@ pub enum HexError {
     Digit(usize),
 }
 
-impl Bytes {
+impl RecordedBytes {
     /// Returns the number of bytes, including redacted ones.
     pub fn len(&self) -> usize {
         self.0.len()
@@ -58,25 +58,25 @@ impl Bytes {
     }
 }
 
-impl From<&[u8]> for Bytes {
+impl From<&[u8]> for RecordedBytes {
     fn from(bytes: &[u8]) -> Self {
         Self(bytes.iter().copied().map(Some).collect())
     }
 }
 
-impl From<Vec<u8>> for Bytes {
+impl From<Vec<u8>> for RecordedBytes {
     fn from(bytes: Vec<u8>) -> Self {
         bytes.as_slice().into()
     }
 }
 
-impl<const N: usize> From<&[u8; N]> for Bytes {
+impl<const N: usize> From<&[u8; N]> for RecordedBytes {
     fn from(bytes: &[u8; N]) -> Self {
         bytes.as_slice().into()
     }
 }
 
-impl fmt::Display for Bytes {
+impl fmt::Display for RecordedBytes {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.iter().try_for_each(|byte| match byte {
             Some(byte) => write!(f, "{byte:02x}"),
@@ -85,7 +85,7 @@ impl fmt::Display for Bytes {
     }
 }
 
-impl FromStr for Bytes {
+impl FromStr for RecordedBytes {
     type Err = HexError;
 
     /// Parses hex digits of either case.
@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn a_redacted_byte_keeps_its_width() {
-        let mut bytes = Bytes::from(&[0x0a, 0x1b, 0xff]);
+        let mut bytes = RecordedBytes::from(&[0x0a, 0x1b, 0xff]);
         assert!(bytes.mask(1..2));
         assert_eq!(bytes.to_string(), "0axxff");
         assert_eq!("0AxxFF".parse(), Ok(bytes.clone()));
@@ -125,7 +125,7 @@ mod tests {
             ("00XX", HexError::Digit(1)),
             ("é", HexError::Digit(0)),
         ] {
-            assert_eq!(text.parse::<Bytes>(), Err(error), "{text}");
+            assert_eq!(text.parse::<RecordedBytes>(), Err(error), "{text}");
         }
     }
 }

@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::error::{Error, Place};
+use crate::error::{Error, FilePosition};
 use crate::{
-    Body, Bytes, DeviceIdentity, Event, Header, Kind, LinkInfo, Map, Mark, Side, Speaker, Version, json,
+    ActionMark, ClientIdentity, DeviceIdentity, EventKind, FormatVersion, LinkInfo, Map, MessageBody,
+    RecordedBytes, Side, TranscriptEvent, TranscriptHeader, json,
 };
 
 /// The exclusive limit for the time of an event, in seconds (31 years).
@@ -20,22 +21,22 @@ pub(crate) const KINDS: [&str; 4] = ["open", "close", "from", "mark"];
 pub(crate) const BODIES: [&str; 6] = ["text", "hex", "ipmi", "rmcp+", "asf", "snmp"];
 
 /// An error in a field of a line that is valid JSON.
-pub(crate) struct Bad {
+pub(crate) struct FieldError {
     pub(crate) path: Vec<&'static str>,
     pub(crate) what: String,
     pub(crate) mend: String,
 }
 
-impl Bad {
+impl FieldError {
     fn new(path: &[&'static str], what: impl Into<String>, mend: impl Into<String>) -> Self {
         Self { path: path.to_vec(), what: what.into(), mend: mend.into() }
     }
 
     /// Converts it to an error with a file, line and column.
-    pub(crate) fn at(self, file: &str, line: usize, text: &str) -> Error {
+    pub(crate) fn into_error(self, file: &str, line: usize, text: &str) -> Error {
         let column = json::column(text, json::locate(text, &self.path));
         Error::Line {
-            place: Place { file: file.into(), line, column },
+            place: FilePosition { file: file.into(), line, column },
             field: (!self.path.is_empty()).then(|| self.path.join(".")),
             what: self.what,
             mend: self.mend,
@@ -44,45 +45,50 @@ impl Bad {
 }
 
 /// Parses a line as the header.
-pub(crate) fn header_line(file: &str, line: usize, text: &str) -> Result<Header, Error> {
+pub(crate) fn parse_header_line(file: &str, line: usize, text: &str) -> Result<TranscriptHeader, Error> {
     let map = object(file, line, text)?;
-    header(map).map_err(|bad| bad.at(file, line, text))
+    header(map).map_err(|bad| bad.into_error(file, line, text))
 }
 
 /// Parses a line as an event in a transcript of this version.
-pub(crate) fn event_line(file: &str, line: usize, text: &str, version: Version) -> Result<Event, Error> {
+pub(crate) fn parse_event_line(
+    file: &str,
+    line: usize,
+    text: &str,
+    version: FormatVersion,
+) -> Result<TranscriptEvent, Error> {
     let map = object(file, line, text)?;
-    event(map, version).map_err(|bad| bad.at(file, line, text))
+    event(map, version).map_err(|bad| bad.into_error(file, line, text))
 }
 
 fn object(file: &str, line: usize, text: &str) -> Result<Map, Error> {
     json::object(text).map_err(|syntax| Error::Line {
-        place: Place { file: file.into(), line, column: json::column(text, syntax.offset) },
+        place: FilePosition { file: file.into(), line, column: json::column(text, syntax.offset) },
         field: None,
         what: syntax.what,
         mend: syntax.mend,
     })
 }
 
-fn header(mut map: Map) -> Result<Header, Bad> {
-    let mut top = Fields { map: &mut map, path: &[] };
+fn header(mut map: Map) -> Result<TranscriptHeader, FieldError> {
+    let mut top = FieldReader { map: &mut map, path: &[] };
     let version = top.required("transcript", "\"transcript\":\"1.0\"")?;
-    let version: Version = version.parse().map_err(|()| {
-        Bad::new(
+    let version: FormatVersion = version.parse().map_err(|()| {
+        FieldError::new(
             &["transcript"],
             format!("is {version:?}, not a version"),
             "write major.minor, such as \"1.0\"",
         )
     })?;
     if !version.is_readable() {
-        return Err(Bad::new(
+        return Err(FieldError::new(
             &["transcript"],
-            format!("is {version}, and this program reads only {}.x", Version::CURRENT.major),
+            format!("is {version}, and this program reads only {}.x", FormatVersion::CURRENT.major),
             "use a fencelab that knows this version",
         ));
     }
     let mut device = top.object("device")?.ok_or_else(|| missing("device", "{\"vendor\":…,\"model\":…}"))?;
-    let mut fields = Fields { map: &mut device, path: &["device"] };
+    let mut fields = FieldReader { map: &mut device, path: &["device"] };
     let device = DeviceIdentity {
         vendor: fields.required("vendor", "the device's maker")?,
         model: fields.required("model", "the device's model")?,
@@ -90,7 +96,7 @@ fn header(mut map: Map) -> Result<Header, Bad> {
         extra: device,
     };
     let mut link = top.object("link")?.ok_or_else(|| missing("link", "{\"protocol\":…,\"transport\":…}"))?;
-    let mut fields = Fields { map: &mut link, path: &["link"] };
+    let mut fields = FieldReader { map: &mut link, path: &["link"] };
     let link = LinkInfo {
         protocol: fields.required("protocol", "the protocol, such as \"ipmi\"")?,
         transport: fields.required("transport", "the transport, such as \"udp\"")?,
@@ -100,12 +106,12 @@ fn header(mut map: Map) -> Result<Header, Bad> {
     let speaker = match top.object("speaker")? {
         None => None,
         Some(mut speaker) => {
-            let mut fields = Fields { map: &mut speaker, path: &["speaker"] };
+            let mut fields = FieldReader { map: &mut speaker, path: &["speaker"] };
             let name = fields.required("name", "the program that spoke")?;
-            Some(Speaker { name, version: fields.string("version")?, extra: speaker })
+            Some(ClientIdentity { name, version: fields.string("version")?, extra: speaker })
         }
     };
-    Ok(Header {
+    Ok(TranscriptHeader {
         version,
         device,
         link,
@@ -119,30 +125,34 @@ fn header(mut map: Map) -> Result<Header, Bad> {
     })
 }
 
-fn event(map: Map, version: Version) -> Result<Event, Bad> {
+fn event(map: Map, version: FormatVersion) -> Result<TranscriptEvent, FieldError> {
     // An event of a newer minor version is kept if it has a time and a session.
-    let kept = (version > Version::CURRENT).then(|| map.clone());
+    let kept = (version > FormatVersion::CURRENT).then(|| map.clone());
     known_event(map).or_else(|bad| match kept {
         Some(kept) => other_event(kept).map_err(|_| bad),
         None => Err(bad),
     })
 }
 
-fn other_event(mut map: Map) -> Result<Event, Bad> {
+fn other_event(mut map: Map) -> Result<TranscriptEvent, FieldError> {
     let (at, session) = time_and_session(&mut map)?;
-    Ok(Event { at, session, kind: Kind::Other, extra: map })
+    Ok(TranscriptEvent { at, session, kind: EventKind::Other, extra: map })
 }
 
-fn time_and_session(map: &mut Map) -> Result<(Duration, u32), Bad> {
+fn time_and_session(map: &mut Map) -> Result<(Duration, u32), FieldError> {
     let at = match map.shift_remove("t") {
         Some(Value::Number(t)) => t.as_f64().unwrap_or(f64::NAN),
         Some(_) => {
-            return Err(Bad::new(&["t"], "is not a number", "write seconds from the start, such as 0.25"));
+            return Err(FieldError::new(
+                &["t"],
+                "is not a number",
+                "write seconds from the start, such as 0.25",
+            ));
         }
         None => return Err(missing("t", "seconds from the start, such as 0.25")),
     };
     if !(0.0..LATEST_S).contains(&at) {
-        return Err(Bad::new(
+        return Err(FieldError::new(
             &["t"],
             "is not a time of a recording",
             "write seconds from the start, from 0 to 1e9",
@@ -151,30 +161,30 @@ fn time_and_session(map: &mut Map) -> Result<(Duration, u32), Bad> {
     // The range check above makes the cast exact.
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "0 ≤ at < 1e9, so below 2⁵³")]
     let at = Duration::from_micros((at * 1e6).round() as u64);
-    let mut fields = Fields { map, path: &[] };
+    let mut fields = FieldReader { map, path: &[] };
     let session = fields.integer("s", "a session's number, or 0 for none")?;
     Ok((at, session.ok_or_else(|| missing("s", "the session's number, or 0 for none"))?))
 }
 
-fn known_event(mut map: Map) -> Result<Event, Bad> {
+fn known_event(mut map: Map) -> Result<TranscriptEvent, FieldError> {
     let (at, session) = time_and_session(&mut map)?;
     let mut kinds = KINDS.into_iter().filter(|kind| map.contains_key(*kind));
     let kind = kinds.next().ok_or_else(|| {
-        Bad::new(
+        FieldError::new(
             &[],
             "the event has none of `open`, `close`, `from` and `mark`",
             "say what happened by one of them",
         )
     })?;
     if let Some(second) = kinds.next() {
-        return Err(Bad::new(&[second], format!("stands beside `{kind}`"), "write two events"));
+        return Err(FieldError::new(&[second], format!("stands beside `{kind}`"), "write two events"));
     }
-    let mut fields = Fields { map: &mut map, path: &[] };
+    let mut fields = FieldReader { map: &mut map, path: &[] };
     let kind = match kind {
-        "open" => Kind::Open(fields.object("open")?.unwrap_or_default()),
-        "close" => Kind::Close(fields.side("close")?),
-        "from" => Kind::Say { from: fields.side("from")?, body: body(fields.map)? },
-        _ => Kind::Mark(Mark {
+        "open" => EventKind::Open(fields.object("open")?.unwrap_or_default()),
+        "close" => EventKind::Close(fields.side("close")?),
+        "from" => EventKind::Say { from: fields.side("from")?, body: body(fields.map)? },
+        _ => EventKind::Mark(ActionMark {
             phase: fields.required("mark", "\"begin\", \"end\" or \"note\"")?,
             action: fields.string("action")?,
             plug: fields.string("plug")?,
@@ -183,15 +193,15 @@ fn known_event(mut map: Map) -> Result<Event, Bad> {
             after: fields.object("after")?.unwrap_or_default(),
         }),
     };
-    Ok(Event { at, session, kind, extra: map })
+    Ok(TranscriptEvent { at, session, kind, extra: map })
 }
 
-fn body(map: &mut Map) -> Result<Body, Bad> {
+fn body(map: &mut Map) -> Result<MessageBody, FieldError> {
     let mut known = BODIES.into_iter().filter(|name| map.contains_key(*name));
     let name = match known.next() {
         Some(name) => match known.next() {
             Some(second) => {
-                return Err(Bad::new(
+                return Err(FieldError::new(
                     &[second],
                     format!("is a second body beside `{name}`"),
                     "write two events",
@@ -199,86 +209,102 @@ fn body(map: &mut Map) -> Result<Body, Bad> {
             }
             None => name.to_owned(),
         },
-        None => {
-            map.iter().find(|(_, v)| v.is_object() || v.is_array()).map(|(name, _)| name.clone()).ok_or_else(
-                || Bad::new(&["from"], "says nothing", "add one of `text`, `hex` and a protocol's object"),
-            )?
-        }
+        None => map
+            .iter()
+            .find(|(_, v)| v.is_object() || v.is_array())
+            .map(|(name, _)| name.clone())
+            .ok_or_else(|| {
+                FieldError::new(&["from"], "says nothing", "add one of `text`, `hex` and a protocol's object")
+            })?,
     };
     match (name.as_str(), map.shift_remove(&name)) {
-        ("text", Some(Value::String(text))) => Ok(Body::Text(text)),
-        ("text", _) => Err(Bad::new(&["text"], "is not a string", "write characters in quotes")),
-        ("hex", Some(Value::String(hex))) => hex.parse::<Bytes>().map(Body::Hex).map_err(|why| {
-            Bad::new(&["hex"], why.to_string(), "write two hex digits a byte, and `xx` for a redacted one")
-        }),
-        ("hex", _) => Err(Bad::new(&["hex"], "is not a string", "write hex digits in quotes")),
+        ("text", Some(Value::String(text))) => Ok(MessageBody::Text(text)),
+        ("text", _) => Err(FieldError::new(&["text"], "is not a string", "write characters in quotes")),
+        ("hex", Some(Value::String(hex))) => {
+            hex.parse::<RecordedBytes>().map(MessageBody::Hex).map_err(|why| {
+                FieldError::new(
+                    &["hex"],
+                    why.to_string(),
+                    "write two hex digits a byte, and `xx` for a redacted one",
+                )
+            })
+        }
+        ("hex", _) => Err(FieldError::new(&["hex"], "is not a string", "write hex digits in quotes")),
         (_, Some(value)) if value.is_object() || value.is_array() => {
-            Ok(Body::Object { protocol: name, value })
+            Ok(MessageBody::Object { protocol: name, value })
         }
         (known, _) => {
             let known = BODIES.into_iter().find(|body| *body == known).unwrap_or("from");
-            Err(Bad::new(&[known], "is neither an object nor an array", "write the message as an object"))
+            Err(FieldError::new(
+                &[known],
+                "is neither an object nor an array",
+                "write the message as an object",
+            ))
         }
     }
 }
 
-fn missing(field: &'static str, example: &str) -> Bad {
-    Bad::new(&[field], "is missing", format!("add {example}"))
+fn missing(field: &'static str, example: &str) -> FieldError {
+    FieldError::new(&[field], "is missing", format!("add {example}"))
 }
 
 /// A reader that removes the known fields from an object. Those that remain are unknown to this version.
-struct Fields<'a> {
+struct FieldReader<'a> {
     map: &'a mut Map,
     path: &'a [&'static str],
 }
 
-impl Fields<'_> {
-    fn bad(&self, field: &'static str, what: impl Into<String>, mend: impl Into<String>) -> Bad {
+impl FieldReader<'_> {
+    fn error(&self, field: &'static str, what: impl Into<String>, mend: impl Into<String>) -> FieldError {
         let mut path = self.path.to_vec();
         path.push(field);
-        Bad { path, what: what.into(), mend: mend.into() }
+        FieldError { path, what: what.into(), mend: mend.into() }
     }
 
-    fn string(&mut self, field: &'static str) -> Result<Option<String>, Bad> {
+    fn string(&mut self, field: &'static str) -> Result<Option<String>, FieldError> {
         match self.map.shift_remove(field) {
             None => Ok(None),
             Some(Value::String(text)) => Ok(Some(text)),
-            Some(_) => Err(self.bad(field, "is not a string", "write it in quotes, or leave it out")),
+            Some(_) => Err(self.error(field, "is not a string", "write it in quotes, or leave it out")),
         }
     }
 
-    fn required(&mut self, field: &'static str, example: &str) -> Result<String, Bad> {
-        self.string(field)?.ok_or_else(|| self.bad(field, "is missing", format!("add {example}")))
+    fn required(&mut self, field: &'static str, example: &str) -> Result<String, FieldError> {
+        self.string(field)?.ok_or_else(|| self.error(field, "is missing", format!("add {example}")))
     }
 
-    fn object(&mut self, field: &'static str) -> Result<Option<Map>, Bad> {
+    fn object(&mut self, field: &'static str) -> Result<Option<Map>, FieldError> {
         match self.map.shift_remove(field) {
             None => Ok(None),
             Some(Value::Object(map)) => Ok(Some(map)),
-            Some(_) => Err(self.bad(field, "is not an object", "write it in braces")),
+            Some(_) => Err(self.error(field, "is not an object", "write it in braces")),
         }
     }
 
-    fn integer<T: TryFrom<i64>>(&mut self, field: &'static str, example: &str) -> Result<Option<T>, Bad> {
+    fn integer<T: TryFrom<i64>>(
+        &mut self,
+        field: &'static str,
+        example: &str,
+    ) -> Result<Option<T>, FieldError> {
         match self.map.shift_remove(field) {
             None => Ok(None),
             Some(value) => match value.as_i64().and_then(|n| T::try_from(n).ok()) {
                 Some(number) => Ok(Some(number)),
-                None => Err(self.bad(field, format!("is {value}"), format!("write {example}"))),
+                None => Err(self.error(field, format!("is {value}"), format!("write {example}"))),
             },
         }
     }
 
-    fn strings(&mut self, field: &'static str) -> Result<Vec<String>, Bad> {
+    fn strings(&mut self, field: &'static str) -> Result<Vec<String>, FieldError> {
         let Some(value) = self.map.shift_remove(field) else { return Ok(Vec::new()) };
         let list =
             value.as_array().and_then(|list| list.iter().map(|v| v.as_str().map(String::from)).collect());
-        list.ok_or_else(|| self.bad(field, "is not a list of strings", "write names in brackets"))
+        list.ok_or_else(|| self.error(field, "is not a list of strings", "write names in brackets"))
     }
 
-    fn side(&mut self, field: &'static str) -> Result<Side, Bad> {
+    fn side(&mut self, field: &'static str) -> Result<Side, FieldError> {
         let name = self.required(field, "\"agent\" or \"device\"")?;
         Side::from_name(&name)
-            .ok_or_else(|| self.bad(field, format!("is {name:?}"), "write \"agent\" or \"device\""))
+            .ok_or_else(|| self.error(field, format!("is {name:?}"), "write \"agent\" or \"device\""))
     }
 }

@@ -3,15 +3,15 @@
 use serde_json::Value;
 
 use crate::decode::{BODIES, KINDS};
-use crate::{Body, Event, Header, Kind, Map};
+use crate::{EventKind, Map, MessageBody, TranscriptEvent, TranscriptHeader};
 
 /// A builder of `{"name":value,…}`. It skips a field whose name it has already written.
-struct Line {
+struct LineBuilder {
     text: String,
     names: Vec<String>,
 }
 
-impl Line {
+impl LineBuilder {
     fn new() -> Self {
         Self { text: "{".into(), names: Vec::new() }
     }
@@ -44,7 +44,7 @@ impl Line {
     }
 
     /// Adds an object unless it is empty.
-    fn some(&mut self, name: &str, map: &Map) {
+    fn nonempty_map(&mut self, name: &str, map: &Map) {
         if !map.is_empty() {
             self.raw(name, &object(map));
         }
@@ -63,13 +63,13 @@ impl Line {
 }
 
 /// Returns the line of a header, without a line feed.
-pub(crate) fn header(header: &Header) -> String {
-    let mut device = Line::new();
+pub(crate) fn header(header: &TranscriptHeader) -> String {
+    let mut device = LineBuilder::new();
     device.string("vendor", &header.device.vendor);
     device.string("model", &header.device.model);
     device.optional("firmware", header.device.firmware.as_ref());
     device.extra(&header.device.extra);
-    let mut link = Line::new();
+    let mut link = LineBuilder::new();
     link.string("protocol", &header.link.protocol);
     link.string("transport", &header.link.transport);
     if let Some(port) = header.link.port {
@@ -77,12 +77,12 @@ pub(crate) fn header(header: &Header) -> String {
     }
     link.extra(&header.link.extra);
 
-    let mut line = Line::new();
+    let mut line = LineBuilder::new();
     line.string("transcript", &header.version.to_string());
     line.raw("device", &device.end());
     line.raw("link", &link.end());
     if let Some(speaker) = &header.speaker {
-        let mut inner = Line::new();
+        let mut inner = LineBuilder::new();
         inner.string("name", &speaker.name);
         inner.optional("version", speaker.version.as_ref());
         inner.extra(&speaker.extra);
@@ -100,43 +100,43 @@ pub(crate) fn header(header: &Header) -> String {
 }
 
 /// Returns the line of an event, without a line feed.
-pub(crate) fn event(event: &Event) -> String {
-    let mut line = Line::new();
+pub(crate) fn event(event: &TranscriptEvent) -> String {
+    let mut line = LineBuilder::new();
     line.raw("t", &seconds(event.at.as_micros()));
     line.put("s", &event.session.into());
     match &event.kind {
-        Kind::Open(details) => line.raw("open", &object(details)),
-        Kind::Close(side) => line.string("close", side.name()),
-        Kind::Say { from, body } => {
+        EventKind::Open(details) => line.raw("open", &object(details)),
+        EventKind::Close(side) => line.string("close", side.name()),
+        EventKind::Say { from, body } => {
             line.string("from", from.name());
             match body {
-                Body::Text(text) => line.string("text", text),
-                Body::Hex(bytes) => line.string("hex", &bytes.to_string()),
-                Body::Object { protocol, value } => line.put(protocol, value),
+                MessageBody::Text(text) => line.string("text", text),
+                MessageBody::Hex(bytes) => line.string("hex", &bytes.to_string()),
+                MessageBody::Object { protocol, value } => line.put(protocol, value),
             }
         }
-        Kind::Mark(mark) => {
+        EventKind::Mark(mark) => {
             line.string("mark", &mark.phase);
             line.optional("action", mark.action.as_ref());
             line.optional("plug", mark.plug.as_ref());
-            line.some("before", &mark.before);
+            line.nonempty_map("before", &mark.before);
             if let Some(exit) = mark.exit {
                 line.put("exit", &exit.into());
             }
-            line.some("after", &mark.after);
+            line.nonempty_map("after", &mark.after);
         }
-        Kind::Other => {}
+        EventKind::Other => {}
     }
     line.extra(&event.extra);
     line.end()
 }
 
 /// Returns the reason if an event would not be read back unchanged.
-pub(crate) fn problem(event: &Event) -> Option<String> {
+pub(crate) fn problem(event: &TranscriptEvent) -> Option<String> {
     let own: &[&str] = match &event.kind {
-        Kind::Mark(_) => &["action", "plug", "before", "exit", "after"],
-        Kind::Say { .. } => &BODIES,
-        Kind::Other => return Some("its kind is unknown to this version".into()),
+        EventKind::Mark(_) => &["action", "plug", "before", "exit", "after"],
+        EventKind::Say { .. } => &BODIES,
+        EventKind::Other => return Some("its kind is unknown to this version".into()),
         _ => &[],
     };
     let reserved = |name: &str| ["t", "s"].contains(&name) || KINDS.contains(&name);
@@ -146,7 +146,7 @@ pub(crate) fn problem(event: &Event) -> Option<String> {
     if event.at.as_secs() >= 1_000_000_000 {
         return Some("`t` is beyond 1e9 seconds".into());
     }
-    if let Kind::Say { body: Body::Object { protocol, value }, .. } = &event.kind {
+    if let EventKind::Say { body: MessageBody::Object { protocol, value }, .. } = &event.kind {
         if reserved(protocol) || protocol == "text" || protocol == "hex" {
             return Some(format!("`{protocol}` is not the name of a protocol"));
         }

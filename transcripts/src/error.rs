@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 /// A position in a file, displayed as `file:line:column`.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Place {
+pub struct FilePosition {
     /// The file's name, as it was given.
     pub file: String,
     /// The line, from 1.
@@ -15,7 +15,7 @@ pub struct Place {
     pub column: usize,
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for FilePosition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}:{}", self.file, self.line, self.column)
     }
@@ -28,7 +28,7 @@ pub enum Error {
     #[error("{place}: {}{what}; {mend}", field_prefix(.field))]
     Line {
         /// The position of the error.
-        place: Place,
+        place: FilePosition,
         /// The dotted path of the field, or `None` if the error is about the whole line.
         field: Option<String>,
         /// What is wrong.
@@ -56,11 +56,11 @@ pub enum Error {
     #[error(
         "the transcript has version {version}, and this program writes only up to {}; \
          use a newer fencelab, so that nothing unknown is lost",
-        crate::Version::CURRENT
+        crate::FormatVersion::CURRENT
     )]
     NewerVersion {
         /// The transcript's version.
-        version: crate::Version,
+        version: crate::FormatVersion,
     },
     /// A known secret would be written. The error never contains the secret itself.
     #[error("the transcript still holds a secret: {} in {place}{}; redact it first", .secret, more(.others))]
@@ -76,7 +76,7 @@ pub enum Error {
 
 impl Error {
     /// Returns the position, if the error is about a line.
-    pub fn place(&self) -> Option<&Place> {
+    pub fn place(&self) -> Option<&FilePosition> {
         match self {
             Self::Line { place, .. } => Some(place),
             _ => None,

@@ -1,18 +1,18 @@
 //! The first line of a transcript.
 
-use crate::{Map, Version};
+use crate::{FormatVersion, Map};
 
 /// The first line of a transcript: what was recorded, how, by whom, and what was redacted.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Header {
+pub struct TranscriptHeader {
     /// `transcript`: the version of the format.
-    pub version: Version,
+    pub version: FormatVersion,
     /// `device`: the recorded device.
     pub device: DeviceIdentity,
     /// `link`: how the device was reached.
     pub link: LinkInfo,
     /// `speaker`: the agent or tool that talked to the device, if known.
-    pub speaker: Option<Speaker>,
+    pub speaker: Option<ClientIdentity>,
     /// `captured`: the wall clock at time 0 of the events, RFC 3339.
     pub captured: Option<String>,
     /// `by`: the program that wrote the transcript, with its version.
@@ -27,11 +27,11 @@ pub struct Header {
     pub extra: Map,
 }
 
-impl Header {
-    /// Creates a header of the [current](Version::CURRENT) version without optional fields.
+impl TranscriptHeader {
+    /// Creates a header of the [current](FormatVersion::CURRENT) version without optional fields.
     pub fn new(device: DeviceIdentity, link: LinkInfo) -> Self {
         Self {
-            version: Version::CURRENT,
+            version: FormatVersion::CURRENT,
             device,
             link,
             speaker: None,
@@ -91,7 +91,7 @@ impl LinkInfo {
 
 /// The agent or tool that talked to the device.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Speaker {
+pub struct ClientIdentity {
     /// Its program's name, for example `fence_ipmilan`.
     pub name: String,
     /// Its version, if known.
@@ -100,7 +100,7 @@ pub struct Speaker {
     pub extra: Map,
 }
 
-impl Speaker {
+impl ClientIdentity {
     /// Creates a client of unknown version.
     pub fn new(name: impl Into<String>) -> Self {
         Self { name: name.into(), ..Self::default() }

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, HashMap};
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::{PLACEHOLDER, Secret, SecretMasker, apply, audit, http};
 
-use crate::scan::{Scan, searchable};
-use crate::{Body, Event, Kind, Side};
+use crate::scan::{SecretScan, searchable};
+use crate::{EventKind, MessageBody, Side, TranscriptEvent};
 
 /// The number of bytes that are searched on each side of the border between two events.
 const REACH: usize = 1024;
@@ -35,16 +35,16 @@ pub struct LineJoiner {
 
 impl LineJoiner {
     /// Takes the next event under a number of the caller's choice. Returns the lines that it completes.
-    pub fn push(&mut self, number: usize, event: &Event) -> Vec<JoinedLine> {
+    pub fn push(&mut self, number: usize, event: &TranscriptEvent) -> Vec<JoinedLine> {
         let key = |from: Side| (event.session, from == Side::Device);
         let hex;
         let (from, said) = match &event.kind {
-            Kind::Say { from, body: Body::Text(text) } => (*from, text.as_bytes()),
-            Kind::Say { from, body: Body::Hex(bytes) } => {
+            EventKind::Say { from, body: MessageBody::Text(text) } => (*from, text.as_bytes()),
+            EventKind::Say { from, body: MessageBody::Hex(bytes) } => {
                 hex = searchable(bytes);
                 (*from, hex.as_slice())
             }
-            Kind::Close(_) => {
+            EventKind::Close(_) => {
                 let lines = [Side::Agent, Side::Device].map(|from| self.unfinished.remove(&key(from)));
                 return lines.into_iter().flatten().filter(JoinedLine::is_spread).collect();
             }
@@ -77,7 +77,7 @@ impl LineJoiner {
     }
 
     /// Returns the lines of all events, which are numbered from 0.
-    pub(crate) fn lines_of(events: &[Event]) -> Vec<JoinedLine> {
+    pub(crate) fn join_all(events: &[TranscriptEvent]) -> Vec<JoinedLine> {
         let mut joiner = Self::default();
         let mut lines: Vec<JoinedLine> =
             events.iter().enumerate().flat_map(|(number, event)| joiner.push(number, event)).collect();
@@ -97,7 +97,7 @@ impl JoinedLine {
     }
 
     /// Returns the positions of the bytes that a terminal shows: without control sequences, and without what was erased.
-    fn shown(&self) -> Vec<usize> {
+    fn visible_positions(&self) -> Vec<usize> {
         let mut shown = Vec::new();
         let mut bytes = self.bytes.iter().map(|placed| placed.byte).enumerate().peekable();
         while let Some((at, byte)) = bytes.next() {
@@ -118,20 +118,20 @@ impl JoinedLine {
 
     /// Returns the positions of the line as it was sent and, if they differ, as it was shown.
     fn readings(&self) -> Vec<Vec<usize>> {
-        let mut readings = vec![(0..self.bytes.len()).collect(), self.shown()];
+        let mut readings = vec![(0..self.bytes.len()).collect(), self.visible_positions()];
         readings.dedup();
         readings
     }
 
     /// Remembers the secrets that a typed line names.
-    pub(crate) fn teach(&self, masker: &mut SecretMasker) {
+    pub(crate) fn teach_secrets(&self, masker: &mut SecretMasker) {
         if self.from == Side::Agent {
-            masker.learn(&self.text(&self.shown()), FieldFinder::new(TextSyntax::Console));
+            masker.learn(&self.text(&self.visible_positions()), FieldFinder::new(TextSyntax::Console));
         }
     }
 
     /// Returns the secrets that are in the line, and in none of its parts alone.
-    pub(crate) fn leaks<'a>(&self, scan: &'a Scan) -> Vec<&'a Secret> {
+    pub(crate) fn leaks<'a>(&self, scan: &'a SecretScan) -> Vec<&'a Secret> {
         let mut leaks = Vec::new();
         for reading in self.readings() {
             for secret in audit::leaks(&self.text(&reading), scan.secrets()) {
@@ -157,7 +157,7 @@ pub struct SecretParts {
 
 impl SecretParts {
     /// Adds the secrets of a line. If the second search still finds one, all of the line is masked.
-    pub fn add(&mut self, line: &JoinedLine, scan: &Scan) {
+    pub fn add(&mut self, line: &JoinedLine, scan: &SecretScan) {
         for reading in line.readings() {
             let text = line.text(&reading);
             let edits = scan.masker.edits(&text, None);
@@ -187,9 +187,9 @@ impl SecretParts {
 
     /// Masks the event with this number, and returns whether anything is left of it. A secret becomes one placeholder in its
     /// first event, so that its length does not show.
-    pub fn mask(&self, number: usize, event: &mut Event) -> bool {
+    pub fn mask(&self, number: usize, event: &mut TranscriptEvent) -> bool {
         match (self.bytes.get(&number), &mut event.kind) {
-            (Some(parts), Kind::Say { body: Body::Text(text), .. }) => {
+            (Some(parts), EventKind::Say { body: MessageBody::Text(text), .. }) => {
                 let mut masked = String::new();
                 for (at, letter) in text.char_indices() {
                     match parts.range(at..at + letter.len_utf8()).map(|(_, is_first)| *is_first).max() {
@@ -201,7 +201,7 @@ impl SecretParts {
                 *text = masked;
                 !text.is_empty()
             }
-            (Some(parts), Kind::Say { body: Body::Hex(bytes), .. }) => {
+            (Some(parts), EventKind::Say { body: MessageBody::Hex(bytes), .. }) => {
                 parts.keys().for_each(|at| _ = bytes.mask(*at..at + 1));
                 true
             }
@@ -217,13 +217,13 @@ mod tests {
     use super::*;
     use crate::lint::{Rules, lint};
     use crate::redact::Redactor;
-    use crate::{DeviceIdentity, Header, LinkInfo, Transcript};
+    use crate::{DeviceIdentity, LinkInfo, Transcript, TranscriptHeader};
 
     /// Returns the events of a text that is typed and echoed in pieces of this size.
-    fn typed(text: &str, size: usize) -> Vec<Event> {
+    fn typed(text: &str, size: usize) -> Vec<TranscriptEvent> {
         let say = |piece: &[u8], from| {
-            let body = crate::redact::body_of(piece.to_vec());
-            Event::new(Duration::ZERO, 0, Kind::Say { from, body })
+            let body = crate::redact::body_from_bytes(piece.to_vec());
+            TranscriptEvent::new(Duration::ZERO, 0, EventKind::Say { from, body })
         };
         text.as_bytes()
             .chunks(size)
@@ -231,10 +231,10 @@ mod tests {
             .collect()
     }
 
-    fn said(events: &[Event], side: Side) -> String {
-        let text = |event: &Event| match &event.kind {
-            Kind::Say { from, body: Body::Text(text) } if *from == side => text.clone(),
-            Kind::Say { from, body: Body::Hex(bytes) } if *from == side => format!("<{bytes}>"),
+    fn text_sent_by(events: &[TranscriptEvent], side: Side) -> String {
+        let text = |event: &TranscriptEvent| match &event.kind {
+            EventKind::Say { from, body: MessageBody::Text(text) } if *from == side => text.clone(),
+            EventKind::Say { from, body: MessageBody::Hex(bytes) } if *from == side => format!("<{bytes}>"),
             _ => String::new(),
         };
         events.iter().map(text).collect()
@@ -252,19 +252,23 @@ mod tests {
         ] {
             for size in [1, 2, 3] {
                 let mut events = typed(text, size);
-                Redactor::new(Scan::new().with("password", secret)).clean_all(&mut events);
-                assert_eq!([said(&events, Side::Agent), said(&events, Side::Device)], [masked; 2], "{size}");
+                Redactor::new(SecretScan::new().with("password", secret)).clean_all(&mut events);
+                assert_eq!(
+                    [text_sent_by(&events, Side::Agent), text_sent_by(&events, Side::Device)],
+                    [masked; 2],
+                    "{size}"
+                );
             }
         }
         let mut events = typed("add Zk\u{e4}7\r", 1);
-        Redactor::new(Scan::new().with("password", "Zk\u{e4}7")).clean_all(&mut events);
-        assert_eq!(said(&events, Side::Agent), "add ********<xx><xx>\r");
+        Redactor::new(SecretScan::new().with("password", "Zk\u{e4}7")).clean_all(&mut events);
+        assert_eq!(text_sent_by(&events, Side::Agent), "add ********<xx><xx>\r");
     }
 
     #[test]
     fn the_scan_and_the_lint_find_a_secret_that_was_typed_key_by_key() {
-        let header = Header::new(DeviceIdentity::new("V", "M"), LinkInfo::new("telnet", "tcp", 23));
-        let rules = Rules { scan: Scan::new().with("password", "Zk7mQ9vx"), scratch: true };
+        let header = TranscriptHeader::new(DeviceIdentity::new("V", "M"), LinkInfo::new("telnet", "tcp", 23));
+        let rules = Rules { scan: SecretScan::new().with("password", "Zk7mQ9vx"), scratch: true };
         for text in ["Zk7mQ9vx\r", "Zk7mQ9vx"] {
             let transcript = Transcript { header: header.clone(), events: typed(text, 1) };
             let leaks = transcript.find_leaks(&rules.scan);

@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::Map;
 
 /// A syntax error, with its byte offset in the line, a message and a hint.
-pub(crate) struct Syntax {
+pub(crate) struct SyntaxError {
     pub(crate) offset: usize,
     pub(crate) what: String,
     pub(crate) mend: String,
@@ -17,12 +17,12 @@ pub(crate) struct Syntax {
 
 /// Parses one line as an object. A duplicate field is an error at any depth, because one of the two would be
 /// lost.
-pub(crate) fn object(line: &str) -> Result<Map, Syntax> {
+pub(crate) fn object(line: &str) -> Result<Map, SyntaxError> {
     let mut parser = serde_json::Deserializer::from_str(line);
-    let value = Strict.deserialize(&mut parser).and_then(|value| parser.end().map(|()| value));
+    let value = UniqueFields.deserialize(&mut parser).and_then(|value| parser.end().map(|()| value));
     match value {
         Ok(Value::Object(map)) => Ok(map),
-        Ok(_) => Err(Syntax {
+        Ok(_) => Err(SyntaxError {
             offset: 0,
             what: "the line is not a JSON object".into(),
             mend: "write one object a line: {\"t\":0.0,\"s\":1,…}".into(),
@@ -30,7 +30,7 @@ pub(crate) fn object(line: &str) -> Result<Map, Syntax> {
         Err(error) => {
             let text = error.to_string();
             let what = text.rsplit_once(" at line ").map_or(text.as_str(), |(what, _)| what);
-            Err(Syntax {
+            Err(SyntaxError {
                 offset: error.column().saturating_sub(1),
                 what: format!("not JSON: {what}"),
                 mend: if error.is_eof() {
@@ -46,9 +46,9 @@ pub(crate) fn object(line: &str) -> Result<Map, Syntax> {
 }
 
 /// A deserializer of JSON values that refuses duplicate fields.
-struct Strict;
+struct UniqueFields;
 
-impl<'de> DeserializeSeed<'de> for Strict {
+impl<'de> DeserializeSeed<'de> for UniqueFields {
     type Value = Value;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
@@ -56,7 +56,7 @@ impl<'de> DeserializeSeed<'de> for Strict {
     }
 }
 
-impl<'de> Visitor<'de> for Strict {
+impl<'de> Visitor<'de> for UniqueFields {
     type Value = Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -119,7 +119,7 @@ pub(crate) fn column(line: &str, offset: usize) -> usize {
 /// Returns the byte offset of a field's name in a line of valid JSON. If only a part of the path exists, it
 /// is the offset of the deepest such part, and otherwise 0.
 pub(crate) fn locate(line: &str, path: &[&str]) -> usize {
-    let mut walk = Walk { line, at: 0 };
+    let mut walk = JsonCursor { line, at: 0 };
     let mut found = 0;
     let mut rest = path;
     while let Some((name, deeper)) = rest.split_first() {
@@ -131,30 +131,30 @@ pub(crate) fn locate(line: &str, path: &[&str]) -> usize {
 }
 
 /// A cursor in a line of valid JSON, which skips values without building them.
-struct Walk<'a> {
+struct JsonCursor<'a> {
     line: &'a str,
     at: usize,
 }
 
-impl Walk<'_> {
+impl JsonCursor<'_> {
     /// Moves into the object that starts here, to the value of the named field. Returns the offset of the
     /// name.
     fn enter(&mut self, wanted: &str) -> Option<usize> {
-        self.blank();
+        self.skip_whitespace();
         self.take(b'{')?;
         loop {
-            self.blank();
+            self.skip_whitespace();
             let start = self.at;
-            self.string()?;
+            self.skip_string()?;
             let name: String = serde_json::from_str(self.line.get(start..self.at)?).ok()?;
-            self.blank();
+            self.skip_whitespace();
             self.take(b':')?;
-            self.blank();
+            self.skip_whitespace();
             if name == wanted {
                 return Some(start);
             }
-            self.value()?;
-            self.blank();
+            self.skip_value()?;
+            self.skip_whitespace();
             self.take(b',')?;
         }
     }
@@ -167,13 +167,13 @@ impl Walk<'_> {
         (self.peek()? == wanted).then(|| self.at += 1)
     }
 
-    fn blank(&mut self) {
+    fn skip_whitespace(&mut self) {
         while self.peek().is_some_and(|b| b.is_ascii_whitespace()) {
             self.at += 1;
         }
     }
 
-    fn string(&mut self) -> Option<()> {
+    fn skip_string(&mut self) -> Option<()> {
         self.take(b'"')?;
         loop {
             let byte = self.peek()?;
@@ -184,11 +184,11 @@ impl Walk<'_> {
         }
     }
 
-    fn value(&mut self) -> Option<()> {
+    fn skip_value(&mut self) -> Option<()> {
         let mut depth = 0_usize;
         loop {
             match self.peek()? {
-                b'"' => self.string()?,
+                b'"' => self.skip_string()?,
                 b'{' | b'[' => {
                     depth += 1;
                     self.at += 1;

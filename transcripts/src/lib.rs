@@ -46,14 +46,14 @@ pub mod turns;
 mod version;
 mod writer;
 
-pub use bytes::{Bytes, HexError};
-pub use error::{Error, Place};
-pub use header::{DeviceIdentity, Header, LinkInfo, Speaker};
-pub use model::{Body, Event, Kind, Mark, Side};
-pub use reader::Reader;
-pub use saver::Saver;
+pub use bytes::{HexError, RecordedBytes};
+pub use error::{Error, FilePosition};
+pub use header::{ClientIdentity, DeviceIdentity, LinkInfo, TranscriptHeader};
+pub use model::{ActionMark, EventKind, MessageBody, Side, TranscriptEvent};
+pub use reader::TranscriptReader;
+pub use saver::TranscriptFile;
 pub use transcript::Transcript;
-pub use version::Version;
+pub use version::FormatVersion;
 pub use writer::Writer;
 
 /// A JSON object that keeps the order of its fields.

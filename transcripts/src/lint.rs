@@ -12,13 +12,16 @@ use serde_json::Value;
 
 use crate::joined::{JoinedLine, LineJoiner};
 use crate::review::{self, MaskingReview};
-use crate::scan::{Scan, join, searchable};
-use crate::text::Lines;
-use crate::{Body, Error, Event, Header, Kind, Mark, Version, decode, encode, json, redact};
+use crate::scan::{SecretScan, join, searchable};
+use crate::text::LineReader;
+use crate::{
+    ActionMark, Error, EventKind, FormatVersion, MessageBody, TranscriptEvent, TranscriptHeader, decode,
+    encode, json, redact,
+};
 
 /// One problem in a transcript.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Finding {
+pub struct LintFinding {
     /// The file's name, as it was given.
     pub file: String,
     /// The line, from 1.
@@ -32,23 +35,23 @@ pub struct Finding {
     /// How to fix it.
     pub mend: String,
     /// Whether it is a warning or an error.
-    pub severity: Severity,
+    pub severity: LintSeverity,
 }
 
 /// The severity of a finding.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub enum Severity {
+pub enum LintSeverity {
     /// The file can be read, but should be fixed before others rely on it.
     Warning,
     /// The file violates the format, or holds a secret.
     Error,
 }
 
-impl fmt::Display for Finding {
+impl fmt::Display for LintFinding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let severity = match self.severity {
-            Severity::Warning => "warning",
-            Severity::Error => "error",
+            LintSeverity::Warning => "warning",
+            LintSeverity::Error => "error",
         };
         write!(f, "{}:{}:{}: {severity}: ", self.file, self.line, self.column)?;
         if let Some(field) = &self.field {
@@ -62,23 +65,23 @@ impl fmt::Display for Finding {
 #[derive(Clone, Debug, Default)]
 pub struct Rules {
     /// The secrets that must not occur.
-    pub scan: Scan,
+    pub scan: SecretScan,
     /// Whether this is a scratch recording, which needs no `captured`, `by`, `licence` and `provenance`.
     pub scratch: bool,
 }
 
 /// Returns all findings of a text, in the order of its lines. `name` is the file name in the findings.
-pub fn lint(name: &str, text: &str, rules: &Rules) -> Vec<Finding> {
+pub fn lint(name: &str, text: &str, rules: &Rules) -> Vec<LintFinding> {
     bytes(name, text.as_bytes(), rules)
 }
 
 /// Lints bytes that need not be valid UTF-8.
-pub fn bytes(name: &str, text: &[u8], rules: &Rules) -> Vec<Finding> {
+pub fn bytes(name: &str, text: &[u8], rules: &Rules) -> Vec<LintFinding> {
     read(name, &mut &*text, rules)
 }
 
 /// Lints a stream of any size.
-pub fn read(name: &str, text: &mut dyn std::io::BufRead, rules: &Rules) -> Vec<Finding> {
+pub fn read(name: &str, text: &mut dyn std::io::BufRead, rules: &Rules) -> Vec<LintFinding> {
     read_reviewed(name, text, rules, &mut MaskingReview::default())
 }
 
@@ -88,8 +91,8 @@ pub fn read_reviewed(
     text: &mut dyn std::io::BufRead,
     rules: &Rules,
     review: &mut MaskingReview,
-) -> Vec<Finding> {
-    let mut lint = Lint {
+) -> Vec<LintFinding> {
+    let mut lint = FileLinter {
         review,
         name,
         rules,
@@ -99,67 +102,67 @@ pub fn read_reviewed(
         marks: BTreeMap::new(),
         joiner: LineJoiner::default(),
     };
-    let mut lines = Lines::new(name, text);
+    let mut lines = LineReader::new(name, text);
     let mut version = None;
     while let Some(next) = lines.next() {
         match next {
-            Err(error) => lint.error(error),
+            Err(error) => lint.add_error(error),
             Ok((number, line)) => match version {
-                None => version = Some(lint.header(number, &line)),
-                Some(version) => lint.event(number, &line, version),
+                None => version = Some(lint.check_header(number, &line)),
+                Some(version) => lint.check_event(number, &line, version),
             },
         }
     }
     if version.is_none() {
-        lint.error(lines.error(
+        lint.add_error(lines.error(
             1,
             "the file has no header",
             "the first line is the header: {\"transcript\":\"1.0\",…}",
         ));
     }
-    lint.unended();
-    lint.joiner.finish().iter().for_each(|line| lint.spread(line));
+    lint.check_unfinished();
+    lint.joiner.finish().iter().for_each(|line| lint.check_joined_line(line));
     lint.findings.sort_by_key(|finding| finding.line);
     lint.findings
 }
 
 /// The state of a session at the line that is being checked.
 #[derive(Clone, Copy, PartialEq)]
-enum Session {
+enum SessionState {
     Open,
     Closed,
 }
 
 /// The state of the lint while it goes through one file.
-struct Lint<'a> {
+struct FileLinter<'a> {
     name: &'a str,
     rules: &'a Rules,
     review: &'a mut MaskingReview,
-    findings: Vec<Finding>,
+    findings: Vec<LintFinding>,
     last: Option<Duration>,
-    sessions: HashMap<u32, Session>,
+    sessions: HashMap<u32, SessionState>,
     /// The actions that have begun and not ended, by action and plug, with the lines in which they began.
     marks: BTreeMap<(Option<String>, Option<String>), Vec<usize>>,
     joiner: LineJoiner,
 }
 
 /// The line that is being checked, with its number.
-struct At<'a> {
+struct NumberedLine<'a> {
     number: usize,
     line: &'a str,
 }
 
-impl Lint<'_> {
-    fn find(
+impl FileLinter<'_> {
+    fn add_finding(
         &mut self,
-        at: &At<'_>,
+        at: &NumberedLine<'_>,
         field: &str,
-        severity: Severity,
+        severity: LintSeverity,
         what: impl Into<String>,
         mend: impl Into<String>,
     ) {
         let path: Vec<&str> = field.split('.').filter(|name| !name.is_empty()).collect();
-        self.findings.push(Finding {
+        self.findings.push(LintFinding {
             file: self.name.into(),
             line: at.number,
             column: json::column(at.line, json::locate(at.line, &path)),
@@ -170,59 +173,59 @@ impl Lint<'_> {
         });
     }
 
-    fn error(&mut self, error: Error) {
+    fn add_error(&mut self, error: Error) {
         let (line, column) = error.place().map_or((1, 1), |place| (place.line, place.column));
         let field = error.field().map(String::from);
         let (what, mend) = match error {
             Error::Line { what, mend, .. } => (what, mend),
             other => (other.to_string(), "see there".into()),
         };
-        self.findings.push(Finding {
+        self.findings.push(LintFinding {
             file: self.name.into(),
             line,
             column,
             field,
             what,
             mend,
-            severity: Severity::Error,
+            severity: LintSeverity::Error,
         });
     }
 
-    fn header(&mut self, number: usize, line: &str) -> Version {
-        let at = At { number, line };
-        let header = match decode::header_line(self.name, number, line) {
+    fn check_header(&mut self, number: usize, line: &str) -> FormatVersion {
+        let at = NumberedLine { number, line };
+        let header = match decode::parse_header_line(self.name, number, line) {
             Ok(header) => header,
             Err(error) => {
-                self.error(error);
-                return Version::CURRENT;
+                self.add_error(error);
+                return FormatVersion::CURRENT;
             }
         };
         if !self.rules.scratch {
-            self.wanted(&at, &header);
+            self.check_required_fields(&at, &header);
         }
         if header.captured.as_deref().is_some_and(|time| !is_rfc3339(time)) {
-            self.find(
+            self.add_finding(
                 &at,
                 "captured",
-                Severity::Error,
+                LintSeverity::Error,
                 "is not a time",
                 "write RFC 3339, such as 2026-11-22T13:10:04Z",
             );
         }
         for leak in self.rules.scan.header(&header) {
-            self.find(
+            self.add_finding(
                 &at,
                 &leak.field,
-                Severity::Error,
+                LintSeverity::Error,
                 format!("holds the secret `{}`", leak.secret),
                 "replace it by ********",
             );
         }
-        self.canonical(&at, header.version, &encode::header(&header));
+        self.check_canonical_form(&at, header.version, &encode::header(&header));
         header.version
     }
 
-    fn wanted(&mut self, at: &At<'_>, header: &Header) {
+    fn check_required_fields(&mut self, at: &NumberedLine<'_>, header: &TranscriptHeader) {
         for (field, there, mend) in [
             (
                 "captured",
@@ -234,67 +237,75 @@ impl Lint<'_> {
             ("provenance", header.provenance.is_some(), "say from what the recording was made"),
         ] {
             if !there {
-                self.find(at, field, Severity::Warning, "is missing", mend);
+                self.add_finding(at, field, LintSeverity::Warning, "is missing", mend);
             }
         }
     }
 
-    fn event(&mut self, number: usize, line: &str, version: Version) {
-        let at = At { number, line };
-        let event = match decode::event_line(self.name, number, line, version) {
+    fn check_event(&mut self, number: usize, line: &str, version: FormatVersion) {
+        let at = NumberedLine { number, line };
+        let event = match decode::parse_event_line(self.name, number, line, version) {
             Ok(event) => event,
-            Err(error) => return self.error(error),
+            Err(error) => return self.add_error(error),
         };
         if self.last.is_some_and(|last| event.at < last) {
-            self.find(&at, "t", Severity::Error, "goes back in time", "order the events by their time");
+            self.add_finding(
+                &at,
+                "t",
+                LintSeverity::Error,
+                "goes back in time",
+                "order the events by their time",
+            );
         }
         self.last = self.last.max(Some(event.at));
-        self.session(&at, &event);
+        self.check_session(&at, &event);
         match &event.kind {
-            Kind::Mark(mark) => self.mark(&at, mark),
-            Kind::Open(details) => {
-                details.iter().for_each(|(name, value)| self.named(&at, &join("open", name), value))
+            EventKind::Mark(mark) => self.check_mark(&at, mark),
+            EventKind::Open(details) => details
+                .iter()
+                .for_each(|(name, value)| self.check_secret_fields(&at, &join("open", name), value)),
+            EventKind::Say { body: MessageBody::Object { protocol, value }, .. } => {
+                self.check_body(&at, protocol, value)
             }
-            Kind::Say { body: Body::Object { protocol, value }, .. } => self.body(&at, protocol, value),
             _ => {}
         }
-        event.extra.iter().for_each(|(name, value)| self.named(&at, name, value));
+        event.extra.iter().for_each(|(name, value)| self.check_secret_fields(&at, name, value));
         for leak in self.rules.scan.event(&event) {
             let what = format!("holds the secret `{}`", leak.secret);
-            self.find(
+            self.add_finding(
                 &at,
                 &leak.field,
-                Severity::Error,
+                LintSeverity::Error,
                 what,
                 "redact it: ******** for characters, xx for a byte",
             );
         }
-        self.joiner.push(number, &event).iter().for_each(|line| self.spread(line));
-        self.unmasked(&at, &event);
+        self.joiner.push(number, &event).iter().for_each(|line| self.check_joined_line(line));
+        self.check_masking(&at, &event);
         review::add_event(self.review, &format!("{}:{number}", self.name), &event);
-        self.canonical(&at, version, &encode::event(&event));
+        self.check_canonical_form(&at, version, &encode::event(&event));
     }
 
     /// Reports the secrets that are spread over several events.
-    fn spread(&mut self, line: &JoinedLine) {
+    fn check_joined_line(&mut self, line: &JoinedLine) {
         for secret in line.leaks(&self.rules.scan) {
-            self.findings.push(Finding {
+            self.findings.push(LintFinding {
                 file: self.name.into(),
                 line: line.start(),
                 column: 1,
                 field: None,
                 what: format!("the secret `{}` is spread over the events from here on", secret.name),
                 mend: "replace its first part by ******** and remove the others".into(),
-                severity: Severity::Error,
+                severity: LintSeverity::Error,
             });
         }
     }
 
     /// Reports what the recorder would have masked or left out of a turn.
-    fn unmasked(&mut self, at: &At<'_>, event: &Event) {
+    fn check_masking(&mut self, at: &NumberedLine<'_>, event: &TranscriptEvent) {
         let (field, said) = match &event.kind {
-            Kind::Say { body: Body::Text(text), .. } => ("text", text.clone().into_bytes()),
-            Kind::Say { body: Body::Hex(bytes), .. } => ("hex", searchable(bytes)),
+            EventKind::Say { body: MessageBody::Text(text), .. } => ("text", text.clone().into_bytes()),
+            EventKind::Say { body: MessageBody::Hex(bytes), .. } => ("hex", searchable(bytes)),
             _ => return,
         };
         let fields =
@@ -303,81 +314,87 @@ impl Lint<'_> {
             fields.filter(|field| field.is_secret() && !field.is_masked()).map(|field| field.name).collect();
         for name in names {
             let what = format!("has a value for `{name}`, which is the name of a secret");
-            self.find(at, field, Severity::Warning, what, "replace it by ******** if it is one");
+            self.add_finding(at, field, LintSeverity::Warning, what, "replace it by ******** if it is one");
         }
         for why in
             http::split(&said).0.iter().filter_map(|message| message.why_unreadable(&message.content()))
         {
             let what = format!("has content that cannot be checked for secrets: {why}");
-            self.find(at, field, Severity::Warning, what, "remove it, or record it again");
+            self.add_finding(at, field, LintSeverity::Warning, what, "remove it, or record it again");
         }
     }
 
-    fn session(&mut self, at: &At<'_>, event: &Event) {
+    fn check_session(&mut self, at: &NumberedLine<'_>, event: &TranscriptEvent) {
         let number = event.session;
         let state = self.sessions.get(&number).copied();
         let (what, mend) = match (&event.kind, state) {
-            (Kind::Mark(_) | Kind::Other, _) => return,
-            (Kind::Open(_) | Kind::Close(_), _) if number == 0 => (
+            (EventKind::Mark(_) | EventKind::Other, _) => return,
+            (EventKind::Open(_) | EventKind::Close(_), _) if number == 0 => (
                 format!("is 0, which is outside any session and is never {}", "opened or closed"),
                 "number sessions from 1".to_owned(),
             ),
             (_, _) if number == 0 => return,
-            (Kind::Open(_), None) => {
-                self.sessions.insert(number, Session::Open);
+            (EventKind::Open(_), None) => {
+                self.sessions.insert(number, SessionState::Open);
                 return;
             }
-            (Kind::Open(_), Some(_)) => {
+            (EventKind::Open(_), Some(_)) => {
                 (format!("is {number}, which was opened before"), "number each session once".to_owned())
             }
-            (_, Some(Session::Closed)) => (
+            (_, Some(SessionState::Closed)) => (
                 format!("is {number}, which is closed already"),
                 "move `close` behind it, or number a new session".to_owned(),
             ),
-            (Kind::Say { body, .. }, None) if sets_up(body) => return,
+            (EventKind::Say { body, .. }, None) if is_session_setup(body) => return,
             (kind, None) => {
-                if matches!(kind, Kind::Close(_)) {
-                    self.sessions.insert(number, Session::Closed);
+                if matches!(kind, EventKind::Close(_)) {
+                    self.sessions.insert(number, SessionState::Closed);
                 }
                 (
                     format!("is {number}, which was never opened"),
                     format!("put {{\"t\":…,\"s\":{number},\"open\":{{}}}} before it, or write 0"),
                 )
             }
-            (kind, Some(Session::Open)) => {
-                if matches!(kind, Kind::Close(_)) {
-                    self.sessions.insert(number, Session::Closed);
+            (kind, Some(SessionState::Open)) => {
+                if matches!(kind, EventKind::Close(_)) {
+                    self.sessions.insert(number, SessionState::Closed);
                 }
                 return;
             }
         };
-        self.find(at, "s", Severity::Error, what, mend);
+        self.add_finding(at, "s", LintSeverity::Error, what, mend);
     }
 
-    fn mark(&mut self, at: &At<'_>, mark: &Mark) {
+    fn check_mark(&mut self, at: &NumberedLine<'_>, mark: &ActionMark) {
         let key = (mark.action.clone(), mark.plug.clone());
         match mark.phase.as_str() {
-            Mark::BEGIN => self.marks.entry(key).or_default().push(at.number),
-            Mark::END => {
+            ActionMark::BEGIN => self.marks.entry(key).or_default().push(at.number),
+            ActionMark::END => {
                 if self.marks.get_mut(&key).and_then(Vec::pop).is_none() {
                     let mend = "add the mark `begin` of the same action and plug before it";
-                    self.find(at, "mark", Severity::Error, "ends what has not begun", mend);
+                    self.add_finding(at, "mark", LintSeverity::Error, "ends what has not begun", mend);
                 }
             }
-            Mark::NOTE => {}
+            ActionMark::NOTE => {}
             other => {
                 let what = format!("is {other:?}, which no reader knows");
-                self.find(at, "mark", Severity::Warning, what, "write \"begin\", \"end\" or \"note\"");
+                self.add_finding(
+                    at,
+                    "mark",
+                    LintSeverity::Warning,
+                    what,
+                    "write \"begin\", \"end\" or \"note\"",
+                );
             }
         }
         for (field, states) in [("before", &mark.before), ("after", &mark.after)] {
             for (plug, state) in states {
                 if !matches!(state.as_str(), Some("on" | "off" | "unknown")) {
                     let what = format!("is {state}, not a state of power");
-                    self.find(
+                    self.add_finding(
                         at,
                         &join(field, plug),
-                        Severity::Error,
+                        LintSeverity::Error,
                         what,
                         "write \"on\", \"off\" or \"unknown\"",
                     );
@@ -386,60 +403,68 @@ impl Lint<'_> {
         }
     }
 
-    fn body(&mut self, at: &At<'_>, protocol: &str, value: &Value) {
+    fn check_body(&mut self, at: &NumberedLine<'_>, protocol: &str, value: &Value) {
         if let Some(range) = redact::secret_range(protocol, value) {
-            let data =
-                value.get("data").and_then(Value::as_str).and_then(|data| data.parse::<crate::Bytes>().ok());
+            let data = value
+                .get("data")
+                .and_then(Value::as_str)
+                .and_then(|data| data.parse::<crate::RecordedBytes>().ok());
             if data.is_some_and(|mut data| data.mask(range.clone())) {
                 let what = format!(
                     "holds an authentication code or password in bytes {} to {}",
                     range.start,
                     range.end - 1
                 );
-                self.find(
+                self.add_finding(
                     at,
                     &join(protocol, "data"),
-                    Severity::Error,
+                    LintSeverity::Error,
                     what,
                     "write xx for each of these bytes",
                 );
             }
         }
         if let ("ipmi" | "rmcp+" | "asf", Some(Value::String(data))) = (protocol, value.get("data"))
-            && let Err(why) = data.parse::<crate::Bytes>()
+            && let Err(why) = data.parse::<crate::RecordedBytes>()
         {
             let mend = "write two hex digits a byte, and `xx` for a redacted one";
-            self.find(at, &join(protocol, "data"), Severity::Error, why.to_string(), mend);
+            self.add_finding(at, &join(protocol, "data"), LintSeverity::Error, why.to_string(), mend);
         }
         if protocol == "snmp" {
-            for (field, what, mend) in snmp::faults(value) {
-                self.find(at, &field, Severity::Error, what, mend);
+            for (field, what, mend) in snmp::find_problems(value) {
+                self.add_finding(at, &field, LintSeverity::Error, what, mend);
             }
         }
-        self.named(at, protocol, value);
+        self.check_secret_fields(at, protocol, value);
     }
 
     /// Fields whose name says that they hold a secret.
-    fn named(&mut self, at: &At<'_>, field: &str, value: &Value) {
+    fn check_secret_fields(&mut self, at: &NumberedLine<'_>, field: &str, value: &Value) {
         match value {
             Value::String(text) if redact::is_secret_field(field) && !redact::is_masked(text) => {
-                self.find(at, field, Severity::Error, "holds a secret by its name", "replace it by ********");
+                self.add_finding(
+                    at,
+                    field,
+                    LintSeverity::Error,
+                    "holds a secret by its name",
+                    "replace it by ********",
+                );
             }
             Value::Object(map) => {
-                map.iter().for_each(|(name, value)| self.named(at, &join(field, name), value))
+                map.iter().for_each(|(name, value)| self.check_secret_fields(at, &join(field, name), value))
             }
-            Value::Array(list) => list.iter().for_each(|value| self.named(at, field, value)),
+            Value::Array(list) => list.iter().for_each(|value| self.check_secret_fields(at, field, value)),
             _ => {}
         }
     }
 
-    fn canonical(&mut self, at: &At<'_>, version: Version, canonical: &str) {
+    fn check_canonical_form(&mut self, at: &NumberedLine<'_>, version: FormatVersion, canonical: &str) {
         if version.is_writable() && at.line != canonical {
             let offset = at.line.bytes().zip(canonical.bytes()).take_while(|(a, b)| a == b).count();
-            self.find(
+            self.add_finding(
                 at,
                 "",
-                Severity::Warning,
+                LintSeverity::Warning,
                 "the line is not in canonical form",
                 "run `fencelab fmt` on the file",
             );
@@ -449,25 +474,25 @@ impl Lint<'_> {
         }
     }
 
-    fn unended(&mut self) {
+    fn check_unfinished(&mut self) {
         let left: Vec<usize> = self.marks.values().flatten().copied().collect();
         for line in left {
-            self.findings.push(Finding {
+            self.findings.push(LintFinding {
                 file: self.name.into(),
                 line,
                 column: 1,
                 field: Some("mark".into()),
                 what: "begins what never ends".into(),
                 mend: "add the mark `end`; was the recording cut short?".into(),
-                severity: Severity::Warning,
+                severity: LintSeverity::Warning,
             });
         }
     }
 }
 
 /// Returns whether a message sets up a session, and so may come before its `open`.
-fn sets_up(body: &Body) -> bool {
-    let Body::Object { protocol, value } = body else { return false };
+fn is_session_setup(body: &MessageBody) -> bool {
+    let MessageBody::Object { protocol, value } = body else { return false };
     let number = |name: &str| value.get(name).and_then(Value::as_u64);
     let is_text = |name: &str, text: &str| value.get(name).and_then(Value::as_str) == Some(text);
     let is_empty = |name: &str| value.get(name).and_then(Value::as_array).is_some_and(Vec::is_empty);

@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::{Bytes, Map};
+use crate::{Map, RecordedBytes};
 
 /// One line after the header: a turn of the dialogue, the start or end of a session, or a mark.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Event {
+pub struct TranscriptEvent {
     /// `t`: time since the start, in seconds; written with at most microseconds.
     pub at: Duration,
     /// `s`: the number of the session, which is unique in the transcript. 0 means outside any session.
     pub session: u32,
     /// What happened.
-    pub kind: Kind,
+    pub kind: EventKind,
     /// The fields besides those of the kind, in their order. `close` and `mark` can have them too.
     pub extra: Map,
 }
@@ -30,7 +30,7 @@ pub enum Side {
 
 /// The kind of an event, with the data of that kind.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Kind {
+pub enum EventKind {
     /// `open`: a session begins. The fields depend on the protocol, such as version, cipher and user.
     Open(Map),
     /// `close`: a session ends; `close` names who ended it.
@@ -40,21 +40,21 @@ pub enum Kind {
         /// The sender.
         from: Side,
         /// What it sends.
-        body: Body,
+        body: MessageBody,
     },
     /// `mark`: an annotation of the dialogue.
-    Mark(Mark),
-    /// A kind of event of a newer minor version; all its fields are in [`Event::extra`].
+    Mark(ActionMark),
+    /// A kind of event of a newer minor version; all its fields are in [`TranscriptEvent::extra`].
     Other,
 }
 
 /// The content of a message: text, bytes or a decoded object.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Body {
+pub enum MessageBody {
     /// `text`: characters.
     Text(String),
     /// `hex`: bytes.
-    Hex(Bytes),
+    Hex(RecordedBytes),
     /// A message of a protocol, under the protocol's name: `ipmi`, `rmcp+`, `asf`, `snmp` …
     Object {
         /// The field's name.
@@ -66,7 +66,7 @@ pub enum Body {
 
 /// An annotation of the dialogue: which action ran on which plug, and what was known about the power states.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Mark {
+pub struct ActionMark {
     /// `mark`: `begin`, `end`, `note`, or a word of the writer's own.
     pub phase: String,
     /// `action`: the action of the fence agent API: `off`, `status` …
@@ -81,7 +81,7 @@ pub struct Mark {
     pub after: Map,
 }
 
-impl Mark {
+impl ActionMark {
     /// The phase that starts an action.
     pub const BEGIN: &'static str = "begin";
     /// The phase that ends an action.
@@ -105,31 +105,31 @@ impl Mark {
     }
 }
 
-impl Event {
+impl TranscriptEvent {
     /// Creates an event of any kind. `at` is cut to whole microseconds, the resolution of a transcript.
-    pub fn new(at: Duration, session: u32, kind: Kind) -> Self {
+    pub fn new(at: Duration, session: u32, kind: EventKind) -> Self {
         let at = Duration::from_micros(u64::try_from(at.as_micros()).unwrap_or(u64::MAX));
         Self { at, session, kind, extra: Map::new() }
     }
 
     /// Creates the start of a session.
     pub fn open(at: Duration, session: u32, details: Map) -> Self {
-        Self::new(at, session, Kind::Open(details))
+        Self::new(at, session, EventKind::Open(details))
     }
 
     /// Creates the end of a session.
     pub fn close(at: Duration, session: u32, by: Side) -> Self {
-        Self::new(at, session, Kind::Close(by))
+        Self::new(at, session, EventKind::Close(by))
     }
 
     /// Creates a message of text.
     pub fn say_text(at: Duration, session: u32, from: Side, text: impl Into<String>) -> Self {
-        Self::new(at, session, Kind::Say { from, body: Body::Text(text.into()) })
+        Self::new(at, session, EventKind::Say { from, body: MessageBody::Text(text.into()) })
     }
 
     /// Creates a message of bytes.
-    pub fn say_hex(at: Duration, session: u32, from: Side, bytes: impl Into<Bytes>) -> Self {
-        Self::new(at, session, Kind::Say { from, body: Body::Hex(bytes.into()) })
+    pub fn say_hex(at: Duration, session: u32, from: Side, bytes: impl Into<RecordedBytes>) -> Self {
+        Self::new(at, session, EventKind::Say { from, body: MessageBody::Hex(bytes.into()) })
     }
 
     /// Creates a decoded message of a protocol. `value` is an object or an array.
@@ -140,12 +140,16 @@ impl Event {
         protocol: impl Into<String>,
         value: Value,
     ) -> Self {
-        Self::new(at, session, Kind::Say { from, body: Body::Object { protocol: protocol.into(), value } })
+        Self::new(
+            at,
+            session,
+            EventKind::Say { from, body: MessageBody::Object { protocol: protocol.into(), value } },
+        )
     }
 
     /// Creates a mark.
-    pub fn mark(at: Duration, session: u32, mark: Mark) -> Self {
-        Self::new(at, session, Kind::Mark(mark))
+    pub fn mark(at: Duration, session: u32, mark: ActionMark) -> Self {
+        Self::new(at, session, EventKind::Mark(mark))
     }
 
     /// Adds an extra field.

@@ -6,19 +6,19 @@ use std::path::Path;
 
 use fencelab_base::encoding;
 
-use crate::text::Lines;
-use crate::{Error, Event, Header, decode};
+use crate::text::LineReader;
+use crate::{Error, TranscriptEvent, TranscriptHeader, decode};
 
 /// An iterator over the events of a transcript, which holds only one line in memory.
 ///
 /// The header is read at once. After an error the iterator continues with the next line, so all readable
 /// events of a damaged file are available. A caller that needs all or nothing stops at the first error.
-pub struct Reader<R> {
-    lines: Lines<R>,
-    header: Header,
+pub struct TranscriptReader<R> {
+    lines: LineReader<R>,
+    header: TranscriptHeader,
 }
 
-impl Reader<Box<dyn BufRead>> {
+impl TranscriptReader<Box<dyn BufRead>> {
     /// Opens a file, in whatever encoding it was saved.
     ///
     /// # Errors
@@ -30,13 +30,13 @@ impl Reader<Box<dyn BufRead>> {
     }
 }
 
-impl<R: BufRead> Reader<R> {
+impl<R: BufRead> TranscriptReader<R> {
     /// Reads the header. `name` is the name of the source in errors.
     ///
     /// # Errors
     /// The source cannot be read, or its first line is not a header this program can read.
     pub fn new(name: impl Into<String>, source: R) -> Result<Self, Error> {
-        let mut lines = Lines::new(name, source);
+        let mut lines = LineReader::new(name, source);
         let Some(first) = lines.next() else {
             return Err(lines.error(
                 1,
@@ -45,28 +45,29 @@ impl<R: BufRead> Reader<R> {
             ));
         };
         let (number, line) = first?;
-        let header = decode::header_line(lines.file(), number, &line)?;
+        let header = decode::parse_header_line(lines.file(), number, &line)?;
         Ok(Self { lines, header })
     }
 
     /// Returns the header.
-    pub fn header(&self) -> &Header {
+    pub fn header(&self) -> &TranscriptHeader {
         &self.header
     }
 
     /// Returns the next event with the number of its line, from 1.
-    pub fn next_line(&mut self) -> Option<(usize, Result<Event, Error>)> {
+    pub fn next_line(&mut self) -> Option<(usize, Result<TranscriptEvent, Error>)> {
         match self.lines.next()? {
-            Ok((number, line)) => {
-                Some((number, decode::event_line(self.lines.file(), number, &line, self.header.version)))
-            }
+            Ok((number, line)) => Some((
+                number,
+                decode::parse_event_line(self.lines.file(), number, &line, self.header.version),
+            )),
             Err(error) => Some((error.place().map_or(0, |place| place.line), Err(error))),
         }
     }
 }
 
-impl<R: BufRead> Iterator for Reader<R> {
-    type Item = Result<Event, Error>;
+impl<R: BufRead> Iterator for TranscriptReader<R> {
+    type Item = Result<TranscriptEvent, Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
         self.next_line().map(|(_, event)| event)

@@ -12,8 +12,8 @@ use fencelab_secrets::names::{NameKind, classify};
 use serde_json::Value;
 
 use crate::joined::{JoinedLine, LineJoiner, SecretParts};
-use crate::scan::{HEX, Scan, Secret, as_bytes, hex_element, join, searchable};
-use crate::{Body, Bytes, Event, Kind, Map};
+use crate::scan::{HEX, Secret, SecretScan, decode_hex_field, hex_element, join, searchable};
+use crate::{EventKind, Map, MessageBody, RecordedBytes, TranscriptEvent};
 
 /// The field of an event that says what was left out of it, and why.
 pub const OMITTED: &str = "omitted";
@@ -32,13 +32,13 @@ fn finder_for(field: &str, text: &str) -> Option<FieldFinder<'static>> {
 /// Messages of HTTP keep valid lengths. Content that cannot be read is left out, with a note in [`OMITTED`].
 #[derive(Clone, Debug, Default)]
 pub struct Redactor {
-    scan: Scan,
+    scan: SecretScan,
     fields: Vec<String>,
 }
 
 impl Redactor {
     /// Creates a redactor that knows these secrets.
-    pub fn new(scan: Scan) -> Self {
+    pub fn new(scan: SecretScan) -> Self {
         Self { scan, fields: Vec::new() }
     }
 
@@ -50,13 +50,13 @@ impl Redactor {
     }
 
     /// Adds a secret, under a name that may be shown.
-    pub fn know(&mut self, name: &str, secret: impl AsRef<[u8]>) {
+    pub fn add_secret(&mut self, name: &str, secret: impl AsRef<[u8]>) {
         let scan = std::mem::take(&mut self.scan);
         self.scan = scan.with(name, secret);
     }
 
     /// Returns the known secrets.
-    pub fn scan(&self) -> &Scan {
+    pub fn scan(&self) -> &SecretScan {
         &self.scan
     }
 
@@ -68,13 +68,15 @@ impl Redactor {
     }
 
     /// Remembers the secrets that an event names, so that they are masked wherever else they occur.
-    pub fn learn(&mut self, event: &Event) {
+    pub fn learn(&mut self, event: &TranscriptEvent) {
         match &event.kind {
-            Kind::Say { body: Body::Text(text), .. } => http::learn(&mut self.scan.masker, text.as_bytes()),
-            Kind::Say { body: Body::Hex(bytes), .. } => {
+            EventKind::Say { body: MessageBody::Text(text), .. } => {
+                http::learn(&mut self.scan.masker, text.as_bytes())
+            }
+            EventKind::Say { body: MessageBody::Hex(bytes), .. } => {
                 http::learn(&mut self.scan.masker, &searchable(bytes))
             }
-            Kind::Say { body: Body::Object { protocol, value }, .. } if protocol == "snmp" => {
+            EventKind::Say { body: MessageBody::Object { protocol, value }, .. } if protocol == "snmp" => {
                 let bindings = value.get("vars").and_then(Value::as_array).into_iter().flatten();
                 for text in bindings.filter_map(|binding| binding.get(2)?.as_str()) {
                     if let Some(finder) = finder_for(SNMP_VALUES, text) {
@@ -88,17 +90,17 @@ impl Redactor {
 
     /// Remembers the secrets that are named in a line that was typed in several events.
     pub fn learn_line(&mut self, line: &JoinedLine) {
-        line.teach(&mut self.scan.masker);
+        line.teach_secrets(&mut self.scan.masker);
     }
 
     /// Masks the events of a whole transcript. A secret of a later event is masked in the earlier ones too. Events that
     /// hold only a later part of a secret are removed.
-    pub fn clean_all(&mut self, events: &mut Vec<Event>) {
+    pub fn clean_all(&mut self, events: &mut Vec<TranscriptEvent>) {
         events.iter().for_each(|event| self.learn(event));
-        LineJoiner::lines_of(events).iter().for_each(|line| self.learn_line(line));
+        LineJoiner::join_all(events).iter().for_each(|line| self.learn_line(line));
         // Whole lines come first, because the masking of one event may hide that a secret goes on in the next.
         let mut parts = SecretParts::default();
-        LineJoiner::lines_of(events).iter().for_each(|line| parts.add(line, &self.scan));
+        LineJoiner::join_all(events).iter().for_each(|line| parts.add(line, &self.scan));
         let mut numbers = 0..;
         events.retain_mut(|event| numbers.next().is_some_and(|number| parts.mask(number, event)));
         for event in events {
@@ -108,7 +110,7 @@ impl Redactor {
 
     /// Masks an event and checks the result. If a secret is left, the whole content is masked. Returns
     /// whether that happened.
-    pub fn clean(&self, event: &mut Event) -> bool {
+    pub fn clean(&self, event: &mut TranscriptEvent) -> bool {
         self.redact(event);
         let has_secret = !self.scan.event(event).is_empty();
         if has_secret {
@@ -120,25 +122,25 @@ impl Redactor {
     }
 
     /// Redacts an event, and returns the changed fields, each once.
-    pub fn redact(&self, event: &mut Event) -> Vec<String> {
-        let mut pass = Pass { redactor: self, touched: Vec::new() };
+    pub fn redact(&self, event: &mut TranscriptEvent) -> Vec<String> {
+        let mut pass = RedactionPass { redactor: self, touched: Vec::new() };
         match &mut event.kind {
-            Kind::Open(details) => pass.map("open", details),
-            Kind::Say { body: body @ (Body::Text(_) | Body::Hex(_)), .. } => {
-                let notes = pass.said(body);
+            EventKind::Open(details) => pass.map("open", details),
+            EventKind::Say { body: body @ (MessageBody::Text(_) | MessageBody::Hex(_)), .. } => {
+                let notes = pass.mask_body(body);
                 if !notes.is_empty() {
                     let earlier = event.extra.get(OMITTED).and_then(Value::as_str).map(str::to_owned);
                     let notes: Vec<String> = notes.into_iter().chain(earlier).collect();
                     event.extra.insert(OMITTED.to_owned(), notes.join("; ").into());
                 }
             }
-            Kind::Say { body: Body::Object { protocol, value }, .. } => {
+            EventKind::Say { body: MessageBody::Object { protocol, value }, .. } => {
                 if mask_range(protocol, value) {
                     pass.touch(&format!("{protocol}.data"));
                 }
                 pass.value(protocol, value);
             }
-            Kind::Mark(mark) => {
+            EventKind::Mark(mark) => {
                 for (field, text) in [("action", &mut mark.action), ("plug", &mut mark.plug)] {
                     if let Some(text) = text {
                         pass.text(field, text);
@@ -147,7 +149,7 @@ impl Redactor {
                 pass.map("before", &mut mark.before);
                 pass.map("after", &mut mark.after);
             }
-            Kind::Close(_) | Kind::Other => {}
+            EventKind::Close(_) | EventKind::Other => {}
         }
         pass.map("", &mut event.extra);
         pass.touched
@@ -155,14 +157,16 @@ impl Redactor {
 
     /// Masks every character and byte of an event's content, but keeps its time, sender and size. This is the
     /// last resort for an event that still holds a secret.
-    pub fn blank(event: &mut Event) {
+    pub fn blank(event: &mut TranscriptEvent) {
         match &mut event.kind {
-            Kind::Open(details) => details.values_mut().for_each(blank_value),
-            Kind::Say { body: Body::Text(text), .. } => PLACEHOLDER.clone_into(text),
-            Kind::Say { body: Body::Hex(bytes), .. } => bytes.0.fill(None),
-            Kind::Say { body: Body::Object { value, .. }, .. } => blank_value(value),
-            Kind::Mark(mark) => mark.before.values_mut().chain(mark.after.values_mut()).for_each(blank_value),
-            Kind::Close(_) | Kind::Other => {}
+            EventKind::Open(details) => details.values_mut().for_each(blank_value),
+            EventKind::Say { body: MessageBody::Text(text), .. } => PLACEHOLDER.clone_into(text),
+            EventKind::Say { body: MessageBody::Hex(bytes), .. } => bytes.0.fill(None),
+            EventKind::Say { body: MessageBody::Object { value, .. }, .. } => blank_value(value),
+            EventKind::Mark(mark) => {
+                mark.before.values_mut().chain(mark.after.values_mut()).for_each(blank_value)
+            }
+            EventKind::Close(_) | EventKind::Other => {}
         }
         event.extra.clear();
     }
@@ -190,7 +194,7 @@ pub fn secret_range(protocol: &str, value: &Value) -> Option<Range<usize>> {
         },
         _ => return None,
     };
-    let data: Bytes = value.get("data")?.as_str()?.parse().ok()?;
+    let data: RecordedBytes = value.get("data")?.as_str()?.parse().ok()?;
     (data.len() > from).then(|| from..data.len())
 }
 
@@ -203,16 +207,17 @@ pub fn is_secret_field(field: &str) -> bool {
 }
 
 /// Returns bytes as text if they are UTF-8 and the line stays short enough, else as hex.
-pub(crate) fn body_of(bytes: Vec<u8>) -> Body {
+pub(crate) fn body_from_bytes(bytes: Vec<u8>) -> MessageBody {
     let escaped = |byte: &u8| match byte {
         b'"' | b'\\' | b'\n' | b'\r' | b'\t' => 2,
         ..b' ' | 0x7f.. => 6,
         _ => 1,
     };
     if bytes.len() > 2 << 20 && bytes.iter().map(escaped).sum::<usize>() > 2 * http::CONTENT_MAX {
-        return Body::Hex(bytes.into());
+        return MessageBody::Hex(bytes.into());
     }
-    String::from_utf8(bytes).map_or_else(|error| Body::Hex(error.into_bytes().into()), Body::Text)
+    String::from_utf8(bytes)
+        .map_or_else(|error| MessageBody::Hex(error.into_bytes().into()), MessageBody::Text)
 }
 
 /// Returns whether a value is a result of redaction: a placeholder, masked bytes, or empty.
@@ -223,7 +228,7 @@ pub fn is_masked(text: &str) -> bool {
 fn mask_range(protocol: &str, value: &mut Value) -> bool {
     let Some(range) = secret_range(protocol, value) else { return false };
     let Some(Value::String(data)) = value.get_mut("data") else { return false };
-    let Ok(mut bytes) = data.parse::<Bytes>() else { return false };
+    let Ok(mut bytes) = data.parse::<RecordedBytes>() else { return false };
     let touched = bytes.mask(range);
     *data = bytes.to_string();
     touched
@@ -231,7 +236,7 @@ fn mask_range(protocol: &str, value: &mut Value) -> bool {
 
 fn blank_value(value: &mut Value) {
     match value {
-        Value::String(text) => match text.parse::<Bytes>() {
+        Value::String(text) => match text.parse::<RecordedBytes>() {
             Ok(bytes) => *text = "xx".repeat(bytes.len()),
             Err(_) => PLACEHOLDER.clone_into(text),
         },
@@ -242,12 +247,12 @@ fn blank_value(value: &mut Value) {
 }
 
 /// The state of redacting one event, which collects the changed fields.
-struct Pass<'a> {
+struct RedactionPass<'a> {
     redactor: &'a Redactor,
     touched: Vec<String>,
 }
 
-impl Pass<'_> {
+impl RedactionPass<'_> {
     fn touch(&mut self, field: &str) {
         if !self.touched.iter().any(|touched| touched == field) {
             self.touched.push(field.into());
@@ -259,25 +264,25 @@ impl Pass<'_> {
     }
 
     /// Masks a turn of a stream or a datagram, and returns the notes about what was left out.
-    fn said(&mut self, body: &mut Body) -> Vec<String> {
+    fn mask_body(&mut self, body: &mut MessageBody) -> Vec<String> {
         let (field, said) = match body {
-            Body::Text(text) if self.is_secret("text") => {
+            MessageBody::Text(text) if self.is_secret("text") => {
                 self.text("text", text);
                 return Vec::new();
             }
-            Body::Text(text) => ("text", text.clone().into_bytes()),
-            Body::Hex(bytes) => match bytes.to_exact().filter(|said| http::starts_message(said)) {
+            MessageBody::Text(text) => ("text", text.clone().into_bytes()),
+            MessageBody::Hex(bytes) => match bytes.to_exact().filter(|said| http::starts_message(said)) {
                 Some(said) if !self.is_secret("hex") => ("hex", said),
                 _ => {
                     self.bytes("hex", bytes, Some(FieldFinder::new(TextSyntax::Console)));
                     return Vec::new();
                 }
             },
-            Body::Object { .. } => return Vec::new(),
+            MessageBody::Object { .. } => return Vec::new(),
         };
         let (masked, notes) = http::mask(&self.redactor.scan.masker, &said);
         if masked != said {
-            *body = body_of(masked);
+            *body = body_from_bytes(masked);
             self.touch(field);
         }
         notes
@@ -288,7 +293,7 @@ impl Pass<'_> {
     }
 
     fn text(&mut self, field: &str, text: &mut String) {
-        if let Some(mut bytes) = as_bytes(field, text) {
+        if let Some(mut bytes) = decode_hex_field(field, text) {
             self.bytes(field, &mut bytes, None);
             *text = bytes.to_string();
             return;
@@ -307,7 +312,7 @@ impl Pass<'_> {
         }
     }
 
-    fn bytes(&mut self, field: &str, bytes: &mut Bytes, finder: Option<FieldFinder<'_>>) {
+    fn bytes(&mut self, field: &str, bytes: &mut RecordedBytes, finder: Option<FieldFinder<'_>>) {
         let whole = if self.is_secret(field) { Some(0..bytes.len()) } else { None };
         let found = self.redactor.scan.masker.edits(&searchable(bytes), finder);
         let mut fresh = false;
@@ -364,23 +369,24 @@ mod tests {
     use super::*;
     use crate::Side;
 
-    fn say(protocol: &str, value: Value) -> Event {
-        Event::say_object(Duration::ZERO, 1, Side::Agent, protocol, value)
+    fn say(protocol: &str, value: Value) -> TranscriptEvent {
+        TranscriptEvent::say_object(Duration::ZERO, 1, Side::Agent, protocol, value)
     }
 
     #[test]
     fn known_secrets_are_replaced_wherever_they_stand() {
-        let redactor = Redactor::new(Scan::new().with("password", "calvin"));
-        let mut text = Event::say_text(Duration::ZERO, 1, Side::Agent, "login root/calvin and CALVIN\r\n");
+        let redactor = Redactor::new(SecretScan::new().with("password", "calvin"));
+        let mut text =
+            TranscriptEvent::say_text(Duration::ZERO, 1, Side::Agent, "login root/calvin and CALVIN\r\n");
         assert_eq!(redactor.redact(&mut text), ["text"]);
         assert_eq!(
             text,
-            Event::say_text(Duration::ZERO, 1, Side::Agent, "login root/******** and ********\r\n")
+            TranscriptEvent::say_text(Duration::ZERO, 1, Side::Agent, "login root/******** and ********\r\n")
         );
-        let mut hex = Event::say_hex(Duration::ZERO, 1, Side::Agent, b"\x01calvin\0");
+        let mut hex = TranscriptEvent::say_hex(Duration::ZERO, 1, Side::Agent, b"\x01calvin\0");
         assert_eq!(redactor.redact(&mut hex), ["hex"]);
         assert!(
-            matches!(&hex.kind, Kind::Say { body: Body::Hex(bytes), .. } if bytes.to_string() == "01xxxxxxxxxxxx00")
+            matches!(&hex.kind, EventKind::Say { body: MessageBody::Hex(bytes), .. } if bytes.to_string() == "01xxxxxxxxxxxx00")
         );
         let mut object =
             say("ipmi", json!({"netfn": 4, "cmd": 1, "data": "0063616c76696e"})).with("note", "calvin");
@@ -397,11 +403,11 @@ mod tests {
 
     #[test]
     fn fields_that_hold_secrets_are_replaced_by_name() {
-        let redactor = Redactor::new(Scan::new()).field("open.user");
+        let redactor = Redactor::new(SecretScan::new()).field("open.user");
         let details = json!({"user": "admin", "community": "public", "Auth-Key": 17, "cipher": 3});
-        let mut event = Event::open(Duration::ZERO, 1, details.as_object().unwrap().clone());
+        let mut event = TranscriptEvent::open(Duration::ZERO, 1, details.as_object().unwrap().clone());
         assert_eq!(redactor.redact(&mut event), ["open.user", "open.community", "open.Auth-Key"]);
-        let Kind::Open(details) = event.kind else { unreachable!() };
+        let EventKind::Open(details) = event.kind else { unreachable!() };
         assert_eq!(
             Value::Object(details),
             json!({"user": PLACEHOLDER, "community": PLACEHOLDER, "Auth-Key": PLACEHOLDER, "cipher": 3})
@@ -410,7 +416,7 @@ mod tests {
 
     #[test]
     fn octets_of_snmp_are_masked_byte_by_byte() {
-        let redactor = Redactor::new(Scan::new().with("password", "calvin"));
+        let redactor = Redactor::new(SecretScan::new().with("password", "calvin"));
         let vars = json!([["1.3.6", "hex", "0063616c76696eff"], ["1.3.7", "string", "a calvin"]]);
         let mut event = say("snmp", json!({"pdu": "set", "id": 1, "vars": vars}));
         redactor.redact(&mut event);
@@ -430,7 +436,9 @@ mod tests {
         ] {
             let mut event = say("rmcp+", value);
             let touched = redactor.redact(&mut event);
-            let Kind::Say { body: Body::Object { value, .. }, .. } = event.kind else { unreachable!() };
+            let EventKind::Say { body: MessageBody::Object { value, .. }, .. } = event.kind else {
+                unreachable!()
+            };
             let kept_data = kept.map_or(data.clone(), |kept| "00".repeat(kept) + &"xx".repeat(60 - kept));
             assert_eq!(
                 (value["data"].as_str(), touched.len()),

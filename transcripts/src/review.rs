@@ -6,12 +6,12 @@ use fencelab_secrets::http;
 use serde_json::Value;
 
 use crate::redact::{OMITTED, PLACEHOLDER};
-use crate::scan::{as_bytes, join, searchable};
-use crate::{Body, Event, Kind, Transcript};
+use crate::scan::{decode_hex_field, join, searchable};
+use crate::{EventKind, MessageBody, Transcript, TranscriptEvent};
 
 /// Returns the review of a whole transcript.
 #[must_use]
-pub fn of_transcript(transcript: &Transcript) -> MaskingReview {
+pub fn review_transcript(transcript: &Transcript) -> MaskingReview {
     let mut review = MaskingReview::default();
     // The header is line 1.
     for (line, event) in (2..).zip(&transcript.events) {
@@ -21,20 +21,20 @@ pub fn of_transcript(transcript: &Transcript) -> MaskingReview {
 }
 
 /// Adds one event to a review. `place` says where it is.
-pub fn add_event(review: &mut MaskingReview, place: &str, event: &Event) {
+pub fn add_event(review: &mut MaskingReview, place: &str, event: &TranscriptEvent) {
     if let Some(note) = event.extra.get(OMITTED).and_then(Value::as_str) {
         review.add_omitted(place, note);
     }
     let said = match &event.kind {
-        Kind::Say { body: Body::Text(text), .. } => text.clone().into_bytes(),
-        Kind::Say { body: Body::Hex(bytes), .. } if bytes.is_redacted() => {
+        EventKind::Say { body: MessageBody::Text(text), .. } => text.clone().into_bytes(),
+        EventKind::Say { body: MessageBody::Hex(bytes), .. } if bytes.is_redacted() => {
             return review.add_masked("hex", 1);
         }
-        Kind::Say { body: Body::Hex(bytes), .. } => searchable(bytes),
-        Kind::Say { body: Body::Object { protocol, value }, .. } => {
+        EventKind::Say { body: MessageBody::Hex(bytes), .. } => searchable(bytes),
+        EventKind::Say { body: MessageBody::Object { protocol, value }, .. } => {
             return add_value(review, place, protocol, value);
         }
-        Kind::Open(details) => {
+        EventKind::Open(details) => {
             return details
                 .iter()
                 .for_each(|(name, value)| add_value(review, place, &join("open", name), value));
@@ -49,7 +49,7 @@ pub fn add_event(review: &mut MaskingReview, place: &str, event: &Event) {
 fn add_value(review: &mut MaskingReview, place: &str, field: &str, value: &Value) {
     match value {
         Value::String(text) if text == PLACEHOLDER => review.add_masked(field, 1),
-        Value::String(text) => match as_bytes(field, text) {
+        Value::String(text) => match decode_hex_field(field, text) {
             Some(bytes) => review.add_masked(field, usize::from(bytes.is_redacted())),
             // Protocols have many long numbers in hex, so only texts that can name a value or hold a mask are looked at.
             None if text.contains(['=', '*']) || text.contains(": ") || text.contains(" --") => {

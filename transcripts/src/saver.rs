@@ -5,34 +5,34 @@ use std::path::{Path, PathBuf};
 
 use fencelab_base::atomic::{self, AtomicFile};
 
-use crate::scan::Scan;
-use crate::{Error, Event, Header, Writer};
+use crate::scan::SecretScan;
+use crate::{Error, TranscriptEvent, TranscriptHeader, Writer};
 
 /// A transcript's file that is written event by event under a temporary name, and renamed when it is
 /// complete.
 ///
 /// If it is dropped before [`finish`](Self::finish), it leaves nothing behind. A program that may be ended by
-/// a signal must remove [`unfinished`](Self::unfinished) itself.
-pub struct Saver {
+/// a signal must remove [`unfinished`](Self::temporary_path) itself.
+pub struct TranscriptFile {
     writer: Writer<BufWriter<AtomicFile>>,
     path: PathBuf,
 }
 
-impl Saver {
+impl TranscriptFile {
     /// Creates the file and writes the header. Anything that holds a secret of `scan` will be refused.
     ///
     /// # Errors
     /// As [`Writer::guarded`], or the file cannot be created.
-    pub fn new(path: &Path, header: &Header, scan: Scan) -> Result<Self, Error> {
+    pub fn new(path: &Path, header: &TranscriptHeader, scan: SecretScan) -> Result<Self, Error> {
         let file = AtomicFile::create(path, atomic::SHARED).map_err(|source| cannot_write(path, source))?;
         let writer = Writer::guarded(BufWriter::new(file), header, scan);
-        Ok(Self { writer: writer.map_err(|error| named(path, error))?, path: path.into() })
+        Ok(Self { writer: writer.map_err(|error| with_path(path, error))?, path: path.into() })
     }
 
     /// Returns the temporary name under which this process writes a file. It is beside the target, so that
     /// the rename stays in one file system.
     #[must_use]
-    pub fn unfinished(path: &Path) -> PathBuf {
+    pub fn temporary_path(path: &Path) -> PathBuf {
         AtomicFile::temporary_path(path)
     }
 
@@ -40,8 +40,8 @@ impl Saver {
     ///
     /// # Errors
     /// As [`Writer::write`].
-    pub fn write(&mut self, event: &Event) -> Result<(), Error> {
-        self.writer.add(event).map_err(|error| named(&self.path, error))
+    pub fn write(&mut self, event: &TranscriptEvent) -> Result<(), Error> {
+        self.writer.add(event).map_err(|error| with_path(&self.path, error))
     }
 
     /// Gives the complete file its name, and replaces any file of that name.
@@ -59,7 +59,7 @@ fn cannot_write(path: &Path, source: io::Error) -> Error {
 }
 
 /// Adds the path to an I/O error, because the writer does not know it.
-fn named(path: &Path, error: Error) -> Error {
+fn with_path(path: &Path, error: Error) -> Error {
     match error {
         Error::Io { source, .. } => cannot_write(path, source),
         other => other,

@@ -11,21 +11,21 @@ use fencelab_secrets::{PLACEHOLDER, SecretMasker, audit};
 pub use fencelab_secrets::{SHORTEST, Secret};
 use serde_json::Value;
 
-use crate::{Body, Bytes, Error, Event, Header, Kind, Map};
+use crate::{Error, EventKind, Map, MessageBody, RecordedBytes, TranscriptEvent, TranscriptHeader};
 
 /// The lengths to which IPMI cuts a password: RMCP+ and IPMI 1.5 (IPMI 2.0, 22.30, Set User Password).
 const CUTS: [usize; 2] = [20, 16];
 
 /// A set of secrets to search for. Its `Debug` shows only their names.
 #[derive(Clone, Default)]
-pub struct Scan {
+pub struct SecretScan {
     pub(crate) masker: SecretMasker,
 }
 
 /// A place where a secret was found. It never holds the secret itself.
 #[derive(Clone, Debug, Eq, PartialEq)]
-pub struct Leak {
-    /// The secret's name, as given to [`Scan::with`].
+pub struct SecretLeak {
+    /// The secret's name, as given to [`SecretScan::with`].
     pub secret: String,
     /// The line in the canonical text, from 1. It is 0 if a single event was searched.
     pub line: usize,
@@ -33,13 +33,13 @@ pub struct Leak {
     pub field: String,
 }
 
-impl fmt::Debug for Scan {
+impl fmt::Debug for SecretScan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.masker.known.fmt(f)
     }
 }
 
-impl Scan {
+impl SecretScan {
     /// Creates a scan without secrets.
     pub fn new() -> Self {
         Self::default()
@@ -80,8 +80,8 @@ impl Scan {
 
     /// Returns the secrets that are left in a header. `by`, `licence` and `redacted` are not searched,
     /// because they hold fixed words that a password may happen to equal.
-    pub fn header(&self, header: &Header) -> Vec<Leak> {
-        let mut found = Found::new(self);
+    pub fn header(&self, header: &TranscriptHeader) -> Vec<SecretLeak> {
+        let mut found = LeakCollector::new(self);
         for (field, text) in [
             ("device.vendor", Some(&header.device.vendor)),
             ("device.model", Some(&header.device.model)),
@@ -107,53 +107,55 @@ impl Scan {
     }
 
     /// Returns the secrets that are left in an event.
-    pub fn event(&self, event: &Event) -> Vec<Leak> {
-        let mut found = Found::new(self);
+    pub fn event(&self, event: &TranscriptEvent) -> Vec<SecretLeak> {
+        let mut found = LeakCollector::new(self);
         match &event.kind {
-            Kind::Open(details) => found.map("open", details),
-            Kind::Say { body: Body::Text(text), .. } => found.text("text", text),
-            Kind::Say { body: Body::Hex(bytes), .. } => found.bytes("hex", bytes),
-            Kind::Say { body: Body::Object { protocol, value }, .. } => found.value(protocol, value),
-            Kind::Mark(mark) => {
+            EventKind::Open(details) => found.map("open", details),
+            EventKind::Say { body: MessageBody::Text(text), .. } => found.text("text", text),
+            EventKind::Say { body: MessageBody::Hex(bytes), .. } => found.bytes("hex", bytes),
+            EventKind::Say { body: MessageBody::Object { protocol, value }, .. } => {
+                found.value(protocol, value)
+            }
+            EventKind::Mark(mark) => {
                 found.text("action", mark.action.as_deref().unwrap_or_default());
                 found.text("plug", mark.plug.as_deref().unwrap_or_default());
                 found.map("before", &mark.before);
                 found.map("after", &mark.after);
             }
-            Kind::Close(_) | Kind::Other => {}
+            EventKind::Close(_) | EventKind::Other => {}
         }
         found.map("", &event.extra);
         found.leaks
     }
 
     /// Returns the error that reports these leaks, if there are any.
-    pub(crate) fn error(leaks: Vec<Leak>) -> Option<Error> {
+    pub(crate) fn error(leaks: Vec<SecretLeak>) -> Option<Error> {
         let others = leaks.len().saturating_sub(1);
-        let Leak { secret, line, field } = leaks.into_iter().next()?;
+        let SecretLeak { secret, line, field } = leaks.into_iter().next()?;
         let place = if line == 0 { format!("`{field}`") } else { format!("line {line}, `{field}`") };
         Some(Error::Secret { secret, place, others })
     }
 }
 
 /// Returns bytes with an asterisk for each one that is masked.
-pub(crate) fn searchable(bytes: &Bytes) -> Vec<u8> {
+pub(crate) fn searchable(bytes: &RecordedBytes) -> Vec<u8> {
     bytes.0.iter().map(|byte| byte.unwrap_or(b'*')).collect()
 }
 
 /// A visitor of JSON values that collects the leaks in them.
-struct Found<'a> {
-    scan: &'a Scan,
-    leaks: Vec<Leak>,
+struct LeakCollector<'a> {
+    scan: &'a SecretScan,
+    leaks: Vec<SecretLeak>,
 }
 
-impl<'a> Found<'a> {
-    fn new(scan: &'a Scan) -> Self {
+impl<'a> LeakCollector<'a> {
+    fn new(scan: &'a SecretScan) -> Self {
         Self { scan, leaks: Vec::new() }
     }
 
     fn add(&mut self, field: &str, bytes: &[u8]) {
         for secret in audit::leaks(bytes, self.scan.secrets()) {
-            let leak = Leak { secret: secret.name.clone(), line: 0, field: field.into() };
+            let leak = SecretLeak { secret: secret.name.clone(), line: 0, field: field.into() };
             if !self.leaks.contains(&leak) {
                 self.leaks.push(leak);
             }
@@ -161,14 +163,14 @@ impl<'a> Found<'a> {
     }
 
     fn text(&mut self, field: &str, text: &str) {
-        if let Some(bytes) = as_bytes(field, text) {
+        if let Some(bytes) = decode_hex_field(field, text) {
             self.bytes(field, &bytes);
         } else {
             self.add(field, text.as_bytes());
         }
     }
 
-    fn bytes(&mut self, field: &str, bytes: &Bytes) {
+    fn bytes(&mut self, field: &str, bytes: &RecordedBytes) {
         self.add(field, &searchable(bytes));
     }
 
@@ -207,7 +209,7 @@ pub(crate) const HEX: &str = "hex";
 
 /// Decodes a field that holds bytes as hex, which is one named `data` or [`HEX`]. Its digits must not be
 /// searched as text.
-pub(crate) fn as_bytes(field: &str, text: &str) -> Option<Bytes> {
+pub(crate) fn decode_hex_field(field: &str, text: &str) -> Option<RecordedBytes> {
     let name = field.rsplit('.').next().unwrap_or(field);
     if name == "data" || name == HEX { text.parse().ok() } else { None }
 }
@@ -224,9 +226,9 @@ pub(crate) fn hex_element(list: &[Value]) -> Option<usize> {
 mod tests {
     use super::*;
 
-    fn is_found(secret: &str, bytes: impl Into<Bytes>) -> bool {
-        let event = Event::say_hex(std::time::Duration::ZERO, 1, crate::Side::Agent, bytes);
-        !Scan::new().with("password", secret).event(&event).is_empty()
+    fn is_found(secret: &str, bytes: impl Into<RecordedBytes>) -> bool {
+        let event = TranscriptEvent::say_hex(std::time::Duration::ZERO, 1, crate::Side::Agent, bytes);
+        !SecretScan::new().with("password", secret).event(&event).is_empty()
     }
 
     #[test]
@@ -243,7 +245,7 @@ mod tests {
 
     #[test]
     fn a_redacted_byte_matches_nothing() {
-        let mut bytes = Bytes::from(b"root calvin");
+        let mut bytes = RecordedBytes::from(b"root calvin");
         assert!(is_found("calvin", bytes.clone()));
         bytes.mask(6..7);
         assert!(!is_found("calvin", bytes));
@@ -251,7 +253,7 @@ mod tests {
 
     #[test]
     fn debug_shows_no_secret() {
-        let shown = format!("{:?}", Scan::new().with("password", "hunter2"));
+        let shown = format!("{:?}", SecretScan::new().with("password", "hunter2"));
         assert_eq!(shown, r#"{"password"}"#);
     }
 }

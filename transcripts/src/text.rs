@@ -5,17 +5,17 @@ use std::path::PathBuf;
 
 use fencelab_base::input::LINE_BYTES_MAX;
 
-use crate::error::{Error, Place};
+use crate::error::{Error, FilePosition};
 
 /// A reader of numbered lines.
-pub(crate) struct Lines<R> {
+pub(crate) struct LineReader<R> {
     source: R,
     file: String,
     number: usize,
     over: bool,
 }
 
-impl<R: BufRead> Lines<R> {
+impl<R: BufRead> LineReader<R> {
     pub(crate) fn new(file: impl Into<String>, source: R) -> Self {
         Self { source, file: file.into(), number: 0, over: false }
     }
@@ -77,7 +77,7 @@ impl<R: BufRead> Lines<R> {
 
     /// Returns an error about the current line.
     pub(crate) fn error(&self, column: usize, what: &str, mend: &str) -> Error {
-        let place = Place { file: self.file.clone(), line: self.number.max(1), column };
+        let place = FilePosition { file: self.file.clone(), line: self.number.max(1), column };
         Error::Line { place, field: None, what: what.into(), mend: mend.into() }
     }
 }

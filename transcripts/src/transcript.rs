@@ -6,16 +6,16 @@ use std::path::Path;
 use fencelab_base::input::InputKind;
 
 use crate::joined::LineJoiner;
-use crate::scan::{Leak, Scan, Secret};
-use crate::{Error, Event, Header, Reader, Saver, encode};
+use crate::scan::{Secret, SecretLeak, SecretScan};
+use crate::{Error, TranscriptEvent, TranscriptFile, TranscriptHeader, TranscriptReader, encode};
 
 /// A recorded dialogue between an agent and a device: a header and its events.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Transcript {
     /// The first line.
-    pub header: Header,
+    pub header: TranscriptHeader,
     /// The other lines, in their order.
-    pub events: Vec<Event>,
+    pub events: Vec<TranscriptEvent>,
 }
 
 impl Transcript {
@@ -37,7 +37,7 @@ impl Transcript {
             path: path.into(),
             source,
         })?;
-        Self::collect(Reader::open(path)?)
+        Self::collect(TranscriptReader::open(path)?)
     }
 
     /// Reads any source. `name` is its name in errors.
@@ -45,10 +45,10 @@ impl Transcript {
     /// # Errors
     /// The source cannot be read, or a line violates the format.
     pub fn read(name: impl Into<String>, source: impl BufRead) -> Result<Self, Error> {
-        Self::collect(Reader::new(name, source)?)
+        Self::collect(TranscriptReader::new(name, source)?)
     }
 
-    fn collect(mut reader: Reader<impl BufRead>) -> Result<Self, Error> {
+    fn collect(mut reader: TranscriptReader<impl BufRead>) -> Result<Self, Error> {
         let events = reader.by_ref().collect::<Result<_, _>>()?;
         Ok(Self { header: reader.header().clone(), events })
     }
@@ -66,11 +66,11 @@ impl Transcript {
     }
 
     /// Returns the known secrets that are still in the transcript, each with its line in the canonical text.
-    pub fn find_leaks(&self, scan: &Scan) -> Vec<Leak> {
+    pub fn find_leaks(&self, scan: &SecretScan) -> Vec<SecretLeak> {
         let header = scan.header(&self.header);
         let events = self.events.iter().map(|event| scan.event(event));
-        let spread = LineJoiner::lines_of(&self.events).into_iter().flat_map(|line| {
-            let leak = |secret: &Secret| Leak {
+        let spread = LineJoiner::join_all(&self.events).into_iter().flat_map(|line| {
+            let leak = |secret: &Secret| SecretLeak {
                 secret: secret.name.clone(),
                 line: line.start() + 2,
                 field: "text".into(),
@@ -81,7 +81,9 @@ impl Transcript {
         std::iter::once(header)
             .chain(events)
             .enumerate()
-            .flat_map(|(index, leaks)| leaks.into_iter().map(move |leak| Leak { line: index + 1, ..leak }))
+            .flat_map(|(index, leaks)| {
+                leaks.into_iter().map(move |leak| SecretLeak { line: index + 1, ..leak })
+            })
             .chain(spread)
             .collect()
     }
@@ -91,7 +93,7 @@ impl Transcript {
     /// # Errors
     /// As for [`Transcript::save_scanned`], except that no secrets are searched for.
     pub fn save(&self, path: &Path) -> Result<(), Error> {
-        self.save_scanned(path, &Scan::default())
+        self.save_scanned(path, &SecretScan::default())
     }
 
     /// Writes the canonical text to a file atomically, unless it holds a secret of `scan`.
@@ -99,11 +101,11 @@ impl Transcript {
     /// # Errors
     /// The version is newer than this program's, an event could not be read back the same, a secret
     /// is left, or the file cannot be written.
-    pub fn save_scanned(&self, path: &Path, scan: &Scan) -> Result<(), Error> {
-        if let Some(error) = Scan::error(self.find_leaks(scan)) {
+    pub fn save_scanned(&self, path: &Path, scan: &SecretScan) -> Result<(), Error> {
+        if let Some(error) = SecretScan::error(self.find_leaks(scan)) {
             return Err(error);
         }
-        let mut saver = Saver::new(path, &self.header, Scan::default())?;
+        let mut saver = TranscriptFile::new(path, &self.header, SecretScan::default())?;
         self.events.iter().try_for_each(|event| saver.write(event))?;
         saver.finish()
     }

@@ -6,7 +6,7 @@
 //! What an agent types after a password prompt becomes [`PLACEHOLDER`] and the line end, even if it is typed
 //! byte by byte. The device's echo is left out, whether it consists of asterisks, spaces or characters, so
 //! that not even the length shows. The typed secret is also masked in the rest of the session.
-//! [`Turns::take_secrets`] returns what must be masked in the rest of the file.
+//! [`TurnBuilder::take_secrets`] returns what must be masked in the rest of the file.
 
 mod entry;
 mod messages;
@@ -18,10 +18,10 @@ use std::time::Duration;
 
 use crate::redact::{PLACEHOLDER, Redactor};
 use crate::scan::Secret;
-use crate::{Body, Bytes, Event, Kind, Side};
-use entry::{Entry, Heard};
+use crate::{EventKind, MessageBody, RecordedBytes, Side, TranscriptEvent};
+use entry::{EchoVerdict, TypedSecret};
 use messages::MessageTurns;
-pub use messages::Unpack;
+pub use messages::UnpackFn;
 use prompt::LastLine;
 pub use prompt::Prompts;
 
@@ -47,14 +47,14 @@ const TURN_BYTES_MAX: usize = 1 << 21;
 /// assert_eq!(typed, [Event::say_text(at(3), 1, Side::Agent, "********\r\n")]);
 /// ```
 #[derive(Debug)]
-pub struct Turns {
+pub struct TurnBuilder {
     session: u32,
     redactor: Redactor,
     prompts: Prompts,
-    turn: Option<Turn>,
+    turn: Option<StreamTurn>,
     /// The device's last line, if it spoke last.
     line: LastLine,
-    entry: Option<Entry>,
+    entry: Option<TypedSecret>,
     /// The time at which a possible echo began.
     echo_at: Duration,
     /// Whether the agent's next line is a secret, whatever the prompt is.
@@ -68,7 +68,7 @@ pub struct Turns {
     has_begun: bool,
 }
 
-impl Turns {
+impl TurnBuilder {
     /// Creates a builder for the session with this number.
     pub fn new(session: u32, redactor: Redactor) -> Self {
         Self {
@@ -96,7 +96,7 @@ impl Turns {
 
     /// Reads the session as HTTP, unless it does not begin like a request.
     #[must_use]
-    pub fn with_messages(mut self, unpack: Unpack) -> Self {
+    pub fn with_messages(mut self, unpack: UnpackFn) -> Self {
         self.messages = Some(MessageTurns::new(unpack));
         self
     }
@@ -119,40 +119,40 @@ impl Turns {
     /// Returns whether what the agent says next is masked in any case: it follows a prompt for a secret, or is the rest of one.
     pub fn awaits_secret(&self) -> bool {
         let is_typing = self.entry.as_ref().is_some_and(|entry| !entry.is_complete);
-        is_typing || self.is_secret_due || self.asks(self.line.peek())
+        is_typing || self.is_secret_due || self.asks_for_secret(self.line.peek())
     }
 
     /// Notes a gap in what one side sent. In a gap the device may have asked for a secret, and after a gap
     /// the agent may be sending the rest of one.
-    pub fn lose(&mut self, from: Side) {
+    pub fn note_gap(&mut self, from: Side) {
         match from {
-            Side::Device => self.line.lose(),
+            Side::Device => self.line.note_gap(),
             Side::Agent => {
                 let line = self.line.take(b"");
-                if self.asks(&line) {
+                if self.asks_for_secret(&line) {
                     self.expect_secret();
                 }
             }
         }
     }
 
-    fn asks(&self, line: &prompt::Heard) -> bool {
-        line.is_lost || self.prompts.asks(&line.text)
+    fn asks_for_secret(&self, line: &prompt::OutputLine) -> bool {
+        line.is_lost || self.prompts.asks_for_secret(&line.text)
     }
 
     /// Adds a secret that must be masked from now on.
-    pub fn know(&mut self, name: &str, secret: impl AsRef<[u8]>) {
+    pub fn add_secret(&mut self, name: &str, secret: impl AsRef<[u8]>) {
         self.found.push(Secret { name: name.to_owned(), value: secret.as_ref().to_vec() });
-        self.redactor.know(name, secret);
+        self.redactor.add_secret(name, secret);
     }
 
     /// Returns when the current turn began.
-    pub fn since(&self) -> Option<Duration> {
-        self.messages.as_ref().map_or(self.turn.as_ref().map(|turn| turn.at), MessageTurns::since)
+    pub fn turn_start(&self) -> Option<Duration> {
+        self.messages.as_ref().map_or(self.turn.as_ref().map(|turn| turn.at), MessageTurns::turn_start)
     }
 
     /// Takes the next bytes of one side, and returns the turns that they end.
-    pub fn say(&mut self, at: Duration, from: Side, bytes: &[u8]) -> Vec<Event> {
+    pub fn push(&mut self, at: Duration, from: Side, bytes: &[u8]) -> Vec<TranscriptEvent> {
         let mut events = Vec::new();
         if bytes.is_empty() {
             return events;
@@ -164,27 +164,27 @@ impl Turns {
         }
         match (&mut self.messages, from) {
             (Some(messages), _) => {
-                let over = messages.say(self.session, at, from, bytes);
-                events = self.redacted(over);
+                let over = messages.push(self.session, at, from, bytes);
+                events = self.redact(over);
             }
-            (None, Side::Agent) => self.agent(at, bytes, &mut events),
-            (None, Side::Device) => self.device(at, bytes, &mut events),
+            (None, Side::Agent) => self.handle_agent_bytes(at, bytes, &mut events),
+            (None, Side::Device) => self.handle_device_bytes(at, bytes, &mut events),
         }
         events
     }
 
     /// Does the same as [`flush`](Self::flush), but keeps back an incomplete HTTP message.
-    pub fn pause(&mut self) -> Vec<Event> {
+    pub fn pause(&mut self) -> Vec<TranscriptEvent> {
         let Some(messages) = &mut self.messages else { return self.flush() };
         let over = messages.pause(self.session);
-        self.redacted(over)
+        self.redact(over)
     }
 
     /// Ends the current turn, and returns it.
-    pub fn flush(&mut self) -> Vec<Event> {
+    pub fn flush(&mut self) -> Vec<TranscriptEvent> {
         if let Some(messages) = &mut self.messages {
             let over = messages.flush(self.session);
-            return self.redacted(over);
+            return self.redact(over);
         }
         let mut events = Vec::new();
         self.settle_echo(&mut events);
@@ -193,87 +193,87 @@ impl Turns {
     }
 
     /// Ends the session, and returns its last turn and its `close`.
-    pub fn close(mut self, at: Duration, by: Side) -> Vec<Event> {
+    pub fn close(mut self, at: Duration, by: Side) -> Vec<TranscriptEvent> {
         let mut events = self.flush();
-        events.push(Event::close(at, self.session, by));
+        events.push(TranscriptEvent::close(at, self.session, by));
         events
     }
 
-    fn agent(&mut self, at: Duration, bytes: &[u8], events: &mut Vec<Event>) {
+    fn handle_agent_bytes(&mut self, at: Duration, bytes: &[u8], events: &mut Vec<TranscriptEvent>) {
         self.settle_echo(events);
         let line = self.line.take(bytes);
         let is_typing = self.entry.as_ref().is_some_and(|entry| !entry.is_complete);
-        if !is_typing && (std::mem::take(&mut self.is_secret_due) || self.asks(&line)) {
-            self.entry = Some(Entry::default());
-            self.is_prompted = self.prompts.asks(&line.text);
+        if !is_typing && (std::mem::take(&mut self.is_secret_due) || self.asks_for_secret(&line)) {
+            self.entry = Some(TypedSecret::default());
+            self.is_prompted = self.prompts.asks_for_secret(&line.text);
         }
         let Some(entry) = self.entry.as_mut().filter(|entry| !entry.is_complete) else {
-            return self.gather(at, Side::Agent, bytes, events);
+            return self.append(at, Side::Agent, bytes, events);
         };
         let rest = entry.type_in(bytes);
         let secret = rest.is_some().then(|| entry.secret());
         self.mask(at, events);
         if let (Some(rest), Some(secret)) = (rest, secret) {
             if self.is_prompted {
-                self.know("password", secret);
+                self.add_secret("password", secret);
             } else {
-                self.redactor.know("password", secret);
+                self.redactor.add_secret("password", secret);
             }
-            self.gather(at, Side::Agent, rest, events);
+            self.append(at, Side::Agent, rest, events);
         }
     }
 
-    fn device(&mut self, at: Duration, bytes: &[u8], events: &mut Vec<Event>) {
+    fn handle_device_bytes(&mut self, at: Duration, bytes: &[u8], events: &mut Vec<TranscriptEvent>) {
         let mut rest = bytes;
-        if let Some(entry) = self.entry.as_mut().filter(|entry| entry.listens()) {
-            if !entry.has_heard() {
+        if let Some(entry) = self.entry.as_mut().filter(|entry| entry.expects_echo()) {
+            if !entry.has_pending_echo() {
                 self.echo_at = at;
             }
-            let (taken, heard) = entry.hear(bytes);
+            let (taken, heard) = entry.handle_output(bytes);
             rest = bytes.get(taken..).unwrap_or_default();
-            self.heard(heard, events);
+            self.handle_echo_verdict(heard, events);
         }
         if !rest.is_empty() {
             self.line.extend(rest);
-            self.gather(at, Side::Device, rest, events);
+            self.append(at, Side::Device, rest, events);
         }
     }
 
     /// Decides whether the held bytes were an echo. Call it when the agent sends again or the turn is
     /// flushed.
-    fn settle_echo(&mut self, events: &mut Vec<Event>) {
-        if let Some(entry) = self.entry.as_mut().filter(|entry| entry.has_heard()) {
+    fn settle_echo(&mut self, events: &mut Vec<TranscriptEvent>) {
+        if let Some(entry) = self.entry.as_mut().filter(|entry| entry.has_pending_echo()) {
             let heard = entry.decide();
-            self.heard(heard, events);
+            self.handle_echo_verdict(heard, events);
         }
     }
 
-    fn heard(&mut self, heard: Heard, events: &mut Vec<Event>) {
-        if let Heard::Words(words) = &heard {
+    fn handle_echo_verdict(&mut self, heard: EchoVerdict, events: &mut Vec<TranscriptEvent>) {
+        if let EchoVerdict::Words(words) = &heard {
             self.line.extend(words);
-            self.gather(self.echo_at, Side::Device, words, events);
+            self.append(self.echo_at, Side::Device, words, events);
         }
-        if heard != Heard::Undecided && self.entry.as_ref().is_some_and(|entry| entry.is_complete) {
+        if heard != EchoVerdict::Undecided && self.entry.as_ref().is_some_and(|entry| entry.is_complete) {
             self.entry = None;
         }
     }
 
     /// Writes one placeholder for the secret that is being typed, however many chunks it has.
-    fn mask(&mut self, at: Duration, events: &mut Vec<Event>) {
-        let is_masked = |turn: &Turn| {
+    fn mask(&mut self, at: Duration, events: &mut Vec<TranscriptEvent>) {
+        let is_masked = |turn: &StreamTurn| {
             turn.from == Side::Agent && turn.masked.last().is_some_and(|masked| masked.end == turn.said.len())
         };
         if self.turn.as_ref().is_some_and(is_masked) {
             return;
         }
-        self.gather(at, Side::Agent, PLACEHOLDER.as_bytes(), events);
+        self.append(at, Side::Agent, PLACEHOLDER.as_bytes(), events);
         if let Some(turn) = &mut self.turn {
             let end = turn.said.len();
             turn.masked.push(end.saturating_sub(PLACEHOLDER.len())..end);
         }
     }
 
-    fn gather(&mut self, at: Duration, from: Side, bytes: &[u8], events: &mut Vec<Event>) {
+    fn append(&mut self, at: Duration, from: Side, bytes: &[u8], events: &mut Vec<TranscriptEvent>) {
         if bytes.is_empty() {
             return;
         }
@@ -282,7 +282,7 @@ impl Turns {
         }
         let mut rest = bytes;
         while !rest.is_empty() {
-            let turn = self.turn.get_or_insert_with(|| Turn::new(at, from));
+            let turn = self.turn.get_or_insert_with(|| StreamTurn::new(at, from));
             let end = turn.end_in(rest);
             let (said, behind) = rest.split_at(end.unwrap_or(rest.len()));
             turn.said.extend_from_slice(said);
@@ -293,13 +293,13 @@ impl Turns {
         }
     }
 
-    fn finish(&mut self, events: &mut Vec<Event>) {
+    fn finish(&mut self, events: &mut Vec<TranscriptEvent>) {
         if let Some(turn) = self.turn.take() {
-            events.extend(self.redacted(vec![turn.event(self.session)]));
+            events.extend(self.redact(vec![turn.into_event(self.session)]));
         }
     }
 
-    fn redacted(&mut self, mut events: Vec<Event>) -> Vec<Event> {
+    fn redact(&mut self, mut events: Vec<TranscriptEvent>) -> Vec<TranscriptEvent> {
         for event in &mut events {
             let known = self.redactor.scan().secrets().len();
             self.redactor.learn(event);
@@ -312,7 +312,7 @@ impl Turns {
 
 /// The bytes that one side has sent in the current turn.
 #[derive(Debug)]
-struct Turn {
+struct StreamTurn {
     at: Duration,
     from: Side,
     said: Vec<u8>,
@@ -320,7 +320,7 @@ struct Turn {
     masked: Vec<Range<usize>>,
 }
 
-impl Turn {
+impl StreamTurn {
     fn new(at: Duration, from: Side) -> Self {
         Self { at, from, said: Vec::new(), masked: Vec::new() }
     }
@@ -336,18 +336,18 @@ impl Turn {
         lengths.position(|(length, byte)| is_over(length, *byte)).map(|last| last + 1)
     }
 
-    fn event(self, session: u32) -> Event {
+    fn into_event(self, session: u32) -> TranscriptEvent {
         let Self { at, from, said, masked } = self;
         let body = match String::from_utf8(said) {
-            Ok(text) => Body::Text(text),
+            Ok(text) => MessageBody::Text(text),
             Err(error) => {
-                let mut bytes = Bytes::from(error.into_bytes());
+                let mut bytes = RecordedBytes::from(error.into_bytes());
                 for range in masked {
                     bytes.mask(range);
                 }
-                Body::Hex(bytes)
+                MessageBody::Hex(bytes)
             }
         };
-        Event::new(at, session, Kind::Say { from, body })
+        TranscriptEvent::new(at, session, EventKind::Say { from, body })
     }
 }

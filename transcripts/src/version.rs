@@ -9,14 +9,14 @@ use std::str::FromStr;
 /// changes the meaning of existing ones. So a reader keeps the unknown parts of a newer minor version and
 /// refuses another major version, and a writer refuses any version that is newer than its own.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
-pub struct Version {
+pub struct FormatVersion {
     /// Breaking changes.
     pub major: u16,
     /// Additions.
     pub minor: u16,
 }
 
-impl Version {
+impl FormatVersion {
     /// The version that this crate writes.
     pub const CURRENT: Self = Self { major: 1, minor: 0 };
 
@@ -31,13 +31,13 @@ impl Version {
     }
 }
 
-impl fmt::Display for Version {
+impl fmt::Display for FormatVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}", self.major, self.minor)
     }
 }
 
-impl FromStr for Version {
+impl FromStr for FormatVersion {
     type Err = ();
 
     /// Parses two decimal numbers with a dot between them. Signs and leading zeros are refused.
@@ -65,7 +65,7 @@ mod tests {
             ("0.9", false, false),
             ("2.0", false, false),
         ] {
-            let version: Version = text.parse().unwrap();
+            let version: FormatVersion = text.parse().unwrap();
             assert_eq!((version.is_readable(), version.is_writable()), (readable, writable), "{text}");
             assert_eq!(version.to_string(), text);
         }
@@ -74,7 +74,7 @@ mod tests {
     #[test]
     fn what_is_no_version() {
         for text in ["", "1", "1.", ".1", "1.0.0", "+1.0", "01.0", "1.00", "1.65536", "1.x", " 1.0"] {
-            assert!(text.parse::<Version>().is_err(), "{text:?}");
+            assert!(text.parse::<FormatVersion>().is_err(), "{text:?}");
         }
     }
 }

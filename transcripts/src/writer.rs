@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use fencelab_base::input::LINE_BYTES_MAX;
 
-use crate::scan::Scan;
-use crate::{Error, Event, Header, encode};
+use crate::scan::SecretScan;
+use crate::{Error, TranscriptEvent, TranscriptHeader, encode};
 
 /// A writer of a transcript while it is recorded. It flushes each event, so a killed program loses at most
 /// the current one.
@@ -14,28 +14,28 @@ use crate::{Error, Event, Header, encode};
 /// It refuses an event that would not be read back unchanged, or that holds a secret of its [`Scan`].
 pub struct Writer<W> {
     to: W,
-    scan: Scan,
+    scan: SecretScan,
 }
 
 impl<W: Write> Writer<W> {
     /// Writes the header.
     ///
     /// # Errors
-    /// The header's version is newer than [`Version::CURRENT`](crate::Version::CURRENT), or the
+    /// The header's version is newer than [`FormatVersion::CURRENT`](crate::FormatVersion::CURRENT), or the
     /// header cannot be written.
-    pub fn new(to: W, header: &Header) -> Result<Self, Error> {
-        Self::guarded(to, header, Scan::default())
+    pub fn new(to: W, header: &TranscriptHeader) -> Result<Self, Error> {
+        Self::guarded(to, header, SecretScan::default())
     }
 
     /// Writes the header. Anything that holds a secret of `scan` will be refused.
     ///
     /// # Errors
     /// As [`Writer::new`], or the header holds a secret.
-    pub fn guarded(to: W, header: &Header, scan: Scan) -> Result<Self, Error> {
+    pub fn guarded(to: W, header: &TranscriptHeader, scan: SecretScan) -> Result<Self, Error> {
         if !header.version.is_writable() {
             return Err(Error::NewerVersion { version: header.version });
         }
-        if let Some(error) = Scan::error(scan.header(header)) {
+        if let Some(error) = SecretScan::error(scan.header(header)) {
             return Err(error);
         }
         let mut writer = Self { to, scan };
@@ -48,7 +48,7 @@ impl<W: Write> Writer<W> {
     ///
     /// # Errors
     /// The event could not be read back the same, holds a secret, or cannot be written.
-    pub fn write(&mut self, event: &Event) -> Result<(), Error> {
+    pub fn write(&mut self, event: &TranscriptEvent) -> Result<(), Error> {
         self.add(event)?;
         self.flush()
     }
@@ -57,11 +57,11 @@ impl<W: Write> Writer<W> {
     ///
     /// # Errors
     /// As [`Writer::write`].
-    pub fn add(&mut self, event: &Event) -> Result<(), Error> {
+    pub fn add(&mut self, event: &TranscriptEvent) -> Result<(), Error> {
         if let Some(what) = encode::problem(event) {
             return Err(Error::Unwritable { what });
         }
-        if let Some(error) = Scan::error(self.scan.event(event)) {
+        if let Some(error) = SecretScan::error(self.scan.event(event)) {
             return Err(error);
         }
         let line = encode::event(event);

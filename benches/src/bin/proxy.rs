@@ -13,7 +13,7 @@ use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, USER, median, peer};
 use fencelab_peers::{IpmiSim, Power, Setup};
 use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter, link};
-use fencelab_transcript::{DeviceIdentity, Header};
+use fencelab_transcript::{DeviceIdentity, TranscriptHeader};
 use fencelab_wire::ipmi::client::Interface;
 use fencelab_wire::ipmi::tap::IpmiCredential;
 
@@ -85,7 +85,7 @@ fn measure_routes(
 }
 
 fn tape(folder: &Path, link: &DeviceLink) -> Result<RedactingWriter> {
-    let header = Header::new(DeviceIdentity::new("bench", "bench"), link.info(None));
+    let header = TranscriptHeader::new(DeviceIdentity::new("bench", "bench"), link.info(None));
     Ok(RedactingWriter::create(&folder.join("recorded.jsonl"), header, link.secrets().clone())?)
 }
 

@@ -6,7 +6,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::{Event, Kind, Map, Mark, Transcript};
+use fencelab_transcript::{ActionMark, EventKind, Map, Transcript, TranscriptEvent};
 
 use fencelab_devices::Power;
 
@@ -114,10 +114,10 @@ pub(crate) fn acts(name: &Arc<str>, transcript: &Transcript) -> Vec<AgentAction>
     // The open actions, by the action and the plug that an end mark names.
     let mut open: HashMap<(&str, Option<&str>), Vec<usize>> = HashMap::new();
     for (index, event) in transcript.events.iter().enumerate() {
-        let Event { kind: Kind::Mark(mark), .. } = event else { continue };
+        let TranscriptEvent { kind: EventKind::Mark(mark), .. } = event else { continue };
         let line = index + 2;
         let place = EvidenceLine { file: Arc::clone(name), line };
-        if mark.phase == Mark::BEGIN {
+        if mark.phase == ActionMark::BEGIN {
             let Some(action) = &mark.action else { continue };
             open.entry((action.as_str(), mark.plug.as_deref())).or_default().push(acts.len());
             acts.push(AgentAction {
@@ -130,7 +130,7 @@ pub(crate) fn acts(name: &Arc<str>, transcript: &Transcript) -> Vec<AgentAction>
                 after: Vec::new(),
                 place,
             });
-        } else if mark.phase == Mark::END {
+        } else if mark.phase == ActionMark::END {
             // An end belongs to the last open begin of the same action and plug (FORMAT.md, 4).
             let Some(action) = &mark.action else { continue };
             let begun = open.get_mut(&(action.as_str(), mark.plug.as_deref())).and_then(Vec::pop);

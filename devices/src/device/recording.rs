@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::Secret;
-use fencelab_transcript::turns::Turns;
-use fencelab_transcript::{Bytes, Event, Side};
+use fencelab_transcript::turns::TurnBuilder;
+use fencelab_transcript::{RecordedBytes, Side, TranscriptEvent};
 use fencelab_wire::tap::{Direction, Tap, TapEvent};
 
 use crate::device::DeviceOutput;
@@ -24,7 +24,7 @@ const EVENT_LIMIT: usize = 1 << 20;
 pub(super) struct TrafficRecorder {
     listeners: Vec<ActiveListener>,
     sessions: SessionNumbers,
-    events: Vec<Event>,
+    events: Vec<TranscriptEvent>,
 }
 
 /// The running listener of one endpoint.
@@ -68,7 +68,7 @@ impl TrafficRecorder {
             let session = self.sessions.number(face, number);
             let mut details = fencelab_transcript::Map::new();
             details.extend(user.map(|user| ("user".to_owned(), user.into())));
-            self.events.push(Event::open(at, session, details));
+            self.events.push(TranscriptEvent::open(at, session, details));
         }
     }
 
@@ -118,7 +118,7 @@ impl TrafficRecorder {
         }
     }
 
-    fn keep(&mut self, face: usize, events: Vec<Event>) {
+    fn keep(&mut self, face: usize, events: Vec<TranscriptEvent>) {
         for mut event in events {
             event.session = self.sessions.number(face, event.session);
             self.events.push(event);
@@ -131,19 +131,24 @@ impl TrafficRecorder {
         for seen in tap.observe(direction, bytes) {
             let event = match seen {
                 TapEvent::Open { session, details } => {
-                    Event::open(at, self.sessions.number(face, session), details)
+                    TranscriptEvent::open(at, self.sessions.number(face, session), details)
                 }
                 TapEvent::Say { session, from_device, protocol, value, .. } => {
                     let session = self.sessions.number(face, session);
-                    Event::say_object(at, session, side(from_device), protocol, value)
+                    TranscriptEvent::say_object(at, session, side(from_device), protocol, value)
                 }
                 TapEvent::Opaque { session, from_device, bytes, why } => {
                     let session = self.sessions.number(face, session);
-                    Event::say_hex(at, session, side(from_device), Bytes::from(bytes.as_slice()))
-                        .with("why", why)
+                    TranscriptEvent::say_hex(
+                        at,
+                        session,
+                        side(from_device),
+                        RecordedBytes::from(bytes.as_slice()),
+                    )
+                    .with("why", why)
                 }
                 TapEvent::Close { session, by_device } => {
-                    Event::close(at, self.sessions.number(face, session), side(by_device))
+                    TranscriptEvent::close(at, self.sessions.number(face, session), side(by_device))
                 }
             };
             self.events.push(event);
@@ -151,8 +156,8 @@ impl TrafficRecorder {
     }
 
     /// Returns the events since the last call, including the turns that are not finished.
-    pub(super) fn take(&mut self) -> Vec<Event> {
-        let (mut events, secrets) = self.take_with(Turns::flush);
+    pub(super) fn take(&mut self) -> Vec<TranscriptEvent> {
+        let (mut events, secrets) = self.take_with(TurnBuilder::flush);
         if !secrets.is_empty() {
             // A stream masks a secret only from the point where it is named.
             let mut redactor = Redactor::default();
@@ -166,7 +171,10 @@ impl TrafficRecorder {
 
     /// Returns the events since the last call, and the secrets that appeared in them. `end` ends the open
     /// turns.
-    pub(super) fn take_with(&mut self, end: fn(&mut Turns) -> Vec<Event>) -> (Vec<Event>, Vec<Secret>) {
+    pub(super) fn take_with(
+        &mut self,
+        end: fn(&mut TurnBuilder) -> Vec<TranscriptEvent>,
+    ) -> (Vec<TranscriptEvent>, Vec<Secret>) {
         let mut secrets = Vec::new();
         for face in 0..self.listeners.len() {
             if let Some(ActiveListener::Streams(streams)) = self.listeners.get_mut(face) {

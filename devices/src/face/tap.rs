@@ -1,7 +1,7 @@
 //! Describes how the traffic of an endpoint is recorded.
 
 use fencelab_transcript::redact::Redactor;
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::SecretScan;
 use fencelab_wire::tap::Tap;
 
 use crate::credentials::Credentials;
@@ -26,14 +26,14 @@ impl TrafficListener {
     /// Returns a listener to streams that masks the lab's password.
     #[must_use]
     pub fn for_streams(telnet: bool, credentials: &Credentials) -> Self {
-        let scan = Scan::new().with("password", &credentials.password);
+        let scan = SecretScan::new().with("password", &credentials.password);
         Self::Streams { telnet, http: false, redactor: Redactor::new(scan) }
     }
 
     /// Returns a listener to HTTP, which unpacks messages and masks them whole.
     #[must_use]
     pub fn for_http(credentials: &Credentials) -> Self {
-        let scan = Scan::new().with("password", &credentials.password);
+        let scan = SecretScan::new().with("password", &credentials.password);
         Self::Streams { telnet: false, http: true, redactor: Redactor::new(scan) }
     }
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::Event;
+use fencelab_transcript::TranscriptEvent;
 use fencelab_wire::serial::Line;
 
 use crate::credentials::{Credentials, DeviceLogin};
@@ -104,7 +104,7 @@ impl FaceSpec for ConsoleFace {
         self.console.states.iter().map(|look| &look.state).collect()
     }
 
-    fn claims(&self, _plant: &PlantSpec, dialogue: &[Event]) -> Vec<PowerClaim> {
+    fn claims(&self, _plant: &PlantSpec, dialogue: &[TranscriptEvent]) -> Vec<PowerClaim> {
         crate::spec::claims::stream_claims(dialogue)
     }
 

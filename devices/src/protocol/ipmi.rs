@@ -15,7 +15,7 @@ pub(crate) mod written;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::Event;
+use fencelab_transcript::TranscriptEvent;
 
 use crate::credentials::{Credentials, DeviceLogin};
 use crate::error::Error;
@@ -73,7 +73,7 @@ impl FaceSpec for IpmiFace {
         self.states.iter().map(|look| &look.state).collect()
     }
 
-    fn claims(&self, plant: &PlantSpec, dialogue: &[Event]) -> Vec<PowerClaim> {
+    fn claims(&self, plant: &PlantSpec, dialogue: &[TranscriptEvent]) -> Vec<PowerClaim> {
         claims::extract_claims(self, &plant.plugs, dialogue)
     }
 

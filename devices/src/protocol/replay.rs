@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use fencelab_transcript::{Kind, Transcript};
+use fencelab_transcript::{EventKind, Transcript};
 use fencelab_wire::serial::Line;
 
 use crate::credentials::Credentials;
@@ -74,7 +74,7 @@ impl FaceSpec for ReplayFace {
     fn line(&self) -> Option<Line> {
         self.carrier().filter(|carrier| carrier.is_line())?;
         let opens = self.transcript.events.iter().filter_map(|event| match &event.kind {
-            Kind::Open(details) => details.get("line")?.as_str()?.parse().ok(),
+            EventKind::Open(details) => details.get("line")?.as_str()?.parse().ok(),
             _ => None,
         });
         Some(opens.into_iter().next().unwrap_or_default())

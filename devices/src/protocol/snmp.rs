@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::Event;
+use fencelab_transcript::TranscriptEvent;
 use fencelab_wire::snmp::Version;
 
 use crate::credentials::{Credentials, DeviceLogin};
@@ -81,7 +81,7 @@ impl FaceSpec for SnmpFace {
         self.states.iter().map(|look| &look.state).collect()
     }
 
-    fn claims(&self, plant: &PlantSpec, dialogue: &[Event]) -> Vec<PowerClaim> {
+    fn claims(&self, plant: &PlantSpec, dialogue: &[TranscriptEvent]) -> Vec<PowerClaim> {
         claims::extract_claims(self, &plant.plugs, dialogue)
     }
 

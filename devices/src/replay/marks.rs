@@ -1,7 +1,7 @@
 //! Reads from the marks of a transcript which plugs exist, their initial power, and the power that each
 //! action leads to.
 
-use fencelab_transcript::{Map, Mark};
+use fencelab_transcript::{ActionMark, Map};
 use serde_json::Value;
 
 use crate::plant::Power;
@@ -17,8 +17,8 @@ pub struct MarkedPlugs {
 
 impl MarkedPlugs {
     /// Takes the next mark.
-    pub(crate) fn take(&mut self, mark: &Mark) {
-        if mark.phase == Mark::NOTE {
+    pub(crate) fn take(&mut self, mark: &ActionMark) {
+        if mark.phase == ActionMark::NOTE {
             return;
         }
         self.running = None;
@@ -29,7 +29,7 @@ impl MarkedPlugs {
             _ => None,
         };
         let action = mark.action.as_deref().unwrap_or_default();
-        let begins = mark.phase == Mark::BEGIN;
+        let begins = mark.phase == ActionMark::BEGIN;
         let told = match (action, mark.exit) {
             _ if begins => state(&mark.before),
             // The end of an action shows the initial state only if nothing can have been switched before.

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use fencelab_transcript::{Body, Event, Kind, Side};
+use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
 
 use crate::plant::Power;
 use crate::rule::{StateMeaning, WireState};
@@ -50,11 +50,11 @@ impl<K: PartialEq> AnsweredRequests<K> {
 
 /// Returns the message bodies of one protocol in a dialogue.
 pub(crate) fn bodies<'a>(
-    dialogue: &'a [Event],
+    dialogue: &'a [TranscriptEvent],
     wanted: &'a str,
-) -> impl Iterator<Item = (&'a Event, &'a Side, &'a serde_json::Value)> {
+) -> impl Iterator<Item = (&'a TranscriptEvent, &'a Side, &'a serde_json::Value)> {
     dialogue.iter().filter_map(move |event| match &event.kind {
-        Kind::Say { from, body: Body::Object { protocol, value } } if protocol == wanted => {
+        EventKind::Say { from, body: MessageBody::Object { protocol, value } } if protocol == wanted => {
             Some((event, from, value))
         }
         _ => None,
@@ -74,8 +74,8 @@ pub(crate) const AGAIN: &str = "again";
 
 /// Returns the states that a device reported over streams, in answers that arrived intact. The device notes
 /// them in the events itself, because only it knows which word is about which plug.
-pub(crate) fn stream_claims(dialogue: &[Event]) -> Vec<PowerClaim> {
-    let of_event = |event: &Event| {
+pub(crate) fn stream_claims(dialogue: &[TranscriptEvent]) -> Vec<PowerClaim> {
+    let of_event = |event: &TranscriptEvent| {
         let tells = event.extra.get(TELLS)?.as_object()?.clone();
         let again = event.extra.contains_key(AGAIN);
         let claim = |(plug, power): (String, serde_json::Value)| {

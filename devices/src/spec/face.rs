@@ -6,7 +6,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::Event;
+use fencelab_transcript::TranscriptEvent;
 use fencelab_wire::serial::Line;
 
 use crate::credentials::{Credentials, DeviceLogin};
@@ -124,7 +124,7 @@ pub trait FaceSpec: Any + Debug + Send + Sync {
     }
 
     /// Returns the plug states that the endpoint reported in a dialogue, in order.
-    fn claims(&self, _plant: &PlantSpec, dialogue: &[Event]) -> Vec<PowerClaim> {
+    fn claims(&self, _plant: &PlantSpec, dialogue: &[TranscriptEvent]) -> Vec<PowerClaim> {
         super::claims::stream_claims(dialogue)
     }
 

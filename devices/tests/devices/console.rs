@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use fencelab_devices::{ConsoleCarrier, Credentials, Device, DeviceSpec, Fault, Power, ReportedPower};
 use fencelab_serve::BoundEndpoint;
-use fencelab_transcript::{Body, Kind, Side};
+use fencelab_transcript::{EventKind, MessageBody, Side};
 use proptest::prelude::*;
 use terminal::{TestTerminal, peer, s};
 
@@ -353,7 +353,7 @@ fn a_password_among_bytes_that_are_no_text_is_not_recorded_either() {
     terminal.take_output();
     let events = terminal.device.take_events();
     let bytes = events.iter().find_map(|event| match &event.kind {
-        Kind::Say { from: Side::Agent, body: Body::Hex(bytes) } => Some(bytes),
+        EventKind::Say { from: Side::Agent, body: MessageBody::Hex(bytes) } => Some(bytes),
         _ => None,
     });
     let bytes = bytes.expect("these bytes are no text");

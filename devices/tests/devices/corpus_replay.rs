@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, corpus};
-use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use fencelab_wire::ipmi::{self, LanMessage, Request, Response};
 use support::{IpmiBench, LAN, LANPLUS};
 
@@ -21,7 +21,9 @@ struct SessionExchanges {
 fn sessions(transcript: &Transcript) -> Vec<SessionExchanges> {
     let mut all: Vec<SessionExchanges> = Vec::new();
     for event in &transcript.events {
-        let Kind::Say { from, body: Body::Object { protocol, value } } = &event.kind else { continue };
+        let EventKind::Say { from, body: MessageBody::Object { protocol, value } } = &event.kind else {
+            continue;
+        };
         if event.session == 0 {
             continue;
         }

@@ -2,7 +2,7 @@
 
 use crate::learn::tape::{RecordedPdu, RecordingBuilder};
 use fencelab_learn::{LearnOptions, NamedTranscript, learn};
-use fencelab_transcript::{Body, Event, Kind};
+use fencelab_transcript::{EventKind, MessageBody, TranscriptEvent};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -36,13 +36,13 @@ fn harm() -> impl Strategy<Value = EventDamage> {
     ]
 }
 
-fn apply_damage(events: &mut Vec<Event>, at: usize, harm: EventDamage) {
+fn apply_damage(events: &mut Vec<TranscriptEvent>, at: usize, harm: EventDamage) {
     if events.is_empty() {
         return;
     }
     let at = at % events.len();
     let mut vars = |change: &dyn Fn(&mut serde_json::Value)| {
-        if let Kind::Say { body: Body::Object { value, .. }, .. } = &mut events[at].kind {
+        if let EventKind::Say { body: MessageBody::Object { value, .. }, .. } = &mut events[at].kind {
             change(value);
         }
     };
@@ -68,17 +68,17 @@ fn apply_damage(events: &mut Vec<Event>, at: usize, harm: EventDamage) {
         }),
         EventDamage::Kind(kind) => vars(&|value| value["pdu"] = kind.into()),
         EventDamage::Exit(exit) => {
-            if let Kind::Mark(mark) = &mut events[at].kind {
+            if let EventKind::Mark(mark) = &mut events[at].kind {
                 mark.exit = Some(exit);
             }
         }
         EventDamage::Plug(plug) => {
-            if let Kind::Mark(mark) = &mut events[at].kind {
+            if let EventKind::Mark(mark) = &mut events[at].kind {
                 mark.plug = Some(plug.to_owned());
             }
         }
         EventDamage::Action(action) => {
-            if let Kind::Mark(mark) = &mut events[at].kind {
+            if let EventKind::Mark(mark) = &mut events[at].kind {
                 mark.action = Some(action.to_owned());
             }
         }

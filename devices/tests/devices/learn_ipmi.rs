@@ -4,7 +4,7 @@ use std::path::Path;
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
 use fencelab_learn::{Certainty, LearnError, LearnOptions, LearnedDevice, NamedTranscript, check, learn};
-use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Transcript};
+use fencelab_transcript::{DeviceIdentity, LinkInfo, Transcript, TranscriptHeader};
 use support::{IpmiBench, LAN, LANPLUS, ms};
 
 use crate::support;
@@ -29,7 +29,8 @@ fn corpus(device: &str) -> Vec<NamedTranscript> {
 
 /// Returns the traffic of a device as a transcript.
 fn tape(bench: &mut IpmiBench) -> NamedTranscript {
-    let header = Header::new(DeviceIdentity::new("unknown", "unknown"), LinkInfo::new("ipmi", "udp", 623));
+    let header =
+        TranscriptHeader::new(DeviceIdentity::new("unknown", "unknown"), LinkInfo::new("ipmi", "udp", 623));
     let transcript = Transcript { header, events: bench.device.take_events() };
     NamedTranscript { name: "bmc.jsonl".to_owned(), transcript }
 }

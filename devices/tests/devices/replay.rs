@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
-use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Transcript};
+use fencelab_transcript::{DeviceIdentity, LinkInfo, Transcript, TranscriptHeader};
 use support::{IpmiBench, LAN, LANPLUS, ms, toml};
 
 use crate::support;
@@ -23,7 +23,7 @@ fn recorded() -> Transcript {
         assert!(bench.status().is_some());
         bench.close();
     }
-    let header = Header::new(DeviceIdentity::new("ACME", "BMC"), LinkInfo::new("ipmi", "udp", 623));
+    let header = TranscriptHeader::new(DeviceIdentity::new("ACME", "BMC"), LinkInfo::new("ipmi", "udp", 623));
     let transcript = Transcript { header, events: bench.device.take_events() };
     let text = transcript.canonical();
     assert!(!text.contains("fencelab\""), "the password is in no event");
@@ -90,7 +90,7 @@ fn recorded_timing_is_kept_on_request() {
     for event in &mut transcript.events {
         if matches!(
             &event.kind,
-            fencelab_transcript::Kind::Say { from: fencelab_transcript::Side::Device, .. }
+            fencelab_transcript::EventKind::Say { from: fencelab_transcript::Side::Device, .. }
         ) {
             event.at += ms(70);
         }
@@ -113,8 +113,9 @@ fn a_folder_of_a_transcript_and_a_few_lines_is_a_device() {
     let mut transcript = recorded();
     // Only the recording can know this byte of the device id.
     for event in &mut transcript.events {
-        if let fencelab_transcript::Kind::Say {
-            body: fencelab_transcript::Body::Object { value, .. }, ..
+        if let fencelab_transcript::EventKind::Say {
+            body: fencelab_transcript::MessageBody::Object { value, .. },
+            ..
         } = &mut event.kind
             && value.get("netfn") == Some(&7.into())
             && value.get("cmd") == Some(&1.into())

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power};
 use fencelab_learn::{LearnOptions, NamedTranscript, learn};
-use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Side, Transcript};
+use fencelab_transcript::{
+    ActionMark, DeviceIdentity, LinkInfo, Side, Transcript, TranscriptEvent, TranscriptHeader,
+};
 use proptest::prelude::*;
 
 /// Two sessions: an off by the user `apc` with a status before and after, and a wrong password. Line 1 is the
@@ -279,22 +281,23 @@ fn anything() -> impl Strategy<Value = Transcript> {
     let event = prop_oneof![
         2 => (action, prop::sample::select(&["1", "12", "ä", ""][..]), -1..3).prop_map(|(action, plug, exit)| {
             let plug = Some(plug.to_owned());
-            let mark = if exit < 0 { Mark::begin(action, plug) } else { Mark::end(action, plug, Some(exit)) };
-            Event::mark(Duration::ZERO, 0, mark)
+            let mark = if exit < 0 { ActionMark::begin(action, plug) } else { ActionMark::end(action, plug, Some(exit)) };
+            TranscriptEvent::mark(Duration::ZERO, 0, mark)
         }),
         6 => (any::<bool>(), text).prop_map(|(agent, text)| {
             let side = if agent { Side::Agent } else { Side::Device };
-            Event::say_text(Duration::ZERO, 1, side, text)
+            TranscriptEvent::say_text(Duration::ZERO, 1, side, text)
         }),
         1 => (any::<bool>(), any::<Vec<u8>>()).prop_map(|(agent, bytes)| {
             let side = if agent { Side::Agent } else { Side::Device };
-            Event::say_hex(Duration::ZERO, 1, side, bytes)
+            TranscriptEvent::say_hex(Duration::ZERO, 1, side, bytes)
         }),
     ];
     prop::collection::vec(event, 0..40).prop_map(|said| {
-        let mut events = vec![Event::open(Duration::ZERO, 1, Default::default())];
+        let mut events = vec![TranscriptEvent::open(Duration::ZERO, 1, Default::default())];
         events.extend(said);
-        let header = Header::new(DeviceIdentity::new("ACME", "any"), LinkInfo::new("telnet", "tcp", None));
+        let header =
+            TranscriptHeader::new(DeviceIdentity::new("ACME", "any"), LinkInfo::new("telnet", "tcp", None));
         Transcript { header, events }
     })
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power, corpus};
-use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use fencelab_wire::snmp::manager::{Config, Manager, ManagerProgress};
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, SecurityLevel, User};
 use fencelab_wire::snmp::{Binding, ErrorStatus, Pdu, PduKind, Value, Version, body};
@@ -306,11 +306,11 @@ fn turns(transcript: &Transcript) -> Vec<RecordedTurn> {
     let mut turns = Vec::<RecordedTurn>::new();
     for (index, event) in transcript.events.iter().enumerate() {
         match &event.kind {
-            Kind::Open(details) => {
+            EventKind::Open(details) => {
                 let version = details.get("version").and_then(|version| version.as_str()).unwrap_or_default();
                 versions.push((event.session, version.parse::<Version>().unwrap()));
             }
-            Kind::Say { from, body: Body::Object { protocol, value } } if protocol == "snmp" => {
+            EventKind::Say { from, body: MessageBody::Object { protocol, value } } if protocol == "snmp" => {
                 let (said, _) = body::from_json(value).unwrap();
                 let Some(pdu) = said.pdu() else { continue };
                 match from {

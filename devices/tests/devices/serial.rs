@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fencelab_devices::{Device, DeviceSpec, Fault, Power};
-use fencelab_transcript::{Kind, Side};
+use fencelab_transcript::{EventKind, Side};
 use fencelab_wire::serial::Line;
 use fencelab_wire::telnet::{ComPort, Config, OptionSide as End, Telnet, TelnetOption};
 use proptest::prelude::*;
@@ -165,7 +165,7 @@ fn a_recording_holds_what_was_said_while_somebody_was_there() {
     let events = terminal.device.take_events();
     let told = format!("{events:?}");
     assert!(told.contains("2 is ON") && !told.contains("1 is ON"), "{told}");
-    let closed = |kind: &Kind| matches!(kind, Kind::Close(Side::Agent));
+    let closed = |kind: &EventKind| matches!(kind, EventKind::Close(Side::Agent));
     assert!(events.last().is_some_and(|event| closed(&event.kind)), "{told}");
 }
 

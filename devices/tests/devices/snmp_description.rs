@@ -7,7 +7,7 @@ use fencelab_devices::SnmpFace;
 use fencelab_devices::spec::{DeviceSpec, FaceTransport, StateMeaning};
 use fencelab_devices::{Credentials, Device};
 use fencelab_peers::captures;
-use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Side, Transcript};
+use fencelab_transcript::{DeviceIdentity, LinkInfo, Side, Transcript, TranscriptEvent, TranscriptHeader};
 use fencelab_wire::snmp::{ErrorStatus, Value};
 use proptest::prelude::*;
 use support::*;
@@ -157,8 +157,8 @@ fn recorded_objects_stand_beside_described_ones() {
         ".1.3.6.1.2.1.1.1.0 = STRING: \"later\"\n.1.3.6.1.2.1.1.6.0 = STRING: \"a rack\"\n.1.3.6.1.2.1.1.3.0 = Timeticks: (99) 0:00:00.99\n",
     )
     .unwrap();
-    let header = Header::new(DeviceIdentity::new("ACME", "PDU"), LinkInfo::new("snmp", "udp", 161));
-    let say = |side, value| Event::say_object(ms(0), 1, side, "snmp", value);
+    let header = TranscriptHeader::new(DeviceIdentity::new("ACME", "PDU"), LinkInfo::new("snmp", "udp", 161));
+    let say = |side, value| TranscriptEvent::say_object(ms(0), 1, side, "snmp", value);
     let events = vec![
         say(Side::Agent, serde_json::json!({"pdu": "get", "id": 1, "vars": [["1.3.6.1.2.1.1.5.0"]]})),
         say(
@@ -205,13 +205,15 @@ fn a_recorded_object_can_be_written_if_the_recording_says_so() {
     let folder = tempfile::tempdir().unwrap();
     let walk = format!("{NAME}|4:writecache|value=ap-7\n1.3.6.1.2.1.1.6.0|4|a rack\n");
     std::fs::write(folder.path().join("a.snmprec"), walk).unwrap();
-    let header = Header::new(DeviceIdentity::new("ACME", "AP"), LinkInfo::new("snmp", "udp", 161));
+    let header = TranscriptHeader::new(DeviceIdentity::new("ACME", "AP"), LinkInfo::new("snmp", "udp", 161));
     let details = serde_json::json!({"writable": [NAME]}).as_object().cloned().unwrap();
     let said = serde_json::json!({
         "pdu": "response", "id": 0, "vars": [[NAME, "string", "ap-7"], ["1.3.6.1.2.1.1.6.0", "string", "a rack"]]
     });
-    let events =
-        vec![Event::open(ms(0), 1, details), Event::say_object(ms(0), 1, Side::Device, "snmp", said)];
+    let events = vec![
+        TranscriptEvent::open(ms(0), 1, details),
+        TranscriptEvent::say_object(ms(0), 1, Side::Device, "snmp", said),
+    ];
     Transcript { header, events }.save(&folder.path().join("b.jsonl")).unwrap();
     for file in ["a.snmprec", "b.jsonl"] {
         let text = toml("{ count = 1 }", &format!("answers = [{file:?}]"), "");

@@ -7,7 +7,7 @@ use std::process::{Command, Output, Stdio};
 use fencelab_devices::{Credentials, Device, DeviceSpec, Power, corpus};
 use fencelab_peers::{HANG_LIMIT, SILENCE_LIMIT};
 use fencelab_serve::BoundEndpoint;
-use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Transcript};
+use fencelab_transcript::{DeviceIdentity, LinkInfo, Transcript, TranscriptHeader};
 
 use crate::support;
 
@@ -127,7 +127,8 @@ fn record_and_replay(bench: &ServedBmc, asks: &[(&[&str], &[&str])]) -> Vec<(i32
     let recorded: Vec<(i32, String)> =
         asks.iter().map(|(interface, command)| bench.ipmitool(interface, command)).collect();
     let events = bench.served.with(|device, _| device.take_events());
-    let header = Header::new(DeviceIdentity::new("Generic", "IPMI 2.0"), LinkInfo::new("ipmi", "udp", 623));
+    let header =
+        TranscriptHeader::new(DeviceIdentity::new("Generic", "IPMI 2.0"), LinkInfo::new("ipmi", "udp", 623));
     let spec = DeviceSpec::from_transcript(Transcript { header, events }).unwrap();
     let replay = ServedBmc::from_device(Device::new(spec, &Credentials::default(), 8));
     for _ in 0..2 {

@@ -10,7 +10,9 @@ use std::time::Duration;
 use fencelab_devices::{ConsoleCarrier, Credentials, Device, DeviceSpec, Power, corpus};
 use fencelab_peers::HANG_LIMIT;
 use fencelab_serve::BoundEndpoint;
-use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Transcript};
+use fencelab_transcript::{
+    ActionMark, DeviceIdentity, LinkInfo, Transcript, TranscriptEvent, TranscriptHeader,
+};
 
 /// Runs ClusterLabs' `fence_apc` against a device.
 fn fence_apc(served: &BoundEndpoint, carrier: ConsoleCarrier, action: &str) -> (Option<i32>, String) {
@@ -52,13 +54,15 @@ fn fence_apc_is_taped_and_its_tape_replayed() {
         served.with(|device, _| device.record());
         let recorded = fence_apc(&served, carrier, "off");
         assert_eq!(recorded.0, Some(0), "{}", recorded.1);
-        let mut events = vec![Event::mark(Duration::ZERO, 0, Mark::begin("off", Some("3".to_owned())))];
+        let mut events =
+            vec![TranscriptEvent::mark(Duration::ZERO, 0, ActionMark::begin("off", Some("3".to_owned())))];
         let said = served.with(|device, _| device.take_events());
         let end = said.last().map_or(Duration::ZERO, |event| event.at);
         events.extend(said);
-        events.push(Event::mark(end, 0, Mark::end("off", Some("3".to_owned()), Some(0))));
+        events.push(TranscriptEvent::mark(end, 0, ActionMark::end("off", Some("3".to_owned()), Some(0))));
         let device = DeviceIdentity::new("APC", "test");
-        let header = Header::new(device, LinkInfo::new(carrier.name(), "tcp", Some(carrier.port())));
+        let header =
+            TranscriptHeader::new(device, LinkInfo::new(carrier.name(), "tcp", Some(carrier.port())));
         let tape = Transcript { header, events };
 
         let replay = DeviceSpec::from_transcript(tape.clone()).unwrap();

@@ -19,9 +19,9 @@ use fencelab_devices::{Device, Fault, PowerCommand};
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
 use fencelab_suites::exec::arguments::TargetAddress;
 use fencelab_suites::model::run::DeviceRequest;
-use fencelab_transcript::Event;
+use fencelab_transcript::TranscriptEvent;
 use fencelab_transcript::redact::Redactor;
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::SecretScan;
 
 use crate::inventory::RealDevice;
 use crate::lock;
@@ -79,7 +79,7 @@ pub struct GuardTraffic {
     /// The reason for each request that did not pass.
     pub dropped: Vec<DropReason>,
     /// The dialogue as the agent saw it, without secrets.
-    pub dialogue: Vec<Event>,
+    pub dialogue: Vec<TranscriptEvent>,
     /// Whether the agent has tried to reach the device at all.
     pub was_contacted: bool,
     /// The faults that had no effect.
@@ -157,7 +157,7 @@ impl Guard {
         let mut dialogue = self.device.with(|device, _| device.take_events());
         let mut relay = lock(&self.relay);
         let known =
-            relay.real.login.secrets().fold(Scan::new(), |scan, secret| scan.with("password", secret));
+            relay.real.login.secrets().fold(SecretScan::new(), |scan, secret| scan.with("password", secret));
         Redactor::new(known).clean_all(&mut dialogue);
         GuardTraffic { dialogue, was_contacted, idle_faults, ..std::mem::take(&mut relay.traffic) }
     }
@@ -167,5 +167,5 @@ impl Guard {
 pub(crate) fn mask_secrets(text: &str, device: &RealDevice) -> String {
     let options = crate::protocol::for_device(device).secret_options(device);
     let secrets = device.login.secrets().chain(options.iter().map(|(_, secret)| secret.as_str()));
-    secrets.fold(Scan::new(), |scan, secret| scan.with("password", secret)).mask(text)
+    secrets.fold(SecretScan::new(), |scan, secret| scan.with("password", secret)).mask(text)
 }

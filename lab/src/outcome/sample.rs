@@ -10,7 +10,9 @@ use fencelab_suites::{
     Action, AgentCall, BreachClass, Finding, LoginKind, OptionMode, Report, ReportCell, ReportedState, Suite,
     Verdict,
 };
-use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Side, Transcript};
+use fencelab_transcript::{
+    ActionMark, DeviceIdentity, LinkInfo, Side, Transcript, TranscriptEvent, TranscriptHeader,
+};
 use serde_json::json;
 
 /// Returns a false "off": the device and the agent reported plug 3 as off while it was on. Plug 1 is off, and
@@ -24,12 +26,13 @@ pub(crate) fn finding(plugs: usize) -> Finding {
     let ask = json!({"pdu": "get", "id": 7, "vars": [[object]]});
     let answer = json!({"pdu": "response", "id": 7, "vars": [[object, "integer", 2]]});
     let events = vec![
-        Event::mark(at(0), 0, Mark::begin("off", plug.clone())),
-        Event::say_object(at(1), 1, Side::Agent, "snmp", ask),
-        Event::say_object(at(2), 1, Side::Device, "snmp", answer),
-        Event::mark(at(9), 0, Mark::end("off", plug, Some(0))),
+        TranscriptEvent::mark(at(0), 0, ActionMark::begin("off", plug.clone())),
+        TranscriptEvent::say_object(at(1), 1, Side::Agent, "snmp", ask),
+        TranscriptEvent::say_object(at(2), 1, Side::Device, "snmp", answer),
+        TranscriptEvent::mark(at(9), 0, ActionMark::end("off", plug, Some(0))),
     ];
-    let header = Header::new(DeviceIdentity::new("ACME", "PDU"), LinkInfo::new("snmp", "udp", Some(161)));
+    let header =
+        TranscriptHeader::new(DeviceIdentity::new("ACME", "PDU"), LinkInfo::new("snmp", "udp", Some(161)));
     Finding {
         id: String::from("0badcafe"),
         cause: String::from("C1"),

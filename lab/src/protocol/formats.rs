@@ -20,7 +20,7 @@ use fencelab_recorder::import::fabric::FabricProtocol;
 use fencelab_recorder::import::{self, ImportKind, console, walk};
 use fencelab_recorder::link::{RecordedProtocol, console as link};
 use fencelab_transcript::Transcript;
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::SecretScan;
 
 use crate::exit::{ExitKind, VerbError};
 use crate::identity::IdentityArgs;
@@ -142,7 +142,7 @@ struct LoadedTranscript {
     of: String,
     transcript: Transcript,
     /// The secrets of the logins that were given for it.
-    secrets: Scan,
+    secrets: SecretScan,
 }
 
 /// Returns the transcripts in a file, or `None` if a device folder was made of it.

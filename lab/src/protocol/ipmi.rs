@@ -74,7 +74,7 @@ impl MessageInspector for SessionSetup {
 
     fn user(&self, value: &Value) -> Option<String> {
         PayloadType::from_name(value.get("payload")?.as_str()?).filter(|kind| *kind == PayloadType::Rakp1)?;
-        let data: fencelab_transcript::Bytes = value.get("data")?.as_str()?.parse().ok()?;
+        let data: fencelab_transcript::RecordedBytes = value.get("data")?.as_str()?.parse().ok()?;
         let message = Rakp1::parse(&data.to_lossy())?;
         Some(String::from_utf8_lossy(&message.name).into_owned())
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use fencelab_devices::Power;
 use fencelab_suites::{Action, BreachClass, Finding, ReportedState};
-use fencelab_transcript::{Event, Kind, Mark, Side};
+use fencelab_transcript::{ActionMark, EventKind, Side, TranscriptEvent};
 
 use super::offending_part;
 use crate::dialogue;
@@ -87,21 +87,21 @@ pub(crate) fn lines(finding: &Finding) -> Vec<MarkedLine> {
     lines
 }
 
-fn is_end(event: &Event) -> bool {
-    matches!(&event.kind, Kind::Mark(mark) if mark.phase == Mark::END)
+fn is_end(event: &TranscriptEvent) -> bool {
+    matches!(&event.kind, EventKind::Mark(mark) if mark.phase == ActionMark::END)
 }
 
-fn is_about_power(event: &Event) -> bool {
+fn is_about_power(event: &TranscriptEvent) -> bool {
     message(event).is_none_or(|(protocol, value)| protocol.is_about_power(value))
 }
 
-fn is_answer(event: &Event) -> bool {
-    matches!(event.kind, Kind::Say { from: Side::Device, .. })
+fn is_answer(event: &TranscriptEvent) -> bool {
+    matches!(event.kind, EventKind::Say { from: Side::Device, .. })
 }
 
 /// Marks each answer that is untrue about a requested plug, and each that is faulty or unreadable. If there
 /// is none, it marks the last relevant answer before the agent ended.
-fn mark_answers(finding: &Finding, events: &[Event], end: usize, lines: &mut [MarkedLine]) {
+fn mark_answers(finding: &Finding, events: &[TranscriptEvent], end: usize, lines: &mut [MarkedLine]) {
     let mut last: Option<(u8, usize)> = None;
     let mut marked = false;
     for (index, event) in events.iter().enumerate().take(end).filter(|(_, event)| is_answer(event)) {
@@ -162,7 +162,7 @@ pub(crate) fn is_relevant(finding: &Finding, told: &ReportedState) -> bool {
 }
 
 /// Returns the note that an event carries about itself: which fault changed it, or why it cannot be read.
-fn trouble(event: &Event) -> Option<String> {
+fn trouble(event: &TranscriptEvent) -> Option<String> {
     ["fault", "effect", "why"]
         .into_iter()
         .find_map(|field| event.extra.get(field)?.as_str())
@@ -202,7 +202,7 @@ impl MarkedLine {
         }
     }
 
-    fn mark(&mut self, event: &Event, sign: LineRole, plug: Option<&str>, note: String) {
+    fn mark(&mut self, event: &TranscriptEvent, sign: LineRole, plug: Option<&str>, note: String) {
         self.sign = sign;
         self.offence = Some(offending_part::find(event, &self.words, plug));
         self.note = Some(note);

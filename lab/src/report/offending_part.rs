@@ -2,26 +2,26 @@
 
 use std::ops::Range;
 
-use fencelab_transcript::{Body, Event, Kind};
+use fencelab_transcript::{EventKind, MessageBody, TranscriptEvent};
 use serde_json::Value;
 
 use crate::highlight::{AnswerHighlight, answer_range};
 
 /// Returns the part of an event that is about the plug. `words` is the description of the event.
-pub(super) fn find(event: &Event, words: &str, plug: Option<&str>) -> AnswerHighlight {
+pub(super) fn find(event: &TranscriptEvent, words: &str, plug: Option<&str>) -> AnswerHighlight {
     let whole = || AnswerHighlight { words: answer_range(words), bytes: None };
-    let Kind::Say { body, .. } = &event.kind else { return whole() };
+    let EventKind::Say { body, .. } = &event.kind else { return whole() };
     match body {
-        Body::Object { .. } => crate::protocol::message(event)
+        MessageBody::Object { .. } => crate::protocol::message(event)
             .and_then(|(protocol, value)| protocol.highlight(value, words, plug))
             .unwrap_or_else(whole),
-        Body::Hex(_) => AnswerHighlight { words: unparsed_range(event, words), bytes: None },
-        Body::Text(_) => whole(),
+        MessageBody::Hex(_) => AnswerHighlight { words: unparsed_range(event, words), bytes: None },
+        MessageBody::Text(_) => whole(),
     }
 }
 
 /// Returns the range of an unreadable message's hex digits from the byte at which parsing failed.
-fn unparsed_range(event: &Event, words: &str) -> Range<usize> {
+fn unparsed_range(event: &TranscriptEvent, words: &str) -> Range<usize> {
     let why = event.extra.get("why").and_then(Value::as_str).unwrap_or_default();
     let place = why.strip_prefix("byte ").and_then(|rest| rest.split(':').next()?.parse::<usize>().ok());
     let digits = words.split(' ').nth(2).and_then(|digits| Some((words.find(digits)?, digits.len())));
@@ -44,7 +44,7 @@ mod tests {
     use crate::highlight::split_at_range;
 
     fn offence(protocol: &str, value: Value, plug: &str) -> (String, String) {
-        let event = Event::say_object(Duration::ZERO, 1, Side::Device, protocol, value);
+        let event = TranscriptEvent::say_object(Duration::ZERO, 1, Side::Device, protocol, value);
         let line = crate::dialogue::lines(std::slice::from_ref(&event)).remove(0);
         let offence = find(&event, &line.text, Some(plug));
         let bytes = offence.bytes.unwrap();
@@ -82,7 +82,7 @@ mod tests {
 
     #[test]
     fn bytes_that_nobody_reads_are_marked_from_where_reading_ended() {
-        let event = Event::say_hex(Duration::ZERO, 0, Side::Device, vec![1, 2, 3, 4])
+        let event = TranscriptEvent::say_hex(Duration::ZERO, 0, Side::Device, vec![1, 2, 3, 4])
             .with("why", "byte 2: cut short");
         let line = crate::dialogue::lines(std::slice::from_ref(&event)).remove(0);
         assert_eq!(split_at_range(&line.text, &find(&event, &line.text, None).words).1, "0304");

@@ -8,8 +8,8 @@ use clap::Args;
 use fencelab_base::encoding::to_utf8;
 use fencelab_base::input::InputKind;
 use fencelab_transcript::fmt::canonical;
-use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{Saver, Writer};
+use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::{TranscriptFile, Writer};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::{input, output};
@@ -68,7 +68,7 @@ fn is_canonical(path: &Path) -> Result<bool, VerbError> {
 /// Replaces the file, or the target of a link, as a whole. Its permissions stay.
 fn rewrite(path: &Path) -> Result<(), VerbError> {
     let reader = input::events(path)?;
-    let mut saver = output::check_saved(Saver::new(path, reader.header(), Scan::new()))?;
+    let mut saver = output::check_saved(TranscriptFile::new(path, reader.header(), SecretScan::new()))?;
     for event in reader {
         output::check_saved(saver.write(&event.or_exit(ExitKind::Input)?))?;
     }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use fencelab_transcript::Saver;
+use fencelab_transcript::TranscriptFile;
 
 use crate::exit::{ExitKind, VerbError};
 use crate::output::OutputArgs;
@@ -48,7 +48,9 @@ pub(crate) fn run(mut args: ImportArgs) -> Result<ExitKind, VerbError> {
         return print(&args, imported);
     };
     let paths: Vec<PathBuf> = (0..imported.len()).map(|index| numbered(output, index)).collect();
-    signals::remove_when_interrupted(paths.iter().map(|path| Saver::unfinished(path)).collect())?;
+    signals::remove_when_interrupted(
+        paths.iter().map(|path| TranscriptFile::temporary_path(path)).collect(),
+    )?;
     paths.iter().try_for_each(|path| output::check_writable(path, args.output.force))?;
     for (one, path) in imported.into_iter().zip(&paths) {
         let of = one.of.clone();

@@ -183,13 +183,15 @@ fn report(folder: &Path, learned: &LearnedDevice) -> Result<ExitKind, VerbError>
 
 #[cfg(test)]
 mod tests {
-    use fencelab_transcript::{DeviceIdentity, Header, LinkInfo};
+    use fencelab_transcript::{DeviceIdentity, LinkInfo, TranscriptHeader};
 
     use super::*;
 
     fn recording(name: &str, captured: Option<&str>) -> NamedTranscript {
-        let mut header =
-            Header::new(DeviceIdentity::new("unknown", "unknown"), LinkInfo::new("snmp", "udp", 161));
+        let mut header = TranscriptHeader::new(
+            DeviceIdentity::new("unknown", "unknown"),
+            LinkInfo::new("snmp", "udp", 161),
+        );
         header.captured = captured.map(str::to_owned);
         NamedTranscript {
             name: name.to_owned(),

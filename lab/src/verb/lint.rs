@@ -8,10 +8,10 @@ use clap::Args;
 use fencelab_base::encoding::to_utf8;
 use fencelab_base::input::InputKind;
 use fencelab_devices::DeviceSpec;
-use fencelab_transcript::lint::{self, Rules, Severity};
+use fencelab_transcript::lint::{self, LintSeverity, Rules};
 use fencelab_transcript::redact::is_secret_field;
 use fencelab_transcript::review::MaskingReview;
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::SecretScan;
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::terminal::{harmless_lines, print_notice};
@@ -61,11 +61,11 @@ pub(crate) fn run(args: LintArgs) -> Result<ExitKind, VerbError> {
 }
 
 /// Returns the secrets in the environment, none of which may appear in a file.
-fn environment_secrets() -> Scan {
+fn environment_secrets() -> SecretScan {
     let variables = std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
     variables
         .filter(|(name, _)| name.strip_prefix("FENCELAB_").is_some_and(is_secret_field))
-        .fold(Scan::new(), |scan, (name, secret)| scan.with(name, secret.as_encoded_bytes()))
+        .fold(SecretScan::new(), |scan, (name, secret)| scan.with(name, secret.as_encoded_bytes()))
 }
 
 /// Returns the first bytes of a file as they were saved, and its text.
@@ -130,8 +130,8 @@ impl LintRun {
             lint::read_reviewed(&path.display().to_string(), &mut text, &self.rules, &mut self.review)
         {
             match finding.severity {
-                Severity::Error => self.errors += 1,
-                Severity::Warning => self.warnings += 1,
+                LintSeverity::Error => self.errors += 1,
+                LintSeverity::Warning => self.warnings += 1,
             }
             output::line(harmless_lines(&finding.to_string()))?;
         }

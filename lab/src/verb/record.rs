@@ -11,7 +11,7 @@ use std::sync::Arc;
 use clap::{Args, ValueEnum};
 use fencelab_recorder::run::{CommandIntent, RecordedCommand};
 use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter, tape};
-use fencelab_transcript::{Header, Mark, Speaker};
+use fencelab_transcript::{ActionMark, ClientIdentity, TranscriptHeader};
 use real_device::RecordedDevice;
 use serde_json::{Map, Value, json};
 
@@ -136,12 +136,12 @@ pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
         ready.insert("device".to_owned(), device.to_string().into());
         ready.insert("transcript".to_owned(), path.display().to_string().into());
         if said.action.is_some() {
-            proxy.mark(said.mark(Mark::BEGIN));
+            proxy.mark(said.mark(ActionMark::BEGIN));
         }
         output::line(Value::Object(ready))?;
         runtime.block_on(signals.wait());
         if said.action.is_some() {
-            proxy.mark(said.mark(Mark::END));
+            proxy.mark(said.mark(ActionMark::END));
         }
         (Ok(None), said, Arc::new(proxy))
     } else {
@@ -168,7 +168,12 @@ pub(crate) fn run(args: RecordArgs) -> Result<ExitKind, VerbError> {
 }
 
 /// Starts the recording. The file is created with the first answer of the device.
-fn start(path: &Path, force: bool, header: Header, link: &DeviceLink) -> Result<RedactingWriter, VerbError> {
+fn start(
+    path: &Path,
+    force: bool,
+    header: TranscriptHeader,
+    link: &DeviceLink,
+) -> Result<RedactingWriter, VerbError> {
     let secrets = link.secrets();
     let leak = secrets.header(&header).into_iter().next();
     if let Some(leak) = leak {
@@ -211,10 +216,12 @@ fn run_against(
     Ok((ended, proxy))
 }
 
-fn header(args: &RecordArgs, link: &DeviceLink, port: Option<u16>) -> Header {
-    let speaker =
-        args.command.first().map(|program| Speaker::new(program.rsplit('/').next().unwrap_or(program)));
-    let mut header = Header::new(args.identity.device(), link.info(port));
+fn header(args: &RecordArgs, link: &DeviceLink, port: Option<u16>) -> TranscriptHeader {
+    let speaker = args
+        .command
+        .first()
+        .map(|program| ClientIdentity::new(program.rsplit('/').next().unwrap_or(program)));
+    let mut header = TranscriptHeader::new(args.identity.device(), link.info(port));
     header.speaker = speaker;
     header.captured = Some(tape::captured_now());
     header.by = Some(author_name("record"));

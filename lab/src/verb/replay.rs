@@ -15,7 +15,7 @@ use fencelab_devices::{Device, DeviceSpec};
 use fencelab_recorder::ListenLocation;
 use fencelab_recorder::run::exit_code;
 use fencelab_serve::{BoundEndpoint, DeviceHandle, PtyEndpoint};
-use fencelab_transcript::{Kind, Mark, Transcript};
+use fencelab_transcript::{ActionMark, EventKind, Transcript};
 
 use crate::address;
 use crate::credentials;
@@ -153,7 +153,7 @@ impl RecordedRun {
             .events
             .iter()
             .filter_map(|event| match &event.kind {
-                Kind::Mark(mark) if mark.phase == Mark::END => Some(mark.exit),
+                EventKind::Mark(mark) if mark.phase == ActionMark::END => Some(mark.exit),
                 _ => None,
             })
             .collect();

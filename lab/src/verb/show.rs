@@ -10,7 +10,7 @@ use anyhow::anyhow;
 use clap::Args;
 use fencelab_base::encoding;
 use fencelab_recorder::fabric::Counter;
-use fencelab_transcript::{Header, Reader, Side};
+use fencelab_transcript::{Side, TranscriptHeader, TranscriptReader};
 use serde::de::IgnoredAny;
 
 use crate::dialogue::{self, DialogueLine};
@@ -98,7 +98,7 @@ fn statistics(args: &ShowArgs, pen: TermPainter) -> Result<ExitKind, VerbError> 
     let text =
         File::open(&args.file).and_then(|file| encoding::read(ProgressReader::new(file, &name.to_string())?));
     let text = text.map_err(|error| anyhow!("cannot read {name}: {error}")).or_exit(ExitKind::Input)?;
-    let reader = Reader::new(name.to_string(), text)
+    let reader = TranscriptReader::new(name.to_string(), text)
         .or_exit(ExitKind::Input)
         .map_err(|failure| explain_report(&args.file).unwrap_or(failure))?;
     let mut shown = header(pen, reader.header());
@@ -118,7 +118,7 @@ fn statistics(args: &ShowArgs, pen: TermPainter) -> Result<ExitKind, VerbError> 
     Ok(ExitKind::Success)
 }
 
-fn header(pen: TermPainter, header: &Header) -> String {
+fn header(pen: TermPainter, header: &TranscriptHeader) -> String {
     let device = &header.device;
     let mut text = String::new();
     let mut say = |line: String| {

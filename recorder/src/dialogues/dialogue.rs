@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
 use fencelab_transcript::scan::Secret;
-use fencelab_transcript::turns::Turns;
-use fencelab_transcript::{Event, Map, Mark, Side};
+use fencelab_transcript::turns::TurnBuilder;
+use fencelab_transcript::{ActionMark, Map, Side, TranscriptEvent};
 use fencelab_wire::http;
 use fencelab_wire::telnet::{Listener, TelnetOption};
 use serde_json::Value;
@@ -18,7 +18,7 @@ use crate::link::console::StreamCarrier;
 /// The state of one stream: its unfinished turn, telnet options and echo detection.
 #[derive(Debug)]
 pub(super) struct StreamState {
-    turns: Turns,
+    turns: TurnBuilder,
     telnet: Option<Listener>,
     /// Whether the stream carries HTTP messages instead of lines.
     is_web: bool,
@@ -34,7 +34,7 @@ pub(super) struct StreamState {
 }
 
 impl StreamState {
-    pub(super) fn new(turns: Turns, carrier: &StreamCarrier, at: Duration, details: Map) -> Self {
+    pub(super) fn new(turns: TurnBuilder, carrier: &StreamCarrier, at: Duration, details: Map) -> Self {
         let telnet = matches!(carrier, StreamCarrier::Telnet).then(Listener::default);
         let is_web = matches!(carrier, StreamCarrier::Http | StreamCarrier::Https);
         let turns = if is_web { turns.with_messages(http::unpack_contents) } else { turns };
@@ -55,9 +55,9 @@ impl StreamState {
     }
 
     /// Handles an event of the stream, and returns the transcript events that it completes.
-    pub(super) fn handle_event(&mut self, at: Duration, said: StreamEvent) -> Vec<Event> {
+    pub(super) fn handle_event(&mut self, at: Duration, said: StreamEvent) -> Vec<TranscriptEvent> {
         match said {
-            StreamEvent::Secret(secret) => self.turns.know("password", secret.expose()),
+            StreamEvent::Secret(secret) => self.turns.add_secret("password", secret.expose()),
             StreamEvent::SecretDue => {
                 let events = self.settle();
                 self.turns.expect_secret();
@@ -66,7 +66,7 @@ impl StreamState {
             StreamEvent::Echoes => self.echo.assume_echo(),
             StreamEvent::Lost(side, words) => {
                 let events = words.map(|words| self.note(at, words)).unwrap_or_default();
-                self.turns.lose(side);
+                self.turns.note_gap(side);
                 return events;
             }
             StreamEvent::Note(words) => return self.note(at, words),
@@ -78,18 +78,19 @@ impl StreamState {
     }
 
     /// Ends the turn and adds a note after it.
-    fn note(&mut self, at: Duration, words: String) -> Vec<Event> {
-        let note = Event::mark(at, self.session(), Mark::new(Mark::NOTE)).with("text", words);
+    fn note(&mut self, at: Duration, words: String) -> Vec<TranscriptEvent> {
+        let note =
+            TranscriptEvent::mark(at, self.session(), ActionMark::new(ActionMark::NOTE)).with("text", words);
         let mut events = self.pause();
         events.push(note);
         events
     }
 
     /// Handles bytes of one side, and returns the events that they complete.
-    fn handle_bytes(&mut self, at: Duration, side: Side, bytes: &[u8]) -> Vec<Event> {
+    fn handle_bytes(&mut self, at: Duration, side: Side, bytes: &[u8]) -> Vec<TranscriptEvent> {
         self.heard = at;
         if self.is_web {
-            let events = self.turns.say(at, side, bytes);
+            let events = self.turns.push(at, side, bytes);
             return if events.is_empty() { events } else { self.prepend_open(events) };
         }
         let text = self.telnet.as_mut().map(|telnet| telnet.observe(side == Side::Device, bytes));
@@ -108,7 +109,7 @@ impl StreamState {
             Some(secret) => {
                 let (before, rest) = text.split_at(secret.start);
                 let (secret, behind) = rest.split_at(secret.len());
-                self.turns.know("password", secret);
+                self.turns.add_secret("password", secret);
                 // The masked line differs from the device's echo, so it must bypass the echo detection.
                 let mut steps = self.echo.settle();
                 steps.push(EchoStep::Say(at, side, [before, PLACEHOLDER.as_bytes(), behind].concat()));
@@ -129,11 +130,11 @@ impl StreamState {
     }
 
     /// Applies the steps of the echo detection, and returns the events that they complete.
-    fn apply_steps(&mut self, steps: Vec<EchoStep>) -> Vec<Event> {
+    fn apply_steps(&mut self, steps: Vec<EchoStep>) -> Vec<TranscriptEvent> {
         let mut events = Vec::new();
         for step in steps {
             match step {
-                EchoStep::Say(at, side, bytes) => events.extend(self.turns.say(at, side, &bytes)),
+                EchoStep::Say(at, side, bytes) => events.extend(self.turns.push(at, side, &bytes)),
                 EchoStep::Secret => {
                     self.unechoed += usize::from(!self.turns.awaits_secret());
                     self.turns.expect_secret();
@@ -144,13 +145,13 @@ impl StreamState {
         events
     }
 
-    fn settle(&mut self) -> Vec<Event> {
+    fn settle(&mut self) -> Vec<TranscriptEvent> {
         let steps = self.echo.settle();
         self.apply_steps(steps)
     }
 
     /// Ends the turn after a long silence, without waiting for more echoes.
-    pub(super) fn give_up(&mut self) -> Vec<Event> {
+    pub(super) fn give_up(&mut self) -> Vec<TranscriptEvent> {
         let steps = self.echo.give_up();
         let mut events = self.apply_steps(steps);
         events.extend(self.turns.pause());
@@ -159,7 +160,7 @@ impl StreamState {
     }
 
     /// Ends the turn, unless the rest of a message is still to come.
-    fn pause(&mut self) -> Vec<Event> {
+    fn pause(&mut self) -> Vec<TranscriptEvent> {
         let mut events = self.settle();
         events.extend(self.turns.pause());
         events.extend(unechoed_note(self.heard, self.session(), std::mem::take(&mut self.unechoed)));
@@ -172,7 +173,7 @@ impl StreamState {
     }
 
     /// Returns the unfinished turn as far as it has arrived.
-    pub(super) fn flush(&mut self) -> Vec<Event> {
+    pub(super) fn flush(&mut self) -> Vec<TranscriptEvent> {
         let mut events = self.settle();
         events.extend(self.turns.flush());
         events.extend(unechoed_note(self.heard, self.session(), std::mem::take(&mut self.unechoed)));
@@ -180,7 +181,7 @@ impl StreamState {
     }
 
     /// Puts the `open` event before `events`, if it has not been written yet.
-    fn prepend_open(&mut self, events: Vec<Event>) -> Vec<Event> {
+    fn prepend_open(&mut self, events: Vec<TranscriptEvent>) -> Vec<TranscriptEvent> {
         let Some((at, mut details)) = self.open.take() else { return events };
         if let Some(telnet) = &self.telnet {
             for side in [Side::Agent, Side::Device] {
@@ -191,12 +192,12 @@ impl StreamState {
                 }
             }
         }
-        [Event::open(at, self.turns.session(), details)].into_iter().chain(events).collect()
+        [TranscriptEvent::open(at, self.turns.session(), details)].into_iter().chain(events).collect()
     }
 
     /// Returns the start of the earliest event that is not complete yet.
     pub(super) fn pending_since(&self) -> Option<Duration> {
         let open = self.open.as_ref().map(|(at, _)| *at);
-        open.or_else(|| self.turns.since()).or_else(|| self.echo.pending_since())
+        open.or_else(|| self.turns.turn_start()).or_else(|| self.echo.pending_since())
     }
 }

@@ -10,7 +10,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use fencelab_transcript::turns::Prompts;
-use fencelab_transcript::{Event, Mark, Side};
+use fencelab_transcript::{ActionMark, Side, TranscriptEvent};
 
 use held::HeldBytes;
 use waiting::{COMPARED_MAX, TypedLine, WaitingLines};
@@ -76,7 +76,9 @@ impl DeviceReply {
     /// Returns whether the line before the prompt may have asked for a password.
     fn follows_question(&self) -> bool {
         let mut lines = self.recent.rsplit(|byte| matches!(byte, b'\r' | b'\n')).skip(1);
-        lines.find(|line| !line.trim_ascii().is_empty()).is_some_and(|line| Prompts::new().asks(line))
+        lines
+            .find(|line| !line.trim_ascii().is_empty())
+            .is_some_and(|line| Prompts::new().asks_for_secret(line))
     }
 }
 
@@ -90,15 +92,19 @@ pub(crate) fn device_echoes<'a>(mut said: impl Iterator<Item = (Side, &'a [u8])>
 }
 
 /// Returns the note for the transcript that this number of lines was masked, unless it is zero.
-pub(super) fn unechoed_note(at: Duration, session: u32, count: usize) -> Option<Event> {
-    (count > 0)
-        .then(|| Event::mark(at, session, Mark::new(Mark::NOTE)).with("text", format!("{NOTE}{count}")))
+pub(super) fn unechoed_note(at: Duration, session: u32, count: usize) -> Option<TranscriptEvent> {
+    (count > 0).then(|| {
+        TranscriptEvent::mark(at, session, ActionMark::new(ActionMark::NOTE))
+            .with("text", format!("{NOTE}{count}"))
+    })
 }
 
 /// Returns the warning for the user if lines of a transcript are masked only because the device did not echo them.
 #[must_use]
-pub fn unechoed_warning(events: &[Event]) -> Option<String> {
-    let count = |event: &Event| event.extra.get("text")?.as_str()?.strip_prefix(NOTE)?.parse::<usize>().ok();
+pub fn unechoed_warning(events: &[TranscriptEvent]) -> Option<String> {
+    let count = |event: &TranscriptEvent| {
+        event.extra.get("text")?.as_str()?.strip_prefix(NOTE)?.parse::<usize>().ok()
+    };
     let lines = match events.iter().filter_map(count).sum() {
         0_usize => return None,
         1 => "1 typed line is masked as a password, because the device did not echo it".to_owned(),
@@ -266,7 +272,7 @@ impl EchoDetector {
             if self.typing.is_some() || self.waiting.len() > 0 {
                 append(&mut self.reply.line, part);
                 if let Some(paste) = &mut self.paste {
-                    paste.has_asked |= Prompts::new().asks(&self.reply.line);
+                    paste.has_asked |= Prompts::new().asks_for_secret(&self.reply.line);
                 }
                 self.find_echo(part.ends_with(b"\n"));
                 // One match may be chance. Two, or one and a password prompt, show that the device echoes.

@@ -3,28 +3,28 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
-use fencelab_transcript::Event;
+use fencelab_transcript::TranscriptEvent;
 
 /// A queue of complete events that wait for unfinished events that began earlier.
 #[derive(Debug, Default)]
 pub(super) struct OrderedEvents {
     /// Sorted by time, and then by order of arrival.
-    waiting: BTreeMap<(Duration, u64), Event>,
+    waiting: BTreeMap<(Duration, u64), TranscriptEvent>,
     next: u64,
 }
 
 impl OrderedEvents {
-    pub(super) fn push(&mut self, event: Event) {
+    pub(super) fn push(&mut self, event: TranscriptEvent) {
         self.waiting.insert((event.at, self.next), event);
         self.next += 1;
     }
 
-    pub(super) fn extend(&mut self, events: impl IntoIterator<Item = Event>) {
+    pub(super) fn extend(&mut self, events: impl IntoIterator<Item = TranscriptEvent>) {
         events.into_iter().for_each(|event| self.push(event));
     }
 
     /// Removes and returns the events before `until`, or all events if it is `None`.
-    pub(super) fn take(&mut self, until: Option<Duration>) -> Vec<Event> {
+    pub(super) fn take(&mut self, until: Option<Duration>) -> Vec<TranscriptEvent> {
         let later = until.map_or_else(BTreeMap::new, |until| self.waiting.split_off(&(until, 0)));
         std::mem::replace(&mut self.waiting, later).into_values().collect()
     }

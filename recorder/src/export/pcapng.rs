@@ -12,7 +12,7 @@ use std::io::Write;
 use std::time::Duration;
 
 use etherparse::PacketBuilder;
-use fencelab_transcript::{Body, Event, Header, Kind, Map, Side, Transcript};
+use fencelab_transcript::{EventKind, Map, MessageBody, Side, Transcript, TranscriptEvent, TranscriptHeader};
 use pcap_file::pcapng::PcapNgWriter;
 use pcap_file::pcapng::blocks::enhanced_packet::{EnhancedPacketBlock, EnhancedPacketOption};
 use pcap_file::pcapng::blocks::interface_description::{
@@ -66,7 +66,7 @@ pub fn export(transcript: &Transcript, to: impl Write) -> Result<PcapngExport, E
         return Err(ExportError::Protocol(protocol.clone()));
     };
     let opens = transcript.events.iter().filter_map(|event| match &event.kind {
-        Kind::Open(details) => Some((event.session, details)),
+        EventKind::Open(details) => Some((event.session, details)),
         _ => None,
     });
     let mut exporter = PcapngExporter::new(&transcript.header, protocol, opens.collect(), to)?;
@@ -93,7 +93,7 @@ struct PcapngExporter<'a, W: Write> {
 
 impl<'a, W: Write> PcapngExporter<'a, W> {
     fn new(
-        header: &Header,
+        header: &TranscriptHeader,
         protocol: &'static dyn DatagramProtocol,
         opens: HashMap<u32, &'a Map>,
         to: W,
@@ -132,8 +132,8 @@ impl<'a, W: Write> PcapngExporter<'a, W> {
         })
     }
 
-    fn export_event(&mut self, line: usize, event: &Event) -> Result<(), ExportError> {
-        let Kind::Say { from, body } = &event.kind else {
+    fn export_event(&mut self, line: usize, event: &TranscriptEvent) -> Result<(), ExportError> {
+        let EventKind::Say { from, body } = &event.kind else {
             self.comments.push(event_line(event));
             return Ok(());
         };
@@ -148,24 +148,24 @@ impl<'a, W: Write> PcapngExporter<'a, W> {
     }
 
     /// Returns the UDP payload for the body of an event.
-    fn payload(&self, session: u32, body: &Body) -> Result<Vec<u8>, String> {
+    fn payload(&self, session: u32, body: &MessageBody) -> Result<Vec<u8>, String> {
         match body {
-            Body::Text(text) => Ok(text.as_bytes().into()),
-            Body::Hex(bytes) => Ok(bytes.to_lossy()),
-            Body::Object { protocol, value } => {
+            MessageBody::Text(text) => Ok(text.as_bytes().into()),
+            MessageBody::Hex(bytes) => Ok(bytes.to_lossy()),
+            MessageBody::Object { protocol, value } => {
                 let session = SessionContext { number: session, details: self.opens.get(&session).copied() };
                 self.protocol.datagram(&session, protocol, value)
             }
         }
     }
 
-    fn is_unasked(&self, body: &Body) -> bool {
-        matches!(body, Body::Object { protocol, value } if self.protocol.is_notification(protocol, value))
+    fn is_unasked(&self, body: &MessageBody) -> bool {
+        matches!(body, MessageBody::Object { protocol, value } if self.protocol.is_notification(protocol, value))
     }
 
     fn write_packet(
         &mut self,
-        event: &Event,
+        event: &TranscriptEvent,
         from: Side,
         unasked: bool,
         payload: &[u8],
@@ -221,8 +221,8 @@ fn comment<'a>(text: String) -> EnhancedPacketOption<'a> {
 }
 
 /// Returns an event's line in a transcript.
-fn event_line(event: &Event) -> String {
-    let header = Header::new(Default::default(), Default::default());
+fn event_line(event: &TranscriptEvent) -> String {
+    let header = TranscriptHeader::new(Default::default(), Default::default());
     let text = Transcript { header, events: vec![event.clone()] }.canonical();
     text.lines().nth(1).unwrap_or_default().into()
 }

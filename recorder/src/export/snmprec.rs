@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_transcript::redact::PLACEHOLDER;
-use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use fencelab_wire::snmp::walk::{self, WalkEntry};
 use fencelab_wire::snmp::{self, Oid, PduKind, Value, body};
 
@@ -44,7 +44,9 @@ pub fn export(transcript: &Transcript) -> Result<SnmprecExport, ExportError> {
     let mut warnings = Vec::new();
     let mut orders: BTreeSet<(u32, i32)> = BTreeSet::new();
     for (index, event) in transcript.events.iter().enumerate() {
-        let Kind::Say { from, body: Body::Object { protocol, value } } = &event.kind else { continue };
+        let EventKind::Say { from, body: MessageBody::Object { protocol, value } } = &event.kind else {
+            continue;
+        };
         if protocol != BODY {
             continue;
         }

@@ -3,7 +3,7 @@
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, HashMap};
 
-use fencelab_transcript::{Body, Event, Kind, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Transcript, TranscriptEvent};
 use serde_json::Value;
 
 /// A message that one node sent to all others.
@@ -26,7 +26,7 @@ pub fn load(transcript: &Transcript) -> Vec<LoadMessage> {
 }
 
 /// Returns the [`load`] of events that need not be in memory at the same time.
-pub fn load_of_events(events: impl Iterator<Item = impl Borrow<Event>>) -> Vec<LoadMessage> {
+pub fn load_of_events(events: impl Iterator<Item = impl Borrow<TranscriptEvent>>) -> Vec<LoadMessage> {
     let mut known = DuplicateFilter::default();
     events.filter_map(|event| known.take_if_new(event.borrow())).collect()
 }
@@ -40,8 +40,10 @@ pub(super) struct DuplicateFilter {
 
 impl DuplicateFilter {
     /// Returns the message in an event, unless it has been counted before.
-    pub(super) fn take_if_new(&mut self, event: &Event) -> Option<LoadMessage> {
-        let Kind::Say { body: Body::Object { protocol, value }, .. } = &event.kind else { return None };
+    pub(super) fn take_if_new(&mut self, event: &TranscriptEvent) -> Option<LoadMessage> {
+        let EventKind::Say { body: MessageBody::Object { protocol, value }, .. } = &event.kind else {
+            return None;
+        };
         let number = |field: &str| value.get(field).and_then(Value::as_u64);
         let text = |field: &str| value.get(field).and_then(Value::as_str);
         if protocol != "totem" || text("type") != Some("mcast") || value.get("recovery").is_some() {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use std::time::Duration;
 
-use fencelab_transcript::{Body, Event, Header, Kind, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Transcript, TranscriptEvent, TranscriptHeader};
 use serde_json::Value;
 
 use super::load::DuplicateFilter;
@@ -70,7 +70,7 @@ impl Statistics {
         Some(counter.end())
     }
 
-    fn count(&mut self, event: &Event, protocol: &str, value: &Value, seen: &mut RawMeasurements) {
+    fn count(&mut self, event: &TranscriptEvent, protocol: &str, value: &Value, seen: &mut RawMeasurements) {
         let text = |field: &str| value.get(field).and_then(Value::as_str).unwrap_or_default();
         let number = |field: &str| value.get(field).and_then(Value::as_u64);
         let is = |field: &str| u64::from(value.get(field).is_some());
@@ -119,7 +119,7 @@ impl Statistics {
         *self.kinds.entry(kind).or_default() += 1;
     }
 
-    fn remark(&mut self, event: &Event) {
+    fn remark(&mut self, event: &TranscriptEvent) {
         let text = |field: &str| event.extra.get(field).and_then(Value::as_str);
         let words = text("text").unwrap_or_default();
         if text("membership").is_some() {
@@ -147,7 +147,7 @@ pub struct Counter {
 
 impl Counter {
     /// Creates a counter for a transcript with this header. Returns `None` if it is not cluster traffic.
-    pub fn new(header: &Header) -> Option<Self> {
+    pub fn new(header: &TranscriptHeader) -> Option<Self> {
         let is_known = ["corosync", "infiniband"].contains(&header.link.protocol.as_str());
         is_known.then(|| Self {
             all: Statistics::default(),
@@ -157,13 +157,13 @@ impl Counter {
     }
 
     /// Takes the next event.
-    pub fn take(&mut self, event: &Event) {
+    pub fn take(&mut self, event: &TranscriptEvent) {
         self.all.duration = event.at;
         match &event.kind {
-            Kind::Say { body: Body::Object { protocol, value }, .. } => {
+            EventKind::Say { body: MessageBody::Object { protocol, value }, .. } => {
                 self.all.count(event, protocol, value, &mut self.seen);
             }
-            Kind::Mark(_) => self.all.remark(event),
+            EventKind::Mark(_) => self.all.remark(event),
             _ => {}
         }
         if let Some(message) = self.load.take_if_new(event) {

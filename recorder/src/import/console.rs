@@ -23,7 +23,7 @@ use std::path::PathBuf;
 
 use fencelab_base::encoding::{to_utf8, with_line_feeds};
 use fencelab_base::input::InputKind;
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::turns::Prompts;
 use fencelab_transcript::{DeviceIdentity, Transcript};
 
@@ -92,7 +92,7 @@ pub struct ConsoleOptions {
     /// The device's port, if it is not the usual one. In a packet capture, the port to look for.
     pub port: Option<u16>,
     /// The secrets that must not be written. Input at a password prompt is always masked.
-    pub secrets: Scan,
+    pub secrets: SecretScan,
     /// The prompts that ask for a secret.
     pub prompts: Prompts,
     /// The identity of the device, for the transcript's header.

@@ -20,7 +20,9 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::time::Duration;
 
-use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Transcript};
+use fencelab_transcript::{
+    ActionMark, DeviceIdentity, LinkInfo, Transcript, TranscriptEvent, TranscriptHeader,
+};
 
 use super::frames::CapturedPacket;
 use super::pcap::ImportError;
@@ -136,7 +138,7 @@ fn collect_events(capture: Capture<impl Read + Seek>) -> Result<FabricImport, Im
 /// A capture that has been surveyed and can now be converted event by event, in nearly constant memory.
 pub struct Capture<R> {
     /// The first line of its transcript.
-    pub header: Header,
+    pub header: TranscriptHeader,
     name: String,
     packets: RereadableCapture<R>,
     known: Box<dyn CaptureFacts>,
@@ -148,7 +150,7 @@ pub struct Capture<R> {
 #[expect(clippy::large_enum_variant, reason = "nearly all are events, and only one is there at a time")]
 pub enum CaptureEvent {
     /// The next event of the transcript.
-    Event(Event),
+    Event(TranscriptEvent),
     /// A warning for the user about what could not be read or understood.
     Warning(String),
 }
@@ -177,12 +179,12 @@ impl<R: Read + Seek> Capture<R> {
         let micros = i64::try_from(start.as_micros()).ok();
         let captured = micros.and_then(|micros| jiff::Timestamp::from_microsecond(micros).ok());
         let short = name.rsplit('/').next().unwrap_or(name);
-        let header = Header {
+        let header = TranscriptHeader {
             captured: captured.map(tape::format_captured),
             by: options.by.clone(),
             provenance: Some(format!("imported from {short}")),
             redacted: options.fabric.redacted().iter().copied().map(String::from).collect(),
-            ..Header::new(identity, link)
+            ..TranscriptHeader::new(identity, link)
         };
         Ok(Self { header, name: name.into(), packets, known, left_out })
     }
@@ -260,13 +262,14 @@ impl SkippedPackets {
     }
 
     /// Returns a final note, so that the transcript also records what was skipped.
-    fn note(&self, at: Duration) -> Option<Event> {
+    fn note(&self, at: Duration) -> Option<TranscriptEvent> {
         if self.0.is_empty() {
             return None;
         }
         let counts: serde_json::Map<_, _> =
             self.0.iter().map(|(reason, (count, _))| (reason.clone(), (*count).into())).collect();
-        let note = Event::mark(at, 0, Mark::new(Mark::NOTE)).with("text", self.warnings().join("; "));
+        let note = TranscriptEvent::mark(at, 0, ActionMark::new(ActionMark::NOTE))
+            .with("text", self.warnings().join("; "));
         Some(note.with("left_out", counts))
     }
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use fencelab_base::encoding::decode;
 use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::{MaskingReview, PLACEHOLDER, SecretMasker, audit};
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::SecretScan;
 use serde_json::Value;
 
 /// The root path of every Redfish service.
@@ -53,7 +53,7 @@ pub enum MockupError {
 /// # Errors
 /// The mockup cannot be read, or does not hold exactly one service. A file that is not JSON only causes a
 /// warning.
-pub fn read(path: &Path, secrets: &Scan) -> Result<RedfishMockup, MockupError> {
+pub fn read(path: &Path, secrets: &SecretScan) -> Result<RedfishMockup, MockupError> {
     let mut files = BTreeMap::new();
     let mut mockup = RedfishMockup::default();
     let mut add = |name: &str, bytes: &[u8]| match serde_json::from_str(&decode(bytes).text) {
@@ -102,7 +102,7 @@ fn kind(value: &Value) -> Option<&str> {
 }
 
 /// Masks the secrets of all resources, and checks the result.
-fn mask(resources: &mut BTreeMap<String, Value>, secrets: &Scan) -> Result<MaskingReview, MockupError> {
+fn mask(resources: &mut BTreeMap<String, Value>, secrets: &SecretScan) -> Result<MaskingReview, MockupError> {
     let finder = FieldFinder::new(TextSyntax::Data);
     let mut masker = SecretMasker::default();
     let mut review = MaskingReview::default();
@@ -182,7 +182,7 @@ mod tests {
     const SERVICE: &str = r##"{"@odata.type":"#ServiceRoot.v1_5_0.ServiceRoot","@odata.id":"/redfish/v1/","Systems":{"@odata.id":"/redfish/v1/Systems"}}"##;
 
     fn imported(path: &Path) -> Result<RedfishMockup, MockupError> {
-        read(path, &Scan::new())
+        read(path, &SecretScan::new())
     }
 
     fn write_files(files: &[(&str, &str)]) -> tempfile::TempDir {

@@ -11,7 +11,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use fencelab_transcript::redact::Redactor;
-use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, Transcript};
+use fencelab_transcript::{
+    DeviceIdentity, EventKind, MessageBody, Transcript, TranscriptEvent, TranscriptHeader,
+};
 
 use super::dialogue::{DatagramEntry, DatagramFilter};
 use super::spool::DatagramSpool;
@@ -230,15 +232,20 @@ pub fn survey(
     Ok(CaptureImport { dialogues, warnings, needs_login })
 }
 
-fn header(file: &str, device: SocketAddr, heard: &[DatagramEntry], options: &CaptureOptions) -> Header {
+fn header(
+    file: &str,
+    device: SocketAddr,
+    heard: &[DatagramEntry],
+    options: &CaptureOptions,
+) -> TranscriptHeader {
     let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
     let start =
         heard.first().and_then(|first| jiff::Timestamp::from_microsecond(first.micros.try_into().ok()?).ok());
-    Header {
+    TranscriptHeader {
         captured: start.map(tape::format_captured),
         by: options.by.clone(),
         provenance: Some(format!("imported from {}", file.rsplit('/').next().unwrap_or(file))),
-        ..Header::new(identity, options.link.info(Some(device.port())))
+        ..TranscriptHeader::new(identity, options.link.info(Some(device.port())))
     }
 }
 
@@ -247,7 +254,7 @@ pub struct SpooledDialogue {
     /// The device's address in the capture.
     pub device: SocketAddr,
     /// The first line of its transcript.
-    pub header: Header,
+    pub header: TranscriptHeader,
     heard: Vec<DatagramEntry>,
     spool: Rc<RefCell<DatagramSpool>>,
     datagrams: DatagramSettings,
@@ -263,7 +270,7 @@ impl SpooledDialogue {
     /// The first error of `each`, or the temporary file cannot be read.
     pub fn for_each<E: From<ImportError>>(
         &self,
-        mut each: impl FnMut(Event) -> Result<(), E>,
+        mut each: impl FnMut(TranscriptEvent) -> Result<(), E>,
     ) -> Result<BTreeSet<String>, E> {
         let start = self.heard.first().map_or(0, |first| first.micros);
         let secrets = self.link.secrets();
@@ -297,7 +304,9 @@ impl SpooledDialogue {
     fn inspect(&mut self) -> Result<Vec<String>, ImportError> {
         let mut reasons: BTreeMap<String, usize> = BTreeMap::new();
         let redacted = self.for_each(|event| {
-            if let (Kind::Say { body: Body::Hex(_), .. }, Some(why)) = (&event.kind, event.extra.get("why")) {
+            if let (EventKind::Say { body: MessageBody::Hex(_), .. }, Some(why)) =
+                (&event.kind, event.extra.get("why"))
+            {
                 *reasons.entry(why.as_str().unwrap_or_default().to_owned()).or_default() += 1;
             }
             Ok::<_, ImportError>(())

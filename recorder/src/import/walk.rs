@@ -12,7 +12,10 @@ use fencelab_base::encoding::to_utf8;
 use fencelab_base::input::InputKind;
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::Secret;
-use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, Map, Mark, Side, Transcript};
+use fencelab_transcript::{
+    ActionMark, DeviceIdentity, EventKind, Map, MessageBody, Side, Transcript, TranscriptEvent,
+    TranscriptHeader,
+};
 use fencelab_wire::snmp::body;
 use fencelab_wire::snmp::walk::{self, ParsedWalk, WalkEntry};
 use fencelab_wire::snmp::{Oid, Pdu, PduKind, Value};
@@ -123,8 +126,10 @@ pub fn objects(transcript: &Transcript) -> usize {
     let mut objects = 0;
     for event in &transcript.events {
         match &event.kind {
-            Kind::Mark(mark) if mark.action.as_deref() == Some("walk") => is_walk = mark.phase == Mark::BEGIN,
-            Kind::Say { from: Side::Device, body: Body::Object { protocol, value } }
+            EventKind::Mark(mark) if mark.action.as_deref() == Some("walk") => {
+                is_walk = mark.phase == ActionMark::BEGIN
+            }
+            EventKind::Say { from: Side::Device, body: MessageBody::Object { protocol, value } }
                 if is_walk && protocol == BODY =>
             {
                 objects += value.get("vars").and_then(serde_json::Value::as_array).map_or(0, Vec::len);
@@ -201,7 +206,8 @@ fn import_named(
     }
     let objects = entries.len();
     let mut transcript = transcript(short, entries, &writable, &communities, options);
-    let note = |text| Event::mark(Duration::ZERO, 0, Mark::new(Mark::NOTE)).with("text", text);
+    let note =
+        |text| TranscriptEvent::mark(Duration::ZERO, 0, ActionMark::new(ActionMark::NOTE)).with("text", text);
     let end = transcript.events.pop();
     transcript.events.extend(notes.into_iter().map(note).chain(end));
     Ok(WalkImport { transcript, objects, warnings })
@@ -256,8 +262,10 @@ fn transcript(
     if !writable.is_empty() {
         details.insert("writable".into(), writable.iter().map(ToString::to_string).collect());
     }
-    let mut events =
-        vec![Event::mark(start, 0, Mark::begin("walk", None)), Event::open(start, session, details)];
+    let mut events = vec![
+        TranscriptEvent::mark(start, 0, ActionMark::begin("walk", None)),
+        TranscriptEvent::open(start, session, details),
+    ];
     let mut redacted = false;
     let mut entries = entries.into_iter().peekable();
     while entries.peek().is_some() {
@@ -271,24 +279,24 @@ fn transcript(
         }
         let mut value = body::to_json(&Pdu::new(PduKind::Response, 0, bindings).into(), b"");
         redacted |= !options.link.clean(&mut value).is_empty();
-        let event = Event::say_object(start, session, Side::Device, BODY, value);
+        let event = TranscriptEvent::say_object(start, session, Side::Device, BODY, value);
         redactor.learn(&event);
         events.push(event);
     }
-    for event in events.iter_mut().filter(|event| matches!(event.kind, Kind::Say { .. })) {
+    for event in events.iter_mut().filter(|event| matches!(event.kind, EventKind::Say { .. })) {
         if !redactor.redact(event).is_empty() || !redactor.scan().event(event).is_empty() {
             redacted = true;
             redactor.clean(event);
         }
     }
-    events.push(Event::mark(start, 0, Mark::end("walk", None, None)));
+    events.push(TranscriptEvent::mark(start, 0, ActionMark::end("walk", None, None)));
     let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
     let names = if redacted { SnmpOverUdp.redacted() } else { &[] };
-    let header = Header {
+    let header = TranscriptHeader {
         by: options.by.clone(),
         provenance: Some(format!("a walk, imported from {file}")),
         redacted: names.iter().copied().map(String::from).collect(),
-        ..Header::new(identity, options.link.info(None))
+        ..TranscriptHeader::new(identity, options.link.info(None))
     };
     Transcript { header, events }
 }

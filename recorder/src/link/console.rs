@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::turns::Prompts;
 use fencelab_wire::Secret;
 use fencelab_wire::serial::Line;
@@ -112,9 +112,9 @@ fn link(
 }
 
 /// Returns the secrets of these logins.
-pub(super) fn secrets(logins: &[ConsoleCredential]) -> Scan {
+pub(super) fn secrets(logins: &[ConsoleCredential]) -> SecretScan {
     let passwords = logins.iter().filter_map(|login| login.password.as_ref());
-    passwords.fold(Scan::new(), |scan, password| scan.with("password", password.expose()))
+    passwords.fold(SecretScan::new(), |scan, password| scan.with("password", password.expose()))
 }
 
 impl fmt::Debug for StreamCarrier {

@@ -1,7 +1,7 @@
 //! IPMI over LAN: IPMI 1.5 sessions and RMCP+.
 
-use fencelab_transcript::Bytes;
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::RecordedBytes;
+use fencelab_transcript::scan::SecretScan;
 use fencelab_wire::ipmi::asf::AsfMessage;
 use fencelab_wire::ipmi::tap::{IpmiCredential, Tap};
 use fencelab_wire::ipmi::{LanMessage, rmcpplus, session};
@@ -16,7 +16,7 @@ pub struct IpmiOverLan;
 
 /// Returns a link to a BMC. With the right credentials, encrypted sessions are recorded in plain text.
 pub fn link(credentials: Vec<IpmiCredential>) -> DeviceLink {
-    let secrets = credentials.iter().fold(Scan::new(), |scan, credential| {
+    let secrets = credentials.iter().fold(SecretScan::new(), |scan, credential| {
         let scan = scan.with("password", credential.password.expose());
         match &credential.kg {
             Some(kg) => scan.with("kg", kg.expose()),
@@ -114,7 +114,7 @@ fn encode_setup(value: &Value) -> Result<Vec<u8>, String> {
         |name: &str| value.get(name).and_then(Value::as_str).ok_or_else(|| format!("`{name}` is missing"));
     let name = field("payload")?;
     let kind = rmcpplus::PayloadType::from_name(name).ok_or_else(|| format!("`{name}` is no payload"))?;
-    let data: Bytes = field("data")?.parse().map_err(|error| format!("`data` {error}"))?;
+    let data: RecordedBytes = field("data")?.parse().map_err(|error| format!("`data` {error}"))?;
     Ok(rmcpplus::RmcpPlusPacket::sessionless(kind, &data.to_lossy()).emit())
 }
 

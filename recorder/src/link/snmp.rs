@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use fencelab_transcript::Map;
-use fencelab_transcript::scan::{self, SHORTEST, Scan};
+use fencelab_transcript::scan::{self, SHORTEST, SecretScan};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::tap::{SnmpCredential, Tap};
 use fencelab_wire::snmp::{
@@ -42,7 +42,8 @@ pub struct SnmpOverUdp;
 /// recorded in plain text.
 pub fn link(credentials: Vec<SnmpCredential>) -> DeviceLink {
     let named = named_secrets(&credentials);
-    let secrets = named.iter().fold(Scan::new(), |scan, (name, secret)| scan.with(*name, secret.expose()));
+    let secrets =
+        named.iter().fold(SecretScan::new(), |scan, (name, secret)| scan.with(*name, secret.expose()));
     DeviceLink::from_datagrams(datagrams(credentials), secrets)
 }
 
@@ -248,7 +249,7 @@ impl DatagramProtocol for SnmpOverUdp {
 /// Returns a v3 message of the session's user without any security.
 fn unsecured_message(details: Option<&Map>, body: PduBody, context: Vec<u8>) -> V3Message {
     let text = |name: &str| details.and_then(|details| details.get(name)).and_then(Value::as_str);
-    let engine_id = text("engine").and_then(|hex| hex.parse::<fencelab_transcript::Bytes>().ok());
+    let engine_id = text("engine").and_then(|hex| hex.parse::<fencelab_transcript::RecordedBytes>().ok());
     let engine_id = engine_id.map(|bytes| bytes.to_lossy()).unwrap_or_default();
     let (id, is_request) = match &body {
         PduBody::Pdu(pdu) => (pdu.request_id & i32::MAX, pdu.kind.is_request()),

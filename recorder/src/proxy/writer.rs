@@ -3,7 +3,7 @@
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-use fencelab_transcript::{Event, Kind, Side};
+use fencelab_transcript::{EventKind, Side, TranscriptEvent};
 use fencelab_wire::tap::Direction;
 
 use super::{RecordingSummary, RelayMessage};
@@ -129,7 +129,7 @@ impl EventWriter {
             }
             (RelayMessage::Mark { at, mark }, converter) => {
                 let at = at.duration_since(self.started);
-                let mark = Event::mark(at, 0, *mark);
+                let mark = TranscriptEvent::mark(at, 0, *mark);
                 match converter {
                     TrafficConverter::Datagrams(_) => self.record(mark),
                     TrafficConverter::Streams(dialogues) => {
@@ -151,21 +151,21 @@ impl EventWriter {
         }
     }
 
-    fn record_turns(&mut self, events: Vec<Event>) {
+    fn record_turns(&mut self, events: Vec<TranscriptEvent>) {
         if let TrafficConverter::Streams(dialogues) = &mut self.converter {
             self.tape.add_secrets(&dialogues.take_secrets());
         }
         for event in events {
             match event.kind {
-                Kind::Say { from: Side::Agent, .. } => self.summary.to_device += 1,
-                Kind::Say { from: Side::Device, .. } => self.summary.from_device += 1,
+                EventKind::Say { from: Side::Agent, .. } => self.summary.to_device += 1,
+                EventKind::Say { from: Side::Device, .. } => self.summary.from_device += 1,
                 _ => {}
             }
             self.record(event);
         }
     }
 
-    fn record(&mut self, event: Event) {
+    fn record(&mut self, event: TranscriptEvent) {
         if let Err(error) = self.tape.record(event)
             && self.failed.is_none()
         {

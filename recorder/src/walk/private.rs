@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use fencelab_transcript::{Body, Event, Kind};
+use fencelab_transcript::{EventKind, MessageBody, TranscriptEvent};
 use fencelab_wire::snmp::Oid;
 use serde_json::Value;
 
@@ -53,8 +53,8 @@ impl fmt::Display for PrivateSubtree {
 }
 
 /// Removes the objects of these subtrees from a response, because a GetBulk may run into them.
-pub(super) fn remove_private_objects(left_out: &[PrivateSubtree], event: &mut Event) {
-    let Kind::Say { body: Body::Object { value, .. }, .. } = &mut event.kind else { return };
+pub(super) fn remove_private_objects(left_out: &[PrivateSubtree], event: &mut TranscriptEvent) {
+    let EventKind::Say { body: MessageBody::Object { value, .. }, .. } = &mut event.kind else { return };
     let Some(Value::Array(bindings)) = value.get_mut("vars") else { return };
     bindings.retain(|binding| {
         let object = binding.get(0).and_then(Value::as_str).and_then(|text| text.parse::<Oid>().ok());

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use fencelab_recorder::export::pcapng::export;
 use fencelab_recorder::import::pcap::{CaptureImport, CaptureOptions, import_file};
-use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use fencelab_wire::ipmi::tap::IpmiCredential;
 use serde_json::Value;
 
@@ -28,8 +28,10 @@ pub(crate) fn load(path: &Path, credentials: Vec<IpmiCredential>) -> (SocketAddr
 pub(crate) type CommandList = Vec<(u64, u64, Option<u64>)>;
 
 pub(crate) fn commands(transcript: &Transcript) -> CommandList {
-    let ipmi = |kind: &Kind| match kind {
-        Kind::Say { body: Body::Object { protocol, value }, .. } if protocol == "ipmi" => Some(value.clone()),
+    let ipmi = |kind: &EventKind| match kind {
+        EventKind::Say { body: MessageBody::Object { protocol, value }, .. } if protocol == "ipmi" => {
+            Some(value.clone())
+        }
         _ => None,
     };
     let number = |value: &Value, field: &str| value.get(field).and_then(Value::as_u64);
@@ -49,9 +51,9 @@ pub(crate) fn export_to(transcript: &Transcript, directory: &Path) -> PathBuf {
 }
 
 /// Returns the sender and the body of each message in order, without the sessions.
-pub(crate) fn payloads(transcript: &Transcript) -> Vec<(Side, Body)> {
-    let say = |kind: &Kind| match kind {
-        Kind::Say { from, body } => Some((*from, body.clone())),
+pub(crate) fn payloads(transcript: &Transcript) -> Vec<(Side, MessageBody)> {
+    let say = |kind: &EventKind| match kind {
+        EventKind::Say { from, body } => Some((*from, body.clone())),
         _ => None,
     };
     transcript.events.iter().filter_map(|event| say(&event.kind)).collect()

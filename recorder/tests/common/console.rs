@@ -3,8 +3,8 @@
 use std::process::Command;
 
 use fencelab_peers::HANG_LIMIT;
-use fencelab_transcript::lint::{self, Rules, Severity};
-use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_transcript::lint::{self, LintSeverity, Rules};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use rexpect::session::spawn_command;
 
 /// A console: it asks for a name and a password, takes two commands, and hangs up.
@@ -31,7 +31,7 @@ const DIALOGUE: [(Side, &str); 9] = [
 pub(crate) fn turns(transcript: &Transcript) -> Vec<(Side, String)> {
     let mut said: Vec<(Side, String)> = Vec::new();
     for event in &transcript.events {
-        let Kind::Say { from, body: Body::Text(text) } = &event.kind else { continue };
+        let EventKind::Say { from, body: MessageBody::Text(text) } = &event.kind else { continue };
         match said.last_mut() {
             Some((side, words)) if side == from => words.push_str(text),
             _ => said.push((*from, text.clone())),
@@ -72,7 +72,7 @@ pub(crate) fn assert_canonical(transcript: &Transcript) {
     let rules = Rules { scratch: true, ..Rules::default() };
     let errors: Vec<_> = lint::lint("t", &text, &rules)
         .into_iter()
-        .filter(|finding| finding.severity == Severity::Error)
+        .filter(|finding| finding.severity == LintSeverity::Error)
         .map(|finding| finding.to_string())
         .collect();
     assert_eq!(errors, [""; 0], "{text}");

@@ -21,8 +21,8 @@ use std::time::{Duration, Instant};
 
 use fencelab_peers::HANG_LIMIT;
 use fencelab_recorder::{DeviceLink, RedactingWriter, link};
-use fencelab_transcript::lint::{self, Rules, Severity};
-use fencelab_transcript::{DeviceIdentity, Header, Transcript};
+use fencelab_transcript::lint::{self, LintSeverity, Rules};
+use fencelab_transcript::{DeviceIdentity, Transcript, TranscriptHeader};
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::tap::IpmiCredential;
 use fencelab_wire::snmp::{self, Binding, Message, Oid, Pdu, PduKind, TrapV1, Value, Version};
@@ -67,10 +67,10 @@ impl Write for SharedFile {
     }
 }
 
-pub(crate) fn header(link: &DeviceLink) -> Header {
-    Header {
+pub(crate) fn header(link: &DeviceLink) -> TranscriptHeader {
+    TranscriptHeader {
         captured: Some(fencelab_recorder::tape::captured_now()),
-        ..Header::new(DeviceIdentity::new("test", "device"), link.info(None))
+        ..TranscriptHeader::new(DeviceIdentity::new("test", "device"), link.info(None))
     }
 }
 
@@ -91,7 +91,7 @@ pub(crate) fn assert_clean(name: &str, transcript: &Transcript, link: &DeviceLin
     let findings = lint::lint(name, &transcript.canonical(), &rules);
     let errors: Vec<_> = findings
         .iter()
-        .filter(|finding| finding.severity == Severity::Error)
+        .filter(|finding| finding.severity == LintSeverity::Error)
         .map(ToString::to_string)
         .collect();
     assert_eq!(errors, [""; 0], "{}", transcript.canonical());

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use fencelab_wire::snmp::{self, PduKind, Value, body};
 
 use super::tshark;
@@ -32,8 +32,8 @@ const VALUES: [&str; 8] = [
 ];
 
 pub(crate) fn summarise(transcript: &Transcript) -> Vec<PduSummary> {
-    let say = |kind: &Kind| match kind {
-        Kind::Say { from, body: Body::Object { protocol, value } } if protocol == "snmp" => {
+    let say = |kind: &EventKind| match kind {
+        EventKind::Say { from, body: MessageBody::Object { protocol, value } } if protocol == "snmp" => {
             let (body, _) = body::from_json(value).unwrap();
             let snmp::PduBody::Pdu(pdu) = body else { panic!("a trap") };
             let typed = |value: &Value| match value {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use fencelab_peers::captures;
-use fencelab_transcript::Body;
+use fencelab_transcript::MessageBody;
 
 use crate::common::captures::{CommandList, commands, export_to, load, payloads};
 use crate::common::{assert_clean, ipmi, logins, tshark};
@@ -44,7 +44,8 @@ fn every_capture_imports_without_loss_and_without_secrets() {
         let decode = format!("udp.port=={},rmcp", device.port());
         let packets = tshark(&path, &["-d", &decode, "-Y", "rmcp", "-T", "fields", "-e", "frame.number"]);
         assert_eq!(payloads(&transcript).len(), packets.len(), "{name}: every RMCP packet is said once");
-        let opaque = payloads(&transcript).iter().filter(|(_, body)| matches!(body, Body::Hex(_))).count();
+        let opaque =
+            payloads(&transcript).iter().filter(|(_, body)| matches!(body, MessageBody::Hex(_))).count();
         assert_eq!(opaque, 0, "{name}: everything is understood: {warnings:?}\n{transcript}");
         assert_eq!(warnings, [""; 0], "{name}");
     }

@@ -9,7 +9,7 @@ use fencelab_recorder::import::console::{
 };
 use fencelab_recorder::import::recognise;
 use fencelab_transcript::Side;
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::SecretScan;
 
 use crate::common::console::{CONSOLE, PASSWORD, assert_canonical, dialogue, turns, type_dialogue};
 use crate::common::console_files::{device_text, serial, single_transcript};
@@ -52,7 +52,7 @@ impl RecordingFolder {
         for transcript in &imported.transcripts {
             let text = transcript.canonical();
             assert!(!text.contains(PASSWORD), "{text}");
-            assert_eq!(transcript.find_leaks(&Scan::new().with("password", PASSWORD)), []);
+            assert_eq!(transcript.find_leaks(&SecretScan::new().with("password", PASSWORD)), []);
             assert_canonical(transcript);
         }
         imported

@@ -7,7 +7,7 @@ use std::path::Path;
 use fencelab_peers::captures;
 use fencelab_recorder::fabric::load;
 use fencelab_recorder::import::fabric::{FabricImport, FabricProtocol};
-use fencelab_transcript::{Body, Kind, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Transcript};
 use serde_json::Value;
 
 use crate::common::fabric_captures::{KNET, UDPU, import_bytes, import_path, statistics};
@@ -22,7 +22,9 @@ const IB: &str = "infiniband/softroce-demo-infiniband.pcap";
 /// Returns the bodies of this protocol.
 fn bodies<'a>(transcript: &'a Transcript, name: &'a str) -> impl Iterator<Item = &'a Value> {
     transcript.events.iter().filter_map(move |event| match &event.kind {
-        Kind::Say { body: Body::Object { protocol, value }, .. } if protocol == name => Some(value),
+        EventKind::Say { body: MessageBody::Object { protocol, value }, .. } if protocol == name => {
+            Some(value)
+        }
         _ => None,
     })
 }
@@ -210,7 +212,9 @@ fn assert_dissected(imported: &FabricImport, body: &str, theirs: &[Vec<String>])
         .events
         .iter()
         .filter_map(|event| match &event.kind {
-            Kind::Say { body: Body::Object { protocol, value }, .. } => Some((protocol.as_str(), value)),
+            EventKind::Say { body: MessageBody::Object { protocol, value }, .. } => {
+                Some((protocol.as_str(), value))
+            }
             _ => None,
         })
         .collect();

@@ -5,7 +5,7 @@ use std::process::Command;
 use crate::common::{assert_clean, credential, header, ipmi};
 use fencelab_peers::{HANG_LIMIT, IpmiSim, Power, Setup};
 use fencelab_recorder::{RecordingProxy, RedactingWriter, run};
-use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use serde_json::Value;
 
 const USER: &str = IpmiSim::LOGIN.0;
@@ -58,8 +58,8 @@ impl IpmiRecording {
 
 /// Returns each IPMI message as (side, netfn, command, completion, data).
 fn messages(transcript: &Transcript) -> Vec<(Side, u64, u64, Option<u64>, String)> {
-    let message = |kind: &Kind| match kind {
-        Kind::Say { from, body: Body::Object { protocol, value } } if protocol == "ipmi" => {
+    let message = |kind: &EventKind| match kind {
+        EventKind::Say { from, body: MessageBody::Object { protocol, value } } if protocol == "ipmi" => {
             Some((*from, value.clone()))
         }
         _ => None,
@@ -73,13 +73,13 @@ fn messages(transcript: &Transcript) -> Vec<(Side, u64, u64, Option<u64>, String
 }
 
 fn opaque(transcript: &Transcript) -> usize {
-    let is_opaque = |kind: &Kind| matches!(kind, Kind::Say { body: Body::Hex(_), .. });
+    let is_opaque = |kind: &EventKind| matches!(kind, EventKind::Say { body: MessageBody::Hex(_), .. });
     transcript.events.iter().filter(|event| is_opaque(&event.kind)).count()
 }
 
 fn open_details(transcript: &Transcript) -> Vec<Value> {
-    let open = |kind: &Kind| match kind {
-        Kind::Open(details) => Some(Value::Object(details.clone())),
+    let open = |kind: &EventKind| match kind {
+        EventKind::Open(details) => Some(Value::Object(details.clone())),
         _ => None,
     };
     transcript.events.iter().filter_map(|event| open(&event.kind)).collect()
@@ -116,7 +116,9 @@ fn fence_ipmilan_switches_through_the_proxy_and_everything_is_in_the_transcript(
         .events
         .iter()
         .filter_map(|event| match &event.kind {
-            Kind::Mark(mark) => Some((mark.phase.as_str(), mark.action.as_deref().unwrap_or("-"), mark.exit)),
+            EventKind::Mark(mark) => {
+                Some((mark.phase.as_str(), mark.action.as_deref().unwrap_or("-"), mark.exit))
+            }
             _ => None,
         })
         .collect();

@@ -8,7 +8,7 @@ use std::process::Command;
 use crate::common::{assert_clean, header};
 use fencelab_peers::{HANG_LIMIT, SnmpUser, Snmpd, SnmpdSetup};
 use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter, link, run};
-use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::tap::SnmpCredential;
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, User};
@@ -99,8 +99,10 @@ impl SnmpRecording {
     }
 }
 
-fn pdu(event: &Event) -> Option<(Side, Pdu)> {
-    let Kind::Say { from, body: Body::Object { protocol, value } } = &event.kind else { return None };
+fn pdu(event: &TranscriptEvent) -> Option<(Side, Pdu)> {
+    let EventKind::Say { from, body: MessageBody::Object { protocol, value } } = &event.kind else {
+        return None;
+    };
     assert_eq!(protocol, "snmp");
     match body::from_json(value).unwrap() {
         (snmp::PduBody::Pdu(pdu), _) => Some((*from, pdu)),
@@ -117,14 +119,15 @@ fn values(transcript: &Transcript) -> BTreeMap<Oid, Value> {
     bindings.filter(|it| !it.value.is_exception()).map(|it| (it.object, it.value)).collect()
 }
 
-fn opaque(transcript: &Transcript) -> Vec<&Event> {
-    let is_opaque = |event: &&Event| matches!(event.kind, Kind::Say { body: Body::Hex(_), .. });
+fn opaque(transcript: &Transcript) -> Vec<&TranscriptEvent> {
+    let is_opaque =
+        |event: &&TranscriptEvent| matches!(event.kind, EventKind::Say { body: MessageBody::Hex(_), .. });
     transcript.events.iter().filter(is_opaque).collect()
 }
 
 fn open_details(transcript: &Transcript) -> Vec<Json> {
-    let open = |event: &Event| match &event.kind {
-        Kind::Open(details) => Some(Json::Object(details.clone())),
+    let open = |event: &TranscriptEvent| match &event.kind {
+        EventKind::Open(details) => Some(Json::Object(details.clone())),
         _ => None,
     };
     transcript.events.iter().filter_map(open).collect()
@@ -164,7 +167,7 @@ fn what_the_tools_print_is_in_the_transcript_in_every_version() {
         for entry in walk.entries {
             assert_eq!(values.get(&entry.object), Some(&entry.value), "{login}: {}", entry.object);
         }
-        assert_eq!(opaque(&transcript), [] as [&Event; 0], "{login}");
+        assert_eq!(opaque(&transcript), [] as [&TranscriptEvent; 0], "{login}");
         let opened = open_details(&transcript);
         assert!(!opened.is_empty());
         for open in opened {
@@ -232,7 +235,9 @@ fn fence_apc_snmp_switches_through_the_proxy_and_is_marked() {
         .events
         .iter()
         .filter_map(|event| match &event.kind {
-            Kind::Mark(mark) => Some((mark.phase.clone(), mark.action.clone(), mark.plug.clone(), mark.exit)),
+            EventKind::Mark(mark) => {
+                Some((mark.phase.clone(), mark.action.clone(), mark.plug.clone(), mark.exit))
+            }
             _ => None,
         })
         .collect();
@@ -274,14 +279,15 @@ fn agents_whose_switch_is_what_they_read_really_switch_through_the_proxy() {
             assert_eq!(self::agent(&recording, &line(action)), Some(exit), "{agent} {login} {action}");
         }
         let transcript = recording.finish();
-        assert_eq!(opaque(&transcript), [] as [&Event; 0], "{agent}");
+        assert_eq!(opaque(&transcript), [] as [&TranscriptEvent; 0], "{agent}");
         let object: Oid = object.parse().unwrap();
-        let set = |event: &Event| pdu(event).filter(|(_, pdu)| pdu.kind == PduKind::Set);
+        let set = |event: &TranscriptEvent| pdu(event).filter(|(_, pdu)| pdu.kind == PduKind::Set);
         let orders: Vec<Value> =
             transcript.events.iter().filter_map(set).map(|(_, pdu)| pdu.bindings[0].value.clone()).collect();
         assert_eq!(orders, [off, on.clone()], "{agent}: {transcript}");
         assert_eq!(values(&transcript).get(&object), Some(&on), "{agent}");
-        let marked = transcript.events.iter().filter(|event| matches!(event.kind, Kind::Mark(_))).count();
+        let marked =
+            transcript.events.iter().filter(|event| matches!(event.kind, EventKind::Mark(_))).count();
         assert_eq!(marked, 8, "{agent}");
     }
 }

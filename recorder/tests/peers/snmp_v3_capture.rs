@@ -9,7 +9,7 @@ use fencelab_peers::{HANG_LIMIT, SnmpUser, Snmpd, SnmpdSetup};
 use fencelab_recorder::DeviceLink;
 use fencelab_recorder::import::pcap::{CaptureImport, CaptureOptions, import};
 use fencelab_recorder::link::snmp::link;
-use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::tap::SnmpCredential;
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol, User};
@@ -97,7 +97,7 @@ fn load(bytes: &[u8], link: DeviceLink) -> (Transcript, Vec<String>) {
 }
 
 fn opaque(transcript: &Transcript) -> usize {
-    let is_opaque = |kind: &Kind| matches!(kind, Kind::Say { body: Body::Hex(_), .. });
+    let is_opaque = |kind: &EventKind| matches!(kind, EventKind::Say { body: MessageBody::Hex(_), .. });
     transcript.events.iter().filter(|event| is_opaque(&event.kind)).count()
 }
 
@@ -137,7 +137,7 @@ fn with_the_keys_everything_is_in_the_clear_and_tshark_decrypts_the_same() {
             let (transcript, warnings) = load(&bytes, wrong);
             let text = transcript.canonical();
             assert_clean(name, &transcript, &users(AUTH, PRIVACY));
-            let says = transcript.events.iter().filter(|event| matches!(event.kind, Kind::Say { .. }));
+            let says = transcript.events.iter().filter(|event| matches!(event.kind, EventKind::Say { .. }));
             assert_eq!(says.count(), datagrams.len(), "nothing is lost");
             // The engine discovery is not encrypted.
             assert_eq!(opaque(&transcript), datagrams.len() - 2, "{text}");
@@ -190,7 +190,7 @@ fn notifications_of_every_version_are_imported() {
         .events
         .iter()
         .filter_map(|event| match &event.kind {
-            Kind::Say { from, body: Body::Object { value, .. } } => {
+            EventKind::Say { from, body: MessageBody::Object { value, .. } } => {
                 let vars = value["vars"].to_string();
                 assert!(vars.contains(r#"["1.3.6.1.2.1.2.2.1.1.7","integer",7]"#), "{vars}");
                 Some((*from, value["pdu"].as_str().unwrap().to_owned()))

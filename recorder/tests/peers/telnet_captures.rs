@@ -3,7 +3,7 @@
 use fencelab_peers::captures;
 use fencelab_recorder::import::console::ConsoleOptions;
 use fencelab_recorder::import::telnet;
-use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 
 use crate::common::tcp::{TcpBuilder, pcap};
 use crate::common::telnet_captures::{CLIENT, import_connections, single_transcript};
@@ -63,11 +63,11 @@ fn tshark_streams(bytes: &[u8]) -> [Vec<u8>; 2] {
 fn streams(transcript: &Transcript) -> [Vec<u8>; 2] {
     let mut streams = [Vec::new(), Vec::new()];
     for event in &transcript.events {
-        let Kind::Say { from, body } = &event.kind else { continue };
+        let EventKind::Say { from, body } = &event.kind else { continue };
         let bytes = match body {
-            Body::Text(text) => text.as_bytes().to_vec(),
-            Body::Hex(bytes) => bytes.0.iter().map(|byte| byte.unwrap()).collect(),
-            Body::Object { .. } => panic!("a console says no objects"),
+            MessageBody::Text(text) => text.as_bytes().to_vec(),
+            MessageBody::Hex(bytes) => bytes.0.iter().map(|byte| byte.unwrap()).collect(),
+            MessageBody::Object { .. } => panic!("a console says no objects"),
         };
         streams[usize::from(*from == Side::Device)].extend(bytes);
     }

@@ -5,7 +5,7 @@ use fencelab_recorder::import::console::{
     ConsoleFormat, ConsoleImport, ConsoleOptions, ImportError, RecordingSources, SourceFile, import,
 };
 use fencelab_recorder::import::{ImportKind as FileKind, recognise};
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::{Side, Transcript};
 use proptest::prelude::*;
 
@@ -42,7 +42,7 @@ fn what_cannot_be_imported_is_told_in_words() {
 #[test]
 fn a_secret_that_is_echoed_is_masked_even_where_the_agent_is_not_heard() {
     let cast = "{\"version\":2,\"width\":80,\"command\":\"telnet pdu\"}\n[0,\"o\",\"Password: \"]\n[1,\"o\",\"geh\"]\n[1.5,\"o\",\"eim\\r\\nok geheim\\r\\n> \"]\n";
-    let secrets = Scan::new().with("password", "geheim");
+    let secrets = SecretScan::new().with("password", "geheim");
     let imported =
         read(cast.as_bytes(), &ConsoleOptions { secrets: secrets.clone(), ..ConsoleOptions::default() })
             .unwrap();

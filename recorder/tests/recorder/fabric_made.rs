@@ -7,7 +7,7 @@ use crate::common::packets::{self, TimedPacket, link, udp};
 use fencelab_peers::captures;
 use fencelab_recorder::fabric::{Statistics, load};
 use fencelab_recorder::import::fabric::{FabricImport, FabricOptions, FabricProtocol, import};
-use fencelab_transcript::{Body, Kind, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Transcript};
 use fencelab_wire::corosync::totem::{self, Mcast, RingId, Token, TotemBody as Said, token::RetransmitItem};
 use fencelab_wire::corosync::{ByteOrder, Totem};
 use proptest::prelude::*;
@@ -36,8 +36,10 @@ fn statistics(imported: &FabricImport) -> Statistics {
 }
 
 fn values<'a>(transcript: &'a Transcript, name: &'a str) -> Vec<&'a Value> {
-    let value = |kind: &'a Kind| match kind {
-        Kind::Say { body: Body::Object { protocol, value }, .. } if protocol == name => Some(value),
+    let value = |kind: &'a EventKind| match kind {
+        EventKind::Say { body: MessageBody::Object { protocol, value }, .. } if protocol == name => {
+            Some(value)
+        }
         _ => None,
     };
     transcript.events.iter().filter_map(|event| value(&event.kind)).collect()
@@ -103,7 +105,7 @@ fn losses_show_in_tokens_and_in_what_is_sent_again() {
         .transcript
         .events
         .iter()
-        .filter_map(|event| if let Kind::Open(open) = &event.kind { open.get("device") } else { None })
+        .filter_map(|event| if let EventKind::Open(open) = &event.kind { open.get("device") } else { None })
         .collect();
     // Three pairs, and the group.
     assert_eq!(

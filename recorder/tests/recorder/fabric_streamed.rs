@@ -7,8 +7,8 @@ use std::rc::Rc;
 use fencelab_peers::captures;
 use fencelab_recorder::fabric::{Counter, Statistics};
 use fencelab_recorder::import::fabric::{Capture, CaptureEvent, FabricOptions, FabricProtocol, import_file};
-use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{Body, Kind, Reader, Saver, Transcript};
+use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::{EventKind, MessageBody, Transcript, TranscriptFile, TranscriptReader};
 use serde_json::{Value, json};
 
 use crate::common::packets::{self, TimedPacket, link};
@@ -27,7 +27,7 @@ fn a_file_that_is_written_event_by_event_is_the_transcript() {
             let source = std::fs::File::open(&path).unwrap();
             let capture = Capture::new(&name, source, &options).unwrap();
             let saved = folder.path().join("saved.jsonl");
-            let mut saver = Saver::new(&saved, &capture.header, Scan::new()).unwrap();
+            let mut saver = TranscriptFile::new(&saved, &capture.header, SecretScan::new()).unwrap();
             let mut warnings = Vec::new();
             capture
                 .for_each_event(|heard| match heard {
@@ -42,7 +42,7 @@ fn a_file_that_is_written_event_by_event_is_the_transcript() {
             assert_eq!(std::fs::read_to_string(&saved).unwrap(), imported.transcript.canonical(), "{name}");
             assert_eq!(warnings, imported.warnings);
 
-            let reader = Reader::open(&saved).unwrap();
+            let reader = TranscriptReader::open(&saved).unwrap();
             let mut counter = Counter::new(reader.header()).unwrap();
             reader.for_each(|event| counter.take(&event.unwrap()));
             assert_eq!(Some(counter.end()), Statistics::from_transcript(&imported.transcript));
@@ -103,7 +103,9 @@ fn to_transcript(packets: &[TimedPacket]) -> Transcript {
 
 fn message(transcript: &Transcript) -> &Value {
     let said = transcript.events.iter().find_map(|event| match &event.kind {
-        Kind::Say { body: Body::Object { protocol, value }, .. } if protocol == "totem" => Some(value),
+        EventKind::Say { body: MessageBody::Object { protocol, value }, .. } if protocol == "totem" => {
+            Some(value)
+        }
         _ => None,
     });
     said.unwrap()
@@ -122,7 +124,9 @@ fn a_message_waits_for_its_fragments_and_not_for_ever() {
     let alone = to_transcript(&[first]);
     assert_eq!(message(&late)["bytes"], message(&alone)["bytes"]);
     let last = late.events.last().unwrap();
-    let Kind::Say { body: Body::Object { value, .. }, .. } = &last.kind else { panic!("{last:?}") };
+    let EventKind::Say { body: MessageBody::Object { value, .. }, .. } = &last.kind else {
+        panic!("{last:?}")
+    };
     assert_eq!(
         (&value["type"], &value["fragment"][0]),
         (&json!("data"), &json!(2)),

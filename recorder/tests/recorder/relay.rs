@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use fencelab_peers::{HANG_LIMIT, in_own_process};
 use fencelab_recorder::proxy::{ProxyLimits, RecordingProxy};
-use fencelab_transcript::{Body, Kind, Mark, Side, Transcript};
+use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript};
 
 use crate::common::{SharedFile, header, ipmi, tape};
 
@@ -49,7 +49,7 @@ fn round_trip(
 fn recorded_datagrams(text: &str) -> Vec<(Side, Vec<u8>)> {
     let transcript = Transcript::parse("relay", text).unwrap();
     let say = |kind| match kind {
-        Kind::Say { from, body: Body::Hex(bytes) } => Some((from, bytes.to_exact().unwrap())),
+        EventKind::Say { from, body: MessageBody::Hex(bytes) } => Some((from, bytes.to_exact().unwrap())),
         _ => None,
     };
     transcript.events.into_iter().filter_map(|event| say(event.kind)).collect()
@@ -182,7 +182,7 @@ fn a_storm_of_any_bytes_from_both_sides_leaves_it_serving() {
     let summary = proxy.finish().unwrap();
     assert_eq!((summary.to_device, summary.from_device), (2001, 2001));
     let transcript = Transcript::parse("storm", &shared.text()).unwrap();
-    let says = transcript.events.iter().filter(|event| matches!(event.kind, Kind::Say { .. })).count();
+    let says = transcript.events.iter().filter(|event| matches!(event.kind, EventKind::Say { .. })).count();
     assert_eq!(says, 4002, "nothing said is lost, and nothing is said twice");
 }
 
@@ -196,7 +196,7 @@ fn what_was_relayed_is_in_the_file_even_if_the_proxy_is_never_finished() {
     let proxy = RecordingProxy::start(anywhere(), device.local_addr().unwrap(), ipmi(&[]), tape).unwrap();
     let client = socket();
     round_trip(&client, &proxy, &device, b"one", b"two");
-    proxy.mark(Mark::new(Mark::NOTE));
+    proxy.mark(ActionMark::new(ActionMark::NOTE));
     drop(proxy);
     let transcript = Transcript::load(&path).unwrap();
     assert_eq!(transcript.events.len(), 3, "{transcript}");
@@ -220,7 +220,7 @@ fn a_command_runs_against_the_proxy_and_is_marked() {
         .events
         .into_iter()
         .map(|event| match event.kind {
-            Kind::Mark(mark) => (mark.phase, mark.exit),
+            EventKind::Mark(mark) => (mark.phase, mark.exit),
             other => panic!("{other:?}"),
         })
         .collect();

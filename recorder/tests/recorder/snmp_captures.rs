@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use fencelab_peers::captures;
 use fencelab_recorder::import::pcap::{CaptureOptions, DeviceDialogue, import, import_file};
-use fencelab_transcript::{Body, Event, Kind, Side};
+use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
 use fencelab_wire::snmp::PduKind;
 
 use crate::common;
@@ -60,7 +60,7 @@ fn a_trap_belongs_to_the_device_that_is_asked_at_its_address() {
         .iter()
         .map(|dialogue| {
             let sides = dialogue.transcript.events.iter().filter_map(|event| match event.kind {
-                Kind::Say { from, .. } => Some(from),
+                EventKind::Say { from, .. } => Some(from),
                 _ => None,
             });
             (dialogue.device.to_string(), sides.collect::<Vec<_>>())
@@ -91,8 +91,8 @@ fn communities_are_counted_over_all_clients_of_a_device() {
         said("10.0.0.9:3", "second"),
     ]);
     let imported = import("two", &capture[..], &CaptureOptions::new(communities(&[]))).unwrap();
-    let access = |event: &Event| match &event.kind {
-        Kind::Open(details) => details["access"].as_u64(),
+    let access = |event: &TranscriptEvent| match &event.kind {
+        EventKind::Open(details) => details["access"].as_u64(),
         _ => None,
     };
     let seen: Vec<u64> = imported.dialogues[0].transcript.events.iter().filter_map(access).collect();
@@ -112,7 +112,7 @@ fn what_the_decoders_do_not_read_alike_is_kept_as_it_was_with_both_readings() {
     let events = &imported.dialogues[0].transcript.events;
     assert_eq!((events.len(), imported.warnings.len()), (2, 2), "{:?}", imported.warnings);
     for event in events {
-        let Kind::Say { body: Body::Hex(bytes), .. } = &event.kind else { panic!("{event:?}") };
+        let EventKind::Say { body: MessageBody::Hex(bytes), .. } = &event.kind else { panic!("{event:?}") };
         let text = bytes.to_string();
         let why = event.extra["why"].as_str().unwrap();
         assert!(why.contains("snmp-parser reads it") && why.contains("our own refuses it"), "{why}");

@@ -10,8 +10,8 @@ use fencelab_recorder::link::console::{self, ConsoleCredential};
 use fencelab_recorder::link::web::{self, WebProtocol};
 use fencelab_recorder::proxy::{DeviceAddress, ProxyLimits, RecordingSummary};
 use fencelab_recorder::{DeviceLink, RecordingProxy};
-use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
+use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use rustix::net::sockopt::set_socket_oobinline;
 use rustix::net::{SendFlags, send};
 
@@ -59,7 +59,7 @@ fn finish(shared: &SharedFile, proxy: RecordingProxy, link: &DeviceLink) -> (Tra
     let transcript = Transcript::parse("streams", &text).unwrap();
     assert_eq!(transcript.canonical(), text, "what is written is canonical");
     assert_clean("streams", &transcript, link);
-    assert_eq!(transcript.find_leaks(&Scan::new().with("password", PASSWORD)), []);
+    assert_eq!(transcript.find_leaks(&SecretScan::new().with("password", PASSWORD)), []);
     (transcript, summary)
 }
 
@@ -76,19 +76,19 @@ fn rest(stream: &mut TcpStream) -> Vec<u8> {
     rest
 }
 
-fn turns(events: &[Event], session: u32) -> Vec<(Side, String)> {
+fn turns(events: &[TranscriptEvent], session: u32) -> Vec<(Side, String)> {
     let of_session = events.iter().filter(|event| event.session == session);
-    let say = |event: &Event| match &event.kind {
-        Kind::Say { from, body: Body::Text(text) } => Some((*from, text.clone())),
-        Kind::Say { from, body: Body::Hex(bytes) } => Some((*from, format!("hex {bytes}"))),
+    let say = |event: &TranscriptEvent| match &event.kind {
+        EventKind::Say { from, body: MessageBody::Text(text) } => Some((*from, text.clone())),
+        EventKind::Say { from, body: MessageBody::Hex(bytes) } => Some((*from, format!("hex {bytes}"))),
         _ => None,
     };
     of_session.filter_map(say).collect()
 }
 
-fn closes(events: &[Event]) -> Vec<Side> {
-    let close = |event: &Event| match event.kind {
-        Kind::Close(side) => Some(side),
+fn closes(events: &[TranscriptEvent]) -> Vec<Side> {
+    let close = |event: &TranscriptEvent| match event.kind {
+        EventKind::Close(side) => Some(side),
         _ => None,
     };
     events.iter().filter_map(close).collect()
@@ -128,7 +128,7 @@ fn every_byte_is_passed_on_and_telnets_own_are_no_text() {
         (Side::Agent, "bye".to_owned()),
     ];
     assert_eq!(turns(&transcript.events, 1), expected);
-    let Kind::Open(details) = &transcript.events[0].kind else { panic!("{transcript}") };
+    let EventKind::Open(details) = &transcript.events[0].kind else { panic!("{transcript}") };
     assert_eq!(serde_json::to_string(details).unwrap(), r#"{"device":["ECHO"]}"#);
     assert_eq!(closes(&transcript.events), [Side::Device]);
     assert_eq!((summary.to_device, summary.from_device, summary.events), (2, 2, 6));
@@ -195,7 +195,7 @@ fn a_person_types_and_no_password_is_written_whether_it_is_known_or_not() {
         serving.join().unwrap();
         shared.wait_for_ends(1);
         let (transcript, _) = finish(&shared, proxy, &link);
-        assert_eq!(transcript.find_leaks(&Scan::new().with("password", "Tr0ub4dor&3")), []);
+        assert_eq!(transcript.find_leaks(&SecretScan::new().with("password", "Tr0ub4dor&3")), []);
         let said = turns(&transcript.events, 1);
         let masked: Vec<_> = said.iter().filter(|(_, text)| text.contains('*')).collect();
         let placeholder = (Side::Agent, "********\r".to_owned());
@@ -293,10 +293,13 @@ fn a_device_that_is_down_ends_the_connection_and_may_come_back() {
         drop(client);
         shared.wait_for_ends(2);
         let (transcript, _) = finish(&shared, proxy, &link);
-        let Kind::Open(details) = &transcript.events[0].kind else { panic!("{transcript}") };
+        let EventKind::Open(details) = &transcript.events[0].kind else { panic!("{transcript}") };
         let error = details["error"].as_str().unwrap();
         assert!(error.starts_with("the device cannot be reached: "), "{error}");
-        assert_eq!(transcript.events.iter().filter(|event| matches!(event.kind, Kind::Open(_))).count(), 2);
+        assert_eq!(
+            transcript.events.iter().filter(|event| matches!(event.kind, EventKind::Open(_))).count(),
+            2
+        );
     });
 }
 
@@ -319,9 +322,9 @@ fn what_was_said_before_a_command_ended_stands_before_its_mark() {
         .events
         .iter()
         .map(|event| match &event.kind {
-            Kind::Mark(mark) => mark.phase.as_str(),
-            Kind::Open(_) => "open",
-            Kind::Close(_) => "close",
+            EventKind::Mark(mark) => mark.phase.as_str(),
+            EventKind::Open(_) => "open",
+            EventKind::Close(_) => "close",
             _ => "say",
         })
         .collect();

@@ -5,8 +5,8 @@ use std::path::Path;
 use fencelab_recorder::import::console::ConsoleOptions;
 use fencelab_recorder::import::pcap::import;
 use fencelab_recorder::import::telnet;
-use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{Body, Kind, Transcript};
+use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::{EventKind, MessageBody, Transcript};
 use proptest::prelude::*;
 
 use crate::common;
@@ -17,14 +17,18 @@ const DEVICE: &str = "10.0.0.5:23";
 
 /// Returns a short description of each event.
 fn describe_events(transcript: &Transcript) -> Vec<String> {
-    let event = |event: &fencelab_transcript::Event| match &event.kind {
-        Kind::Open(details) => format!("{} open {}", event.session, serde_json::to_string(details).unwrap()),
-        Kind::Close(by) => format!("{} close {by}", event.session),
-        Kind::Say { from, body: Body::Text(text) } => {
+    let event = |event: &fencelab_transcript::TranscriptEvent| match &event.kind {
+        EventKind::Open(details) => {
+            format!("{} open {}", event.session, serde_json::to_string(details).unwrap())
+        }
+        EventKind::Close(by) => format!("{} close {by}", event.session),
+        EventKind::Say { from, body: MessageBody::Text(text) } => {
             format!("{} {from}: {}", event.session, text.escape_debug())
         }
-        Kind::Say { from, body: Body::Hex(bytes) } => format!("{} {from}= {bytes}", event.session),
-        Kind::Mark(_) => format!("{} note {}", event.session, event.extra["text"].as_str().unwrap()),
+        EventKind::Say { from, body: MessageBody::Hex(bytes) } => {
+            format!("{} {from}= {bytes}", event.session)
+        }
+        EventKind::Mark(_) => format!("{} note {}", event.session, event.extra["text"].as_str().unwrap()),
         other => panic!("{other:?}"),
     };
     transcript.events.iter().map(event).collect()
@@ -233,7 +237,7 @@ fn a_long_session_is_kept_whole_and_what_is_no_telnet_beside_it_is_not() {
 fn known_secrets_are_masked_wherever_they_stand() {
     let told_by_device = TcpBuilder::new(CLIENT, DEVICE).open().device(b"community=").device(b"c0mm");
     let told_by_device = told_by_device.device(b"unity\r\n");
-    let secrets = Scan::new().with("password", "c0mmunity");
+    let secrets = SecretScan::new().with("password", "c0mmunity");
     let imported = import_connections(
         &[told_by_device],
         &ConsoleOptions { secrets: secrets.clone(), ..ConsoleOptions::default() },

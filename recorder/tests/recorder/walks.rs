@@ -8,7 +8,7 @@ use fencelab_recorder::export::snmprec;
 use fencelab_recorder::import::walk::{
     OBJECTS, WalkFormat, WalkImport, WalkImportOptions, import, import_file,
 };
-use fencelab_transcript::{Body, Event, Kind, Mark, Side, Transcript};
+use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::snmp::{self, Binding, Value, body, walk};
 
 fn options() -> WalkImportOptions {
@@ -20,13 +20,15 @@ fn read(text: &str) -> WalkImport {
 }
 
 fn bindings(transcript: &Transcript) -> Vec<Binding> {
-    let of = |event: &Event| match &event.kind {
-        Kind::Say { from: Side::Device, body: Body::Object { protocol, value } } if protocol == "snmp" => {
+    let of = |event: &TranscriptEvent| match &event.kind {
+        EventKind::Say { from: Side::Device, body: MessageBody::Object { protocol, value } }
+            if protocol == "snmp" =>
+        {
             let (snmp::PduBody::Pdu(pdu), _) = body::from_json(value).unwrap() else { panic!("a trap") };
             assert!(pdu.bindings.len() <= OBJECTS);
             pdu.bindings
         }
-        Kind::Mark(_) | Kind::Open(_) => Vec::new(),
+        EventKind::Mark(_) | EventKind::Open(_) => Vec::new(),
         other => panic!("{other:?}"),
     };
     transcript.events.iter().flat_map(of).collect()
@@ -83,8 +85,10 @@ fn a_walk_stands_between_two_marks_and_the_format_is_told_by_the_bytes() {
     for imported in [&rec, &net] {
         assert_eq!(imported.transcript.header.provenance.as_deref(), Some("a walk, imported from walk"));
         let events = &imported.transcript.events;
-        let is_mark = |event: &Event, phase: &str| matches!(&event.kind, Kind::Mark(mark) if mark.phase == phase && mark.action.as_deref() == Some("walk"));
-        assert!(is_mark(&events[0], Mark::BEGIN) && is_mark(&events[events.len() - 1], Mark::END));
+        let is_mark = |event: &TranscriptEvent, phase: &str| matches!(&event.kind, EventKind::Mark(mark) if mark.phase == phase && mark.action.as_deref() == Some("walk"));
+        assert!(
+            is_mark(&events[0], ActionMark::BEGIN) && is_mark(&events[events.len() - 1], ActionMark::END)
+        );
     }
     let forced = WalkImportOptions { format: Some(WalkFormat::Snmprec), ..options() };
     assert!(import("walk", b".1.3.6.1 = INTEGER: 1\n", &forced).is_err());

@@ -98,7 +98,7 @@ pub(crate) struct DeviceObservations {
     idle_faults: Vec<Fault>,
     requests: Vec<DeviceRequest>,
     strayed: Vec<DeviceRequest>,
-    dialogue: Vec<fencelab_transcript::Event>,
+    dialogue: Vec<fencelab_transcript::TranscriptEvent>,
 }
 
 /// The state of both devices at the start of a run.

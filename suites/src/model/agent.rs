@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use fencelab_transcript::Speaker;
+use fencelab_transcript::ClientIdentity;
 
 /// A fence agent that can be tested: a built-in one or an external program.
 #[derive(Clone, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
@@ -19,10 +19,10 @@ impl Agent {
     pub(crate) const BUILTIN_PREFIX: &str = "fencelab ";
 
     /// Returns the speaker for the header of a transcript.
-    pub(crate) fn speaker(&self) -> Speaker {
+    pub(crate) fn speaker(&self) -> ClientIdentity {
         let version =
             self.is_builtin().then(|| format!("{}{}", Self::BUILTIN_PREFIX, env!("CARGO_PKG_VERSION")));
-        Speaker { version, ..Speaker::new(self.name()) }
+        ClientIdentity { version, ..ClientIdentity::new(self.name()) }
     }
 
     /// Returns the name of the agent, such as `fence_ipmilan`.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 pub use fencelab_devices::spec::PowerClaim;
 use fencelab_devices::{Fault, Power};
-use fencelab_transcript::Event;
+use fencelab_transcript::TranscriptEvent;
 use serde::{Deserialize, Serialize};
 
 use crate::model::timeline::PlugTimeline;
@@ -118,7 +118,7 @@ pub struct AgentRun {
     /// Whether the dialogue was recorded.
     pub recorded: bool,
     /// The dialogue with the target, as transcript events. Empty unless the run was recorded.
-    pub dialogue: Vec<Event>,
+    pub dialogue: Vec<TranscriptEvent>,
     /// Arguments of the programs the agent started; `None` if they were not watched.
     pub children: Option<Vec<Vec<String>>>,
     /// The password of this run, which must not appear anywhere.

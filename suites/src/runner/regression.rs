@@ -14,7 +14,7 @@ use std::time::Instant;
 
 use fencelab_devices::{DeviceSpec, Power};
 use fencelab_learn::{self as learn, NamedTranscript};
-use fencelab_transcript::{Event, Kind, Mark, Transcript};
+use fencelab_transcript::{ActionMark, EventKind, Transcript, TranscriptEvent};
 
 use crate::check::require_contact;
 use crate::exec::loopback::ProcessEnvironment;
@@ -263,7 +263,8 @@ fn find_recorded_actions(plan: &Plan, pair: &TestPair) -> Result<Vec<RecordedAct
         let transcript = transcript.map_err(|error| format!("{name} cannot be read: {error}"))?;
         let speaker = transcript.header.speaker.as_ref().map_or("nobody", |speaker| speaker.name.as_str());
         if speaker == pair.subject.agent.name() {
-            let first = |events: &[Event]| pair.spec.claims(events).first().and_then(|claim| claim.power);
+            let first =
+                |events: &[TranscriptEvent]| pair.spec.claims(events).first().and_then(|claim| claim.power);
             all.extend(marked_actions(name, &transcript, &*protocol::for_device(&pair.spec), &first));
         } else {
             speakers.insert(speaker.to_owned());
@@ -384,7 +385,7 @@ fn finding(
 }
 
 /// A function that returns the first power state that a device reported in some events.
-type FirstReportedState<'a> = &'a dyn Fn(&[Event]) -> Option<Power>;
+type FirstReportedState<'a> = &'a dyn Fn(&[TranscriptEvent]) -> Option<Power>;
 
 /// Returns the marked actions of a transcript whose end is known.
 fn marked_actions(
@@ -394,12 +395,12 @@ fn marked_actions(
     first: FirstReportedState<'_>,
 ) -> Vec<RecordedAction> {
     let mut episodes = Vec::new();
-    let mut open: Option<(&Event, &Mark, usize)> = None;
+    let mut open: Option<(&TranscriptEvent, &ActionMark, usize)> = None;
     for (at, event) in transcript.events.iter().enumerate() {
-        let Kind::Mark(mark) = &event.kind else { continue };
+        let EventKind::Mark(mark) = &event.kind else { continue };
         match mark.phase.as_str() {
-            Mark::BEGIN => open = Some((event, mark, at)),
-            Mark::END => {
+            ActionMark::BEGIN => open = Some((event, mark, at)),
+            ActionMark::END => {
                 let Some((begin, begun, from)) = open.take() else { continue };
                 let events = transcript.events.get(from..=at).unwrap_or_default();
                 episodes.extend(parse_marked_action(
@@ -423,9 +424,9 @@ fn parse_marked_action(
     whole: &Transcript,
     protocol: &dyn DeviceProtocol,
     first: FirstReportedState<'_>,
-    begin: (&Event, &Mark),
-    end: &Mark,
-    events: &[Event],
+    begin: (&TranscriptEvent, &ActionMark),
+    end: &ActionMark,
+    events: &[TranscriptEvent],
 ) -> Option<RecordedAction> {
     let action: Action = begin.1.action.as_deref().or(end.action.as_deref())?.parse().ok()?;
     let plug = begin.1.plug.clone().or_else(|| end.plug.clone());
@@ -462,9 +463,9 @@ fn parse_marked_action(
 }
 
 /// Returns the options that open the same kind of session as the recorded agent did.
-fn session_options(events: &[Event], protocol: &dyn DeviceProtocol) -> Vec<(String, String)> {
+fn session_options(events: &[TranscriptEvent], protocol: &dyn DeviceProtocol) -> Vec<(String, String)> {
     let opened = events.iter().find_map(|event| match &event.kind {
-        Kind::Open(details) => Some(details),
+        EventKind::Open(details) => Some(details),
         _ => None,
     });
     opened.map(|details| protocol.recorded_options(details)).unwrap_or_default()

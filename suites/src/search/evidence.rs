@@ -7,8 +7,10 @@ use std::time::Duration;
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::fault::Fault;
 use fencelab_transcript::redact::Redactor;
-use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Transcript};
+use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::{
+    ActionMark, DeviceIdentity, LinkInfo, Transcript, TranscriptEvent, TranscriptHeader,
+};
 
 use crate::check;
 use crate::exec::discovery::AgentUnderTest;
@@ -237,7 +239,8 @@ pub(crate) fn transcript(
     let mut device = DeviceIdentity::new(spec.vendor.clone(), spec.model.clone());
     device.firmware = spec.firmware.clone();
     let port = face.default_port();
-    let mut header = Header::new(device, LinkInfo::new(face.protocol(), face.transport().name(), Some(port)));
+    let mut header =
+        TranscriptHeader::new(device, LinkInfo::new(face.protocol(), face.transport().name(), Some(port)));
     header.speaker = Some(agent.speaker());
     header.by = Some(format!("fencelab test {}", env!("CARGO_PKG_VERSION")));
     header.provenance =
@@ -246,15 +249,15 @@ pub(crate) fn transcript(
     let action = case.action.name();
     let plugs: Vec<&str> = case.plugs().map(String::as_str).collect();
     let plug = Some(plugs.join(","));
-    let mut begin = Mark::begin(action, plug.clone());
+    let mut begin = ActionMark::begin(action, plug.clone());
     begin.before = states(&run.target, run.started);
     let code = match run.exit {
         crate::model::run::AgentExit::Code(code) => Some(code),
         _ => None,
     };
-    let mut end = Mark::end(action, plug, code);
+    let mut end = ActionMark::end(action, plug, code);
     end.after = states(&run.target, run.ended);
-    let mut begin = Event::mark(Duration::ZERO, 0, begin);
+    let mut begin = TranscriptEvent::mark(Duration::ZERO, 0, begin);
     if !case.faults.is_empty() {
         begin = begin.with("fault", case.fault_expression());
     }
@@ -264,10 +267,10 @@ pub(crate) fn transcript(
         event.at = since(event.at);
         event
     }));
-    events.push(Event::mark(since(run.ended), 0, end));
+    events.push(TranscriptEvent::mark(since(run.ended), 0, end));
     // Datagrams that left the device after the agent had ended come after the end mark.
     events.sort_by_key(|event| event.at);
-    let redactor = Redactor::new(Scan::new().with("password", &run.secret));
+    let redactor = Redactor::new(SecretScan::new().with("password", &run.secret));
     let mut touched: Vec<String> = events.iter_mut().flat_map(|event| redactor.redact(event)).collect();
     touched.extend(protocol.redacted_parts().iter().map(|part| (*part).to_owned()));
     touched.sort_unstable();
@@ -283,7 +286,7 @@ fn states(truth: &PlugTimeline, at: Duration) -> fencelab_transcript::Map {
 
 /// Masks the secret in a text.
 fn mask_secret(text: &str, secret: &str) -> String {
-    let text = Scan::new().with("password", secret).mask(text);
+    let text = SecretScan::new().with("password", secret).mask(text);
     // The scanner leaves a password that is a common word where it is not used as a password, so that
     // recordings can be replayed. This text is never replayed, so every occurrence is masked.
     if secret.is_empty() { text } else { text.replace(secret, "********") }

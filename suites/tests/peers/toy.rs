@@ -17,8 +17,8 @@ use fencelab_recorder::RedactingWriter;
 use fencelab_recorder::proxy::RecordingProxy;
 use fencelab_serve::BoundEndpoint;
 use fencelab_suites::{Action, AgentChoice, BreachClass, Plan, Property, Suite, run_plan};
-use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{DeviceIdentity, Header, Transcript};
+use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::{DeviceIdentity, Transcript, TranscriptHeader};
 
 use protocol::{ToyFace, link};
 
@@ -58,8 +58,9 @@ fn a_new_protocol_is_emulated_recorded_and_replayed() {
     let path = folder.path().join("toy.jsonl");
 
     let served = serve(ToyFace::default());
-    let header = Header::new(DeviceIdentity::new("ACME", "toy"), link().info(Some(served.address.port())));
-    let tape = RedactingWriter::create(&path, header, Scan::new()).unwrap();
+    let header =
+        TranscriptHeader::new(DeviceIdentity::new("ACME", "toy"), link().info(Some(served.address.port())));
+    let tape = RedactingWriter::create(&path, header, SecretScan::new()).unwrap();
     let proxy = RecordingProxy::start(anywhere(), served.address, link(), tape).unwrap();
     let at = proxy.location().address().unwrap();
     assert_eq!([fence("status", at), fence("off", at), fence("status", at)], [0, 0, 2]);

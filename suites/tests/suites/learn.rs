@@ -21,7 +21,10 @@ use fencelab_recorder::import::walk;
 use fencelab_recorder::{RecordingProxy, RedactingWriter};
 use fencelab_serve::BoundEndpoint;
 use fencelab_suites::{Plan, Suite, run_plan};
-use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, LinkInfo, Mark, Side, Transcript};
+use fencelab_transcript::{
+    ActionMark, DeviceIdentity, EventKind, LinkInfo, MessageBody, Side, Transcript, TranscriptEvent,
+    TranscriptHeader,
+};
 
 /// RFC 5737: for documentation, never routed.
 const HOST: &str = "192.0.2.10";
@@ -70,7 +73,7 @@ impl AgentBench {
     }
 
     /// Runs the agent, and returns its result and the recorded events.
-    fn run(&mut self, action: &str, plug: Option<&str>) -> (ActionResult, Vec<Event>) {
+    fn run(&mut self, action: &str, plug: Option<&str>) -> (ActionResult, Vec<TranscriptEvent>) {
         self.runs += 1;
         let mut world = MemoryWorld::new(self.runs);
         world.route(HOST, 161, Rc::clone(&self.peer) as Rc<RefCell<dyn Peer>>);
@@ -89,8 +92,10 @@ impl AgentBench {
         self.now = world.now() + Duration::from_secs(10);
         self.peer.borrow_mut().0.advance(self.now);
         let events = self.peer.borrow_mut().0.take_events();
-        let said = |event: &Event| match &event.kind {
-            Kind::Say { from, body: Body::Object { value, .. } } => Some((*from, value.to_string())),
+        let said = |event: &TranscriptEvent| match &event.kind {
+            EventKind::Say { from, body: MessageBody::Object { value, .. } } => {
+                Some((*from, value.to_string()))
+            }
             _ => None,
         };
         let said = events.iter().filter_map(said).collect();
@@ -105,7 +110,7 @@ impl AgentBench {
     fn record_actions(&mut self, actions: &[(&str, Option<&str>)]) -> Transcript {
         let spec = Arc::clone(self.peer.borrow().0.spec());
         let device = DeviceIdentity::new(spec.vendor.clone(), spec.model.clone());
-        let mut header = Header::new(device, LinkInfo::new("snmp", "udp", 161));
+        let mut header = TranscriptHeader::new(device, LinkInfo::new("snmp", "udp", 161));
         header.provenance = Some("recorded from an emulation, to learn it again".to_owned());
         let mut events = Vec::new();
         for (action, plug) in actions {
@@ -114,9 +119,9 @@ impl AgentBench {
             let (seen, said) = self.run(action, *plug);
             assert!([0, 2].contains(&seen.exit), "{} {action} {plug:?}: {}", self.agent, seen.exit);
             let end = said.last().map_or(begin, |event| event.at);
-            events.push(Event::mark(begin, 0, Mark::begin(*action, name.clone())));
+            events.push(TranscriptEvent::mark(begin, 0, ActionMark::begin(*action, name.clone())));
             events.extend(said);
-            events.push(Event::mark(end, 0, Mark::end(*action, name, Some(seen.exit))));
+            events.push(TranscriptEvent::mark(end, 0, ActionMark::end(*action, name, Some(seen.exit))));
         }
         Transcript { header, events }
     }
@@ -356,7 +361,7 @@ fn record_through_proxy(
     let served = BoundEndpoint::start(device, 0, anywhere).unwrap();
     drop(guard);
     let link = fencelab_recorder::link::snmp::link(vec![]);
-    let header = Header::new(DeviceIdentity::new("test", "device"), link.info(None));
+    let header = TranscriptHeader::new(DeviceIdentity::new("test", "device"), link.info(None));
     let memory = SharedBuffer::default();
     let tape =
         RedactingWriter::from_writer(Box::new(memory.clone()), header, link.secrets().clone()).unwrap();
@@ -373,9 +378,9 @@ fn record_through_proxy(
         stdin.extend(plug.map(|plug| format!("plug={plug}\n")));
         let invocation =
             Invocation { program: agent.to_owned(), stdin: Some(stdin), args: vec![], env: [].into() };
-        proxy.mark(Mark::begin(action, plug.map(str::to_owned)));
+        proxy.mark(ActionMark::begin(action, plug.map(str::to_owned)));
         let outcome = fencelab_agents::run(&invocation, &mut LiveWorld::quiet());
-        proxy.mark(Mark::end(action, plug.map(str::to_owned), Some(outcome.exit)));
+        proxy.mark(ActionMark::end(action, plug.map(str::to_owned), Some(outcome.exit)));
         assert!([0, 2].contains(&outcome.exit), "{} {action}: {}", spec.id, outcome.stderr);
     };
     run("list", None);

@@ -14,8 +14,11 @@ use fencelab_recorder::dialogues::{StreamEvent, StreamTranscriber};
 use fencelab_recorder::import::console::ConsoleOptions;
 use fencelab_recorder::import::har;
 use fencelab_recorder::link::{DeviceLink, LinkKind, console, web};
-use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{Body, DeviceIdentity, Event, Header, Kind, LinkInfo, Map, Side, Transcript};
+use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::{
+    DeviceIdentity, EventKind, LinkInfo, Map, MessageBody, Side, Transcript, TranscriptEvent,
+    TranscriptHeader,
+};
 use fencelab_wire::http::coding::ContentCoding;
 use fencelab_wire::http::{RequestParser, ResponseParser};
 use proptest::prelude::*;
@@ -183,9 +186,9 @@ fn record(link: &DeviceLink, turns: &[(Side, Vec<u8>)], read: usize, reconnects:
     let at = Duration::ZERO;
     let path = folder.path().join("t.jsonl");
     let LinkKind::Streams(streams) = link.kind() else { panic!("{link:?}") };
-    let header = Header::new(DeviceIdentity::new("V", "M"), link.info(Some(80)));
-    let mut tape = RedactingWriter::create(&path, header, Scan::new()).unwrap();
-    let mut dialogues = StreamTranscriber::new(streams, &Scan::new());
+    let header = TranscriptHeader::new(DeviceIdentity::new("V", "M"), link.info(Some(80)));
+    let mut tape = RedactingWriter::create(&path, header, SecretScan::new()).unwrap();
+    let mut dialogues = StreamTranscriber::new(streams, &SecretScan::new());
     let mut write = |dialogues: &mut StreamTranscriber, stream: u64, said: StreamEvent| {
         dialogues.handle_event(at, stream, said);
         let events = dialogues.take_ready(at);
@@ -206,17 +209,17 @@ fn record(link: &DeviceLink, turns: &[(Side, Vec<u8>)], read: usize, reconnects:
     Transcript::load(&path).unwrap()
 }
 
-fn dialogue_bytes(events: &[Event]) -> Vec<(Side, Vec<u8>)> {
-    let turn = |event: &Event| match &event.kind {
-        Kind::Say { from, body: Body::Text(text) } => Some((*from, text.clone().into_bytes())),
-        Kind::Say { from, body: Body::Hex(bytes) } => Some((*from, bytes.to_lossy())),
+fn dialogue_bytes(events: &[TranscriptEvent]) -> Vec<(Side, Vec<u8>)> {
+    let turn = |event: &TranscriptEvent| match &event.kind {
+        EventKind::Say { from, body: MessageBody::Text(text) } => Some((*from, text.clone().into_bytes())),
+        EventKind::Say { from, body: MessageBody::Hex(bytes) } => Some((*from, bytes.to_lossy())),
         _ => None,
     };
     events.iter().filter_map(turn).collect()
 }
 
 /// Returns the content of each turn. It fails unless the turn is exactly one valid message.
-fn contents(events: &[Event]) -> Vec<String> {
+fn contents(events: &[TranscriptEvent]) -> Vec<String> {
     let content = |(side, bytes): (Side, Vec<u8>)| {
         let mut requests = RequestParser::default();
         let mut responses = ResponseParser::default();
@@ -236,7 +239,7 @@ fn contents(events: &[Event]) -> Vec<String> {
 }
 
 /// Replays a transcript to a client that has another password, and returns what the emulator has recorded of it.
-fn replay(transcript: Transcript, writing: &MessageFormat, password: &str) -> Vec<Event> {
+fn replay(transcript: Transcript, writing: &MessageFormat, password: &str) -> Vec<TranscriptEvent> {
     let credentials = Credentials { password: password.to_owned(), ..Credentials::default() };
     let mut device = Device::new(DeviceSpec::from_transcript(transcript).unwrap(), &credentials, 1);
     let at = Duration::ZERO;
@@ -291,11 +294,11 @@ proptest! {
         let events = |text: &str, hex: &str| [
             ("ipmi", json!({"netfn": 46, "cmd": 1, "data": format!("01{hex}00")})),
             ("snmp", json!({"pdu": "set", "vars": [["1.3.6", "string", text], ["1.3.7", "hex", hex]]})),
-        ].map(|(protocol, value)| Event::say_object(Duration::ZERO, 0, Side::Agent, protocol, value));
+        ].map(|(protocol, value)| TranscriptEvent::say_object(Duration::ZERO, 0, Side::Agent, protocol, value));
         let folder = tempfile::tempdir().unwrap();
         let path: &Path = &folder.path().join("t.jsonl");
-        let header = Header::new(DeviceIdentity::new("V", "M"), LinkInfo::new("ipmi", "udp", 623));
-        let mut tape = RedactingWriter::create(path, header, Scan::new().with("password", &real)).unwrap();
+        let header = TranscriptHeader::new(DeviceIdentity::new("V", "M"), LinkInfo::new("ipmi", "udp", 623));
+        let mut tape = RedactingWriter::create(path, header, SecretScan::new().with("password", &real)).unwrap();
         events(&real, &hex).into_iter().for_each(|event| tape.record(event).unwrap());
         prop_assert_eq!(Transcript::load(path).unwrap().events, events(MASK, &"x".repeat(hex.len())));
     }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::Bytes;
+use crate::RecordedBytes;
 use crate::scan::hex_element;
 
 const PDU: &str = "write \"get\", \"response\" …, as in 6.5 of the format";
@@ -11,7 +11,7 @@ const OBJECT: &str = "write an object identifier without a dot in front: \"1.3.6
 const HEX: &str = "write two hex digits a byte, and `xx` for a redacted one";
 
 /// Returns the problems of a body, each as a field, a message and a hint.
-pub(super) fn faults(body: &Value) -> Vec<(String, String, &'static str)> {
+pub(super) fn find_problems(body: &Value) -> Vec<(String, String, &'static str)> {
     let mut faults = Vec::new();
     let mut find = |field: &str, what: &str, mend| faults.push((field.to_owned(), what.to_owned(), mend));
     if !body.get("pdu").is_some_and(Value::is_string) {
@@ -33,7 +33,7 @@ pub(super) fn faults(body: &Value) -> Vec<(String, String, &'static str)> {
             _ => find("snmp.vars", &format!("{place} is no variable binding"), VARS),
         }
         let hex = hex_element(list).and_then(|at| list.get(at)).and_then(Value::as_str);
-        if let Some(Err(why)) = hex.map(str::parse::<Bytes>) {
+        if let Some(Err(why)) = hex.map(str::parse::<RecordedBytes>) {
             find("snmp.vars", &format!("{place}: {why}"), HEX);
         }
     }

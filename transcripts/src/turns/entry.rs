@@ -12,7 +12,7 @@ const ECHO_BYTES_MAX: usize = 4096;
 
 /// A secret that is being typed, from its prompt until the device has answered.
 #[derive(Debug, Default)]
-pub(super) struct Entry {
+pub(super) struct TypedSecret {
     typed: Vec<u8>,
     /// The number of typed bytes that have been echoed.
     echoed: usize,
@@ -24,7 +24,7 @@ pub(super) struct Entry {
 
 /// The verdict on whether the device's output after a typed secret is an echo.
 #[derive(Debug, Eq, PartialEq)]
-pub(super) enum Heard {
+pub(super) enum EchoVerdict {
     /// It may still be an echo.
     Undecided,
     /// It is no echo, and these bytes belong in the transcript.
@@ -33,7 +33,7 @@ pub(super) enum Heard {
     Echo,
 }
 
-impl Entry {
+impl TypedSecret {
     /// Takes the bytes that belong to the secret. If the line ends, returns the line end and what follows it.
     pub(super) fn type_in<'a>(&mut self, bytes: &'a [u8]) -> Option<&'a [u8]> {
         let end = bytes.iter().position(|byte| ENDS.contains(byte));
@@ -58,31 +58,31 @@ impl Entry {
     }
 
     /// Returns whether the device's next output may be an echo.
-    pub(super) fn listens(&self) -> bool {
+    pub(super) fn expects_echo(&self) -> bool {
         self.echo.is_some()
     }
 
     /// Returns whether output is held back because it may be an echo.
-    pub(super) fn has_heard(&self) -> bool {
+    pub(super) fn has_pending_echo(&self) -> bool {
         self.echo.as_ref().is_some_and(|echo| !echo.is_empty())
     }
 
     /// Takes output of the device, and returns the number of bytes taken and the verdict. An echo ends before
     /// a line end.
-    pub(super) fn hear(&mut self, bytes: &[u8]) -> (usize, Heard) {
-        let Some(echo) = &mut self.echo else { return (0, Heard::Words(Vec::new())) };
+    pub(super) fn handle_output(&mut self, bytes: &[u8]) -> (usize, EchoVerdict) {
+        let Some(echo) = &mut self.echo else { return (0, EchoVerdict::Words(Vec::new())) };
         let end = bytes.iter().position(|byte| matches!(byte, b'\r' | b'\n'));
         let room = ECHO_BYTES_MAX.saturating_sub(echo.len());
         let taken = end.unwrap_or(bytes.len()).min(room);
         echo.extend(bytes.iter().take(taken));
         let is_over = taken < bytes.len();
-        (taken, if is_over { self.decide() } else { Heard::Undecided })
+        (taken, if is_over { self.decide() } else { EchoVerdict::Undecided })
     }
 
     /// Decides whether the output that is held back is an echo. Call it when no more of that output can
     /// follow.
-    pub(super) fn decide(&mut self) -> Heard {
-        let Some(echo) = self.echo.take() else { return Heard::Echo };
+    pub(super) fn decide(&mut self) -> EchoVerdict {
+        let Some(echo) = self.echo.take() else { return EchoVerdict::Echo };
         let shown: Vec<u8> = echo.iter().copied().filter(|byte| !MASKS.contains(byte)).collect();
         let due = self.typed.get(self.echoed..).unwrap_or_default();
         let is_begun = due.starts_with(&shown);
@@ -95,12 +95,12 @@ impl Entry {
             || is_begun && (!self.is_complete || shown.len() >= COINCIDENCE)
         {
             self.echoed += if is_begun { shown.len() } else { 0 };
-            return Heard::Echo;
+            return EchoVerdict::Echo;
         }
         // In `******Welcome`, the real output starts after the asterisks.
         let masks = echo.iter().take_while(|byte| MASKS.contains(byte) && is_same(byte)).count();
         let behind = if masks == due.len() { masks } else { 0 };
-        Heard::Words(echo.get(behind..).unwrap_or_default().to_vec())
+        EchoVerdict::Words(echo.get(behind..).unwrap_or_default().to_vec())
     }
 }
 
@@ -108,11 +108,11 @@ impl Entry {
 mod tests {
     use super::*;
 
-    fn after(typed: &[u8], said: &[u8]) -> Heard {
-        let mut entry = Entry::default();
+    fn verdict_for(typed: &[u8], said: &[u8]) -> EchoVerdict {
+        let mut entry = TypedSecret::default();
         assert!(entry.type_in(typed).is_some());
-        match entry.hear(said) {
-            (taken, Heard::Undecided) => {
+        match entry.handle_output(said) {
+            (taken, EchoVerdict::Undecided) => {
                 assert_eq!(taken, said.len());
                 entry.decide()
             }
@@ -125,17 +125,21 @@ mod tests {
         for echo in
             ["", "*****", "     ", "\x08 \x08", "geheim", "gehe", "######", "*\x08*", "******\r\nWelcome"]
         {
-            assert_eq!(after(b"geheim\r\n", echo.as_bytes()), Heard::Echo, "{echo:?}");
+            assert_eq!(verdict_for(b"geheim\r\n", echo.as_bytes()), EchoVerdict::Echo, "{echo:?}");
         }
         for words in ["geh", "Welcome", "geheimer", "*** no ***", "g"] {
-            assert_eq!(after(b"geheim\r\n", words.as_bytes()), Heard::Words(words.into()), "{words:?}");
+            assert_eq!(
+                verdict_for(b"geheim\r\n", words.as_bytes()),
+                EchoVerdict::Words(words.into()),
+                "{words:?}"
+            );
         }
-        assert_eq!(after(b"geheim\r\n", b"******Welcome"), Heard::Words(b"Welcome".into()));
+        assert_eq!(verdict_for(b"geheim\r\n", b"******Welcome"), EchoVerdict::Words(b"Welcome".into()));
     }
 
     #[test]
     fn what_was_taken_back_is_not_part_of_the_secret() {
-        let mut entry = Entry::default();
+        let mut entry = TypedSecret::default();
         assert_eq!(entry.type_in(b"abc\x15gehx\x7feim\x03rest"), Some(&b"\x03rest"[..]));
         assert_eq!(entry.secret(), b"geheim");
     }

@@ -5,21 +5,21 @@ use std::time::Duration;
 
 use fencelab_secrets::http::{CONTENT_MAX, split, starts_message};
 
-use crate::redact::{OMITTED, PLACEHOLDER, body_of};
-use crate::{Event, Kind, Side};
+use crate::redact::{OMITTED, PLACEHOLDER, body_from_bytes};
+use crate::{EventKind, Side, TranscriptEvent};
 
 /// The maximum size of a turn that is kept. Masking leaves out such long content anyway.
 const TURN_BYTES_MAX: usize = CONTENT_MAX + (1 << 20);
 
 /// A function that returns what one side sent, with the content of its messages decompressed.
-pub type Unpack = fn(&[u8]) -> Vec<u8>;
+pub type UnpackFn = fn(&[u8]) -> Vec<u8>;
 
 /// A collector of the turns of one HTTP connection.
 #[derive(Debug)]
 pub(super) struct MessageTurns {
-    unpack: Unpack,
+    unpack: UnpackFn,
     /// The last turn, and those that wait with it for the rest of a message.
-    open: VecDeque<Turn>,
+    open: VecDeque<HttpTurn>,
     /// Whether the open turns have waited long, so that other sessions should not wait for them.
     is_paused: bool,
     /// Whether the device has switched to another protocol, such as WebSocket, whose frames cannot be searched.
@@ -28,7 +28,7 @@ pub(super) struct MessageTurns {
 
 /// The bytes that one side of an HTTP connection has sent in one turn.
 #[derive(Debug)]
-struct Turn {
+struct HttpTurn {
     at: Duration,
     from: Side,
     said: Vec<u8>,
@@ -38,17 +38,23 @@ struct Turn {
 }
 
 impl MessageTurns {
-    pub(super) fn new(unpack: Unpack) -> Self {
+    pub(super) fn new(unpack: UnpackFn) -> Self {
         Self { unpack, open: VecDeque::new(), is_paused: false, is_upgraded: false }
     }
 
     /// Returns when the first open turn began.
-    pub(super) fn since(&self) -> Option<Duration> {
+    pub(super) fn turn_start(&self) -> Option<Duration> {
         self.open.front().filter(|_| !self.is_paused).map(|turn| turn.at)
     }
 
     /// Takes the next bytes, and returns the turns that are over.
-    pub(super) fn say(&mut self, session: u32, at: Duration, from: Side, bytes: &[u8]) -> Vec<Event> {
+    pub(super) fn push(
+        &mut self,
+        session: u32,
+        at: Duration,
+        from: Side,
+        bytes: &[u8],
+    ) -> Vec<TranscriptEvent> {
         self.is_paused = false;
         if let Some(other) = self.open.back_mut().filter(|last| last.from != from) {
             other.is_cut = other.ends_inside_message(false);
@@ -69,7 +75,7 @@ impl MessageTurns {
             }
             own => {
                 own.into_iter().for_each(|(_, turn)| turn.is_cut = false);
-                let mut turn = Turn { at, from, said: Vec::new(), dropped: 0, is_cut: false };
+                let mut turn = HttpTurn { at, from, said: Vec::new(), dropped: 0, is_cut: false };
                 turn.extend(bytes);
                 self.open.push_back(turn);
             }
@@ -79,9 +85,9 @@ impl MessageTurns {
     }
 
     /// Returns the open turns up to the first one that ends inside a message.
-    pub(super) fn pause(&mut self, session: u32) -> Vec<Event> {
+    pub(super) fn pause(&mut self, session: u32) -> Vec<TranscriptEvent> {
         self.is_paused = true;
-        let is_over = |(index, turn): &(usize, &Turn)| match index + 1 == self.open.len() {
+        let is_over = |(index, turn): &(usize, &HttpTurn)| match index + 1 == self.open.len() {
             true => !turn.ends_inside_message(true),
             false => !turn.is_cut,
         };
@@ -90,14 +96,14 @@ impl MessageTurns {
     }
 
     /// Returns all open turns.
-    pub(super) fn flush(&mut self, session: u32) -> Vec<Event> {
+    pub(super) fn flush(&mut self, session: u32) -> Vec<TranscriptEvent> {
         self.take(session, self.open.len())
     }
 
-    fn take(&mut self, session: u32, count: usize) -> Vec<Event> {
+    fn take(&mut self, session: u32, count: usize) -> Vec<TranscriptEvent> {
         let unpack = self.unpack;
         let is_upgraded = &mut self.is_upgraded;
-        let event = |Turn { at, from, mut said, dropped, .. }| {
+        let event = |HttpTurn { at, from, mut said, dropped, .. }| {
             let end_of_http = if *is_upgraded { Some(0) } else { end_of_upgrade(from, &said) };
             *is_upgraded = end_of_http.is_some();
             if let Some(end) = end_of_http.filter(|end| *end < said.len()) {
@@ -105,9 +111,18 @@ impl MessageTurns {
                     format!("{} bytes: frames of WebSocket cannot be searched", said.len() - end + dropped);
                 said.truncate(end);
                 said.extend(if end == 0 { PLACEHOLDER.as_bytes() } else { &[] });
-                return Event::new(at, session, Kind::Say { from, body: body_of(said) }).with(OMITTED, note);
+                return TranscriptEvent::new(
+                    at,
+                    session,
+                    EventKind::Say { from, body: body_from_bytes(said) },
+                )
+                .with(OMITTED, note);
             }
-            let event = Event::new(at, session, Kind::Say { from, body: body_of(unpack(&said)) });
+            let event = TranscriptEvent::new(
+                at,
+                session,
+                EventKind::Say { from, body: body_from_bytes(unpack(&said)) },
+            );
             if dropped == 0 {
                 event
             } else {
@@ -124,7 +139,7 @@ fn end_of_upgrade(from: Side, said: &[u8]) -> Option<usize> {
     is_upgrade.then(|| said.windows(4).position(|end| end == b"\r\n\r\n").map_or(said.len(), |at| at + 4))
 }
 
-impl Turn {
+impl HttpTurn {
     fn extend(&mut self, bytes: &[u8]) {
         let (kept, dropped) = bytes.split_at(bytes.len().min(TURN_BYTES_MAX - self.said.len()));
         self.said.extend_from_slice(kept);

@@ -40,11 +40,11 @@ impl Prompts {
     }
 
     /// Returns whether the device's last line asks for a secret.
-    pub fn asks(&self, line: &[u8]) -> bool {
-        let line = plain(line).to_lowercase();
+    pub fn asks_for_secret(&self, line: &[u8]) -> bool {
+        let line = strip_control_sequences(line).to_lowercase();
         let end = without_additions(&line);
         let words = LAST_WORDS.into_iter().chain(ANYWHERE).chain(self.more.iter().map(String::as_str));
-        words.into_iter().any(|word| ends_in(end, word)) || is_value_of(&line)
+        words.into_iter().any(|word| ends_in(end, word)) || names_a_secret(&line)
     }
 }
 
@@ -61,7 +61,7 @@ fn ends_in(line: &str, words: &str) -> bool {
 
 /// Returns whether the line has a word for a secret anywhere before a final colon, because some languages put
 /// the user's name after that word. Without a colon, it must be the last word.
-fn is_value_of(line: &str) -> bool {
+fn names_a_secret(line: &str) -> bool {
     let end = without_ends(line);
     let part = BREAKS.iter().filter_map(|mark| Some(end.rfind(mark)? + mark.len())).max();
     let part = end.get(part.unwrap_or_default()..).unwrap_or_default();
@@ -79,7 +79,7 @@ fn is_value_of(line: &str) -> bool {
 
 /// Returns whether a line is a bare prompt without words, such as `>`.
 fn is_bare(line: &[u8]) -> bool {
-    without_ends(&plain(line)).is_empty()
+    without_ends(&strip_control_sequences(line)).is_empty()
 }
 
 fn without_ends(text: &str) -> &str {
@@ -96,7 +96,7 @@ fn without_additions(line: &str) -> &str {
 
 /// Returns the text without the sequences for colours and cursor movement (ECMA-48, 5.4: CSI, parameters, a
 /// final byte).
-fn plain(line: &[u8]) -> String {
+fn strip_control_sequences(line: &[u8]) -> String {
     let text = String::from_utf8_lossy(line);
     let mut plain = String::new();
     let mut rest = text.as_ref();
@@ -113,9 +113,9 @@ fn plain(line: &[u8]) -> String {
 /// A tracker of the last line of a device's output, which may be a prompt.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LastLine {
-    line: Heard,
+    line: OutputLine,
     /// The previous line that had any words, because a prompt may be followed by a line end.
-    before: Heard,
+    before: OutputLine,
     /// The bare prompts, such as `>`, at which the device has echoed what was typed.
     echoing: Vec<String>,
     /// The bare prompt at which the agent has just typed, and the part of the echo that is still to come.
@@ -124,7 +124,7 @@ pub(super) struct LastLine {
 
 /// A line of the device's output, as far as it was recorded.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Heard {
+pub(super) struct OutputLine {
     pub(super) text: Vec<u8>,
     /// Whether a part of it, or all of it, was not recorded.
     pub(super) is_lost: bool,
@@ -132,7 +132,7 @@ pub(super) struct Heard {
 
 impl LastLine {
     pub(super) fn extend(&mut self, bytes: &[u8]) {
-        self.hear_echo(bytes);
+        self.handle_echo(bytes);
         for part in bytes.split_inclusive(|byte| matches!(byte, b'\r' | b'\n')) {
             let text = part.strip_suffix(b"\r").or_else(|| part.strip_suffix(b"\n"));
             let line = &mut self.line.text;
@@ -148,7 +148,7 @@ impl LastLine {
         }
     }
 
-    fn hear_echo(&mut self, bytes: &[u8]) {
+    fn handle_echo(&mut self, bytes: &[u8]) {
         let Some((prompt, due)) = self.awaited.take() else { return };
         if bytes.starts_with(&due) {
             self.echoing.push(prompt);
@@ -158,14 +158,14 @@ impl LastLine {
     }
 
     /// Notes a gap in the device's output.
-    pub(super) fn lose(&mut self) {
+    pub(super) fn note_gap(&mut self) {
         self.line.is_lost = true;
     }
 
     /// Returns the line that the agent answers with these bytes, and forgets it.
-    pub(super) fn take(&mut self, typed: &[u8]) -> Heard {
+    pub(super) fn take(&mut self, typed: &[u8]) -> OutputLine {
         let answered = self.peek().clone();
-        let prompt = plain(&self.line.text).trim().to_owned();
+        let prompt = strip_control_sequences(&self.line.text).trim().to_owned();
         let typed: Vec<u8> =
             typed.iter().copied().take_while(|byte| !byte.is_ascii_control()).take(LINE_BYTES_MAX).collect();
         let is_new = self.echoing.len() < ECHOING_MAX && !self.echoing.contains(&prompt);
@@ -179,13 +179,13 @@ impl LastLine {
     /// Returns whether the device is at a prompt for commands. The line before such a prompt is the end of an answer, unless it
     /// ends like a question: menus use one prompt for everything.
     fn awaits_command(&self) -> bool {
-        self.echoing.iter().any(|prompt| prompt == plain(&self.line.text).trim())
+        self.echoing.iter().any(|prompt| prompt == strip_control_sequences(&self.line.text).trim())
             && !self.before.is_lost
-            && !plain(&self.before.text).trim_end().ends_with(ENDS)
+            && !strip_control_sequences(&self.before.text).trim_end().ends_with(ENDS)
     }
 
     /// Returns the line that the agent would answer now, and keeps it.
-    pub(super) fn peek(&self) -> &Heard {
+    pub(super) fn peek(&self) -> &OutputLine {
         if !self.line.is_lost && is_bare(&self.line.text) && !self.awaits_command() {
             &self.before
         } else {
@@ -228,7 +228,7 @@ mod tests {
             "\u{5bc6}\u{7801}\u{ff1a}",
             "\u{1796}\u{17b6}\u{1780}\u{17d2}\u{1799}\u{200b}\u{179f}\u{1798}\u{17d2}\u{1784}\u{17b6}\u{178f}\u{17cb}\u{a0}\u{17d6} ",
         ] {
-            assert!(Prompts::new().asks(line.as_bytes()), "{line}");
+            assert!(Prompts::new().asks_for_secret(line.as_bytes()), "{line}");
         }
         for line in [
             "",
@@ -246,10 +246,14 @@ mod tests {
             "Secretary: ",
             "Password\u{1b}[1m accepted",
         ] {
-            assert!(!Prompts::new().asks(line.as_bytes()), "{line}");
+            assert!(!Prompts::new().asks_for_secret(line.as_bytes()), "{line}");
         }
         let asks = Prompts::new().with("Magic Word: ");
-        assert!(asks.asks(b"the magic word>") && asks.asks(b"Password:") && !asks.asks(b"magic words"));
+        assert!(
+            asks.asks_for_secret(b"the magic word>")
+                && asks.asks_for_secret(b"Password:")
+                && !asks.asks_for_secret(b"magic words")
+        );
     }
 
     #[test]
@@ -285,7 +289,7 @@ mod tests {
             line.extend(b"> ");
             line.take(b"help\r");
             answer.as_bytes().chunks(3).for_each(|piece| line.extend(piece));
-            assert_eq!(Prompts::new().asks(&line.take(b"off 3\r").text), asks, "{answer:?}");
+            assert_eq!(Prompts::new().asks_for_secret(&line.take(b"off 3\r").text), asks, "{answer:?}");
         }
     }
 }

@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
-use fencelab_transcript::lint::{self, Rules, Severity};
+use fencelab_transcript::lint::{self, LintSeverity, Rules};
 use fencelab_transcript::redact::PLACEHOLDER;
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::{
-    DeviceIdentity, Error, Event, Header, Kind, LinkInfo, Mark, Reader, Saver, Side, Transcript, Version,
-    Writer, fmt,
+    ActionMark, DeviceIdentity, Error, EventKind, FormatVersion, LinkInfo, Side, Transcript, TranscriptEvent,
+    TranscriptFile, TranscriptHeader, TranscriptReader, Writer, fmt,
 };
 
 const HEADER: &str = concat!(
@@ -16,12 +16,12 @@ const HEADER: &str = concat!(
     r#""captured":"2026-11-22T13:10:04Z","by":"hand","licence":"CC0-1.0","provenance":"written by hand"}"#
 );
 
-fn header() -> Header {
-    Header::new(DeviceIdentity::new("ACME", "PDU"), LinkInfo::new("telnet", "tcp", 23))
+fn header() -> TranscriptHeader {
+    TranscriptHeader::new(DeviceIdentity::new("ACME", "PDU"), LinkInfo::new("telnet", "tcp", 23))
 }
 
 fn findings(events: &str) -> Vec<String> {
-    let rules = Rules { scan: Scan::new().with("password", "calvin"), scratch: false };
+    let rules = Rules { scan: SecretScan::new().with("password", "calvin"), scratch: false };
     lint::lint("f", &format!("{HEADER}\n{events}\n"), &rules).iter().map(ToString::to_string).collect()
 }
 
@@ -53,8 +53,8 @@ fn a_newer_minor_is_read_and_kept_but_never_written() {
         r#"{"t":0.1,"s":0,"from":"agent","smoke":"signal"}"#
     );
     let transcript = Transcript::parse("f", &text).unwrap();
-    assert_eq!(transcript.header.version, Version { major: 1, minor: 7 });
-    assert!(transcript.events.iter().all(|event| event.kind == Kind::Other));
+    assert_eq!(transcript.header.version, FormatVersion { major: 1, minor: 7 });
+    assert!(transcript.events.iter().all(|event| event.kind == EventKind::Other));
     assert_eq!(transcript.canonical(), text);
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("t.jsonl");
@@ -214,7 +214,7 @@ fn lint_goes_on_after_errors_and_over_bytes() {
     let places: Vec<_> = found.iter().map(|f| (f.line, f.column, f.severity)).collect();
     assert_eq!(
         places,
-        [(2, 6, Severity::Error), (3, 2, Severity::Error), (4, 10, Severity::Error)],
+        [(2, 6, LintSeverity::Error), (3, 2, LintSeverity::Error), (4, 10, LintSeverity::Error)],
         "{found:#?}"
     );
     let bare = lint::lint("f", "", &Rules::default());
@@ -228,7 +228,7 @@ fn lint_goes_on_after_errors_and_over_bytes() {
 fn a_reader_goes_on_after_a_line_it_cannot_read() {
     let text =
         format!("{HEADER}\n{{\"t\":\n{{\"t\":1.0,\"s\":0,\"mark\":\"note\"}}\n{{\"t\":2.0,\"s\":0,\"ma");
-    let mut reader = Reader::new("f", text.as_bytes()).unwrap();
+    let mut reader = TranscriptReader::new("f", text.as_bytes()).unwrap();
     assert_eq!(reader.header().device.vendor, "ACME");
     assert!(reader.next().unwrap().is_err());
     assert_eq!(reader.next_line().unwrap().0, 3);
@@ -240,17 +240,17 @@ fn a_reader_goes_on_after_a_line_it_cannot_read() {
 #[test]
 fn a_writer_refuses_what_would_not_be_read_back() {
     let mut writer = Writer::new(Vec::new(), &header()).unwrap();
-    let good = Event::say_text(Duration::from_micros(1_500_000), 1, Side::Agent, "x");
+    let good = TranscriptEvent::say_text(Duration::from_micros(1_500_000), 1, Side::Agent, "x");
     for bad in [
         good.clone().with("t", 3),
         good.clone().with("open", 3),
         good.clone().with("hex", "00"),
-        Event::say_object(Duration::ZERO, 1, Side::Agent, "from", serde_json::json!({})),
-        Event::say_object(Duration::ZERO, 1, Side::Agent, "text", serde_json::json!({})),
-        Event::say_object(Duration::ZERO, 1, Side::Agent, "ipmi", serde_json::json!(3)),
-        Event::new(Duration::ZERO, 1, Kind::Other),
-        Event::close(Duration::from_secs(1_000_000_000), 1, Side::Agent),
-        Event::mark(Duration::ZERO, 0, Mark::new("note")).with("exit", 0),
+        TranscriptEvent::say_object(Duration::ZERO, 1, Side::Agent, "from", serde_json::json!({})),
+        TranscriptEvent::say_object(Duration::ZERO, 1, Side::Agent, "text", serde_json::json!({})),
+        TranscriptEvent::say_object(Duration::ZERO, 1, Side::Agent, "ipmi", serde_json::json!(3)),
+        TranscriptEvent::new(Duration::ZERO, 1, EventKind::Other),
+        TranscriptEvent::close(Duration::from_secs(1_000_000_000), 1, Side::Agent),
+        TranscriptEvent::mark(Duration::ZERO, 0, ActionMark::new("note")).with("exit", 0),
     ] {
         assert!(matches!(writer.write(&bad), Err(Error::Unwritable { .. })), "{bad:?}");
     }
@@ -261,8 +261,9 @@ fn a_writer_refuses_what_would_not_be_read_back() {
 
 #[test]
 fn what_still_holds_a_secret_is_not_saved() {
-    let scan = Scan::new().with("password", "calvin");
-    let event = Event::say_text(Duration::ZERO, 0, Side::Agent, "Authorization: Basic cm9vdDpjYWx2aW4=");
+    let scan = SecretScan::new().with("password", "calvin");
+    let event =
+        TranscriptEvent::say_text(Duration::ZERO, 0, Side::Agent, "Authorization: Basic cm9vdDpjYWx2aW4=");
     let transcript = Transcript { header: header(), events: vec![event.clone()] };
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("t.jsonl");
@@ -275,9 +276,9 @@ fn what_still_holds_a_secret_is_not_saved() {
     let mut writer = Writer::guarded(Vec::new(), &transcript.header, scan.clone()).unwrap();
     assert!(matches!(writer.write(&event), Err(Error::Secret { .. })));
     let secret_header =
-        Header { provenance: Some("calvin's".into()), by: Some("calvin 1.0".into()), ..header() };
+        TranscriptHeader { provenance: Some("calvin's".into()), by: Some("calvin 1.0".into()), ..header() };
     assert!(matches!(Writer::guarded(Vec::new(), &secret_header, scan.clone()), Err(Error::Secret { .. })));
-    let word_of_ours = Header { by: Some("calvin 1.0".into()), ..header() };
+    let word_of_ours = TranscriptHeader { by: Some("calvin 1.0".into()), ..header() };
     assert!(Writer::guarded(Vec::new(), &word_of_ours, scan.clone()).is_ok());
 
     let mut redacted = transcript;
@@ -292,34 +293,35 @@ fn what_still_holds_a_secret_is_not_saved() {
 
 #[test]
 fn a_file_appears_whole_or_not_at_all() {
-    let event = Event::say_text(Duration::ZERO, 0, Side::Agent, "calvin");
+    let event = TranscriptEvent::say_text(Duration::ZERO, 0, Side::Agent, "calvin");
     let transcript = Transcript { header: header(), events: vec![event.clone()] };
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("t.jsonl");
     std::fs::write(&path, "before").unwrap();
     let files = || std::fs::read_dir(directory.path()).unwrap().count();
 
-    let mut saver = Saver::new(&path, &transcript.header, Scan::new()).unwrap();
+    let mut saver = TranscriptFile::new(&path, &transcript.header, SecretScan::new()).unwrap();
     saver.write(&event).unwrap();
-    assert!(Saver::unfinished(&path).exists());
+    assert!(TranscriptFile::temporary_path(&path).exists());
     assert_eq!(std::fs::read_to_string(&path).unwrap(), "before");
     drop(saver);
     assert_eq!(files(), 1, "what is not finished is removed");
 
-    let scan = Scan::new().with("password", "calvin");
-    let mut saver = Saver::new(&path, &transcript.header, scan).unwrap();
+    let scan = SecretScan::new().with("password", "calvin");
+    let mut saver = TranscriptFile::new(&path, &transcript.header, scan).unwrap();
     assert!(matches!(saver.write(&event), Err(Error::Secret { .. })));
     drop(saver);
     assert_eq!(std::fs::read_to_string(&path).unwrap(), "before");
 
-    let mut saver = Saver::new(&path, &transcript.header, Scan::new()).unwrap();
+    let mut saver = TranscriptFile::new(&path, &transcript.header, SecretScan::new()).unwrap();
     saver.write(&event).unwrap();
     saver.finish().unwrap();
     assert_eq!(std::fs::read_to_string(&path).unwrap(), transcript.canonical());
     assert_eq!(files(), 1);
 
     let nowhere = directory.path().join("none/t.jsonl");
-    let error = Saver::new(&nowhere, &transcript.header, Scan::new()).err().unwrap().to_string();
+    let error =
+        TranscriptFile::new(&nowhere, &transcript.header, SecretScan::new()).err().unwrap().to_string();
     assert!(error.starts_with(&format!("cannot write {}: ", nowhere.display())), "{error}");
 }
 
@@ -373,6 +375,8 @@ fn the_examples_of_the_page_are_right() {
 #[test]
 fn old_line_ends_are_named_as_the_cause() {
     let error =
-        fencelab_transcript::Reader::new("old.jsonl", &b"{\"transcript\":\"1.0\"}\r{}\r"[..]).err().unwrap();
+        fencelab_transcript::TranscriptReader::new("old.jsonl", &b"{\"transcript\":\"1.0\"}\r{}\r"[..])
+            .err()
+            .unwrap();
     assert!(error.to_string().contains("CR only"), "{error}");
 }

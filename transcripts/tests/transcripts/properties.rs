@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use fencelab_transcript::redact::Redactor;
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::{
-    Body, Bytes, DeviceIdentity, Event, Header, Kind, LinkInfo, Map, Mark, Reader, Side, Speaker, Transcript,
-    Writer, fmt, lint,
+    ActionMark, ClientIdentity, DeviceIdentity, EventKind, LinkInfo, Map, MessageBody, RecordedBytes, Side,
+    Transcript, TranscriptEvent, TranscriptHeader, TranscriptReader, Writer, fmt, lint,
 };
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -47,17 +47,26 @@ fn maybe() -> impl Strategy<Value = Option<String>> {
     prop::option::of(text())
 }
 
-fn header() -> impl Strategy<Value = Header> {
+fn header() -> impl Strategy<Value = TranscriptHeader> {
     let device = (text(), text(), maybe(), map())
         .prop_map(|(vendor, model, firmware, extra)| DeviceIdentity { vendor, model, firmware, extra });
     let link = (text(), text(), prop::option::of(any::<u16>()), map())
         .prop_map(|(protocol, transport, port, extra)| LinkInfo { protocol, transport, port, extra });
     let speaker =
-        (text(), maybe(), map()).prop_map(|(name, version, extra)| Speaker { name, version, extra });
+        (text(), maybe(), map()).prop_map(|(name, version, extra)| ClientIdentity { name, version, extra });
     let words = (maybe(), maybe(), maybe(), maybe(), vec(text(), 0..3), map());
     (device, link, prop::option::of(speaker), words).prop_map(|(device, link, speaker, words)| {
         let (captured, by, licence, provenance, redacted, extra) = words;
-        Header { speaker, captured, by, licence, provenance, redacted, extra, ..Header::new(device, link) }
+        TranscriptHeader {
+            speaker,
+            captured,
+            by,
+            licence,
+            provenance,
+            redacted,
+            extra,
+            ..TranscriptHeader::new(device, link)
+        }
     })
 }
 
@@ -65,35 +74,35 @@ fn side() -> impl Strategy<Value = Side> {
     prop_oneof![Just(Side::Agent), Just(Side::Device)]
 }
 
-fn bytes() -> impl Strategy<Value = Bytes> {
-    vec(prop::option::weighted(0.8, any::<u8>()), 0..20).prop_map(Bytes)
+fn bytes() -> impl Strategy<Value = RecordedBytes> {
+    vec(prop::option::weighted(0.8, any::<u8>()), 0..20).prop_map(RecordedBytes)
 }
 
-fn body() -> impl Strategy<Value = Body> {
+fn body() -> impl Strategy<Value = MessageBody> {
     let message = prop_oneof![map().prop_map(Value::Object), vec(value(), 0..3).prop_map(Value::from)];
     let protocol = prop_oneof![Just("ipmi".to_owned()), Just("snmp".to_owned()), "y-[a-z]{0,5}"];
     prop_oneof![
-        text().prop_map(Body::Text),
-        bytes().prop_map(Body::Hex),
-        (protocol, message).prop_map(|(protocol, value)| Body::Object { protocol, value }),
+        text().prop_map(MessageBody::Text),
+        bytes().prop_map(MessageBody::Hex),
+        (protocol, message).prop_map(|(protocol, value)| MessageBody::Object { protocol, value }),
     ]
 }
 
-fn kind() -> impl Strategy<Value = Kind> {
+fn kind() -> impl Strategy<Value = EventKind> {
     let mark = (text(), maybe(), maybe(), map(), prop::option::of(any::<i32>()), map()).prop_map(
-        |(phase, action, plug, before, exit, after)| Mark { phase, action, plug, before, exit, after },
+        |(phase, action, plug, before, exit, after)| ActionMark { phase, action, plug, before, exit, after },
     );
     prop_oneof![
-        map().prop_map(Kind::Open),
-        side().prop_map(Kind::Close),
-        (side(), body()).prop_map(|(from, body)| Kind::Say { from, body }),
-        mark.prop_map(Kind::Mark),
+        map().prop_map(EventKind::Open),
+        side().prop_map(EventKind::Close),
+        (side(), body()).prop_map(|(from, body)| EventKind::Say { from, body }),
+        mark.prop_map(EventKind::Mark),
     ]
 }
 
-fn event() -> impl Strategy<Value = Event> {
+fn event() -> impl Strategy<Value = TranscriptEvent> {
     let micros = prop_oneof![0..10_000_000_u64, 0..1_000_000_000_000_000_u64];
-    (micros, any::<u32>(), kind(), map()).prop_map(|(micros, session, kind, extra)| Event {
+    (micros, any::<u32>(), kind(), map()).prop_map(|(micros, session, kind, extra)| TranscriptEvent {
         at: Duration::from_micros(micros),
         session,
         kind,
@@ -106,7 +115,7 @@ fn transcript() -> impl Strategy<Value = Transcript> {
 }
 
 /// Generates the text of a transcript with some characters changed.
-fn nearly() -> impl Strategy<Value = Vec<u8>> {
+fn damaged_transcript() -> impl Strategy<Value = Vec<u8>> {
     (transcript(), vec((any::<prop::sample::Index>(), any::<u8>()), 0..6)).prop_map(
         |(transcript, changes)| {
             let mut text = transcript.canonical().into_bytes();
@@ -121,7 +130,7 @@ fn nearly() -> impl Strategy<Value = Vec<u8>> {
 
 /// Passes bytes to every reader. Each must end without a panic.
 fn read_all_ways(bytes: &[u8]) {
-    if let Ok(reader) = Reader::new("any", bytes) {
+    if let Ok(reader) = TranscriptReader::new("any", bytes) {
         for event in reader {
             if let Err(error) = event {
                 assert!(!error.to_string().is_empty());
@@ -131,7 +140,7 @@ fn read_all_ways(bytes: &[u8]) {
     for finding in lint::bytes(
         "any",
         bytes,
-        &lint::Rules { scan: Scan::new().with("password", "calvin"), scratch: false },
+        &lint::Rules { scan: SecretScan::new().with("password", "calvin"), scratch: false },
     ) {
         assert!(finding.line >= 1 && finding.column >= 1, "{finding}");
     }
@@ -139,7 +148,7 @@ fn read_all_ways(bytes: &[u8]) {
         if let Ok(canonical) = fmt::canonical("any", text) {
             assert_eq!(fmt::canonical("any", &canonical).unwrap(), canonical, "canonical is idempotent");
         }
-        let _ = text.parse::<Bytes>();
+        let _ = text.parse::<RecordedBytes>();
     }
 }
 
@@ -165,7 +174,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_nearly_a_transcript_is_read_without_a_panic(bytes in nearly()) {
+    fn what_is_nearly_a_transcript_is_read_without_a_panic(bytes in damaged_transcript()) {
         read_all_ways(&bytes);
     }
 
@@ -180,7 +189,7 @@ proptest! {
         prop_oneof![Just("t".to_owned()), Just("text".to_owned()), Just("snmp".to_owned()), Just("open".to_owned()),
                     Just("exit".to_owned()), Just("note".to_owned())], value())) {
         event.extra.insert(field, value);
-        let header = Header::new(DeviceIdentity::new("a", "b"), LinkInfo::new("c", "d", None));
+        let header = TranscriptHeader::new(DeviceIdentity::new("a", "b"), LinkInfo::new("c", "d", None));
         let mut writer = Writer::new(Vec::new(), &header).unwrap();
         if writer.write(&event).is_ok() {
             let text = String::from_utf8(writer.into_inner()).unwrap();
@@ -192,8 +201,8 @@ proptest! {
     #[test]
     fn redaction_leaves_no_secret(mut event in event(), secret in "[a-zA-Z0-9&%+/]{4,24}", before in ".{0,4}", form in 0..5,
                                   split in any::<prop::sample::Index>()) {
-        let scan = Scan::new().with("password", &secret);
-        let hex = Bytes::from(secret.as_bytes()).to_string();
+        let scan = SecretScan::new().with("password", &secret);
+        let hex = RecordedBytes::from(secret.as_bytes()).to_string();
         let hidden = match form {
             0 => secret.clone(),
             1 => secret.to_uppercase(),
@@ -202,7 +211,7 @@ proptest! {
             _ => secret.bytes().map(|byte| format!("%{byte:02X}")).collect(),
         };
         let text = format!("{before}{hidden}{before}{hidden}");
-        let mut bytes = Bytes::from(vec![7; split.index(9)]);
+        let mut bytes = RecordedBytes::from(vec![7; split.index(9)]);
         bytes.0.extend(secret.bytes().map(Some));
         event.extra.insert("x-text".into(), text.clone().into());
         event.extra.insert(text.clone(), Value::from(vec![Value::from(text)]));
@@ -211,7 +220,7 @@ proptest! {
         let redacted = Redactor::new(scan.clone()).redact(&mut event);
         prop_assert!(!redacted.is_empty());
         prop_assert_eq!(scan.event(&event), []);
-        let header = Header::new(DeviceIdentity::new("", ""), LinkInfo::new("", "", None));
+        let header = TranscriptHeader::new(DeviceIdentity::new("", ""), LinkInfo::new("", "", None));
         let mut writer = Writer::guarded(Vec::new(), &header, scan).unwrap();
         prop_assert!(writer.write(&event).is_ok());
     }

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use fencelab_transcript::redact::{PLACEHOLDER, Redactor};
-use fencelab_transcript::scan::Scan;
-use fencelab_transcript::turns::{Prompts, Turns};
-use fencelab_transcript::{Body, Bytes, Event, Kind, Side};
+use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::turns::{Prompts, TurnBuilder};
+use fencelab_transcript::{EventKind, MessageBody, RecordedBytes, Side, TranscriptEvent};
 use proptest::prelude::*;
 
 use Side::{Agent, Device};
@@ -17,24 +17,24 @@ fn at(number: usize) -> Duration {
 }
 
 /// Returns all turns of a session that is not closed. The n-th chunk arrives after n milliseconds.
-fn turns_of(turns: Turns, chunks: &[(Side, &[u8])]) -> Vec<Event> {
+fn collect_turns(turns: TurnBuilder, chunks: &[(Side, &[u8])]) -> Vec<TranscriptEvent> {
     let mut turns = turns;
-    let mut events: Vec<Event> = Vec::new();
+    let mut events: Vec<TranscriptEvent> = Vec::new();
     for (number, (side, bytes)) in chunks.iter().enumerate() {
-        events.extend(turns.say(at(number), *side, bytes));
+        events.extend(turns.push(at(number), *side, bytes));
     }
     events.extend(turns.flush());
     events
 }
 
 fn plain(chunks: &[(Side, &[u8])]) -> Vec<(Side, String)> {
-    turns_of(Turns::new(1, Redactor::default()), chunks).into_iter().map(said).collect()
+    collect_turns(TurnBuilder::new(1, Redactor::default()), chunks).into_iter().map(side_and_text).collect()
 }
 
-fn said(event: Event) -> (Side, String) {
+fn side_and_text(event: TranscriptEvent) -> (Side, String) {
     match event.kind {
-        Kind::Say { from, body: Body::Text(text) } => (from, text),
-        Kind::Say { from, body: Body::Hex(bytes) } => (from, format!("hex {bytes}")),
+        EventKind::Say { from, body: MessageBody::Text(text) } => (from, text),
+        EventKind::Say { from, body: MessageBody::Hex(bytes) } => (from, format!("hex {bytes}")),
         other => panic!("{other:?}"),
     }
 }
@@ -53,9 +53,9 @@ fn a_turn_is_all_that_a_side_says_and_begins_with_its_first_byte() {
         (Agent, b"\r\n"),
         (Device, b"\xff> "),
     ];
-    let events = turns_of(Turns::new(7, Redactor::default()), &chunks);
-    let hex = Event::say_hex(at(5), 7, Device, b"\xff> ");
-    let text = |number, side, text| Event::say_text(at(number), 7, side, text);
+    let events = collect_turns(TurnBuilder::new(7, Redactor::default()), &chunks);
+    let hex = TranscriptEvent::say_hex(at(5), 7, Device, b"\xff> ");
+    let text = |number, side, text| TranscriptEvent::say_text(at(number), 7, side, text);
     assert_eq!(events, [text(0, Device, "login: "), text(2, Agent, "lab\r\n"), hex]);
 }
 
@@ -66,19 +66,20 @@ fn all_that_follows_an_upgrade_is_left_out() {
     let answer = format!("{UPGRADE}half of a frame");
     let chunks =
         [(Agent, request.as_bytes()), (Device, answer.as_bytes()), (Agent, b"key"), (Device, b"its rest")];
-    let events = turns_of(Turns::new(1, Redactor::default()).with_messages(<[u8]>::to_vec), &chunks);
+    let events =
+        collect_turns(TurnBuilder::new(1, Redactor::default()).with_messages(<[u8]>::to_vec), &chunks);
     assert!(format!("{:?}", events[1]).contains("23 bytes: frames of WebSocket"), "{events:?}");
     assert_eq!(
-        events.into_iter().map(said).collect::<Vec<_>>(),
+        events.into_iter().map(side_and_text).collect::<Vec<_>>(),
         expected(&[(Agent, request), (Device, UPGRADE), (Agent, PLACEHOLDER)])
     );
 }
 
 #[test]
 fn a_session_ends_with_its_last_turn() {
-    let mut turns = Turns::new(1, Redactor::default());
-    assert_eq!(turns.say(at(1), Device, b"bye"), []);
-    let end = [Event::say_text(at(1), 1, Device, "bye"), Event::close(at(2), 1, Device)];
+    let mut turns = TurnBuilder::new(1, Redactor::default());
+    assert_eq!(turns.push(at(1), Device, b"bye"), []);
+    let end = [TranscriptEvent::say_text(at(1), 1, Device, "bye"), TranscriptEvent::close(at(2), 1, Device)];
     assert_eq!(turns.close(at(2), Device), end);
 }
 
@@ -181,16 +182,17 @@ fn nothing_typed_and_anything_typed_look_the_same() {
 
 #[test]
 fn whoever_knows_that_a_secret_comes_says_so() {
-    let mut turns = Turns::new(1, Redactor::default()).with_prompts(Prompts::new().with("the magic word"));
-    let mut events = turns.say(at(0), Device, b"Say the magic word: ");
-    events.extend(turns.say(at(1), Agent, b"abracadabra\r"));
-    events.extend(turns.say(at(2), Device, b"\r\nCode> "));
+    let mut turns =
+        TurnBuilder::new(1, Redactor::default()).with_prompts(Prompts::new().with("the magic word"));
+    let mut events = turns.push(at(0), Device, b"Say the magic word: ");
+    events.extend(turns.push(at(1), Agent, b"abracadabra\r"));
+    events.extend(turns.push(at(2), Device, b"\r\nCode> "));
     turns.expect_secret();
-    events.extend(turns.say(at(3), Agent, b"sim"));
+    events.extend(turns.push(at(3), Agent, b"sim"));
     turns.expect_secret();
-    events.extend(turns.say(at(4), Agent, b"sala\rstatus\r"));
+    events.extend(turns.push(at(4), Agent, b"sala\rstatus\r"));
     events.extend(turns.flush());
-    let said: Vec<_> = events.into_iter().map(said).collect();
+    let said: Vec<_> = events.into_iter().map(side_and_text).collect();
     let turns = [
         (Device, "Say the magic word: "),
         (Agent, "********\r"),
@@ -231,8 +233,8 @@ fn word() -> impl Strategy<Value = (Side, Vec<u8>)> {
 }
 
 /// Returns whether the events are free of the secret in every form.
-fn is_clean(events: &[Event]) -> bool {
-    let scan = Scan::new().with("password", SECRET);
+fn is_clean(events: &[TranscriptEvent]) -> bool {
+    let scan = SecretScan::new().with("password", SECRET);
     events.iter().all(|event| scan.event(event).is_empty())
 }
 
@@ -261,8 +263,8 @@ proptest! {
         }
         let whole: Vec<(Side, &[u8])> = whole.iter().map(|(side, bytes)| (*side, bytes.as_slice())).collect();
         prop_assert_eq!(plain(&cut), plain(&whole));
-        let knowing = || Turns::new(1, Redactor::new(Scan::new().with("password", SECRET)));
-        prop_assert!(is_clean(&turns_of(knowing(), &cut)));
+        let knowing = || TurnBuilder::new(1, Redactor::new(SecretScan::new().with("password", SECRET)));
+        prop_assert!(is_clean(&collect_turns(knowing(), &cut)));
     }
 
     #[test]
@@ -296,14 +298,14 @@ proptest! {
         let told = match told {
             0 => String::new(),
             1 => format!("you said {SECRET}"),
-            2 => Bytes::from(SECRET.as_bytes()).to_string(),
+            2 => RecordedBytes::from(SECRET.as_bytes()).to_string(),
             _ => SECRET.to_uppercase(),
         };
         chunks.push((Device, [&echo(due), b"\r\n".as_slice(), told.as_bytes(), b"\r\n> "].concat()));
         let chunks: Vec<(Side, &[u8])> = chunks.iter().map(|(side, bytes)| (*side, bytes.as_slice())).collect();
-        let events = turns_of(Turns::new(1, Redactor::default()), &chunks);
+        let events = collect_turns(TurnBuilder::new(1, Redactor::default()), &chunks);
         prop_assert!(is_clean(&events), "{events:?}");
-        let typed: Vec<_> = events.into_iter().map(said).skip(3).collect();
+        let typed: Vec<_> = events.into_iter().map(side_and_text).skip(3).collect();
         prop_assert_eq!(&typed[0], &(Agent, format!("{PLACEHOLDER}\r")));
         prop_assert_eq!(typed.len(), 2, "{:?}", typed);
         prop_assert!(typed[1].1.starts_with("\r\n"), "{:?}", typed);

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::{Body, Event, Kind, Map, Side, Transcript};
+use fencelab_transcript::{EventKind, Map, MessageBody, Side, Transcript, TranscriptEvent};
 use serde_json::Value;
 
 use crate::device::NamedTranscript;
@@ -54,15 +54,19 @@ impl IpmiEvidence {
         let mut asked_privilege = None;
         for (index, event) in transcript.events.iter().enumerate() {
             match &event.kind {
-                Kind::Open(details) => recording.note_session(index + 2, event, details),
-                Kind::Say { from, body: Body::Object { protocol, value } } if protocol == "asf" => {
+                EventKind::Open(details) => recording.note_session(index + 2, event, details),
+                EventKind::Say { from, body: MessageBody::Object { protocol, value } }
+                    if protocol == "asf" =>
+                {
                     match (from, value.get("type").and_then(Value::as_str)) {
                         (Side::Agent, Some("ping")) => recording.pings.0 += 1,
                         (Side::Device, Some("pong")) => recording.pings.1 += 1,
                         _ => {}
                     }
                 }
-                Kind::Say { body: Body::Object { protocol, value }, .. } if protocol == "rmcp+" => {
+                EventKind::Say { body: MessageBody::Object { protocol, value }, .. }
+                    if protocol == "rmcp+" =>
+                {
                     recording.opening(value, &mut asked_privilege);
                 }
                 _ => {}
@@ -71,7 +75,7 @@ impl IpmiEvidence {
         recording
     }
 
-    fn note_session(&mut self, line: usize, event: &Event, details: &Map) {
+    fn note_session(&mut self, line: usize, event: &TranscriptEvent, details: &Map) {
         if details.contains_key("error") {
             return;
         }

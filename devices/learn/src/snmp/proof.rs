@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fencelab_transcript::{Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, Side, Transcript};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::{Binding, Message, Oid, Pdu, PduBody, PduKind, Value, Version};
 
@@ -175,7 +175,7 @@ impl SnmpVerifier<'_> {
         let mut readers = BTreeSet::new();
         for (index, event) in transcript.events.iter().enumerate() {
             let place = EvidenceLine { file: Arc::clone(self.name), line: index + 2 };
-            if let Kind::Open(details) = &event.kind {
+            if let EventKind::Open(details) = &event.kind {
                 if read::is_one_sided(details) {
                     unheard.insert(event.session);
                 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::snmp::{Oid, Pdu, PduKind, Value, body};
 
 use crate::device::NamedTranscript;
@@ -71,8 +71,10 @@ pub(crate) fn read(transcripts: &[NamedTranscript]) -> Result<SnmpEvidence, Lear
 }
 
 /// Returns the PDU of an event and its sender. Traps and messages that could not be decrypted are skipped.
-pub(crate) fn pdu(event: &Event) -> Result<Option<(Side, Pdu)>, String> {
-    let Kind::Say { from, body: Body::Object { protocol, value } } = &event.kind else { return Ok(None) };
+pub(crate) fn pdu(event: &TranscriptEvent) -> Result<Option<(Side, Pdu)>, String> {
+    let EventKind::Say { from, body: MessageBody::Object { protocol, value } } = &event.kind else {
+        return Ok(None);
+    };
     if protocol != "snmp" {
         return Ok(None);
     }
@@ -134,7 +136,7 @@ impl<'a> SnmpParser<'a> {
     fn read(mut self, transcript: &Transcript) -> Result<FieldRecording<SnmpField>, LearnError> {
         for (index, event) in transcript.events.iter().enumerate() {
             let place = EvidenceLine { file: Arc::clone(self.name), line: index + 2 };
-            if let Kind::Open(details) = &event.kind {
+            if let EventKind::Open(details) = &event.kind {
                 self.open(event.session, details);
                 continue;
             }
@@ -166,7 +168,7 @@ impl<'a> SnmpParser<'a> {
         }
     }
 
-    fn request(&mut self, event: &Event, place: EvidenceLine, pdu: Pdu) {
+    fn request(&mut self, event: &TranscriptEvent, place: EvidenceLine, pdu: Pdu) {
         let key = (event.session, pdu.request_id);
         // This is a retransmission, and only the first request counts.
         let repeated = self.asked.get(&key).is_some_and(|index| self.requests.get(*index) == Some(&pdu));
@@ -211,7 +213,7 @@ impl<'a> SnmpParser<'a> {
         wrote
     }
 
-    fn answer(&mut self, event: &Event, place: &EvidenceLine, pdu: &Pdu) {
+    fn answer(&mut self, event: &TranscriptEvent, place: &EvidenceLine, pdu: &Pdu) {
         let asked = self.asked.remove(&(event.session, pdu.request_id));
         if asked.is_none() && self.unheard.contains(&event.session) {
             // Treat it as a step of a walk. The request is unknown, and is not needed.

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::scan::Secret;
-use fencelab_transcript::turns::Turns;
-use fencelab_transcript::{Event, Kind, Side};
+use fencelab_transcript::turns::TurnBuilder;
+use fencelab_transcript::{EventKind, Side, TranscriptEvent};
 use fencelab_wire::http;
 use fencelab_wire::telnet::Listener;
 
@@ -31,7 +31,7 @@ pub(super) struct StreamRecorder {
 /// The recording state of one connection.
 #[derive(Debug)]
 struct RecordedStream {
-    turns: Turns,
+    turns: TurnBuilder,
     /// Separates telnet's negotiation from the text, if the connection has any.
     telnet: Option<Listener>,
     /// The plug states that the device reports in its current turn, and when it last reported one.
@@ -48,7 +48,7 @@ impl StreamRecorder {
     pub(super) fn open(&mut self, peer: SocketAddr) -> u32 {
         let number = self.next;
         self.next = self.next.saturating_add(1);
-        let turns = Turns::new(number, self.redactor.clone());
+        let turns = TurnBuilder::new(number, self.redactor.clone());
         let turns = if self.http { turns.with_messages(http::unpack_contents) } else { turns };
         let telnet = self.telnet.then(Listener::default);
         let stream = RecordedStream { turns, telnet, tells: Vec::new(), told_at: Duration::ZERO };
@@ -63,7 +63,7 @@ impl StreamRecorder {
         peer: SocketAddr,
         bytes: &[u8],
         is_secret: bool,
-    ) -> Vec<Event> {
+    ) -> Vec<TranscriptEvent> {
         if bytes.is_empty() {
             return self.close(at, peer, Side::Agent);
         }
@@ -78,12 +78,12 @@ impl StreamRecorder {
     /// Adds a secret that appears in the current turn or in a later one.
     pub(super) fn add_secret(&mut self, peer: SocketAddr, secret: &str) {
         if let Some(stream) = self.open.get_mut(&peer) {
-            stream.turns.know("password", secret);
+            stream.turns.add_secret("password", secret);
         }
     }
 
     /// Records bytes from the device. No bytes mean that it has disconnected.
-    pub(super) fn record_output(&mut self, at: Duration, output: &DeviceOutput) -> Vec<Event> {
+    pub(super) fn record_output(&mut self, at: Duration, output: &DeviceOutput) -> Vec<TranscriptEvent> {
         if output.bytes.is_empty() {
             return self.close(at, output.to, Side::Device);
         }
@@ -96,8 +96,8 @@ impl StreamRecorder {
         events
     }
 
-    /// Returns the turns that are not finished. `end` is [`Turns::flush`] or [`Turns::pause`].
-    pub(super) fn take(&mut self, end: fn(&mut Turns) -> Vec<Event>) -> Vec<Event> {
+    /// Returns the turns that are not finished. `end` is [`TurnBuilder::flush`] or [`TurnBuilder::pause`].
+    pub(super) fn take(&mut self, end: fn(&mut TurnBuilder) -> Vec<TranscriptEvent>) -> Vec<TranscriptEvent> {
         let flushed = self.open.values_mut().map(|stream| {
             let events = end(&mut stream.turns);
             stream.attach_reports(events)
@@ -113,31 +113,32 @@ impl StreamRecorder {
             .collect()
     }
 
-    fn close(&mut self, at: Duration, peer: SocketAddr, by: Side) -> Vec<Event> {
+    fn close(&mut self, at: Duration, peer: SocketAddr, by: Side) -> Vec<TranscriptEvent> {
         let Some(mut stream) = self.open.remove(&peer) else { return Vec::new() };
         let mut events = stream.turns.flush();
         self.found.extend(stream.turns.take_secrets());
-        events.push(Event::close(at, stream.turns.session(), by));
+        events.push(TranscriptEvent::close(at, stream.turns.session(), by));
         stream.attach_reports(events)
     }
 }
 
 impl RecordedStream {
-    fn record(&mut self, at: Duration, from: Side, bytes: &[u8]) -> Vec<Event> {
+    fn record(&mut self, at: Duration, from: Side, bytes: &[u8]) -> Vec<TranscriptEvent> {
         let events = match &mut self.telnet {
             Some(telnet) => {
                 let text = telnet.observe(from == Side::Device, bytes);
-                self.turns.say(at, from, &text)
+                self.turns.push(at, from, &text)
             }
-            None => self.turns.say(at, from, bytes),
+            None => self.turns.push(at, from, bytes),
         };
         self.attach_reports(events)
     }
 
     /// Attaches the reported states to the turn that contains them. The event of a turn exists only once the
     /// turn has ended.
-    fn attach_reports(&mut self, mut events: Vec<Event>) -> Vec<Event> {
-        let is_device = |event: &&mut Event| matches!(event.kind, Kind::Say { from: Side::Device, .. });
+    fn attach_reports(&mut self, mut events: Vec<TranscriptEvent>) -> Vec<TranscriptEvent> {
+        let is_device =
+            |event: &&mut TranscriptEvent| matches!(event.kind, EventKind::Say { from: Side::Device, .. });
         let Some(event) = events.iter_mut().find(is_device).filter(|_| !self.tells.is_empty()) else {
             return events;
         };

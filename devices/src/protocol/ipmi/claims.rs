@@ -1,6 +1,6 @@
 //! Extracts from recorded traffic the power that a BMC reported.
 
-use fencelab_transcript::{Event, Side};
+use fencelab_transcript::{Side, TranscriptEvent};
 
 use super::commands::CommandId;
 use super::described::{IpmiAppearance, IpmiFace};
@@ -14,7 +14,7 @@ use crate::spec::text::hex;
 pub(crate) fn extract_claims(
     face: &IpmiFace,
     plugs: &[(String, Power)],
-    dialogue: &[Event],
+    dialogue: &[TranscriptEvent],
 ) -> Vec<PowerClaim> {
     let unclear: Vec<&IpmiAppearance> =
         face.states.iter().filter(is_unclear).flat_map(|look| &look.seen).collect();

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use fencelab_wire::ipmi::NetFn;
 use fencelab_wire::ipmi::command::number;
 use fencelab_wire::ipmi::{LanMessage, Request, Response};
@@ -26,7 +26,9 @@ impl RecordedAnswers {
     pub fn add(&mut self, transcript: &Transcript) -> Result<(), String> {
         let mut asked: HashMap<(u32, u8, CommandId), (u8, Vec<u8>)> = HashMap::new();
         for event in &transcript.events {
-            let Kind::Say { from, body: Body::Object { protocol, value } } = &event.kind else { continue };
+            let EventKind::Say { from, body: MessageBody::Object { protocol, value } } = &event.kind else {
+                continue;
+            };
             if protocol != "ipmi" {
                 continue;
             }

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use fencelab_transcript::{Body, Event, Kind, Side};
+use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
 use fencelab_wire::snmp::{self, PduKind, Value, body};
 
 use super::described::{
@@ -16,7 +16,7 @@ use crate::spec::claims::{AnsweredRequests, PowerClaim, is_unclear};
 pub(crate) fn extract_claims(
     face: &SnmpFace,
     plugs: &[(String, Power)],
-    dialogue: &[Event],
+    dialogue: &[TranscriptEvent],
 ) -> Vec<PowerClaim> {
     let mut asked: HashMap<(u32, i32), PduKind> = HashMap::new();
     let mut claims = Vec::new();
@@ -55,11 +55,13 @@ pub(crate) fn extract_claims(
 
 /// Returns the SNMP message in an event. The recorder treats a datagram with trailing bytes as opaque, but
 /// existing agents read it anyway, so it counts here.
-fn snmp_message(event: &Event) -> Option<(Side, snmp::PduBody)> {
-    let Kind::Say { from, body } = &event.kind else { return None };
+fn snmp_message(event: &TranscriptEvent) -> Option<(Side, snmp::PduBody)> {
+    let EventKind::Say { from, body } = &event.kind else { return None };
     let said = match body {
-        Body::Object { protocol, value } if protocol == "snmp" => body::from_json(value).ok()?.0,
-        Body::Hex(bytes) => snmp::Message::parse_prefix(&bytes.to_lossy()).ok()?.message.body()?.clone(),
+        MessageBody::Object { protocol, value } if protocol == "snmp" => body::from_json(value).ok()?.0,
+        MessageBody::Hex(bytes) => {
+            snmp::Message::parse_prefix(&bytes.to_lossy()).ok()?.message.body()?.clone()
+        }
         _ => return None,
     };
     Some((*from, said))

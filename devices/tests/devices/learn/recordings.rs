@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fencelab_devices::Power;
 use fencelab_learn::{Certainty, LearnOptions, NamedTranscript, learn};
-use fencelab_transcript::{Event, Side};
+use fencelab_transcript::{Side, TranscriptEvent};
 use fencelab_wire::snmp::{Binding, Pdu, PduBody, PduKind};
 
 use super::tape::{RecordedPdu, STATUS};
@@ -55,7 +55,7 @@ fn without_marks_of_what_was_there_before_an_off_and_an_on_are_enough() {
 fn with_open_details(details: serde_json::Value) -> Vec<NamedTranscript> {
     let mut whole = whole_recording();
     let serde_json::Value::Object(details) = details else { panic!("an object") };
-    whole[0].transcript.events[0] = Event::open(Duration::ZERO, 1, details);
+    whole[0].transcript.events[0] = TranscriptEvent::open(Duration::ZERO, 1, details);
     whole
 }
 
@@ -125,8 +125,12 @@ fn what_an_imported_walk_tells_is_known_without_its_questions() {
         fencelab_wire::snmp::body::to_json(&PduBody::Pdu(Pdu::new(PduKind::Response, 0, bindings)), b"");
     walk.transcript.header.provenance = Some("a walk, imported from pdu.walk".to_owned());
     walk.transcript.events = vec![
-        Event::open(at, 1, [("unheard".to_owned(), "imported from a walk".into())].into_iter().collect()),
-        Event::say_object(at, 1, Side::Device, "snmp", told),
+        TranscriptEvent::open(
+            at,
+            1,
+            [("unheard".to_owned(), "imported from a walk".into())].into_iter().collect(),
+        ),
+        TranscriptEvent::say_object(at, 1, Side::Device, "snmp", told),
     ];
     let learned = learn_exactly(&[walk, switched]);
     assert_eq!(learned.spec.plant.plugs.len(), 8);

@@ -80,8 +80,9 @@ fn plugs_without_a_common_arithmetic_are_refused() {
 fn a_line_that_is_no_message_is_named() {
     let mut broken = whole_recording();
     for event in &mut broken[0].transcript.events {
-        if let fencelab_transcript::Kind::Say {
-            body: fencelab_transcript::Body::Object { value, .. }, ..
+        if let fencelab_transcript::EventKind::Say {
+            body: fencelab_transcript::MessageBody::Object { value, .. },
+            ..
         } = &mut event.kind
         {
             *value = serde_json::json!({"pdu": 7});

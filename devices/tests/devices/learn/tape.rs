@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use fencelab_learn::NamedTranscript;
-use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Map, Mark, Side, Transcript};
+use fencelab_transcript::{
+    ActionMark, DeviceIdentity, LinkInfo, Map, Side, Transcript, TranscriptEvent, TranscriptHeader,
+};
 use fencelab_wire::snmp::{Binding, ErrorStatus, Oid, Pdu, PduBody, PduKind, Value, body};
 use serde_json::json;
 
 /// A builder of an SNMP recording, with the table of objects that answers its requests.
 pub(crate) struct RecordingBuilder {
     pub(crate) objects: BTreeMap<Oid, Value>,
-    events: Vec<Event>,
+    events: Vec<TranscriptEvent>,
     now: Duration,
     id: i32,
 }
@@ -23,7 +25,7 @@ impl RecordingBuilder {
             [("version".to_owned(), json!("1")), ("access".to_owned(), json!(1))].into_iter().collect();
         RecordingBuilder {
             objects: objects.collect(),
-            events: vec![Event::open(Duration::ZERO, 1, details)],
+            events: vec![TranscriptEvent::open(Duration::ZERO, 1, details)],
             now: Duration::ZERO,
             id: 1,
         }
@@ -43,13 +45,21 @@ impl RecordingBuilder {
 
     pub(crate) fn begin(&mut self, action: &str, plug: &str) {
         self.wait(1);
-        self.events.push(Event::mark(self.now, 0, Mark::begin(action, Some(plug.to_owned()))));
+        self.events.push(TranscriptEvent::mark(
+            self.now,
+            0,
+            ActionMark::begin(action, Some(plug.to_owned())),
+        ));
         self.wait(1);
     }
 
     pub(crate) fn end(&mut self, action: &str, plug: &str, exit: i32) {
         self.wait(1);
-        self.events.push(Event::mark(self.now, 0, Mark::end(action, Some(plug.to_owned()), Some(exit))));
+        self.events.push(TranscriptEvent::mark(
+            self.now,
+            0,
+            ActionMark::end(action, Some(plug.to_owned()), Some(exit)),
+        ));
         self.wait(1);
     }
 
@@ -112,18 +122,18 @@ impl RecordingBuilder {
         for (side, pdu) in [(Side::Agent, request), (Side::Device, response)] {
             self.wait(1);
             let value = body::to_json(&PduBody::Pdu(pdu), b"");
-            self.events.push(Event::say_object(self.now, 1, side, "snmp", value));
+            self.events.push(TranscriptEvent::say_object(self.now, 1, side, "snmp", value));
         }
     }
 
     pub(crate) fn cut(&mut self, name: &str) -> NamedTranscript {
         let device = DeviceIdentity::new("ACME", "PDU 8");
-        let header = Header::new(device, LinkInfo::new("snmp", "udp", 161));
+        let header = TranscriptHeader::new(device, LinkInfo::new("snmp", "udp", 161));
         let events = std::mem::take(&mut self.events);
         let details: Map =
             [("version".to_owned(), json!("1")), ("access".to_owned(), json!(1))].into_iter().collect();
         self.now = Duration::ZERO;
-        self.events.push(Event::open(Duration::ZERO, 1, details));
+        self.events.push(TranscriptEvent::open(Duration::ZERO, 1, details));
         NamedTranscript { name: name.to_owned(), transcript: Transcript { header, events } }
     }
 }

@@ -3,7 +3,7 @@
 use fencelab_recorder::fabric::Counter;
 use fencelab_recorder::import::fabric::{self, CaptureEvent, FabricOptions, FabricProtocol};
 use fencelab_recorder::import::pcap::ImportError;
-use fencelab_transcript::scan::Scan;
+use fencelab_transcript::scan::SecretScan;
 
 use super::ImportSourceArgs;
 use super::capture::CaptureFile;
@@ -40,7 +40,7 @@ pub(super) fn import(
     Ok(ImportedTranscript {
         of,
         header,
-        secrets: Scan::new(),
+        secrets: SecretScan::new(),
         events: Box::new(move |write| write_events(capture, &shown, write)),
     })
 }

@@ -5,15 +5,15 @@ use std::path::Path;
 
 use fencelab_recorder::import::pcap::ImportError;
 use fencelab_transcript::review::{self, MaskingReview};
-use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{Event, Header, Saver, Transcript, Writer};
+use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::{Transcript, TranscriptEvent, TranscriptFile, TranscriptHeader, Writer};
 
 use super::LoadedTranscript;
 use crate::exit::{ExitKind, VerbError};
 use crate::output;
 
 /// A callback that writes one event.
-pub(crate) type EventSink<'a> = &'a mut dyn FnMut(&Event) -> Result<(), VerbError>;
+pub(crate) type EventSink<'a> = &'a mut dyn FnMut(&TranscriptEvent) -> Result<(), VerbError>;
 /// A function that passes all events of a transcript to a sink.
 type EventSource = Box<dyn FnOnce(EventSink<'_>) -> Result<(), VerbError>>;
 
@@ -21,16 +21,16 @@ type EventSource = Box<dyn FnOnce(EventSink<'_>) -> Result<(), VerbError>>;
 pub(crate) struct ImportedTranscript {
     /// The device or the cluster that it is about.
     pub(crate) of: String,
-    pub(crate) header: Header,
+    pub(crate) header: TranscriptHeader,
     /// The secrets that must not be in it.
-    pub(crate) secrets: Scan,
+    pub(crate) secrets: SecretScan,
     pub(crate) events: EventSource,
 }
 
 impl ImportedTranscript {
     /// Writes it to a file, and returns the number of its events and their review.
     pub(crate) fn save(self, path: &Path) -> Result<(usize, MaskingReview), VerbError> {
-        let mut saver = output::check_saved(Saver::new(path, &self.header, self.secrets))?;
+        let mut saver = output::check_saved(TranscriptFile::new(path, &self.header, self.secrets))?;
         let written = write_all(self.events, &mut |event| output::check_saved(saver.write(event)))?;
         output::check_saved(saver.finish()).map(|()| written)
     }

@@ -6,7 +6,7 @@ use std::process::ExitStatus;
 use fencelab_recorder::ListenLocation;
 use fencelab_recorder::proxy::RecordingSummary;
 use fencelab_recorder::run::{CommandIntent, exit_code};
-use fencelab_transcript::{Body, Kind, Transcript, review};
+use fencelab_transcript::{EventKind, MessageBody, Transcript, review};
 
 use crate::exit::{ExitKind, OrExit, VerbError};
 use crate::protocol::LinkName;
@@ -69,7 +69,7 @@ pub(super) fn report(
         .events
         .iter()
         // On a console, bytes that are not text are normal, and carry no reason.
-        .filter(|event| matches!(&event.kind, Kind::Say { body: Body::Hex(_), .. }))
+        .filter(|event| matches!(&event.kind, EventKind::Say { body: MessageBody::Hex(_), .. }))
         .filter(|event| event.extra.contains_key("why"))
         .count();
     let name = path.display();
@@ -91,7 +91,7 @@ pub(super) fn report(
              prints the reasons"
         );
     }
-    review::of_transcript(&transcript).lines().iter().for_each(print_notice);
+    review::review_transcript(&transcript).lines().iter().for_each(print_notice);
     if summary.masked > 0 {
         eprintln!("fencelab: {} events contained a secret and are masked completely", summary.masked);
     }

@@ -4,13 +4,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fencelab_transcript::redact::PLACEHOLDER;
-use fencelab_transcript::{Body, Event, Kind, Side};
+use fencelab_transcript::{EventKind, MessageBody, Side, TranscriptEvent};
 
 use crate::credentials;
 
 /// Explains why a client made no request, and how to fix that. `said` is its whole dialogue.
-pub(super) fn explain(said: &[Event], place: &str) -> String {
-    if !said.iter().any(|event| matches!(event.kind, Kind::Say { from: Side::Agent, .. } | Kind::Open(_))) {
+pub(super) fn explain(said: &[TranscriptEvent], place: &str) -> String {
+    if !said
+        .iter()
+        .any(|event| matches!(event.kind, EventKind::Say { from: Side::Agent, .. } | EventKind::Open(_)))
+    {
         return format!(
             "the command never connected to the replay at {place}; write {{host}} and {{port}} in its arguments in place of the \
              device's address"
@@ -36,11 +39,13 @@ pub(super) fn explain_console(came: &str) -> String {
 
 /// Returns the numbers of the transcript's lines in which a client types its user and its masked password at
 /// a console.
-pub(super) fn lines(events: &[Event]) -> BTreeSet<usize> {
+pub(super) fn lines(events: &[TranscriptEvent]) -> BTreeSet<usize> {
     let mut lines = BTreeSet::new();
     let mut before = BTreeMap::new();
     for (line, event) in (2..).zip(events) {
-        let Kind::Say { from: Side::Agent, body: Body::Text(text) } = &event.kind else { continue };
+        let EventKind::Say { from: Side::Agent, body: MessageBody::Text(text) } = &event.kind else {
+            continue;
+        };
         if text.starts_with(PLACEHOLDER) {
             lines.insert(line);
             lines.extend(before.get(&event.session));
@@ -59,11 +64,11 @@ fn password() -> String {
 }
 
 /// Returns the user who logs in with this event.
-fn user(event: &Event) -> Option<String> {
+fn user(event: &TranscriptEvent) -> Option<String> {
     match &event.kind {
-        Kind::Open(details) => details.get("user")?.as_str().map(String::from),
+        EventKind::Open(details) => details.get("user")?.as_str().map(String::from),
         // A device that does not know the user opens no session.
-        Kind::Say { from: Side::Agent, .. } => {
+        EventKind::Say { from: Side::Agent, .. } => {
             crate::protocol::message(event).and_then(|(protocol, value)| protocol.user(value))
         }
         _ => None,
@@ -80,7 +85,7 @@ mod tests {
     fn the_login_is_named_that_a_replay_expects() {
         let open = |user: &str| {
             let details = [("user".to_owned(), user.into()), ("error".to_owned(), "refused".into())];
-            [Event::open(Duration::ZERO, 1, details.into_iter().collect())]
+            [TranscriptEvent::open(Duration::ZERO, 1, details.into_iter().collect())]
         };
         assert_eq!(explain(&open("admin"), "x"), "the client logged in as admin; a replay expects lab");
         assert!(explain(&open("lab"), "x").ends_with("a replay expects `fencelab`"));
@@ -90,7 +95,7 @@ mod tests {
 
     #[test]
     fn the_lines_of_a_login_at_a_console_are_known() {
-        let say = |side, text| Event::say_text(Duration::ZERO, 1, side, text);
+        let say = |side, text| TranscriptEvent::say_text(Duration::ZERO, 1, side, text);
         let events = [
             say(Side::Device, "User: "),
             say(Side::Agent, "apc\r"),

@@ -7,7 +7,7 @@ use std::thread;
 
 use fencelab_devices::ConsoleCarrier;
 use fencelab_recorder::link::console::ConsoleCredential;
-use fencelab_transcript::{Kind, Mark, Side};
+use fencelab_transcript::{ActionMark, EventKind, Side};
 
 use super::device::{EmulatedConsole, PASSWORD, ProxyRecording, STRANGER, link, login, sent_text};
 use crate::support::programs::{LONG_TIMEOUTS, script};
@@ -96,13 +96,16 @@ impl ConsoleAgentTest {
             .events
             .iter()
             .filter_map(|event| match &event.kind {
-                Kind::Mark(mark) if mark.phase == Mark::END => Some((mark.exit, mark.plug.as_deref())),
+                EventKind::Mark(mark) if mark.phase == ActionMark::END => {
+                    Some((mark.exit, mark.plug.as_deref()))
+                }
                 _ => None,
             })
             .collect();
         assert_eq!(ends, expected.map(|exit| (exit, Some(self.plug))), "{transcript}");
         assert!(sent_text(&transcript, Side::Device).contains(self.word), "{transcript}");
-        let opened = transcript.events.iter().filter(|event| matches!(event.kind, Kind::Open(_))).count();
+        let opened =
+            transcript.events.iter().filter(|event| matches!(event.kind, EventKind::Open(_))).count();
         assert!(opened >= 7, "{opened} sessions of 7 runs: {transcript}");
     }
 }

@@ -11,8 +11,8 @@ use fencelab_peers::HANG_LIMIT;
 use fencelab_recorder::link::console::{self, ConsoleCredential};
 use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter, run};
 use fencelab_serve::BoundEndpoint;
-use fencelab_transcript::lint::{self, Rules, Severity};
-use fencelab_transcript::{Body, DeviceIdentity, Header, Kind, Side, Transcript};
+use fencelab_transcript::lint::{self, LintSeverity, Rules};
+use fencelab_transcript::{DeviceIdentity, EventKind, MessageBody, Side, Transcript, TranscriptHeader};
 use tokio::runtime::{Builder, Runtime};
 
 /// The password of the device.
@@ -110,8 +110,10 @@ impl ProxyRecording {
     ) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let captured = Some(fencelab_recorder::tape::captured_now());
-        let header =
-            Header { captured, ..Header::new(DeviceIdentity::new("test", "console"), link.info(None)) };
+        let header = TranscriptHeader {
+            captured,
+            ..TranscriptHeader::new(DeviceIdentity::new("test", "console"), link.info(None))
+        };
         let tape =
             RedactingWriter::create(&folder.path().join("t.jsonl"), header, link.secrets().clone()).unwrap();
         let proxy = proxy(link.clone(), tape);
@@ -141,7 +143,7 @@ impl ProxyRecording {
             assert!(!secrets.iter().any(|secret| all.contains(secret)), "{all}");
         }
         let findings = lint::lint("t.jsonl", &text, &Rules { scan, scratch: true });
-        let errors = findings.iter().filter(|finding| finding.severity == Severity::Error);
+        let errors = findings.iter().filter(|finding| finding.severity == LintSeverity::Error);
         assert_eq!(errors.map(ToString::to_string).collect::<Vec<_>>(), [""; 0], "{text}");
         transcript
     }
@@ -149,8 +151,8 @@ impl ProxyRecording {
 
 /// Returns all text that one side sent, joined together.
 pub(crate) fn sent_text(transcript: &Transcript, side: Side) -> String {
-    let text = |kind: &Kind| match kind {
-        Kind::Say { from, body: Body::Text(text) } if *from == side => Some(text.clone()),
+    let text = |kind: &EventKind| match kind {
+        EventKind::Say { from, body: MessageBody::Text(text) } if *from == side => Some(text.clone()),
         _ => None,
     };
     transcript.events.iter().filter_map(|event| text(&event.kind)).collect()

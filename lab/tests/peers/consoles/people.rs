@@ -4,7 +4,7 @@ use std::process::Command;
 
 use fencelab_devices::{ConsoleCarrier, Power};
 use fencelab_peers::terminal::{self, wait_for};
-use fencelab_transcript::{Body, Kind, Side};
+use fencelab_transcript::{EventKind, MessageBody, Side};
 use rexpect::session::PtySession;
 
 use super::device::{EmulatedConsole, PASSWORD, ProxyRecording, link, sent_text};
@@ -49,10 +49,10 @@ fn what_a_person_types_is_recorded_but_for_the_password() {
     assert_eq!(typed, "lab\r********\rlab\r********\rolOff 3\rexit\r");
     // The transcript has no asterisks that would reveal the length of the password.
     assert!(!sent_text(&transcript, Side::Device).contains('*'), "{transcript}");
-    let Kind::Open(details) = &transcript.events[0].kind else { panic!("{transcript}") };
+    let EventKind::Open(details) = &transcript.events[0].kind else { panic!("{transcript}") };
     assert_eq!(details["device"].as_array().unwrap().first().unwrap(), "ECHO", "{details:?}");
     let keys = transcript.events.iter().filter(
-        |event| matches!(&event.kind, Kind::Say { from: Side::Agent, body: Body::Text(text) } if text.len() == 1),
+        |event| matches!(&event.kind, EventKind::Say { from: Side::Agent, body: MessageBody::Text(text) } if text.len() == 1),
     );
     assert!(keys.count() > 10, "a person types key by key: {transcript}");
 }

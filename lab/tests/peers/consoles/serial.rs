@@ -9,7 +9,7 @@ use fencelab_peers::terminal::{self, wait_for};
 use fencelab_recorder::ListenLocation;
 use fencelab_recorder::link::console;
 use fencelab_serve::{DeviceHandle, PtyEndpoint};
-use fencelab_transcript::{Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, Side, Transcript};
 use rexpect::session::PtySession;
 use tokio::runtime::{Builder, Runtime};
 
@@ -64,7 +64,7 @@ fn leave(mut terminal: PtySession, recording: &ProxyRecording) {
 
 /// Removes what the device sent while no client was connected.
 fn only_sessions(mut transcript: Transcript) -> Transcript {
-    let alone = transcript.events.iter().filter(|event| event.kind == Kind::Close(Side::Device));
+    let alone = transcript.events.iter().filter(|event| event.kind == EventKind::Close(Side::Device));
     let alone: Vec<u32> = alone.map(|event| event.session).collect();
     transcript.events.retain(|event| !alone.contains(&event.session));
     transcript
@@ -72,8 +72,8 @@ fn only_sessions(mut transcript: Transcript) -> Transcript {
 
 /// Returns the details of each event that opens a session.
 fn opens(transcript: &Transcript) -> Vec<String> {
-    let open = |kind: &Kind| match kind {
-        Kind::Open(details) => Some(serde_json::to_string(details).unwrap()),
+    let open = |kind: &EventKind| match kind {
+        EventKind::Open(details) => Some(serde_json::to_string(details).unwrap()),
         _ => None,
     };
     transcript.events.iter().filter_map(|event| open(&event.kind)).collect()
@@ -106,7 +106,7 @@ fn who_comes_to_a_line_and_goes_is_a_session() {
         let transcript = only_sessions(recording.finish(&[PASSWORD]));
         assert_eq!(transcript.header.link.transport, "serial");
         assert_eq!(opens(&transcript), [r#"{"line":"9600,8N1"}"#; 2], "{transcript}");
-        let closed = transcript.events.iter().filter(|event| event.kind == Kind::Close(Side::Agent));
+        let closed = transcript.events.iter().filter(|event| event.kind == EventKind::Close(Side::Agent));
         assert_eq!(closed.count(), 2, "{transcript}");
         let typed = sent_text(&transcript, Side::Agent);
         assert_eq!(typed, "\rlab\r********\r/off 2,y\r/x\r", "{transcript}");

@@ -8,7 +8,7 @@ use fencelab_devices::{ConsoleCarrier, Power};
 use fencelab_peers::Sshd;
 use fencelab_peers::terminal::{self, answer, end, wait_for};
 use fencelab_recorder::link::console::{self, ConsoleCredential};
-use fencelab_transcript::{Event, Kind, Side};
+use fencelab_transcript::{EventKind, Side, TranscriptEvent};
 use serde_json::{Value, json};
 
 use super::device::{EmulatedConsole, PASSWORD, ProxyRecording, STRANGER, link, load_spec, sent_text};
@@ -23,9 +23,9 @@ fn ssh(recording: &ProxyRecording, user: &str, options: &[&str], command: &[&str
     ssh
 }
 
-fn opens(events: &[Event]) -> Vec<Value> {
-    let open = |event: &Event| match &event.kind {
-        Kind::Open(details) => Some(Value::Object(details.clone())),
+fn opens(events: &[TranscriptEvent]) -> Vec<Value> {
+    let open = |event: &TranscriptEvent| match &event.kind {
+        EventKind::Open(details) => Some(Value::Object(details.clone())),
         _ => None,
     };
     events.iter().filter_map(open).collect()
@@ -61,10 +61,13 @@ fn each_way_of_giving_a_password_is_passed_on_and_none_is_written() {
     assert_eq!(methods, ["password", "keyboard-interactive"], "{transcript}");
     assert!(sent_text(&transcript, Side::Agent).contains("olOff 3"), "{transcript}");
     let closes: Vec<_> =
-        transcript.events.iter().filter(|event| matches!(event.kind, Kind::Close(_))).collect();
+        transcript.events.iter().filter(|event| matches!(event.kind, EventKind::Close(_))).collect();
     assert_eq!(closes.len(), 2);
     for close in closes {
-        assert_eq!((&close.kind, close.extra.get("status")), (&Kind::Close(Side::Device), Some(&json!(0))));
+        assert_eq!(
+            (&close.kind, close.extra.get("status")),
+            (&EventKind::Close(Side::Device), Some(&json!(0)))
+        );
     }
 }
 
@@ -113,8 +116,8 @@ fn a_device_that_asks_in_the_terminal_is_not_asked_for_a_password_before() {
     recording.proxy.settle();
     let transcript = recording.finish(&[PASSWORD]);
     assert!(sent_text(&transcript, Side::Agent).contains("********"), "{transcript}");
-    let close = transcript.events.iter().find(|event| matches!(event.kind, Kind::Close(_)));
-    assert_eq!(close.map(|event| &event.kind), Some(&Kind::Close(Side::Agent)), "{transcript}");
+    let close = transcript.events.iter().find(|event| matches!(event.kind, EventKind::Close(_)));
+    assert_eq!(close.map(|event| &event.kind), Some(&EventKind::Close(Side::Agent)), "{transcript}");
 }
 
 #[test]
@@ -174,6 +177,6 @@ fn a_terminal_and_its_window_reach_the_device() {
     let open = &opens(&transcript.events)[0];
     assert_eq!((&open["terminal"], &open["command"]), (&json!("vt100"), &json!(command)));
     assert_eq!(open["window"].as_array().map(Vec::len), Some(2), "{open}");
-    let close = transcript.events.iter().find(|event| matches!(event.kind, Kind::Close(_)));
+    let close = transcript.events.iter().find(|event| matches!(event.kind, EventKind::Close(_)));
     assert_eq!(close.and_then(|event| event.extra.get("status")), Some(&json!(3)), "{transcript}");
 }

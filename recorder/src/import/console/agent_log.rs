@@ -188,7 +188,7 @@ impl<'a> SessionBuilder<'a> {
         self.before_telnet = false;
         let line = last_line(bytes);
         if self.login {
-            self.find_password(self.prompts.asks(line));
+            self.find_password(self.prompts.asks_for_secret(line));
         }
         self.sent.clear();
         let asks_again =

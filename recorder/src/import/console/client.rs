@@ -179,7 +179,7 @@ fn remove_ssh_login(session: &mut ImportedSession, prompts: &Prompts) -> bool {
             SessionEventKind::Said(Side::Agent, bytes) => {
                 let is_key = find(&line, UNKNOWN_KEY).is_some();
                 // Input that answers no question of ssh is meant for the device, so the login is over.
-                if !answering && !is_key && !prompts.asks(&line) {
+                if !answering && !is_key && !prompts.asks_for_secret(&line) {
                     break;
                 }
                 answering = true;

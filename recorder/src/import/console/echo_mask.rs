@@ -86,7 +86,7 @@ impl EchoMasker {
         // A prompt is short; a line need not be.
         let surplus = self.line.len().saturating_sub(LINE_BYTES_MAX);
         self.line.drain(..surplus);
-        if self.state == LineState::Open && self.prompts.asks(&self.line) {
+        if self.state == LineState::Open && self.prompts.asks_for_secret(&self.line) {
             self.state = LineState::Behind;
         }
     }

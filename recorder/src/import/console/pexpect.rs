@@ -88,7 +88,7 @@ fn find_secret_prompt(bytes: &[u8], prompts: &Prompts) -> Option<usize> {
     for (at, byte) in bytes.iter().enumerate() {
         match byte {
             b'\r' | b'\n' => begin = at + 1,
-            b':' | b'>' | b'?' if prompts.asks(line(bytes, begin, at)) => {
+            b':' | b'>' | b'?' if prompts.asks_for_secret(line(bytes, begin, at)) => {
                 let behind = bytes.get(at + 1..).unwrap_or_default();
                 return Some(at + 1 + behind.iter().take_while(|byte| **byte == b' ').count());
             }

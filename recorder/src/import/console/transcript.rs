@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use fencelab_transcript::redact::Redactor;
 use fencelab_transcript::turns::Prompts;
-use fencelab_transcript::{DeviceIdentity, Header, LinkInfo, Map, Side, Transcript};
+use fencelab_transcript::{DeviceIdentity, LinkInfo, Map, Side, Transcript, TranscriptHeader};
 use fencelab_wire::Secret;
 
 use super::ConsoleOptions;
@@ -46,12 +46,12 @@ pub(in super::super) fn partly_masked(
     let began = sessions.iter().find_map(|session| session.began);
     let port = sessions.iter().find_map(|session| session.port).or(protocol.ports().first().copied());
     let identity = options.device.clone().unwrap_or_else(|| DeviceIdentity::new("unknown", "unknown"));
-    let header = Header {
+    let header = TranscriptHeader {
         captured: began.map(tape::format_captured),
         by: options.by.clone(),
         provenance: Some(format!("imported from {file}")),
         redacted: protocol.redacted().iter().copied().map(String::from).collect(),
-        ..Header::new(identity, LinkInfo::new(protocol.name(), protocol.transport(), port))
+        ..TranscriptHeader::new(identity, LinkInfo::new(protocol.name(), protocol.transport(), port))
     };
     // Sessions may overlap.
     let numbered = (0..).zip(sessions);

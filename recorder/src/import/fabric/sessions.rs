@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use fencelab_transcript::{Body, Event, Kind, Map, Mark, Side};
+use fencelab_transcript::{ActionMark, EventKind, Map, MessageBody, Side, TranscriptEvent};
 use serde_json::Value;
 
 /// The latest time that a transcript can hold. A later one comes from a damaged file.
@@ -15,29 +15,29 @@ pub(super) const WAITING: usize = 4096;
 /// A queue of the most recent events, which can still be changed.
 #[derive(Default)]
 pub(super) struct PendingEvents {
-    waiting: VecDeque<Event>,
+    waiting: VecDeque<TranscriptEvent>,
     /// The number of events that have been taken.
     taken: usize,
 }
 
 impl PendingEvents {
     /// Adds an event, and returns its index.
-    fn push(&mut self, event: Event) -> usize {
+    fn push(&mut self, event: TranscriptEvent) -> usize {
         self.waiting.push_back(event);
         self.taken + self.waiting.len() - 1
     }
 
     /// Takes the events that have waited long enough.
-    pub(super) fn take_ready(&mut self) -> impl Iterator<Item = Event> {
+    pub(super) fn take_ready(&mut self) -> impl Iterator<Item = TranscriptEvent> {
         self.take(self.waiting.len().saturating_sub(WAITING))
     }
 
     /// Takes all events at the end of the capture.
-    pub(super) fn take_all(&mut self) -> impl Iterator<Item = Event> {
+    pub(super) fn take_all(&mut self) -> impl Iterator<Item = TranscriptEvent> {
         self.take(self.waiting.len())
     }
 
-    fn take(&mut self, count: usize) -> impl Iterator<Item = Event> {
+    fn take(&mut self, count: usize) -> impl Iterator<Item = TranscriptEvent> {
         self.taken += count;
         self.waiting.drain(..count)
     }
@@ -45,7 +45,7 @@ impl PendingEvents {
     /// Returns the object of the event with this index, while it is still in the queue.
     pub(super) fn object(&mut self, place: usize) -> Option<&mut Map> {
         match &mut self.waiting.get_mut(place.checked_sub(self.taken)?)?.kind {
-            Kind::Say { body: Body::Object { value, .. }, .. } => value.as_object_mut(),
+            EventKind::Say { body: MessageBody::Object { value, .. }, .. } => value.as_object_mut(),
             _ => None,
         }
     }
@@ -114,15 +114,15 @@ impl<'a, E: Copy + Ord> SessionTable<'a, E> {
         let next = u32::try_from(self.numbers.len()).unwrap_or(u32::MAX).saturating_add(1);
         let session = *self.numbers.entry(ends).or_insert(next);
         if session == next {
-            self.events.push(Event::open(at, session, (self.details)(ends.0, ends.1)));
+            self.events.push(TranscriptEvent::open(at, session, (self.details)(ends.0, ends.1)));
         }
-        self.events.push(Event::say_object(at, session, side, protocol, value))
+        self.events.push(TranscriptEvent::say_object(at, session, side, protocol, value))
     }
 
     /// Adds a note that belongs to no session.
     pub(super) fn note(&mut self, time: Duration, text: String, more: Map) {
         let at = self.elapsed(time);
-        let mut note = Event::mark(at, 0, Mark::new(Mark::NOTE)).with("text", text);
+        let mut note = TranscriptEvent::mark(at, 0, ActionMark::new(ActionMark::NOTE)).with("text", text);
         note.extra.extend(more);
         self.events.push(note);
     }

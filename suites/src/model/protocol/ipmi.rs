@@ -5,7 +5,7 @@ use std::sync::Arc;
 use fencelab_devices::DeviceSpec;
 use fencelab_devices::IpmiFace;
 use fencelab_devices::Privilege;
-use fencelab_transcript::{Body, Kind, Map, Transcript};
+use fencelab_transcript::{EventKind, Map, MessageBody, Transcript};
 
 use super::{
     AgentOptions, BoxedProtocol, DeviceProtocol, LoginOptions, OptionVariant, USER, keep_listed,
@@ -159,25 +159,26 @@ fn reduce_transcript(transcript: &Transcript) -> Transcript {
         // Get Chassis Status and Chassis Control (IPMI 2.0, 28.2 and 28.3).
         matches!(number("netfn"), Some(0 | 1)) && matches!(number("cmd"), Some(1 | 2))
     };
-    let sessions = || transcript.events.iter().filter(|event| matches!(event.kind, Kind::Open(_)));
+    let sessions = || transcript.events.iter().filter(|event| matches!(event.kind, EventKind::Open(_)));
     let Some(session) = sessions().map(|event| event.session).next() else { return transcript.clone() };
-    let closes = || transcript.events.iter().filter(|event| matches!(event.kind, Kind::Close(_))).count();
+    let closes =
+        || transcript.events.iter().filter(|event| matches!(event.kind, EventKind::Close(_))).count();
     let mut opened = false;
     let mut closed = 0;
     let all = closes();
     let mut events = transcript.events.clone();
     events.retain_mut(|event| {
         let keep = match &event.kind {
-            Kind::Mark(_) => return true,
-            Kind::Open(_) => !std::mem::replace(&mut opened, true),
-            Kind::Close(_) => {
+            EventKind::Mark(_) => return true,
+            EventKind::Open(_) => !std::mem::replace(&mut opened, true),
+            EventKind::Close(_) => {
                 closed += 1;
                 closed == all
             }
-            Kind::Say { body: Body::Object { protocol, value }, .. } => {
+            EventKind::Say { body: MessageBody::Object { protocol, value }, .. } => {
                 protocol == "ipmi" && about_power(value)
             }
-            Kind::Say { .. } | Kind::Other => false,
+            EventKind::Say { .. } | EventKind::Other => false,
         };
         event.session = session;
         keep

@@ -14,8 +14,8 @@ use fencelab_devices::{
 use fencelab_recorder::link::{
     DatagramProtocol, DatagramSettings, DeviceLink, RecordedProtocol, SessionContext, TapFactory,
 };
-use fencelab_transcript::scan::Scan;
-use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
+use fencelab_transcript::scan::SecretScan;
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::tap::{Direction, Tap, TapEvent};
 use serde_json::{Value, json};
 
@@ -46,8 +46,8 @@ impl FaceSpec for ToyFace {
         Some(Box::new(ToyScreen(plant.clone())))
     }
 
-    fn claims(&self, _: &PlantSpec, dialogue: &[Event]) -> Vec<PowerClaim> {
-        let claim = |event: &Event| {
+    fn claims(&self, _: &PlantSpec, dialogue: &[TranscriptEvent]) -> Vec<PowerClaim> {
+        let claim = |event: &TranscriptEvent| {
             let said = line(event).filter(|(side, _)| *side == Side::Device)?.1;
             let (plug, word) = said.split_once(' ')?;
             let power = if word == "on" { Power::On } else { Power::Off };
@@ -210,12 +210,12 @@ impl Tap for ToyListener {
 
 pub(crate) fn link() -> DeviceLink {
     let taps = || -> TapFactory { Box::new(|| Box::new(ToyListener)) };
-    DeviceLink::from_datagrams(DatagramSettings::new(&ToyRecording, taps), Scan::new())
+    DeviceLink::from_datagrams(DatagramSettings::new(&ToyRecording, taps), SecretScan::new())
 }
 
-fn line(event: &Event) -> Option<(Side, &str)> {
+fn line(event: &TranscriptEvent) -> Option<(Side, &str)> {
     match &event.kind {
-        Kind::Say { from, body: Body::Object { protocol, value } } if protocol == NAME => {
+        EventKind::Say { from, body: MessageBody::Object { protocol, value } } if protocol == NAME => {
             Some((*from, value["line"].as_str()?))
         }
         _ => None,

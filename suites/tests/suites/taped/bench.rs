@@ -12,7 +12,9 @@ use fencelab_agents::Invocation;
 use fencelab_devices::{ConsoleCarrier, Credentials, Device, DeviceSpec, Fault, Power, corpus};
 use fencelab_link::memory::{MemoryWorld, Peer};
 use fencelab_link::{StreamTransport, World};
-use fencelab_transcript::{DeviceIdentity, Event, Header, LinkInfo, Mark, Speaker, Transcript};
+use fencelab_transcript::{
+    ActionMark, ClientIdentity, DeviceIdentity, LinkInfo, Transcript, TranscriptEvent, TranscriptHeader,
+};
 
 /// RFC 5737: for documentation, never routed.
 const HOST: &str = "192.0.2.10";
@@ -167,15 +169,15 @@ impl ConsoleBench {
             let face = &peer.device.spec().faces[peer.face];
             let device = DeviceIdentity::new(spec.vendor.clone(), spec.model.clone());
             let link = LinkInfo::new(face.protocol(), face.transport().name(), Some(face.default_port()));
-            Header {
-                speaker: Some(Speaker {
+            TranscriptHeader {
+                speaker: Some(ClientIdentity {
                     version: Some(format!("fencelab {}", env!("CARGO_PKG_VERSION"))),
-                    ..Speaker::new(self.agent.clone())
+                    ..ClientIdentity::new(self.agent.clone())
                 }),
                 licence: Some("CC0-1.0".to_owned()),
                 provenance: Some("recorded from an emulation, for a test".to_owned()),
                 redacted: vec!["password".to_owned()],
-                ..Header::new(device, link)
+                ..TranscriptHeader::new(device, link)
             }
         };
         let mut events = Vec::new();
@@ -186,9 +188,9 @@ impl ConsoleBench {
             let seen = self.run(action, *plug);
             let said = self.peer.borrow_mut().device.take_events();
             let end = said.last().map_or(begin, |event| event.at).max(self.now - REST);
-            events.push(Event::mark(begin, 0, Mark::begin(*action, name.clone())));
+            events.push(TranscriptEvent::mark(begin, 0, ActionMark::begin(*action, name.clone())));
             events.extend(said);
-            events.push(Event::mark(end, 0, Mark::end(*action, name, Some(seen.exit))));
+            events.push(TranscriptEvent::mark(end, 0, ActionMark::end(*action, name, Some(seen.exit))));
             all.push(seen);
         }
         (Transcript { header, events }, all)

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use fencelab_devices::fault::{Fault, FaultKind};
 use fencelab_devices::{ConsoleCarrier, DeviceSpec, Power};
-use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 
 use super::bench::{ConsoleBench, consoles, with_each};
 
@@ -18,7 +18,7 @@ const SHARES: usize = 4;
 /// Returns the length of the device's longest answer.
 fn longest(tape: &Transcript) -> usize {
     let said = tape.events.iter().filter_map(|event| match &event.kind {
-        Kind::Say { from: Side::Device, body: Body::Text(text) } => Some(text.len()),
+        EventKind::Say { from: Side::Device, body: MessageBody::Text(text) } => Some(text.len()),
         _ => None,
     });
     said.max().unwrap_or(0)

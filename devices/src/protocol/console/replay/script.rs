@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use fencelab_transcript::redact::PLACEHOLDER;
-use fencelab_transcript::{Body, Event, Kind, Map, Mark, Side, Transcript};
+use fencelab_transcript::{ActionMark, EventKind, Map, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::http::{CredentialKind, values};
 use serde_json::Value;
 
@@ -134,18 +134,18 @@ impl ConsoleScript {
         self.sessions.iter().map(|session| of(session).saturating_sub(1)).sum()
     }
 
-    fn take(&mut self, line: usize, event: &Event) {
+    fn take(&mut self, line: usize, event: &TranscriptEvent) {
         match &event.kind {
-            Kind::Open(details) => self.open(event, details),
-            Kind::Mark(mark) => self.mark(mark),
-            Kind::Close(side) => {
+            EventKind::Open(details) => self.open(event, details),
+            EventKind::Mark(mark) => self.mark(mark),
+            EventKind::Close(side) => {
                 let Some(session) = self.session(event.session) else { return };
                 match side {
                     Side::Agent => session.left = true,
                     Side::Device => session.hung_up = Some(session.strokes.len()),
                 }
             }
-            Kind::Say { from, body } => self.add_data(line, event, *from, body),
+            EventKind::Say { from, body } => self.add_data(line, event, *from, body),
             _ => {}
         }
     }
@@ -154,7 +154,7 @@ impl ConsoleScript {
         self.sessions.iter_mut().find(|session| session.number == number)
     }
 
-    fn open(&mut self, event: &Event, details: &Map) {
+    fn open(&mut self, event: &TranscriptEvent, details: &Map) {
         let user = details.get("user").and_then(Value::as_str).map(str::to_owned);
         self.sessions.push(ConsoleRecording {
             number: event.session,
@@ -164,24 +164,26 @@ impl ConsoleScript {
         });
     }
 
-    fn add_data(&mut self, line: usize, event: &Event, from: Side, body: &Body) {
+    fn add_data(&mut self, line: usize, event: &TranscriptEvent, from: Side, body: &MessageBody) {
         let Some(place) = self.sessions.iter().position(|session| session.number == event.session) else {
             return;
         };
         let Some(session) = self.sessions.get_mut(place) else { return };
         let before = session.strokes.len();
         match (from, body) {
-            (Side::Agent, Body::Text(text)) => {
+            (Side::Agent, MessageBody::Text(text)) => {
                 session.heard = event.at;
                 session.add_input(line, &if self.names_users { without_users(text) } else { text.clone() });
             }
-            (Side::Agent, Body::Hex(bytes)) => {
+            (Side::Agent, MessageBody::Hex(bytes)) => {
                 session.heard = event.at;
                 bytes.0.iter().for_each(|byte| session.add_key(line, *byte));
             }
-            (Side::Device, Body::Text(text)) => session.add_output(event.at, text.clone().into_bytes()),
-            (Side::Device, Body::Hex(bytes)) => session.add_output(event.at, bytes.to_lossy()),
-            (_, Body::Object { .. }) => {}
+            (Side::Device, MessageBody::Text(text)) => {
+                session.add_output(event.at, text.clone().into_bytes())
+            }
+            (Side::Device, MessageBody::Hex(bytes)) => session.add_output(event.at, bytes.to_lossy()),
+            (_, MessageBody::Object { .. }) => {}
         }
         let Some(action) = &mut self.action else { return };
         let is_end =
@@ -190,12 +192,12 @@ impl ConsoleScript {
         action.lines.extend(ends.map(|at| (place, at + 1, session.text(session.line_around(at)))));
     }
 
-    fn mark(&mut self, mark: &Mark) {
-        if mark.phase == Mark::NOTE {
+    fn mark(&mut self, mark: &ActionMark) {
+        if mark.phase == ActionMark::NOTE {
             return;
         }
         self.marks.take(mark);
-        let ended = self.action.take().filter(|_| mark.phase == Mark::END && mark.exit == Some(0));
+        let ended = self.action.take().filter(|_| mark.phase == ActionMark::END && mark.exit == Some(0));
         for (session, after, powers) in ended.iter().flat_map(MarkedAction::orders) {
             let plug = ended.as_ref().map(|action| action.plug.clone()).unwrap_or_default();
             if let Some(session) = self.sessions.get_mut(session) {

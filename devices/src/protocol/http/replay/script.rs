@@ -8,7 +8,7 @@ use fencelab_secrets::fields::{FieldFinder, TextSyntax};
 use fencelab_secrets::names::NameKind;
 use fencelab_secrets::{PLACEHOLDER, SecretMasker, apply, http};
 use fencelab_transcript::redact::OMITTED;
-use fencelab_transcript::{Body, Event, Kind, Mark, Side, Transcript};
+use fencelab_transcript::{ActionMark, EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::http::coding::{CodingList, UNPACKED_LIMIT};
 use fencelab_wire::http::relay::WebServer;
 use fencelab_wire::http::{Request, RequestParser, Response, ResponseParser, comparable_form};
@@ -56,14 +56,14 @@ impl HttpScript {
         for (index, event) in transcript.events.iter().enumerate() {
             match &event.kind {
                 // The header is line 1.
-                Kind::Say { from, body } => script.add_data(index + 2, event, *from, body, &mut open),
-                Kind::Close(Side::Device) => {
+                EventKind::Say { from, body } => script.add_data(index + 2, event, *from, body, &mut open),
+                EventKind::Close(Side::Device) => {
                     let last = open.remove(&event.session).and_then(|last| script.exchanges.get_mut(last));
                     if let Some(last) = last {
                         last.hangs_up = true;
                     }
                 }
-                Kind::Mark(mark) => script.mark(mark),
+                EventKind::Mark(mark) => script.mark(mark),
                 _ => {}
             }
         }
@@ -73,15 +73,15 @@ impl HttpScript {
     fn add_data(
         &mut self,
         line: usize,
-        event: &Event,
+        event: &TranscriptEvent,
         from: Side,
-        body: &Body,
+        body: &MessageBody,
         open: &mut HashMap<u32, usize>,
     ) {
         let bytes = match body {
-            Body::Text(text) => text.clone().into_bytes(),
-            Body::Hex(bytes) => bytes.to_lossy(),
-            Body::Object { .. } => return,
+            MessageBody::Text(text) => text.clone().into_bytes(),
+            MessageBody::Hex(bytes) => bytes.to_lossy(),
+            MessageBody::Object { .. } => return,
         };
         let last = open.get(&event.session).and_then(|last| self.exchanges.get_mut(*last));
         match (from, last) {
@@ -110,8 +110,8 @@ impl HttpScript {
         }
     }
 
-    fn mark(&mut self, mark: &Mark) {
-        if mark.phase == Mark::NOTE {
+    fn mark(&mut self, mark: &ActionMark) {
+        if mark.phase == ActionMark::NOTE {
             return;
         }
         let before = self.marks.running.clone();
@@ -120,7 +120,7 @@ impl HttpScript {
         named.plug.get_or_insert_with(|| "system".to_owned());
         self.marks.take(&named);
         let begun = self.action.replace(self.exchanges.len());
-        let is_done = mark.phase == Mark::END && mark.exit == Some(0);
+        let is_done = mark.phase == ActionMark::END && mark.exit == Some(0);
         if let (Some((plug, brings)), Some(begun)) = (before.filter(|_| is_done), begun) {
             self.find_orders(begun, &plug, &brings);
         }

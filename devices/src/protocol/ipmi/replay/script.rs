@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use fencelab_transcript::{Body, Event, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::ipmi::bridge::BridgedRequest;
 use fencelab_wire::ipmi::command::number::ACTIVATE_SESSION;
 use fencelab_wire::ipmi::{self, LanMessage, NetFn, Request, Response};
@@ -86,20 +86,20 @@ impl IpmiScript {
         script
     }
 
-    fn take(&mut self, line: usize, event: &Event) {
+    fn take(&mut self, line: usize, event: &TranscriptEvent) {
         match &event.kind {
-            Kind::Open(details) => {
+            EventKind::Open(details) => {
                 if let Some(user) = details.get("user").and_then(Value::as_str)
                     && !self.users.iter().any(|known| known == user)
                 {
                     self.users.push(user.to_owned());
                 }
             }
-            Kind::Say { from, body: Body::Object { protocol, value } } if protocol == "ipmi" => {
+            EventKind::Say { from, body: MessageBody::Object { protocol, value } } if protocol == "ipmi" => {
                 let Ok(message) = serde_json::from_value::<LanMessage>(value.clone()) else { return };
                 self.message(line, event, *from, message);
             }
-            Kind::Say { from: Side::Device, body: Body::Object { protocol, value } }
+            EventKind::Say { from: Side::Device, body: MessageBody::Object { protocol, value } }
                 if protocol == "rmcp+" =>
             {
                 if let Some(status) = open_session_status(value).filter(|status| *status != 0) {
@@ -110,7 +110,7 @@ impl IpmiScript {
         }
     }
 
-    fn message(&mut self, line: usize, event: &Event, from: Side, message: LanMessage) {
+    fn message(&mut self, line: usize, event: &TranscriptEvent, from: Side, message: LanMessage) {
         let seq = message.seq;
         let rs_addr = message.rs_addr;
         match (from, message.body) {

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use fencelab_transcript::{Body, Kind, Side, Transcript};
+use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use fencelab_wire::snmp::{PduKind, body, walk};
 
 use crate::error::Error;
@@ -65,12 +65,14 @@ fn add_transcript_rows(transcript: &Transcript, rows: &mut Vec<InstanceRow>) -> 
     let mut asked: HashMap<(u32, i32), PduKind> = HashMap::new();
     let mut writable: HashSet<&str> = HashSet::new();
     for event in &transcript.events {
-        if let Kind::Open(details) = &event.kind
+        if let EventKind::Open(details) = &event.kind
             && let Some(objects) = details.get("writable").and_then(serde_json::Value::as_array)
         {
             writable.extend(objects.iter().filter_map(serde_json::Value::as_str));
         }
-        let Kind::Say { from, body: Body::Object { protocol, value } } = &event.kind else { continue };
+        let EventKind::Say { from, body: MessageBody::Object { protocol, value } } = &event.kind else {
+            continue;
+        };
         if protocol != "snmp" {
             continue;
         }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use fencelab_transcript::{Body, Event, Kind, Map, Side, Transcript};
+use fencelab_transcript::{EventKind, Map, MessageBody, Side, Transcript, TranscriptEvent};
 use fencelab_wire::snmp::usm::{AuthProtocol, PrivProtocol};
 use fencelab_wire::snmp::{Pdu, PduKind, Version, body};
 use serde_json::Value;
@@ -57,11 +57,11 @@ impl SnmpScript {
         script
     }
 
-    fn take(&mut self, line: usize, event: &Event) {
+    fn take(&mut self, line: usize, event: &TranscriptEvent) {
         match &event.kind {
-            Kind::Open(details) => self.open(details),
-            Kind::Mark(mark) => self.marks.take(mark),
-            Kind::Say { from, body: Body::Object { protocol, value } } if protocol == "snmp" => {
+            EventKind::Open(details) => self.open(details),
+            EventKind::Mark(mark) => self.marks.take(mark),
+            EventKind::Say { from, body: MessageBody::Object { protocol, value } } if protocol == "snmp" => {
                 let Ok((said, _)) = body::from_json(value) else { return };
                 let Some(pdu) = said.pdu() else { return };
                 match from {
@@ -93,7 +93,7 @@ impl SnmpScript {
         }
     }
 
-    fn request(&mut self, line: usize, event: &Event, pdu: &Pdu) {
+    fn request(&mut self, line: usize, event: &TranscriptEvent, pdu: &Pdu) {
         if !pdu.kind.is_request() || pdu.kind == PduKind::Inform || pdu.bindings.is_empty() {
             return;
         }
@@ -108,7 +108,7 @@ impl SnmpScript {
         self.exchanges.push(SnmpExchange { line, request, session, at, answer: None, moves: None });
     }
 
-    fn answer(&mut self, event: &Event, pdu: &Pdu) {
+    fn answer(&mut self, event: &TranscriptEvent, pdu: &Pdu) {
         if pdu.kind != PduKind::Response {
             return;
         }
