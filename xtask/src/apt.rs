@@ -9,10 +9,10 @@ use crate::host::{as_root, find};
 use crate::step::{run, workspace_root};
 
 /// The name of a program or an absolute path, and the package that has it.
-pub(crate) type Package = (&'static str, &'static str);
+pub(crate) type AptPackage = (&'static str, &'static str);
 
 /// Returns the names of the packages whose program or file is missing, each once.
-pub(crate) fn missing(packages: &[Package]) -> Vec<&'static str> {
+pub(crate) fn missing(packages: &[AptPackage]) -> Vec<&'static str> {
     let is_there =
         |file: &str| if file.starts_with('/') { Path::new(file).exists() } else { find(file).is_some() };
     let mut names: Vec<_> =
@@ -26,7 +26,7 @@ pub(crate) fn missing(packages: &[Package]) -> Vec<&'static str> {
 ///
 /// # Errors
 /// When apt-get is missing or fails, or a file is still missing afterwards.
-pub(crate) fn install(packages: &[Package]) -> anyhow::Result<()> {
+pub(crate) fn install(packages: &[AptPackage]) -> anyhow::Result<()> {
     let names = missing(packages);
     if names.is_empty() {
         return Ok(());

@@ -2,62 +2,62 @@
 
 use std::process::Command;
 
-use crate::apt::Package;
-use crate::needs::{Download, Needs};
+use crate::apt::AptPackage;
+use crate::needs::{Prerequisites, ToolDownload};
 use crate::python::{self, FAKENOS, MITMPROXY, SNMPSIM, SUSHY_TOOLS, VIRTUALBMC};
 use crate::step::{cargo, run, workspace_root};
 use crate::{ci, host, peers, tools};
 
 /// A measurement that fails if it misses a target.
-pub(crate) struct Bench {
+pub(crate) struct BenchRun {
     name: &'static str,
-    packages: &'static [Package],
-    downloads: &'static [&'static Download],
+    packages: &'static [AptPackage],
+    downloads: &'static [&'static ToolDownload],
     command: fn() -> Command,
 }
 
-const OPENIPMI: &[Package] = &[("ipmi_sim", "openipmi")];
+const OPENIPMI: &[AptPackage] = &[("ipmi_sim", "openipmi")];
 
-const ALL: &[Bench] = &[
-    Bench { name: "sessions", packages: OPENIPMI, downloads: &[], command: || program("sessions") },
-    Bench { name: "swarm", packages: &[], downloads: &[], command: || program("swarm") },
-    Bench { name: "regressions", packages: &[], downloads: &[], command: || program("regressions") },
-    Bench {
+const ALL: &[BenchRun] = &[
+    BenchRun { name: "sessions", packages: OPENIPMI, downloads: &[], command: || program("sessions") },
+    BenchRun { name: "swarm", packages: &[], downloads: &[], command: || program("swarm") },
+    BenchRun { name: "regressions", packages: &[], downloads: &[], command: || program("regressions") },
+    BenchRun {
         name: "gets",
         packages: &[("snmpd", "snmpd"), ("snmpget", "snmp")],
         downloads: &[&python::GET_SNMPSIM],
         command: || program("gets"),
     },
-    Bench { name: "pdus", packages: &[], downloads: &[&python::GET_SNMPSIM], command: || program("pdus") },
-    Bench {
+    BenchRun { name: "pdus", packages: &[], downloads: &[&python::GET_SNMPSIM], command: || program("pdus") },
+    BenchRun {
         name: "redfish",
         packages: &[],
         downloads: &[&python::GET_MITMPROXY, &python::GET_SUSHY_TOOLS],
         command: || program("redfish --rounds 3"),
     },
-    Bench { name: "agent", packages: peers::LAB, downloads: &[], command: || program("agent --rounds 3") },
-    Bench {
+    BenchRun { name: "agent", packages: peers::LAB, downloads: &[], command: || program("agent --rounds 3") },
+    BenchRun {
         name: "consoles",
         packages: &[],
         downloads: &[&python::GET_FAKENOS],
         command: || program("consoles --rounds 3 --seconds 2 --fakenos-devices 100"),
     },
-    Bench { name: "cases", packages: &[], downloads: &[], command: || program("cases") },
-    Bench { name: "hunting", packages: peers::LAB, downloads: &[], command: || program("hunting") },
-    Bench { name: "proxy", packages: OPENIPMI, downloads: &[], command: || program("proxy") },
-    Bench {
+    BenchRun { name: "cases", packages: &[], downloads: &[], command: || program("cases") },
+    BenchRun { name: "hunting", packages: peers::LAB, downloads: &[], command: || program("hunting") },
+    BenchRun { name: "proxy", packages: OPENIPMI, downloads: &[], command: || program("proxy") },
+    BenchRun {
         name: "loopback",
         packages: &[("qperf", "qperf"), ("sockperf", "sockperf")],
         downloads: &[],
         command: || program("interconnect --only loopback"),
     },
-    Bench {
+    BenchRun {
         name: "guests",
         packages: peers::KERNEL_TOOLS,
         downloads: &[&peers::GUEST_IMAGE],
         command: || program("interconnect --only guests --kernel uml --rounds 25"),
     },
-    Bench {
+    BenchRun {
         name: "machines",
         packages: &[
             ("/usr/include/libvirt/libvirt.h", "libvirt-dev"),
@@ -80,7 +80,7 @@ const ALL: &[Bench] = &[
             script
         },
     },
-    Bench {
+    BenchRun {
         name: "blackbox",
         packages: &[("/usr/include/qb/qbdefs.h", "libqb-dev")],
         downloads: &[],
@@ -97,7 +97,7 @@ const ALL: &[Bench] = &[
         },
     },
     // These have no targets: criterion prints each time, and its change since the last run.
-    Bench {
+    BenchRun {
         name: "codecs",
         packages: &[],
         downloads: &[],
@@ -113,15 +113,15 @@ const ALL: &[Bench] = &[
 ///
 /// # Errors
 /// When it names none.
-pub(crate) fn select(only: Option<&str>) -> anyhow::Result<Vec<&'static Bench>> {
+pub(crate) fn select(only: Option<&str>) -> anyhow::Result<Vec<&'static BenchRun>> {
     let names = ci::select(&ALL.iter().map(|bench| bench.name).collect::<Vec<_>>(), only)?;
     Ok(ALL.iter().filter(|bench| names.contains(&bench.name)).collect())
 }
 
-impl Bench {
-    pub(crate) fn needs(&self) -> Needs {
+impl BenchRun {
+    pub(crate) fn needs(&self) -> Prerequisites {
         let python = if self.downloads.is_empty() { &[] } else { python::PACKAGES };
-        Needs {
+        Prerequisites {
             libraries: Vec::new(),
             programs: [self.packages, python].concat(),
             downloads: self.downloads.to_vec(),

@@ -5,16 +5,16 @@ use std::process::Command;
 use anyhow::bail;
 use clap::{Args, ValueEnum};
 
-use crate::ci::{Build, Part};
-use crate::feature::Feature;
+use crate::ci::{CiPart, SharedBuild};
+use crate::feature::CargoFeature;
 use crate::host::as_root;
-use crate::needs::Needs;
+use crate::needs::Prerequisites;
 use crate::step::{cargo, run, workspace_root};
 use crate::{benches, peers, stack, tools};
 
 /// Run the checks that take too long for CI. All of them together take hours.
 #[derive(Args)]
-pub(crate) struct Campaigns {
+pub(crate) struct CampaignArgs {
     /// The campaigns to run. Without any, all of them run.
     #[arg(value_enum, value_name = "CAMPAIGN")]
     campaigns: Vec<Campaign>,
@@ -53,7 +53,7 @@ enum Campaign {
     Benches,
 }
 
-impl Campaigns {
+impl CampaignArgs {
     /// Runs each campaign, also after one has failed.
     ///
     /// # Errors
@@ -61,8 +61,10 @@ impl Campaigns {
     pub(crate) fn run(&self) -> anyhow::Result<()> {
         let campaigns = if self.campaigns.is_empty() { Campaign::value_variants() } else { &self.campaigns };
         let benches = benches::select(self.only.as_deref())?;
-        let needs =
-            campaigns.iter().map(|campaign| campaign.needs(&benches)).fold(Needs::default(), Needs::and);
+        let needs = campaigns
+            .iter()
+            .map(|campaign| campaign.needs(&benches))
+            .fold(Prerequisites::default(), Prerequisites::and);
         if self.dry_run {
             print!("{}", needs.missing());
             return Ok(());
@@ -74,24 +76,28 @@ impl Campaigns {
 }
 
 impl Campaign {
-    fn needs(self, benches: &[&benches::Bench]) -> Needs {
+    fn needs(self, benches: &[&benches::BenchRun]) -> Prerequisites {
         match self {
             Self::Matrix => matrix().needs(),
-            Self::Quorum => Needs { programs: QUORUM_PEERS.to_vec(), ..Needs::default() },
+            Self::Quorum => Prerequisites { programs: QUORUM_PEERS.to_vec(), ..Prerequisites::default() },
             Self::Cts => stack::cts_needs(),
             Self::Check => stack::check_needs(),
             Self::Fencing => stack::fencing_needs(),
-            Self::Hunts => Needs { programs: peers::LAB.to_vec(), ..Needs::default() },
-            Self::Tickets => Needs { programs: TICKET_PEERS.to_vec(), ..Needs::default() },
-            Self::UserMode => {
-                Part::Fabric.needs().and(Needs { programs: peers::KERNEL_TOOLS.to_vec(), ..Needs::default() })
+            Self::Hunts => Prerequisites { programs: peers::LAB.to_vec(), ..Prerequisites::default() },
+            Self::Tickets => Prerequisites { programs: TICKET_PEERS.to_vec(), ..Prerequisites::default() },
+            Self::UserMode => CiPart::Fabric
+                .needs()
+                .and(Prerequisites { programs: peers::KERNEL_TOOLS.to_vec(), ..Prerequisites::default() }),
+            Self::Docs => {
+                Prerequisites { libraries: CiPart::Lint.needs().libraries, ..Prerequisites::default() }
             }
-            Self::Docs => Needs { libraries: Part::Lint.needs().libraries, ..Needs::default() },
-            Self::Benches => benches.iter().map(|bench| bench.needs()).fold(Needs::default(), Needs::and),
+            Self::Benches => {
+                benches.iter().map(|bench| bench.needs()).fold(Prerequisites::default(), Prerequisites::and)
+            }
         }
     }
 
-    fn run(self, benches: &[&benches::Bench]) -> anyhow::Result<()> {
+    fn run(self, benches: &[&benches::BenchRun]) -> anyhow::Result<()> {
         match self {
             Self::Matrix => all_of([quick_matrix(), matrix_with_peers()]),
             Self::Quorum => quorum_scenarios(),
@@ -104,7 +110,7 @@ impl Campaign {
             Self::Docs => {
                 let mut doc = cargo();
                 doc.args(["doc", "--workspace", "--no-deps", "--locked"]).env("RUSTDOCFLAGS", "-D warnings");
-                run("docs", doc.args(Feature::ALL.iter().map(|feature| feature.option())))
+                run("docs", doc.args(CargoFeature::ALL.iter().map(|feature| feature.option())))
             }
             Self::Benches => {
                 build_release()?;
@@ -132,8 +138,8 @@ fn quorum_scenarios() -> anyhow::Result<()> {
     )
 }
 
-fn matrix() -> Build {
-    Build::new([Part::Lab, Part::Fabric])
+fn matrix() -> SharedBuild {
+    SharedBuild::new([CiPart::Lab, CiPart::Fabric])
 }
 
 fn quick_matrix() -> anyhow::Result<()> {
@@ -146,7 +152,7 @@ fn matrix_with_peers() -> anyhow::Result<()> {
     let build = matrix();
     build.compile("matrix: build")?;
     build.list_tests("matrix: list")?;
-    run("matrix: tests", Build::nextest()?.arg("--profile=campaign").env("FENCELAB_CAMPAIGN", "1"))
+    run("matrix: tests", SharedBuild::nextest()?.arg("--profile=campaign").env("FENCELAB_CAMPAIGN", "1"))
 }
 
 /// Runs the tests of the guests that CI leaves out, one at a time, because guests take every processor that they get.

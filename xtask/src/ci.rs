@@ -7,18 +7,18 @@ mod steps;
 use anyhow::bail;
 use clap::{Args, ValueEnum};
 
-pub(crate) use build::Build;
-pub(crate) use part::Part;
+pub(crate) use build::SharedBuild;
+pub(crate) use part::CiPart;
 
 /// Run what must hold before a change lands. Each part installs only what it needs, and asks first unless CI is set.
 #[derive(Args)]
-pub(crate) struct Ci {
+pub(crate) struct CiArgs {
     /// The parts to run. Without any, all of them run.
     #[arg(value_enum, value_name = "PART")]
-    parts: Vec<Part>,
+    parts: Vec<CiPart>,
     /// Leave this part out.
     #[arg(long, value_enum, value_name = "PART", hide_possible_values = true)]
-    without: Vec<Part>,
+    without: Vec<CiPart>,
     /// Run only the step of this name, or those whose name contains this word. The steps before it must have run.
     #[arg(long, value_name = "STEP")]
     only: Option<String>,
@@ -30,14 +30,14 @@ pub(crate) struct Ci {
     dry_run: bool,
 }
 
-impl Ci {
+impl CiArgs {
     /// Runs the steps.
     ///
     /// # Errors
     /// At the first step that fails, or when no step is selected.
     pub(crate) fn run(&self) -> anyhow::Result<()> {
-        let parts = if self.parts.is_empty() { Part::value_variants() } else { &self.parts };
-        let build = Build::new(parts.iter().copied().filter(|part| !self.without.contains(part)));
+        let parts = if self.parts.is_empty() { CiPart::value_variants() } else { &self.parts };
+        let build = SharedBuild::new(parts.iter().copied().filter(|part| !self.without.contains(part)));
         let names = select(&steps::ALL.names(&build), self.only.as_deref())?;
         if self.dry_run {
             print!("Steps: {}\n{}", names.join(", "), build.needs().missing());
@@ -82,14 +82,14 @@ mod tests {
 
     #[test]
     fn a_part_runs_only_its_own_steps() {
-        let names = |part| select(&steps::ALL.names(&Build::new([part])), None).unwrap();
-        assert_eq!(names(Part::Test), ["quick tests"]);
-        assert_eq!(names(Part::Lab), ["libraries", "build", "install", "judges", "tests"]);
+        let names = |part| select(&steps::ALL.names(&SharedBuild::new([part])), None).unwrap();
+        assert_eq!(names(CiPart::Test), ["quick tests"]);
+        assert_eq!(names(CiPart::Lab), ["libraries", "build", "install", "judges", "tests"]);
         assert_eq!(
-            names(Part::Cluster),
+            names(CiPart::Cluster),
             ["libraries", "build", "install", "kdump", "pacemaker", "tests", "scenarios"]
         );
-        assert_eq!(names(Part::Packages), ["libraries", "package programs", "install", "packages"]);
+        assert_eq!(names(CiPart::Packages), ["libraries", "package programs", "install", "packages"]);
     }
 
     #[test]

@@ -1,17 +1,17 @@
 //! The optional features of the program, and the C libraries that they are built with.
 
-use crate::apt::Package;
+use crate::apt::AptPackage;
 
 /// A feature of the crate `fencelab`.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) enum Feature {
+pub(crate) enum CargoFeature {
     Corosync,
     Labgrid,
     OldTls,
     Verbs,
 }
 
-impl Feature {
+impl CargoFeature {
     pub(crate) const ALL: &[Self] = &[Self::Corosync, Self::Labgrid, Self::OldTls, Self::Verbs];
 
     /// Returns the option of cargo that turns it on.
@@ -25,7 +25,7 @@ impl Feature {
     }
 
     /// Returns the packages that a build with it needs.
-    pub(crate) fn libraries(self) -> &'static [Package] {
+    pub(crate) fn libraries(self) -> &'static [AptPackage] {
         match self {
             Self::Corosync => &[
                 ("/usr/include/corosync/cfg.h", "libcfg-dev"),

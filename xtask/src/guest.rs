@@ -16,7 +16,7 @@ use crate::step;
 /// Guests are node1, node2 and so on, at 10.77.0.1, 10.77.0.2 and so on; each has an RDMA device, rxe0 or siw0. They end with this
 /// command. docs/fabric/guests.md says more.
 #[derive(Args)]
-pub(crate) struct Guest {
+pub(crate) struct GuestArgs {
     /// How many guests.
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..=254))]
     nodes: u8,
@@ -63,21 +63,21 @@ pub(crate) struct Guest {
     #[arg(long)]
     pin: bool,
     /// What the guests boot.
-    #[arg(long, value_enum, default_value_t = Boots::Debian)]
-    kernel: Boots,
+    #[arg(long, value_enum, default_value_t = KernelChoice::Debian)]
+    kernel: KernelChoice,
     /// Their RDMA device.
-    #[arg(long, value_enum, default_value_t = Device::Rxe)]
-    rdma: Device,
+    #[arg(long, value_enum, default_value_t = RdmaChoice::Rxe)]
+    rdma: RdmaChoice,
     /// What runs the guests' processors; for Debian's kernel only.
-    #[arg(long, value_enum, default_value_t = Processor::Tcg)]
-    accel: Processor,
+    #[arg(long, value_enum, default_value_t = AccelChoice::Tcg)]
+    accel: AccelChoice,
     /// Forget the image and download the newest packages.
     #[arg(long)]
     fresh: bool,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
-enum Boots {
+enum KernelChoice {
     /// Debian's kernel under QEMU: nothing is built, and a boot takes seconds.
     Debian,
     /// User-Mode Linux: built of Debian's source once, in minutes, and then up in less than a second.
@@ -85,7 +85,7 @@ enum Boots {
 }
 
 #[derive(Clone, Copy, ValueEnum)]
-enum Device {
+enum RdmaChoice {
     /// Soft-RoCE, as rxe0.
     Rxe,
     /// Soft-iWARP, as siw0; needs the kernel uml.
@@ -93,7 +93,7 @@ enum Device {
 }
 
 #[derive(Clone, Copy, ValueEnum)]
-enum Processor {
+enum AccelChoice {
     /// Software emulation.
     Tcg,
     /// The host's hardware.
@@ -112,7 +112,7 @@ fn millis(text: &str) -> Result<f64, String> {
     if (0.0..=60_000.0).contains(&number) { Ok(number) } else { Err("not between 0 and 60000".to_owned()) }
 }
 
-impl Guest {
+impl GuestArgs {
     /// Boots the guests and does in them what is asked.
     ///
     /// # Errors
@@ -156,9 +156,9 @@ impl Guest {
     fn options(&self) -> Options {
         let mut options = Options {
             accel: match self.accel {
-                Processor::Tcg => Accel::Tcg,
-                Processor::Kvm => Accel::Kvm,
-                Processor::Probe => Accel::Probe,
+                AccelChoice::Tcg => Accel::Tcg,
+                AccelChoice::Kvm => Accel::Kvm,
+                AccelChoice::Probe => Accel::Probe,
             },
             cable: Cable {
                 loss: self.loss,
@@ -166,14 +166,14 @@ impl Guest {
                 ..Cable::default()
             },
             kernel: match self.kernel {
-                Boots::Debian => Kernel::Debian,
-                Boots::Uml => Kernel::UserMode,
+                KernelChoice::Debian => Kernel::Debian,
+                KernelChoice::Uml => Kernel::UserMode,
             },
             memory: self.memory,
             mtu: self.mtu,
             rdma: match self.rdma {
-                Device::Rxe => Rdma::Rxe,
-                Device::Siw => Rdma::Siw,
+                RdmaChoice::Rxe => Rdma::Rxe,
+                RdmaChoice::Siw => Rdma::Siw,
             },
             pinned: self.pin,
             seed: self.seed,
@@ -199,7 +199,7 @@ impl Guest {
                 eprintln!("{line}");
                 shown = line.to_owned();
             }
-            std::thread::sleep(LOOK);
+            std::thread::sleep(PROGRESS_INTERVAL);
         }
         let found = bench.found(deadline.saturating_duration_since(Instant::now()))?;
         print!("{}", String::from_utf8_lossy(&found.ran.stdout));
@@ -246,7 +246,7 @@ impl Guest {
 }
 
 /// The interval between checks of the progress.
-const LOOK: Duration = Duration::from_secs(1);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a server may take to end after its clients.
 const SERVER_PATIENCE: Duration = Duration::from_secs(3);
 
@@ -259,7 +259,7 @@ fn show(node: &Node, text: &str) {
 /// Runs a shell on the console of a guest, until the user leaves it.
 fn shell(node: &Node) -> anyhow::Result<()> {
     eprintln!("guest: a shell in node1; `exit` leaves it and ends all guests");
-    let terminal = Terminal::raw();
+    let terminal = RawTerminal::raw();
     node.echo_console(std::io::stdout());
     node.type_from(std::io::stdin());
     // A session of its own gets the console as its terminal; the outer shell is there to be waited for.
@@ -278,13 +278,13 @@ const LONGEST_SHELL: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A guard that keeps our terminal in raw mode, so that every key goes to the guest. It does nothing without
 /// a terminal.
-struct Terminal {
+struct RawTerminal {
     before: Option<String>,
     /// Rows and columns.
     size: Option<(u16, u16)>,
 }
 
-impl Terminal {
+impl RawTerminal {
     fn raw() -> Self {
         let stty = |arguments: &[&str]| {
             let output = Command::new("stty").args(arguments).stdin(Stdio::inherit()).output().ok()?;
@@ -303,7 +303,7 @@ impl Terminal {
     }
 }
 
-impl Drop for Terminal {
+impl Drop for RawTerminal {
     fn drop(&mut self) {
         if let Some(before) = &self.before {
             // A terminal that is gone needs no settings.

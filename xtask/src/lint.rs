@@ -3,13 +3,13 @@
 use std::fs;
 use std::process::Command;
 
-use crate::apt::Package;
+use crate::apt::AptPackage;
 use crate::python::LINTERS;
 use crate::step::{cargo, linting, output, run, workspace_root};
 use crate::tools;
 
 /// The linters that Debian has.
-pub(crate) const PACKAGES: &[Package] = &[("git", "git"), ("shellcheck", "shellcheck")];
+pub(crate) const PACKAGES: &[AptPackage] = &[("git", "git"), ("shellcheck", "shellcheck")];
 
 pub(crate) fn format(name: &str) -> anyhow::Result<()> {
     run(name, cargo().args(["fmt", "--all", "--check"]))

@@ -26,18 +26,18 @@ use clap::{Parser, Subcommand};
 #[command(name = "cargo xtask", bin_name = "cargo xtask")]
 struct Cli {
     #[command(subcommand)]
-    chore: Chore,
+    chore: XtaskCommand,
 }
 
 #[derive(Subcommand)]
-enum Chore {
-    Ci(ci::Ci),
-    Campaign(campaign::Campaigns),
+enum XtaskCommand {
+    Ci(ci::CiArgs),
+    Campaign(campaign::CampaignArgs),
     /// Install the real peers that the tests talk to (Debian, apt-get), without running the tests.
     Peers {
         /// The parts of CI to install for.
         #[arg(value_enum, value_name = "PART", default_values = ["lab", "cluster", "fabric"])]
-        parts: Vec<ci::Part>,
+        parts: Vec<ci::CiPart>,
     },
     /// Run Pacemaker's own tests of its fencing daemon against ours. It needs root.
     Cts {
@@ -47,8 +47,8 @@ enum Chore {
     },
     /// Run Pacemaker's own tests of cibadmin against ours, and exchange patches with crm_diff.
     CtsCli,
-    Guest(guest::Guest),
-    Package(package::Package),
+    Guest(guest::GuestArgs),
+    Package(package::PackageArgs),
 }
 
 fn main() -> ExitCode {
@@ -61,14 +61,14 @@ fn main() -> ExitCode {
     }
 }
 
-fn run(chore: Chore) -> anyhow::Result<()> {
+fn run(chore: XtaskCommand) -> anyhow::Result<()> {
     match chore {
-        Chore::Ci(ci) => ci.run(),
-        Chore::Campaign(campaigns) => campaigns.run(),
-        Chore::Peers { parts } => ci::Build::new(parts).needs().install(),
-        Chore::Cts { options } => stack::cts_needs().install().and_then(|()| stack::cts(&options)),
-        Chore::CtsCli => stack::cts_needs().install().and_then(|()| stack::cts_cli()),
-        Chore::Guest(guest) => guest.run(),
-        Chore::Package(package) => package.run(),
+        XtaskCommand::Ci(ci) => ci.run(),
+        XtaskCommand::Campaign(campaigns) => campaigns.run(),
+        XtaskCommand::Peers { parts } => ci::SharedBuild::new(parts).needs().install(),
+        XtaskCommand::Cts { options } => stack::cts_needs().install().and_then(|()| stack::cts(&options)),
+        XtaskCommand::CtsCli => stack::cts_needs().install().and_then(|()| stack::cts_cli()),
+        XtaskCommand::Guest(guest) => guest.run(),
+        XtaskCommand::Package(package) => package.run(),
     }
 }

@@ -4,11 +4,11 @@ use std::io::{BufRead, IsTerminal, Write};
 
 use anyhow::bail;
 
-use crate::apt::{self, Package};
+use crate::apt::{self, AptPackage};
 use crate::host;
 
 /// A tool or a file that is downloaded or built into the folder `target`, and changes nothing outside it.
-pub(crate) struct Download {
+pub(crate) struct ToolDownload {
     /// What it is and where it comes from.
     pub(crate) name: &'static str,
     pub(crate) is_there: fn() -> bool,
@@ -17,15 +17,15 @@ pub(crate) struct Download {
 
 /// The packages and downloads that one or several tasks need.
 #[derive(Default)]
-pub(crate) struct Needs {
+pub(crate) struct Prerequisites {
     /// The packages that our crates are built with.
-    pub(crate) libraries: Vec<Package>,
+    pub(crate) libraries: Vec<AptPackage>,
     /// The packages that are needed only after the build.
-    pub(crate) programs: Vec<Package>,
-    pub(crate) downloads: Vec<&'static Download>,
+    pub(crate) programs: Vec<AptPackage>,
+    pub(crate) downloads: Vec<&'static ToolDownload>,
 }
 
-impl Needs {
+impl Prerequisites {
     /// Adds what another task needs.
     pub(crate) fn and(mut self, other: Self) -> Self {
         self.libraries.extend(other.libraries);

@@ -17,8 +17,8 @@ use anyhow::Context;
 use clap::Args;
 
 use crate::apt;
-use crate::feature::Feature;
-use crate::needs::Needs;
+use crate::feature::CargoFeature;
+use crate::needs::Prerequisites;
 use crate::step::{self, cargo, run};
 use crate::tools;
 
@@ -26,11 +26,11 @@ use crate::tools;
 const FEATURES: &str = "--features=fencelab/labgrid,fencelab-quorum/corosync";
 
 /// The tools that build packages.
-pub(crate) const BUILD_TOOLS: &[apt::Package] =
+pub(crate) const BUILD_TOOLS: &[apt::AptPackage] =
     &[("dpkg-shlibdeps", "dpkg-dev"), ("git", "git"), ("rpmbuild", "rpm"), ("strip", "binutils")];
 
 /// The tools that check packages. The tests of the wheel run an agent of ClusterLabs.
-pub(crate) const TRIAL_TOOLS: &[apt::Package] = &[
+pub(crate) const TRIAL_TOOLS: &[apt::AptPackage] = &[
     ("fence_ipmilan", "fence-agents"),
     ("ipmitool", "ipmitool"),
     ("lintian", "lintian"),
@@ -43,20 +43,20 @@ pub(crate) const TRIAL_TOOLS: &[apt::Package] = &[
 
 /// Build the .deb and .rpm packages of packaging/manifest.toml, and a Python wheel, into target/package.
 #[derive(Args)]
-pub(crate) struct Package {
+pub(crate) struct PackageArgs {
     /// The profile of cargo to build with.
     #[arg(long, value_name = "NAME", default_value = "release")]
     profile: String,
 }
 
-impl Package {
+impl PackageArgs {
     /// Builds the packages, and prints their paths.
     ///
     /// # Errors
     /// When a tool can't be installed or fails.
     pub(crate) fn run(self) -> anyhow::Result<()> {
-        let needs = Needs {
-            libraries: Feature::Corosync.libraries().to_vec(),
+        let needs = Prerequisites {
+            libraries: CargoFeature::Corosync.libraries().to_vec(),
             programs: [BUILD_TOOLS, crate::python::PACKAGES].concat(),
             downloads: vec![&crate::python::GET_PACKAGING],
         };
@@ -74,11 +74,11 @@ impl Package {
 ///
 /// # Errors
 /// When they can't be built.
-pub(crate) fn build_trial_programs(shared_features: &BTreeSet<Feature>) -> anyhow::Result<()> {
+pub(crate) fn build_trial_programs(shared_features: &BTreeSet<CargoFeature>) -> anyhow::Result<()> {
     let mut command = step::linting(cargo());
     // With a test and this feature, the libraries get the features that they have in the other steps.
     command.args(["build", "--profile=test", "--workspace", "--test=tidy"]);
-    command.args(shared_features.get(&Feature::OldTls).map(|feature| feature.option()));
+    command.args(shared_features.get(&CargoFeature::OldTls).map(|feature| feature.option()));
     // This one has fewer features in a package, so it is built again. The trial does not need it to be fast.
     build_programs(command.arg("--config=profile.test.package.fencelab-fabric.opt-level=0"), "test")
 }
@@ -92,14 +92,14 @@ pub(crate) fn try_out() -> anyhow::Result<()> {
 }
 
 /// The files of the finished packages.
-struct Packages {
+struct PackageFiles {
     debs: Vec<PathBuf>,
     rpms: Vec<PathBuf>,
     wheel: PathBuf,
 }
 
 /// The inputs and the output folder of a build of packages.
-struct Build {
+struct PackageBuild {
     /// The folder of the packages, and of what they are made of.
     output: PathBuf,
     /// The folder of the programs, without symbols.
@@ -118,7 +118,7 @@ fn programs() -> PathBuf {
 /// Builds the programs with a command of cargo, and copies them to [`programs`].
 fn build_programs(cargo: &mut Command, profile: &str) -> anyhow::Result<()> {
     let entries = manifest::read()?;
-    let names = || entries.iter().flat_map(manifest::Entry::programs);
+    let names = || entries.iter().flat_map(manifest::PackageEntry::programs);
     cargo.args(["--locked", FEATURES]).args(names().map(|program| format!("--bin={program}")));
     run("package: programs", cargo)?;
     let built = tools::target().join(if ["dev", "test"].contains(&profile) { "debug" } else { profile });
@@ -131,21 +131,21 @@ fn build_programs(cargo: &mut Command, profile: &str) -> anyhow::Result<()> {
 }
 
 /// Builds all packages from the programs.
-fn build(is_trial: bool) -> anyhow::Result<Packages> {
+fn build(is_trial: bool) -> anyhow::Result<PackageFiles> {
     let entries = manifest::read()?;
     let output = tools::target().join("package");
     if output.exists() {
         fs::remove_dir_all(&output).with_context(|| format!("cannot empty {}", output.display()))?;
     }
     fs::create_dir_all(&output)?;
-    for program in entries.iter().flat_map(manifest::Entry::programs) {
+    for program in entries.iter().flat_map(manifest::PackageEntry::programs) {
         run("package: strip", Command::new("strip").arg("--strip-unneeded").arg(programs().join(program)))?;
     }
-    let build = Build { output, programs: programs(), notices: notices::collect()?, is_trial };
+    let build = PackageBuild { output, programs: programs(), notices: notices::collect()?, is_trial };
     fs::write(build.output.join("manifest.toml"), manifest::TEXT)?;
     let [debs, rpms] = [deb::build, rpm::build]
         .map(|make| entries.iter().map(|entry| make(&build, entry)).collect::<anyhow::Result<_>>());
-    Ok(Packages { debs: debs?, rpms: rpms?, wheel: python::wheel(&build)? })
+    Ok(PackageFiles { debs: debs?, rpms: rpms?, wheel: python::wheel(&build)? })
 }
 
 /// Returns the time of the newest commit in seconds since 1970, so that the same source gives the same

@@ -7,12 +7,12 @@ use std::process::Command;
 use anyhow::Context;
 use fencelab_guest::Image;
 
-use crate::apt::{self, Package};
-use crate::needs::Download;
+use crate::apt::{self, AptPackage};
+use crate::needs::ToolDownload;
 use crate::{step, tools};
 
 /// Clients, servers and agents of fencing devices, and the tools that read what we write.
-pub(crate) const LAB: &[Package] = &[
+pub(crate) const LAB: &[AptPackage] = &[
     ("/usr/share/doc/libvirt0", "libvirt0"),
     // The schemas of the CIB, for the manual.
     ("/usr/share/pacemaker/pacemaker.rng", "pacemaker-common"),
@@ -45,7 +45,7 @@ pub(crate) const LAB: &[Package] = &[
 ];
 
 /// The daemons and tools of a cluster, and the services that our resource agents manage.
-pub(crate) const CLUSTER: &[Package] = &[
+pub(crate) const CLUSTER: &[AptPackage] = &[
     ("bird", "bird2"),
     ("boothd", "booth"),
     ("corosync", "corosync"),
@@ -80,7 +80,7 @@ pub(crate) const CLUSTER: &[Package] = &[
 ];
 
 /// The programs that token rings in namespaces and RDMA guests need.
-pub(crate) const FABRIC: &[Package] = &[
+pub(crate) const FABRIC: &[AptPackage] = &[
     ("corosync", "corosync"),
     ("ip", "iproute2"),
     ("qemu-system-x86_64", "qemu-system-x86"),
@@ -91,18 +91,18 @@ pub(crate) const FABRIC: &[Package] = &[
 ];
 
 /// The tools that build the User-Mode Linux kernel, beside a C compiler.
-pub(crate) const KERNEL_TOOLS: &[Package] =
+pub(crate) const KERNEL_TOOLS: &[AptPackage] =
     &[("bc", "bc"), ("bison", "bison"), ("flex", "flex"), ("make", "make"), ("xz", "xz-utils")];
 
 /// The image of the RDMA guests.
-pub(crate) const GUEST_IMAGE: Download = Download {
+pub(crate) const GUEST_IMAGE: ToolDownload = ToolDownload {
     name: "from Debian: a kernel and RDMA tools for guests",
     is_there: Image::is_ready,
     fetch: || Image::ready().map(drop).context("the image of the guests can't be made"),
 };
 
 /// fence_virtd is only unpacked, because its package sets up a daemon that can destroy the virtual machines of this host.
-pub(crate) const FENCE_VIRTD: Download = Download {
+pub(crate) const FENCE_VIRTD: ToolDownload = ToolDownload {
     name: "from Debian: fence_virtd",
     is_there: || fence_virtd().join("usr/sbin/fence_virtd").is_file(),
     fetch: || {
@@ -119,7 +119,7 @@ pub(crate) fn fence_virtd() -> PathBuf {
 }
 
 /// `test/cpgbench.c` of corosync's source, which no package has.
-pub(crate) const CPGBENCH: Download = Download {
+pub(crate) const CPGBENCH: ToolDownload = ToolDownload {
     name: "from Debian's source of corosync: cpgbench",
     is_there: || cpgbench().is_file(),
     fetch: build_cpgbench,

@@ -3,25 +3,25 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::apt::Package;
-use crate::needs::Download;
+use crate::apt::AptPackage;
+use crate::needs::ToolDownload;
 use crate::step::run;
 use crate::tools;
 
 /// The packages that create virtual environments. Debian's python3 has no pip for them, and python3-venv only
 /// depends on the package that has it.
-pub(crate) const PACKAGES: &[Package] =
+pub(crate) const PACKAGES: &[AptPackage] =
     &[("python3", "python3"), ("/usr/share/doc/python3-venv", "python3-venv")];
 
 /// A virtual environment.
-pub(crate) struct Environment {
+pub(crate) struct VirtualEnv {
     /// Its folder in `target/tools`.
     pub(crate) name: &'static str,
     /// Its packages, as pip takes them.
     pub(crate) requirements: &'static [&'static str],
 }
 
-impl Environment {
+impl VirtualEnv {
     /// Returns the folder of its programs.
     pub(crate) fn bin(&self) -> PathBuf {
         tools::own_root().join(self.name).join("bin")
@@ -73,8 +73,8 @@ impl Environment {
 /// Declares an environment, and the download that makes it.
 macro_rules! environment {
     ($environment:ident, $download:ident, $name:literal, [$first:literal $(, $other:literal)* $(,)?]) => {
-        pub(crate) const $environment: Environment = Environment { name: $name, requirements: &[$first $(, $other)*] };
-        pub(crate) const $download: Download = Download {
+        pub(crate) const $environment: VirtualEnv = VirtualEnv { name: $name, requirements: &[$first $(, $other)*] };
+        pub(crate) const $download: ToolDownload = ToolDownload {
             name: concat!("from PyPI: ", $first $(, " ", $other)*),
             is_there: || $environment.is_installed(),
             fetch: || $environment.install(),

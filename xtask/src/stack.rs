@@ -6,7 +6,7 @@ use std::process::Command;
 use anyhow::ensure;
 
 use crate::host::as_root;
-use crate::needs::{Download, Needs};
+use crate::needs::{Prerequisites, ToolDownload};
 use crate::step::{cargo, guarded, run, workspace_root};
 use crate::{apt, peers, tools};
 
@@ -15,7 +15,7 @@ fn programs() -> PathBuf {
 }
 
 /// The kernel and the programs for a guest that crashes and dumps.
-pub(crate) const CRASH_KERNEL: Download = Download {
+pub(crate) const CRASH_KERNEL: ToolDownload = ToolDownload {
     name: "from Debian: a kernel and busybox for a guest that crashes",
     is_there: || crash_packages().join("unpacked").exists(),
     fetch: || {
@@ -51,7 +51,7 @@ pub(crate) fn script(name: &str, arguments: &str) -> anyhow::Result<()> {
 }
 
 /// Debian's source of Pacemaker. It is GPL, so it is fetched and never committed.
-const PACEMAKER_SOURCE: Download = Download {
+const PACEMAKER_SOURCE: ToolDownload = ToolDownload {
     name: "from Debian: the source of Pacemaker",
     is_there: || pacemaker_source().join("cts/cts-fencing.in").exists(),
     fetch: || {
@@ -69,7 +69,7 @@ fn pacemaker_source() -> PathBuf {
 }
 
 /// Returns what Pacemaker's own tests need.
-pub(crate) fn cts_needs() -> Needs {
+pub(crate) fn cts_needs() -> Prerequisites {
     let programs = vec![
         ("/usr/include/pacemaker", "pacemaker-dev"),
         ("/usr/lib/python3/dist-packages/psutil", "python3-psutil"),
@@ -81,11 +81,11 @@ pub(crate) fn cts_needs() -> Needs {
         ("xmllint", "libxml2-utils"),
         ("xsltproc", "xsltproc"),
     ];
-    Needs { libraries: Vec::new(), programs, downloads: vec![&PACEMAKER_SOURCE] }
+    Prerequisites { libraries: Vec::new(), programs, downloads: vec![&PACEMAKER_SOURCE] }
 }
 
 /// Returns what the comparison of the two fencing daemons needs.
-pub(crate) fn fencing_needs() -> Needs {
+pub(crate) fn fencing_needs() -> Prerequisites {
     let programs = vec![
         ("corosync", "corosync"),
         ("ip", "iproute2"),
@@ -93,7 +93,7 @@ pub(crate) fn fencing_needs() -> Needs {
         ("python3", "python3"),
         ("stonith_admin", "pacemaker-cli-utils"),
     ];
-    Needs { programs, ..Needs::default() }
+    Prerequisites { programs, ..Prerequisites::default() }
 }
 
 /// Plays 2,000 generated configurations against both fencing daemons, in batches that fit the time limit of a script.
@@ -124,9 +124,9 @@ pub(crate) fn cts_cli() -> anyhow::Result<()> {
 }
 
 /// Returns what the campaign of `fencelab check` needs.
-pub(crate) fn check_needs() -> Needs {
+pub(crate) fn check_needs() -> Prerequisites {
     let programs = vec![("crm", "crmsh"), ("fence_ipmilan", "fence-agents"), ("pcs", "pcs")];
-    cts_needs().and(Needs { programs, ..Needs::default() })
+    cts_needs().and(Prerequisites { programs, ..Prerequisites::default() })
 }
 
 /// Applies the commands that `fencelab check` prints.

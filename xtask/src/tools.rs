@@ -7,28 +7,28 @@ use std::process::Command;
 
 use anyhow::Context;
 
-use crate::needs::Download;
+use crate::needs::ToolDownload;
 use crate::step;
 
 /// A cargo subcommand and the version that is built where it is missing.
-pub(crate) struct Tool {
+pub(crate) struct CargoTool {
     name: &'static str,
     version: &'static str,
 }
 
 /// Runs tests side by side, each in its own process.
-pub(crate) const NEXTEST: Tool = Tool { name: "cargo-nextest", version: "0.9.143" };
+pub(crate) const NEXTEST: CargoTool = CargoTool { name: "cargo-nextest", version: "0.9.143" };
 
 /// Checks licences, sources and duplicate versions of the dependencies.
-pub(crate) const DENY: Tool = Tool { name: "cargo-deny", version: "0.20.2" };
+pub(crate) const DENY: CargoTool = CargoTool { name: "cargo-deny", version: "0.20.2" };
 
-pub(crate) const GET_NEXTEST: Download = Download {
+pub(crate) const GET_NEXTEST: ToolDownload = ToolDownload {
     name: "from conda-forge if micromamba is there, else from its source: cargo-nextest",
     is_there: || NEXTEST.find().is_some(),
     fetch: || NEXTEST.install(),
 };
 
-pub(crate) const GET_DENY: Download = Download {
+pub(crate) const GET_DENY: ToolDownload = ToolDownload {
     name: "from conda-forge if micromamba is there, else from its source: cargo-deny",
     is_there: || DENY.find().is_some(),
     fetch: || DENY.install(),
@@ -44,7 +44,7 @@ pub(crate) fn own_root() -> PathBuf {
     target().join("tools")
 }
 
-impl Tool {
+impl CargoTool {
     /// Returns a command that runs the tool in the root of the workspace.
     ///
     /// # Errors
@@ -86,7 +86,7 @@ fn works(program: &Path) -> bool {
 }
 
 /// Installs what conda-forge has built into `prefix`. It may have an older version, which does as well.
-fn fetch(tool: &Tool, prefix: &Path) -> bool {
+fn fetch(tool: &CargoTool, prefix: &Path) -> bool {
     let mut micromamba = Command::new("micromamba");
     micromamba.args(["create", "--yes", "--quiet", "--channel", "conda-forge", "--prefix"]).arg(prefix);
     micromamba.arg(tool.name).output().is_ok_and(|output| output.status.success())

@@ -6,48 +6,48 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::thread;
 
-use super::Part;
-use crate::feature::Feature;
+use super::CiPart;
+use crate::feature::CargoFeature;
 use crate::host::as_root;
-use crate::needs::Needs;
+use crate::needs::Prerequisites;
 use crate::step::{cargo, linting, run, workspace_root};
 use crate::{peers, python, tools};
 
 /// The build that the selected parts of CI share. It has all their features, because different features would
 /// rebuild most crates.
-pub(crate) struct Build {
-    parts: BTreeSet<Part>,
+pub(crate) struct SharedBuild {
+    parts: BTreeSet<CiPart>,
 }
 
-impl Build {
-    pub(crate) fn new(parts: impl IntoIterator<Item = Part>) -> Self {
+impl SharedBuild {
+    pub(crate) fn new(parts: impl IntoIterator<Item = CiPart>) -> Self {
         Self { parts: parts.into_iter().collect() }
     }
 
-    pub(crate) fn has(&self, part: Part) -> bool {
+    pub(crate) fn has(&self, part: CiPart) -> bool {
         self.parts.contains(&part)
     }
 
-    pub(crate) fn needs(&self) -> Needs {
-        self.parts.iter().map(|part| part.needs()).fold(Needs::default(), Needs::and)
+    pub(crate) fn needs(&self) -> Prerequisites {
+        self.parts.iter().map(|part| part.needs()).fold(Prerequisites::default(), Prerequisites::and)
     }
 
-    pub(crate) fn features(&self) -> BTreeSet<Feature> {
+    pub(crate) fn features(&self) -> BTreeSet<CargoFeature> {
         self.parts.iter().flat_map(|part| part.features()).copied().collect()
     }
 
     /// Returns the options of cargo that every command on this build needs.
     pub(crate) fn options(&self) -> Vec<&'static str> {
-        self.features().into_iter().map(Feature::option).chain(["--locked"]).collect()
+        self.features().into_iter().map(CargoFeature::option).chain(["--locked"]).collect()
     }
 
     /// Builds and lints the programs and the tests. Tests of one crate start the programs of another.
     pub(crate) fn compile(&self, name: &str) -> anyhow::Result<()> {
         let mut command = linting(cargo());
         command.args(["build", "--profile=test", "--workspace", "--bins"]).args(self.options());
-        if self.has(Part::Lint) {
+        if self.has(CiPart::Lint) {
             command.args(["--examples", "--bench=*"]);
-            command.args(test_targets([Part::Lab, Part::Cluster, Part::Fabric]));
+            command.args(test_targets([CiPart::Lab, CiPart::Cluster, CiPart::Fabric]));
         } else {
             // With any test, the libraries get the features that they have in the later steps.
             command.arg("--test=tidy").args(test_targets(self.parts.iter().copied()));
@@ -101,8 +101,8 @@ impl Build {
     }
 }
 
-fn test_targets(parts: impl IntoIterator<Item = Part>) -> impl Iterator<Item = String> {
-    parts.into_iter().flat_map(Part::test_targets).map(|target| format!("--test={target}"))
+fn test_targets(parts: impl IntoIterator<Item = CiPart>) -> impl Iterator<Item = String> {
+    parts.into_iter().flat_map(CiPart::test_targets).map(|target| format!("--test={target}"))
 }
 
 fn test_list() -> PathBuf {

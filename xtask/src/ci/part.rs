@@ -2,13 +2,13 @@
 
 use clap::ValueEnum;
 
-use crate::feature::Feature;
-use crate::needs::Needs;
+use crate::feature::CargoFeature;
+use crate::needs::Prerequisites;
 use crate::{judges, lint, package, peers, python, stack, tools};
 
 /// A part of CI that runs alone.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd, ValueEnum)]
-pub(crate) enum Part {
+pub(crate) enum CiPart {
     /// `cargo test`: all tests that need no other program.
     Test,
     /// Formatting, clippy, documentation, licences, and the linters of scripts.
@@ -23,16 +23,16 @@ pub(crate) enum Part {
     Packages,
 }
 
-impl Part {
+impl CiPart {
     /// Returns the features that the program is built with for this part.
-    pub(crate) fn features(self) -> &'static [Feature] {
+    pub(crate) fn features(self) -> &'static [CargoFeature] {
         match self {
             Self::Test => &[],
-            Self::Lint => Feature::ALL,
-            Self::Lab => &[Feature::Labgrid, Feature::OldTls],
-            Self::Cluster => &[Feature::Corosync],
-            Self::Fabric => &[Feature::Corosync, Feature::Verbs],
-            Self::Packages => &[Feature::Corosync, Feature::Labgrid],
+            Self::Lint => CargoFeature::ALL,
+            Self::Lab => &[CargoFeature::Labgrid, CargoFeature::OldTls],
+            Self::Cluster => &[CargoFeature::Corosync],
+            Self::Fabric => &[CargoFeature::Corosync, CargoFeature::Verbs],
+            Self::Packages => &[CargoFeature::Corosync, CargoFeature::Labgrid],
         }
     }
 
@@ -47,7 +47,7 @@ impl Part {
     }
 
     /// Returns what must be installed for this part.
-    pub(crate) fn needs(self) -> Needs {
+    pub(crate) fn needs(self) -> Prerequisites {
         let (programs, downloads) = match self {
             Self::Test => (Vec::new(), Vec::new()),
             Self::Lint => {
@@ -73,7 +73,7 @@ impl Part {
             ),
         };
         let libraries = self.features().iter().flat_map(|feature| feature.libraries()).copied().collect();
-        Needs { libraries, programs, downloads }
+        Prerequisites { libraries, programs, downloads }
     }
 }
 
@@ -81,14 +81,14 @@ impl Part {
 mod tests {
     use super::*;
 
-    fn installs(part: Part, package: &str) -> bool {
+    fn installs(part: CiPart, package: &str) -> bool {
         let needs = part.needs();
         needs.libraries.iter().chain(&needs.programs).any(|(_, name)| *name == package)
     }
 
     #[test]
     fn the_quick_tests_need_nothing() {
-        let needs = Part::Test.needs();
+        let needs = CiPart::Test.needs();
         assert!(needs.libraries.is_empty() && needs.programs.is_empty() && needs.downloads.is_empty());
     }
 
@@ -96,8 +96,8 @@ mod tests {
     fn only_the_cluster_installs_its_servers() {
         for package in ["bind9", "frr", "pacemaker", "samba", "slapd"] {
             let parts: Vec<_> =
-                Part::value_variants().iter().filter(|part| installs(**part, package)).collect();
-            assert_eq!(parts, [&Part::Cluster], "{package}");
+                CiPart::value_variants().iter().filter(|part| installs(**part, package)).collect();
+            assert_eq!(parts, [&CiPart::Cluster], "{package}");
         }
     }
 }

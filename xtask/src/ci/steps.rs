@@ -1,24 +1,24 @@
 //! The steps of CI, and their order.
 
-use self::Work::{InOrder, SideBySide, Step};
-use super::Build;
-use super::Part::{self, Cluster, Fabric, Lab, Lint, Packages, Test};
+use self::StepTree::{InOrder, SideBySide, Step};
+use super::CiPart::{self, Cluster, Fabric, Lab, Lint, Packages, Test};
+use super::SharedBuild;
 use crate::step::{cargo, linting, run, side_by_side};
 use crate::{judges, lint, package, stack};
 
 /// A step of CI, or a group of steps that run in order or in parallel.
-pub(super) enum Work {
+pub(super) enum StepTree {
     /// Its name, the parts that it belongs to, and what it does.
-    Step(&'static str, &'static [Part], fn(&str, &Build) -> anyhow::Result<()>),
-    InOrder(&'static [Work]),
-    SideBySide(&'static [Work]),
+    Step(&'static str, &'static [CiPart], fn(&str, &SharedBuild) -> anyhow::Result<()>),
+    InOrder(&'static [StepTree]),
+    SideBySide(&'static [StepTree]),
 }
 
-const WITH_FEATURES: &[Part] = &[Lint, Lab, Cluster, Fabric, Packages];
-const WITH_PEERS: &[Part] = &[Lab, Cluster, Fabric];
+const WITH_FEATURES: &[CiPart] = &[Lint, Lab, Cluster, Fabric, Packages];
+const WITH_PEERS: &[CiPart] = &[Lab, Cluster, Fabric];
 
 /// Work that waits for the network or for timeouts runs beside work that computes.
-pub(super) const ALL: Work = InOrder(&[
+pub(super) const ALL: StepTree = InOrder(&[
     Step("fmt", &[Lint], |name, _| lint::format(name)),
     Step("quick tests", &[Test], |name, _| {
         run(
@@ -53,15 +53,15 @@ pub(super) const ALL: Work = InOrder(&[
     SideBySide(&[
         Step("docs", &[Lint], |name, build| lint::documentation(name, &build.options())),
         InOrder(&[
-            Step("tests", WITH_PEERS, |name, _| run(name, &mut Build::nextest()?)),
-            Step("scenarios", &[Cluster], |name, _| Build::run_scenarios(name)),
+            Step("tests", WITH_PEERS, |name, _| run(name, &mut SharedBuild::nextest()?)),
+            Step("scenarios", &[Cluster], |name, _| SharedBuild::run_scenarios(name)),
         ]),
     ]),
 ]);
 
-impl Work {
+impl StepTree {
     /// Returns the names of the steps that belong to the parts of a build.
-    pub(super) fn names(&self, build: &Build) -> Vec<&'static str> {
+    pub(super) fn names(&self, build: &SharedBuild) -> Vec<&'static str> {
         match self {
             Step(name, parts, _) if parts.iter().any(|part| build.has(*part)) => vec![name],
             Step(..) => Vec::new(),
@@ -70,7 +70,7 @@ impl Work {
     }
 
     /// Runs the steps that have these names.
-    pub(super) fn run(&self, build: &Build, names: &[&str]) -> anyhow::Result<()> {
+    pub(super) fn run(&self, build: &SharedBuild, names: &[&str]) -> anyhow::Result<()> {
         match self {
             Step(name, _, step) if names.contains(name) => step(name, build).map_err(|error| {
                 error.context(format!(

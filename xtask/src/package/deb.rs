@@ -6,9 +6,9 @@ use std::process::Command;
 
 use anyhow::Context;
 
-use super::manifest::{Entry, VERSION};
-use super::tree::{Tree, gzip};
-use super::{Build, source_date};
+use super::manifest::{PackageEntry, VERSION};
+use super::tree::{InstallTree, gzip};
+use super::{PackageBuild, source_date};
 use crate::step::output;
 use crate::step::{run, workspace_root};
 
@@ -16,10 +16,10 @@ use crate::step::{run, workspace_root};
 ///
 /// # Errors
 /// When one of dpkg's tools fails.
-pub(super) fn build(build: &Build, entry: &Entry) -> anyhow::Result<PathBuf> {
+pub(super) fn build(build: &PackageBuild, entry: &PackageEntry) -> anyhow::Result<PathBuf> {
     let own = workspace_root().join("packaging/deb");
     let name = &entry.name;
-    let tree = Tree::fill(
+    let tree = InstallTree::fill(
         build.output.join("deb").join(name),
         build,
         entry,
@@ -63,7 +63,7 @@ pub(super) fn build(build: &Build, entry: &Entry) -> anyhow::Result<PathBuf> {
 }
 
 /// Returns the packages with the C libraries that the programs are linked to.
-fn depends(build: &Build, entry: &Entry, tree: &Tree) -> anyhow::Result<String> {
+fn depends(build: &PackageBuild, entry: &PackageEntry, tree: &InstallTree) -> anyhow::Result<String> {
     // dpkg-shlibdeps works only in the folder of a source package.
     let source = build.output.join("shlibdeps");
     fs::create_dir_all(source.join("debian"))?;

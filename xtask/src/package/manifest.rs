@@ -10,15 +10,15 @@ pub(super) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The contents of `packaging/manifest.toml`.
 #[derive(Deserialize)]
-struct Manifest {
+struct PackageManifest {
     version: String,
-    package: BTreeMap<String, Entry>,
+    package: BTreeMap<String, PackageEntry>,
 }
 
 /// The description of one package.
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
-pub(super) struct Entry {
+pub(super) struct PackageEntry {
     #[serde(skip)]
     pub(super) name: String,
     #[serde(skip)]
@@ -34,8 +34,8 @@ pub(super) struct Entry {
     pub(super) agents: Vec<String>,
 }
 
-pub(super) fn read() -> anyhow::Result<Vec<Entry>> {
-    let Manifest { version, package } = toml::from_str(TEXT)?;
+pub(super) fn read() -> anyhow::Result<Vec<PackageEntry>> {
+    let PackageManifest { version, package } = toml::from_str(TEXT)?;
     ensure!(
         version == VERSION,
         "packaging/manifest.toml has version {version}, but Cargo.toml has {VERSION}"
@@ -43,7 +43,7 @@ pub(super) fn read() -> anyhow::Result<Vec<Entry>> {
     let names: Vec<_> = package.keys().cloned().collect();
     Ok(package
         .into_iter()
-        .map(|(name, entry)| Entry {
+        .map(|(name, entry)| PackageEntry {
             others: names.iter().filter(|it| **it != name).cloned().collect(),
             name,
             ..entry
@@ -51,7 +51,7 @@ pub(super) fn read() -> anyhow::Result<Vec<Entry>> {
         .collect())
 }
 
-impl Entry {
+impl PackageEntry {
     pub(super) fn programs(&self) -> impl Iterator<Item = &String> {
         self.further_programs.iter().chain([&self.name])
     }

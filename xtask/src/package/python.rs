@@ -6,8 +6,8 @@ use std::process::Command;
 
 use anyhow::Context;
 
-use super::Build;
-use super::tree::Tree;
+use super::PackageBuild;
+use super::tree::InstallTree;
 use crate::python::PACKAGING;
 use crate::step::{guarded, output, run, workspace_root};
 
@@ -17,11 +17,11 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 ///
 /// # Errors
 /// When maturin or the packer fails.
-pub(super) fn wheel(build: &Build) -> anyhow::Result<PathBuf> {
+pub(super) fn wheel(build: &PackageBuild) -> anyhow::Result<PathBuf> {
     let project = workspace_root().join("python");
     // Licences have to be in the project's folder; git ignores this one.
     fs::write(project.join("LICENSE-THIRD-PARTY"), &build.notices)?;
-    let tree = Tree::new(build.output.join("wheel"));
+    let tree = InstallTree::new(build.output.join("wheel"));
     let program = build.programs.join("fencelab");
     tree.put_program(&format!("fencelab-{VERSION}.data/scripts/fencelab"), &program)?;
     for entry in fs::read_dir(project.join("fencelab"))? {

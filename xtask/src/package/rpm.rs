@@ -6,9 +6,9 @@ use std::process::Command;
 
 use anyhow::Context;
 
-use super::manifest::Entry;
-use super::tree::Tree;
-use super::{Build, source_date};
+use super::manifest::PackageEntry;
+use super::tree::InstallTree;
+use super::{PackageBuild, source_date};
 use crate::step::output;
 use crate::step::{run, workspace_root};
 
@@ -16,10 +16,10 @@ use crate::step::{run, workspace_root};
 ///
 /// # Errors
 /// When rpmbuild fails.
-pub(super) fn build(build: &Build, entry: &Entry) -> anyhow::Result<PathBuf> {
+pub(super) fn build(build: &PackageBuild, entry: &PackageEntry) -> anyhow::Result<PathBuf> {
     let name = &entry.name;
     let work = build.output.join("rpm").join(&entry.name);
-    let tree = Tree::fill(work.join("tree"), build, entry, "usr/share/zsh/site-functions/_fencelab")?;
+    let tree = InstallTree::fill(work.join("tree"), build, entry, "usr/share/zsh/site-functions/_fencelab")?;
     let root = workspace_root();
     // A folder with our name belongs to the package as a whole.
     let own = r"-name man -prune -o ( ! -type d -o -name fencelab* ) -prune -printf /%P\n";

@@ -7,24 +7,29 @@ use std::process::Command;
 
 use anyhow::Context;
 
-use super::Build;
-use super::manifest::Entry;
+use super::PackageBuild;
+use super::manifest::PackageEntry;
 use crate::step::{output, workspace_root};
 
 const MAN: &str = "usr/share/man/man1";
 
 /// A folder that holds the files of a package at the paths where they are installed.
-pub(super) struct Tree {
+pub(super) struct InstallTree {
     root: PathBuf,
 }
 
-impl Tree {
+impl InstallTree {
     /// Puts the programs, their man pages and their completions below `root`. `zsh` is the folder for the
     /// completions of Zsh.
     ///
     /// # Errors
     /// When a file can't be written, or the program fails.
-    pub(super) fn fill(root: PathBuf, build: &Build, entry: &Entry, zsh: &str) -> anyhow::Result<Self> {
+    pub(super) fn fill(
+        root: PathBuf,
+        build: &PackageBuild,
+        entry: &PackageEntry,
+        zsh: &str,
+    ) -> anyhow::Result<Self> {
         let tree = Self::new(root);
         let packaging = workspace_root().join("packaging");
         let name = &entry.name;

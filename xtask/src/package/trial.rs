@@ -4,7 +4,7 @@ use std::process::Command;
 
 use anyhow::bail;
 
-use super::{Packages, python};
+use super::{PackageFiles, python};
 use crate::peers;
 use crate::step::{guarded, output, run, side_by_side, workspace_root};
 
@@ -12,7 +12,7 @@ use crate::step::{guarded, output, run, side_by_side, workspace_root};
 ///
 /// # Errors
 /// When one of them has a fault or does not work.
-pub(super) fn run_all(packages: &Packages) -> anyhow::Result<()> {
+pub(super) fn run_all(packages: &PackageFiles) -> anyhow::Result<()> {
     let mut clean_root = in_clean_root(packages)?;
     let checks: [Box<dyn FnOnce() -> anyhow::Result<()> + Send + '_>; 2] =
         [Box::new(|| check(packages)), Box::new(|| run("packages: in a minimal Debian", &mut clean_root))];
@@ -20,7 +20,7 @@ pub(super) fn run_all(packages: &Packages) -> anyhow::Result<()> {
 }
 
 /// Runs the checks that need no installation.
-fn check(packages: &Packages) -> anyhow::Result<()> {
+fn check(packages: &PackageFiles) -> anyhow::Result<()> {
     let mut lintian = Command::new("lintian");
     run("packages: lintian", lintian.args(["--allow-root", "--fail-on=error,warning"]).args(&packages.debs))?;
     let mut rpmlint = Command::new("rpmlint");
@@ -31,7 +31,7 @@ fn check(packages: &Packages) -> anyhow::Result<()> {
 }
 
 /// Fails if Debian's package fence-agents, which is one of the peers, could not be installed beside ours.
-fn share_no_file(packages: &Packages) -> anyhow::Result<()> {
+fn share_no_file(packages: &PackageFiles) -> anyhow::Result<()> {
     let theirs = String::from_utf8(output(Command::new("dpkg").args(["-L", "fence-agents"]))?)?;
     let ours = String::from_utf8(output(Command::new("dpkg-deb").arg("-c").arg(&packages.debs[0]))?)?;
     let ours = ours.lines().filter_map(|line| line.rsplit(" ./").next());
@@ -44,7 +44,7 @@ fn share_no_file(packages: &Packages) -> anyhow::Result<()> {
 }
 
 /// Makes a minimal Debian, uses the packages in it one after the other, and removes it.
-fn in_clean_root(packages: &Packages) -> anyhow::Result<Command> {
+fn in_clean_root(packages: &PackageFiles) -> anyhow::Result<Command> {
     let script = workspace_root().join("xtask/src/package/trial.sh");
     let [debs, rpms, others] = [&packages.debs[..], &packages.rpms, &[packages.wheel.clone(), script]]
         .map(|files| files.iter().map(|file| format!(" '{}'", file.display())).collect::<String>());
