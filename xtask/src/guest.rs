@@ -7,7 +7,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
-use fencelab_guest::{Accel, Bench, Cable, Image, Kernel, Lab, Node, Options, Process, Rdma};
+use fencelab_guest::{
+    Accel, CableSettings, GuestBench, GuestImage, Kernel, Lab, Node, Options, Process, Rdma,
+};
 
 use crate::step;
 
@@ -136,7 +138,7 @@ impl GuestArgs {
             options = options.program(concat!(env!("CARGO_MANIFEST_DIR"), "/../target/release/fencelab"));
         }
         if self.fresh {
-            Image::forget()?;
+            GuestImage::forget()?;
         }
         let started = Instant::now();
         let lab = Lab::boot(self.nodes.into(), options)?;
@@ -160,10 +162,10 @@ impl GuestArgs {
                 AccelChoice::Kvm => Accel::Kvm,
                 AccelChoice::Probe => Accel::Probe,
             },
-            cable: Cable {
+            cable: CableSettings {
                 loss: self.loss,
                 delay: Duration::from_secs_f64(self.delay / 1000.0),
-                ..Cable::default()
+                ..CableSettings::default()
             },
             kernel: match self.kernel {
                 KernelChoice::Debian => Kernel::Debian,
@@ -190,7 +192,7 @@ impl GuestArgs {
 
     /// Runs the benchmark, prints its progress and its results, and writes the reports.
     fn bench(&self, lab: &Lab, options: &str) -> anyhow::Result<()> {
-        let bench = Bench::start(lab, &options.split_whitespace().collect::<Vec<_>>())?;
+        let bench = GuestBench::start(lab, &options.split_whitespace().collect::<Vec<_>>())?;
         let deadline = Instant::now() + Duration::from_secs(self.limit);
         let mut shown = String::new();
         while !bench.leader().is_over() && Instant::now() < deadline {
@@ -201,7 +203,7 @@ impl GuestArgs {
             }
             std::thread::sleep(PROGRESS_INTERVAL);
         }
-        let found = bench.found(deadline.saturating_duration_since(Instant::now()))?;
+        let found = bench.wait_for_results(deadline.saturating_duration_since(Instant::now()))?;
         print!("{}", String::from_utf8_lossy(&found.ran.stdout));
         for (path, bytes) in
             [(self.html.clone(), found.page), (self.html.with_extension("json"), found.report)]

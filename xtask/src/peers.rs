@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Context;
-use fencelab_guest::Image;
+use fencelab_guest::GuestImage;
 
 use crate::apt::{self, AptPackage};
 use crate::needs::ToolDownload;
@@ -97,8 +97,8 @@ pub(crate) const KERNEL_TOOLS: &[AptPackage] =
 /// The image of the RDMA guests.
 pub(crate) const GUEST_IMAGE: ToolDownload = ToolDownload {
     name: "from Debian: a kernel and RDMA tools for guests",
-    is_there: Image::is_ready,
-    fetch: || Image::ready().map(drop).context("the image of the guests can't be made"),
+    is_there: GuestImage::is_ready,
+    fetch: || GuestImage::ready().map(drop).context("the image of the guests can't be made"),
 };
 
 /// fence_virtd is only unpacked, because its package sets up a daemon that can destroy the virtual machines of this host.

@@ -9,7 +9,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use fencelab_fabric::bench::{FabricReport, LoadKind, TransportResults};
-use fencelab_guest::{Bench, Found, Lab, Options};
+use fencelab_guest::{BenchResults, GuestBench, Lab, Options};
 use fencelab_peers::is_campaign;
 
 const NODES: usize = 3;
@@ -44,10 +44,10 @@ fn stripped(folder: &Path) -> PathBuf {
     path
 }
 
-fn bench(lab: &Lab, options: &str) -> (FabricReport, Found) {
+fn bench(lab: &Lab, options: &str) -> (FabricReport, BenchResults) {
     let options: Vec<_> = options.split(' ').collect();
-    let bench = Bench::start(lab, &options).unwrap_or_else(|error| panic!("{error}"));
-    let found = bench.found(LONG).unwrap_or_else(|error| panic!("{error}"));
+    let bench = GuestBench::start(lab, &options).unwrap_or_else(|error| panic!("{error}"));
+    let found = bench.wait_for_results(LONG).unwrap_or_else(|error| panic!("{error}"));
     eprint!("{}", String::from_utf8_lossy(&found.ran.stdout));
     assert!(found.ran.is_success(), "{}", found.nodes);
     let report: FabricReport = serde_json::from_slice(&found.report).unwrap();
@@ -129,7 +129,7 @@ fn rings_turn(lab: &Lab) {
 fn lost_connections_are_made_anew(lab: &Lab) {
     let options = "--transport rc,tcp --waiting events --parts rings --sizes 1024 --offer 20 --token 1000 --repeat 1 --seconds 15";
     let options: Vec<_> = options.split(' ').collect();
-    let bench = Bench::start(lab, &options).unwrap_or_else(|error| panic!("{error}"));
+    let bench = GuestBench::start(lab, &options).unwrap_or_else(|error| panic!("{error}"));
     for kind in ["rc", "tcp"] {
         bench
             .leader()
@@ -142,10 +142,10 @@ fn lost_connections_are_made_anew(lab: &Lab) {
         }
         lab.switch().cut(NODES);
         let ran = lab.node(1).run(["sleep", "4"]);
-        lab.switch().mend(NODES);
+        lab.switch().reconnect(NODES);
         assert!(ran.unwrap().is_success());
     }
-    let found = bench.found(LONG).unwrap_or_else(|error| panic!("{error}"));
+    let found = bench.wait_for_results(LONG).unwrap_or_else(|error| panic!("{error}"));
     eprint!("{}", String::from_utf8_lossy(&found.ran.stdout));
     assert!(found.ran.is_success(), "{}", found.nodes);
     let report: FabricReport = serde_json::from_slice(&found.report).unwrap();

@@ -5,9 +5,9 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::cpio::Cpio;
+use crate::cpio::CpioArchive;
 use crate::error::GuestError;
-use crate::libraries::{self, Libraries};
+use crate::libraries::{self, LibraryPaths};
 use crate::{modules, packages};
 
 /// The programs that are taken from the packages. busybox provides the rest.
@@ -76,14 +76,14 @@ const LINKS: &[(&str, &str)] = &[
 /// # Errors
 /// If a required file is not in the packages.
 pub(crate) fn archive(root: &Path, release: &str) -> Result<Vec<u8>, GuestError> {
-    let mut archive = Cpio::default();
+    let mut archive = CpioArchive::default();
     for folder in FOLDERS {
         archive.folder(folder);
     }
     for (path, target) in LINKS {
         archive.link(path, target);
     }
-    let mut needed = Libraries::new();
+    let mut needed = LibraryPaths::new();
     for program in PROGRAMS {
         let path = packages::find(root, program)?;
         archive.file(&format!("bin/{program}"), 0o755, &read(&path)?);
@@ -99,7 +99,8 @@ pub(crate) fn archive(root: &Path, release: &str) -> Result<Vec<u8>, GuestError>
     }
     let mut busybox = Command::new(packages::find(root, "busybox")?);
     let applets =
-        packages::checked("listing busybox's applets", busybox.arg("--list"), "busybox-static")?.stdout;
+        packages::checked_output("listing busybox's applets", busybox.arg("--list"), "busybox-static")?
+            .stdout;
     for applet in String::from_utf8_lossy(&applets).lines() {
         if !PROGRAMS.contains(&applet) {
             archive.link(&format!("bin/{applet}"), "busybox");

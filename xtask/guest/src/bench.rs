@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::error::GuestError;
 use crate::lab::Lab;
-use crate::process::{Process, Ran};
+use crate::process::{GuestOutput, Process};
 
 /// The port on which each guest runs its node.
 const PORT: u16 = 7000;
@@ -13,7 +13,7 @@ const REPORT: &str = "/tmp/fabric.json";
 const PAGE: &str = "/tmp/fabric.html";
 
 /// A running benchmark between guests. Dropping it ends the benchmark.
-pub struct Bench<'a> {
+pub struct GuestBench<'a> {
     lab: &'a Lab,
     leader: Process,
     nodes: Vec<Process>,
@@ -21,18 +21,18 @@ pub struct Bench<'a> {
 
 /// The reports and the output of a finished benchmark.
 #[derive(Clone, Debug)]
-pub struct Found {
+pub struct BenchResults {
     /// The report for programs (JSON).
     pub report: Vec<u8>,
     /// The page (HTML).
     pub page: Vec<u8>,
     /// The output and the exit code of the benchmark, which fails if the report is incomplete.
-    pub ran: Ran,
+    pub ran: GuestOutput,
     /// The output of the nodes.
     pub nodes: String,
 }
 
-impl<'a> Bench<'a> {
+impl<'a> GuestBench<'a> {
     /// Starts the benchmark with these options, led by the first guest. `fencelab` must have been added to
     /// the guests with `Options::program`.
     ///
@@ -62,7 +62,7 @@ impl<'a> Bench<'a> {
     ///
     /// # Errors
     /// If it does not end within `limit`, writes no report, or a guest has ended.
-    pub fn found(&self, limit: Duration) -> Result<Found, GuestError> {
+    pub fn wait_for_results(&self, limit: Duration) -> Result<BenchResults, GuestError> {
         let ran = self.leader.wait(limit)?;
         let of_node = |(number, node): (usize, &Process)| {
             let said = node.output();
@@ -71,7 +71,7 @@ impl<'a> Bench<'a> {
         let nodes = (1..).zip(&self.nodes).flat_map(of_node).collect::<Vec<_>>().join("\n");
         let first = self.lab.node(1);
         match (first.get(REPORT), first.get(PAGE)) {
-            (Ok(report), Ok(page)) => Ok(Found { report, page, ran, nodes }),
+            (Ok(report), Ok(page)) => Ok(BenchResults { report, page, ran, nodes }),
             (Err(error), _) | (_, Err(error)) if ran.is_success() => Err(error),
             _ => {
                 let command = "fencelab bench fabric".to_owned();

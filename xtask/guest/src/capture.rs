@@ -11,13 +11,13 @@ use pcap_file::pcap::{PcapHeader, PcapPacket, PcapTsResolution, PcapWriter};
 use crate::error::GuestError;
 
 /// An open pcap file.
-pub(crate) struct Capture {
+pub(crate) struct FrameCapture {
     path: PathBuf,
     writer: PcapWriter<BufWriter<File>>,
     failed: Option<std::io::Error>,
 }
 
-impl Capture {
+impl FrameCapture {
     /// Creates the file.
     ///
     /// # Errors

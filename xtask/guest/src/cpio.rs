@@ -3,7 +3,7 @@
 
 /// A cpio archive in memory. All its files belong to root.
 #[derive(Debug, Default)]
-pub(crate) struct Cpio {
+pub(crate) struct CpioArchive {
     bytes: Vec<u8>,
     entries: u32,
 }
@@ -12,7 +12,7 @@ const FOLDER: u32 = 0o040_000;
 const FILE: u32 = 0o100_000;
 const LINK: u32 = 0o120_000;
 
-impl Cpio {
+impl CpioArchive {
     /// Adds a folder. The kernel creates no missing folders, so parents must come first.
     pub(crate) fn folder(&mut self, path: &str) {
         self.entry(path, FOLDER | 0o755, 2, &[]);
@@ -63,7 +63,7 @@ mod tests {
 
     #[test]
     fn one_file_is_laid_out_as_the_kernel_documents_it() {
-        let mut cpio = Cpio::default();
+        let mut cpio = CpioArchive::default();
         cpio.file("/a", 0o644, b"hello");
         let bytes = cpio.finish();
         let head = "070701\

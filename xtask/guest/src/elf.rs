@@ -2,7 +2,7 @@
 
 /// The dynamic linker and the libraries that a program or library needs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Dynamic {
+pub(crate) struct DynamicSection {
     /// The path of the dynamic linker. Libraries and static programs have none.
     pub(crate) interpreter: Option<String>,
     /// The libraries by their names (`DT_NEEDED`).
@@ -20,7 +20,7 @@ const DT_RPATH: u64 = 15;
 const DT_RUNPATH: u64 = 29;
 
 /// An entry of the program header table.
-struct Segment {
+struct ElfSegment {
     kind: u32,
     offset: u64,
     address: u64,
@@ -28,12 +28,12 @@ struct Segment {
 }
 
 /// Parses a file. Returns `None` if it is not such an ELF file, as for a script.
-pub(crate) fn read(file: &[u8]) -> Option<Dynamic> {
+pub(crate) fn read(file: &[u8]) -> Option<DynamicSection> {
     if !file.starts_with(b"\x7fELF\x02\x01") {
         return None;
     }
     let segments = segments(file)?;
-    let mut dynamic = Dynamic::default();
+    let mut dynamic = DynamicSection::default();
     if let Some(found) = segments.iter().find(|segment| segment.kind == PT_INTERP) {
         dynamic.interpreter = Some(text(file, found.offset)?);
     }
@@ -66,14 +66,14 @@ pub(crate) fn read(file: &[u8]) -> Option<Dynamic> {
     Some(dynamic)
 }
 
-fn segments(file: &[u8]) -> Option<Vec<Segment>> {
+fn segments(file: &[u8]) -> Option<Vec<ElfSegment>> {
     let table = number_64(file, 32)?;
     let size = number_16(file, 54)?;
     let count = number_16(file, 56)?;
     (0..count)
         .map(|number| {
             let at = table.checked_add(number * size)?;
-            Some(Segment {
+            Some(ElfSegment {
                 kind: u32::from_le_bytes(bytes(file, at)?),
                 offset: number_64(file, at.checked_add(8)?)?,
                 address: number_64(file, at.checked_add(16)?)?,

@@ -123,12 +123,12 @@ impl GuestError {
         let said = [&output.stdout, &output.stderr]
             .map(|bytes| String::from_utf8_lossy(bytes).into_owned())
             .concat();
-        Self::Chore { what: what.into(), said: format!("{}\n{}", output.status, end_of(&said, 12)) }
+        Self::Chore { what: what.into(), said: format!("{}\n{}", output.status, last_lines(&said, 12)) }
     }
 }
 
 /// Returns the last lines of a text.
-pub(crate) fn end_of(text: &str, lines: usize) -> String {
+pub(crate) fn last_lines(text: &str, lines: usize) -> String {
     let all: Vec<&str> = text.lines().collect();
     all[all.len().saturating_sub(lines)..].join("\n")
 }

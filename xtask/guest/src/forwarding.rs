@@ -11,7 +11,7 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 
 /// The loss, delay and state of the cable between a node and the switch. They apply in both directions.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Cable {
+pub struct CableSettings {
     /// The probability that a frame is lost: 0.0 to 1.0.
     pub loss: f64,
     /// The time that a frame takes on the cable.
@@ -22,7 +22,7 @@ pub struct Cable {
 
 /// The numbers of frames that a cable has carried and lost.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
+pub struct FrameCounts {
     /// Frames from the node that reached the switch.
     pub received: u64,
     /// Frames from the switch that reached the node.
@@ -37,7 +37,7 @@ pub struct Counts {
 
 /// A frame that is scheduled for a port. Ports are counted from 0.
 #[derive(Debug)]
-pub(crate) struct Due {
+pub(crate) struct ScheduledFrame {
     at: Instant,
     order: u64,
     pub(crate) port: usize,
@@ -45,13 +45,13 @@ pub(crate) struct Due {
 }
 
 /// The cable of one port, with its counters and its random numbers.
-struct Port {
-    cable: Cable,
-    counts: Counts,
+struct PortCable {
+    cable: CableSettings,
+    counts: FrameCounts,
     chance: ChaCha8Rng,
 }
 
-impl Port {
+impl PortCable {
     /// Decides whether a frame passes the cable.
     fn passes(&mut self) -> bool {
         if self.cable.cut {
@@ -70,32 +70,32 @@ impl Port {
 }
 
 /// The state of a learning Ethernet switch.
-pub(crate) struct Forwarding {
-    ports: Vec<Port>,
+pub(crate) struct SwitchCore {
+    ports: Vec<PortCable>,
     addresses: HashMap<[u8; 6], usize>,
-    under_way: BinaryHeap<Reverse<Due>>,
+    under_way: BinaryHeap<Reverse<ScheduledFrame>>,
     order: u64,
 }
 
-impl Forwarding {
+impl SwitchCore {
     /// Creates a switch. Each cable has its own seed, so that the traffic on one does not change what another
     /// loses.
-    pub(crate) fn new(ports: usize, cable: Cable, seed: u64) -> Self {
+    pub(crate) fn new(ports: usize, cable: CableSettings, seed: u64) -> Self {
         let ports = (0..ports as u64)
-            .map(|number| Port {
+            .map(|number| PortCable {
                 cable,
-                counts: Counts::default(),
+                counts: FrameCounts::default(),
                 chance: ChaCha8Rng::seed_from_u64(seed.wrapping_add(number)),
             })
             .collect();
         Self { ports, addresses: HashMap::new(), under_way: BinaryHeap::new(), order: 0 }
     }
 
-    pub(crate) fn cable(&mut self, port: usize) -> &mut Cable {
+    pub(crate) fn cable(&mut self, port: usize) -> &mut CableSettings {
         &mut self.ports[port].cable
     }
 
-    pub(crate) fn counts(&mut self, port: usize) -> &mut Counts {
+    pub(crate) fn counts(&mut self, port: usize) -> &mut FrameCounts {
         &mut self.ports[port].counts
     }
 
@@ -118,19 +118,24 @@ impl Forwarding {
             }
             self.order += 1;
             let at = at + self.ports[to].cable.delay;
-            self.under_way.push(Reverse(Due { at, order: self.order, port: to, frame: Arc::clone(&frame) }));
+            self.under_way.push(Reverse(ScheduledFrame {
+                at,
+                order: self.order,
+                port: to,
+                frame: Arc::clone(&frame),
+            }));
         }
         true
     }
 
     /// Returns the time at which the next frame is due.
-    pub(crate) fn next(&self) -> Option<Instant> {
+    pub(crate) fn next_due_time(&self) -> Option<Instant> {
         self.under_way.peek().map(|Reverse(due)| due.at)
     }
 
     /// Returns the next frame that is due, and skips those whose cable has been cut in the meantime.
-    pub(crate) fn due(&mut self, now: Instant) -> Option<Due> {
-        while self.next().is_some_and(|at| at <= now) {
+    pub(crate) fn take_due(&mut self, now: Instant) -> Option<ScheduledFrame> {
+        while self.next_due_time().is_some_and(|at| at <= now) {
             let Reverse(due) = self.under_way.pop()?;
             let port = &mut self.ports[due.port];
             if port.cable.cut {
@@ -143,21 +148,21 @@ impl Forwarding {
     }
 }
 
-impl Ord for Due {
+impl Ord for ScheduledFrame {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
         (self.at, self.order).cmp(&(other.at, other.order))
     }
 }
 
-impl PartialOrd for Due {
+impl PartialOrd for ScheduledFrame {
     fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Eq for Due {}
+impl Eq for ScheduledFrame {}
 
-impl PartialEq for Due {
+impl PartialEq for ScheduledFrame {
     fn eq(&self, other: &Self) -> bool {
         self.cmp(other).is_eq()
     }
@@ -174,13 +179,13 @@ mod tests {
         frame
     }
 
-    fn ports_due(forwarding: &mut Forwarding, now: Instant) -> Vec<usize> {
-        std::iter::from_fn(|| forwarding.due(now)).map(|due| due.port).collect()
+    fn ports_due(forwarding: &mut SwitchCore, now: Instant) -> Vec<usize> {
+        std::iter::from_fn(|| forwarding.take_due(now)).map(|due| due.port).collect()
     }
 
     #[test]
     fn a_frame_goes_everywhere_until_its_owner_is_known() {
-        let mut switch = Forwarding::new(3, Cable::default(), 0);
+        let mut switch = SwitchCore::new(3, CableSettings::default(), 0);
         let now = Instant::now();
         switch.arrive(now, 0, &frame(4, 2));
         assert_eq!(ports_due(&mut switch, now), [1, 2]);
@@ -194,23 +199,23 @@ mod tests {
 
     #[test]
     fn both_cables_delay_and_order_is_kept() {
-        let mut switch = Forwarding::new(2, Cable::default(), 0);
+        let mut switch = SwitchCore::new(2, CableSettings::default(), 0);
         let now = Instant::now();
         let millis = Duration::from_millis;
         switch.cable(0).delay = millis(2);
         switch.cable(1).delay = millis(3);
         switch.arrive(now, 0, &frame(4, 2));
         switch.arrive(now, 0, &[0xff; 14]);
-        assert_eq!(switch.next(), Some(now + millis(5)));
-        assert!(switch.due(now + millis(5) - Duration::from_nanos(1)).is_none());
+        assert_eq!(switch.next_due_time(), Some(now + millis(5)));
+        assert!(switch.take_due(now + millis(5) - Duration::from_nanos(1)).is_none());
         let due: Vec<u8> =
-            std::iter::from_fn(|| switch.due(now + millis(5))).map(|due| due.frame[0]).collect();
+            std::iter::from_fn(|| switch.take_due(now + millis(5))).map(|due| due.frame[0]).collect();
         assert_eq!(due, [4, 0xff]);
     }
 
     #[test]
     fn a_cut_cable_takes_what_was_under_way_and_comes_back() {
-        let mut switch = Forwarding::new(2, Cable::default(), 0);
+        let mut switch = SwitchCore::new(2, CableSettings::default(), 0);
         let now = Instant::now();
         switch.arrive(now, 0, &frame(4, 2));
         switch.cable(1).cut = true;
@@ -226,7 +231,7 @@ mod tests {
     #[test]
     fn loss_is_as_probable_as_asked_and_the_seed_repeats_it() {
         let lost = |seed| {
-            let mut switch = Forwarding::new(2, Cable::default(), seed);
+            let mut switch = SwitchCore::new(2, CableSettings::default(), seed);
             let now = Instant::now();
             switch.cable(0).loss = 0.1;
             let all: Vec<bool> = (0..10_000).map(|_| switch.arrive(now, 0, &frame(4, 2))).collect();
@@ -244,7 +249,7 @@ mod tests {
     #[test]
     fn no_loss_loses_nothing_and_full_loss_everything() {
         for (loss, passed) in [(0.0, 1000), (1.0, 0)] {
-            let mut switch = Forwarding::new(2, Cable::default(), 1);
+            let mut switch = SwitchCore::new(2, CableSettings::default(), 1);
             let now = Instant::now();
             switch.cable(1).loss = loss;
             for _ in 0..1000 {
@@ -256,7 +261,7 @@ mod tests {
 
     #[test]
     fn a_frame_without_addresses_is_dropped() {
-        let mut switch = Forwarding::new(2, Cable::default(), 0);
+        let mut switch = SwitchCore::new(2, CableSettings::default(), 0);
         let now = Instant::now();
         for length in 0..12 {
             assert!(switch.arrive(now, 0, &vec![0; length]));

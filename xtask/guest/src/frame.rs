@@ -14,11 +14,11 @@ pub const MAX_PAYLOAD: usize = 32 * 1024;
 
 /// A message between the host and the agent in a guest.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Frame {
+pub enum AgentFrame {
     /// Guest: the agent runs, and speaks this version.
     Ready(u32),
     /// Host: start this command.
-    Start(Start),
+    Start(StartRequest),
     /// Host: bytes for standard input.
     Input(Vec<u8>),
     /// Host: standard input ends.
@@ -30,14 +30,14 @@ pub enum Frame {
     /// Guest: bytes of standard error.
     Errors(Vec<u8>),
     /// Guest: the process has ended, and all its output has been sent.
-    Ended(End),
+    Ended(ProcessExit),
     /// Guest: the process could not be started, for this reason.
     Refused(String),
 }
 
 /// A command to start.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
-pub struct Start {
+pub struct StartRequest {
     /// The program and its arguments.
     pub argv: Vec<String>,
     /// What is added to the environment.
@@ -46,7 +46,7 @@ pub struct Start {
 
 /// The exit status of a process in a guest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
-pub struct End {
+pub struct ProcessExit {
     /// Its exit code; none if a signal ended it.
     pub code: Option<i32>,
     /// The signal that ended it.
@@ -57,17 +57,17 @@ pub struct End {
 ///
 /// # Errors
 /// When the line is closed.
-pub fn write(line: &mut impl Write, process: u32, frame: &Frame) -> io::Result<()> {
+pub fn write(line: &mut impl Write, process: u32, frame: &AgentFrame) -> io::Result<()> {
     let (kind, payload) = match frame {
-        Frame::Ready(version) => (0, version.to_le_bytes().to_vec()),
-        Frame::Start(start) => (1, serde_json::to_vec(start)?),
-        Frame::Input(bytes) => (2, bytes.clone()),
-        Frame::InputEnd => (3, Vec::new()),
-        Frame::Signal(number) => (4, number.to_le_bytes().to_vec()),
-        Frame::Output(bytes) => (5, bytes.clone()),
-        Frame::Errors(bytes) => (6, bytes.clone()),
-        Frame::Ended(end) => (7, serde_json::to_vec(end)?),
-        Frame::Refused(why) => (8, why.clone().into_bytes()),
+        AgentFrame::Ready(version) => (0, version.to_le_bytes().to_vec()),
+        AgentFrame::Start(start) => (1, serde_json::to_vec(start)?),
+        AgentFrame::Input(bytes) => (2, bytes.clone()),
+        AgentFrame::InputEnd => (3, Vec::new()),
+        AgentFrame::Signal(number) => (4, number.to_le_bytes().to_vec()),
+        AgentFrame::Output(bytes) => (5, bytes.clone()),
+        AgentFrame::Errors(bytes) => (6, bytes.clone()),
+        AgentFrame::Ended(end) => (7, serde_json::to_vec(end)?),
+        AgentFrame::Refused(why) => (8, why.clone().into_bytes()),
     };
     let length = u32::try_from(payload.len()).map_err(|_| invalid("a frame is too long".to_owned()))?;
     let mut bytes = length.to_le_bytes().to_vec();
@@ -82,7 +82,7 @@ pub fn write(line: &mut impl Write, process: u32, frame: &Frame) -> io::Result<(
 ///
 /// # Errors
 /// If the line fails, or the bytes are not a frame.
-pub fn read(line: &mut impl Read) -> io::Result<Option<(u32, Frame)>> {
+pub fn read(line: &mut impl Read) -> io::Result<Option<(u32, AgentFrame)>> {
     let mut head = [0; 9];
     if line.read(&mut head[..1])? == 0 {
         return Ok(None);
@@ -99,15 +99,15 @@ pub fn read(line: &mut impl Read) -> io::Result<Option<(u32, Frame)>> {
     line.read_exact(&mut payload)?;
     let four = || payload.as_slice().try_into().map_err(|_| invalid("a frame is too short".to_owned()));
     let frame = match head[8] {
-        0 => Frame::Ready(u32::from_le_bytes(four()?)),
-        1 => Frame::Start(serde_json::from_slice(&payload)?),
-        2 => Frame::Input(payload),
-        3 => Frame::InputEnd,
-        4 => Frame::Signal(i32::from_le_bytes(four()?)),
-        5 => Frame::Output(payload),
-        6 => Frame::Errors(payload),
-        7 => Frame::Ended(serde_json::from_slice(&payload)?),
-        8 => Frame::Refused(String::from_utf8_lossy(&payload).into_owned()),
+        0 => AgentFrame::Ready(u32::from_le_bytes(four()?)),
+        1 => AgentFrame::Start(serde_json::from_slice(&payload)?),
+        2 => AgentFrame::Input(payload),
+        3 => AgentFrame::InputEnd,
+        4 => AgentFrame::Signal(i32::from_le_bytes(four()?)),
+        5 => AgentFrame::Output(payload),
+        6 => AgentFrame::Errors(payload),
+        7 => AgentFrame::Ended(serde_json::from_slice(&payload)?),
+        8 => AgentFrame::Refused(String::from_utf8_lossy(&payload).into_owned()),
         kind => return Err(invalid(format!("a frame of the unknown kind {kind}"))),
     };
     Ok(Some((process, frame)))
@@ -123,20 +123,20 @@ mod tests {
 
     #[test]
     fn what_is_written_is_read() {
-        let start = Start {
+        let start = StartRequest {
             argv: vec!["sh".to_owned(), "-c".to_owned(), "true".to_owned()],
             environment: vec![("A".to_owned(), "ü".to_owned())],
         };
         let frames = [
-            Frame::Ready(VERSION),
-            Frame::Start(start),
-            Frame::Input(vec![0, 255]),
-            Frame::InputEnd,
-            Frame::Signal(9),
-            Frame::Output(b"out".to_vec()),
-            Frame::Errors(Vec::new()),
-            Frame::Ended(End { code: Some(3), signal: None }),
-            Frame::Refused("no such file".to_owned()),
+            AgentFrame::Ready(VERSION),
+            AgentFrame::Start(start),
+            AgentFrame::Input(vec![0, 255]),
+            AgentFrame::InputEnd,
+            AgentFrame::Signal(9),
+            AgentFrame::Output(b"out".to_vec()),
+            AgentFrame::Errors(Vec::new()),
+            AgentFrame::Ended(ProcessExit { code: Some(3), signal: None }),
+            AgentFrame::Refused("no such file".to_owned()),
         ];
         let mut line = Vec::new();
         for (number, frame) in (0..).zip(&frames) {

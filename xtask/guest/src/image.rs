@@ -6,12 +6,12 @@ use std::time::Instant;
 
 use crate::cache::{self, lock, remove, write};
 use crate::error::GuestError;
-use crate::kernel::Kernel;
+use crate::kernel::PackagedKernel;
 use crate::{base, modules, packages, user_mode_kernel};
 
 /// The kernel and the initial file system of all guests.
 #[derive(Clone, Debug)]
-pub struct Image {
+pub struct GuestImage {
     /// The uncompressed kernel.
     pub kernel: PathBuf,
     /// The archive with Debian's programs and modules.
@@ -20,7 +20,7 @@ pub struct Image {
     pub packages: PathBuf,
 }
 
-impl Image {
+impl GuestImage {
     /// Returns the image, and builds it first if it is missing or out of date. Concurrent callers wait for
     /// the build.
     ///
@@ -70,7 +70,7 @@ impl Image {
         }
         fs::create_dir_all(&root).map_err(GuestError::file("make the folder", &root))?;
         let packages = packages::unpack(cache, &root)?;
-        let kernel = Kernel::find(&root)?;
+        let kernel = PackagedKernel::find(&root)?;
         eprintln!("guest: making the image with kernel {}", kernel.release);
         kernel.write_uncompressed(&root, &image.kernel)?;
         write(&image.base, &base::archive(&root, &kernel.release)?)?;

@@ -8,13 +8,13 @@ use crate::error::GuestError;
 use crate::packages;
 
 /// A kernel in the unpacked packages.
-pub(crate) struct Kernel {
+pub(crate) struct PackagedKernel {
     /// Its release, such as `6.1.0-56-amd64`.
     pub(crate) release: String,
     image: PathBuf,
 }
 
-impl Kernel {
+impl PackagedKernel {
     /// Finds the newest kernel below `root`.
     ///
     /// # Errors
@@ -55,7 +55,7 @@ impl Kernel {
         let input = fs::File::open(&part).map_err(GuestError::file("open", &part))?;
         let mut command = packages::program(root, unpacker)?;
         command.arg("-dc").stdin(input);
-        let unpacked = packages::checked("unpacking the kernel", &mut command, "xz-utils")?.stdout;
+        let unpacked = packages::checked_output("unpacking the kernel", &mut command, "xz-utils")?.stdout;
         if !unpacked.starts_with(b"\x7fELF") {
             return Err(malformed("what is packed in it is no ELF file"));
         }

@@ -6,9 +6,9 @@ use std::time::Duration;
 use crate::error::GuestError;
 use crate::node::Node;
 use crate::options::{Accel, Kernel, Options};
-use crate::plan::Plan;
-use crate::port::Framing;
-use crate::switch::Switch;
+use crate::plan::BootPlan;
+use crate::port::PortFraming;
+use crate::switch::GuestSwitch;
 
 /// The time limit for a trial boot with KVM, which takes less than a second where it works.
 const PROBE_LIMIT: Duration = Duration::from_secs(15);
@@ -16,7 +16,7 @@ const PROBE_LIMIT: Duration = Duration::from_secs(15);
 /// A set of running guests on a switch. They end when this value is dropped or its process ends.
 pub struct Lab {
     nodes: Vec<Node>,
-    switch: Switch,
+    switch: GuestSwitch,
 }
 
 impl Lab {
@@ -34,13 +34,13 @@ impl Lab {
             return Self::boot(count, kvm)
                 .or_else(|_| Self::boot(count, Options { accel: Accel::Tcg, ..options }));
         }
-        let plan = Arc::new(Plan::new(count, options)?);
+        let plan = Arc::new(BootPlan::new(count, options)?);
         let framing = match plan.options.kernel {
-            Kernel::Debian => Framing::Lengths,
-            Kernel::UserMode => Framing::Packets,
+            Kernel::Debian => PortFraming::Lengths,
+            Kernel::UserMode => PortFraming::Packets,
         };
         let switch =
-            Switch::start(plan.folder.path(), count, framing, plan.options.cable, plan.options.seed)?;
+            GuestSwitch::start(plan.folder.path(), count, framing, plan.options.cable, plan.options.seed)?;
         let nodes: Vec<Node> =
             (1..=count).map(|number| Node::start(number, &plan)).collect::<Result<_, _>>()?;
         for node in &nodes {
@@ -68,7 +68,7 @@ impl Lab {
 
     /// Returns the switch between the guests.
     #[must_use]
-    pub fn switch(&self) -> &Switch {
+    pub fn switch(&self) -> &GuestSwitch {
         &self.switch
     }
 }

@@ -19,7 +19,7 @@ const FOLDERS: &[&str] = &[
 ];
 
 /// The libraries of a program, as a map from the path in the guest to the path on the host.
-pub(crate) type Libraries = BTreeMap<String, PathBuf>;
+pub(crate) type LibraryPaths = BTreeMap<String, PathBuf>;
 
 /// The one folder for all libraries in a guest, which its dynamic linker searches by default.
 pub(crate) const GUEST_FOLDER: &str = "usr/lib/x86_64-linux-gnu";
@@ -29,7 +29,7 @@ pub(crate) const GUEST_FOLDER: &str = "usr/lib/x86_64-linux-gnu";
 ///
 /// # Errors
 /// If a file can't be read or a library is not found.
-pub(crate) fn add(root: &Path, program: &Path, found: &mut Libraries) -> Result<(), GuestError> {
+pub(crate) fn add(root: &Path, program: &Path, found: &mut LibraryPaths) -> Result<(), GuestError> {
     let mut queue = VecDeque::from([program.to_owned()]);
     while let Some(file) = queue.pop_front() {
         let bytes = fs::read(&file).map_err(GuestError::file("read", &file))?;
@@ -88,7 +88,7 @@ mod tests {
 
     #[test]
     fn a_program_of_the_host_finds_its_linker_and_its_libraries() {
-        let mut found = Libraries::new();
+        let mut found = LibraryPaths::new();
         add(Path::new("/"), &std::env::current_exe().unwrap(), &mut found).unwrap();
         assert!(found.contains_key("usr/lib/x86_64-linux-gnu/libc.so.6"), "{found:?}");
         assert!(found.keys().any(|place| place.starts_with("usr/lib64/ld-linux")), "{found:?}");
@@ -100,8 +100,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let script = folder.path().join("script");
         fs::write(&script, "#!/bin/sh\n").unwrap();
-        let mut found = Libraries::new();
+        let mut found = LibraryPaths::new();
         add(Path::new("/"), &script, &mut found).unwrap();
-        assert_eq!(found, Libraries::new());
+        assert_eq!(found, LibraryPaths::new());
     }
 }

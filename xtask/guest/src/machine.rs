@@ -16,11 +16,11 @@ use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{Id, WaitPidFlag, waitid};
 use nix::unistd::Pid;
 
-use crate::error::{GuestError, end_of};
-use crate::frame::{self, End, Frame, Start};
+use crate::error::{GuestError, last_lines};
+use crate::frame::{self, AgentFrame, ProcessExit, StartRequest};
 use crate::options::Kernel;
-use crate::parts::Parts;
-use crate::spawn::{Spawn, Spawned};
+use crate::parts::GuestConfig;
+use crate::spawn::{GuestCommand, SpawnedGuest};
 
 /// The number of bytes that are kept of the end of a console's output.
 const CONSOLE_MAX: usize = 1 << 18;
@@ -29,18 +29,18 @@ const CONSOLE_MAX: usize = 1 << 18;
 const LINE_PATIENCE: Duration = Duration::from_secs(10);
 
 /// A started guest. Dropping it kills the guest.
-pub(crate) struct Machine {
+pub(crate) struct GuestMachine {
     pub(crate) node: usize,
     pid: Pid,
-    shared: Arc<Shared>,
+    shared: Arc<SharedMachine>,
     keyboard: Mutex<Box<dyn Write + Send>>,
     threads: Vec<JoinHandle<()>>,
 }
 
 /// The data that a guest's owner shares with the threads that watch it.
 #[derive(Default)]
-struct Shared {
-    state: Mutex<State>,
+struct SharedMachine {
+    state: Mutex<MachineState>,
     changed: Condvar,
     /// The sending half of the agent's line.
     line: Mutex<Option<UnixStream>>,
@@ -48,17 +48,17 @@ struct Shared {
 
 /// What the host knows about a guest and its processes.
 #[derive(Default)]
-pub(crate) struct State {
-    phase: Phase,
+pub(crate) struct MachineState {
+    phase: BootPhase,
     console: Vec<u8>,
     echo: Option<Box<dyn Write + Send>>,
-    pub(crate) processes: HashMap<u32, Heard>,
+    pub(crate) processes: HashMap<u32, ProcessRecord>,
     last: u32,
 }
 
 /// The phase of a guest's life.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Phase {
+enum BootPhase {
     #[default]
     Booting,
     Up,
@@ -67,35 +67,35 @@ enum Phase {
 
 /// The output and the exit status that have arrived from a process in the guest.
 #[derive(Debug, Default)]
-pub(crate) struct Heard {
+pub(crate) struct ProcessRecord {
     pub(crate) stdout: Vec<u8>,
     pub(crate) stderr: Vec<u8>,
-    pub(crate) end: Option<Result<End, String>>,
+    pub(crate) end: Option<Result<ProcessExit, String>>,
 }
 
-impl State {
+impl MachineState {
     pub(crate) fn is_gone(&self) -> bool {
-        self.phase == Phase::Gone
+        self.phase == BootPhase::Gone
     }
 }
 
-impl Machine {
+impl GuestMachine {
     /// Starts a guest without waiting for it.
     ///
     /// # Errors
     /// When QEMU is not installed, or the line's socket can't be made.
-    pub(crate) fn start(parts: &Parts<'_>) -> Result<Self, GuestError> {
+    pub(crate) fn start(parts: &GuestConfig<'_>) -> Result<Self, GuestError> {
         let node = parts.node.0;
         // An earlier guest with the same number may have left its socket.
         let _ = std::fs::remove_file(parts.agent);
         let listener = UnixListener::bind(parts.agent).map_err(GuestError::file("listen on", parts.agent))?;
-        let shared = Arc::<Shared>::default();
+        let shared = Arc::<SharedMachine>::default();
         let (started, start) = mpsc::channel();
         let keeper = {
-            let spawn = Spawn::new(parts);
+            let spawn = GuestCommand::new(parts);
             let shared = Arc::clone(&shared);
             let agent = parts.agent.to_owned();
-            thread::spawn(move || keep(spawn, &shared, &agent, &started))
+            thread::spawn(move || run_and_watch(spawn, &shared, &agent, &started))
         };
         let (program, package) = match parts.kind {
             Kernel::Debian => ("qemu-system-x86_64 by setpriv", "qemu-system-x86"),
@@ -117,21 +117,27 @@ impl Machine {
     /// # Errors
     /// When it does not within `limit`, or the guest ends.
     pub(crate) fn wait_until_up(&self, limit: Duration) -> Result<(), GuestError> {
-        let state = self.wait(limit, |state| state.phase != Phase::Booting);
+        let state = self.wait(limit, |state| state.phase != BootPhase::Booting);
         match state.phase {
-            Phase::Up => Ok(()),
-            Phase::Gone => Err(self.gone(&state)),
-            Phase::Booting => Err(GuestError::NotUp { node: self.node, limit, console: console_end(&state) }),
+            BootPhase::Up => Ok(()),
+            BootPhase::Gone => Err(self.gone(&state)),
+            BootPhase::Booting => {
+                Err(GuestError::NotUp { node: self.node, limit, console: console_end(&state) })
+            }
         }
     }
 
     /// Waits until `done` holds, the guest ends or the time is up, and returns the state at that moment.
-    pub(crate) fn wait(&self, limit: Duration, done: impl Fn(&State) -> bool) -> MutexGuard<'_, State> {
+    pub(crate) fn wait(
+        &self,
+        limit: Duration,
+        done: impl Fn(&MachineState) -> bool,
+    ) -> MutexGuard<'_, MachineState> {
         let deadline = Instant::now() + limit;
         let mut state = self.state();
         loop {
             let left = deadline.saturating_duration_since(Instant::now());
-            if done(&state) || state.phase == Phase::Gone || left.is_zero() {
+            if done(&state) || state.phase == BootPhase::Gone || left.is_zero() {
                 return state;
             }
             (state, _) =
@@ -139,7 +145,7 @@ impl Machine {
         }
     }
 
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, MachineState> {
         locked(&self.shared.state)
     }
 
@@ -147,23 +153,23 @@ impl Machine {
     ///
     /// # Errors
     /// If the guest has ended or does not read its line.
-    pub(crate) fn begin(&self, start: Start) -> Result<u32, GuestError> {
+    pub(crate) fn start_process(&self, start: StartRequest) -> Result<u32, GuestError> {
         let number = {
             let mut state = self.state();
             state.last += 1;
             let number = state.last;
-            state.processes.insert(number, Heard::default());
+            state.processes.insert(number, ProcessRecord::default());
             number
         };
-        self.tell(number, &Frame::Start(start))?;
+        self.send_frame(number, &AgentFrame::Start(start))?;
         Ok(number)
     }
 
     /// Sends a frame to the agent.
     ///
     /// # Errors
-    /// As [`Machine::begin`].
-    pub(crate) fn tell(&self, process: u32, frame: &Frame) -> Result<(), GuestError> {
+    /// As [`GuestMachine::start_process`].
+    pub(crate) fn send_frame(&self, process: u32, frame: &AgentFrame) -> Result<(), GuestError> {
         let mut line = locked(&self.shared.line);
         let told = match line.as_mut() {
             Some(stream) => frame::write(stream, process, frame),
@@ -178,12 +184,12 @@ impl Machine {
         Ok(())
     }
 
-    pub(crate) fn gone(&self, state: &State) -> GuestError {
+    pub(crate) fn gone(&self, state: &MachineState) -> GuestError {
         GuestError::Gone { node: self.node, console: console_end(state) }
     }
 
     pub(crate) fn is_gone(&self) -> bool {
-        self.state().phase == Phase::Gone
+        self.state().phase == BootPhase::Gone
     }
 
     pub(crate) fn console(&self) -> String {
@@ -205,7 +211,7 @@ impl Machine {
     pub(crate) fn signal(&self, signal: Signal) {
         let state = self.state();
         // The watching thread marks the guest as ended before it releases the process id.
-        if state.phase != Phase::Gone {
+        if state.phase != BootPhase::Gone {
             if signal == Signal::SIGKILL {
                 GroupId::from_leader(self.pid.as_raw().cast_unsigned()).kill();
             } else {
@@ -215,7 +221,7 @@ impl Machine {
     }
 }
 
-impl Drop for Machine {
+impl Drop for GuestMachine {
     fn drop(&mut self) {
         self.signal(Signal::SIGKILL);
         for thread in self.threads.drain(..) {
@@ -228,21 +234,21 @@ impl Drop for Machine {
 /// Starts a guest, reads its console until it ends, and records the end. A full console would block the
 /// guest, so it is read continuously. One thread does both, because QEMU ends with the thread that started
 /// it.
-fn keep(
-    spawn: Spawn,
-    shared: &Shared,
+fn run_and_watch(
+    spawn: GuestCommand,
+    shared: &SharedMachine,
     agent: &PathBuf,
     started: &Sender<io::Result<(Pid, Box<dyn Write + Send>)>>,
 ) {
     // The lab outlives this thread, so the send cannot fail.
-    let Spawned { mut child, mut console, keyboard, owner } = match spawn.start() {
+    let SpawnedGuest { mut child, mut console, keyboard, owner } = match spawn.start() {
         Ok(spawned) => spawned,
         Err(error) => {
             let _ = started.send(Err(error));
             return;
         }
     };
-    let pid = pid_of(&child);
+    let pid = child_pid(&child);
     let _ = started.send(Ok((pid, keyboard)));
     thread::scope(|scope| {
         scope.spawn(|| {
@@ -266,36 +272,36 @@ fn keep(
     // If the guest ended before it connected, this connection wakes the listener. It happens now, because
     // another guest may take over the socket later.
     let _ = UnixStream::connect(agent);
-    locked(&shared.state).phase = Phase::Gone;
+    locked(&shared.state).phase = BootPhase::Gone;
     shared.changed.notify_all();
     let _ = child.wait();
 }
 
-fn pid_of(child: &Child) -> Pid {
+fn child_pid(child: &Child) -> Pid {
     Pid::from_raw(child.id().cast_signed())
 }
 
 /// Reads frames from the agent until its line closes.
-fn listen(listener: &UnixListener, shared: &Shared) {
+fn listen(listener: &UnixListener, shared: &SharedMachine) {
     let Ok((mut stream, _)) = listener.accept() else { return };
     let sending = stream.set_write_timeout(Some(LINE_PATIENCE)).and_then(|()| stream.try_clone());
     *locked(&shared.line) = sending.ok();
     while let Ok(Some((number, frame))) = frame::read(&mut stream) {
         let mut state = locked(&shared.state);
-        if let Frame::Ready(version) = frame {
+        if let AgentFrame::Ready(version) = frame {
             if version != frame::VERSION {
                 state.console.extend_from_slice(OLD_AGENT);
                 break;
             }
-            if state.phase == Phase::Booting {
-                state.phase = Phase::Up;
+            if state.phase == BootPhase::Booting {
+                state.phase = BootPhase::Up;
             }
         } else if let Some(heard) = state.processes.get_mut(&number) {
             match frame {
-                Frame::Output(bytes) => heard.stdout.extend(bytes),
-                Frame::Errors(bytes) => heard.stderr.extend(bytes),
-                Frame::Ended(end) => heard.end = Some(Ok(end)),
-                Frame::Refused(why) => heard.end = Some(Err(why)),
+                AgentFrame::Output(bytes) => heard.stdout.extend(bytes),
+                AgentFrame::Errors(bytes) => heard.stderr.extend(bytes),
+                AgentFrame::Ended(end) => heard.end = Some(Ok(end)),
+                AgentFrame::Refused(why) => heard.end = Some(Err(why)),
                 _ => {}
             }
         }
@@ -310,8 +316,8 @@ fn listen(listener: &UnixListener, shared: &Shared) {
 const OLD_AGENT: &[u8] =
     b"\nthe guest's agent is of another version; `cargo build -p fencelab-guest --bins` builds it anew\n";
 
-fn console_end(state: &State) -> String {
-    end_of(&String::from_utf8_lossy(&state.console), 15)
+fn console_end(state: &MachineState) -> String {
+    last_lines(&String::from_utf8_lossy(&state.console), 15)
 }
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use crate::cpio::Cpio;
+use crate::cpio::CpioArchive;
 use crate::error::GuestError;
 use crate::packages;
 
@@ -25,17 +25,17 @@ pub(crate) const MODULES: &[&str] = &[
 ///
 /// # Errors
 /// When depmod fails or a module is not there.
-pub(crate) fn add(root: &Path, release: &str, archive: &mut Cpio) -> Result<(), GuestError> {
+pub(crate) fn add(root: &Path, release: &str, archive: &mut CpioArchive) -> Result<(), GuestError> {
     let mut depmod = packages::program(root, "depmod")?;
     depmod.arg("-b").arg(root).arg(release);
-    packages::checked("listing the kernel's modules", &mut depmod, "kmod")?;
+    packages::checked_output("listing the kernel's modules", &mut depmod, "kmod")?;
     let folder = root.join("lib/modules").join(release);
     let list = |name: &str| {
         let path = folder.join(name);
         fs::read_to_string(&path).map_err(GuestError::file("read", &path))
     };
     let dependencies = list("modules.dep")?;
-    let chosen = chosen(&dependencies, MODULES).map_err(|name| GuestError::Malformed {
+    let chosen = select_modules(&dependencies, MODULES).map_err(|name| GuestError::Malformed {
         path: folder.join("modules.dep"),
         problem: format!("this kernel has no module {name}"),
     })?;
@@ -56,7 +56,7 @@ pub(crate) fn add(root: &Path, release: &str, archive: &mut Cpio) -> Result<(), 
             &fs::read(&file).map_err(GuestError::file("read", &file))?,
         );
     }
-    let names: BTreeSet<String> = chosen.iter().map(|path| name_of(path)).collect();
+    let names: BTreeSet<String> = chosen.iter().map(|path| module_name(path)).collect();
     let deps = lines(&dependencies, |line| line.split(':').next().is_some_and(|path| chosen.contains(path)));
     archive.file(&format!("{guests}/modules.dep"), 0o644, deps.as_bytes());
     let alias = lines(&list("modules.alias")?, |line| {
@@ -68,12 +68,12 @@ pub(crate) fn add(root: &Path, release: &str, archive: &mut Cpio) -> Result<(), 
 
 /// Returns the paths of the named modules and all their dependencies. The error is the name of a missing
 /// module.
-fn chosen<'a>(dependencies: &str, names: &[&'a str]) -> Result<BTreeSet<String>, &'a str> {
+fn select_modules<'a>(dependencies: &str, names: &[&'a str]) -> Result<BTreeSet<String>, &'a str> {
     let mut paths = BTreeSet::new();
     for &name in names {
         let line = dependencies
             .lines()
-            .find(|line| line.split(':').next().is_some_and(|path| name_of(path) == name))
+            .find(|line| line.split(':').next().is_some_and(|path| module_name(path) == name))
             .ok_or(name)?;
         // depmod lists the indirect dependencies of a module, too.
         paths.extend(line.split([':', ' ']).filter(|path| !path.is_empty()).map(str::to_owned));
@@ -82,7 +82,7 @@ fn chosen<'a>(dependencies: &str, names: &[&'a str]) -> Result<BTreeSet<String>,
 }
 
 /// Returns the name of a module, such as `virtio_net` for `kernel/drivers/net/virtio_net.ko`.
-fn name_of(path: &str) -> String {
+fn module_name(path: &str) -> String {
     let file = path.rsplit('/').next().unwrap_or_default();
     file.split('.').next().unwrap_or_default().replace('-', "_")
 }
@@ -99,12 +99,12 @@ mod tests {
 
     #[test]
     fn a_module_brings_what_it_depends_on() {
-        let paths: Vec<String> = chosen(DEP, &["a_b"]).unwrap().into_iter().collect();
+        let paths: Vec<String> = select_modules(DEP, &["a_b"]).unwrap().into_iter().collect();
         assert_eq!(paths, ["kernel/a-b.ko", "kernel/sub/c.ko.xz"]);
     }
 
     #[test]
     fn a_module_that_is_not_there_is_named() {
-        assert_eq!(chosen(DEP, &["d", "e"]), Err("e"));
+        assert_eq!(select_modules(DEP, &["d", "e"]), Err("e"));
     }
 }

@@ -8,21 +8,21 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 
 use crate::error::GuestError;
-use crate::machine::Machine;
+use crate::machine::GuestMachine;
 use crate::options::Kernel;
-use crate::plan::Plan;
-use crate::process::{Process, Ran};
+use crate::plan::BootPlan;
+use crate::process::{GuestOutput, Process};
 
 /// One guest of a lab. It has the name `nodeN`, the address `10.77.0.N` on `eth0`, and the RDMA device
 /// [`Node::device`].
 pub struct Node {
     number: usize,
-    plan: Arc<Plan>,
-    machine: Mutex<Arc<Machine>>,
+    plan: Arc<BootPlan>,
+    machine: Mutex<Arc<GuestMachine>>,
 }
 
 impl Node {
-    pub(crate) fn start(number: usize, plan: &Arc<Plan>) -> Result<Self, GuestError> {
+    pub(crate) fn start(number: usize, plan: &Arc<BootPlan>) -> Result<Self, GuestError> {
         let machine = Mutex::new(Arc::new(plan.start(number)?));
         Ok(Self { number, plan: Arc::clone(plan), machine })
     }
@@ -58,8 +58,8 @@ impl Node {
     ///
     /// # Errors
     /// If it can't be started, does not end in time, or the guest has ended. A failing command is not an
-    /// error; see [`Ran::code`].
-    pub fn run<S: Into<String>>(&self, argv: impl IntoIterator<Item = S>) -> Result<Ran, GuestError> {
+    /// error; see [`GuestOutput::code`].
+    pub fn run<S: Into<String>>(&self, argv: impl IntoIterator<Item = S>) -> Result<GuestOutput, GuestError> {
         self.run_within(self.plan.options.patience, argv)
     }
 
@@ -71,7 +71,7 @@ impl Node {
         &self,
         limit: Duration,
         argv: impl IntoIterator<Item = S>,
-    ) -> Result<Ran, GuestError> {
+    ) -> Result<GuestOutput, GuestError> {
         let process = self.spawn(argv)?;
         process.close_input()?;
         process.wait(limit)
@@ -201,11 +201,11 @@ impl Node {
         self.machine().wait_until_up(self.plan.options.boot_limit)
     }
 
-    fn machine(&self) -> Arc<Machine> {
+    fn machine(&self) -> Arc<GuestMachine> {
         Arc::clone(&self.machine.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn succeeded(&self, what: &str, path: &str, ran: &Ran) -> Result<(), GuestError> {
+    fn succeeded(&self, what: &str, path: &str, ran: &GuestOutput) -> Result<(), GuestError> {
         if ran.is_success() {
             return Ok(());
         }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::error::GuestError;
-use crate::forwarding::Cable;
+use crate::forwarding::CableSettings;
 
 /// The accelerator with which QEMU runs a guest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -52,7 +52,7 @@ impl Rdma {
 
 /// A file of the host that is copied into each guest.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Inside {
+pub struct GuestFile {
     /// Its path on the host.
     pub host: PathBuf,
     /// Its path in the guests, such as `/etc/corosync.conf`.
@@ -67,9 +67,9 @@ pub struct Options {
     /// How long a boot may take.
     pub boot_limit: Duration,
     /// The initial settings of every cable.
-    pub cable: Cable,
+    pub cable: CableSettings,
     /// Files for the guests. Programs bring their libraries, and are in the guests' search path if they are in `/bin`.
-    pub inside: Vec<Inside>,
+    pub inside: Vec<GuestFile>,
     /// The kernel that the guests boot.
     pub kernel: Kernel,
     /// The memory of a guest in MiB, in addition to that of its initial file system.
@@ -93,7 +93,7 @@ impl Default for Options {
         Self {
             accel: Accel::default(),
             boot_limit: Duration::from_secs(120),
-            cable: Cable::default(),
+            cable: CableSettings::default(),
             inside: Vec::new(),
             kernel: Kernel::default(),
             memory: 256,
@@ -112,14 +112,14 @@ impl Options {
     pub fn program(mut self, host: impl Into<PathBuf>) -> Self {
         let host = host.into();
         let name = host.file_name().unwrap_or_default().to_string_lossy();
-        self.inside.push(Inside { guest: format!("/bin/{name}"), host });
+        self.inside.push(GuestFile { guest: format!("/bin/{name}"), host });
         self
     }
 
     /// Adds a file of the host, at a given path in the guests.
     #[must_use]
     pub fn file(mut self, host: impl Into<PathBuf>, guest: impl Into<String>) -> Self {
-        self.inside.push(Inside { host: host.into(), guest: guest.into() });
+        self.inside.push(GuestFile { host: host.into(), guest: guest.into() });
         self
     }
 

@@ -31,7 +31,7 @@ pub(crate) const PACKAGES: &[&str] = &[
 /// # Errors
 /// When apt or dpkg is missing or fails.
 pub(crate) fn unpack(cache: &Path, root: &Path) -> Result<Vec<String>, GuestError> {
-    let apt = Apt::new(cache)?;
+    let apt = PrivateApt::new(cache)?;
     apt.download()?;
     let mut files: Vec<PathBuf> = fs::read_dir(apt.archives())
         .map_err(GuestError::file("list", &apt.archives()))?
@@ -43,7 +43,7 @@ pub(crate) fn unpack(cache: &Path, root: &Path) -> Result<Vec<String>, GuestErro
     for file in &files {
         let mut command = Command::new("dpkg-deb");
         command.arg("-x").arg(file).arg(root);
-        checked(&format!("unpacking {}", file.display()), &mut command, "dpkg")?;
+        checked_output(&format!("unpacking {}", file.display()), &mut command, "dpkg")?;
     }
     Ok(files
         .iter()
@@ -58,15 +58,15 @@ pub(crate) fn unpack(cache: &Path, root: &Path) -> Result<Vec<String>, GuestErro
 /// When apt is missing or does not have it.
 pub(crate) fn download_one(cache: &Path, name: &str, folder: &Path) -> Result<PathBuf, GuestError> {
     fs::create_dir_all(folder).map_err(GuestError::file("make the folder", folder))?;
-    let apt = Apt::new(cache)?;
+    let apt = PrivateApt::new(cache)?;
     let download = |own_lists| {
         let mut command = apt.command(own_lists);
         command.args(["download", name]).current_dir(folder);
         command
     };
     if !output(&mut download(false), "apt")?.status.success() {
-        checked("apt-get update", apt.command(true).arg("update"), "apt")?;
-        checked(&format!("downloading {name}"), &mut download(true), "apt")?;
+        checked_output("apt-get update", apt.command(true).arg("update"), "apt")?;
+        checked_output(&format!("downloading {name}"), &mut download(true), "apt")?;
     }
     let files = fs::read_dir(folder).map_err(GuestError::file("list", folder))?;
     let start = format!("{name}_");
@@ -81,11 +81,11 @@ pub(crate) fn download_one(cache: &Path, name: &str, folder: &Path) -> Result<Pa
 
 /// A way to call apt-get with private state. Its list of installed packages is empty, so it downloads every
 /// dependency.
-struct Apt {
+struct PrivateApt {
     folder: PathBuf,
 }
 
-impl Apt {
+impl PrivateApt {
     fn new(cache: &Path) -> Result<Self, GuestError> {
         let apt = Self { folder: cache.join("apt") };
         for folder in [apt.archives().join("partial"), apt.folder.join("lists/partial")] {
@@ -108,8 +108,8 @@ impl Apt {
             return Ok(());
         }
         eprintln!("guest: the host's lists of packages do not serve: reading new ones");
-        checked("apt-get update", self.command(true).arg("update"), "apt")?;
-        checked("downloading the guests' packages", &mut self.install(true), "apt")?;
+        checked_output("apt-get update", self.command(true).arg("update"), "apt")?;
+        checked_output("downloading the guests' packages", &mut self.install(true), "apt")?;
         Ok(())
     }
 
@@ -180,7 +180,7 @@ pub(crate) fn output(command: &mut Command, package: &'static str) -> Result<Out
 }
 
 /// Runs a program that must succeed, and returns its output.
-pub(crate) fn checked(
+pub(crate) fn checked_output(
     what: &str,
     command: &mut Command,
     package: &'static str,

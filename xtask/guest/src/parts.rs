@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::options::{Kernel, Rdma};
 
 /// The configuration of one guest. All its files except the kernel are in one folder.
-pub(crate) struct Parts<'a> {
+pub(crate) struct GuestConfig<'a> {
     pub(crate) kind: Kernel,
     /// Whether it runs with KVM.
     pub(crate) kvm: bool,
@@ -25,7 +25,7 @@ pub(crate) struct Parts<'a> {
     pub(crate) port: &'a Path,
 }
 
-impl Parts<'_> {
+impl GuestConfig<'_> {
     /// Returns the variables for `/init`, as words for the kernel's command line. The kernel passes unknown
     /// words without a dot on as environment.
     pub(crate) fn environment(&self) -> String {

@@ -9,13 +9,13 @@ const SELF: Pid = Pid::from_raw(0);
 
 /// A guard that pins this thread to one processor until it is dropped. Programs that the thread starts in the
 /// meantime stay pinned, with all their children.
-pub(crate) struct Pinned {
+pub(crate) struct ProcessorPin {
     before: CpuSet,
 }
 
-impl Pinned {
+impl ProcessorPin {
     /// Pins this thread to one of the processors that it may use. The number wraps around.
-    pub(crate) fn to(number: usize) -> Result<Self, Errno> {
+    pub(crate) fn new(number: usize) -> Result<Self, Errno> {
         let before = sched_getaffinity(SELF)?;
         let allowed: Vec<usize> =
             (0..CpuSet::count()).filter(|processor| before.is_set(*processor).unwrap_or(false)).collect();
@@ -26,7 +26,7 @@ impl Pinned {
     }
 }
 
-impl Drop for Pinned {
+impl Drop for ProcessorPin {
     fn drop(&mut self) {
         // The earlier set was valid, so restoring it does not fail.
         let _ = sched_setaffinity(SELF, &self.before);
@@ -48,7 +48,7 @@ mod tests {
     #[test]
     fn what_is_started_has_one_processor_and_later_all_again() {
         let before = processors();
-        let pinned = Pinned::to(1).unwrap();
+        let pinned = ProcessorPin::new(1).unwrap();
         assert_eq!(processors(), "1");
         drop(pinned);
         assert_eq!(processors(), before);

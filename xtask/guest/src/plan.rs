@@ -6,18 +6,18 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
-use crate::cpio::Cpio;
+use crate::cpio::CpioArchive;
 use crate::error::GuestError;
-use crate::image::Image;
-use crate::libraries::{self, Libraries};
-use crate::machine::{self, Machine};
-use crate::options::{Accel, Inside, Kernel, Options};
-use crate::parts::Parts;
-use crate::switch::Switch;
+use crate::image::GuestImage;
+use crate::libraries::{self, LibraryPaths};
+use crate::machine::{self, GuestMachine};
+use crate::options::{Accel, GuestFile, Kernel, Options};
+use crate::parts::GuestConfig;
+use crate::switch::GuestSwitch;
 use crate::user_mode_kernel;
 
 /// The files and options that all guests of a lab boot with.
-pub(crate) struct Plan {
+pub(crate) struct BootPlan {
     pub(crate) options: Options,
     count: usize,
     kernel: PathBuf,
@@ -26,10 +26,10 @@ pub(crate) struct Plan {
     pub(crate) folder: TempDir,
 }
 
-impl Plan {
+impl BootPlan {
     pub(crate) fn new(count: usize, options: Options) -> Result<Self, GuestError> {
         assert!((1..=254).contains(&count), "a lab has 1 to 254 guests, not {count}");
-        let image = Image::ready()?;
+        let image = GuestImage::ready()?;
         let kernel = match options.kernel {
             Kernel::Debian => image.kernel,
             Kernel::UserMode => user_mode_kernel::ready()?,
@@ -46,9 +46,9 @@ impl Plan {
         Ok(Self { options, count, kernel, initrd, memory, folder })
     }
 
-    pub(crate) fn start(&self, number: usize) -> Result<Machine, GuestError> {
+    pub(crate) fn start(&self, number: usize) -> Result<GuestMachine, GuestError> {
         let folder = self.folder.path();
-        Machine::start(&Parts {
+        GuestMachine::start(&GuestConfig {
             kind: self.options.kernel,
             kvm: self.options.accel == Accel::Kvm,
             rdma: self.options.rdma,
@@ -59,14 +59,14 @@ impl Plan {
             mtu: self.options.mtu,
             pinned: self.options.pinned,
             agent: &machine::agent_socket(folder, number),
-            port: &Switch::socket(folder, number),
+            port: &GuestSwitch::socket(folder, number),
         })
     }
 }
 
 /// Writes the image's archive, followed by that of the host's files. The kernel unpacks both. Returns the
 /// size in bytes.
-fn write_initrd(path: &Path, base: &Path, inside: &[Inside]) -> Result<u64, GuestError> {
+fn write_initrd(path: &Path, base: &Path, inside: &[GuestFile]) -> Result<u64, GuestError> {
     let mut from = File::open(base).map_err(GuestError::file("open", base))?;
     let mut to = File::create(path).map_err(GuestError::file("make", path))?;
     let size = std::io::copy(&mut from, &mut to).map_err(GuestError::file("write", path))?;
@@ -76,11 +76,11 @@ fn write_initrd(path: &Path, base: &Path, inside: &[Inside]) -> Result<u64, Gues
 }
 
 /// Returns the archive of the host's files, beginning with our agent.
-fn archive(inside: &[Inside]) -> Result<Vec<u8>, GuestError> {
-    let agent = Inside { host: agent()?, guest: "/bin/fencelab-guest-agent".to_owned() };
-    let mut archive = Cpio::default();
-    let mut needed = Libraries::new();
-    for Inside { host, guest } in std::iter::once(&agent).chain(inside) {
+fn archive(inside: &[GuestFile]) -> Result<Vec<u8>, GuestError> {
+    let agent = GuestFile { host: agent()?, guest: "/bin/fencelab-guest-agent".to_owned() };
+    let mut archive = CpioArchive::default();
+    let mut needed = LibraryPaths::new();
+    for GuestFile { host, guest } in std::iter::once(&agent).chain(inside) {
         let bytes = fs::read(host).map_err(GuestError::file("read", host))?;
         let parents: Vec<&Path> = Path::new(guest).ancestors().skip(1).collect();
         for parent in parents.iter().rev().filter(|parent| parent.parent().is_some()) {

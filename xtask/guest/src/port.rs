@@ -19,7 +19,7 @@ const TURN: usize = 64;
 
 /// The way in which frames are delimited on a port's socket.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Framing {
+pub enum PortFraming {
     /// A stream in which each frame follows its length (4 bytes, big-endian), as with QEMU's `-netdev
     /// stream`.
     Lengths,
@@ -28,10 +28,10 @@ pub enum Framing {
 }
 
 /// A port of the switch: a listening socket, and the guest that is connected to it.
-pub(crate) struct Port {
-    framing: Framing,
+pub(crate) struct SwitchPort {
+    framing: PortFraming,
     listener: UnixListener,
-    /// The connection. With `Framing::Packets`, each read and write is one packet.
+    /// The connection. With `PortFraming::Packets`, each read and write is one packet.
     guest: Option<UnixStream>,
     /// The buffer for reads.
     piece: Box<[u8]>,
@@ -43,11 +43,11 @@ pub(crate) struct Port {
     waits: usize,
 }
 
-impl Port {
-    pub(crate) fn listen(path: &Path, framing: Framing) -> io::Result<Self> {
+impl SwitchPort {
+    pub(crate) fn listen(path: &Path, framing: PortFraming) -> io::Result<Self> {
         let listener = match framing {
-            Framing::Lengths => UnixListener::bind(path)?,
-            Framing::Packets => {
+            PortFraming::Lengths => UnixListener::bind(path)?,
+            PortFraming::Packets => {
                 let file = socket(AddressFamily::Unix, SockType::SeqPacket, SockFlag::SOCK_CLOEXEC, None)?;
                 bind(file.as_raw_fd(), &UnixAddr::new(path)?)?;
                 listen(&file, Backlog::new(1)?)?;
@@ -83,10 +83,10 @@ impl Port {
             match guest.read(&mut self.piece) {
                 Ok(0) => return self.close(),
                 Ok(length) => match self.framing {
-                    Framing::Packets => frame(&self.piece[..length]),
-                    Framing::Lengths => {
+                    PortFraming::Packets => frame(&self.piece[..length]),
+                    PortFraming::Lengths => {
                         self.received.extend_from_slice(&self.piece[..length]);
-                        return self.take_apart(frame);
+                        return self.split_frames(frame);
                     }
                 },
                 Err(error) if is_early(&error) => return,
@@ -96,7 +96,7 @@ impl Port {
     }
 
     /// Splits the received bytes of a stream into frames.
-    fn take_apart(&mut self, mut frame: impl FnMut(&[u8])) {
+    fn split_frames(&mut self, mut frame: impl FnMut(&[u8])) {
         let mut rest = self.received.as_slice();
         while let Some((head, behind)) = rest.split_first_chunk::<4>() {
             let length = u32::from_be_bytes(*head) as usize;
@@ -117,8 +117,8 @@ impl Port {
             return false;
         }
         let framed = match self.framing {
-            Framing::Packets => frame.to_vec(),
-            Framing::Lengths => {
+            PortFraming::Packets => frame.to_vec(),
+            PortFraming::Lengths => {
                 let length = u32::try_from(frame.len()).unwrap_or_default().to_be_bytes();
                 [&length, frame].concat()
             }
@@ -126,7 +126,7 @@ impl Port {
         self.waits += framed.len();
         // Frames of a stream are joined, so that one call sends them all.
         match (self.framing, self.waiting.back_mut()) {
-            (Framing::Lengths, Some(stream)) => stream.extend(framed),
+            (PortFraming::Lengths, Some(stream)) => stream.extend(framed),
             _ => self.waiting.push_back(framed),
         }
         true
@@ -163,7 +163,7 @@ impl Port {
     }
 }
 
-impl AsFd for Port {
+impl AsFd for SwitchPort {
     /// Returns the socket on which the next event is expected.
     fn as_fd(&self) -> BorrowedFd<'_> {
         self.guest.as_ref().map_or(self.listener.as_fd(), AsFd::as_fd)
@@ -181,13 +181,13 @@ mod tests {
     use super::*;
 
     /// Returns a port, and the guest's end of its connection.
-    fn pair(framing: Framing) -> (Port, UnixStream) {
+    fn pair(framing: PortFraming) -> (SwitchPort, UnixStream) {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("port");
-        let mut port = Port::listen(&path, framing).unwrap();
+        let mut port = SwitchPort::listen(&path, framing).unwrap();
         let guest = match framing {
-            Framing::Lengths => UnixStream::connect(&path).unwrap(),
-            Framing::Packets => {
+            PortFraming::Lengths => UnixStream::connect(&path).unwrap(),
+            PortFraming::Packets => {
                 let file =
                     socket(AddressFamily::Unix, SockType::SeqPacket, SockFlag::SOCK_CLOEXEC, None).unwrap();
                 connect(file.as_raw_fd(), &UnixAddr::new(&path).unwrap()).unwrap();
@@ -198,7 +198,7 @@ mod tests {
         (port, guest)
     }
 
-    fn received(port: &mut Port) -> Vec<Vec<u8>> {
+    fn received(port: &mut SwitchPort) -> Vec<Vec<u8>> {
         let mut frames = Vec::new();
         port.receive(|frame| frames.push(frame.to_vec()));
         frames
@@ -206,7 +206,7 @@ mod tests {
 
     #[test]
     fn a_packet_is_a_frame() {
-        let (mut port, mut guest) = pair(Framing::Packets);
+        let (mut port, mut guest) = pair(PortFraming::Packets);
         guest.write_all(b"one").unwrap();
         guest.write_all(&[7; 65_000]).unwrap();
         assert_eq!(received(&mut port), [b"one".to_vec(), vec![7; 65_000]]);
@@ -223,7 +223,7 @@ mod tests {
 
     #[test]
     fn a_length_is_before_each_frame_of_a_stream_however_it_is_cut() {
-        let (mut port, mut guest) = pair(Framing::Lengths);
+        let (mut port, mut guest) = pair(PortFraming::Lengths);
         guest.write_all(b"\0\0\0\x03one\0\0\0\x05th").unwrap();
         assert_eq!(received(&mut port), [b"one"]);
         guest.write_all(b"ree").unwrap();
@@ -241,7 +241,7 @@ mod tests {
 
     #[test]
     fn a_guest_that_fetches_nothing_loses_frames_and_one_that_is_gone_all() {
-        for framing in [Framing::Lengths, Framing::Packets] {
+        for framing in [PortFraming::Lengths, PortFraming::Packets] {
             let (mut port, guest) = pair(framing);
             let queued = (0..10_000).take_while(|_| port.queue(&[0; 1500])).count();
             assert!((600..800).contains(&queued), "{framing:?}: {queued} of 1500 bytes in a mebibyte");

@@ -6,12 +6,12 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 
 use crate::error::GuestError;
-use crate::frame::{Frame, MAX_PAYLOAD, Start};
-use crate::machine::{Heard, Machine, State};
+use crate::frame::{AgentFrame, MAX_PAYLOAD, StartRequest};
+use crate::machine::{GuestMachine, MachineState, ProcessRecord};
 
 /// The output and the exit status of a finished program in a guest.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ran {
+pub struct GuestOutput {
     /// The exit code; none if a signal ended it.
     pub code: Option<i32>,
     /// The signal that ended it.
@@ -22,7 +22,7 @@ pub struct Ran {
     pub stderr: Vec<u8>,
 }
 
-impl Ran {
+impl GuestOutput {
     /// Returns whether it exited with 0.
     #[must_use]
     pub fn is_success(&self) -> bool {
@@ -41,19 +41,19 @@ impl Ran {
 /// It counts as ended only when its output is closed too, so a daemon that it starts must close the inherited
 /// output.
 pub struct Process {
-    machine: Arc<Machine>,
+    machine: Arc<GuestMachine>,
     number: u32,
     command: String,
 }
 
 impl Process {
     pub(crate) fn start(
-        machine: Arc<Machine>,
+        machine: Arc<GuestMachine>,
         argv: Vec<String>,
         environment: Vec<(String, String)>,
     ) -> Result<Self, GuestError> {
         let command = argv.join(" ");
-        let number = machine.begin(Start { argv, environment })?;
+        let number = machine.start_process(StartRequest { argv, environment })?;
         Ok(Self { machine, number, command })
     }
 
@@ -61,11 +61,11 @@ impl Process {
     ///
     /// # Errors
     /// If it could not be started, does not end within `limit`, or the guest has ended.
-    pub fn wait(&self, limit: Duration) -> Result<Ran, GuestError> {
-        let state = self.machine.wait(limit, |state| self.heard(state).end.is_some());
-        let heard = self.heard(&state);
+    pub fn wait(&self, limit: Duration) -> Result<GuestOutput, GuestError> {
+        let state = self.machine.wait(limit, |state| self.record(state).end.is_some());
+        let heard = self.record(&state);
         match &heard.end {
-            Some(Ok(end)) => Ok(Ran {
+            Some(Ok(end)) => Ok(GuestOutput {
                 code: end.code,
                 signal: end.signal,
                 stdout: heard.stdout.clone(),
@@ -82,18 +82,21 @@ impl Process {
     /// # Errors
     /// When it ends without them, has not written them within `limit`, or the guest is gone.
     pub fn wait_for(&self, words: &str, limit: Duration) -> Result<(), GuestError> {
-        let has = |heard: &Heard| [&heard.stdout, &heard.stderr].iter().any(|bytes| contains(bytes, words));
+        let has =
+            |heard: &ProcessRecord| [&heard.stdout, &heard.stderr].iter().any(|bytes| contains(bytes, words));
         let state = self.machine.wait(limit, |state| {
-            let heard = self.heard(state);
+            let heard = self.record(state);
             has(heard) || heard.end.is_some()
         });
-        let heard = self.heard(&state);
+        let heard = self.record(&state);
         if has(heard) {
             return Ok(());
         }
         match &heard.end {
-            Some(Ok(end)) => Err(self
-                .refused(&format!("it ended with {end:?} without having said {words:?}: {}", said(heard)))),
+            Some(Ok(end)) => Err(self.refused(&format!(
+                "it ended with {end:?} without having said {words:?}: {}",
+                recorded_output(heard)
+            ))),
             _ => Err(self.unfinished(&state, limit)),
         }
     }
@@ -101,13 +104,13 @@ impl Process {
     /// Returns its standard output so far, followed by its standard error.
     #[must_use]
     pub fn output(&self) -> String {
-        said(self.heard(&self.machine.state()))
+        recorded_output(self.record(&self.machine.state()))
     }
 
     /// Returns whether the process or its guest has ended.
     #[must_use]
     pub fn is_over(&self) -> bool {
-        self.heard(&self.machine.state()).end.is_some() || self.machine.is_gone()
+        self.record(&self.machine.state()).end.is_some() || self.machine.is_gone()
     }
 
     /// Writes to its standard input.
@@ -116,7 +119,7 @@ impl Process {
     /// If the guest has ended or does not read its line.
     pub fn write(&self, bytes: &[u8]) -> Result<(), GuestError> {
         for piece in bytes.chunks(MAX_PAYLOAD) {
-            self.machine.tell(self.number, &Frame::Input(piece.to_vec()))?;
+            self.machine.send_frame(self.number, &AgentFrame::Input(piece.to_vec()))?;
         }
         Ok(())
     }
@@ -126,7 +129,7 @@ impl Process {
     /// # Errors
     /// If the guest has ended or does not read its line.
     pub fn close_input(&self) -> Result<(), GuestError> {
-        self.machine.tell(self.number, &Frame::InputEnd)
+        self.machine.send_frame(self.number, &AgentFrame::InputEnd)
     }
 
     /// Sends a signal to the process and its children. `SIGSTOP` stops only these, whereas
@@ -135,16 +138,16 @@ impl Process {
     /// # Errors
     /// If the guest has ended or does not read its line.
     pub fn signal(&self, signal: Signal) -> Result<(), GuestError> {
-        self.machine.tell(self.number, &Frame::Signal(signal as i32))
+        self.machine.send_frame(self.number, &AgentFrame::Signal(signal as i32))
     }
 
     /// Returns the record of the process, which exists until this value is dropped.
-    fn heard<'a>(&self, state: &'a State) -> &'a Heard {
+    fn record<'a>(&self, state: &'a MachineState) -> &'a ProcessRecord {
         &state.processes[&self.number]
     }
 
-    fn unfinished(&self, state: &State, limit: Duration) -> GuestError {
-        let heard = self.heard(state);
+    fn unfinished(&self, state: &MachineState, limit: Duration) -> GuestError {
+        let heard = self.record(state);
         match &heard.end {
             Some(Err(why)) => self.refused(why),
             _ if state.is_gone() => self.machine.gone(state),
@@ -152,7 +155,7 @@ impl Process {
                 node: self.machine.node,
                 command: self.command.clone(),
                 limit,
-                said: said(heard),
+                said: recorded_output(heard),
             },
         }
     }
@@ -176,7 +179,7 @@ impl Drop for Process {
     }
 }
 
-fn said(heard: &Heard) -> String {
+fn recorded_output(heard: &ProcessRecord) -> String {
     text(&heard.stdout, &heard.stderr)
 }
 

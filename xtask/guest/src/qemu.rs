@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::parts::Parts;
+use crate::parts::GuestConfig;
 
 /// Returns the command for QEMU. The kernel kills it when the thread that starts it ends for any reason.
-pub(crate) fn command(parts: &Parts<'_>) -> Command {
+pub(crate) fn command(parts: &GuestConfig<'_>) -> Command {
     let mut command = Command::new("setpriv");
     command.args(["--pdeathsig", "KILL", "--", "qemu-system-x86_64"]);
     // A plain processor is faster in emulation, because QEMU emulates newer instructions with slow routines.
@@ -33,7 +33,7 @@ pub(crate) fn command(parts: &Parts<'_>) -> Command {
     command
 }
 
-fn kernel_line(parts: &Parts<'_>) -> String {
+fn kernel_line(parts: &GuestConfig<'_>) -> String {
     // `rootfstype` lifts the limit of half the memory. The second line skips the self-tests of the kernel's
     // ciphers, which take a third of the boot.
     format!(

@@ -11,14 +11,14 @@ use crate::packages;
 const CURRENT: &str = "linux-source";
 
 /// A package with the kernel's source.
-pub(crate) struct Source {
+pub(crate) struct KernelSource {
     /// Such as `linux-source-6.1`.
     package: String,
     /// Such as `6.1.192-2`.
     pub(crate) version: String,
 }
 
-impl Source {
+impl KernelSource {
     /// Finds the newest source that apt has. `work` is a folder for downloads.
     ///
     /// # Errors
@@ -27,7 +27,7 @@ impl Source {
         let file = packages::download_one(cache, CURRENT, work)?;
         let mut command = Command::new("dpkg-deb");
         command.arg("-f").arg(&file).args(["Version", "Depends"]);
-        let fields = packages::checked("reading a package", &mut command, "dpkg")?.stdout;
+        let fields = packages::checked_output("reading a package", &mut command, "dpkg")?.stdout;
         Self::read(&String::from_utf8_lossy(&fields)).ok_or_else(|| GuestError::Malformed {
             path: file,
             problem: format!("it has no version and depends on no {CURRENT}-…"),
@@ -52,11 +52,11 @@ impl Source {
         eprintln!("guest: unpacking the kernel's source (1.5 GB until the kernel is built)");
         let mut command = Command::new("dpkg-deb");
         command.arg("-x").arg(&file).arg(work);
-        packages::checked(&format!("unpacking {}", file.display()), &mut command, "dpkg")?;
+        packages::checked_output(&format!("unpacking {}", file.display()), &mut command, "dpkg")?;
         let archive = work.join("usr/src").join(format!("{}.tar.xz", self.package));
         let mut command = Command::new("nice");
         command.args(["tar", "-x", "-C"]).arg(work).arg("-f").arg(&archive);
-        packages::checked(&format!("unpacking {}", archive.display()), &mut command, "tar")?;
+        packages::checked_output(&format!("unpacking {}", archive.display()), &mut command, "tar")?;
         for done in [file, archive] {
             fs::remove_file(&done).map_err(GuestError::file("remove", &done))?;
         }
@@ -71,9 +71,9 @@ mod tests {
     #[test]
     fn the_package_says_its_version_and_where_the_source_is() {
         let source =
-            Source::read("Version: 6.1.192-2\nDepends: linux-source-6.1 (= 6.1.192-2), tar\n").unwrap();
+            KernelSource::read("Version: 6.1.192-2\nDepends: linux-source-6.1 (= 6.1.192-2), tar\n").unwrap();
         assert_eq!((source.package.as_str(), source.version.as_str()), ("linux-source-6.1", "6.1.192-2"));
-        assert!(Source::read("Version: 1\nDepends: linux-image-6.1\n").is_none());
-        assert!(Source::read("Depends: linux-source-6.1\n").is_none());
+        assert!(KernelSource::read("Version: 1\nDepends: linux-image-6.1\n").is_none());
+        assert!(KernelSource::read("Depends: linux-source-6.1\n").is_none());
     }
 }

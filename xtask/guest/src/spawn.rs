@@ -8,12 +8,12 @@ use std::path::PathBuf;
 use std::process::{Child, ChildStdin, Command, Stdio};
 
 use crate::options::Kernel;
-use crate::parts::Parts;
-use crate::pinned::Pinned;
+use crate::parts::GuestConfig;
+use crate::pinned::ProcessorPin;
 use crate::{qemu, user_mode};
 
 /// The command of a guest that is about to be started.
-pub(crate) struct Spawn {
+pub(crate) struct GuestCommand {
     command: Command,
     kind: Kernel,
     agent: PathBuf,
@@ -22,7 +22,7 @@ pub(crate) struct Spawn {
 }
 
 /// The process of a started guest, which leads its own process group.
-pub(crate) struct Spawned {
+pub(crate) struct SpawnedGuest {
     pub(crate) child: Child,
     /// The output of its console.
     pub(crate) console: Box<dyn Read + Send>,
@@ -32,8 +32,8 @@ pub(crate) struct Spawned {
     pub(crate) owner: Option<ChildStdin>,
 }
 
-impl Spawn {
-    pub(crate) fn new(parts: &Parts<'_>) -> Self {
+impl GuestCommand {
+    pub(crate) fn new(parts: &GuestConfig<'_>) -> Self {
         let mut command = match parts.kind {
             Kernel::Debian => qemu::command(parts),
             Kernel::UserMode => user_mode::command(parts),
@@ -45,14 +45,19 @@ impl Spawn {
     }
 
     /// Starts the guest. Our copies of its ends of the console are closed when this returns.
-    pub(crate) fn start(mut self) -> io::Result<Spawned> {
-        let _pinned = self.processor.map(Pinned::to).transpose()?;
+    pub(crate) fn start(mut self) -> io::Result<SpawnedGuest> {
+        let _pinned = self.processor.map(ProcessorPin::new).transpose()?;
         match self.kind {
             Kernel::Debian => {
                 let (console, end) = io::pipe()?;
                 let mut child = self.command.stdout(end.try_clone()?).stderr(end).spawn()?;
                 let keyboard = child.stdin.take().expect("its input was asked for");
-                Ok(Spawned { child, console: Box::new(console), keyboard: Box::new(keyboard), owner: None })
+                Ok(SpawnedGuest {
+                    child,
+                    console: Box::new(console),
+                    keyboard: Box::new(keyboard),
+                    owner: None,
+                })
             }
             Kernel::UserMode => {
                 // This kernel cannot connect to a socket, so we connect for it and pass it the line.
@@ -61,7 +66,7 @@ impl Spawn {
                 let mut child = self.command.stdout(line).stderr(OwnedFd::from(end)).spawn()?;
                 let owner = child.stdin.take();
                 let keyboard = Box::new(console.try_clone()?);
-                Ok(Spawned { child, console: Box::new(console), keyboard, owner })
+                Ok(SpawnedGuest { child, console: Box::new(console), keyboard, owner })
             }
         }
     }

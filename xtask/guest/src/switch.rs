@@ -10,15 +10,15 @@ use std::time::{Duration, Instant};
 use nix::poll::{PollFd, PollFlags, ppoll};
 use nix::sys::time::TimeSpec;
 
-use crate::capture::Capture;
+use crate::capture::FrameCapture;
 use crate::error::GuestError;
-use crate::forwarding::{Cable, Counts, Forwarding};
-use crate::port::{Framing, Port};
+use crate::forwarding::{CableSettings, FrameCounts, SwitchCore};
+use crate::port::{PortFraming, SwitchPort};
 
 /// A running switch whose cables a test can cut, delay and make lossy. Nodes are counted from 1. Dropping it
 /// stops the switch.
-pub struct Switch {
-    shared: Arc<Mutex<Shared>>,
+pub struct GuestSwitch {
+    shared: Arc<Mutex<SwitchState>>,
     nodes: usize,
     /// Closed to end the thread.
     stop: Option<UnixStream>,
@@ -26,12 +26,12 @@ pub struct Switch {
 }
 
 /// The state that a switch shares with its thread.
-struct Shared {
-    forwarding: Forwarding,
-    capture: Option<Capture>,
+struct SwitchState {
+    forwarding: SwitchCore,
+    capture: Option<FrameCapture>,
 }
 
-impl Switch {
+impl GuestSwitch {
     /// Starts a switch that listens for guests on `1.port`, `2.port` and so on in `folder`.
     ///
     /// # Errors
@@ -39,19 +39,19 @@ impl Switch {
     pub fn start(
         folder: &Path,
         nodes: usize,
-        framing: Framing,
-        cable: Cable,
+        framing: PortFraming,
+        cable: CableSettings,
         seed: u64,
     ) -> Result<Self, GuestError> {
         let ports = (1..=nodes)
             .map(|node| {
                 let path = Self::socket(folder, node);
-                Port::listen(&path, framing).map_err(GuestError::file("listen on", &path))
+                SwitchPort::listen(&path, framing).map_err(GuestError::file("listen on", &path))
             })
             .collect::<Result<Vec<_>, _>>()?;
         let (stop, stopped) = UnixStream::pair().map_err(GuestError::file("make a socket for", folder))?;
-        let forwarding = Forwarding::new(nodes, cable, seed);
-        let shared = Arc::new(Mutex::new(Shared { forwarding, capture: None }));
+        let forwarding = SwitchCore::new(nodes, cable, seed);
+        let shared = Arc::new(Mutex::new(SwitchState { forwarding, capture: None }));
         let theirs = Arc::clone(&shared);
         let thread = thread::spawn(move || serve(ports, &theirs, &stopped));
         Ok(Self { shared, nodes, stop: Some(stop), thread: Some(thread) })
@@ -72,7 +72,7 @@ impl Switch {
     }
 
     /// Reconnects a node's cable.
-    pub fn mend(&self, node: usize) {
+    pub fn reconnect(&self, node: usize) {
         self.change(node, |cable| cable.cut = false);
     }
 
@@ -89,13 +89,13 @@ impl Switch {
 
     /// Returns the current settings of a node's cable.
     #[must_use]
-    pub fn cable(&self, node: usize) -> Cable {
+    pub fn cable(&self, node: usize) -> CableSettings {
         *self.lock().forwarding.cable(self.port(node))
     }
 
     /// Returns the counters of a node's cable.
     #[must_use]
-    pub fn counts(&self, node: usize) -> Counts {
+    pub fn counts(&self, node: usize) -> FrameCounts {
         *self.lock().forwarding.counts(self.port(node))
     }
 
@@ -105,7 +105,7 @@ impl Switch {
     /// When the file can't be made, or an earlier capture could not be completed.
     pub fn capture(&self, path: &Path) -> Result<(), GuestError> {
         self.end_capture()?;
-        self.lock().capture = Some(Capture::start(path)?);
+        self.lock().capture = Some(FrameCapture::start(path)?);
         Ok(())
     }
 
@@ -115,10 +115,10 @@ impl Switch {
     /// When it could not be written.
     pub fn end_capture(&self) -> Result<(), GuestError> {
         let capture = self.lock().capture.take();
-        capture.map_or(Ok(()), Capture::finish)
+        capture.map_or(Ok(()), FrameCapture::finish)
     }
 
-    fn change(&self, node: usize, what: impl FnOnce(&mut Cable)) {
+    fn change(&self, node: usize, what: impl FnOnce(&mut CableSettings)) {
         what(self.lock().forwarding.cable(self.port(node)));
     }
 
@@ -127,12 +127,12 @@ impl Switch {
         node - 1
     }
 
-    fn lock(&self) -> MutexGuard<'_, Shared> {
+    fn lock(&self) -> MutexGuard<'_, SwitchState> {
         self.shared.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Drop for Switch {
+impl Drop for GuestSwitch {
     fn drop(&mut self) {
         self.stop = None;
         if let Some(thread) = self.thread.take() {
@@ -144,10 +144,10 @@ impl Drop for Switch {
     }
 }
 
-fn serve(mut ports: Vec<Port>, shared: &Mutex<Shared>, stopped: &UnixStream) {
+fn serve(mut ports: Vec<SwitchPort>, shared: &Mutex<SwitchState>, stopped: &UnixStream) {
     loop {
         let lock = || shared.lock().unwrap_or_else(PoisonError::into_inner);
-        let next = lock().forwarding.next();
+        let next = lock().forwarding.next_due_time();
         if wait(&ports, stopped, next) {
             return;
         }
@@ -165,7 +165,7 @@ fn serve(mut ports: Vec<Port>, shared: &Mutex<Shared>, stopped: &UnixStream) {
         }
         {
             let mut shared = lock();
-            while let Some(due) = shared.forwarding.due(now) {
+            while let Some(due) = shared.forwarding.take_due(now) {
                 let counts = shared.forwarding.counts(due.port);
                 if ports[due.port].queue(&due.frame) {
                     counts.sent += 1;
@@ -181,7 +181,7 @@ fn serve(mut ports: Vec<Port>, shared: &Mutex<Shared>, stopped: &UnixStream) {
 }
 
 /// Waits for an event or for the next due frame, and returns whether the switch must stop.
-fn wait(ports: &[Port], stopped: &UnixStream, next: Option<Instant>) -> bool {
+fn wait(ports: &[SwitchPort], stopped: &UnixStream, next: Option<Instant>) -> bool {
     let mut files = vec![PollFd::new(stopped.as_fd(), PollFlags::POLLIN)];
     for port in ports {
         let mut events = PollFlags::POLLIN;

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use nix::sys::statvfs::{FsFlags, statvfs};
 
-use crate::parts::Parts;
+use crate::parts::GuestConfig;
 
 /// The script that ends the guest with its owner. Standard input is a pipe that the owner holds open and
 /// never writes to. A separate process waits until that pipe closes, and then kills the whole group. If only
@@ -20,18 +20,18 @@ exec "$@" 3<&- <&1 >&2"#;
 /// Returns the command for a guest that leads its own process group. Its standard input must be the owner's
 /// pipe, its standard output the socket of the agent's line, and its standard error the socket of the
 /// console.
-pub(crate) fn command(parts: &Parts<'_>) -> Command {
+pub(crate) fn command(parts: &GuestConfig<'_>) -> Command {
     let folder = parts.initrd.parent().unwrap_or(Path::new("."));
     // An earlier guest with the same number may have left its control socket and its process id, which may
     // now belong to another process.
-    let _ = fs::remove_dir_all(folder.join(name_of(parts)));
-    let mut command = kept(parts.kernel);
+    let _ = fs::remove_dir_all(folder.join(guest_name(parts)));
+    let mut command = tied_to_owner(parts.kernel);
     command.args(arguments(parts, megahertz())).current_dir(folder);
     command.env("TMPDIR", memory_folder(parts.memory * parts.node.1, folder));
     command
 }
 
-fn kept(program: &Path) -> Command {
+fn tied_to_owner(program: &Path) -> Command {
     let mut command = Command::new("sh");
     command.args(["-c", KEPT, "sh"]).arg(program);
     command
@@ -39,12 +39,12 @@ fn kept(program: &Path) -> Command {
 
 /// Returns the kernel's arguments. Files are relative to the folder in which it starts, because commas
 /// separate its options and the path of a socket must be short.
-fn arguments(parts: &Parts<'_>, megahertz: u32) -> Vec<String> {
+fn arguments(parts: &GuestConfig<'_>, megahertz: u32) -> Vec<String> {
     let name = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let mut arguments = vec![
         format!("mem={}M", parts.memory),
         format!("initrd={}", name(parts.initrd)),
-        format!("umid={}", name_of(parts)),
+        format!("umid={}", guest_name(parts)),
         "uml_dir=./".to_owned(),
         "con=null".to_owned(),
         "con0=fd:1".to_owned(),
@@ -68,16 +68,16 @@ fn arguments(parts: &Parts<'_>, megahertz: u32) -> Vec<String> {
     arguments
 }
 
-fn name_of(parts: &Parts<'_>) -> String {
+fn guest_name(parts: &GuestConfig<'_>) -> String {
     format!("node{}", parts.node.0)
 }
 
 /// Returns the clock rate of the host's processor, which perftest needs and guests cannot find out.
 fn megahertz() -> u32 {
-    fs::read_to_string("/proc/cpuinfo").ok().and_then(|text| clock_in(&text)).unwrap_or(1000)
+    fs::read_to_string("/proc/cpuinfo").ok().and_then(|text| parse_clock_rate(&text)).unwrap_or(1000)
 }
 
-fn clock_in(cpuinfo: &str) -> Option<u32> {
+fn parse_clock_rate(cpuinfo: &str) -> Option<u32> {
     let line = cpuinfo.lines().find(|line| line.starts_with("cpu MHz"))?;
     line.split([':', '.']).nth(1)?.trim().parse().ok()
 }
@@ -111,8 +111,8 @@ mod tests {
     use super::*;
     use crate::options::{Kernel, Rdma};
 
-    fn parts() -> Parts<'static> {
-        Parts {
+    fn parts() -> GuestConfig<'static> {
+        GuestConfig {
             kind: Kernel::UserMode,
             kvm: false,
             rdma: Rdma::Siw,
@@ -162,7 +162,7 @@ mod tests {
     fn even_a_frozen_guest_ends_with_its_owner() {
         let (line, _agents) = UnixStream::pair().unwrap();
         let (console, console_end) = UnixStream::pair().unwrap();
-        let mut guest = kept(Path::new("sh"))
+        let mut guest = tied_to_owner(Path::new("sh"))
             .args(["-c", "echo up >&2; read -r _"])
             .process_group(0)
             .stdin(Stdio::piped())
@@ -180,8 +180,8 @@ mod tests {
 
     #[test]
     fn the_clock_is_read_as_the_host_shows_it() {
-        assert_eq!(clock_in("processor\t: 0\ncpu MHz\t\t: 2595.124\ncpu MHz\t\t: 1.0\n"), Some(2595));
-        assert_eq!(clock_in("processor\t: 0\n"), None);
+        assert_eq!(parse_clock_rate("processor\t: 0\ncpu MHz\t\t: 2595.124\ncpu MHz\t\t: 1.0\n"), Some(2595));
+        assert_eq!(parse_clock_rate("processor\t: 0\n"), None);
     }
 
     #[test]

@@ -10,9 +10,9 @@ use std::time::{Duration, Instant};
 use sha2::{Digest, Sha256};
 
 use crate::cache::{self, remove};
-use crate::error::{GuestError, end_of};
+use crate::error::{GuestError, last_lines};
 use crate::packages;
-use crate::source::Source;
+use crate::source::KernelSource;
 
 const CONFIG: &str = include_str!("user_mode.config");
 
@@ -81,7 +81,7 @@ pub(crate) fn ready() -> Result<PathBuf, GuestError> {
     }
     let work = cache.join("user-mode");
     remove(&work)?;
-    let source = Source::newest(&cache, &work)?;
+    let source = KernelSource::newest(&cache, &work)?;
     let name = format!("{PREFIX}{}-{}", source.version, hash());
     let kernel = cache.join(&name);
     if !kernel.is_file() {
@@ -125,10 +125,10 @@ fn need_tools() -> Result<(), GuestError> {
         command.status().is_err()
     };
     let missing: Vec<&(&str, &str)> = TOOLS.iter().filter(is_missing).collect();
-    lacking(&missing).map_or(Ok(()), Err)
+    missing_tools_error(&missing).map_or(Ok(()), Err)
 }
 
-fn lacking(missing: &[&(&str, &str)]) -> Option<GuestError> {
+fn missing_tools_error(missing: &[&(&str, &str)]) -> Option<GuestError> {
     let names: Vec<&str> = missing.iter().map(|(program, _)| *program).collect();
     let packages: Vec<&str> = missing.iter().map(|(_, package)| *package).collect();
     let verb = if names.len() == 1 { "is" } else { "are" };
@@ -161,10 +161,10 @@ fn build(root: &Path, work: &Path, to: &Path) -> Result<(), GuestError> {
         command
     };
     let all_else_off = format!("KCONFIG_ALLCONFIG={}", absolute(config)?.display());
-    packages::checked("configuring the kernel", &mut make(&["allnoconfig", &all_else_off]), "make")?;
+    packages::checked_output("configuring the kernel", &mut make(&["allnoconfig", &all_else_off]), "make")?;
     let made = out.join(".config");
     let made_of = fs::read_to_string(&made).map_err(GuestError::file("read", &made))?;
-    let dropped = dropped(CONFIG, &made_of);
+    let dropped = dropped_settings(CONFIG, &made_of);
     if !dropped.is_empty() {
         return Err(GuestError::Malformed {
             path: made,
@@ -178,7 +178,7 @@ fn build(root: &Path, work: &Path, to: &Path) -> Result<(), GuestError> {
     compile(make(&[&format!("-j{jobs}"), "linux"]), &work.join("build.log"))?;
     let mut strip = Command::new("strip");
     strip.arg("-o").arg(to).arg(out.join("linux"));
-    packages::checked("stripping the kernel", &mut strip, "binutils").map(drop)
+    packages::checked_output("stripping the kernel", &mut strip, "binutils").map(drop)
 }
 
 /// Runs a build and prints its progress. Its output goes to the file `log`, which remains if it fails.
@@ -211,7 +211,7 @@ fn compile(mut command: Command, log: &Path) -> Result<(), GuestError> {
     let errors = fs::read_to_string(log).unwrap_or_default();
     Err(GuestError::Chore {
         what: format!("building the User-Mode Linux kernel ({} has all of it)", log.display()),
-        said: format!("{status}\n{}", end_of(&errors, 12)),
+        said: format!("{status}\n{}", last_lines(&errors, 12)),
     })
 }
 
@@ -235,7 +235,7 @@ fn without(text: &str, word: &str) -> String {
 }
 
 /// Returns the settings that the configuration has dropped because they depend on others.
-fn dropped<'a>(wanted: &'a str, made: &str) -> Vec<&'a str> {
+fn dropped_settings<'a>(wanted: &'a str, made: &str) -> Vec<&'a str> {
     wanted
         .lines()
         .filter(|line| line.starts_with("CONFIG_") && !made.lines().any(|made| made == *line))
@@ -270,10 +270,10 @@ mod tests {
     fn a_setting_that_is_not_taken_is_named() {
         let wanted = "# why\nCONFIG_A=y\nCONFIG_B=y\nCONFIG_C=4660\n";
         assert_eq!(
-            dropped(wanted, "CONFIG_A=y\n# CONFIG_B is not set\nCONFIG_C=46600\n"),
+            dropped_settings(wanted, "CONFIG_A=y\n# CONFIG_B is not set\nCONFIG_C=46600\n"),
             ["CONFIG_B=y", "CONFIG_C=4660"]
         );
-        assert!(dropped(wanted, wanted).is_empty());
+        assert!(dropped_settings(wanted, wanted).is_empty());
     }
 
     #[test]
@@ -293,8 +293,8 @@ mod tests {
 
     #[test]
     fn missing_tools_are_named_with_their_packages() {
-        assert!(lacking(&[]).is_none());
-        let error = lacking(&[&TOOLS[0], &TOOLS[3]]).unwrap().to_string();
+        assert!(missing_tools_error(&[]).is_none());
+        let error = missing_tools_error(&[&TOOLS[0], &TOOLS[3]]).unwrap().to_string();
         assert!(
             error.contains("bc, gcc are missing") && error.contains("apt-get install bc gcc libc6-dev"),
             "{error}"

@@ -11,14 +11,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use fencelab_guest::frame::{self, End, Frame, Start};
+use fencelab_guest::frame::{self, AgentFrame, ProcessExit, StartRequest};
 use fencelab_process::{GroupId, Signal};
 
 /// The line to the host, shared by the threads that write to it.
-type Line = Arc<Mutex<File>>;
+type HostLine = Arc<Mutex<File>>;
 
 /// A process that the agent has started.
-struct Running {
+struct RunningProcess {
     group: GroupId,
     /// The channel to the thread that feeds standard input, so that a process that does not read it blocks no
     /// other.
@@ -28,35 +28,35 @@ struct Running {
 fn main() -> io::Result<()> {
     let path = std::env::args().nth(1).expect("the line's device is the only argument");
     let mut reading = open(&path)?;
-    let line: Line = Arc::new(Mutex::new(reading.try_clone()?));
-    say(&line, 0, &Frame::Ready(frame::VERSION));
-    let running: Arc<Mutex<HashMap<u32, Running>>> = Arc::default();
+    let line: HostLine = Arc::new(Mutex::new(reading.try_clone()?));
+    send_frame(&line, 0, &AgentFrame::Ready(frame::VERSION));
+    let running: Arc<Mutex<HashMap<u32, RunningProcess>>> = Arc::default();
     while let Some((number, frame)) = frame::read(&mut reading)? {
         let mut table = running.lock().unwrap_or_else(PoisonError::into_inner);
         match frame {
-            Frame::Start(start) => match spawn(&start) {
+            AgentFrame::Start(start) => match spawn(&start) {
                 Ok(child) => {
                     let (input, bytes) = mpsc::channel();
                     let group = GroupId::from_leader(child.id());
-                    table.insert(number, Running { group, input: Some(input) });
+                    table.insert(number, RunningProcess { group, input: Some(input) });
                     let line = Arc::clone(&line);
                     let running = Arc::clone(&running);
                     thread::spawn(move || attend(child, bytes, &line, number, &running));
                 }
-                Err(error) => say(&line, number, &Frame::Refused(error.to_string())),
+                Err(error) => send_frame(&line, number, &AgentFrame::Refused(error.to_string())),
             },
             // A frame may still arrive for a process that has just ended, and is ignored.
-            Frame::Input(bytes) => {
-                if let Some(Running { input: Some(input), .. }) = table.get(&number) {
+            AgentFrame::Input(bytes) => {
+                if let Some(RunningProcess { input: Some(input), .. }) = table.get(&number) {
                     let _ = input.send(bytes);
                 }
             }
-            Frame::InputEnd => {
+            AgentFrame::InputEnd => {
                 if let Some(process) = table.get_mut(&number) {
                     process.input = None;
                 }
             }
-            Frame::Signal(signal) => {
+            AgentFrame::Signal(signal) => {
                 if let (Some(process), Ok(signal)) = (table.get(&number), Signal::try_from(signal)) {
                     let _ = process.group.signal(signal);
                 }
@@ -78,7 +78,7 @@ fn open(path: &str) -> io::Result<File> {
     }
 }
 
-fn spawn(start: &Start) -> io::Result<Child> {
+fn spawn(start: &StartRequest) -> io::Result<Child> {
     let (program, arguments) =
         start.argv.split_first().ok_or_else(|| io::Error::other("a command needs a program"))?;
     Command::new(program)
@@ -94,9 +94,9 @@ fn spawn(start: &Start) -> io::Result<Child> {
 fn attend(
     mut child: Child,
     input: mpsc::Receiver<Vec<u8>>,
-    line: &Line,
+    line: &HostLine,
     number: u32,
-    running: &Mutex<HashMap<u32, Running>>,
+    running: &Mutex<HashMap<u32, RunningProcess>>,
 ) {
     let stdin = child.stdin.take();
     let stdout = child.stdout.take();
@@ -104,15 +104,15 @@ fn attend(
     // The thread ends with the process at the latest, when its write fails or its channel closes.
     thread::spawn(move || stdin.map(|stdin| feed(stdin, &input)));
     thread::scope(|scope| {
-        scope.spawn(|| stdout.map(|out| forward(out, line, number, Frame::Output)));
-        scope.spawn(|| stderr.map(|errors| forward(errors, line, number, Frame::Errors)));
+        scope.spawn(|| stdout.map(|out| forward(out, line, number, AgentFrame::Output)));
+        scope.spawn(|| stderr.map(|errors| forward(errors, line, number, AgentFrame::Errors)));
     });
     let end = match child.wait() {
-        Ok(status) => Frame::Ended(End { code: status.code(), signal: status.signal() }),
-        Err(error) => Frame::Refused(error.to_string()),
+        Ok(status) => AgentFrame::Ended(ProcessExit { code: status.code(), signal: status.signal() }),
+        Err(error) => AgentFrame::Refused(error.to_string()),
     };
     running.lock().unwrap_or_else(PoisonError::into_inner).remove(&number);
-    say(line, number, &end);
+    send_frame(line, number, &end);
 }
 
 fn feed(mut stdin: ChildStdin, input: &mpsc::Receiver<Vec<u8>>) {
@@ -123,15 +123,15 @@ fn feed(mut stdin: ChildStdin, input: &mpsc::Receiver<Vec<u8>>) {
     }
 }
 
-fn forward(mut from: impl Read, line: &Line, number: u32, kind: fn(Vec<u8>) -> Frame) {
+fn forward(mut from: impl Read, line: &HostLine, number: u32, kind: fn(Vec<u8>) -> AgentFrame) {
     let mut bytes = vec![0; frame::MAX_PAYLOAD];
     while let Ok(length @ 1..) = from.read(&mut bytes) {
-        say(line, number, &kind(bytes[..length].to_vec()));
+        send_frame(line, number, &kind(bytes[..length].to_vec()));
     }
 }
 
 /// Sends a frame to the host. Errors are ignored, because the thread that reads the line notices a lost host
 /// and ends the guest.
-fn say(line: &Line, number: u32, frame: &Frame) {
+fn send_frame(line: &HostLine, number: u32, frame: &AgentFrame) {
     let _ = frame::write(&mut *line.lock().unwrap_or_else(PoisonError::into_inner), number, frame);
 }

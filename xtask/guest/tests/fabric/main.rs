@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use fencelab_guest::{GuestError, Kernel, Lab, Options, Process, Ran};
+use fencelab_guest::{GuestError, GuestOutput, Kernel, Lab, Options, Process};
 use nix::sys::signal::Signal;
 
 /// How long a test waits for something that must happen.
@@ -19,7 +19,7 @@ const HANG_LIMIT: Duration = Duration::from_secs(120);
 const RPING: &str = "until rping -c -a 10.77.0.1 -C 10 -v; do usleep 50000; done";
 
 /// One step of the test of a pair of guests.
-type Step = fn(&Lab, &Path);
+type TestStep = fn(&Lab, &Path);
 
 #[test]
 fn a_pair_does_what_it_promises() {
@@ -60,7 +60,7 @@ fn keeps_its_promises(kernel: Kernel) {
     let options = Options { kernel, seed: 7, ..Options::default() };
     let lab = Lab::boot(2, options).unwrap_or_else(|error| panic!("{error}"));
     eprintln!("boot: {:.1} s", started.elapsed().as_secs_f32());
-    let steps: &[(&str, Step)] = &[
+    let steps: &[(&str, TestStep)] = &[
         ("commands", commands_come_back_with_output_and_code),
         ("devices", both_devices_are_active),
         ("capture", perftest_measures_and_the_capture_shows_roce),
@@ -78,7 +78,7 @@ fn keeps_its_promises(kernel: Kernel) {
     }
 }
 
-fn run(lab: &Lab, node: usize, argv: &[&str]) -> Ran {
+fn run(lab: &Lab, node: usize, argv: &[&str]) -> GuestOutput {
     lab.node(node).run(argv.iter().copied()).unwrap_or_else(|error| panic!("{error}"))
 }
 
@@ -110,7 +110,7 @@ fn commands_come_back_with_output_and_code(lab: &Lab, _: &Path) {
     let ran = run(lab, 1, &["sh", "-c", "echo out; echo err >&2; exit 3"]);
     assert_eq!(
         ran,
-        Ran { code: Some(3), signal: None, stdout: b"out\n".to_vec(), stderr: b"err\n".to_vec() }
+        GuestOutput { code: Some(3), signal: None, stdout: b"out\n".to_vec(), stderr: b"err\n".to_vec() }
     );
     // Any bytes, more than one frame of them, in both directions.
     let bytes: Vec<u8> = (0..200_000u32).map(|number| (number.wrapping_mul(number) / 7) as u8).collect();
@@ -212,7 +212,7 @@ fn a_cut_cable_is_silent_until_it_is_mended(lab: &Lab, _: &Path) {
     assert!(lab.switch().counts(2).cut > 0);
     // The host still reaches it.
     succeeds(lab, 2, &["true"]);
-    lab.switch().mend(2);
+    lab.switch().reconnect(2);
     succeeds(lab, 1, &["sh", "-c", "until ping -c 1 -W 1 10.77.0.2; do :; done"]);
 }
 
