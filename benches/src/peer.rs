@@ -7,14 +7,14 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use fencelab_peers::Emulator;
+use fencelab_peers::EmulatorProcess;
 use fencelab_wire::ipmi::asf::AsfMessage;
 
 /// Starts `fencelab emulate` with `count` BMCs without delays, each on a port of its own.
 ///
 /// # Errors
 /// The program is not built.
-pub fn emulate(count: usize) -> Result<Emulator> {
+pub fn emulate(count: usize) -> Result<EmulatorProcess> {
     emulate_folders(&["bmc"], count)
 }
 
@@ -22,18 +22,18 @@ pub fn emulate(count: usize) -> Result<Emulator> {
 ///
 /// # Errors
 /// The program is not built.
-pub fn emulate_corpus(id: &str, faces: usize) -> Result<Emulator> {
+pub fn emulate_corpus(id: &str, faces: usize) -> Result<EmulatorProcess> {
     let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../transcripts/corpus").join(id);
     let args =
         [OsString::from("emulate"), corpus.into_os_string(), OsString::from("--port"), OsString::from("0")];
-    Ok(Emulator::start(&program("fencelab")?, args, faces))
+    Ok(EmulatorProcess::start(&program("fencelab")?, args, faces))
 }
 
 /// Starts `fencelab emulate` with `count` consoles without delays, each with a port for telnet and one for SSH.
 ///
 /// # Errors
 /// The program is not built.
-pub fn emulate_consoles(count: usize) -> Result<Emulator> {
+pub fn emulate_consoles(count: usize) -> Result<EmulatorProcess> {
     emulate_faces(&["console"], count, 2)
 }
 
@@ -41,20 +41,20 @@ pub fn emulate_consoles(count: usize) -> Result<Emulator> {
 ///
 /// # Errors
 /// The program is not built.
-pub fn emulate_folders(folders: &[&str], count: usize) -> Result<Emulator> {
+pub fn emulate_folders(folders: &[&str], count: usize) -> Result<EmulatorProcess> {
     emulate_faces(folders, count, 1)
 }
 
-fn emulate_faces(folders: &[&str], count: usize, faces: usize) -> Result<Emulator> {
+fn emulate_faces(folders: &[&str], count: usize, faces: usize) -> Result<EmulatorProcess> {
     let devices =
         folders.iter().map(|folder| Path::new(env!("CARGO_MANIFEST_DIR")).join(folder).into_os_string());
     let options = ["--port", "0", "--count", &count.to_string()].map(OsString::from);
     let args = std::iter::once(OsString::from("emulate")).chain(devices).chain(options);
-    Ok(Emulator::start(&program("fencelab")?, args, count * folders.len() * faces))
+    Ok(EmulatorProcess::start(&program("fencelab")?, args, count * folders.len() * faces))
 }
 
 /// Returns the addresses of all endpoints with this name.
-pub fn faces(emulator: &Emulator, name: &str) -> Vec<SocketAddr> {
+pub fn faces(emulator: &EmulatorProcess, name: &str) -> Vec<SocketAddr> {
     emulator.faces.iter().filter(|face| face.line["face"] == name).map(|face| face.address).collect()
 }
 

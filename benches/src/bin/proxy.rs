@@ -11,7 +11,7 @@ use fencelab_benches::agent::{InstalledAgent, options, status};
 use fencelab_benches::load::IpmiLoadClient;
 use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, USER, median, peer};
-use fencelab_peers::{IpmiSim, Power, Setup};
+use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource};
 use fencelab_recorder::{DeviceLink, RecordingProxy, RedactingWriter, link};
 use fencelab_transcript::{DeviceIdentity, TranscriptHeader};
 use fencelab_wire::ipmi::client::Interface;
@@ -36,9 +36,9 @@ type BlockTimes = [Vec<f64>; 3];
 
 fn main() -> Result<()> {
     let arguments = ProxyArgs::parse();
-    let start = |power| IpmiSim::start(Setup { power, ..Setup::default() });
-    let script = start(Power::Script);
-    let fixed = start(Power::Fixed);
+    let start = |power| IpmiSim::start(IpmiSimSetup { power, ..IpmiSimSetup::default() });
+    let script = start(PowerSource::Script);
+    let fixed = start(PowerSource::Fixed);
     let ours = peer::emulate(1)?;
     let mut table =
         ResultTable::new("proxy", ["what", "direct", "bare relay", "recording proxy", "ratio", "target"]);

@@ -9,7 +9,7 @@ use clap::Parser;
 use fencelab_benches::table::ResultTable;
 use fencelab_benches::web::{HttpsLoadClient, gets};
 use fencelab_benches::{median, peer};
-use fencelab_peers::Server;
+use fencelab_peers::ServerProcess;
 use serde_json::Value;
 
 /// GETs of one system a second, over HTTPS.
@@ -38,7 +38,7 @@ fn main() -> Result<()> {
     let options = RedfishArgs::parse();
     let time = Duration::from_secs_f64(options.seconds);
     let ours = peer::emulate_corpus("generic/redfish", 1)?;
-    let sushy = Server::start(
+    let sushy = ServerProcess::start(
         &options.sushy,
         "--fake -i 127.0.0.1 -p {port} --ssl-certificate cert.pem --ssl-key key.pem",
     );
@@ -46,7 +46,8 @@ fn main() -> Result<()> {
     let target = system(ours.address())?;
     std::fs::write(files.path().join("system"), HttpsLoadClient::new(ours.address())?.get(&target)?.body)?;
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/src/static_server.py");
-    let plain = Server::start("python3".as_ref(), &format!("{script} {{port}} {}", files.path().display()));
+    let plain =
+        ServerProcess::start("python3".as_ref(), &format!("{script} {{port}} {}", files.path().display()));
     let peers = [
         ("sushy-emulator", sushy.address, system(sushy.address)?, 50.0),
         ("http.server", plain.address, "/system".to_owned(), 10.0),
@@ -76,10 +77,10 @@ fn overheads(options: &RedfishArgs, service: SocketAddr) -> Result<()> {
     let mitmproxy = format!(
         "--mode reverse:https://{service} --listen-host 127.0.0.1 -p {{port}} -k -q -w flows --set confdir=."
     );
-    let mitmproxy = Server::start(&options.mitmdump, &mitmproxy);
+    let mitmproxy = ServerProcess::start(&options.mitmdump, &mitmproxy);
     let recorder =
         format!("record --link redfish --device {service} --listen 127.0.0.1:{{port}} -o tape.jsonl");
-    let recorder = Server::start(&peer::program("fencelab")?, &recorder);
+    let recorder = ServerProcess::start(&peer::program("fencelab")?, &recorder);
     let arms = [(service, 0), (service, 100), (mitmproxy.address, 0), (recorder.address, 0)];
     let target = system(service)?;
     let mut times = arms.map(|_| Vec::new());

@@ -9,7 +9,7 @@ use fencelab_benches::load::{self, SessionRate};
 use fencelab_benches::peer;
 use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, USER, median};
-use fencelab_peers::{IpmiSim, Power, Setup};
+use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource};
 use fencelab_wire::ipmi::client::Interface;
 
 /// Whole lanplus sessions a second (open, RAKP, set privilege, chassis control, chassis status, close).
@@ -43,9 +43,9 @@ const CLIENTS: [u64; 2] = [1, 8];
 fn main() -> Result<()> {
     let options = SessionsArgs::parse();
     let time = Duration::from_secs_f64(options.seconds);
-    let start = |power| IpmiSim::start(Setup { power, ..Setup::default() });
-    let script = start(Power::Script);
-    let fixed = start(Power::Fixed);
+    let start = |power| IpmiSim::start(IpmiSimSetup { power, ..IpmiSimSetup::default() });
+    let script = start(PowerSource::Script);
+    let fixed = start(PowerSource::Fixed);
     let ours = peer::emulate(1)?;
     let arm = |name, address, login, suite, change| MeasuredServer {
         name,

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use fencelab_peers::{IpmiSim, Power, Setup};
+use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource};
 
 use crate::process::{ServingProgram, all_output, fencelab, run, succeed};
 use crate::support::programs::{LONG_TIMEOUTS, script};
@@ -25,7 +25,7 @@ fn record(sim: &IpmiSim, tape: &Path, words: &[&str]) {
 #[test]
 fn a_recorded_bmc_becomes_a_device_that_ipmitool_and_the_agent_switch() {
     let folder = tempfile::tempdir().unwrap();
-    let sim = IpmiSim::start(Setup { power: Power::Script, ..Setup::default() });
+    let sim = IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, ..IpmiSimSetup::default() });
     let mut tapes = Vec::new();
     // The names sort in another order than the times of the recordings.
     for (name, words) in [

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use fencelab_peers::{IpmiSim, Power, Setup};
+use fencelab_peers::{IpmiSim, IpmiSimSetup, PowerSource};
 use nix::sys::signal::Signal;
 
 use crate::process::{ServingProgram, all_output, fencelab, run, succeed};
@@ -40,7 +40,7 @@ fn record(sim: &IpmiSim, tape: &Path) -> Command {
 fn an_agent_is_recorded_and_its_recording_satisfies_it_when_the_bmc_is_gone() {
     let folder = tempfile::tempdir().unwrap();
     let tape = folder.path().join("off.jsonl");
-    let sim = IpmiSim::start(Setup { power: Power::Script, ..Setup::default() });
+    let sim = IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, ..IpmiSimSetup::default() });
     let real = script(folder.path(), IpmiSim::LOGIN.1);
     let words = agent(IpmiSim::LOGIN.0, "off", &real);
     succeed(record(&sim, &tape).arg("--").args(&words));
@@ -58,7 +58,7 @@ fn an_agent_is_recorded_and_its_recording_satisfies_it_when_the_bmc_is_gone() {
     assert!(shown.contains("Chassis Control: power down") && shown.contains("[power is off]"), "{shown}");
 
     // An existing transcript is not overwritten.
-    let sim = IpmiSim::start(Setup::default());
+    let sim = IpmiSim::start(IpmiSimSetup::default());
     let again = run(record(&sim, &tape).arg("--").args(&words));
     assert_eq!(again.status.code(), Some(4), "{}", all_output(&again));
     assert_eq!(std::fs::read_to_string(&tape).unwrap(), text);
@@ -85,7 +85,7 @@ fn an_agent_is_recorded_and_its_recording_satisfies_it_when_the_bmc_is_gone() {
 fn ipmitool_is_recorded_while_the_proxy_serves_and_replayed() {
     let folder = tempfile::tempdir().unwrap();
     let tape = folder.path().join("status.jsonl");
-    let sim = IpmiSim::start(Setup { power: Power::Script, ..Setup::default() });
+    let sim = IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, ..IpmiSimSetup::default() });
     let ipmitool = |face: &serde_json::Value, user: &str, password: &str| {
         let mut command = Command::new("ipmitool");
         command.args(["-I", "lanplus", "-C", "3", "-N", "120", "-H", face["address"].as_str().unwrap()]);
@@ -108,7 +108,7 @@ fn ipmitool_is_recorded_while_the_proxy_serves_and_replayed() {
 fn a_device_folder_made_of_a_recording_satisfies_the_same_agent() {
     let folder = tempfile::tempdir().unwrap();
     let tape = folder.path().join("off.jsonl");
-    let sim = IpmiSim::start(Setup { power: Power::Script, ..Setup::default() });
+    let sim = IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, ..IpmiSimSetup::default() });
     let real = script(folder.path(), IpmiSim::LOGIN.1);
     succeed(record(&sim, &tape).arg("--").args(agent(IpmiSim::LOGIN.0, "off", &real)));
     drop(sim);

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use fencelab_peers::{Emulator, run};
+use fencelab_peers::{EmulatorProcess, run};
 
 use crate::support::pdu::PASSWORD;
 use crate::support::programs::{LONG_TIMEOUTS, our_agent};
@@ -21,7 +21,7 @@ fn ours_checks_who_the_device_is() {
     let ca = folder.path().join("ca.pem");
     let fencelab = Path::new(env!("CARGO_BIN_EXE_fencelab"));
     let args = ["emulate", "generic/redfish", "--ca", ca.to_str().unwrap()];
-    let emulator = Emulator::start_with(fencelab, args, 1, &[("FENCELAB_PASSWORD", PASSWORD)]);
+    let emulator = EmulatorProcess::start_with(fencelab, args, 1, &[("FENCELAB_PASSWORD", PASSWORD)]);
     let port = emulator.address().port();
     let status = |host: &str, trusted: &Path| {
         let mut command = Command::new(&program);

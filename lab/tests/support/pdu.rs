@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use fencelab_peers::Emulator;
+use fencelab_peers::EmulatorProcess;
 
 use crate::support::control;
 
@@ -12,7 +12,7 @@ pub(crate) const PASSWORD: &str = "pdu-passphrase";
 
 /// A running emulator with one device of the corpus.
 pub(crate) struct EmulatedPdu {
-    emulator: Emulator,
+    emulator: EmulatorProcess,
 }
 
 impl EmulatedPdu {
@@ -20,7 +20,7 @@ impl EmulatedPdu {
     pub(crate) fn start(id: &str) -> Self {
         let args = ["emulate", id, "--port", "0", "--control", "127.0.0.1:0"];
         let program = Path::new(env!("CARGO_BIN_EXE_fencelab"));
-        let emulator = Emulator::start_with(program, args, 1, &[("FENCELAB_PASSWORD", PASSWORD)]);
+        let emulator = EmulatorProcess::start_with(program, args, 1, &[("FENCELAB_PASSWORD", PASSWORD)]);
         Self { emulator }
     }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
 
-use fencelab_peers::{Emulator, run};
+use fencelab_peers::{EmulatorProcess, run};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
@@ -119,8 +119,8 @@ pub(crate) fn crash(mut run: Child) {
     run.wait().unwrap();
 }
 
-pub(crate) fn emulate(line: &str, endpoints: usize) -> Emulator {
-    Emulator::start_with(
+pub(crate) fn emulate(line: &str, endpoints: usize) -> EmulatorProcess {
+    EmulatorProcess::start_with(
         Path::new(FENCELAB),
         format!("emulate --control 0 {line}").split(' '),
         endpoints,
@@ -128,12 +128,12 @@ pub(crate) fn emulate(line: &str, endpoints: usize) -> Emulator {
     )
 }
 
-pub(crate) fn get(emulator: &Emulator, path: &str) -> Value {
+pub(crate) fn get(emulator: &EmulatorProcess, path: &str) -> Value {
     control::ask(emulator, "GET", path, "")
 }
 
 /// Returns what the plugs of the first device have done.
-pub(crate) fn moves(emulator: &Emulator) -> Vec<String> {
+pub(crate) fn moves(emulator: &EmulatorProcess) -> Vec<String> {
     let words = |change: &Value| format!("{} {}", change["plug"], change["power"]).replace('"', "");
     get(emulator, "/devices/0/timeline")["changes"].as_array().unwrap().iter().map(words).collect()
 }
@@ -149,7 +149,7 @@ pub(crate) fn unused_address() -> String {
 /// An emulated lab: a PDU and a BMC that power one node, and a folder with their lab file.
 pub(crate) struct TestRack {
     /// The PDU, and the BMC with its two endpoints.
-    pub(crate) devices: Emulator,
+    pub(crate) devices: EmulatorProcess,
     /// The relay between the lab and the PDU.
     pub(crate) wire: HoldingRelay,
     pub(crate) beats: String,

@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::process::Command;
 
-use fencelab_peers::{Ran, run};
+use fencelab_peers::{ProgramOutput, run};
 
 use crate::support::pdu::{EmulatedPdu, PASSWORD};
 use crate::support::programs::LONG_TIMEOUTS;
 
-pub(crate) fn agent(program: &Path, service: &EmulatedPdu, action: &str) -> Ran {
+pub(crate) fn agent(program: &Path, service: &EmulatedPdu, action: &str) -> ProgramOutput {
     let host = service.host();
     let port = service.port();
     run(Command::new(program).args(LONG_TIMEOUTS).args([

@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use crate::common::{assert_clean, credential, header, ipmi};
-use fencelab_peers::{HANG_LIMIT, IpmiSim, Power, Setup};
+use fencelab_peers::{HANG_LIMIT, IpmiSim, IpmiSimSetup, PowerSource};
 use fencelab_recorder::{RecordingProxy, RedactingWriter, run};
 use fencelab_transcript::{EventKind, MessageBody, Side, Transcript};
 use serde_json::Value;
@@ -19,7 +19,11 @@ struct IpmiRecording {
 
 impl IpmiRecording {
     fn start() -> Self {
-        let sim = IpmiSim::start(Setup { power: Power::Script, password: PASSWORD, ..Setup::default() });
+        let sim = IpmiSim::start(IpmiSimSetup {
+            power: PowerSource::Script,
+            password: PASSWORD,
+            ..IpmiSimSetup::default()
+        });
         std::fs::write(sim.path("password"), PASSWORD).unwrap();
         let link = ipmi(&[credential(USER, PASSWORD)]);
         let tape =

@@ -10,22 +10,22 @@ use serde_json::Value;
 
 /// A running `fencelab emulate`, or another verb that serves. Dropping it kills the process.
 #[derive(Debug)]
-pub struct Emulator {
+pub struct EmulatorProcess {
     /// Its endpoints, in the order in which it announced them.
-    pub faces: Vec<Ready>,
+    pub faces: Vec<ReadyLine>,
     child: Child,
 }
 
 /// The line with which an endpoint announces that it is ready.
 #[derive(Clone, Debug)]
-pub struct Ready {
+pub struct ReadyLine {
     /// The address of the endpoint.
     pub address: SocketAddr,
     /// The whole line.
     pub line: Value,
 }
 
-impl Emulator {
+impl EmulatorProcess {
     /// Starts `program` with `args`, and waits until it has announced `faces` endpoints.
     ///
     /// # Panics
@@ -34,10 +34,10 @@ impl Emulator {
         Self::start_with(program, args, faces, &[])
     }
 
-    /// Like [`Emulator::start`], with additional environment variables.
+    /// Like [`EmulatorProcess::start`], with additional environment variables.
     ///
     /// # Panics
-    /// As [`Emulator::start`].
+    /// As [`EmulatorProcess::start`].
     pub fn start_with<S: AsRef<OsStr>>(
         program: &Path,
         args: impl IntoIterator<Item = S>,
@@ -58,7 +58,7 @@ impl Emulator {
         let faces = BufReader::new(output)
             .lines()
             .take(faces)
-            .map(|line| Ready::parse(&line.expect("it prints text")))
+            .map(|line| ReadyLine::parse(&line.expect("it prints text")))
             .collect();
         Self { faces, child }
     }
@@ -79,7 +79,7 @@ impl Emulator {
     }
 }
 
-impl Ready {
+impl ReadyLine {
     fn parse(line: &str) -> Self {
         let value: Value =
             serde_json::from_str(line).unwrap_or_else(|error| panic!("it is not ready: {error}: {line:?}"));
@@ -90,7 +90,7 @@ impl Ready {
     }
 }
 
-impl Drop for Emulator {
+impl Drop for EmulatorProcess {
     fn drop(&mut self) {
         // The process may have ended already.
         let _ = self.child.kill();

@@ -12,7 +12,7 @@ use crate::HANG_LIMIT;
 
 /// The way in which `ipmi_sim` keeps the power state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Power {
+pub enum PowerSource {
     /// It reports one state and refuses to change it.
     #[default]
     Fixed,
@@ -23,18 +23,18 @@ pub enum Power {
 
 /// The settings of `ipmi_sim`, apart from its users, which are always the same.
 #[derive(Clone, Copy, Debug)]
-pub struct Setup<'a> {
+pub struct IpmiSimSetup<'a> {
     /// How the power state is kept.
-    pub power: Power,
+    pub power: PowerSource,
     /// One more line of the LAN section, such as a key.
     pub lan: &'a str,
     /// The password of the administrator `admin`, and of `guest`.
     pub password: &'a str,
 }
 
-impl Default for Setup<'_> {
+impl Default for IpmiSimSetup<'_> {
     fn default() -> Self {
-        Self { power: Power::default(), lan: "", password: IpmiSim::LOGIN.1 }
+        Self { power: PowerSource::default(), lan: "", password: IpmiSim::LOGIN.1 }
     }
 }
 
@@ -74,7 +74,7 @@ impl IpmiSim {
     /// # Panics
     /// When it is not installed or stays silent.
     #[must_use]
-    pub fn start(setup: Setup<'_>) -> Self {
+    pub fn start(setup: IpmiSimSetup<'_>) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
         // It cannot let the kernel choose a port, so it gets one that was free a moment ago.
         let address = UdpSocket::bind("127.0.0.1:0")
@@ -83,7 +83,7 @@ impl IpmiSim {
         let path = |name: &str| folder.path().join(name);
         fs::write(path("lan.conf"), configuration(address, setup, &path("chassis.sh"), &path("power")))
             .expect("lan.conf is written");
-        let node = if setup.power == Power::Script { NODE } else { "" };
+        let node = if setup.power == PowerSource::Script { NODE } else { "" };
         fs::write(path("cmds.emu"), format!("{COMMANDS}{node}")).expect("cmds.emu is written");
         for power in ["power", "power.node"] {
             fs::write(path(power), "1\n").expect("the power state is written");
@@ -161,14 +161,14 @@ impl Drop for IpmiSim {
     }
 }
 
-fn configuration(address: SocketAddr, setup: Setup<'_>, script: &Path, state: &Path) -> String {
+fn configuration(address: SocketAddr, setup: IpmiSimSetup<'_>, script: &Path, state: &Path) -> String {
     let mut text = String::from("name \"bmc1\"\nset_working_mc 0x20\n  startlan 1\n");
     text += &format!("    addr {} {}\n    priv_limit admin\n", address.ip(), address.port());
     for level in ["callback", "user", "operator", "admin"] {
         text += &format!("    allowed_auths_{level} none md2 md5 straight\n");
     }
     text += &format!("    guid a123456789abcdefa123456789abcdef\n    {}\n  endlan\n", setup.lan);
-    if setup.power == Power::Script {
+    if setup.power == PowerSource::Script {
         text += &format!("  chassis_control \"sh {} {}\"\n", script.display(), state.display());
     }
     let users = [
@@ -183,7 +183,7 @@ fn configuration(address: SocketAddr, setup: Setup<'_>, script: &Path, state: &P
             "  user {number} {enabled} \"{name}\" \"{password}\" {privilege} 10 none md2 md5 straight\n"
         );
     }
-    if setup.power == Power::Script {
+    if setup.power == PowerSource::Script {
         let script = script.display();
         let state = state.display();
         text +=

@@ -18,13 +18,13 @@ pub mod terminal;
 
 use std::time::Duration;
 
-pub use emulator::{Emulator, Ready};
+pub use emulator::{EmulatorProcess, ReadyLine};
 pub use fakenos::FakeNos;
-pub use ipmi_sim::{IpmiSim, Power, Setup};
+pub use ipmi_sim::{IpmiSim, IpmiSimSetup, PowerSource};
 pub use own_process::in_own_process;
-pub use ran::{Ran, run};
+pub use ran::{ProgramOutput, run};
 pub use ser2net::Ser2net;
-pub use server::Server;
+pub use server::ServerProcess;
 pub use snmpd::{SnmpUser, Snmpd, SnmpdSetup};
 pub use snmpsim::Snmpsim;
 pub use sshd::Sshd;

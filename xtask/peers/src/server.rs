@@ -11,14 +11,14 @@ use crate::HANG_LIMIT;
 
 /// A running TCP server. Dropping it kills the process.
 #[derive(Debug)]
-pub struct Server {
+pub struct ServerProcess {
     /// Where it listens on loopback.
     pub address: SocketAddr,
     child: Child,
     _folder: TempDir,
 }
 
-impl Server {
+impl ServerProcess {
     /// Starts `program`, and waits until it listens. `{port}` in its arguments stands for the port, and its folder has `cert.pem` and
     /// `key.pem`.
     ///
@@ -58,7 +58,7 @@ impl Server {
     }
 }
 
-impl Drop for Server {
+impl Drop for ServerProcess {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();

@@ -8,7 +8,7 @@ use clap::Parser;
 use fencelab_benches::table::ResultTable;
 use fencelab_benches::{PASSWORD, median, peer, snmp};
 use fencelab_blackbox::{RecorderLayer, VARIABLE};
-use fencelab_peers::Emulator;
+use fencelab_peers::EmulatorProcess;
 use tracing_flight_recorder::{FlightRecorder, FlightRecorderLayer};
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::{Layer, Registry};
@@ -63,14 +63,14 @@ fn main() -> Result<()> {
     let program = peer::program("fencelab")?;
     let object = "1.3.6.1.2.1.1.5.0".parse()?;
     let [on, off] = ["", "off"].map(|value| {
-        Emulator::start_with(
+        EmulatorProcess::start_with(
             &program,
             ["emulate", concat!(env!("CARGO_MANIFEST_DIR"), "/../pdu")],
             1,
             &[(VARIABLE, value)],
         )
     });
-    let rate = |emulator: &Emulator| {
+    let rate = |emulator: &EmulatorProcess| {
         snmp::gets(emulator.address(), PASSWORD, &object, 16, Duration::from_millis(100))
     };
     let loss = 100.0 - 100.0 * median((0..101).map(|_| Ok(rate(&on)? / rate(&off)?)).collect::<Result<_>>()?);

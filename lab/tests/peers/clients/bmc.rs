@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use fencelab_peers::Emulator;
+use fencelab_peers::EmulatorProcess;
 use serde_json::Value;
 
 use crate::support::control;
@@ -10,7 +10,7 @@ use crate::support::control;
 /// An emulated BMC without delays, with users of several privileges. Its true state is read through the
 /// control interface.
 pub(crate) struct EmulatedBmc {
-    pub(crate) emulator: Emulator,
+    pub(crate) emulator: EmulatorProcess,
     _folder: tempfile::TempDir,
 }
 
@@ -49,7 +49,7 @@ impl EmulatedBmc {
         let args = ["emulate", &folder_name, "--port", "0", "--control", "127.0.0.1:0"];
         let program = Path::new(env!("CARGO_BIN_EXE_fencelab"));
         let login = [&[("FENCELAB_USER", LOGIN.0), ("FENCELAB_PASSWORD", LOGIN.1)], more].concat();
-        let emulator = Emulator::start_with(program, args, 1, &login);
+        let emulator = EmulatorProcess::start_with(program, args, 1, &login);
         Self { emulator, _folder: folder }
     }
 

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use fencelab_peers::{Ran, run};
+use fencelab_peers::{ProgramOutput, run};
 
 use super::bmc::{EmulatedBmc, LOGIN};
 use crate::support::programs::LONG_TIMEOUTS;
@@ -17,7 +17,7 @@ const NAMES: &[&str] = &[
     "fence_imm",
 ];
 
-fn agent(name: &str, bmc: &EmulatedBmc, args: &[&str]) -> Ran {
+fn agent(name: &str, bmc: &EmulatedBmc, args: &[&str]) -> ProgramOutput {
     let script = format!("--password-script=printf %s {}", LOGIN.1);
     run(Command::new(format!("/usr/sbin/{name}"))
         .args([

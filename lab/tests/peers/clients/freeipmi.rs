@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use fencelab_peers::{Ran, run};
+use fencelab_peers::{ProgramOutput, run};
 
 use super::bmc::{EmulatedBmc, LOGIN};
 
@@ -17,7 +17,7 @@ const INTERFACES: &[&[&str]] = &[
     &["-D", "LAN", "-W", "authcap"],
 ];
 
-fn freeipmi(program: &str, bmc: &EmulatedBmc, interface: &[&str], args: &[&str]) -> Ran {
+fn freeipmi(program: &str, bmc: &EmulatedBmc, interface: &[&str], args: &[&str]) -> ProgramOutput {
     // FreeIPMI takes a password only from an argument or a configuration file. This one is not a real secret.
     run(Command::new(program)
         .args(["-h", &format!("{}:{}", bmc.host(), bmc.port()), "-u", LOGIN.0, "-p", LOGIN.1, "-l", "ADMIN"])

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use fencelab_peers::{Ran, run};
+use fencelab_peers::{ProgramOutput, run};
 
 use crate::support::pdu::{EmulatedPdu, PASSWORD};
 use crate::support::programs::{LONG_TIMEOUTS, our_agents};
@@ -20,7 +20,7 @@ fn start(folder: &Path, key: &str) -> EmulatedPdu {
 }
 
 /// Runs an agent under a verb of fencelab that fills in the address.
-fn run_under(verb: &mut Command, agent: &[&str], password: &str, action: &str) -> Ran {
+fn run_under(verb: &mut Command, agent: &[&str], password: &str, action: &str) -> ProgramOutput {
     verb.arg("--").args(agent).args(LONG_TIMEOUTS).args([
         "--ip={host}",
         "--ipport={port}",

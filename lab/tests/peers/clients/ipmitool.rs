@@ -2,11 +2,11 @@
 
 use std::process::Command;
 
-use fencelab_peers::{Ran, run};
+use fencelab_peers::{ProgramOutput, run};
 
 use super::bmc::{EmulatedBmc, LOGIN};
 
-pub(crate) fn ipmitool(bmc: &EmulatedBmc, interface: &[&str], args: &[&str]) -> Ran {
+pub(crate) fn ipmitool(bmc: &EmulatedBmc, interface: &[&str], args: &[&str]) -> ProgramOutput {
     run(Command::new("ipmitool")
         .args(["-H", &bmc.host(), "-p", &bmc.port(), "-U", LOGIN.0, "-E", "-N", "120"])
         .args(interface)

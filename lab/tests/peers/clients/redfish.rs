@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use fencelab_peers::{Emulator, run};
+use fencelab_peers::{EmulatorProcess, run};
 use serde_json::json;
 
 use crate::support::pdu::{EmulatedPdu, PASSWORD};
@@ -25,7 +25,7 @@ fn what_is_recorded_replays_with_another_login() {
     let folder = tempfile::tempdir().unwrap();
     let fencelab = Path::new(env!("CARGO_BIN_EXE_fencelab"));
     let args = ["emulate", "openbmc/redfish", "--control", "127.0.0.1:0"];
-    let emulator = Emulator::start_with(fencelab, args, 1, &[("FENCELAB_PASSWORD", SECRET)]);
+    let emulator = EmulatorProcess::start_with(fencelab, args, 1, &[("FENCELAB_PASSWORD", SECRET)]);
     let agent = |program: &Path, password: &str, action: &str| {
         let options = "--ip={host} --ipport={port} --ssl-insecure --username=lab --power-wait=0";
         let mut args = vec!["--".to_owned(), program.display().to_string()];

@@ -4,7 +4,7 @@
 use std::net::{SocketAddr, UdpSocket};
 use std::process::Command;
 
-use fencelab_peers::{HANG_LIMIT, IpmiSim, Setup, run};
+use fencelab_peers::{HANG_LIMIT, IpmiSim, IpmiSimSetup, run};
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::client::{Client, Config, Interface, Progress};
 
@@ -73,7 +73,7 @@ fn run_client(attempt: &LoginAttempt, bmc: SocketAddr) -> (Option<i32>, String) 
 
 #[test]
 fn refusals_read_as_those_of_ipmi_sim() {
-    let real = IpmiSim::start(Setup::default());
+    let real = IpmiSim::start(IpmiSimSetup::default());
     let ours = EmulatedBmc::start();
     for attempt in attempts() {
         let expected = run_client(&attempt, real.address);
@@ -99,7 +99,7 @@ fn a_full_table_reads_as_that_of_ipmi_sim() {
             password: LOGIN.1,
         },
     ];
-    let real = IpmiSim::start(Setup::default());
+    let real = IpmiSim::start(IpmiSimSetup::default());
     let ours = EmulatedBmc::start();
     let _kept_by_real: Vec<UdpSocket> = (0..63).map(|_| held_session(real.address)).collect();
     let _kept_by_ours: Vec<UdpSocket> = (0..4).map(|_| held_session(ours.emulator.address())).collect();

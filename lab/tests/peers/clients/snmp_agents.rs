@@ -4,7 +4,7 @@
 use std::process::Command;
 use std::thread;
 
-use fencelab_peers::{Ran, is_campaign, run};
+use fencelab_peers::{ProgramOutput, is_campaign, run};
 
 use crate::support::pdu::{EmulatedPdu, PASSWORD};
 use crate::support::programs::LONG_TIMEOUTS;
@@ -33,7 +33,7 @@ const fn fabric(agent: &'static str, device: &'static str, plug: &'static str) -
     SnmpAgentTest { reboots: false, ..power(agent, device, plug) }
 }
 
-fn agent(trial: &SnmpAgentTest, pdu: &EmulatedPdu, version: &str, args: &[&str]) -> Ran {
+fn agent(trial: &SnmpAgentTest, pdu: &EmulatedPdu, version: &str, args: &[&str]) -> ProgramOutput {
     let mut command = Command::new(format!("/usr/sbin/{}", trial.agent));
     command.args([
         format!("--ip={}", pdu.host()),

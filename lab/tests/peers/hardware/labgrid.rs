@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use fencelab_peers::{Server, run};
+use fencelab_peers::{ServerProcess, run};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
@@ -19,14 +19,14 @@ fn programs() -> PathBuf {
 
 /// A running coordinator of labgrid with the place `rack1`, which holds the node of a rack.
 struct LabgridCoordinator {
-    server: Server,
+    server: ServerProcess,
     bin: PathBuf,
 }
 
 impl LabgridCoordinator {
     fn start(rack: &TestRack) -> Self {
         let bin = programs();
-        let server = Server::start(&bin.join("labgrid-coordinator"), "-l 127.0.0.1:{port}");
+        let server = ServerProcess::start(&bin.join("labgrid-coordinator"), "-l 127.0.0.1:{port}");
         let coordinator = Self { server, bin };
         coordinator.add(rack);
         coordinator.client("create");

@@ -3,13 +3,13 @@
 use std::path::Path;
 use std::process::Command;
 
-use fencelab_peers::{Emulator, run};
+use fencelab_peers::{EmulatorProcess, run};
 
 use crate::support::programs::LONG_TIMEOUTS;
 use crate::support::rack::{FENCELAB, PASSWORD, PROCESS, TestRack, WorkFolder, emulate, get};
 
 /// Runs one of ClusterLabs' agents, and returns its exit code.
-fn fence(agent: &str, emulator: &Emulator, endpoint: usize, options: &str) -> i32 {
+fn fence(agent: &str, emulator: &EmulatorProcess, endpoint: usize, options: &str) -> i32 {
     let port = emulator.faces[endpoint].address.port();
     let login = if agent == "apc_snmp" { "--community" } else { "--username lab --password" };
     let timeouts = LONG_TIMEOUTS.join(" ");
@@ -72,7 +72,7 @@ fn a_domain_is_found_by_its_name_and_is_on_while_it_has_a_saved_state() {
         ("saved", 0, "off", "managedsave-remove --domain saved".to_owned()),
     ] {
         let words = ["emulate", "generic/bmc", "--power", &format!("system=libvirt:{name}")];
-        let bmc = Emulator::start_with(
+        let bmc = EmulatorProcess::start_with(
             Path::new(FENCELAB),
             words,
             2,

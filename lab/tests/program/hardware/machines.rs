@@ -6,7 +6,7 @@ use std::path::Path;
 
 use fencelab_agents::Invocation;
 use fencelab_link::live::LiveWorld;
-use fencelab_peers::{Emulator, HANG_LIMIT};
+use fencelab_peers::{EmulatorProcess, HANG_LIMIT};
 use serde_json::Value;
 
 use crate::process::request;
@@ -18,7 +18,7 @@ fn a_process_ends_when_the_emulator_is_killed() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let power =
         format!("3=run:bash -c 'cat </dev/tcp/127.0.0.1/{}' | cat", listener.local_addr().unwrap().port());
-    let emulator = Emulator::start(Path::new(FENCELAB), ["emulate", "apc/rpdu", "--power", &power], 1);
+    let emulator = EmulatorProcess::start(Path::new(FENCELAB), ["emulate", "apc/rpdu", "--power", &power], 1);
     let (mut process, _) = listener.accept().unwrap();
     process.set_read_timeout(Some(HANG_LIMIT)).unwrap();
     drop(emulator);
@@ -28,7 +28,7 @@ fn a_process_ends_when_the_emulator_is_killed() {
 }
 
 /// Runs our own agent, and returns its exit code.
-fn fence(bmc: &Emulator, action: &str) -> i32 {
+fn fence(bmc: &EmulatorProcess, action: &str) -> i32 {
     let port = bmc.address().port();
     let stdin = format!(
         "ip=127.0.0.1\nipport={port}\nusername=lab\npassword=fencelab\nlanplus=1\npower_wait=0\naction={action}\n"
@@ -49,7 +49,8 @@ fn off_ends_every_process_that_the_command_has_started() {
         let machine =
             format!("/bin/bash -c 'read -r </dev/tcp/127.0.0.1/{}'", listener.local_addr().unwrap().port());
         let power = format!("system=run:{}", command.replace("MACHINE", &machine));
-        let bmc = Emulator::start(Path::new(FENCELAB), ["emulate", "generic/bmc", "--power", &power], 2);
+        let bmc =
+            EmulatorProcess::start(Path::new(FENCELAB), ["emulate", "generic/bmc", "--power", &power], 2);
         let (mut machine, _) = listener.accept().unwrap();
         assert_eq!([fence(&bmc, "status"), fence(&bmc, "off")], [0, 0], "{command}");
         // The connection has ended by the time that the plug is off.
@@ -71,7 +72,7 @@ fn a_container_is_off_only_if_it_stays_stopped() {
     for (found, status) in [("running", 0), ("restarting", 0), ("paused", 0), ("novel", 0), ("exited", 2)] {
         desk.write("state", &format!("{found}\n"));
         let words = ["emulate", "generic/bmc", "--power", "system=docker:node1"];
-        let bmc = Emulator::start_with(Path::new(FENCELAB), words, 2, &[("PATH", &path)]);
+        let bmc = EmulatorProcess::start_with(Path::new(FENCELAB), words, 2, &[("PATH", &path)]);
         assert_eq!([fence(&bmc, "status"), fence(&bmc, "off")], [status, 0], "{found}");
         assert_eq!(desk.read("state"), "exited\n", "{found}");
     }

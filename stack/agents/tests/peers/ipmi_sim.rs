@@ -7,13 +7,13 @@ use std::{
 };
 
 use fencelab_agents::names;
-use fencelab_peers::{HANG_LIMIT, IpmiSim, Power, SILENCE_LIMIT, Setup};
+use fencelab_peers::{HANG_LIMIT, IpmiSim, IpmiSimSetup, PowerSource, SILENCE_LIMIT};
 
 const USER: &str = IpmiSim::LOGIN.0;
 const PASSWORD: &str = "geheim-und-lang";
 
 fn sim() -> IpmiSim {
-    IpmiSim::start(Setup { power: Power::Script, password: PASSWORD, ..Setup::default() })
+    IpmiSim::start(IpmiSimSetup { power: PowerSource::Script, password: PASSWORD, ..IpmiSimSetup::default() })
 }
 
 /// The way in which an agent gets its options.

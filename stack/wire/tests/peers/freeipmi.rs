@@ -1,6 +1,6 @@
 //! FreeIPMI's programs against our BMC.
 
-use fencelab_peers::{HANG_LIMIT, IpmiSim, SILENCE_LIMIT, Setup};
+use fencelab_peers::{HANG_LIMIT, IpmiSim, IpmiSimSetup, SILENCE_LIMIT};
 use fencelab_wire::Secret;
 
 use crate::ipmi_clients::{ToolOutput, freeipmi, freeipmi_within};
@@ -92,7 +92,7 @@ fn a_bmc_that_needs_the_workaround() {
 #[test]
 fn refusals_as_of_ipmi_sim() {
     let bmc = LoopbackBmc::start(config());
-    let sim = IpmiSim::start(Setup::default());
+    let sim = IpmiSim::start(IpmiSimSetup::default());
     for interface in ["-D LAN_2_0 -I 3 -W opensesspriv", "-D LAN"] {
         for (user, password, level) in [
             ("admin", "wrong", "admin"),

@@ -2,7 +2,7 @@
 
 use crate::ipmi_clients::live::{ExchangeError, UdpClient};
 use crate::support::dialogue::{lanplus, login, status};
-use fencelab_peers::{IpmiSim, Setup};
+use fencelab_peers::{IpmiSim, IpmiSimSetup};
 use fencelab_wire::Secret;
 use fencelab_wire::ipmi::client::{Config, Interface, Refused};
 use fencelab_wire::ipmi::{AuthType, CompletionCode, NetFn, Privilege, Request};
@@ -19,7 +19,7 @@ fn try_session(sim: &IpmiSim, config: Config) -> Result<(), ExchangeError> {
 
 #[test]
 fn every_suite_it_can_do() {
-    let sim = IpmiSim::start(Setup::default());
+    let sim = IpmiSim::start(IpmiSimSetup::default());
     // Its HMAC-MD5 integrity (suites 7, 8, 12) is non-standard: ipmitool and FreeIPMI fail on it, too.
     for suite in [0, 1, 2, 3, 6, 11] {
         assert_eq!(try_session(&sim, login("admin", "secret", lanplus(suite))), Ok(()), "suite {suite}");
@@ -33,7 +33,7 @@ fn every_suite_it_can_do() {
 
 #[test]
 fn the_best_suite_is_found() {
-    let sim = IpmiSim::start(Setup::default());
+    let sim = IpmiSim::start(IpmiSimSetup::default());
     let mut live = UdpClient::new(sim.address, login("admin", "secret", Interface::LanPlus { cipher: None }));
     assert_eq!(live.open(), Ok(()));
     assert_eq!(live.client.cipher_suite(), Some(3));
@@ -42,7 +42,7 @@ fn the_best_suite_is_found() {
 
 #[test]
 fn every_authentication_of_ipmi_1_5() {
-    let sim = IpmiSim::start(Setup::default());
+    let sim = IpmiSim::start(IpmiSimSetup::default());
     for auth in [None, Some(AuthType::Md5), Some(AuthType::Password), Some(AuthType::None)] {
         assert_eq!(try_session(&sim, login("admin", "secret", Interface::Lan { auth })), Ok(()), "{auth:?}");
     }
@@ -51,7 +51,7 @@ fn every_authentication_of_ipmi_1_5() {
 #[test]
 fn a_bmc_key() {
     // It keeps less than 16 bytes of a key, so no client can match a longer one.
-    let sim = IpmiSim::start(Setup { lan: "bmc_key \"fifteenbytekey!\"", ..Setup::default() });
+    let sim = IpmiSim::start(IpmiSimSetup { lan: "bmc_key \"fifteenbytekey!\"", ..IpmiSimSetup::default() });
     let mut config = login("admin", "secret", lanplus(3));
     config.kg = Some(Secret::from("fifteenbytekey!"));
     assert_eq!(try_session(&sim, config.clone()), Ok(()));
@@ -62,7 +62,7 @@ fn a_bmc_key() {
 
 #[test]
 fn refusals() {
-    let sim = IpmiSim::start(Setup::default());
+    let sim = IpmiSim::start(IpmiSimSetup::default());
     let opens = |user: &str, password: &str, interface| {
         UdpClient::new(sim.address, login(user, password, interface)).open().expect_err("a refusal")
     };

@@ -1,7 +1,7 @@
 //! ipmitool against our BMC. It logs in with every method, and prints the same messages for refusals as with
 //! ipmi_sim.
 
-use fencelab_peers::{HANG_LIMIT, IpmiSim, SILENCE_LIMIT, Setup};
+use fencelab_peers::{HANG_LIMIT, IpmiSim, IpmiSimSetup, SILENCE_LIMIT};
 use fencelab_wire::Secret;
 
 use crate::ipmi_clients::{ToolOutput, ipmitool, ipmitool_within};
@@ -92,7 +92,7 @@ fn every_authentication_of_ipmi_1_5() {
 #[test]
 fn refusals_as_of_ipmi_sim() {
     let bmc = LoopbackBmc::start(config());
-    let sim = IpmiSim::start(Setup::default());
+    let sim = IpmiSim::start(IpmiSimSetup::default());
     let logins = [
         ("admin", "wrong", "ADMINISTRATOR"),
         ("nobody", "wrong", "ADMINISTRATOR"),

@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::time::Duration;
 
-use fencelab_peers::{HANG_LIMIT, Ran, SILENCE_LIMIT, SnmpUser, Snmpd, SnmpdSetup, run};
+use fencelab_peers::{HANG_LIMIT, ProgramOutput, SILENCE_LIMIT, SnmpUser, Snmpd, SnmpdSetup, run};
 use fencelab_wire::Secret;
 use fencelab_wire::snmp::manager::AgentRefusal;
 use fencelab_wire::snmp::tap::{SnmpCredential, Tap};
@@ -26,7 +26,7 @@ fn privacies() -> impl Iterator<Item = PrivProtocol> {
 }
 
 /// Runs a tool of net-snmp without retries.
-fn tool_within(timeout: Duration, name: &str, login: &[&str], rest: &[&str]) -> Ran {
+fn tool_within(timeout: Duration, name: &str, login: &[&str], rest: &[&str]) -> ProgramOutput {
     let seconds = timeout.as_secs().to_string();
 
     let fixed = ["-On", "-Oe", "-m", "", "-r0", "-t", &seconds];
@@ -34,7 +34,7 @@ fn tool_within(timeout: Duration, name: &str, login: &[&str], rest: &[&str]) -> 
 }
 
 /// Runs a tool with a timeout that is long enough for a busy machine.
-fn tool(name: &str, login: &[&str], rest: &[&str]) -> Ran {
+fn tool(name: &str, login: &[&str], rest: &[&str]) -> ProgramOutput {
     tool_within(HANG_LIMIT, name, login, rest)
 }
 
