@@ -10,7 +10,7 @@ use fencelab_wire::serial::Line;
 use regex::{Captures, Regex};
 
 use crate::fault::RequestKind;
-use crate::plant::{Power, PowerCommand as Order};
+use crate::plant::{Power, PowerCommand};
 use crate::rule::longest_window;
 use crate::screen::PlugAlias;
 use crate::spec::{ConsoleCarrier, DeviceLabels, PlantSpec};
@@ -233,7 +233,7 @@ pub struct ConsoleCommand {
     /// The answer.
     pub say: Option<ConsoleText>,
     /// The order that it gives to the plug.
-    pub orders: Option<Order>,
+    pub orders: Option<PowerCommand>,
     /// Whether the order is for every plug.
     pub all: bool,
     /// Whether it never changes power on the real device, if the description says so.

@@ -1,7 +1,7 @@
 //! What a command of a console can do to power, according to its description. The guard and `lint` both use this.
 
 use super::described::{CommandTrigger, ConsoleCommand, ConsoleMode, ConsoleSpec, ConsoleText};
-use crate::plant::PowerCommand as Order;
+use crate::plant::PowerCommand;
 
 /// A command that shows power counts as a query without `harmless = true`, unless its name or pattern contains one of these.
 const SWITCHING_WORDS: [&str; 9] = ["on", "off", "boot", "cycle", "set", "start", "stop", "shut", "toggle"];
@@ -26,7 +26,7 @@ pub(crate) enum PowerEffect {
 /// An order, and whether it is for all plugs instead of the chosen one.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) struct SwitchOrder {
-    pub(crate) order: Order,
+    pub(crate) order: PowerCommand,
     pub(crate) all: bool,
 }
 

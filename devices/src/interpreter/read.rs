@@ -21,7 +21,7 @@ use crate::spec::PlantSpec;
 use crate::spec::lower::{rule, time, time_or, word};
 use crate::spec::pattern::PlugPattern;
 use crate::spec::place::SpecSource;
-use crate::spec::raw::SpannedText as Written;
+use crate::spec::raw::SpannedText;
 use crate::spec::text::{OneOrMany, WordOrNumber};
 
 /// The default texts of errors, for devices whose own texts are not known.
@@ -62,7 +62,7 @@ struct TextReader<'a, 'p> {
 }
 
 impl TextReader<'_, '_> {
-    fn text(&mut self, written: &Written) -> Result<ConsoleText, Error> {
+    fn text(&mut self, written: &SpannedText) -> Result<ConsoleText, Error> {
         let typed = &self.typed;
         let known = |name: &str| text::NAMES.contains(&name) || typed.contains(name);
         let source = written.get_ref();
@@ -79,11 +79,11 @@ impl TextReader<'_, '_> {
         })
     }
 
-    fn maybe(&mut self, written: Option<&Written>) -> Result<Option<ConsoleText>, Error> {
+    fn maybe(&mut self, written: Option<&SpannedText>) -> Result<Option<ConsoleText>, Error> {
         written.map(|written| self.text(written)).transpose()
     }
 
-    fn or(&mut self, written: Option<&Written>, otherwise: &str) -> Result<ConsoleText, Error> {
+    fn or(&mut self, written: Option<&SpannedText>, otherwise: &str) -> Result<ConsoleText, Error> {
         Ok(self.maybe(written)?.unwrap_or_else(|| ConsoleText::Plain(otherwise.to_owned())))
     }
 }
@@ -148,7 +148,7 @@ pub(crate) fn face(
 
 /// Checks that the name is one of the known errors.
 fn known_error(
-    at: &Written,
+    at: &SpannedText,
     name: &str,
     words: raw::RawConsoleDialect,
     place: &SpecSource<'_>,
@@ -169,11 +169,11 @@ fn positive(number: Option<&Spanned<u16>>, place: &SpecSource<'_>) -> Result<Opt
     }
 }
 
-fn serial_line(text: &Written, place: &SpecSource<'_>) -> Result<SerialLine, Error> {
+fn serial_line(text: &SpannedText, place: &SpecSource<'_>) -> Result<SerialLine, Error> {
     text.get_ref().parse().map_err(|error: LineError| place.error(text, error.to_string(), None))
 }
 
-fn enter(text: Option<&Written>, place: &SpecSource<'_>) -> Result<EnterKey, Error> {
+fn enter(text: Option<&SpannedText>, place: &SpecSource<'_>) -> Result<EnterKey, Error> {
     let words =
         [("any", EnterKey::Any), ("cr", EnterKey::Cr), ("lf", EnterKey::Lf), ("each", EnterKey::Each)];
     text.map_or(Ok(EnterKey::Any), |text| word(text, &words, place))
@@ -185,7 +185,7 @@ fn words(raw: &raw::RawConsoleWords, place: &SpecSource<'_>) -> Result<PowerWord
     if on == off {
         return Err(place.error(&raw.off, "on and off look alike", None));
     }
-    let word = |text: &Option<Written>| text.as_ref().map(|text| text.get_ref().clone());
+    let word = |text: &Option<SpannedText>| text.as_ref().map(|text| text.get_ref().clone());
     Ok(PowerWords { on, off, turning_on: word(&raw.turning_on), turning_off: word(&raw.turning_off) })
 }
 
@@ -225,7 +225,7 @@ fn pager(raw: &raw::RawConsolePager, place: &SpecSource<'_>) -> Result<PagerSpec
 }
 
 /// Parses a key: a character, or a control character such as `^C`.
-fn key(text: &Written, place: &SpecSource<'_>) -> Result<u8, Error> {
+fn key(text: &SpannedText, place: &SpecSource<'_>) -> Result<u8, Error> {
     match text.get_ref().as_bytes() {
         [byte] => Ok(*byte),
         [b'^', byte @ b'?'..=b'_'] => Ok(byte ^ 0x40),

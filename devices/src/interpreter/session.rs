@@ -23,7 +23,7 @@ use crate::face::{
     TrafficListener,
 };
 use crate::fault::{FaultSupport, RequestKind};
-use crate::interpreter::described::{ConsoleSpec as Spec, ConsoleText};
+use crate::interpreter::described::{ConsoleSpec, ConsoleText};
 use crate::plant::Plant;
 use crate::rule::ResetKind;
 use crate::spec::ConsoleCarrier;
@@ -47,7 +47,7 @@ pub const HALF_OPEN_LIMIT: usize = 256;
 /// A running console, with its sessions.
 #[derive(Debug)]
 pub(crate) struct ConsoleEndpoint {
-    spec: Arc<Spec>,
+    spec: Arc<ConsoleSpec>,
     carrier: ConsoleCarrier,
     faults: &'static FaultSupport,
     credentials: Credentials,
@@ -73,7 +73,7 @@ struct SessionTurn<'t, 'c> {
 
 impl ConsoleEndpoint {
     pub(crate) fn new(
-        spec: &Arc<Spec>,
+        spec: &Arc<ConsoleSpec>,
         carrier: ConsoleCarrier,
         faults: &'static FaultSupport,
         credentials: &Credentials,

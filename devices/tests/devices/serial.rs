@@ -8,7 +8,7 @@ use std::time::Duration;
 use fencelab_devices::{Device, DeviceSpec, Fault, Power};
 use fencelab_transcript::{EventKind, Side};
 use fencelab_wire::serial::Line;
-use fencelab_wire::telnet::{ComPort, Config, OptionSide as End, Telnet, TelnetOption};
+use fencelab_wire::telnet::{ComPort, Config, OptionSide, Telnet, TelnetOption};
 use proptest::prelude::*;
 use terminal::{TestTerminal, peer, s};
 
@@ -187,7 +187,7 @@ impl PortServerClient {
         let opening = telnet.open();
         let mut client = Self { terminal, telnet, told: Vec::new(), text: Vec::new() };
         client.send(&opening);
-        assert!(client.telnet.is_on(TelnetOption::COM_PORT, End::Ours));
+        assert!(client.telnet.is_on(TelnetOption::COM_PORT, OptionSide::Ours));
         // The device has just started, and has sent its greeting.
         client.text.clear();
         client

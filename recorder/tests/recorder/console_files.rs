@@ -4,7 +4,7 @@ use fencelab_peers::captures;
 use fencelab_recorder::import::console::{
     ConsoleFormat, ConsoleImport, ConsoleOptions, ImportError, RecordingSources, SourceFile, import,
 };
-use fencelab_recorder::import::{ImportKind as FileKind, recognise};
+use fencelab_recorder::import::{ImportKind, recognise};
 use fencelab_transcript::scan::SecretScan;
 use fencelab_transcript::{Side, Transcript};
 use proptest::prelude::*;
@@ -162,11 +162,11 @@ proptest! {
 #[test]
 fn the_samples_are_recognised() {
     for (sample, format) in samples() {
-        let expected = (format != ConsoleFormat::Pexpect).then_some(FileKind::Console(format));
+        let expected = (format != ConsoleFormat::Pexpect).then_some(ImportKind::Console(format));
         assert_eq!(recognise(sample.as_bytes()).ok(), expected, "{sample}");
     }
     let capture = std::fs::read(captures::own("telnet/telnetd-login.pcap")).unwrap();
-    assert_eq!(recognise(&capture), Ok(FileKind::Capture));
+    assert_eq!(recognise(&capture), Ok(ImportKind::Capture));
     let walk = std::fs::read(captures::own("snmprec/snmpd-outlet-strip.snmprec")).unwrap();
-    assert_eq!(recognise(&walk), Ok(FileKind::Walk));
+    assert_eq!(recognise(&walk), Ok(ImportKind::Walk));
 }

@@ -8,7 +8,7 @@ use fencelab_peers::captures;
 use fencelab_recorder::fabric::{Statistics, load};
 use fencelab_recorder::import::fabric::{FabricImport, FabricOptions, FabricProtocol, import};
 use fencelab_transcript::{EventKind, MessageBody, Transcript};
-use fencelab_wire::corosync::totem::{self, Mcast, RingId, Token, TotemBody as Said, token::RetransmitItem};
+use fencelab_wire::corosync::totem::{self, Mcast, RingId, Token, TotemBody, token::RetransmitItem};
 use fencelab_wire::corosync::{ByteOrder, Totem};
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -45,7 +45,7 @@ fn values<'a>(transcript: &'a Transcript, name: &'a str) -> Vec<&'a Value> {
     transcript.events.iter().filter_map(|event| value(&event.kind)).collect()
 }
 
-fn message(node: u32, body: Said) -> Vec<u8> {
+fn message(node: u32, body: TotemBody) -> Vec<u8> {
     Totem { order: ByteOrder::Big, version: totem::VERSION, encapsulated: 2, node, target: 0, body }.emit()
 }
 
@@ -59,14 +59,14 @@ fn token(node: u32, token_seq: u32, missed: &[u32]) -> Vec<u8> {
     let retrans_flag = 0;
     let token =
         Token { seq, token_seq, aru, aru_addr, ring: RING, backlog, fcc, retrans_flag, missed, rest: vec![] };
-    message(node, Said::Token(token))
+    message(node, TotemBody::Token(token))
 }
 
 fn mcast(node: u32, seq: u32, contents: &[u8]) -> Vec<u8> {
     let own_seq = seq;
     let guarantee = 0;
     let mcast = Mcast { from: node, seq, own_seq, ring: RING, node: 0, guarantee, contents: contents.into() };
-    message(node, Said::Mcast(mcast))
+    message(node, TotemBody::Mcast(mcast))
 }
 
 fn sent(from: usize, to: [u8; 4], payload: &[u8]) -> Vec<u8> {

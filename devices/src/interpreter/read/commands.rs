@@ -11,7 +11,7 @@ use crate::error::{Error, suggest};
 use crate::interpreter::described::{CommandTrigger, ConsoleCommand, ConsoleMode};
 use crate::interpreter::read::{TextReader, key, mode};
 use crate::interpreter::written as raw;
-use crate::plant::PowerCommand as Order;
+use crate::plant::PowerCommand;
 use crate::spec::lower::{time_or, word};
 use crate::spec::place::SpecSource;
 
@@ -117,7 +117,7 @@ fn command(
         let mend = "remove `harmless`".to_owned();
         return Err(place.error(orders, "a command has both `orders` and `harmless`", Some(mend)));
     }
-    let orders = Order::ALL.map(|order| (order.name(), order));
+    let orders = PowerCommand::ALL.map(|order| (order.name(), order));
     let absent = raw.absent.as_ref().or(whole.absent.as_ref());
     Ok(ConsoleCommand {
         name,

@@ -18,7 +18,7 @@ use crate::interpreter::session::input::{CapturedGroups, ParsedInput};
 use crate::interpreter::session::line::{ConsoleInput, ConsoleSession, LoginStage};
 use crate::interpreter::session::view::TextRenderer;
 use crate::interpreter::session::{ConsoleEndpoint, FaceReply, SessionTurn};
-use crate::plant::{Plant, PowerCommand as Order};
+use crate::plant::{Plant, PowerCommand};
 use crate::rule::{ResetKind, RuleAnswer};
 
 /// Separates the head of an answer from its content, in protocols that have a head.
@@ -33,7 +33,7 @@ struct CommandPlan {
     /// Whether the device hangs up.
     ends: bool,
     /// The order for the plug.
-    orders: Option<Order>,
+    orders: Option<PowerCommand>,
     doing: OrderHandling,
     /// The delay of the answer.
     delay: Duration,

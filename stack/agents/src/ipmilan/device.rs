@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use fencelab_link::LinkTarget;
-use fencelab_wire::ipmi::command::chassis::{ControlAction, PowerState as Bits};
+use fencelab_wire::ipmi::command::chassis::{ControlAction, PowerState as PowerBits};
 use fencelab_wire::ipmi::command::number::{CHASSIS_CONTROL, GET_CHASSIS_STATUS};
 use fencelab_wire::ipmi::{CompletionCode, NetFn, Request, Response};
 
@@ -195,19 +195,19 @@ fn read_status(response: &Response) -> (PowerState, Option<String>) {
         ));
     };
     let names = [
-        (Bits::OVERLOAD, "power overload"),
-        (Bits::INTERLOCK, "interlock active"),
-        (Bits::FAULT, "power fault"),
-        (Bits::CONTROL_FAULT, "power control fault"),
+        (PowerBits::OVERLOAD, "power overload"),
+        (PowerBits::INTERLOCK, "interlock active"),
+        (PowerBits::FAULT, "power fault"),
+        (PowerBits::CONTROL_FAULT, "power control fault"),
     ];
     let faults: Vec<&str> =
         names.into_iter().filter(|(bit, _)| power & bit != 0).map(|(_, name)| name).collect();
     let note = (!faults.is_empty()).then(|| format!("the bmc reports {}", faults.join(", ")));
-    if power & Bits::ON != 0 {
+    if power & PowerBits::ON != 0 {
         return (PowerState::On, note);
     }
     // "Off" is not reliable if the BMC also reports a power fault or a power control fault.
-    if power & (Bits::FAULT | Bits::CONTROL_FAULT) != 0 {
+    if power & (PowerBits::FAULT | PowerBits::CONTROL_FAULT) != 0 {
         return unknown(format!(
             "the bmc says off, but with {}, so its word is not enough",
             faults.join(" and ")

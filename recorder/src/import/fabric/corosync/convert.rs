@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use fencelab_wire::corosync::knet::{KnetBody as Knets, Ping};
+use fencelab_wire::corosync::knet::{KnetBody, Ping};
 use fencelab_wire::corosync::totem::{Mcast, RingId, Token, TotemBody, mcast};
 use fencelab_wire::corosync::{Knet, MalformedBytes, Totem};
 use serde_json::{Value, json};
@@ -106,7 +106,7 @@ impl<'a> CorosyncConverter<'a> {
         let kind = knet.kind().to_string();
         let node = knet.node;
         let value = match &knet.body {
-            Knets::Data(header, contents) => {
+            KnetBody::Data(header, contents) => {
                 let key = (datagram.from, datagram.to, header.seq);
                 match knet.message().map(Totem::parse) {
                     Some(Ok(totem)) => {
@@ -130,24 +130,24 @@ impl<'a> CorosyncConverter<'a> {
                 }
                 value
             }
-            Knets::HostInfo(header, contents) => {
+            KnetBody::HostInfo(header, contents) => {
                 json!({"type": kind, "node": node, "seq": header.seq, "bytes": (contents.len() + datagram.missing).saturating_sub(self.known.signature)})
             }
-            Knets::Ping(ping, _) => {
+            KnetBody::Ping(ping, _) => {
                 self.pings.insert((datagram.from, datagram.to, ping.time), datagram.time);
                 ping_value(&kind, node, ping)
             }
-            Knets::Pong(ping, _) => {
+            KnetBody::Pong(ping, _) => {
                 let mut value = ping_value(&kind, node, ping);
                 if let Some(asked) = self.pings.remove(&(datagram.to, datagram.from, ping.time)) {
                     value["after"] = seconds(datagram.time.saturating_sub(asked));
                 }
                 value
             }
-            Knets::Pmtud(pmtud, _) | Knets::PmtudReply(pmtud, _) => {
+            KnetBody::Pmtud(pmtud, _) | KnetBody::PmtudReply(pmtud, _) => {
                 json!({"type": kind, "node": node, "link": pmtud.link, "size": pmtud.bytes()})
             }
-            Knets::Unknown(_, rest) => {
+            KnetBody::Unknown(_, rest) => {
                 let bytes = (rest.len() + datagram.missing).saturating_sub(self.known.signature);
                 json!({"type": kind, "node": node, "bytes": bytes})
             }
