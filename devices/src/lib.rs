@@ -70,3 +70,6 @@ pub use protocol::replay::{ReplayFace, recorded_requests};
 pub use protocol::snmp::described::{SnmpFace, SnmpV3User};
 pub use shape::SiteVariation;
 pub use spec::{ConsoleCarrier, DeviceLabels, DeviceSpec};
+
+/// The earlier name of [`DeviceOutput`].
+pub use DeviceOutput as Output;

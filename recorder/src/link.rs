@@ -53,6 +53,9 @@ pub struct DeviceLink {
     knows_credentials: bool,
 }
 
+/// The earlier name of [`LinkKind`].
+pub use LinkKind as Carries;
+
 /// Whether a link carries datagrams or streams, with the settings for that kind.
 #[derive(Clone)]
 pub enum LinkKind {

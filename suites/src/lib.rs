@@ -36,3 +36,6 @@ pub use model::verdict::{Breach, BreachClass, CheckResult, ObservationGap, PassE
 pub use report::{FindingCause, Report};
 pub use runner::{RunForecast, RunWatcher, hardware, run_plan, stopwatch, watch_plan};
 pub use search::plan::{Plan, RunProgress};
+
+/// The earlier name of [`RunProgress`].
+pub use RunProgress as Progress;

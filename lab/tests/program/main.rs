@@ -21,6 +21,7 @@ mod leftovers;
 mod manual;
 mod observations;
 mod process;
+mod promised_api;
 mod record;
 mod redfish;
 mod sample_agent;

@@ -11,6 +11,9 @@ pub enum Direction {
     FromDevice,
 }
 
+/// The earlier name of [`TapEvent`].
+pub use TapEvent as Seen;
+
 /// An event that a listener has observed: a message, or the start or end of a session.
 #[derive(Clone, Debug, PartialEq)]
 pub enum TapEvent {
