@@ -94,7 +94,7 @@ impl IpmiEvidence {
     fn opening(&mut self, value: &Value, asked_privilege: &mut Option<u8>) {
         let text = |key: &str| value.get(key).and_then(Value::as_str).unwrap_or_default();
         let data = text("data");
-        let byte = |at: usize| u8::from_str_radix(data.get(at * 2..at * 2 + 2)?, 16).ok();
+        let byte = |at: usize| fencelab_base::hex::decode_byte(data.as_bytes().get(at * 2..at * 2 + 2)?);
         match text("payload") {
             // IPMI 2.0, table 13-9: byte 2 is the privilege that is asked for.
             "open-session-request" => *asked_privilege = byte(1),

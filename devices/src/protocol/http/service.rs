@@ -233,8 +233,7 @@ fn from_form(value: &str) -> String {
     let mut bytes = Vec::new();
     let mut rest = value.as_bytes();
     while let Some((first, behind)) = rest.split_first() {
-        let code =
-            behind.get(..2).and_then(|code| u8::from_str_radix(std::str::from_utf8(code).ok()?, 16).ok());
+        let code = behind.get(..2).and_then(fencelab_base::hex::decode_byte);
         (rest, bytes) = match (first, code) {
             (b'%', Some(byte)) => (behind.get(2..).unwrap_or_default(), [bytes, vec![byte]].concat()),
             (b'+', _) => (behind, [bytes, vec![b' ']].concat()),

@@ -53,9 +53,7 @@ fn parse_line(line: &[u8]) -> Option<(Duration, Side, Vec<u8>)> {
         _ => return None,
     };
     let digits = words.next()?.strip_prefix("0x")?.as_bytes();
-    let byte = |pair: &[u8]| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();
-    let bytes: Option<Vec<u8>> = digits.chunks(2).map(byte).collect();
-    Some((time, side, bytes.filter(|_| digits.len() % 2 == 0)?))
+    Some((time, side, fencelab_base::hex::decode(digits)?))
 }
 
 #[cfg(test)]

@@ -188,5 +188,5 @@ fn open_session_status(value: &Value) -> Option<u8> {
         return None;
     }
     let data = value.get("data")?.as_str()?;
-    u8::from_str_radix(data.get(2..4)?, 16).ok()
+    fencelab_base::hex::decode_byte(data.as_bytes().get(2..4)?)
 }
