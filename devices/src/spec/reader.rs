@@ -23,6 +23,13 @@ impl de::Error for ReadError {
     fn custom<T: fmt::Display>(message: T) -> Self {
         Self { message: message.to_string(), span: None }
     }
+
+    fn invalid_type(found: de::Unexpected<'_>, expected: &dyn de::Expected) -> Self {
+        // serde names the struct, which means nothing to the author of a `device.toml`.
+        let expected = expected.to_string();
+        let expected = if expected.starts_with("struct ") { "a table" } else { &expected };
+        Self::custom(format_args!("invalid type: {found}, expected {expected}"))
+    }
 }
 
 impl ReadError {
@@ -286,6 +293,10 @@ mod tests {
             let ours = read::<Sample>(&table).map_err(|error| (error.message, error.span));
             let theirs =
                 toml::from_str::<Sample>(&text).map_err(|error| (error.message().to_owned(), error.span()));
+            let theirs = theirs.map_err(|(message, span)| match message.strip_suffix("struct Sample") {
+                Some(start) => (format!("{start}a table"), span),
+                None => (message, span),
+            });
             // `Debug` shows the places, which `PartialEq` ignores.
             assert_eq!(format!("{ours:?}"), format!("{theirs:?}"), "{rest}");
         }
