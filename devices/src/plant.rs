@@ -51,9 +51,9 @@ pub enum PowerCommand {
     Off,
     /// Switch off, wait for [`PlugDelays::cycle`], and switch on. It has no effect if the plug is off.
     Cycle,
-    /// Pulse the reset line: no change of power, a [`Pulse`].
+    /// Pulse the reset line: no change of power, a [`SignalPulse`].
     Reset,
-    /// Diagnostic interrupt: no change of power, a [`Pulse`].
+    /// Diagnostic interrupt: no change of power, a [`SignalPulse`].
     Nmi,
     /// Ask the operating system to shut down: off after [`PlugDelays::soft_off`].
     SoftOff,

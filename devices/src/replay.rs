@@ -3,7 +3,7 @@
 //!
 //! The recorded login is redacted and could not be repeated anyway, so the client logs in with the lab's
 //! credentials. Each request is compared with the recording. One that deviates is reported as a
-//! [`Divergence`] and answered with an error.
+//! [`ReplayDivergence`] and answered with an error.
 
 pub mod marks;
 

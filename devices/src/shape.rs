@@ -6,7 +6,7 @@
 //! plugs=100
 //! plugs=10,names=long
 //! ```
-//! The empty shape is the device as described. See [`Description`](crate::ParsedDescription) for how one is applied.
+//! The empty shape is the device as described. See [`ParsedDescription`](crate::ParsedDescription) for how one is applied.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,6 +1,6 @@
 //! Everything that the program knows about single protocols. There are three tables: [`TABLE`] for decoded
 //! messages, [`links`] for what can be recorded, and [`formats`] for the files of other tools. A protocol
-//! without a row in [`TABLE`] gets the defaults of [`Messages`].
+//! without a row in [`TABLE`] gets the defaults of [`MessageInspector`].
 
 mod console;
 pub(crate) mod formats;

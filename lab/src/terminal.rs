@@ -127,7 +127,7 @@ pub(crate) fn wrap_text(text: &str, indent: usize, width: Option<u16>) -> String
     lines
 }
 
-/// Like [`wrapped`], but for untrusted text such as an agent's output. It escapes control characters and
+/// Like [`wrap_text`], but for untrusted text such as an agent's output. It escapes control characters and
 /// keeps the text's own line breaks.
 pub(crate) fn wrap_untrusted(text: &str, indent: usize, width: Option<u16>) -> String {
     let lines: Vec<String> = text.lines().map(|line| wrap_text(&harmless(line), indent, width)).collect();

@@ -23,7 +23,7 @@ use queue::{OrderedEvents, StreamTimes};
 /// delays the turns of other streams.
 pub const TURN_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Something that happened on one stream; the input of [`Dialogues`].
+/// Something that happened on one stream; the input of [`StreamTranscriber`].
 #[derive(Clone, Debug)]
 pub enum StreamEvent {
     /// The stream begins, with the details of its `open`. If they include `error`, nothing follows.

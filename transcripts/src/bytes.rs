@@ -11,7 +11,7 @@ use fencelab_base::hex;
 #[derive(Clone, Debug, Default, Eq, Hash, PartialEq)]
 pub struct RecordedBytes(pub Vec<Option<u8>>);
 
-/// The reason why a text cannot be parsed as [`Bytes`].
+/// The reason why a text cannot be parsed as [`RecordedBytes`].
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 pub enum HexError {
     /// The number of digits is odd.

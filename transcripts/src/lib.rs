@@ -3,7 +3,7 @@
 //! The first line of a file is the [`Header`], and each other line is one [`Event`]. `FORMAT.md` beside this
 //! crate specifies the format.
 //!
-//! * [`Transcript`] holds a whole file, [`Reader`] and [`Writer`] stream one, and a [`Saver`] writes one
+//! * [`Transcript`] holds a whole file, [`TranscriptReader`] and [`Writer`] stream one, and a [`TranscriptFile`] writes one
 //!   atomically.
 //! * [`fmt`] produces the canonical form, which keeps diffs small.
 //! * [`lint`] reports what is wrong with a file, where, and how to fix it.

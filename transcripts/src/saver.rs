@@ -12,7 +12,7 @@ use crate::{Error, TranscriptEvent, TranscriptHeader, Writer};
 /// complete.
 ///
 /// If it is dropped before [`finish`](Self::finish), it leaves nothing behind. A program that may be ended by
-/// a signal must remove [`unfinished`](Self::temporary_path) itself.
+/// a signal must remove [`temporary_path`](Self::temporary_path) itself.
 pub struct TranscriptFile {
     writer: Writer<BufWriter<AtomicFile>>,
     path: PathBuf,

@@ -11,7 +11,7 @@ use crate::{Error, TranscriptEvent, TranscriptHeader, encode};
 /// A writer of a transcript while it is recorded. It flushes each event, so a killed program loses at most
 /// the current one.
 ///
-/// It refuses an event that would not be read back unchanged, or that holds a secret of its [`Scan`].
+/// It refuses an event that would not be read back unchanged, or that holds a secret of its [`SecretScan`].
 pub struct Writer<W> {
     to: W,
     scan: SecretScan,

@@ -1,7 +1,7 @@
 //! Serves an endpoint on a UDP socket.
 //!
 //! One task waits for the socket or for the device's next wake-up, whichever is first. The device is locked only while a
-//! datagram is handled. In a dialogue with one client the task stays awake between datagrams, see `LOOK`.
+//! datagram is handled. In a dialogue with one client the task stays awake between datagrams, see `POLL_TIME`.
 
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
@@ -141,7 +141,7 @@ impl UdpEndpoint {
     }
 }
 
-/// Returns [`LOOK`], or zero on a single processor, which the client needs more.
+/// Returns [`POLL_TIME`], or zero on a single processor, which the client needs more.
 fn poll_time() -> Duration {
     static ALLOWED: OnceLock<Duration> = OnceLock::new();
     *ALLOWED.get_or_init(|| {

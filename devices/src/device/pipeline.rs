@@ -4,7 +4,7 @@
 //! bytes -> decode -> faults of the network -> recording -> silence after a reset -> answer -> faults of the network -> bytes
 //! ```
 //!
-//! The protocol provides `decode` and `answer` (see `RequestHandler`). While it answers, an `Exchange` applies the rules and the other
+//! The protocol provides `decode` and `answer` (see `RequestHandler`). While it answers, a `RequestProgress` applies the rules and the other
 //! faults, and writes the log.
 
 use std::any::Any;

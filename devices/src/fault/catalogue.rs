@@ -79,7 +79,7 @@ pub enum FaultArgument {
     State,
     /// An [`Edge`] of a word.
     Edge,
-    /// A [`Phase`] and a duration.
+    /// A [`ResetPhase`] and a duration.
     PhaseAndTime {
         /// The least worth drawing.
         min: Duration,

@@ -1,4 +1,4 @@
-//! The running endpoint of a console. It is the same for every [`Carrier`], apart from how the bytes are
+//! The running endpoint of a console. It is the same for every [`ConsoleCarrier`], apart from how the bytes are
 //! encoded.
 
 mod answer;

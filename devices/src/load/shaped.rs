@@ -137,7 +137,7 @@ impl SiteVariation {
 
 impl DeviceSpec {
     /// Like [`load`](Self::load), in another shape. To load several shapes of one device, read its
-    /// [`Description`] once.
+    /// [`ParsedDescription`] once.
     ///
     /// # Errors
     /// As [`load`](Self::load), or the shape does not apply to the device.

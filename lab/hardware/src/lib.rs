@@ -3,7 +3,7 @@
 //! - [`inventory`] holds the devices and nodes, and says what may be switched.
 //! - The [`guard`] relays between every agent and a device, and asks the interlock before each order.
 //! - Witnesses report whether a node is on, off, or in an unknown state.
-//! - A [`Session`] reserves a node, keeps its journals, plays cases and restores it.
+//! - A [`NodeSession`] reserves a node, keeps its journals, plays cases and restores it.
 //! - A second process restores the node if the first one dies ([`supervise`]). If both die, an
 //!   [`UnfinishedRun`] is left.
 //! - [`machine`] does the reverse: it lets emulated devices power real machines.

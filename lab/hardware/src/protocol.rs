@@ -1,5 +1,5 @@
 //! Reads the serial number and the load of a device directly, without an agent. A protocol that has no row in
-//! [`of`] is treated as a console.
+//! [`for_device`] is treated as a console.
 
 mod console;
 mod ipmi;

@@ -1,6 +1,6 @@
 //! The test's side of the supervisor: starts that process and keeps it informed.
 //!
-//! The test sends lines of JSON through a pipe: first a [`Handover`], and then the journals before each order.
+//! The test sends lines of JSON through a pipe: first a [`SupervisorSetup`], and then the journals before each order.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};

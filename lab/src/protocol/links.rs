@@ -122,7 +122,7 @@ impl LinkName {
     }
 
     /// Creates a serial link with these settings, and with the device's logins as in
-    /// [`of_device`](Self::with_logins).
+    /// [`with_logins`](Self::with_logins).
     pub(crate) fn serial(line: Line, file: Option<&Path>) -> Result<DeviceLink, VerbError> {
         Ok(link::console::serial(line, &console::read_logins(file)?))
     }

@@ -1,7 +1,7 @@
 //! Imports console sessions from files: typescripts, asciinema casts, and the logs of fence agents, PuTTY and
 //! pexpect.
 //!
-//! Each format has its own function that parses bytes into a `Session`; the later steps are shared. A damaged
+//! Each format has its own function that parses bytes into an `ImportedSession`; the later steps are shared. A damaged
 //! file yields what can be read, and warnings that locate the rest.
 
 mod agent_log;

@@ -2,7 +2,7 @@
 //!
 //! All of them read the console in the same way ([`terminal`]) and log in in the same way ([`login`]). They
 //! differ in their commands and in how they parse the answers, which is mostly data. Each agent has a
-//! [`kind::ConsoleKind`] with a [`dialect::Dialect`], and most dialects are tables of [`lines`]. Only menus and some
+//! [`kind::ConsoleKind`] with a [`dialect::ConsoleDialect`], and most dialects are tables of [`lines`]. Only menus and some
 //! tables need code.
 //!
 //! Four rules keep the agents safe. Output is parsed only after the prompt has returned. Only the documented

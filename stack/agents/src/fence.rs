@@ -65,7 +65,7 @@ pub(crate) struct ListedOutlet {
 /// The queries and orders of one kind of fencing device.
 ///
 /// Each call is one query or one command, and keeps the time limit of a single exchange (see
-/// [`Timing`](crate::timing::RunTimeouts)). The caller polls and retries. `plug` is empty for a device with a
+/// [`RunTimeouts`](crate::timing::RunTimeouts)). The caller polls and retries. `plug` is empty for a device with a
 /// single plug, and is the address of the device under `port_as_ip`.
 pub(crate) trait Fence {
     /// Queries the power state. An answer that cannot be understood is `Ok(Unknown)`, and no answer is a

@@ -1,6 +1,6 @@
 //! Finds mistakes in the fencing of a Pacemaker cluster; `docs/check.md` describes `fencelab check`.
 //!
-//! The CIB is read by the code of `fencelab-fenced`, and each node is fenced by that daemon's core in virtual time. Only [`Input`] and
+//! The CIB is read by the code of `fencelab-fenced`, and each node is fenced by that daemon's core in virtual time. Only [`CheckInput`] and
 //! [`installed_or_known`] do I/O.
 
 mod agents;

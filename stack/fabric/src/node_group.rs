@@ -35,7 +35,7 @@ pub enum NodePlacement {
         /// The address at which they open transports.
         ip: IpAddr,
     },
-    /// Processes on this machine, each in [`Namespaces`] of its own. The command gets `--ip` and the node's
+    /// Processes on this machine, each in [`NodeNamespaces`] of its own. The command gets `--ip` and the node's
     /// address appended, and must name its program by an absolute path.
     Apart {
         /// The number of nodes.

@@ -7,7 +7,7 @@
 //! when a message is stable. It does not use corosync's wire format, because the traffic is compared and not
 //! the bytes.
 //!
-//! A [`Node`] takes packets and the time, and returns what to send, what to deliver, and who is in the ring.
+//! A [`RingNode`] takes packets and the time, and returns what to send, what to deliver, and who is in the ring.
 
 mod history;
 mod join;

@@ -4,7 +4,7 @@
 //! then each node links its end ([`UnlinkedTransport::link`]). Every transport preserves the boundaries of messages.
 //!
 //! Nothing here waits for another node without a limit. What cannot be sent now is queued or dropped, as
-//! [`Guarantees`] say, and counted.
+//! [`DeliveryGuarantees`] say, and counted.
 
 mod batch;
 pub(crate) mod ipoib;

@@ -22,7 +22,7 @@ pub enum FenceAction {
     Metadata,
 }
 
-/// The error for a name that is not an [`Action`].
+/// The error for a name that is not a [`FenceAction`].
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[error("the action {0:?} is not known")]
 pub struct UnknownAction(String);

@@ -1,5 +1,5 @@
 //! The core of a fencing daemon that speaks Pacemaker's protocols. It reads no clock and opens no socket, so the program in
-//! `bin`, the [`dry_run`] and the search in `fencelab-fencing` all drive the same [`Fencer`].
+//! `bin`, the [`dry_run`] and the search in `fencelab-fencing` all drive the same [`FencerCore`].
 //!
 //! Pacemaker's tests and people's log filters look for some phrases in the log, so those are part of the interface.
 #![forbid(unsafe_code)]

@@ -1,4 +1,4 @@
-//! The messages of clients and peers. Only this module and [`Outcome`](crate::ActionOutcome) know their XML.
+//! The messages of clients and peers. Only this module and [`ActionOutcome`](crate::ActionOutcome) know their XML.
 
 mod client;
 mod header;

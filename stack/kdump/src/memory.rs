@@ -13,7 +13,7 @@ use crate::number;
 const SAME_CRASH: f64 = 120.0;
 const NODES_MAX: usize = 1024;
 
-/// The progress of one crash dump. In [`Memory`] its times are instants, and in an answer they are ages.
+/// The progress of one crash dump. In [`CrashTable`] its times are instants, and in an answer they are ages.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 pub(crate) struct CrashProgress {
     begun: f64,

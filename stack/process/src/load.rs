@@ -17,7 +17,7 @@ pub struct ProcessorLoad {
     pub waited: Duration,
 }
 
-/// A meter of the [`Load`]. It remembers which processes are ours, so that the others are read only once.
+/// A meter of the [`ProcessorLoad`]. It remembers which processes are ours, so that the others are read only once.
 #[derive(Debug, Default)]
 pub struct LoadMeter {
     is_descendant: BTreeMap<u32, bool>,

@@ -3,7 +3,7 @@
 //! - [`names`] has the one list of words that mark a name as that of a secret.
 //! - [`fields`] finds the values of such names in JSON, XML, forms, multipart and logs, also nested in each other.
 //! - [`KnownSecrets`] finds values that are already known, in any encoding.
-//! - [`Masker`] combines the two, and [`http`] keeps the lengths of the messages right.
+//! - [`SecretMasker`] combines the two, and [`http`] keeps the lengths of the messages right.
 //! - [`audit`] checks the result. It shares no code with the rest, so that one mistake cannot defeat both.
 //!
 //! Any bytes may be passed to any function. The crate does no I/O.

@@ -1,6 +1,6 @@
 //! booth's messages: a header of twelve words, a body, and a signature if there is a key.
 //!
-//! Members send each other a [`Message`] by UDP. A client sends a [`Request`] by TCP, and gets one [`Reply`] or several.
+//! Members send each other a [`Message`] by UDP. A client sends a [`ClientRequest`] by TCP, and gets one [`ClientReply`] or several.
 
 mod codec;
 mod codes;

@@ -1,5 +1,5 @@
-//! HTTP/1.1 without I/O (RFC 9110, RFC 9112). A server parses bytes with [`Requests`] and encodes a
-//! [`Response`]. A client encodes a [`Request`] and parses bytes with [`Responses`].
+//! HTTP/1.1 without I/O (RFC 9110, RFC 9112). A server parses bytes with [`RequestParser`] and encodes a
+//! [`Response`]. A client encodes a [`Request`] and parses bytes with [`ResponseParser`].
 //!
 //! A peer cannot make the parsers hold more than [`HEAD_LIMIT`] and [`BODY_LIMIT`] bytes. Time limits are up
 //! to the caller.

@@ -1,6 +1,6 @@
 //! Reads and writes sequences of fixed-width fields, in either byte order.
 //!
-//! Each [`Field`] writes exactly the bytes it read, so that what is built of fields is emitted as it was parsed.
+//! Each [`WireField`] writes exactly the bytes it read, so that what is built of fields is emitted as it was parsed.
 
 /// The reason why bytes cannot be parsed.
 #[derive(Clone, Copy, Debug, Eq, PartialEq, thiserror::Error)]

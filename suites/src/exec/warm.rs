@@ -69,7 +69,7 @@ fn early_variables(env: &BTreeMap<String, String>) -> BTreeMap<String, String> {
 
 /// An interpreter that has imported an agent's libraries and forks a run of the agent from there.
 ///
-/// Dropping it ends the interpreter and everything it started, and waits for that: milliseconds, or [`ENDING`] at worst.
+/// Dropping it ends the interpreter and everything it started, and waits for that: milliseconds, or [`SHUTDOWN_TIMEOUT`] at worst.
 #[derive(Debug)]
 pub struct WarmInterpreter {
     /// The script.

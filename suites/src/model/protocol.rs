@@ -41,7 +41,7 @@ pub(crate) const PASSWORD_SCRIPT: &[&str] = &["password_script", "passwd_script"
 /// A function that returns the protocol of a device if the device speaks that protocol.
 type DetectProtocol = fn(&DeviceSpec) -> Option<BoxedProtocol>;
 
-/// The protocols that need more than the defaults of [`Protocol`].
+/// The protocols that need more than the defaults of [`DeviceProtocol`].
 const PROTOCOLS: &[DetectProtocol] =
     &[console::detect, http::detect, ipmi::detect, redfish::detect, snmp::detect, virt::detect];
 

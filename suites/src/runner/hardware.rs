@@ -1,4 +1,4 @@
-//! Plays the suites on real hardware. The cases and checkers are the usual ones, and a [`Hardware`] plays
+//! Plays the suites on real hardware. The cases and checkers are the usual ones, and a [`HardwareTarget`] plays
 //! each case and supplies the true states.
 
 use std::collections::BTreeMap;

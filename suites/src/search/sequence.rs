@@ -13,7 +13,7 @@
 //!
 //! Only the seed and the agent's behaviour decide the order. A random case waits until all cases before it
 //! have ended, so it does not matter which of them ended first. The behaviour of an external agent depends on
-//! the speed of the machine, so a sequence can ignore it, too: see [`Feedback`].
+//! the speed of the machine, so a sequence can ignore it, too: see [`FeedbackMode`].
 
 mod items;
 

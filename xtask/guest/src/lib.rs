@@ -3,7 +3,7 @@
 //!
 //! Debian's kernel runs under QEMU, by default in software emulation. A User-Mode Linux kernel must be built
 //! first, but boots in a fraction of the time ([`Kernel::UserMode`]). The guests are connected by our own
-//! [`Switch`] over Unix sockets, which can lose, delay, cut and capture frames. Dropping a [`Lab`] ends
+//! [`GuestSwitch`] over Unix sockets, which can lose, delay, cut and capture frames. Dropping a [`Lab`] ends
 //! everything in it.
 //!
 //! ```no_run

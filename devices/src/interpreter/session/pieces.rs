@@ -23,7 +23,7 @@ const PAUSES: usize = 24;
 const CUTS: usize = 8;
 
 impl TextRenderer<'_> {
-    /// Like [`make`](Self::make), with a pause at this edge of each word that shows power.
+    /// Like [`render`](Self::render), with a pause at this edge of each word that shows power.
     pub(super) fn render_in_pieces(
         &self,
         text: &ConsoleText,

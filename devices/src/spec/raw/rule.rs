@@ -48,7 +48,7 @@ pub(crate) trait HasRuleTiming {
     fn timing(&self) -> RawRuleTiming<'_>;
 }
 
-/// Defines an `on` table with the protocol's own keys and those of [`Timing`]. A macro is needed because
+/// Defines an `on` table with the protocol's own keys and those of [`RawRuleTiming`]. A macro is needed because
 /// serde cannot flatten one struct into another and still refuse unknown keys.
 macro_rules! on_table {
     ($(#[$doc:meta])* $name:ident { $($key:ident: $kind:ty,)* }) => {

@@ -42,7 +42,7 @@ impl CallFacts {
                     );
                 }
                 off_at = outage.from.max(first_order);
-                // A node may live on for `HOLD` after its power is cut, so an outage that begins by then
+                // A node may live on for `HOLD_UP_SECONDS` after its power is cut, so an outage that begins by then
                 // counts as one before the agent's end.
                 off_at = if off_at <= limit { off_at.min(self.ended) } else { off_at };
                 changes.push((off_at, Power::Off, ChangeCause::Command));

@@ -3,7 +3,7 @@
 /// One input for a console, and the output that must follow it.
 ///
 /// The input may contain `{plug}`, which becomes the plug in the dialect's notation, and the other
-/// placeholders that [`Talk`](super::talk::ConsoleDialogue) fills in.
+/// placeholders that [`ConsoleDialogue`](super::talk::ConsoleDialogue) fills in.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ConsoleInput {
     /// The line.

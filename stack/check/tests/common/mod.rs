@@ -5,7 +5,7 @@ use fencelab_cib::{Element, xpath};
 
 pub(crate) const EXAMPLE: &str = include_str!("../../../../docs/examples/cib.xml");
 
-/// Edits for [`edited`], and the kinds of all findings that they cause, except for notes.
+/// Edits for [`edit_example`], and the kinds of all findings that they cause, except for notes.
 pub(crate) const MISTAKES: &[(&str, &str)] = &[
     ("stonith-enabled value=false", "fencing-disabled"),
     ("nodes + <node id='3' uname='n3'/>", "unfenceable-node"),

@@ -61,7 +61,7 @@ pub(super) enum ReplyRecipient {
     Peer(String),
 }
 
-/// The state machine of one fencing daemon. It takes an [`Input`] and a time, and returns [`Output`]s.
+/// The state machine of one fencing daemon. It takes a [`FencerInput`] and a time, and returns [`FencerOutput`]s.
 pub struct FencerCore {
     pub(super) name: String,
     pub(super) now: Duration,

@@ -110,7 +110,7 @@ macro_rules! numbers {
 
 numbers!(u8, u16, u32, u64);
 
-/// Implements [`Value`] by a table of codes.
+/// Implements [`FieldValue`] by a table of codes.
 macro_rules! codes {
     ($name:ty as $number:ty { $($code:literal => $value:tt $(:: $variant:ident)?),* }) => {
         impl FieldValue for $name {

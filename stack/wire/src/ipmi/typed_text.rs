@@ -18,7 +18,7 @@ pub enum TextCoding {
 /// A text with its type/length byte. If the record ends too early, `bytes` is shorter than the length says.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TypedText {
-    /// Bits 7:6: [`Coding`]; bits 5:0: length in bytes (in an SDR bits 4:0, bit 5 reserved).
+    /// Bits 7:6: [`TextCoding`]; bits 5:0: length in bytes (in an SDR bits 4:0, bit 5 reserved).
     pub type_length: u8,
     /// The encoded text.
     pub bytes: Vec<u8>,

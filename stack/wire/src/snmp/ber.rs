@@ -1,6 +1,6 @@
 //! The encoding rules of SNMP: BER (X.690) with definite lengths (RFC 3417, §8).
 //!
-//! [`Reader`] accepts what the standard allows and what real agents also send: overlong lengths, padded
+//! [`BerReader`] accepts what the standard allows and what real agents also send: overlong lengths, padded
 //! integers, and unsigned numbers that look negative. [`mod@write`] produces the canonical form, and
 //! [`Distortion`] produces malformed ones for faults.
 

@@ -42,7 +42,7 @@ impl MemoryBmc {
     }
 }
 
-/// A client that talks to a [`Bmc`] and logs all datagrams.
+/// A client that talks to a [`MemoryBmc`] and logs all datagrams.
 pub(crate) struct LoggingClient {
     pub(crate) client: Client,
     pub(crate) from: SocketAddr,

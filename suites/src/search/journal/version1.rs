@@ -2,7 +2,7 @@
 //!
 //! The cases are worked out by walking today's search with the recorded results. The numbers may stand for other cases by now, if
 //! the device or the search has changed. So the cases that passed count only if no recorded result contradicts its case, and only
-//! if each case that broke something does so again (see [`History`](super::CaseHistory)). Otherwise they are played again.
+//! if each case that broke something does so again (see [`CaseHistory`](super::CaseHistory)). Otherwise they are played again.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! The side channel on which nodes exchange [`Call`]s to reconnect: a UDP socket beside the RDMA device.
+//! The side channel on which nodes exchange [`HandshakeMessage`]s to reconnect: a UDP socket beside the RDMA device.
 
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::time::Duration;

@@ -25,7 +25,7 @@ pub(crate) enum WorkerInput {
     Request(TicketRequest, Sender<ClientReply>),
 }
 
-/// The shell around one ticket's [`Lease`], which carries out its effects.
+/// The shell around one ticket's [`TicketLease`], which carries out its effects.
 pub(crate) struct TicketWorker {
     site: &'static MemberContext,
     ticket: &'static TicketConfig,

@@ -104,7 +104,7 @@ layout! {
         pub sensor: u8,
         /// The values below that are valid.
         pub mask: ThresholdSet,
-        /// Raw values in the order of [`Thresholds`].
+        /// Raw values in the order of [`ThresholdSet`].
         pub values: [u8; 6],
     }
 }
@@ -122,7 +122,7 @@ layout! {
     pub struct SensorThresholds {
         /// The values below that are valid.
         pub readable: ThresholdSet,
-        /// Raw values in the order of [`Thresholds`].
+        /// Raw values in the order of [`ThresholdSet`].
         pub values: [u8; 6],
     }
 }
@@ -170,7 +170,7 @@ layout! {
         pub raw: u8,
         /// Whether the reading is valid.
         pub flags: ReadingFlags,
-        /// Thresholds passed (as in [`Thresholds`]), or states 0–7 of a discrete sensor.
+        /// Thresholds passed (as in [`ThresholdSet`]), or states 0–7 of a discrete sensor.
         pub states: Option<u8>,
         /// States 8–14 of a discrete sensor; bit 7 reads 1.
         pub more_states: Option<u8>,

@@ -1,4 +1,4 @@
-//! Encodes messages. The last field is written first (see [`Writer`]), so each function lists the fields in
+//! Encodes messages. The last field is written first (see [`BerWriter`]), so each function lists the fields in
 //! reverse order.
 
 use super::{EncodedMessage, Message, PduBody, ScopedData, ScopedPdu, UsmParameters, V3Message, Version};

@@ -1,4 +1,4 @@
-//! Replaces the queue pairs of lost connections, when [`Relink`] asks for that.
+//! Replaces the queue pairs of lost connections, when [`RelinkHandshake`] asks for that.
 
 use quanta::Instant;
 
