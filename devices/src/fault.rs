@@ -196,7 +196,7 @@ pub enum RequestKind {
     Session,
     /// Asking for the power state.
     Status,
-    /// Any power [`Command`].
+    /// Any power [`PowerCommand`].
     Control,
     /// Exactly this command.
     Command(PowerCommand),

@@ -1,6 +1,6 @@
 //! The steps that rules and faults take for one request, whatever its protocol.
 //!
-//! A protocol calls them in this order, and only words the results in its own terms:
+//! Each protocol calls these steps itself, usually in this order, and words the results in its own terms:
 //!
 //! 1. [`RequestProgress::begin`]: a fault may end the request before it is carried out.
 //! 2. [`RequestProgress::is_refused`] and [`RequestProgress::answer_faults`]: a fault may replace or change the answer.

@@ -77,7 +77,7 @@ pub enum FaultArgument {
     OneOf(ErrorNames),
     /// The name of a state of the device ([`DeviceSpec::states`](crate::DeviceSpec::states)).
     State,
-    /// An [`Edge`] of a word.
+    /// An [`WordEdge`] of a word.
     Edge,
     /// A [`ResetPhase`] and a duration.
     PhaseAndTime {
@@ -364,7 +364,7 @@ impl Entry {
     }
 
     /// Builds the fault from the arguments that it takes, and ignores the others. A byte count is clamped to
-    /// its range. `word` is the name of a state or of an [`Edge`], or one of [`words`](Self::words),
+    /// its range. `word` is the name of a state or of an [`WordEdge`], or one of [`words`](Self::words),
     /// depending on the kind.
     #[must_use]
     pub fn with(&self, number: i64, time: Duration, word: &str, phase: ResetPhase) -> FaultKind {

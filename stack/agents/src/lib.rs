@@ -4,7 +4,7 @@
 //! standard input, a few actions, an exit status, and metadata in XML. It is implemented once. Each agent
 //! adds its names, its options, and the queries and orders of its device.
 //!
-//! [`run`] is a whole agent as a function. It takes arguments, input and environment, and returns the exit
+//! [`run()`] is a whole agent as a function. It takes arguments, input and environment, and returns the exit
 //! status and the output. All other I/O goes through a [`World`](fencelab_link::World). The program
 //! `fence-agents` calls it with the real network, and tests call it with a world in memory, thousands of
 //! times a second.

@@ -1,6 +1,6 @@
 //! A flight recorder: it keeps every `tracing` event in a ring in a memory-mapped file, which outlives a killed process.
 //!
-//! The file has the format of libqb's blackbox, and [`read`] also reads those of corosync and Pacemaker.
+//! The file has the format of libqb's blackbox, and [`read()`] also reads those of corosync and Pacemaker.
 
 mod flight;
 mod layer;

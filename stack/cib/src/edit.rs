@@ -136,7 +136,7 @@ fn missing(input: &Element) -> Error {
 }
 
 impl EditOperation {
-    /// Returns the changed CIB. The caller must then raise its version with [`count`].
+    /// Returns the changed CIB. The caller must then raise its version with [`update_version`].
     ///
     /// # Errors
     /// The input is missing, or does not fit the CIB.

@@ -13,7 +13,7 @@ use crate::model::timeline::ChangeCause;
 /// A request that reached the device in a healthy run.
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) struct HealthyExchange {
-    /// The number of the exchange, counted from 1 as in [`Scope::exchange`](fencelab_devices::fault::FaultScope).
+    /// The number of the exchange, counted from 1 as in [`FaultScope::exchange`](fencelab_devices::fault::FaultScope).
     pub(crate) number: u32,
     /// The request without its digits, so that all rows of a table are one kind of request.
     pub(crate) kind: String,

@@ -1,6 +1,6 @@
 //! The journal of a hunt: one line for each case that was played, so that an interrupted hunt goes on where it stopped.
 //!
-//! A case is stored as text ([`format`]), so a journal stays true when the device or the order of the search changes.
+//! A case is stored as text ([`mod@format`]), so a journal stays true when the device or the order of the search changes.
 
 mod file;
 mod format;

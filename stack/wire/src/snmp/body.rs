@@ -125,7 +125,7 @@ pub fn from_json(json: &Json) -> Result<(PduBody, Vec<u8>), BodyError> {
 ///
 /// # Errors
 ///
-/// As [`from_json`].
+/// As [`from_json()`].
 pub fn binding_from_json(json: &Json) -> Result<Binding, BodyError> {
     from_json::binding("", json)
 }
@@ -134,7 +134,7 @@ pub fn binding_from_json(json: &Json) -> Result<Binding, BodyError> {
 ///
 /// # Errors
 ///
-/// As [`from_json`].
+/// As [`from_json()`].
 pub fn value_from_json(kind: &str, value: Option<&Json>) -> Result<Value, BodyError> {
     from_json::value("value", kind, value)
 }

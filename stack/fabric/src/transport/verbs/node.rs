@@ -47,7 +47,7 @@ pub(super) struct QueuePairEnd {
     /// The state of the connection.
     relink: Option<RelinkHandshake>,
     orders: PendingRequests,
-    /// Whether its queue was full for [`STALL`], and nothing has completed since.
+    /// Whether its queue was full for the time `STALL`, and nothing has completed since.
     is_stalled: bool,
     /// For datagrams, when it failed.
     failed: Option<Instant>,

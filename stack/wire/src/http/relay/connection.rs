@@ -10,7 +10,7 @@ use crate::http::coding::ContentCoding;
 /// In [`RelayMode::Confine`], a link to another host becomes a path at the relay with this first segment.
 const OTHER_HOST: &str = "fencelab-other-host";
 
-/// The way in which a relay reacts to a [`Problem`].
+/// The way in which a relay reacts to a [`RelayProblem`].
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum RelayMode {
     /// The client must not get past the relay, so nothing passes after a problem.
